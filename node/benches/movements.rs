@@ -208,6 +208,7 @@ async fn through_grpc(dir: &Path, callers: usize, run: Duration) -> anyhow::Resu
         recipients: None,
         badges: Default::default(),
         prices: Default::default(),
+        items: Default::default(),
     };
     let security = Security::InsecureDev;
     let listener = bind("127.0.0.1:0".parse()?, &security).await?;

@@ -12,7 +12,7 @@
 //! Must not be here: decisions about stock or rights; the core makes them.
 //!
 //! Reading order: [`config`], [`store`], [`engine`], [`writer`], [`actor`], [`tail`], [`links`], [`recovery`],
-//! [`ended_epoch`], [`reporting`], [`backup`], [`calendar`], [`recipients`], [`badges`], [`decisions`], [`prices`], [`polling`],
+//! [`ended_epoch`], [`reporting`], [`backup`], [`calendar`], [`recipients`], [`badges`], [`decisions`], [`prices`], [`items`], [`polling`],
 //! [`side_file`], [`pick_list`], [`grpc`], [`floor`], [`serve`], [`cli`].
 
 pub mod actor;
@@ -28,6 +28,7 @@ pub mod engine;
 pub mod feed_pages;
 pub mod floor;
 pub mod grpc;
+pub mod items;
 pub mod links;
 pub mod paper;
 pub mod pick_list;

@@ -35,6 +35,7 @@ use crate::ended_epoch;
 use crate::engine::{Opened, RecoveryReason, open};
 use crate::floor::{self, Floor};
 use crate::grpc::{self, Hosted, Links, NodeApi, PeerLinks, StorePlace};
+use crate::items::{self, SiteItems};
 use crate::links::NodeFeed;
 use crate::prices::{self, CounterTerms, SitePrices};
 use crate::recipients::{self, Recipients};
@@ -134,6 +135,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
         let recipients = recipients_of(&config, settings, &started.node, &security, &stopping, &mut links)?;
         let badges = badges_of(&config, settings, &security, &stopping, &mut links)?;
         let prices = prices_of(&config, settings, &security, &stopping, &mut links)?;
+        let items = items_of(&config, settings, &security, &stopping, &mut links)?;
         let place = StorePlace {
             dir: Folder::new(&config.data_dir, &settings.id).store,
             peers: self::peers(&config),
@@ -141,7 +143,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
             writer: Some(started.store),
         };
         let (node, store) = (started.node, Arc::new(place));
-        let node = Hosted { node, links: peers, recovery, store, recipients, badges, prices };
+        let node = Hosted { node, links: peers, recovery, store, recipients, badges, prices, items };
         hosted.insert(settings.id.clone(), node);
     }
     let address = listener.local_addr().context("the listener has no address")?;
@@ -236,6 +238,25 @@ fn prices_of(
     let fetching = prices::Fetching { id: settings.id.clone(), desk, prices: prices.clone() };
     links.spawn(prices::follow(fetching, stopping.clone()));
     Ok(prices)
+}
+
+/// Opens a node's copy of the item master, and starts fetching it from the desk. A node without a desk has none.
+fn items_of(
+    config: &Config,
+    settings: &NodeSettings,
+    security: &Security,
+    stopping: &watch::Receiver<bool>,
+    links: &mut JoinSet<()>,
+) -> anyhow::Result<SiteItems> {
+    if config.desk.is_empty() {
+        return Ok(SiteItems::default());
+    }
+    let items = SiteItems::open(&Folder::new(&config.data_dir, &settings.id).items)?;
+    let desk = Cluster::new(Dialer::new(security.clone()), config.desk.clone(), ASK_DESK);
+    let wants_pictures = config.floor.is_some();
+    let fetching = items::Fetching { id: settings.id.clone(), desk, items: items.clone(), wants_pictures };
+    links.spawn(items::follow(fetching, stopping.clone()));
+    Ok(items)
 }
 
 /// Follows the office staff's decisions, if the node has a desk.

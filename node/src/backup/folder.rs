@@ -8,6 +8,7 @@
 //! | `NODE.recipients` | names, addresses and carriers' labels of its orders: not part of any backup, the desk has them |
 //! | `NODE.badges` | badges and PINs of its people, as hashes: not part of any backup, the desk has them |
 //! | `NODE.prices` | prices of its counter: not part of any backup, the desk has them |
+//! | `NODE.items` | names, pictures and bundles of the item master: not part of any backup, the desk has them |
 //! | `NODE.decisions` | decisions of the office on their way: not part of any backup |
 //! | `NODE.restoring` | a store that a restore is making |
 //! | `NODE.compacting` | a copy of the store that is being made to replace it |
@@ -37,6 +38,8 @@ pub struct Folder {
     pub badges: PathBuf,
     /// Prices of the counter.
     pub prices: PathBuf,
+    /// The item master.
+    pub items: PathBuf,
     /// Decisions of the office.
     pub decisions: PathBuf,
     /// Of a restore.
@@ -59,6 +62,7 @@ impl Folder {
             recipients: beside("recipients"),
             badges: beside("badges"),
             prices: beside("prices"),
+            items: beside("items"),
             decisions: beside("decisions"),
             restoring: beside("restoring"),
             compacting: beside("compacting"),

@@ -38,7 +38,8 @@ pub(super) async fn priced(
         return Err(Failure::Usage(message));
     }
     for (line, listed) in lines.iter_mut().filter(|line| line.price.is_none()).zip(listed.lines) {
-        line.price = listed.price;
+        // A bundle that was named by its barcode comes back with its SKU.
+        (line.stock_key, line.price) = (listed.stock_key, listed.price);
     }
     Ok(lines)
 }

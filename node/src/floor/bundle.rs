@@ -1,6 +1,6 @@
 //! Data that a handheld caches for offline work: the most urgent jobs, the codes of goods and bins, and a page that renders them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -11,9 +11,11 @@ use serde::Serialize;
 use stockmesh_node_core::outbound::views::PickListOf;
 use stockmesh_node_core::site::scan::{lookup_code, read};
 use stockmesh_node_core::{Document, DocumentKind};
-use stockmesh_types::{OrderId, Quantity, Reject, StockKey};
+use stockmesh_proto::desk::v1::SiteItem;
+use stockmesh_types::{ItemId, OrderId, Quantity, Reject, StockKey};
 
 use super::counter::{money, price_reasons};
+use super::items::{Appearance, Shown, part_names, shown};
 use super::jobs::{Job, JobMoney, codes_of, counter, goods, key_text, out, unique_codes_of};
 use super::page::{Head, page, refused};
 use super::parcels::desk_has_carrier;
@@ -22,7 +24,8 @@ use super::texts::Texts;
 use super::waiting::{OpenOrder, Stage, look};
 use super::{Floor, handheld, json_answer, lists, query};
 use crate::engine::handhelds::last_step;
-use crate::prices::CounterPrice;
+use crate::items::{Bundles, full_name};
+use crate::prices::{CounterPrice, DayPrices};
 use crate::writer::View;
 
 /// Most orders whose jobs a handheld caches: more than one person handles in a shift.
@@ -31,11 +34,20 @@ const ORDERS: usize = 200;
 const AT_ONCE: usize = 20;
 /// Items whose codes a handheld keeps.
 const ITEMS: usize = 3_000;
+/// Bundles whose codes a handheld keeps.
+const BUNDLES: usize = 500;
+/// Pictures that a handheld fetches in advance: those of the most urgent jobs.
+const PICTURES: usize = 200;
 
 /// Meaning of a code.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 struct Known {
     name: String,
+    #[serde(flatten)]
+    appearance: Appearance,
+    /// Parts of a bundle, in words; empty: it is no bundle.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    contents: String,
     #[serde(skip_serializing_if = "String::is_empty")]
     item: String,
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -67,24 +79,52 @@ struct Bundle {
     orders: Vec<String>,
     codes: BTreeMap<String, Known>,
     pages: [&'static str; 8],
+    pictures: BTreeSet<String>,
     /// The handheld's last step that this data reflects.
     taken: u64,
+}
+
+impl Known {
+    fn priced(price: Option<&CounterPrice>) -> Self {
+        let taxes = price.filter(|price| !price.taxes_inside).map(|price| price.taxes.as_slice()).unwrap_or_default();
+        Self {
+            price_minor: price.map(|price| price.each_minor(1)),
+            steps: price.filter(|price| price.steps.len() > 1).map(|price| price.steps.clone()).unwrap_or_default(),
+            taxes_ppm: taxes.iter().map(|tax| tax.rate_ppm).collect(),
+            ..Self::default()
+        }
+    }
+
+    fn shown(&mut self) -> Shown<'_> {
+        (self.item.as_str(), &mut self.name, &mut self.appearance)
+    }
+}
+
+/// A bundle, with the codes that stand for nothing else.
+fn known_bundle(view: &View<'_>, bundles: &Bundles, bundle: &SiteItem, prices: &DayPrices) -> Known {
+    let is_own = |code: &&String| {
+        bundles.find(code).is_some_and(|found| found.sku == bundle.sku)
+            && view.state.holders_of(&lookup_code(code)).is_empty()
+            && ItemId::new(code).ok().is_none_or(|id| view.state.item(&id).is_none())
+    };
+    Known {
+        name: full_name(bundle),
+        contents: part_names(view, bundle).join(" + "),
+        item: bundle.sku.clone(),
+        codes: bundle.barcodes.iter().chain([&bundle.sku]).filter(is_own).map(|code| (lookup_code(code), 1)).collect(),
+        ..Known::priced(bundles.price(&bundle.sku, prices).as_ref())
+    }
 }
 
 fn known(view: &View<'_>, key: &StockKey, prices: &BTreeMap<String, CounterPrice>) -> Known {
     let item = view.state.item(&key.item);
     let name = item.map(|item| item.description.clone()).filter(|name| !name.is_empty());
-    let price = prices.get(key.item.as_str());
-    let taxes = price.filter(|price| !price.taxes_inside).map(|price| price.taxes.as_slice()).unwrap_or_default();
     Known {
         name: name.unwrap_or_else(|| key.item.to_string()),
         item: key.item.to_string(),
         key: key_text(key),
         codes: unique_codes_of(view, key),
-        price_minor: price.map(|price| price.each_minor(1)),
-        steps: price.filter(|price| price.steps.len() > 1).map(|price| price.steps.clone()).unwrap_or_default(),
-        taxes_ppm: taxes.iter().map(|tax| tax.rate_ppm).collect(),
-        ..Known::default()
+        ..Known::priced(prices.get(key.item.as_str()))
     }
 }
 
@@ -118,6 +158,7 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
         jobs.extend(floor.look(person, "FulfillmentService/GetPickList", look).await?);
     }
     let (deliveries, counts) = (waiting.deliveries.clone(), waiting.counts.clone());
+    let bundles = floor.items(person).bundles();
     let rest = move |view: &View<'_>| {
         let mut jobs = Vec::new();
         let ids = deliveries.iter().take(50).filter_map(|delivery| OrderId::new(&delivery.inbound_id).ok());
@@ -135,6 +176,10 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
             let all = codes_of(key, view.state.item(&key.item)).into_keys();
             codes.extend(all.filter_map(|code| shared(view, &code).map(|known| (code, known))));
         }
+        for bundle in bundles.iter().filter(|bundle| prices.contains_key(&bundle.sku)).take(BUNDLES) {
+            let known = known_bundle(view, &bundles, bundle, &prices);
+            codes.extend(known.codes.keys().map(|code| (code.clone(), known.clone())));
+        }
         for bin in view.state.site().list_bins(None, ITEMS, None).entries {
             codes.entry(bin.bin.clone()).or_insert(Known { name: bin.bin, bin: true, ..Known::default() });
         }
@@ -142,6 +187,14 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
     };
     let (more, mut codes, taken) = floor.look(person, "StockService/ListHoldings", rest).await?;
     jobs.extend(more);
+    let goods: Vec<Shown<'_>> = jobs.iter_mut().flat_map(shown).chain(codes.values_mut().map(Known::shown)).collect();
+    floor.describe(person, goods).await;
+    let mut pictures = BTreeSet::new();
+    for line in jobs.iter().flat_map(|job| &job.lines) {
+        if pictures.len() < PICTURES && !line.appearance.picture.is_empty() {
+            pictures.insert(line.appearance.picture.clone());
+        }
+    }
     if let Ok(money) = money(floor, person, headers) {
         // A terminal is reached by way of the node.
         jobs.push(counter::sell(t.sell, JobMoney { terminal: false, ..money }, price_reasons(t)));
@@ -159,6 +212,7 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
         orders: orders.iter().map(|order| order.order_id.to_string()).collect(),
         codes,
         pages: ["/shell", "/", "/pick", "/pack", "/receive", "/pickup", "/count", "/more"],
+        pictures,
         taken,
     })
 }
@@ -185,13 +239,17 @@ pub async fn code(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     let Ok(today) = floor.today(&person.node).await else { return json_answer(&Known::default()) };
     let is_back = query(&uri, "lowest") == "yes";
     let (text, prices) = (query(&uri, "code"), floor.prices(&person.node).list(today).await);
+    let bundles = floor.items(&person).bundles();
     let look = move |view: &View<'_>| {
         let scanned = read(&text, view.state.date_of(view.now))?;
         if let Some(shared) = shared(view, &scanned.code) {
             return Ok(shared);
         }
-        let found = view.state.resolve(&scanned)?;
-        let key = StockKey::of(stockmesh_types::ItemId::new(&found.item)?);
+        let found = match (view.state.resolve(&scanned), bundles.find(&scanned.code)) {
+            (Err(_), Some(bundle)) => return Ok(known_bundle(view, &bundles, bundle, &prices)),
+            (found, _) => found?,
+        };
+        let key = StockKey::of(ItemId::new(&found.item)?);
         let known = known(view, &key, &prices);
         if !is_back {
             return Ok(known);
@@ -199,10 +257,9 @@ pub async fn code(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
         // Customers have paid it with its taxes.
         Ok(Known { price_minor: lowest(view, &key), steps: Vec::new(), taxes_ppm: Vec::new(), ..known })
     };
-    match floor.look(&person, "StockService/ResolveScan", look).await {
-        Ok(known) => json_answer(&known),
-        Err(_) => json_answer(&Known::default()),
-    }
+    let mut known = floor.look(&person, "StockService/ResolveScan", look).await.unwrap_or_default();
+    floor.describe(&person, vec![known.shown()]).await;
+    json_answer(&known)
 }
 
 /// An empty job page. Scripts fill it from the handheld's cache.

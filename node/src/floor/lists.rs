@@ -12,6 +12,7 @@ use stockmesh_proto::feed::v1::CountState;
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{OrderId, Reject};
 
+use super::items::shown;
 use super::jobs::{Job, goods, out, plain};
 use super::page::{Head, json, page, refused, step};
 use super::people::Person;
@@ -47,7 +48,9 @@ pub async fn job(
 ) -> Result<Job, Reject> {
     let handheld = handheld(headers);
     let look = move |view: &View<'_>| Ok(Job { taken: last_step(view.archive, &handheld), ..of(view)? });
-    floor.look(person, method, look).await
+    let mut job = floor.look(person, method, look).await?;
+    floor.describe(person, shown(&mut job)).await;
+    Ok(job)
 }
 
 /// A list of links to jobs, each with its figure.

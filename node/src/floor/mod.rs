@@ -22,6 +22,7 @@ pub mod devices;
 pub mod drawer;
 pub mod home;
 pub mod inside;
+pub mod items;
 pub mod jobs;
 pub mod lists;
 pub mod orders;
@@ -281,6 +282,7 @@ pub fn router(floor: &Arc<Floor>) -> Router {
         .route("/count", get(lists::count))
         .route("/put-away", get(places::put_away))
         .route("/item", get(places::item))
+        .route("/picture/{hash}", get(items::picture))
         .route("/bin", get(places::bin))
         .route("/sell", get(counter::sell))
         .route("/agree", post(counter::agree))

@@ -13,6 +13,7 @@ use stockmesh_proto::node::v1::Holding;
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::ItemId;
 
+use super::items::{Appearance, bundle_page};
 use super::jobs::{goods, key_text};
 use super::lists::{links, nothing};
 use super::page::{Head, huge, page, refused, step};
@@ -63,6 +64,10 @@ pub async fn put_away(State(floor): State<Arc<Floor>>, person: Person) -> Respon
 pub async fn item(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let t = person.texts;
     let (wanted, from) = (query(&uri, "item"), query(&uri, "from"));
+    let (sku, bundles) = (wanted.clone(), floor.items(&person).bundles());
+    if let Some(bundle) = bundles.find(&sku).filter(|bundle| bundle.sku == sku) {
+        return bundle_page(&floor, &person, bundle).await;
+    }
     let look = move |view: &View<'_>| {
         let filter = HoldingFilter { item: Some(ItemId::new(&wanted)?), bin: None };
         let sellable = i32::from(Condition::Sellable.wire());
@@ -77,10 +82,13 @@ pub async fn item(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     let chosen = held.iter().find(|(holding, ..)| holding.bin == from).or_else(|| held.first());
     let Some((holding, name, bin)) = chosen else { return nothing(&floor, &person, t.none_here, 0) };
     let key = convert::stock_key(&holding.stock_key, "stock_key").map(|key| key_text(&key)).unwrap_or_default();
+    let (mut name, mut appearance) = (name.clone(), Appearance::default());
+    floor.describe(&person, vec![(sku.as_str(), &mut name, &mut appearance)]).await;
     let main = html! {
         section.plate {
             h1 { (name) " " span.huge { (holding.quantity) } }
             p { @if holding.bin.is_empty() { (t.in_no_bin) } @else { (filled(t.lies_in, &[("bin", &holding.bin)])) } }
+            (appearance.markup())
         }
         @if floor.may(&person, "StockService/PutAwayStock") {
             form #put method="post" action="/do" data-scan="bin" {
@@ -103,7 +111,7 @@ pub async fn item(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     };
     let foot =
         html! { @if floor.may(&person, "StockService/PutAwayStock") { button.main form="put" { (t.put_there) } } };
-    page(&floor, &person, Head { title: name, ..Head::default() }, &main, &foot)
+    page(&floor, &person, Head { title: &name, ..Head::default() }, &main, &foot)
 }
 
 /// Content of a bin.

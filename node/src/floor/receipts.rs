@@ -8,6 +8,7 @@ use axum::extract::State;
 use axum::response::Response;
 use serde_json::json;
 use stockmesh_node_core::{Document, DocumentKind};
+use stockmesh_pricing::seen_minor;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{OrderId, Reason, Reject};
 
@@ -16,6 +17,7 @@ use super::refunds;
 use super::steps::Form;
 use super::texts::filled;
 use super::{Floor, json_answer};
+use crate::items::Expansion;
 use crate::paper::{Sheet, to_pdf};
 use crate::writer::View;
 
@@ -33,18 +35,38 @@ pub fn place(floor: &Floor, person: &Person) -> String {
     format!("{}, {} {}", person.node, t.day(&clock.day(now)), clock.time(now, now, t))
 }
 
-async fn of_sale(floor: &Floor, person: &Person, sale: &str) -> Result<Sheet, Reject> {
+/// The text of a sale's receipt. A bundle stands above its parts, which show the shares that a return gives back.
+///
+/// # Errors
+/// [`Reason::UnknownSale`], [`Reason::NotAllowed`].
+pub async fn of_sale(floor: &Floor, person: &Person, sale: &str) -> Result<Sheet, Reject> {
     let (t, sale_id) = (person.texts, OrderId::new(sale)?);
-    let id = sale_id.clone();
+    let (id, tried) = (sale_id.clone(), floor.items(person).expansions(sale_id.to_string()).await);
     let look = move |view: &View<'_>| {
         let Some(Document::Sale(sale)) = view.archive.document(DocumentKind::Sale, &id) else {
             return Err(Reject::new(Reason::UnknownSale, format!("no receipt {id} is known here")));
         };
         let amount = |minor| t.money(minor, &sale.currency_code);
         let mut rows = Vec::with_capacity(sale.lines.len() + 2);
-        for line in &sale.lines {
+        let is_booked = |one: &&Expansion| {
+            let paid = one.lines.iter().map(|line| {
+                (&line.stock_key, line.quantity, line.price.as_ref().map_or(0, |price| seen_minor(price, true)))
+            });
+            paid.eq(sale.lines.iter().map(|line| (&line.stock_key, line.quantity, line.paid_minor)))
+        };
+        let bundles = tried.iter().find(is_booked).map(|one| one.bundles.as_slice()).unwrap_or_default();
+        for (n, line) in (0_u32..).zip(&sale.lines) {
             let goods = format!("{} × {}", line.quantity, refunds::named(view, &line.stock_key));
-            rows.push(row(&goods, &amount(line.paid_minor)));
+            let Some(bundle) = bundles.iter().find(|bundle| (bundle.start..bundle.end).contains(&n)) else {
+                rows.push(row(&goods, &amount(line.paid_minor)));
+                continue;
+            };
+            if n == bundle.start {
+                let parts = (0_u32..bundle.end).zip(&sale.lines).filter(|(at, _)| *at >= n);
+                let paid_minor: i64 = parts.map(|(_, part)| part.paid_minor).sum();
+                rows.push(row(&format!("{} × {}", bundle.quantity, bundle.name), &amount(paid_minor)));
+            }
+            rows.push(row(&format!("    {goods}"), &format!("({})", amount(line.paid_minor))));
         }
         rows.extend([String::new(), row(t.sum, &amount(sale.lines.iter().map(|line| line.paid_minor).sum()))]);
         Ok(rows)

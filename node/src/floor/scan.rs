@@ -136,7 +136,16 @@ pub async fn scan(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     if let Some(pickup) = of_customer(&floor, &person, &code).await {
         return redirect(&pickup);
     }
-    match floor.look(&person, "StockService/ResolveScan", move |view| page_of(view, &code)).await {
+    let bundles = floor.items(&person).bundles();
+    let look = move |view: &View<'_>| match page_of(view, &code) {
+        Err(reject) if reject.reason == Reason::UnknownScan => {
+            let scanned = codes::read(&code, view.state.date_of(view.now)).ok();
+            let bundle = scanned.and_then(|scanned| bundles.find(&scanned.code)).ok_or(reject)?;
+            Ok(format!("/item?item={}", encoded(&bundle.sku)))
+        }
+        found => found,
+    };
+    match floor.look(&person, "StockService/ResolveScan", look).await {
         Ok(page) => redirect(&page),
         Err(reject) => refused(&floor, &person, &reject),
     }

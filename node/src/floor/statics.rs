@@ -16,7 +16,7 @@ use crate::paper::barcode::PATTERNS;
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 /// Cache header for a versioned path, whose file never changes.
-const FOR_GOOD: &str = "private, max-age=31536000, immutable";
+pub(super) const FOR_GOOD: &str = "private, max-age=31536000, immutable";
 
 /// Name, type, content.
 static FILES: LazyLock<Vec<(&str, &str, String)>> = LazyLock::new(|| {

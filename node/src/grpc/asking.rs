@@ -16,6 +16,7 @@ use stockmesh_service::status::known_reason;
 use stockmesh_types::{Quantity, Reason, Reject, RequestId, StockKey};
 use tonic::{Request, Status};
 
+use super::bundles::SaleRequest;
 use super::prices::Entered;
 use super::{Change, Hosted, NodeApi};
 
@@ -59,19 +60,17 @@ impl Hosted {
 
 impl NodeApi {
     /// Sells, if necessary after recalling units that no order holds. A repeat with the same request id gets the original answer.
-    pub(super) async fn sell_or_ask<R: Change>(
-        &self,
-        request: &Request<R>,
-        lines: &[CounterSaleLine],
-    ) -> Result<Answer, Status>
+    pub(super) async fn sell_or_ask<R: SaleRequest>(&self, request: &Request<R>) -> Result<Answer, Status>
     where
         for<'a> Entered<'a>: From<&'a R>,
     {
         match self.sell_once(request).await {
             Err(refused) if known_reason(&refused) == Some(Reason::InsufficientRetained) => {
-                let Ok(wanted) = wanted(lines) else { return Err(refused) };
+                let parts = self.unbundled(request).await?;
+                let booked = parts.as_ref().unwrap_or(request);
+                let Ok(wanted) = wanted(booked.get_ref().lines()) else { return Err(refused) };
                 let overrides = self.overrides(request, request.get_ref().into()).await?;
-                let sold = self.ask_and_repeat(request, refused, wanted, "sale").await?;
+                let sold = self.ask_and_repeat(booked, refused, wanted, "sale").await?;
                 overrides.report().await;
                 Ok(sold)
             }

@@ -5,6 +5,7 @@
 //! Must not know: stock. Requests become commands in [`parse`], answers come from the actor.
 
 mod asking;
+mod bundles;
 mod counter_returns;
 mod drawers;
 mod figures;
@@ -93,6 +94,8 @@ pub struct Hosted {
     pub badges: crate::badges::Badges,
     /// Prices of its counter; none without a desk.
     pub prices: SitePrices,
+    /// Its copy of the item master; empty without a desk.
+    pub items: crate::items::SiteItems,
 }
 
 /// Links of a node, which start when it is opened.
@@ -423,7 +426,7 @@ impl NodeService for NodeApi {
         &self,
         r: Request<SellAtCounterRequest>,
     ) -> Result<Response<SellAtCounterResponse>, Status> {
-        match self.sell_or_ask(&r, &r.get_ref().lines).await? {
+        match self.sell_or_ask(&r).await? {
             Answer::Sell(SellResponse { sale_id, outcome: _, levels }) => {
                 Ok(Response::new(SellAtCounterResponse { sale_id, levels }))
             }

@@ -85,7 +85,7 @@ impl CounterService for NodeApi {
         // A request for units that stays open is told only when they did not come in time.
         let body = SellRequest { recall: false, ..r.get_ref().clone() };
         let waits = Request::from_parts(r.metadata().clone(), r.extensions().clone(), body);
-        let sold = match self.sell_or_ask(&waits, &r.get_ref().lines).await {
+        let sold = match self.sell_or_ask(&waits).await {
             Err(_) if r.get_ref().recall => self.sell_once(&r).await,
             sold => sold,
         };
@@ -97,6 +97,7 @@ impl CounterService for NodeApi {
 
     async fn record_sale(&self, r: Request<RecordSaleRequest>) -> Answered<RecordSaleResponse> {
         let overrides = self.overrides(&r, r.get_ref().into()).await?;
+        let r = self.unbundled(&r).await?.unwrap_or(r);
         let recorded: Answered<RecordSaleResponse> = change_method!(self, r, SaleRecorded);
         if recorded.as_ref().is_ok_and(|recorded| recorded.get_ref().outcome() != RecordOutcome::Conflict) {
             overrides.report().await;
@@ -109,6 +110,7 @@ impl CounterService for NodeApi {
     }
 
     async fn void_sale(&self, r: Request<VoidSaleRequest>) -> Answered<VoidSaleResponse> {
+        let r = self.unbundled(&r).await?.unwrap_or(r);
         self.void(r).await
     }
 

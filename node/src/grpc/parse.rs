@@ -12,7 +12,7 @@ use stockmesh_types::quantity::{change, positive};
 use stockmesh_types::{Grade, ItemId, Money, NodeId, OrderId, Quantity, Reason, Reject, RequestId, StockKey};
 
 /// Lines of one request.
-const MAX_LINES: usize = 200;
+pub(crate) const MAX_LINES: usize = 200;
 /// Longest free text.
 const MAX_TEXT: usize = 64;
 

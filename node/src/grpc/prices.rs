@@ -14,8 +14,9 @@ use stockmesh_types::quantity::positive;
 use stockmesh_types::{LogTime, OrderId};
 use tonic::{Request, Status};
 
+use super::bundles::SaleRequest;
 use super::parse_outbound::MAX_TIME_MS;
-use super::{Change, NodeApi, parse};
+use super::{NodeApi, parse};
 use crate::prices::{Agreed, Sale, SitePrices};
 use crate::writer::View;
 
@@ -83,18 +84,19 @@ impl NodeApi {
         });
         let priced = checked.and_then(|_| {
             let currency_code = hosted.prices.currency()?.code().to_owned();
-            Ok(PriceSaleResponse { currency_code, lines: hosted.prices.price(lines, day)? })
+            Ok(PriceSaleResponse { currency_code, lines: hosted.price(lines, day)? })
         });
         priced.map_err(|reject| to_status(&reject))
     }
 
     /// Sells as requested, and reports price overrides to the desk.
-    pub(super) async fn sell_once<R: Change>(&self, request: &Request<R>) -> Result<Answer, Status>
+    pub(super) async fn sell_once<R: SaleRequest>(&self, request: &Request<R>) -> Result<Answer, Status>
     where
         for<'a> Entered<'a>: From<&'a R>,
     {
         let overrides = self.overrides(request, request.get_ref().into()).await?;
-        let sold = self.change(request).await?;
+        let parts = self.unbundled(request).await?;
+        let sold = self.change(parts.as_ref().unwrap_or(request)).await?;
         if !matches!(&sold, Answer::Sell(response) if response.outcome() != SellOutcome::Sold) {
             overrides.report().await;
         }

@@ -29,7 +29,7 @@ use crate::common::{Coordinator, NOON, allocation};
 
 const HOUR_MS: i64 = 3_600_000;
 
-fn person(name: &str, since_ms: i64) -> Person {
+pub(crate) fn person(name: &str, since_ms: i64) -> Person {
     let principal = Principal { kind: PrincipalKind::User, id: name.into() };
     let roles = RoleGrant::parse("associate@dc-1").into_iter().collect();
     let credentials = Arc::new(Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles });
@@ -37,8 +37,8 @@ fn person(name: &str, since_ms: i64) -> Person {
 }
 
 /// The pages, and the signer of their tickets.
-struct Pages {
-    floor: Arc<Floor>,
+pub(crate) struct Pages {
+    pub(crate) floor: Arc<Floor>,
     router: Router,
     _dir: tempfile::TempDir,
 }
@@ -57,14 +57,14 @@ impl Pages {
         Self::with(api, dir, &format!("[counter]\nprices = {prices:?}\n{terms}\n"))
     }
 
-    fn with(api: NodeApi, dir: tempfile::TempDir, settings: &str) -> Self {
+    pub(crate) fn with(api: NodeApi, dir: tempfile::TempDir, settings: &str) -> Self {
         let settings = toml::from_str(&format!("listen = \"127.0.0.1:0\"\n{settings}")).unwrap();
         let floor = Arc::new(Floor::new(settings, &[], dir.path(), api.clone(), routes(api), None).unwrap());
         Self { router: router(&floor), floor, _dir: dir }
     }
 
     /// Sends a form, and returns the response's status and text. `sender`: the signed-in person.
-    async fn send(&mut self, sender: Option<&Person>, form: &str) -> (StatusCode, String) {
+    pub(crate) async fn send(&mut self, sender: Option<&Person>, form: &str) -> (StatusCode, String) {
         let session = sender.map(|sender| self.floor.tickets.issue(Purpose::Pages, sender)).unwrap_or_default();
         let request = Request::post("/do").header("cookie", format!("floor_session={session}"));
         let request = request.body(Body::from(form.to_owned())).unwrap();
@@ -74,7 +74,7 @@ impl Pages {
         (status, String::from_utf8(text.to_vec()).unwrap())
     }
 
-    async fn get(&mut self, person: &Person, path: &str) -> Vec<u8> {
+    pub(crate) async fn get(&mut self, person: &Person, path: &str) -> Vec<u8> {
         let cookie = format!("floor_session={}", self.floor.tickets.issue(Purpose::Pages, person));
         let request = Request::get(path).header("cookie", cookie);
         let answer = Service::<Request<Body>>::call(&mut self.router, request.body(Body::empty()).unwrap()).await;
@@ -82,7 +82,7 @@ impl Pages {
     }
 
     /// Resolves a code as a handheld does.
-    async fn code(&mut self, person: &Person, code: &str) -> serde_json::Value {
+    pub(crate) async fn code(&mut self, person: &Person, code: &str) -> serde_json::Value {
         serde_json::from_slice(&self.get(person, &format!("/code.json?code={code}")).await).unwrap()
     }
 

@@ -7,9 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use stockmesh_node::actor::{NodeHandle, start};
+use stockmesh_node::engine::open;
 use stockmesh_node::grpc::{Hosted, NodeApi};
 use stockmesh_node::store::{Mark, MarkerFile, StoreError};
 use stockmesh_node::writer::{self, Parts};
+use stockmesh_node_core::GrantPolicy;
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::node::v1::ReceiveStockRequest;
@@ -19,7 +21,7 @@ use stockmesh_service::status::{field_of, known_reason};
 use stockmesh_types::{LogTime, NodeId, Reason};
 use tonic::{Request, Response, Status};
 
-use crate::common::{Coordinator, LossyStore, NOON, opened};
+use crate::common::{Coordinator, LossyStore, NOON, identity};
 
 pub(crate) fn run(test: impl AsyncFnOnce(NodeApi)) {
     run_by(Arc::new(AtomicI64::new(NOON)), async |api, _| test(api).await);
@@ -27,13 +29,19 @@ pub(crate) fn run(test: impl AsyncFnOnce(NodeApi)) {
 
 /// Runs a test with a clock that the test sets, and also passes the node's handle.
 pub(crate) fn run_by(clock: Arc<AtomicI64>, test: impl AsyncFnOnce(NodeApi, NodeHandle)) {
+    run_keeping(clock, GrantPolicy::default(), test);
+}
+
+/// As `run_by`, at a node that keeps units for its counter.
+pub(crate) fn run_keeping(clock: Arc<AtomicI64>, policy: GrantPolicy, test: impl AsyncFnOnce(NodeApi, NodeHandle)) {
     actix_rt::System::new().block_on(async {
         let disk = LossyStore::default();
         let dir = tempfile::tempdir().unwrap();
         let (marker, _) = MarkerFile::open(&dir.path().join("marker")).unwrap();
+        let mark = Mark { epoch: 1, head: stockmesh_proto::entry::Head::START };
         let parts = Parts {
             name: "dc-1".into(),
-            opened: opened(&disk, Some(Mark { epoch: 1, head: stockmesh_proto::entry::Head::START })),
+            opened: open(Arc::new(disk.clone()), identity(), policy, Some(mark)).unwrap(),
             store: Arc::new(disk),
             marker,
             gauge: Box::new(|| Ok(u64::MAX)),
@@ -57,6 +65,7 @@ pub(crate) fn run_by(clock: Arc<AtomicI64>, test: impl AsyncFnOnce(NodeApi, Node
                 recipients: None,
                 badges: Default::default(),
                 prices: Default::default(),
+                items: Default::default(),
             },
         )]);
         let api = NodeApi::new(nodes, Security::InsecureDev);

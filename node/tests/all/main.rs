@@ -10,6 +10,7 @@ mod decisions;
 mod floor;
 mod handhelds;
 mod host;
+mod items;
 mod migration;
 mod power;
 mod random_histories;

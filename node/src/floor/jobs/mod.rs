@@ -15,6 +15,7 @@ use stockmesh_node_core::Item;
 use stockmesh_types::gtin::{is_gtin, lookup_code};
 use stockmesh_types::{Currency, ItemId, Quantity, StockKey};
 
+use super::items::Appearance;
 use super::page::step;
 use super::texts::Texts;
 use crate::writer::View;
@@ -167,6 +168,12 @@ pub struct Line {
     pub key: String,
     /// Display name of the goods.
     pub name: String,
+    /// SKU.
+    #[serde(skip)]
+    pub item: String,
+    /// Options and picture.
+    #[serde(flatten)]
+    pub appearance: Appearance,
     /// Bin.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub place: String,
@@ -246,6 +253,7 @@ pub fn line_of(view: &View<'_>, key: &StockKey, id: String) -> Line {
         id,
         key: key_text(key),
         name: name.unwrap_or_else(|| key.item.to_string()),
+        item: key.item.to_string(),
         codes: unique_codes_of(view, key),
         spare: (cell.on_hand - cell.open).max(0),
         tracked: attributes.is_some_and(|attributes| attributes.track_serials || attributes.track_lots),

@@ -52,6 +52,8 @@ pub fn of_sale(view: &View<'_>, t: &Texts, sale_id: &OrderId, terms: Terms) -> R
             ..line_of(view, &key, n.to_string())
         });
     }
+    // A scan takes the first line that fits, and the node books a return on the dearest.
+    lines.sort_by_key(|line| std::cmp::Reverse(line.price_minor));
     Ok(Job {
         url: format!("/return?sale={sale_id}"),
         title: filled(t.receipt_of, &[("id", sale_id)]),

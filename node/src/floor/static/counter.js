@@ -113,7 +113,7 @@ export function counter(job, state, { units, change, wrong, inTurn }) {
   function small(of) {
     const n = units(of);
     const one = n > 1 && each(of) ? `${n} × ${shown(each(of))}` : '';
-    return [one, isTyped(of) && listed(of) ? t('was_price', { amount: shown(listed(of)) }) : ''].filter(Boolean).join(', ');
+    return [of.contents, one, isTyped(of) && listed(of) ? t('was_price', { amount: shown(listed(of)) }) : ''].filter(Boolean).join(', ');
   }
 
   /** Headline of the page, its amount, and the line below. */

@@ -3,7 +3,7 @@
 import * as store from './store.js';
 import { ask, begin, isReached, look, send } from './send.js';
 import { answer, camera, listen, plain } from './scan.js';
-import { el, go, money, printed, say, sayAgain, steps, time } from './parts.js';
+import { appearance, el, go, money, printed, say, sayAgain, steps, time } from './parts.js';
 import { work } from './job.js';
 import t from './texts.js';
 
@@ -28,6 +28,7 @@ async function renew() {
   const bundle = { ...await answered.json(), got: Date.now() };
   for (const address of bundle.pages) await fetch(address, { headers: { accept: 'text/html' } }).catch(() => {});
   await store.put('bundle', bundle);
+  navigator.serviceWorker?.controller?.postMessage({ pictures: bundle.pictures });
   return bundle;
 }
 
@@ -73,11 +74,11 @@ async function open(code) {
 
 /** Draws the page of an item while the node is out of reach: goods that lie in no bin go into one. */
 async function putAway(item, from) {
-  const found = Object.values((await store.get('bundle'))?.codes ?? {}).find((one) => one.item === item);
+  const found = Object.values((await store.get('bundle'))?.codes ?? {}).find((one) => one.item === item && one.key);
   if (!found) return false;
   const label = (name, text) => el('label', { for: name }, text);
   document.getElementById('work').replaceChildren(
-    el('section', { class: 'plate' }, el('h1', {}, found.name), el('p', {}, from ? t('in_bin', { bin: from }) : t('in_no_bin'))),
+    el('section', { class: 'plate' }, el('h1', {}, found.name), el('p', {}, from ? t('in_bin', { bin: from }) : t('in_no_bin')), appearance(found)),
     el('form', { id: 'put', method: 'post', action: '/do', 'data-scan': 'bin' },
       ...Object.entries({ do: 'put', then: '/', item: found.key, from }).map(([name, value]) => el('input', { type: 'hidden', name, value })),
       label('quantity', t('quantity')), el('input', { id: 'quantity', name: 'quantity', inputmode: 'numeric', value: 1, required: 'required' }),

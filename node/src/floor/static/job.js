@@ -5,7 +5,7 @@ import * as store from './store.js';
 import { ask, flush, isReached, keep, made } from './send.js';
 import { answer, camera, listen, plain } from './scan.js';
 import { counter } from './counter.js';
-import { el, go, printed, say, short, when } from './parts.js';
+import { appearance, el, go, picture, printed, say, short, when } from './parts.js';
 import t from './texts.js';
 
 /** Draws a job into the page, and keeps what is scanned until the node has it. */
@@ -145,8 +145,8 @@ export async function work(job, main, foot) {
     choose(of.id);
     await (job.walk || job.auto ? settle(of) : save());
     const count = of.quantity ? t('count_of', { n: good(of) + sum(of, 'bad'), of: of.quantity }) : `${good(of)}`;
-    if (as === 'good') say('fine', t('scanned', { name: short(of.name), count: till && of.price_minor ? till.shown(till.each(of) * n) : count }));
-    else say('care', t(`said_${as}`, { n, name: short(of.name) }));
+    if (as === 'good') say('fine', t('scanned', { name: short(of), count: till && of.price_minor ? till.shown(till.each(of) * n) : count }));
+    else say('care', t(`said_${as}`, { n, name: short(of) }));
     answer(whole() && as === 'good' ? 'done' : as === 'good' ? 'good' : 'done');
     draw();
     if (!job.auto || !whole()) return;
@@ -175,7 +175,7 @@ export async function work(job, main, foot) {
     const code = plain(text);
     const fits = job.lines.filter((one) => one.codes[code]);
     const here = line();
-    const of = fits.find((one) => one === here && left(one) > 0) ?? fits.find((one) => left(one) > 0) ?? fits[0];
+    const of = fits.find((one) => one === here && !job.back && left(one) > 0) ?? fits.find((one) => left(one) > 0) ?? fits[0];
     if (!of && parcel?.carrier && whole() && !(await codes())[code]) {
       parcel.tracking = text.trim().replace(/^\][A-Za-z][0-9a-z]/, '').replaceAll('\u001d', '');
       return finish();
@@ -192,18 +192,20 @@ export async function work(job, main, foot) {
       if (other?.shared) return wrong(t('shared_code', { items: other.name }));
       if (other?.bin && here?.place) return wrong(t('wrong_bin', { bin: text.trim(), right: here.place }));
       if (job.open && other?.item) return bring(other, other.codes?.[code] ?? 1);
-      return wrong(other?.name ? t(here && job.walk ? 'wrong_item' : 'not_here', { name: short(other.name), right: short(here?.name ?? '') }) : t('unknown', { code: text.trim() }));
+      return wrong(other?.name ? t(here && job.walk ? 'wrong_item' : 'not_here', { name: short(other), right: here ? short(here) : '' }) : t('unknown', { code: text.trim() }));
     }
     if (of.weighed) { choose(of.id); draw(); document.getElementById('n')?.focus(); return say('care', t('weigh', { name: of.name })); }
     const n = of.codes[code];
-    if (left(of) <= 0 && !job.more) return wrong(t('enough', { name: short(of.name) }));
+    if (left(of) <= 0 && !job.more) return wrong(t('enough', { name: short(of) }));
     if (n > left(of) && !job.more) return wrong(t('pack_too_large', { n, left: left(of) }));
     return mark(of, n, 'good', of.tracked ? text : undefined);
   }
 
   /** Goods that are not on the list yet: at the counter, in a count. `n`: units of the code that was scanned. */
   async function bring(found, n) {
-    const of = { id: job.counts ? found.key : found.item, key: found.key, name: found.name, codes: found.codes, parts: [] };
+    const { key, name, codes, options, picture, contents } = found;
+    if (contents && (!job.priced || job.back)) return wrong(t('scan_parts', { name }));
+    const of = { id: job.counts ? key : found.item, key, name, codes, options, picture, contents, parts: [] };
     // Another store knows what it sold for.
     if (job.pays !== 'told') Object.assign(of, { price_minor: found.price_minor, steps: found.steps, taxes_ppm: found.taxes_ppm });
     if (job.priced && !job.back && !found.price_minor) return wrong(t('no_price', { name: found.name }));
@@ -211,7 +213,7 @@ export async function work(job, main, foot) {
     await mark(of, n, 'good');
     if (!job.lowest || found.price_minor) return undefined;
     await till.ask(of.id);
-    return say('care', t('not_sold_lately', { name: short(found.name) }));
+    return say('care', t('not_sold_lately', { name: short(found) }));
   }
 
   /** A number that was typed is the quantity of the line. */
@@ -332,7 +334,7 @@ export async function work(job, main, foot) {
       below = of?.to ? t('goes_to', { bin: of.to }) : of?.place ? t('in_bin', { bin: of.place }) : of ? '' : t('scan_first');
     }
     const long = huge.length > 10 ? 'huge long longer' : huge.length > 6 ? 'huge long' : 'huge';
-    return el('section', { class: 'plate' }, el('h1', {}, `${head} `, el('span', { class: long }, huge)), below ? el('p', {}, below) : null);
+    return el('section', { class: 'plate' }, el('h1', {}, `${head} `, el('span', { class: long }, huge)), below ? el('p', {}, below) : null, job.auto ? null : appearance(of));
   }
 
   function field() {
@@ -358,7 +360,7 @@ export async function work(job, main, foot) {
       : job.walk ? `${left(of)}` : of.quantity ? t('count_of', { n: good(of) + bad, of: of.quantity }) : state.marks.some((one) => one.line === of.id) ? `${good(of)}` : '–';
     const told = [bad && t('n_bad', { n: bad }), gone && t('n_gone', { n: gone }), left(of) < 0 && t('n_more', { n: -left(of) })].filter(Boolean);
     const small = told.length ? el('small', {}, ...told.flatMap((one) => [el('span', { class: 'care' }, one), ' '])) : till?.small(of) ? el('small', {}, till.small(of)) : null;
-    const name = job.walk || job.auto ? el('span', {}, ...label, of.name) : el('button', { type: 'button', class: 'name', 'aria-pressed': `${of.id === state.now}`, onclick: () => { choose(of.id); draw(); } }, of.name);
+    const name = job.walk || job.auto ? el('span', {}, picture(of), ...label, of.name) : el('button', { type: 'button', class: 'name', 'aria-pressed': `${of.id === state.now}`, onclick: () => { choose(of.id); draw(); } }, picture(of), of.name);
     return el('li', of.id === state.now && !job.walk ? { 'aria-current': 'true' } : {}, name, el('b', {}, figure), small);
   }
 

@@ -30,8 +30,14 @@ export function sayAgain() {
   if (said) say(...JSON.parse(said));
 }
 
-/** Goods in a few words: `Mug, blue, 350 ml` is `Mug, blue`. */
-export const short = (name) => name.split(', ').slice(0, 2).join(', ');
+/** Goods in a few words: `Mug, blue, 350 ml` is `Mug, blue`. A variant keeps its options. */
+export const short = ({ name, options }) => (options ? name : name.split(', ').slice(0, 2).join(', '));
+
+/** The picture of goods, while it can be had. */
+export const picture = (of) => (of.picture ? el('img', { src: of.picture, role: 'presentation', onerror: ({ target }) => target.remove() }) : null);
+
+/** The picture beside size and colour. */
+export const appearance = (of) => (of?.picture || of?.options ? el('div', { class: 'looks' }, picture(of), ...(of.options ?? []).map(([name, value]) => el('p', {}, el('small', {}, name), ' ', el('b', {}, value)))) : null);
 
 export const go = (address) => { location.assign(address); };
 

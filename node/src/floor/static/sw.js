@@ -6,10 +6,13 @@ const SHELL = '/shell';
 /** How long the node may take before the page of before is shown, and how long while it is silent: nobody waits for it again and again. */
 const PATIENCE = 3000;
 const SILENT = 300;
+/** Most pictures that a handheld keeps. The oldest make room. */
+const PICTURES = 400;
 
 let patience = PATIENCE;
 
 const isFile = ({ pathname }) => pathname.startsWith('/static/');
+const isPicture = ({ pathname }) => pathname.startsWith('/picture/');
 
 /** Pages of the program before stand until they are fetched anew. */
 async function takeOver(kept) {
@@ -33,6 +36,25 @@ self.addEventListener('install', (event) => {
 self.addEventListener('activate', (event) => {
   const old = caches.keys().then((names) => Promise.all(names.filter((name) => name !== VERSION).map((name) => caches.delete(name))));
   event.waitUntil(old.then(() => self.clients.claim()));
+});
+
+/** A picture never changes: its address is its hash. */
+async function picture(address) {
+  const kept = await caches.open(VERSION);
+  const found = await kept.match(address);
+  if (found) return found;
+  const answer = await fetch(address, { signal: AbortSignal.timeout(10000) });
+  if (!answer.ok || answer.redirected) return Response.error();
+  await kept.put(address, answer.clone()).catch(() => {});
+  const all = (await kept.keys()).filter(({ url }) => isPicture(new URL(url)));
+  await Promise.all(all.slice(0, -PICTURES).map((one) => kept.delete(one)));
+  return answer;
+}
+
+/** Pictures of the cached jobs are fetched one by one, before the Wi-Fi is gone. */
+self.addEventListener('message', (event) => {
+  const fetchAll = async () => { for (const address of event.data.pictures ?? []) await picture(address); };
+  event.waitUntil(fetchAll().catch(() => {}));
 });
 
 /** Pages show orders and names: they go when a person signs out. */
@@ -82,5 +104,6 @@ self.addEventListener('fetch', (event) => {
   const url = new URL(request.url);
   if (request.method !== 'GET' || url.origin !== location.origin) return;
   if (isFile(url)) event.respondWith(file(request));
+  else if (isPicture(url)) event.respondWith(picture(request.url).catch(() => Response.error()));
   else if (request.mode === 'navigate' || request.headers.get('accept')?.startsWith('text/html')) event.respondWith(page(event));
 });

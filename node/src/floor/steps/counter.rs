@@ -35,10 +35,12 @@ struct Priced {
 async fn priced(doing: &Doing<'_>) -> Result<Priced, Reject> {
     let (seen, typed) = (doing.form.lines("price")?, doing.form.lines("typed")?);
     let prices = doing.floor.prices(&doing.person.node);
+    let (items, day_prices) = (doing.floor.items(doing.person), prices.list(doing.today).await);
     let mut priced = Priced { lines: Vec::new(), reason: String::new(), cut_minor: 0 };
     for (id, quantity) in doing.form.lines("line")?.into_iter().filter(|(_, quantity)| *quantity > 0) {
         let item = ItemId::new(id).map_err(|reject| reject.field("line"))?;
         let listed = prices.of(&item, doing.today).await?;
+        let listed = items.bundles().price(id, &day_prices).unwrap_or(listed);
         let listed_minor = listed.each_minor(quantity);
         let each_minor = seen.iter().find(|(of, _)| *of == id).map_or(listed_minor, |(_, minor)| *minor);
         if typed.iter().any(|(of, _)| *of == id) {
@@ -54,6 +56,9 @@ async fn priced(doing: &Doing<'_>) -> Result<Priced, Reject> {
         let units = doing.form.units(id, doing.today)?;
         priced.lines.push(CounterSaleLine { stock_key: Some(stock_key), quantity, price: Some(price), units });
     }
+    // The node's methods know no price table of the floor. They book the expansion that is stored here.
+    let sale_id = if doing.form.get("sale").is_empty() { doing.request_id.as_str() } else { doing.form.get("sale") };
+    items.expand(sale_id, &priced.lines, &day_prices).await?;
     Ok(priced)
 }
 

@@ -52,12 +52,26 @@ async fn of_receipt(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option
         _ => Err(Reject::new(Reason::UnknownSale, format!("no receipt {sale_id} is known here"))),
     });
     let sale = sale.await?;
+    let coming = |at: usize| {
+        let (good, bad) = units_of(&at.to_string(), &good, &bad);
+        good.saturating_add(bad)
+    };
     let (mut lines, mut minor) = (Vec::new(), 0);
     for (n, sold) in sale.lines.iter().enumerate() {
         let id = n.to_string();
         let (good, bad) = units_of(&id, &good, &bad);
         lines.extend(lines_of(doing, &id, &sold.stock_key, (good, bad))?);
         minor += sold.payable_minor(good + bad);
+        // The node books a return on the dearest line of its goods. The customer would never get that line's price.
+        let is_skipped = sale.lines.iter().enumerate().any(|(at, other)| {
+            other.stock_key == sold.stock_key
+                && other.paid_minor / other.quantity.max(1) > sold.paid_minor / sold.quantity.max(1)
+                && other.returned + coming(at) < other.quantity
+        });
+        if good + bad > 0 && is_skipped {
+            let message = "these goods were sold at two prices: take back those at the higher price first";
+            return Err(Reject::new(Reason::InvalidValue, message).field("line"));
+        }
     }
     // The customer has seen this amount. With a fee, the node books what it keeps.
     let refund = (fee_ppm(doing) == 0).then(|| Money { currency_code: sale.currency_code.clone(), minor });

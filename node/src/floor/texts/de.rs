@@ -410,6 +410,7 @@ pub static TEXTS: Texts = Texts {
     shared_code: "Mehrere Artikel haben diesen Barcode: {items}. Die Artikelnummer eintippen.",
     enough: "Genug von {name}. Dieses zurücklegen.",
     pack_too_large: "Das ist ein Gebinde von {n}. {left} nehmen.",
+    scan_parts: "{name} ist ein Set. Die Teile scannen.",
     no_price: "{name} hat keinen Preis. Die Leitung fragen.",
     not_sold_lately: "{name} wurde hier lange nicht verkauft. Den Wert tippen.",
     say_why: "Zuerst den Grund wählen.",

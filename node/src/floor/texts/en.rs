@@ -373,6 +373,7 @@ pub static TEXTS: Texts = Texts {
     shared_code: "Several items have this barcode: {items}. Type the item number.",
     enough: "Enough of {name}. Put this one back.",
     pack_too_large: "That is a pack of {n}. Take {left}.",
+    scan_parts: "{name} is a bundle. Scan its parts.",
     no_price: "{name} has no price. Ask a manager.",
     not_sold_lately: "{name} was not sold here lately. Type what it is worth.",
     say_why: "Choose the reason first.",

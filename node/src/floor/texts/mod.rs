@@ -94,7 +94,7 @@ texts! {
         cash card take_it_back price set_price agree sell_anyway breaks_promise finish_delivery finish_count
         n_good rest_later n_later rest_is_0 print next_customer camera no_camera type_code add_code
         scanned said_swap said_bad said_gone
-        right_bin wrong_bin wrong_item not_here unknown shared_code enough pack_too_large no_price not_sold_lately say_why
+        right_bin wrong_bin wrong_item not_here unknown shared_code enough pack_too_large no_price scan_parts not_sold_lately say_why
         say_price needs_second agreed needs_wifi not_so_many weigh undone not_stored sent_before nothing_left kept
         kept_step kept_sale paid_cash paid_card paid_none at_terminal no_terminal go_on not_kept go_nearer
         nothing_to_do scanner_fine no_separator as_of scan_again broken carrier tracking needs_carrier scan_tracking ship;
