@@ -11,6 +11,7 @@
 //! Reading order: [`replica`], [`storage`], [`outbox`], [`machine`], [`taking`], [`leader`], [`driver`], [`transport`], [`grpc`],
 //! [`serve`], [`restore`].
 
+pub mod business_settings;
 pub mod changes;
 mod chunks;
 pub mod cli;

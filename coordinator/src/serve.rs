@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use stockmesh_service::access::RefundLimits;
+use stockmesh_service::access::ConfiguredRefundLimits;
 use stockmesh_service::access::provider::TokenCheck;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::metrics::Monitoring;
@@ -12,6 +12,7 @@ use stockmesh_service::{Dialer, Security};
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 
+use crate::business_settings::ReplicaSettings;
 use crate::config::{Config, ConfigProblem};
 use crate::driver::{self, Beginning, Control, Driver, DriverOptions, Handle, SnapshotPolicy};
 use crate::exchange;
@@ -75,12 +76,12 @@ pub async fn run(
     tokio::spawn(exchange::run(handle.clone(), dialer.clone(), shutdown.clone()));
     tokio::spawn(history::run(handle.clone(), dialer, config.feed_retention(), shutdown.clone()));
     tokio::spawn(time_zones::follow(handle.clone(), shutdown.clone()));
-    let limits = RefundLimits::with(&config.refund_limits)
-        .and_then(|limits| limits.with_daily(&config.daily_refund_limits))
+    let limits = ConfiguredRefundLimits::new(&config.refund_limits, &config.daily_refund_limits)
         .map_err(ConfigProblem::RefundLimits)?;
+    let settings = ReplicaSettings::new(taxes, config.taxes.rates.is_some(), limits);
     let reasons = stockmesh_service::reasons::ReturnReasons::with(&config.return_reasons);
     let reasons = reasons.map_err(ConfigProblem::ReturnReasons)?;
-    let context = grpc::Context::new(handle.clone(), security.clone(), shutdown, limits, reasons, (taxes, prices));
+    let context = grpc::Context::new(handle.clone(), security.clone(), shutdown, settings, reasons, prices);
     let context = context.map_err(Fault::Thread)?;
     tokio::spawn(grpc::report_acknowledgements(context.clone()));
     tokio::spawn(grpc::watch_nodes(context.clone()));

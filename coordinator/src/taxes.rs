@@ -1,6 +1,6 @@
 //! Applies the configured tax rates to orders. Taxes are calculated on request; taxes that a shop supplies are compared with the rates.
 //!
-//! Rates are read when the replica starts. The file has future rates as well, each with its first day.
+//! A file of rates is read when the replica starts. Without one, the replicated rates apply. Both have future rates as well, each with its first day.
 //!
 //! Must not know: sourcing.
 
@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use serde::Deserialize;
 use stockmesh_coordinator_core::{State, validate};
 use stockmesh_proto::common::v1::{Order, TaxLine, TaxRegime};
+use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::tax_rates::{TaxRate, TaxRates};
 use stockmesh_service::files::{self, FileError};
 use stockmesh_tables::{Columns, Row};
@@ -33,7 +34,7 @@ const NOTED_LEVEL: u32 = 4;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TaxSettings {
-    /// Table of tax rates. None: no taxes are worked out, and none compared.
+    /// Table of tax rates. None: the rates that `SetBusinessSettings` set, if any.
     #[serde(default)]
     pub rates: Option<PathBuf>,
     /// Treatment of orders whose taxes differ from the rates by more than a minor unit a line.
@@ -76,9 +77,18 @@ impl Taxes {
         !self.rates.is_empty()
     }
 
-    /// Whether an order's taxes must be calculated or compared. Most orders state their taxes, and need neither.
-    pub(crate) fn concern(&self, compute: bool) -> bool {
-        compute || (self.differences != Differences::Accept && !self.rates.is_empty())
+    /// Whether the taxes that orders state are compared with the rates.
+    pub(crate) fn compares(&self) -> bool {
+        self.differences != Differences::Accept
+    }
+
+    /// The same treatment of differences, with other rates.
+    pub(crate) fn with_rates(&self, rates: TaxRates) -> Self {
+        Self { rates, differences: self.differences }
+    }
+
+    pub(crate) fn table(&self) -> TaxRateTable {
+        TaxRateTable::from(&self.rates)
     }
 
     /// Calculates an order's taxes on request, and compares the stated taxes with the rates. Returns the difference to record with the order; empty:
@@ -94,7 +104,8 @@ impl Taxes {
         let known = state.order_totals(&order.order_id).is_some();
         if compute {
             let taxed = if self.rates.is_empty() {
-                let message = "this group has no tax rates: name a file of them in the settings of its replicas";
+                let message =
+                    "this group has no tax rates: a controller can set them, or an operator can name a file of them";
                 Err(Reject::new(Reason::InvalidValue, message).field("compute_taxes"))
             } else {
                 // With its taxes, an order may have a coupon above its price.

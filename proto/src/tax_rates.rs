@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use crate::common::v1 as wire;
+use crate::coordinator::v1::{TaxRateRow, TaxRateTable};
 use crate::prices::{set_taxes, tax_like_goods};
 
 /// A rate of one tax.
@@ -37,6 +38,47 @@ impl FromIterator<TaxRate> for TaxRates {
             all.0.entry(rate.country_code.clone()).or_default().push(rate);
         }
         all
+    }
+}
+
+/// For a row that was validated: its date is empty or readable.
+impl From<&TaxRateRow> for TaxRate {
+    fn from(row: &TaxRateRow) -> Self {
+        let jurisdiction = if row.jurisdiction.is_empty() { &row.country_code } else { &row.jurisdiction };
+        let regime = if row.regime() == wire::TaxRegime::SalesTax { row.regime() } else { wire::TaxRegime::Vat };
+        Self {
+            country_code: row.country_code.clone(),
+            postal_code: row.postal_code.clone(),
+            class: row.tax_class.clone(),
+            from: BusinessDate::parse(&row.from_date).unwrap_or(BusinessDate::from_days(0)),
+            tax: wire::TaxLine {
+                jurisdiction: jurisdiction.clone(),
+                regime: regime.into(),
+                rate_ppm: row.rate_ppm,
+                ..wire::TaxLine::default()
+            },
+        }
+    }
+}
+
+impl From<&TaxRateTable> for TaxRates {
+    fn from(table: &TaxRateTable) -> Self {
+        table.rows.iter().map(TaxRate::from).collect()
+    }
+}
+
+impl From<&TaxRates> for TaxRateTable {
+    fn from(rates: &TaxRates) -> Self {
+        let row = |rate: &TaxRate| TaxRateRow {
+            country_code: rate.country_code.clone(),
+            postal_code: rate.postal_code.clone(),
+            tax_class: rate.class.clone(),
+            from_date: if rate.from.days() == 0 { String::new() } else { rate.from.to_string() },
+            rate_ppm: rate.tax.rate_ppm,
+            jurisdiction: rate.tax.jurisdiction.clone(),
+            regime: rate.tax.regime,
+        };
+        Self { rows: rates.0.values().flatten().map(row).collect() }
     }
 }
 

@@ -18,6 +18,7 @@
 mod account;
 mod answer;
 mod apply;
+mod business_settings;
 mod codec;
 mod cold;
 mod cold_map;

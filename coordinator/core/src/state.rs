@@ -10,6 +10,7 @@ use stockmesh_types::{
     Epoch, FeedId, Group, Incarnation, LogTime, NodeId, Quantity, Reason, Reject, RequestId, StockKey,
 };
 
+use crate::business_settings::SettingsState;
 use crate::logged::KeyParts;
 use crate::network_data::NetworkState;
 use crate::piece::ColdStore;
@@ -41,6 +42,8 @@ pub struct State {
     pub(crate) network: NetworkState,
     /// Orders whose work is kept from nodes.
     pub(crate) holds: OrderHolds,
+    /// Tax rates and refund limits.
+    pub(crate) settings: SettingsState,
 }
 
 /// The position of one of our feeds.

@@ -10,6 +10,7 @@ mod amendments;
 mod availability;
 mod availability_stream;
 mod backup;
+mod business_settings;
 mod catalog;
 mod cluster;
 mod exceptions;
@@ -51,6 +52,7 @@ use stockmesh_proto::coordinator::v1::amendment_service_server::AmendmentService
 use stockmesh_proto::coordinator::v1::availability_service_server::AvailabilityServiceServer;
 use stockmesh_proto::coordinator::v1::availability_stream_service_server::AvailabilityStreamServiceServer;
 use stockmesh_proto::coordinator::v1::backup_service_server::BackupServiceServer;
+use stockmesh_proto::coordinator::v1::business_settings_service_server::BusinessSettingsServiceServer;
 use stockmesh_proto::coordinator::v1::catalog_service_server::CatalogServiceServer;
 use stockmesh_proto::coordinator::v1::cluster_service_server::ClusterServiceServer;
 use stockmesh_proto::coordinator::v1::exception_service_server::ExceptionServiceServer;
@@ -74,7 +76,7 @@ use stockmesh_proto::feed::v1::feed_service_server::FeedServiceServer;
 use stockmesh_proto::raft::v1::raft_service_server::RaftServiceServer;
 use stockmesh_proto::raft::v1::replica_service_server::ReplicaServiceServer;
 use stockmesh_proto::raft::v1::{Command, command};
-use stockmesh_service::access::{RefundLimits, Site, services_of};
+use stockmesh_service::access::{Site, services_of};
 use stockmesh_service::principal::{Credentials, from_uri};
 use stockmesh_service::status::{explain, not_leader, reason_of, to_status};
 use stockmesh_service::{Caller, Channels, Dialer, MAX_MESSAGE_BYTES, Security};
@@ -85,8 +87,9 @@ use tonic::service::Routes;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
+use crate::business_settings::{ReplicaSettings, SettingsInForce};
 use crate::driver::Handle;
-use crate::taxes::{AmendedTaxes, Taxes};
+use crate::taxes::AmendedTaxes;
 use crate::transport::MAX_RAFT_BYTES;
 
 pub use acknowledgements::report_acknowledgements;
@@ -133,9 +136,8 @@ pub struct Context {
     signing: tokio::sync::Mutex<()>,
     /// Turns true when the process goes down: streams end.
     shutdown: watch::Receiver<bool>,
-    refund_limits: RefundLimits,
+    settings: ReplicaSettings,
     return_reasons: stockmesh_service::reasons::ReturnReasons,
-    taxes: Taxes,
     prices: crate::prices::Prices,
     /// Held while a refund is checked and logged, in groups where `apply` does not check it.
     refunds: tokio::sync::Mutex<()>,
@@ -159,9 +161,9 @@ impl Context {
         handle: Handle,
         security: Security,
         shutdown: watch::Receiver<bool>,
-        refund_limits: RefundLimits,
+        settings: ReplicaSettings,
         return_reasons: stockmesh_service::reasons::ReturnReasons,
-        (taxes, prices): (Taxes, crate::prices::Prices),
+        prices: crate::prices::Prices,
     ) -> std::io::Result<Arc<Self>> {
         let channels = Channels::new(Dialer::new(security.clone()));
         let state = handle.state();
@@ -176,28 +178,35 @@ impl Context {
             sessions: sessions::Sessions::default(),
             signing: tokio::sync::Mutex::default(),
             shutdown,
-            refund_limits,
+            settings,
             return_reasons,
-            taxes,
             prices,
             refunds: tokio::sync::Mutex::default(),
         }))
     }
 
+    /// Tax rates and refund limits. It locks the state: don't call it while holding that lock.
+    fn in_force(&self) -> Arc<SettingsInForce> {
+        self.settings.in_force(&self.handle.state().read())
+    }
+
     /// Taxes an order according to the request and the settings. Returns the tax difference to record with the order; empty: none.
     fn tax(&self, order: &mut Order, compute: bool) -> Result<String, Reject> {
-        if !self.taxes.concern(compute) {
+        // Most orders state their taxes, and need no rates.
+        if !compute && !self.settings.compares_taxes() {
             return Ok(String::new());
         }
         let now_ms = jiff::Timestamp::now().as_millisecond();
-        self.taxes.judge(&self.handle.state().read(), order, compute, now_ms)
+        let state = self.handle.state().read();
+        self.settings.in_force(&state).taxes.judge(&state, order, compute, now_ms)
     }
 
     /// Effect of an amendment on the taxes of its order, as the order is now.
     async fn amended_taxes(&self, request: &AmendOrderRequest) -> Result<AmendedTaxes, Status> {
         self.linearize().await?;
         let now_ms = jiff::Timestamp::now().as_millisecond();
-        self.taxes.amend(&self.handle.state().read(), request, now_ms).map_err(|reject| to_status(&reject))
+        let state = self.handle.state().read();
+        self.settings.in_force(&state).taxes.amend(&state, request, now_ms).map_err(|reject| to_status(&reject))
     }
 
     /// An order's initial holds: the holds that the caller named, plus a price hold unless the desk signed the prices.
@@ -464,6 +473,10 @@ pub fn routes(context: &Arc<Context>) -> (Routes, Vec<&'static str>) {
             availability_stream::AvailabilityStreams::new(context.clone())
         ))
         .add_service(limited!(BackupServiceServer, backup::Backups(context.clone())))
+        .add_service(limited!(
+            BusinessSettingsServiceServer,
+            business_settings::BusinessSettingsHandlers(context.clone())
+        ))
         .add_service(limited!(ClusterServiceServer, cluster::Cluster(context.clone())))
         .add_service(limited!(MemberServiceServer, members::MemberHandlers(context.clone())))
         .add_service(limited!(ReplicaServiceServer, replica::Replicas(context.clone())))

@@ -27,7 +27,7 @@ impl Orders {
     /// The command of a cancellation. One that changes the taxes of the order's charges is an amendment, which has the same answer.
     async fn cancellation(&self, request: &CancelOrderRequest) -> Result<command::Kind, Status> {
         let (order_id, lines) = (request.order_id.clone(), request.lines.clone());
-        if !lines.is_empty() && self.taxes.has_rates() {
+        if !lines.is_empty() && self.in_force().taxes.has_rates() {
             let lowering = AmendOrderRequest { order_id: order_id.clone(), lower: lines.clone(), ..Default::default() };
             if let taxes @ Some(_) = self.amended_taxes(&lowering).await?.change {
                 return Ok(command::Kind::AmendOrder(AmendOrder {

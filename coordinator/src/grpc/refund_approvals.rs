@@ -48,7 +48,7 @@ impl Refunds {
             limit: if is_voucher {
                 None
             } else {
-                self.refund_limits.of(&asked.roles, message.with_return || message.cancelled)
+                self.in_force().refund_limits.of(&asked.roles, message.with_return || message.cancelled)
             },
             voucher_id: message.voucher_id.clone(),
             settled: message.settled,
@@ -84,7 +84,7 @@ impl Refunds {
         };
         let (refund_id, with_return) = (refund.refund_id.as_str(), refund.with_return);
         let large = LargeRefund { refund_id, amount: &amount, before_minor, with_return, waits: false };
-        Err(to_status(&self.refund_limits.needs_approval(&large, &asked.roles)))
+        Err(to_status(&self.in_force().refund_limits.needs_approval(&large, &asked.roles)))
     }
 
     /// The reject that tells the caller why a refund was not granted.
@@ -106,7 +106,7 @@ impl Refunds {
             with_return: (refund.with_return && !refund.goods_not_back) || refund.cancelled,
             waits: true,
         };
-        self.refund_limits.needs_approval(&large, &asked.roles)
+        self.in_force().refund_limits.needs_approval(&large, &asked.roles)
     }
 
     pub(super) async fn count(
@@ -126,7 +126,7 @@ impl Refunds {
             order_id: message.order_id.clone(),
             disbursement_id: message.disbursement_id.clone(),
             total_minor: message.total_minor,
-            limit: self.refund_limits.of(&asked.roles, false),
+            limit: self.in_force().refund_limits.of(&asked.roles, false),
         };
         // `apply` checks again. This check can name the roles that may pay, and is the only one below feature level 5.
         self.linearize().await?;
@@ -134,7 +134,7 @@ impl Refunds {
         if let Some((amount, before_minor)) = above.map_err(|reject| to_status(&reject))? {
             let refund_id = &format!("for order {}", message.order_id);
             let large = LargeRefund { refund_id, amount: &amount, before_minor, with_return: false, waits: false };
-            return Err(to_status(&self.refund_limits.needs_approval(&large, &asked.roles)));
+            return Err(to_status(&self.in_force().refund_limits.needs_approval(&large, &asked.roles)));
         }
         if !self.handle.state().read().counts_disbursements() {
             return Ok(Response::new(CountDisbursementResponse {}));
@@ -160,11 +160,11 @@ impl Refunds {
             return self.forward(&asked, message, forward).await;
         }
         self.linearize().await?;
-        let mut limit = None;
+        let (in_force, mut limit) = (self.in_force(), None);
         if let Ok(pending) = self.handle.state().read().pending_refund(&message.refund_id) {
             let people = pending.people.clone().unwrap_or_default();
             people.check_second(&asked.principal).map_err(|reject| to_status(&reject))?;
-            limit = self.refund_limits.of(&asked.roles, pending.with_return || pending.cancelled);
+            limit = in_force.refund_limits.of(&asked.roles, pending.with_return || pending.cancelled);
         }
         let decide = DecideRefund { refund_id: message.refund_id.clone(), reject: false, note: String::new(), limit };
         let command = command_of(&asked, &message.request_id, &message, command::Kind::DecideRefund(decide));

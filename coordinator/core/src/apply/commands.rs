@@ -82,6 +82,7 @@ commands! {
     CallBackTransfer            4               once    leaves  call_back_transfer
     AcceptDoubleDelivery        4               once    leaves  accept_double_delivery
     NoteSilence                 4               always  leaves  note_silence
+    SetBusinessSettings         5               once    leaves  set_business_settings
 }
 
 /// The first release would drop attributes.
@@ -345,6 +346,11 @@ answers! {
     }
     /// The network data has a new version.
     70 NetworkDataSet {
+        /// Version in force.
+        version: u64,
+    }
+    /// Tax rates or refund limits have a new version.
+    130 BusinessSettingsSet {
         /// Version in force.
         version: u64,
     }

@@ -48,6 +48,7 @@ impl Head {
             reservations: _,
             network: _,
             holds: _,
+            settings: _,
         } = state;
         let (orders, lines, allocations) = orders.counts();
         let [rights, works, substitutes, policies, velocities] = recovery.counts();

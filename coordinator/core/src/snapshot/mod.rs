@@ -11,6 +11,7 @@
 //!   network           tagged records of network data and planned shipments
 //!   offers            work that nodes declined for a day
 //!   holds             orders whose work is kept from nodes
+//!   settings          tax rates and refund limits, with their changes
 //!   tail              SHA-256 over all checksums before it
 //! ```
 //!
@@ -38,6 +39,7 @@ use self::head::Head;
 pub(crate) use self::head::first_release_head;
 pub use self::pieces::{Needed, SavedSnapshot};
 use crate::State;
+use crate::business_settings::SettingsRecord;
 use crate::codec::{Saved, Writer};
 use crate::network_data::NetworkDataRecord;
 use crate::records::{AllocationRecord, LineRecord, OrderRecord};
@@ -247,6 +249,7 @@ fn others(state: &State, refunds: Option<&Refunds>, ends: Cut) -> impl Iterator<
         .chain(cut_owned::<_, NetworkDataRecord>("network", state.network_data_records(), ends))
         .chain(cut_owned::<_, (i64, u32)>("offers", state.orders.offers().iter().map(|(at, ())| at), ends))
         .chain(cut_owned::<_, HoldRecord>("holds", state.hold_records(), ends))
+        .chain(cut_owned::<_, SettingsRecord>("settings", state.settings.records(), ends))
 }
 
 /// Records of one kind in chunks. A kind without records has no chunk.

@@ -9,6 +9,7 @@ use stockmesh_types::Quantity;
 use super::head::{Counts, Head};
 use super::{SNAPSHOT_VERSION, SnapshotChunk, SnapshotError};
 use crate::State;
+use crate::business_settings::SettingsRecord;
 use crate::codec::{Integers, Reader, Saved};
 use crate::network_data::NetworkDataRecord;
 use crate::piece::ColdStore;
@@ -139,7 +140,11 @@ impl State {
             Some(())
         })?;
         // After the shipments whose release they keep back.
-        chunks.section("holds", |record: HoldRecord| self.restore_hold(record))
+        chunks.section("holds", |record: HoldRecord| self.restore_hold(record))?;
+        chunks.section("settings", |record: SettingsRecord| {
+            self.settings.put(record);
+            Some(())
+        })
     }
 
     /// Recomputes the indices and queues that are not written, from all records.

@@ -4,6 +4,7 @@ mod accounts;
 mod amendments;
 mod audit;
 mod bounded;
+mod business_settings;
 mod cancellation;
 mod cold;
 mod counter_refunds;

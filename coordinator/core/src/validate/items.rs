@@ -18,7 +18,7 @@ const MAX_UNITS_PER_KIT: i64 = 10_000;
 const MAX_SHELF_LIFE_DAYS: u32 = 36_500;
 const MAX_VOLUME_CM3: i64 = 100_000_000;
 const MAX_AGE_YEARS: u32 = 99;
-const MAX_TAX_CLASS: usize = 32;
+pub(super) const MAX_TAX_CLASS: usize = 32;
 
 /// Checks the shape of a change of items: the number of items, and the request id unless it only validates. The items
 /// themselves are checked one by one: see [`crate::State::item_problems`].

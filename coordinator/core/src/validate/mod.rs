@@ -2,6 +2,7 @@
 //!
 //! They need no state; `apply` repeats the checks that safety needs. Must not know: the state, gRPC.
 
+mod business_settings;
 mod facts;
 mod holds;
 mod items;
@@ -10,6 +11,7 @@ mod orders;
 mod reservations;
 mod supply;
 
+pub use business_settings::set_business_settings;
 pub use facts::{MAX_CELLS, cut_batch, facts};
 pub(crate) use facts::{cells_of, writer};
 pub use holds::{approve_credit, approve_prices, hold_order, lift_hold, order_holds};

@@ -1,7 +1,7 @@
 //! Refund limits: a table of how much each role may refund on one order, and in one day, without a second person's approval.
 //!
-//! The table is a part of each service's settings, so that a node can apply it with its link cut. A change of the table is reviewed like any other
-//! change of settings. The defaults are the same number of minor units in every currency: 50.00 GBP, 5,000 JPY.
+//! Each service has its own copy of the table, so that a node can apply it with its link cut. The copy comes from the service's settings, or else
+//! from the group's. The defaults are the same number of minor units in every currency: 50.00 GBP, 5,000 JPY.
 //!
 //! Must not know: the refunds that were made. The services' cores add those up.
 
@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert::money_text;
+use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_types::{Currency, Reason, Reject, Role};
 
 /// Roles that may be the second person of a refund.
@@ -138,6 +139,29 @@ impl RefundLimits {
         Ok(Self { per_day: read_rows("daily_refund_limits", rows)?, ..self })
     }
 
+    /// The limits per order, defaults included.
+    #[must_use]
+    pub fn per_order_table(&self) -> api::RefundLimitTable {
+        let rows = self.per_order.iter().map(|((role, currency), limits)| api::RefundLimitRow {
+            role: role.word().to_owned(),
+            currency_code: currency.map(|currency| currency.to_string()).unwrap_or_default(),
+            kept_minor: limits.kept_minor,
+            returned_minor: limits.returned_minor,
+        });
+        api::RefundLimitTable { rows: rows.collect() }
+    }
+
+    /// The daily limits.
+    #[must_use]
+    pub fn daily_table(&self) -> api::DailyRefundLimitTable {
+        let rows = self.per_day.iter().map(|((role, currency), minor)| api::DailyRefundLimitRow {
+            role: role.word().to_owned(),
+            currency_code: currency.map(|currency| currency.to_string()).unwrap_or_default(),
+            minor: *minor,
+        });
+        api::DailyRefundLimitTable { rows: rows.collect() }
+    }
+
     /// The highest limits among these roles; `None`: no limit.
     #[must_use]
     pub fn of(&self, roles: &[Role], with_return: bool) -> Option<common::RefundLimit> {
@@ -200,6 +224,56 @@ impl RefundLimits {
         let message =
             format!("refund {refund_id} of {amount}{before} is above your limit: {exceeded}. {next}: {approvers}");
         Reject::new(Reason::RefundNeedsApproval, message)
+    }
+}
+
+/// The limits of a service's own settings. A list with a row there replaces the group's whole table of that kind.
+#[derive(Clone, Debug, Default)]
+pub struct ConfiguredRefundLimits {
+    limits: RefundLimits,
+    has_per_order: bool,
+}
+
+impl ConfiguredRefundLimits {
+    /// Reads `[[refund_limits]]` and `[[daily_refund_limits]]`.
+    ///
+    /// # Errors
+    /// [`Reason::InvalidValue`], naming the row.
+    pub fn new(per_order: &[RefundLimitRow], daily: &[DailyRefundLimitRow]) -> Result<Self, Reject> {
+        Ok(Self { limits: RefundLimits::with(per_order)?.with_daily(daily)?, has_per_order: !per_order.is_empty() })
+    }
+
+    /// Whether the settings have limits per order.
+    #[must_use]
+    pub fn has_per_order(&self) -> bool {
+        self.has_per_order
+    }
+
+    /// Whether the settings have daily limits.
+    #[must_use]
+    pub fn has_daily(&self) -> bool {
+        !self.limits.per_day.is_empty()
+    }
+
+    /// The limits in force, given the group's tables. A row whose role this release does not know applies to nobody here.
+    #[must_use]
+    pub fn in_force(&self, group: &api::BusinessSettings) -> RefundLimits {
+        let key = |role: &str, code: &str| {
+            let currency = if code.is_empty() { None } else { Some(Currency::new(code).ok()?) };
+            Some((Role::from_word(role)?, currency))
+        };
+        let mut limits = self.limits.clone();
+        if let Some(table) = group.refund_limits.as_ref().filter(|_| !self.has_per_order) {
+            limits.per_order.extend(table.rows.iter().filter_map(|row| {
+                let amounts = Limits { kept_minor: row.kept_minor, returned_minor: row.returned_minor };
+                Some((key(&row.role, &row.currency_code)?, amounts))
+            }));
+        }
+        if let Some(table) = group.daily_refund_limits.as_ref().filter(|_| !self.has_daily()) {
+            let rows = table.rows.iter().filter_map(|row| Some((key(&row.role, &row.currency_code)?, row.minor)));
+            limits.per_day.extend(rows);
+        }
+        limits
     }
 }
 
@@ -272,6 +346,21 @@ mod tests {
         let message = limits.needs_approval(&small, &[Role::Associate]).message;
         assert!(message.contains("70.00 GBP in one day"), "{message}");
         assert_eq!(limits.with_daily(&[row("associate", -1)]).unwrap_err().field, "daily_refund_limits[0]");
+    }
+
+    #[test]
+    fn each_list_of_the_settings_wins_over_the_groups_table_of_its_kind() {
+        let own = [DailyRefundLimitRow { role: "associate".into(), currency: None, minor: 1 }];
+        let set =
+            limits("[[refund_limits]]\nrole = \"associate\"\ncurrency = \"JPY\"\nkept_minor = 2\nreturned_minor = 3\n");
+        let set = set.unwrap().with_daily(&[DailyRefundLimitRow { minor: 4, ..own[0].clone() }]).unwrap();
+        let group = api::BusinessSettings {
+            tax_rates: None,
+            refund_limits: Some(set.per_order_table()),
+            daily_refund_limits: Some(set.daily_table()),
+        };
+        assert_eq!(ConfiguredRefundLimits::default().in_force(&group), set);
+        assert_eq!(ConfiguredRefundLimits::new(&[], &own).unwrap().in_force(&group), set.with_daily(&own).unwrap());
     }
 
     #[test]
