@@ -13,11 +13,12 @@
 //!
 //! Reading order: [`config`], [`store`], [`engine`], [`writer`], [`actor`], [`tail`], [`links`], [`recovery`],
 //! [`ended_epoch`], [`reporting`], [`backup`], [`calendar`], [`recipients`], [`badges`], [`decisions`], [`prices`], [`polling`],
-//! [`side_file`], [`pick_list`], [`grpc`], [`floor`], [`serve`], [`cli`].
+//! [`business_settings`], [`side_file`], [`pick_list`], [`grpc`], [`floor`], [`serve`], [`cli`].
 
 pub mod actor;
 pub mod backup;
 pub mod badges;
+pub mod business_settings;
 pub mod calendar;
 pub mod carrier;
 pub mod cli;

@@ -1,4 +1,4 @@
-//! Polls the desk every few seconds for data that a node keeps outside its feed: badges, prices.
+//! Polls the desk or the coordinator every few seconds for data that a node keeps outside its feed: badges, prices, tax rates.
 //!
 //! Must not know: the content of the requests, or how the answers are kept.
 
@@ -11,7 +11,7 @@ use tokio::sync::watch;
 /// Polling interval. While the link is up, a revoked badge or an old price stays valid for at most this long.
 const PERIOD: Duration = Duration::from_secs(5);
 
-/// Polls until shutdown. The inner error of `ask` comes from the desk; the node then keeps using its current `data`.
+/// Polls until shutdown. The inner error of `ask` comes from the peer; the node then keeps using its current `data`.
 pub async fn poll<E: Display, Asked: Future<Output = Result<Result<(), String>, E>>>(
     node: &NodeId,
     data: &str,
@@ -36,11 +36,11 @@ async fn poll_every<E: Display, Asked: Future<Output = Result<Result<(), String>
                 Ok(Err(error)) => {
                     // Once for each silence.
                     if answers {
-                        tracing::info!(%node, data, error, "the desk does not answer: the node goes on with the data that it has");
+                        tracing::info!(%node, data, error, "the source of the data does not answer: the node goes on with what it has");
                     }
                     answers = false;
                 }
-                Err(error) => tracing::warn!(%node, data, %error, "data of the desk are not fetched"),
+                Err(error) => tracing::warn!(%node, data, %error, "fetched data are not stored"),
             }
             tokio::time::sleep(period).await;
         }

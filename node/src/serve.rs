@@ -14,7 +14,7 @@ use anyhow::{Context as _, anyhow};
 use stockmesh_node_core::Identity;
 use stockmesh_proto::node::v1::RecoveryStage;
 use stockmesh_service::access::provider::TokenCheck;
-use stockmesh_service::access::{RefundLimits, services_of};
+use stockmesh_service::access::{ConfiguredRefundLimits, services_of};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::link::{HelloInfo, LinkState, run_push};
 use stockmesh_service::metrics::Monitoring;
@@ -28,6 +28,7 @@ use crate::actor::{self, NodeHandle};
 use crate::backup::folder::Folder;
 use crate::backup::rewrite::enlarge_segments;
 use crate::badges::{self, Badges};
+use crate::business_settings::GroupSettings;
 use crate::calendar;
 use crate::config::{Config, NodeSettings};
 use crate::decisions::{self, Decisions};
@@ -105,6 +106,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
     let arbiters: Vec<_> = (0..threads).map(|_| actix::Arbiter::new()).collect();
     let (stop, stopping) = watch::channel(false);
     let mut links = JoinSet::new();
+    let group = group_settings(&config, &security, &stopping, &mut links)?;
     let mut hosted = BTreeMap::new();
     let mut stores = Vec::new();
     for (n, settings) in config.nodes.iter().enumerate() {
@@ -133,7 +135,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
         stores.push(started.thread);
         let recipients = recipients_of(&config, settings, &started.node, &security, &stopping, &mut links)?;
         let badges = badges_of(&config, settings, &security, &stopping, &mut links)?;
-        let prices = prices_of(&config, settings, &security, &stopping, &mut links)?;
+        let prices = prices_of(&config, settings, &group, &security, &stopping, &mut links)?;
         let place = StorePlace {
             dir: Folder::new(&config.data_dir, &settings.id).store,
             peers: self::peers(&config),
@@ -146,9 +148,8 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
     }
     let address = listener.local_addr().context("the listener has no address")?;
     tracing::info!(%address, nodes = hosted.len(), "serving");
-    let limits = RefundLimits::with(&config.refund_limits)?.with_daily(&config.daily_refund_limits)?;
     let reasons = stockmesh_service::reasons::ReturnReasons::with(&config.return_reasons)?;
-    let api = NodeApi::new(hosted, security.clone()).with_refund_limits(limits).with_return_reasons(reasons);
+    let api = NodeApi::new(hosted, security.clone()).with_settings(group).with_return_reasons(reasons);
     let tokens = TokenCheck::of(config.identity_provider.as_ref())?;
     for settings in &config.nodes {
         take_decisions(&config, &settings.id, &api, tokens.clone(), &security, &stopping, &mut links)?;
@@ -168,6 +169,22 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
     serve(options, listener, routes, &services_of(&[grpc::PACKAGE]), shutdown_signal()).await?;
     shut_down(stop, links, arbiters, stores).await;
     Ok(())
+}
+
+/// Opens the group's tax rates and refund limits, and starts fetching them from the coordinator.
+fn group_settings(
+    config: &Config,
+    security: &Security,
+    stopping: &watch::Receiver<bool>,
+    links: &mut JoinSet<()>,
+) -> anyhow::Result<GroupSettings> {
+    let limits = ConfiguredRefundLimits::new(&config.refund_limits, &config.daily_refund_limits)?;
+    let group = GroupSettings::open(&config.data_dir, limits).context("the file of tax rates and refund limits")?;
+    if let Some(first) = config.nodes.first().filter(|_| !config.coordinator.is_empty()) {
+        let coordinator = Cluster::new(Dialer::new(security.clone()), config.coordinator.clone(), ASK_DESK);
+        links.spawn(group.clone().follow(first.id.clone(), coordinator, stopping.clone()));
+    }
+    Ok(group)
 }
 
 /// Opens the recipients of a node's orders, and starts fetching them from the desk. A node without a desk keeps none.
@@ -217,6 +234,7 @@ fn badges_of(
 fn prices_of(
     config: &Config,
     settings: &NodeSettings,
+    group: &GroupSettings,
     security: &Security,
     stopping: &watch::Receiver<bool>,
     links: &mut JoinSet<()>,
@@ -230,6 +248,8 @@ fn prices_of(
         currency: Currency::entered(&counter.currency)?,
         tax_jurisdiction: counter.tax_jurisdiction.clone(),
         tax_ppm: counter.tax_ppm,
+        postal_code: counter.postal_code.clone(),
+        group: group.clone(),
     };
     let prices = SitePrices::open(&Folder::new(&config.data_dir, &settings.id).prices, terms)?;
     let desk = Cluster::new(Dialer::new(security.clone()), config.desk.clone(), ASK_DESK);

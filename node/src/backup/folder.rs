@@ -9,6 +9,7 @@
 //! | `NODE.badges` | badges and PINs of its people, as hashes: not part of any backup, the desk has them |
 //! | `NODE.prices` | prices of its counter: not part of any backup, the desk has them |
 //! | `NODE.decisions` | decisions of the office on their way: not part of any backup |
+//! | `business.settings` | tax rates and refund limits of all nodes: not part of any backup, the coordinator has them |
 //! | `NODE.restoring` | a store that a restore is making |
 //! | `NODE.compacting` | a copy of the store that is being made to replace it |
 //! | `NODE.before` | the store that the copy replaces |

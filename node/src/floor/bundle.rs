@@ -18,11 +18,12 @@ use super::jobs::{Job, JobMoney, codes_of, counter, goods, key_text, out, unique
 use super::page::{Head, page, refused};
 use super::parcels::desk_has_carrier;
 use super::people::Person;
+use super::prices::DayList;
 use super::texts::Texts;
 use super::waiting::{OpenOrder, Stage, look};
 use super::{Floor, handheld, json_answer, lists, query};
 use crate::engine::handhelds::last_step;
-use crate::prices::CounterPrice;
+use crate::prices::tax_class;
 use crate::writer::View;
 
 /// Most orders whose jobs a handheld caches: more than one person handles in a shift.
@@ -71,10 +72,11 @@ struct Bundle {
     taken: u64,
 }
 
-fn known(view: &View<'_>, key: &StockKey, prices: &BTreeMap<String, CounterPrice>) -> Known {
+fn known(view: &View<'_>, key: &StockKey, prices: &DayList) -> Known {
     let item = view.state.item(&key.item);
     let name = item.map(|item| item.description.clone()).filter(|name| !name.is_empty());
-    let price = prices.get(key.item.as_str());
+    let listed = prices.of(&key.item, tax_class(view.state, &key.item)).ok();
+    let price = listed.as_ref();
     let taxes = price.filter(|price| !price.taxes_inside).map(|price| price.taxes.as_slice()).unwrap_or_default();
     Known {
         name: name.unwrap_or_else(|| key.item.to_string()),

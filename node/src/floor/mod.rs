@@ -198,6 +198,11 @@ impl Floor {
         self.hosted(node)?.node.read(|view| Ok(view.state.date_of(view.now))).await
     }
 
+    /// Tax class of an item at a site.
+    pub(crate) async fn tax_class(&self, node: &NodeId, item: stockmesh_types::ItemId) -> Result<String, Reject> {
+        self.hosted(node)?.node.read(move |view| Ok(crate::prices::tax_class(view.state, &item).to_owned())).await
+    }
+
     /// The node's methods, for one request of a person.
     #[must_use]
     pub fn inside(&self, person: &Person, step: Option<crate::engine::handhelds::Step>) -> Inside {

@@ -25,6 +25,26 @@ pub struct Prices {
     desk: SitePrices,
 }
 
+/// The prices of one day.
+#[derive(Clone, Debug)]
+pub struct DayList {
+    prices: DayPrices,
+    desk: SitePrices,
+    day: BusinessDate,
+}
+
+impl DayList {
+    /// Price of an item of a tax class, with its taxes.
+    ///
+    /// # Errors
+    /// [`Reason::NoPrice`].
+    pub fn of(&self, item: &ItemId, class: &str) -> Result<CounterPrice, Reject> {
+        let missing = || Reject::new(Reason::NoPrice, format!("{item} has no price: ask a manager"));
+        let price = self.prices.get(item.as_str()).cloned().ok_or_else(missing)?;
+        self.desk.taxed(price, item.as_str(), class, self.day)
+    }
+}
+
 #[derive(Debug)]
 struct Kept {
     path: PathBuf,
@@ -95,7 +115,11 @@ impl Prices {
     }
 
     /// The prices for a day. If the table can't be read, the previous table stays in use.
-    pub async fn list(&self, day: BusinessDate) -> DayPrices {
+    pub async fn list(&self, day: BusinessDate) -> DayList {
+        DayList { prices: self.of_day(day).await, desk: self.desk.clone(), day }
+    }
+
+    async fn of_day(&self, day: BusinessDate) -> DayPrices {
         let Some(kept) = self.table.clone() else { return self.desk.of_day(day) };
         let looked = tokio::task::spawn_blocking(move || {
             let now = written(&kept.path);
@@ -112,14 +136,13 @@ impl Prices {
         looked.await.unwrap_or_default()
     }
 
-    /// Price of an item on a day.
+    /// Price of an item of a tax class on a day.
     ///
     /// # Errors
     /// [`Reason::NoPrice`].
-    pub async fn of(&self, item: &ItemId, day: BusinessDate) -> Result<CounterPrice, Reject> {
+    pub async fn of(&self, item: &ItemId, class: &str, day: BusinessDate) -> Result<CounterPrice, Reject> {
         self.currency()?;
-        let missing = || Reject::new(Reason::NoPrice, format!("{item} has no price: ask a manager"));
-        self.list(day).await.get(item.as_str()).cloned().ok_or_else(missing)
+        self.list(day).await.of(item, class)
     }
 }
 
@@ -138,6 +161,7 @@ mod tests {
             tax_included: true,
             channel: "store".into(),
             tax_ppm: None,
+            postal_code: String::new(),
             card_terminal: None,
             drawers: Vec::new(),
         };
@@ -145,7 +169,7 @@ mod tests {
         let prices = Prices::new(Some(&settings)).unwrap();
         let day = BusinessDate::from_days(20_000);
         let of = async |item: &str| {
-            let price = prices.of(&ItemId::new(item).unwrap(), day).await;
+            let price = prices.of(&ItemId::new(item).unwrap(), "", day).await;
             price.map(|price| (price.each_minor(3), price.taxes[0].rate_ppm))
         };
         assert_eq!((of("MUG").await, of("TEA").await), (Ok((895, 200_000)), Ok((650, 0))));
@@ -161,6 +185,9 @@ mod tests {
         assert_eq!(of("MUG").await, Ok((995, 200_000)));
         later("no table", 10);
         assert_eq!(of("MUG").await, Ok((995, 200_000)));
-        assert_eq!(Prices::default().of(&ItemId::new("MUG").unwrap(), day).await.unwrap_err().reason, Reason::NoPrice);
+        assert_eq!(
+            Prices::default().of(&ItemId::new("MUG").unwrap(), "", day).await.unwrap_err().reason,
+            Reason::NoPrice
+        );
     }
 }

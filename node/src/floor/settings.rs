@@ -52,9 +52,12 @@ pub struct CounterSettings {
     /// Sales channel whose prices in the desk's list apply.
     #[serde(default = "store")]
     pub channel: String,
-    /// Tax rate for goods whose price in the desk's list names no rate, parts per million.
+    /// Tax rate for goods whose price in the desk's list names no rate, parts per million. None: the group's tax rates.
     #[serde(default)]
     pub tax_ppm: Option<u32>,
+    /// Postal code of the counter, for the group's tax rates that apply to a part of the country.
+    #[serde(default)]
+    pub postal_code: String,
     /// The table's prices include tax (VAT). Otherwise tax is added (sales tax).
     #[serde(default = "yes")]
     pub tax_included: bool,

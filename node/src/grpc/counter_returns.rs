@@ -48,7 +48,7 @@ impl NodeApi {
                 Command::AllowAtCounter(kept) => &mut kept.terms,
                 _ => return,
             };
-            terms.limit = self.refund_limits.of(&roles, is_proven);
+            terms.limit = self.refund_limits().of(&roles, is_proven);
             terms.fee_ppm = reason.fee_ppm;
         };
         let asked = self.ask_sale_node(&request).await;
@@ -69,7 +69,7 @@ impl NodeApi {
         let roles = self.roles(&request, &request.get_ref().node)?;
         let given = |command: &mut Command| {
             if let Command::VoidSale(void) = command {
-                void.terms.limit = self.refund_limits.of(&roles, true);
+                void.terms.limit = self.refund_limits().of(&roles, true);
                 void.terms.has_happened = roles.contains(&Role::PointOfSale);
             }
         };
@@ -156,7 +156,7 @@ impl NodeApi {
             () => "returned goods",
         };
         let sum_minor = refunded_before_minor.saturating_add(*amount_minor);
-        let limit = self.refund_limits.of(roles, is_proven);
+        let limit = self.refund_limits().of(roles, is_proven);
         let shown = |limit: &RefundLimit| money_text(limit.minor_in(currency_code), currency_code);
         let unpriced = "nobody sold them here lately";
         let why = match limit.as_ref().map(|limit| (limit, limit.day.as_deref())) {
@@ -171,7 +171,7 @@ impl NodeApi {
             "{} for {goods} needs a second person: {why}. Nothing is booked yet, so keep goods and money apart. Have {} run: refund approve \
              {refund_id}",
             money_text(*amount_minor, currency_code),
-            self.refund_limits.approvers(sum_minor, currency_code, is_proven),
+            self.refund_limits().approvers(sum_minor, currency_code, is_proven),
         );
         Reject::new(Reason::RefundNeedsApproval, message).field("refund")
     }

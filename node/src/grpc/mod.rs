@@ -53,6 +53,7 @@ use tonic::{Extensions, Request, Response, Status};
 
 use crate::actor::{By, NodeHandle};
 use crate::backup::folder::bytes_of;
+use crate::business_settings::GroupSettings;
 use crate::engine::handhelds::Step;
 use crate::prices::SitePrices;
 use crate::recipients::Recipients;
@@ -130,7 +131,7 @@ impl StorePlace {
 pub struct NodeApi {
     nodes: Arc<BTreeMap<NodeId, Hosted>>,
     security: Security,
-    refund_limits: Arc<RefundLimits>,
+    settings: GroupSettings,
     return_reasons: Arc<ReturnReasons>,
 }
 
@@ -240,13 +241,13 @@ impl NodeApi {
     /// Creates the API for the nodes of a process.
     #[must_use]
     pub fn new(nodes: BTreeMap<NodeId, Hosted>, security: Security) -> Self {
-        Self { nodes: Arc::new(nodes), security, refund_limits: Arc::default(), return_reasons: Arc::default() }
+        Self { nodes: Arc::new(nodes), security, settings: GroupSettings::default(), return_reasons: Arc::default() }
     }
 
     /// Replaces the default refund limits.
     #[must_use]
-    pub fn with_refund_limits(self, limits: RefundLimits) -> Self {
-        Self { refund_limits: Arc::new(limits), ..self }
+    pub fn with_settings(self, settings: GroupSettings) -> Self {
+        Self { settings, ..self }
     }
 
     /// Replaces the default reasons for returns and refunds.
@@ -257,8 +258,8 @@ impl NodeApi {
 
     /// Limits of refunds by role.
     #[must_use]
-    pub fn refund_limits(&self) -> &RefundLimits {
-        &self.refund_limits
+    pub fn refund_limits(&self) -> Arc<RefundLimits> {
+        self.settings.refund_limits()
     }
 
     /// Reasons of returns and refunds.

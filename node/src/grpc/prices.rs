@@ -2,6 +2,8 @@
 //!
 //! Must not know: how prices reach the node.
 
+use std::collections::BTreeMap;
+
 use stockmesh_node_core::{Answer, DocumentKind};
 use stockmesh_proto::convert;
 use stockmesh_proto::desk::v1::PriceOverride;
@@ -11,12 +13,12 @@ use stockmesh_proto::node::v1::{
 };
 use stockmesh_service::status::to_status;
 use stockmesh_types::quantity::positive;
-use stockmesh_types::{LogTime, OrderId};
+use stockmesh_types::{ItemId, LogTime, OrderId};
 use tonic::{Request, Status};
 
 use super::parse_outbound::MAX_TIME_MS;
 use super::{Change, NodeApi, parse};
-use crate::prices::{Agreed, Sale, SitePrices};
+use crate::prices::{Agreed, Sale, SitePrices, tax_class};
 use crate::writer::View;
 
 /// A sale as it was entered.
@@ -76,14 +78,20 @@ impl NodeApi {
     pub(super) async fn price(&self, request: &Request<PriceSaleRequest>) -> Result<PriceSaleResponse, Status> {
         let PriceSaleRequest { node, lines } = request.get_ref();
         let (hosted, ..) = self.admit(request, node).map_err(|reject| to_status(&reject))?;
-        let day = self.look(request, node, |view| Ok(view.state.date_of(view.now))).await?;
+        let items: Vec<ItemId> =
+            lines.iter().filter_map(|line| ItemId::new(&line.stock_key.as_ref()?.item).ok()).collect();
+        let look = move |view: &View<'_>| {
+            let classes = items.iter().map(|item| (item.to_string(), tax_class(view.state, item).to_owned()));
+            Ok((view.state.date_of(view.now), classes.collect::<BTreeMap<_, _>>()))
+        };
+        let (day, classes) = self.look(request, node, look).await?;
         let checked = parse::lines(lines, |line, at| {
             positive(line.quantity, &format!("{at}.quantity"))?;
             convert::stock_key(&line.stock_key, &format!("{at}.stock_key"))
         });
         let priced = checked.and_then(|_| {
             let currency_code = hosted.prices.currency()?.code().to_owned();
-            Ok(PriceSaleResponse { currency_code, lines: hosted.prices.price(lines, day)? })
+            Ok(PriceSaleResponse { currency_code, lines: hosted.prices.price(lines, &classes, day)? })
         });
         priced.map_err(|reject| to_status(&reject))
     }

@@ -33,7 +33,7 @@ impl NodeApi {
             self.return_reason(&request, ("reason_code", &body.reason_code), !body.return_id.is_empty()).await?;
         let given = |command: &mut Command| {
             if let Command::RequestRefund(refund) = command {
-                refund.limit = self.refund_limits.of(&roles, refund.return_id.is_some());
+                refund.limit = self.refund_limits().of(&roles, refund.return_id.is_some());
                 refund.fee_ppm = if refund.return_id.is_some() { reason.fee_ppm } else { 0 };
             }
         };
@@ -57,7 +57,7 @@ impl NodeApi {
             with_return: !refund.return_id.is_empty(),
             waits: true,
         };
-        to_status(&self.refund_limits.needs_approval(&large, roles))
+        to_status(&self.refund_limits().needs_approval(&large, roles))
     }
 
     pub(super) async fn approve(
@@ -67,8 +67,8 @@ impl NodeApi {
         let roles = self.roles(&request, &request.get_ref().node)?;
         let given = |command: &mut Command| {
             if let Command::ApproveRefund(refund) = command {
-                refund.kept_limit = self.refund_limits.of(&roles, false);
-                refund.returned_limit = self.refund_limits.of(&roles, true);
+                refund.kept_limit = self.refund_limits().of(&roles, false);
+                refund.returned_limit = self.refund_limits().of(&roles, true);
             }
         };
         match self.change_with(&request, given).await? {

@@ -11,6 +11,7 @@
 
 mod fetch;
 mod file;
+mod tax;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -25,6 +26,9 @@ use stockmesh_types::{BusinessDate, Currency, Principal, Reason, Reject};
 
 pub use fetch::{Fetching, follow};
 use file::File;
+pub use tax::tax_class;
+
+use crate::business_settings::GroupSettings;
 
 /// An error of the price file.
 #[derive(Debug, thiserror::Error)]
@@ -51,6 +55,10 @@ pub struct CounterTerms {
     pub tax_jurisdiction: String,
     /// Tax rate for prices that name no rate, parts per million.
     pub tax_ppm: Option<u32>,
+    /// Postal code of the counter; may be empty.
+    pub postal_code: String,
+    /// Source of tax rates where neither the price nor `tax_ppm` gives one.
+    pub group: GroupSettings,
 }
 
 /// Price of an item at the counter.
@@ -84,7 +92,7 @@ impl CounterPrice {
     }
 }
 
-/// Prices of a day, by item.
+/// Prices of a day, by item. Those that name no tax rate have no taxes yet: see [`SitePrices::taxed`].
 pub type DayPrices = Arc<BTreeMap<String, CounterPrice>>;
 
 /// The list as it is now.
@@ -116,22 +124,15 @@ impl Kept {
         Market { channel: &self.terms.channel, currency: self.terms.currency, day }
     }
 
-    fn counter_price(&self, price: &Price) -> Result<CounterPrice, Reject> {
-        let rate_ppm = price.tax_ppm.or(self.terms.tax_ppm).ok_or_else(|| {
-            let message = format!(
-                "the price of {} has no tax rate: set it with the price, or `tax_ppm` for this counter",
-                price.item
-            );
-            Reject::new(Reason::NoPrice, message)
-        })?;
+    fn counter_price(&self, price: &Price) -> CounterPrice {
         let regime = if price.taxes_inside { TaxRegime::Vat } else { TaxRegime::SalesTax };
         let jurisdiction = self.terms.tax_jurisdiction.clone();
-        let tax = TaxLine { jurisdiction, regime: regime.into(), rate_ppm, ..TaxLine::default() };
-        Ok(CounterPrice {
+        let tax = |rate_ppm| TaxLine { jurisdiction, regime: regime.into(), rate_ppm, ..TaxLine::default() };
+        CounterPrice {
             steps: price.steps.iter().map(|step| (step.from_quantity, step.each_minor)).collect(),
-            taxes: vec![tax],
+            taxes: price.tax_ppm.or(self.terms.tax_ppm).map(tax).into_iter().collect(),
             taxes_inside: price.taxes_inside,
-        })
+        }
     }
 
     fn of_day(&self, day: BusinessDate) -> DayPrices {
@@ -148,9 +149,8 @@ impl Kept {
             if prices.contains_key(item) {
                 continue;
             }
-            let charged = listed.list.charged(item, &self.market(day));
-            if let Some(price) = charged.and_then(|charged| self.counter_price(&charged).ok()) {
-                prices.insert(item.clone(), price);
+            if let Some(charged) = listed.list.charged(item, &self.market(day)) {
+                prices.insert(item.clone(), self.counter_price(&charged));
             }
         }
         let prices = Arc::new(prices);
@@ -219,27 +219,32 @@ impl SitePrices {
         self.0.as_ref().map(|kept| kept.of_day(day)).unwrap_or_default()
     }
 
-    /// Price of an item on a day.
+    /// Price of an item of a tax class on a day.
     ///
     /// # Errors
     /// [`Reason::NoPrice`].
-    pub fn of(&self, item: &str, day: BusinessDate) -> Result<CounterPrice, Reject> {
+    pub fn of(&self, item: &str, class: &str, day: BusinessDate) -> Result<CounterPrice, Reject> {
         let kept = self.0.as_ref().ok_or_else(none)?;
         let listed = kept.listed();
         let missing = || Reject::new(Reason::NoPrice, format!("{item} has no price: ask a manager"));
         let charged = listed.list.charged(item, &kept.market(day)).ok_or_else(missing)?;
-        kept.counter_price(&charged)
+        self.taxed(kept.counter_price(&charged), item, class, day)
     }
 
-    /// Prices goods. All units of an item count together towards its quantity price.
+    /// Prices goods. All units of an item count together towards its quantity price. `classes` has the tax classes of the items.
     ///
     /// # Errors
     /// [`Reason::NoPrice`], with the line.
-    pub fn price(&self, lines: &[CounterSaleLine], day: BusinessDate) -> Result<Vec<CounterSaleLine>, Reject> {
+    pub fn price(
+        &self,
+        lines: &[CounterSaleLine],
+        classes: &BTreeMap<String, String>,
+        day: BusinessDate,
+    ) -> Result<Vec<CounterSaleLine>, Reject> {
         let item = |line: &CounterSaleLine| line.stock_key.as_ref().map(|key| key.item.clone()).unwrap_or_default();
         let price = |line: &CounterSaleLine| {
             let of = item(line);
-            let listed = self.of(&of, day)?;
+            let listed = self.of(&of, classes.get(&of).map_or("", String::as_str), day)?;
             let together = lines.iter().filter(|other| item(other) == of).map(|other| other.quantity);
             let each_minor = listed.each_minor(together.fold(0, i64::saturating_add));
             Ok(CounterSaleLine { price: Some(listed.line(line.quantity, each_minor)?), ..line.clone() })
@@ -319,7 +324,8 @@ mod tests {
 
     fn terms(tax_ppm: Option<u32>) -> CounterTerms {
         let currency = Currency::new("GBP").unwrap();
-        CounterTerms { channel: "store".into(), currency, tax_jurisdiction: "GB".into(), tax_ppm }
+        let (postal_code, group) = (String::new(), GroupSettings::default());
+        CounterTerms { channel: "store".into(), currency, tax_jurisdiction: "GB".into(), tax_ppm, postal_code, group }
     }
 
     fn price(item: &str, steps: &[(i64, i64)]) -> wire::Price {
@@ -351,7 +357,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let day = BusinessDate::parse("2026-12-24").unwrap();
         let prices = opened(dir.path(), Some(200_000));
-        assert_eq!(prices.of("MUG", day).unwrap_err().reason, Reason::NoPrice);
+        assert_eq!(prices.of("MUG", "", day).unwrap_err().reason, Reason::NoPrice);
         let fetched = Fetched {
             start_over: true,
             prices: vec![price("MUG", &[(1, 999), (10, 900)])],
@@ -363,14 +369,14 @@ mod tests {
         drop(prices);
 
         let prices = opened(dir.path(), Some(200_000));
-        let sold = prices.price(&[line("MUG", 4, None), line("MUG", 6, None)], day).unwrap();
+        let sold = prices.price(&[line("MUG", 4, None), line("MUG", 6, None)], &BTreeMap::new(), day).unwrap();
         let paid = |line: &CounterSaleLine| {
             let price = line.price.as_ref().unwrap();
             (price.sales_minor, price.taxes[0].tax_minor)
         };
         assert_eq!([paid(&sold[0]), paid(&sold[1])], [(3_000, 600), (4_500, 900)], "ten mugs are cheaper");
         assert_eq!(prices.of_day(day)["MUG"].each_minor(1), 999);
-        assert_eq!(prices.price(&[line("POT", 1, None)], day).unwrap_err().field, "lines[0]");
+        assert_eq!(prices.price(&[line("POT", 1, None)], &BTreeMap::new(), day).unwrap_err().field, "lines[0]");
 
         let sale = |reason, lines| Sale {
             sale_id: "t-1",
@@ -404,7 +410,7 @@ mod tests {
         assert!(prices.waiting().await.unwrap().is_empty() && !prices.of_day(day).is_empty());
 
         // Another rate is no guess of ours.
-        assert_eq!(opened(dir.path(), None).of("MUG", day).unwrap_err().reason, Reason::NoPrice);
+        assert_eq!(opened(dir.path(), None).of("MUG", "", day).unwrap_err().reason, Reason::NoPrice);
     }
 
     #[tokio::test]
@@ -416,7 +422,7 @@ mod tests {
         let list = vec![price("VASE", &[(1, 1_400), (6, 900)]), offer];
         prices.take(Fetched { start_over: true, prices: list, ..Fetched::default() }).await.unwrap();
         assert_eq!(prices.of_day(day)["VASE"].steps, [(1, 1_200), (6, 900)]);
-        let lines = prices.price(&[line("VASE", 6, None)], day).unwrap();
+        let lines = prices.price(&[line("VASE", 6, None)], &BTreeMap::new(), day).unwrap();
         assert_eq!(lines[0].price.as_ref().unwrap().sales_minor, 5_400);
         let (sale_id, currency_code, by) = ("t-1", "GBP", "user/ann");
         let sale = Sale { sale_id, lines: &lines, currency_code, reason: "", by, agreed_by: "", time_ms: 5, day };

@@ -15,7 +15,7 @@ use crate::world::{NODES, STORE_RESERVE, World, eventually, price, web_order};
 const MUG: &str = "MUG-1";
 
 /// A network that enforces its price list, with a counter in its store.
-async fn governed() -> World {
+pub async fn governed() -> World {
     let mut layout = Layout::european();
     layout.nodes.retain(|node| NODES.contains(&node.node.as_str()));
     for node in &mut layout.nodes {

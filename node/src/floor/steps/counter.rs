@@ -38,7 +38,8 @@ async fn priced(doing: &Doing<'_>) -> Result<Priced, Reject> {
     let mut priced = Priced { lines: Vec::new(), reason: String::new(), cut_minor: 0 };
     for (id, quantity) in doing.form.lines("line")?.into_iter().filter(|(_, quantity)| *quantity > 0) {
         let item = ItemId::new(id).map_err(|reject| reject.field("line"))?;
-        let listed = prices.of(&item, doing.today).await?;
+        let class = doing.floor.tax_class(&doing.person.node, item.clone()).await?;
+        let listed = prices.of(&item, &class, doing.today).await?;
         let listed_minor = listed.each_minor(quantity);
         let each_minor = seen.iter().find(|(of, _)| *of == id).map_or(listed_minor, |(_, minor)| *minor);
         if typed.iter().any(|(of, _)| *of == id) {
