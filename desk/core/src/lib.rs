@@ -33,4 +33,5 @@ pub mod shipping;
 pub mod shops;
 pub mod stock;
 pub mod story;
+pub mod usual_rates;
 pub mod webhooks;
