@@ -20,12 +20,13 @@ use super::jobs::{Job, JobMoney, codes_of, counter, goods, key_text, out, unique
 use super::page::{Head, page, refused};
 use super::parcels::desk_has_carrier;
 use super::people::Person;
+use super::prices::DayList;
 use super::texts::Texts;
 use super::waiting::{OpenOrder, Stage, look};
 use super::{Floor, handheld, json_answer, lists, query};
 use crate::engine::handhelds::last_step;
 use crate::items::{Bundles, full_name};
-use crate::prices::{CounterPrice, DayPrices};
+use crate::prices::{CounterPrice, tax_class};
 use crate::writer::View;
 
 /// Most orders whose jobs a handheld caches: more than one person handles in a shift.
@@ -101,7 +102,7 @@ impl Known {
 }
 
 /// A bundle, with the codes that stand for nothing else.
-fn known_bundle(view: &View<'_>, bundles: &Bundles, bundle: &SiteItem, prices: &DayPrices) -> Known {
+fn known_bundle(view: &View<'_>, bundles: &Bundles, bundle: &SiteItem, prices: &DayList) -> Known {
     let is_own = |code: &&String| {
         bundles.find(code).is_some_and(|found| found.sku == bundle.sku)
             && view.state.holders_of(&lookup_code(code)).is_empty()
@@ -112,11 +113,11 @@ fn known_bundle(view: &View<'_>, bundles: &Bundles, bundle: &SiteItem, prices: &
         contents: part_names(view, bundle).join(" + "),
         item: bundle.sku.clone(),
         codes: bundle.barcodes.iter().chain([&bundle.sku]).filter(is_own).map(|code| (lookup_code(code), 1)).collect(),
-        ..Known::priced(bundles.price(&bundle.sku, prices).as_ref())
+        ..Known::priced(bundles.price(&bundle.sku, &prices.of_bundle(view.state, bundle)).as_ref())
     }
 }
 
-fn known(view: &View<'_>, key: &StockKey, prices: &BTreeMap<String, CounterPrice>) -> Known {
+fn known(view: &View<'_>, key: &StockKey, prices: &DayList) -> Known {
     let item = view.state.item(&key.item);
     let name = item.map(|item| item.description.clone()).filter(|name| !name.is_empty());
     Known {
@@ -124,7 +125,7 @@ fn known(view: &View<'_>, key: &StockKey, prices: &BTreeMap<String, CounterPrice
         item: key.item.to_string(),
         key: key_text(key),
         codes: unique_codes_of(view, key),
-        ..Known::priced(prices.get(key.item.as_str()))
+        ..Known::priced(prices.of(&key.item, tax_class(view.state, &key.item)).ok().as_ref())
     }
 }
 
@@ -176,7 +177,7 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
             let all = codes_of(key, view.state.item(&key.item)).into_keys();
             codes.extend(all.filter_map(|code| shared(view, &code).map(|known| (code, known))));
         }
-        for bundle in bundles.iter().filter(|bundle| prices.contains_key(&bundle.sku)).take(BUNDLES) {
+        for bundle in bundles.iter().filter(|bundle| prices.untaxed().contains_key(&bundle.sku)).take(BUNDLES) {
             let known = known_bundle(view, &bundles, bundle, &prices);
             codes.extend(known.codes.keys().map(|code| (code.clone(), known.clone())));
         }

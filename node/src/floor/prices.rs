@@ -6,13 +6,16 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
+use stockmesh_node_core::NodeState;
 use stockmesh_proto::common::v1::{TaxLine, TaxRegime};
+use stockmesh_proto::desk::v1::SiteItem;
 use stockmesh_service::files::{self, FileError};
 use stockmesh_sheets::fields::PRICES;
 use stockmesh_tables::{Choices, Fault, Faults, Opened, Schema, Table};
 use stockmesh_types::{BusinessDate, Currency, ItemId, Reason, Reject};
 
 use super::settings::CounterSettings;
+use crate::items::taxed_prices;
 use crate::prices::{CounterPrice, DayPrices, SitePrices};
 
 /// Fields of a price list that a counter's table can't obey.
@@ -23,6 +26,36 @@ const TERMS: [&str; 6] = ["currency", "channel", "from", "until", "from_quantity
 pub struct Prices {
     table: Option<Arc<Kept>>,
     desk: SitePrices,
+}
+
+/// The prices of one day.
+#[derive(Clone, Debug)]
+pub struct DayList {
+    prices: DayPrices,
+    desk: SitePrices,
+    day: BusinessDate,
+}
+
+impl DayList {
+    /// Price of an item of a tax class, with its taxes.
+    ///
+    /// # Errors
+    /// [`Reason::NoPrice`].
+    pub fn of(&self, item: &ItemId, class: &str) -> Result<CounterPrice, Reject> {
+        let missing = || Reject::new(Reason::NoPrice, format!("{item} has no price: ask a manager"));
+        let price = self.prices.get(item.as_str()).cloned().ok_or_else(missing)?;
+        self.desk.taxed(price, item.as_str(), class, self.day)
+    }
+
+    /// All prices, without the group's tax rates.
+    pub(super) fn untaxed(&self) -> &DayPrices {
+        &self.prices
+    }
+
+    /// Prices of a bundle and its parts, with their taxes.
+    pub(super) fn of_bundle(&self, state: &NodeState, bundle: &SiteItem) -> DayPrices {
+        taxed_prices(&[bundle], state, &self.prices, &self.desk, self.day)
+    }
 }
 
 #[derive(Debug)]
@@ -95,7 +128,11 @@ impl Prices {
     }
 
     /// The prices for a day. If the table can't be read, the previous table stays in use.
-    pub async fn list(&self, day: BusinessDate) -> DayPrices {
+    pub async fn list(&self, day: BusinessDate) -> DayList {
+        DayList { prices: self.of_day(day).await, desk: self.desk.clone(), day }
+    }
+
+    async fn of_day(&self, day: BusinessDate) -> DayPrices {
         let Some(kept) = self.table.clone() else { return self.desk.of_day(day) };
         let looked = tokio::task::spawn_blocking(move || {
             let now = written(&kept.path);
@@ -112,14 +149,13 @@ impl Prices {
         looked.await.unwrap_or_default()
     }
 
-    /// Price of an item on a day.
+    /// Price of an item of a tax class on a day.
     ///
     /// # Errors
     /// [`Reason::NoPrice`].
-    pub async fn of(&self, item: &ItemId, day: BusinessDate) -> Result<CounterPrice, Reject> {
+    pub async fn of(&self, item: &ItemId, class: &str, day: BusinessDate) -> Result<CounterPrice, Reject> {
         self.currency()?;
-        let missing = || Reject::new(Reason::NoPrice, format!("{item} has no price: ask a manager"));
-        self.list(day).await.get(item.as_str()).cloned().ok_or_else(missing)
+        self.list(day).await.of(item, class)
     }
 }
 
@@ -138,6 +174,7 @@ mod tests {
             tax_included: true,
             channel: "store".into(),
             tax_ppm: None,
+            postal_code: String::new(),
             card_terminal: None,
             drawers: Vec::new(),
         };
@@ -145,7 +182,7 @@ mod tests {
         let prices = Prices::new(Some(&settings)).unwrap();
         let day = BusinessDate::from_days(20_000);
         let of = async |item: &str| {
-            let price = prices.of(&ItemId::new(item).unwrap(), day).await;
+            let price = prices.of(&ItemId::new(item).unwrap(), "", day).await;
             price.map(|price| (price.each_minor(3), price.taxes[0].rate_ppm))
         };
         assert_eq!((of("MUG").await, of("TEA").await), (Ok((895, 200_000)), Ok((650, 0))));
@@ -161,6 +198,9 @@ mod tests {
         assert_eq!(of("MUG").await, Ok((995, 200_000)));
         later("no table", 10);
         assert_eq!(of("MUG").await, Ok((995, 200_000)));
-        assert_eq!(Prices::default().of(&ItemId::new("MUG").unwrap(), day).await.unwrap_err().reason, Reason::NoPrice);
+        assert_eq!(
+            Prices::default().of(&ItemId::new("MUG").unwrap(), "", day).await.unwrap_err().reason,
+            Reason::NoPrice
+        );
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! Must not know: how a price is spread.
 
+use std::collections::BTreeMap;
+
 use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::node::v1::{RecordSaleRequest, SellAtCounterRequest, SellRequest, VoidSaleRequest};
 use stockmesh_proto::prices::set_taxes;
@@ -10,6 +12,9 @@ use stockmesh_types::{BusinessDate, LogTime, Reject};
 use tonic::{Request, Status};
 
 use super::{Change, Hosted, NodeApi};
+use crate::items::taxed_prices;
+use crate::prices::DayPrices;
+use crate::writer::View;
 
 /// A request with the lines of a sale.
 pub(super) trait SaleRequest: Change + Clone {
@@ -34,18 +39,46 @@ macro_rules! sale_requests {
 
 sale_requests!(SellAtCounterRequest, SellRequest, RecordSaleRequest, VoidSaleRequest);
 
+fn skus(lines: &[CounterSaleLine]) -> Vec<String> {
+    lines.iter().filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect()
+}
+
 impl Hosted {
+    /// Taxed prices of the bundles among `skus`, and of their parts.
+    pub(crate) async fn bundle_prices(
+        &self,
+        mut skus: Vec<String>,
+        listed: DayPrices,
+        day: BusinessDate,
+    ) -> Result<DayPrices, Reject> {
+        let (bundles, desk) = (self.items.bundles(), self.prices.clone());
+        skus.retain(|sku| bundles.find(sku).is_some());
+        if skus.is_empty() {
+            return Ok(DayPrices::default());
+        }
+        let look = move |view: &View<'_>| {
+            let found: Vec<_> = skus.iter().filter_map(|sku| bundles.find(sku)).collect();
+            Ok(taxed_prices(&found, view.state, &listed, &desk, day))
+        };
+        self.node.read(look).await
+    }
+
     /// Prices goods by the list. A bundle may be named by its barcode, and is taxed like its parts.
-    pub(super) fn price(&self, lines: &[CounterSaleLine], day: BusinessDate) -> Result<Vec<CounterSaleLine>, Reject> {
+    pub(super) async fn price(
+        &self,
+        lines: &[CounterSaleLine],
+        classes: &BTreeMap<String, String>,
+        day: BusinessDate,
+    ) -> Result<Vec<CounterSaleLine>, Reject> {
         let (bundles, mut lines) = (self.items.bundles(), lines.to_vec());
         for key in lines.iter_mut().filter_map(|line| line.stock_key.as_mut()) {
-            if let Some(bundle) = bundles.find(&key.item).filter(|_| self.prices.of(&key.item, day).is_err()) {
+            if let Some(bundle) = bundles.find(&key.item).filter(|_| !self.prices.of_day(day).contains_key(&key.item)) {
                 key.item.clone_from(&bundle.sku);
             }
         }
-        let mut priced = self.prices.price(&lines, day)?;
+        let mut priced = self.prices.price(&lines, classes, day)?;
         if bundles.is_in(&priced) {
-            let prices = self.prices.of_day(day);
+            let prices = self.bundle_prices(skus(&priced), self.prices.of_day(day), day).await?;
             for line in &mut priced {
                 let listed = line.stock_key.as_ref().and_then(|key| bundles.price(&key.item, &prices));
                 if let (Some(listed), Some(price)) = (listed, &mut line.price) {
@@ -69,7 +102,9 @@ impl NodeApi {
         let day = self.look(request, sale.node(), move |view| {
             Ok(view.state.date_of(if (1..view.now.0).contains(&told_ms) { LogTime(told_ms) } else { view.now }))
         });
-        let prices = hosted.prices.of_day(day.await?);
+        let day = day.await?;
+        let prices = hosted.bundle_prices(skus(sale.lines()), hosted.prices.of_day(day), day).await;
+        let prices = prices.map_err(|reject| to_status(&reject))?;
         let sale_id = if sale.sale_id().is_empty() { sale.request_id() } else { sale.sale_id() };
         let lines = hosted.items.expand(sale_id, sale.lines(), &prices).await.map_err(|reject| to_status(&reject))?;
         let parts = lines.map(|lines| sale.with_lines(lines));

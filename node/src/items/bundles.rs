@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use stockmesh_node_core::NodeState;
 use stockmesh_pricing::bundle::{Part, PartLine, expand};
 use stockmesh_pricing::seen_minor;
 use stockmesh_proto::common::v1::{LinePrice, StockKey, TaxLine};
@@ -15,10 +16,10 @@ use stockmesh_proto::desk::v1::SiteItem;
 use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_types::gtin::lookup_code;
-use stockmesh_types::{Reject, share};
+use stockmesh_types::{BusinessDate, ItemId, Reject, share};
 
 use super::full_name;
-use crate::prices::{CounterPrice, DayPrices};
+use crate::prices::{CounterPrice, DayPrices, SitePrices, tax_class};
 
 /// A sale's lines as they are booked, and the bundles among them.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -56,10 +57,32 @@ pub struct Bundles {
     by_code: BTreeMap<String, Option<String>>,
 }
 
+/// Prices of bundles and their parts, each with the taxes of its class. The other functions here take these prices. A part that has a tax rate and no
+/// price gets a price without steps.
+#[must_use]
+pub fn taxed_prices(
+    bundles: &[&SiteItem],
+    state: &NodeState,
+    listed: &DayPrices,
+    desk: &SitePrices,
+    day: BusinessDate,
+) -> DayPrices {
+    let unpriced = CounterPrice { steps: Vec::new(), taxes: Vec::new(), taxes_inside: true };
+    let mut prices = BTreeMap::new();
+    for bundle in bundles {
+        let parts = bundle.parts.iter().map(|part| (&part.item, listed.get(&part.item).unwrap_or(&unpriced)));
+        for (sku, price) in parts.chain(listed.get_key_value(&bundle.sku)) {
+            let class = ItemId::new(sku).map_or("", |item| tax_class(state, &item));
+            prices.extend(desk.taxed(price.clone(), sku, class, day).ok().map(|price| (sku.clone(), price)));
+        }
+    }
+    DayPrices::new(prices)
+}
+
 /// The parts of a bundle, with their own prices: with taxes, or without.
 #[must_use]
 pub fn parts_of<'a>(bundle: &'a SiteItem, prices: &DayPrices, with_taxes: bool) -> Vec<Part<'a>> {
-    let own = |price: &CounterPrice| Some(seen_minor(&price.line(1, price.each_minor(1)).ok()?, with_taxes));
+    let own = |price: &CounterPrice| Some(seen_minor(&price.line(1, price.steps.first()?.1).ok()?, with_taxes));
     let parts = bundle.parts.iter();
     parts
         .map(|part| Part { item: &part.item, units: part.units, own_minor: prices.get(&part.item).and_then(own) })

@@ -23,7 +23,7 @@ use stockmesh_proto::feed::v1::{CounterSaleLine, SoldAtCounter};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{OrderId, Reason, Reject};
 
-pub use bundles::{Bundles, Expansion, SoldBundle, parts_of};
+pub use bundles::{Bundles, Expansion, SoldBundle, parts_of, taxed_prices};
 pub use fetch::{Fetching, follow};
 
 use crate::grpc::parse::MAX_LINES;

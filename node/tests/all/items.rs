@@ -150,7 +150,14 @@ fn run(test: impl AsyncFnOnce(Store)) {
         let fetching = fetching(dir.path(), cluster.clone());
         fetching.round().await.unwrap().unwrap();
         let currency = Currency::new("EUR").unwrap();
-        let terms = CounterTerms { channel: "store".into(), currency, tax_jurisdiction: "DE".into(), tax_ppm: None };
+        let terms = CounterTerms {
+            channel: "store".into(),
+            currency,
+            tax_jurisdiction: "DE".into(),
+            tax_ppm: None,
+            postal_code: String::new(),
+            group: Default::default(),
+        };
         let prices = SitePrices::open(&dir.path().join("prices"), terms).unwrap();
         let (id, (_stop, stopping)) = (fetching.id.clone(), tokio::sync::watch::channel(false));
         tokio::spawn(prices::follow(

@@ -35,11 +35,14 @@ struct Priced {
 async fn priced(doing: &Doing<'_>) -> Result<Priced, Reject> {
     let (seen, typed) = (doing.form.lines("price")?, doing.form.lines("typed")?);
     let prices = doing.floor.prices(&doing.person.node);
-    let (items, day_prices) = (doing.floor.items(doing.person), prices.list(doing.today).await);
+    let (hosted, list) = (doing.floor.hosted(&doing.person.node)?, prices.list(doing.today).await);
+    let skus: Vec<String> = doing.form.lines("line")?.into_iter().map(|(id, _)| id.to_owned()).collect();
+    let (items, day_prices) = (&hosted.items, hosted.bundle_prices(skus, list.untaxed().clone(), doing.today).await?);
     let mut priced = Priced { lines: Vec::new(), reason: String::new(), cut_minor: 0 };
     for (id, quantity) in doing.form.lines("line")?.into_iter().filter(|(_, quantity)| *quantity > 0) {
         let item = ItemId::new(id).map_err(|reject| reject.field("line"))?;
-        let listed = prices.of(&item, doing.today).await?;
+        let class = doing.floor.tax_class(&doing.person.node, item.clone()).await?;
+        let listed = prices.of(&item, &class, doing.today).await?;
         let listed = items.bundles().price(id, &day_prices).unwrap_or(listed);
         let listed_minor = listed.each_minor(quantity);
         let each_minor = seen.iter().find(|(of, _)| *of == id).map_or(listed_minor, |(_, minor)| *minor);
