@@ -1,6 +1,6 @@
 //! Forwards raft-rs's slog lines to `tracing`, with their fields.
 
-use std::fmt::{Arguments, Write};
+use std::fmt::{self, Arguments};
 
 use slog::{Drain, KV, Key, Level, OwnedKVList, Record, Serializer};
 
@@ -11,9 +11,9 @@ pub(super) fn logger(replica: u64) -> slog::Logger {
 
 struct ToTracing;
 
-struct Fields(String);
+struct Fields<'a, 'b>(&'a mut fmt::Formatter<'b>);
 
-impl Serializer for Fields {
+impl Serializer for Fields<'_, '_> {
     fn emit_arguments(&mut self, key: Key, value: &Arguments<'_>) -> slog::Result {
         write!(self.0, " {key}={value}").map_err(slog::Error::from)
     }
@@ -24,10 +24,15 @@ impl Drain for ToTracing {
     type Err = slog::Error;
 
     fn log(&self, record: &Record<'_>, values: &OwnedKVList) -> Result<(), slog::Error> {
-        let mut fields = Fields(String::new());
-        values.serialize(record, &mut fields)?;
-        record.kv().serialize(record, &mut fields)?;
-        let (message, fields) = (record.msg(), fields.0);
+        // Formatted only if the line is kept: debug builds of raft-rs log each message with its entries, which took a leader minutes.
+        let fields = fmt::from_fn(|formatter| {
+            let mut fields = Fields(formatter);
+            values
+                .serialize(record, &mut fields)
+                .and_then(|()| record.kv().serialize(record, &mut fields))
+                .map_err(|_| fmt::Error)
+        });
+        let message = record.msg();
         // Elections and refused votes are Raft's everyday life; what an operator must look at, the driver says itself.
         match record.level() {
             Level::Critical | Level::Error => tracing::error!(target: "raft", "{message}{fields}"),
@@ -35,5 +40,23 @@ impl Drain for ToTracing {
             Level::Debug | Level::Trace => tracing::trace!(target: "raft", "{message}{fields}"),
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use tracing::subscriber::{NoSubscriber, with_default};
+
+    #[test]
+    fn fields_of_a_dropped_line_are_not_formatted() {
+        let formatted = Cell::new(false);
+        let field = std::fmt::from_fn(|_| {
+            formatted.set(true);
+            Ok(())
+        });
+        with_default(NoSubscriber::new(), || slog::info!(super::logger(1), "sending"; "message" => %field));
+        assert!(!formatted.get());
     }
 }
