@@ -1,11 +1,13 @@
-//! The development CA: certificates that name their principal.
+//! Certificates that name their principal, and the CAs that issue them.
 //!
-//! For development, demos and tests. A company's CA issues X.509 certificates of the same shape. Besides host names, the subject alternative names
-//! hold a URI `stockmesh://<kind>/<id>` for each principal. They also hold `stockmesh://role/<role>` or `stockmesh://role/<role>@<node>` for each
-//! role of a person or system. The certificate itself grants its roles, even at nodes without a link. A revoked role lasts until the certificate
-//! expires, so give people short-lived certificates.
+//! [`DevCa`] is for development, demos and tests; [`Authority`] is for real use. A company's CA issues X.509 certificates of the same shape.
+//! Besides host names, the subject alternative names hold a URI `stockmesh://<kind>/<id>` for each principal. They also hold
+//! `stockmesh://role/<role>` or `stockmesh://role/<role>@<node>` for each role of a person or system. The certificate itself grants its roles, even
+//! at nodes without a link, until it expires or is on the [`RevocationList`].
 
+mod authority;
 mod known;
+mod revocation_list;
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -22,6 +24,9 @@ use stockmesh_types::{Principal, PrincipalKind, Role, RoleGrant};
 
 use crate::principal::{from_uri, uri_of, uri_of_role};
 use crate::tls::TlsFiles;
+
+pub use authority::{Authority, AuthorityError, CertificateInfo, CertificateTerms, KeyRequest};
+pub use revocation_list::RevocationList;
 
 /// Days that a certificate is valid.
 const LEAF_DAYS: i64 = 397;
@@ -82,11 +87,15 @@ impl DevCa {
     /// # Errors
     /// [`CertsError::Exists`] when the folder already has a CA; [`CertsError::File`].
     pub fn init(dir: &Path) -> Result<Self, CertsError> {
+        Self::create(dir, "Stockmesh development CA", CA_DAYS)
+    }
+
+    fn create(dir: &Path, name: &str, days: i64) -> Result<Self, CertsError> {
         std::fs::create_dir_all(dir).map_err(|error| CertsError::File { path: dir.to_owned(), error })?;
         let ca = Self { dir: dir.to_owned() };
         refuse_existing(&[ca.cert_path(), ca.key_path()])?;
-        let mut params = dated(in_days(CA_DAYS));
-        params.distinguished_name.push(DnType::CommonName, "Stockmesh development CA");
+        let mut params = dated(in_days(days));
+        params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let key = KeyPair::generate()?;
@@ -146,30 +155,8 @@ impl DevCa {
     ) -> Result<Issued, CertsError> {
         let (cert_path, key_path) = self.paths_of(name);
         refuse_existing(&[cert_path.clone(), key_path.clone()])?;
-        let read = |path: PathBuf| std::fs::read_to_string(&path).map_err(|error| CertsError::File { path, error });
-        let issuer = Issuer::from_ca_cert_pem(&read(self.cert_path())?, KeyPair::from_pem(&read(self.key_path())?)?)?;
-
-        let mut all_hosts: Vec<String> = LOCAL_HOSTS.iter().map(|host| (*host).to_owned()).collect();
-        all_hosts.extend(hosts.iter().filter(|host| !LOCAL_HOSTS.contains(&host.as_str())).cloned());
-        let end = in_days(days);
-        let mut params = dated(end);
-        params.subject_alt_names = CertificateParams::new(all_hosts)?.subject_alt_names;
-        for principal in principals {
-            let uri = uri_of(principal);
-            if from_uri(&uri).is_none() {
-                return Err(CertsError::Name(principal.id.clone()));
-            }
-            params.subject_alt_names.push(SanType::URI(uri.try_into()?));
-        }
-        for grant in roles {
-            params.subject_alt_names.push(SanType::URI(uri_of_role(grant).try_into()?));
-        }
-        params.distinguished_name.push(DnType::CommonName, name);
-        params.is_ca = IsCa::ExplicitNoCa;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        // Services dial each other: every certificate serves on both sides.
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        params.use_authority_key_identifier_extension = true;
+        let issuer = self.issuer()?;
+        let (params, end) = leaf_params(&CertificateTerms { name, principals, roles, hosts, days })?;
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &issuer)?;
         write_new(&key_path, &key.serialize_pem(), 0o600)?;
@@ -189,6 +176,11 @@ impl DevCa {
         TlsFiles { ca: Some(self.cert_path()), cert: Some(cert), key: Some(key) }
     }
 
+    fn issuer(&self) -> Result<Issuer<'static, KeyPair>, CertsError> {
+        let read = |path: PathBuf| std::fs::read_to_string(&path).map_err(|error| CertsError::File { path, error });
+        Ok(Issuer::from_ca_cert_pem(&read(self.cert_path())?, KeyPair::from_pem(&read(self.key_path())?)?)?)
+    }
+
     fn paths_of(&self, name: &str) -> (PathBuf, PathBuf) {
         (self.dir.join(format!("{name}.pem")), self.dir.join(format!("{name}-key.pem")))
     }
@@ -200,6 +192,33 @@ impl DevCa {
     fn key_path(&self) -> PathBuf {
         self.dir.join("ca-key.pem")
     }
+}
+
+/// The content of a certificate on these terms, and its last second.
+fn leaf_params(terms: &CertificateTerms<'_>) -> Result<(CertificateParams, Timestamp), CertsError> {
+    let CertificateTerms { name, principals, roles, hosts, days } = *terms;
+    let mut all_hosts: Vec<String> = LOCAL_HOSTS.iter().map(|host| (*host).to_owned()).collect();
+    all_hosts.extend(hosts.iter().filter(|host| !LOCAL_HOSTS.contains(&host.as_str())).cloned());
+    let end = in_days(days);
+    let mut params = dated(end);
+    params.subject_alt_names = CertificateParams::new(all_hosts)?.subject_alt_names;
+    for principal in principals {
+        let uri = uri_of(principal);
+        if from_uri(&uri).is_none() {
+            return Err(CertsError::Name(principal.id.clone()));
+        }
+        params.subject_alt_names.push(SanType::URI(uri.try_into()?));
+    }
+    for grant in roles {
+        params.subject_alt_names.push(SanType::URI(uri_of_role(grant).try_into()?));
+    }
+    params.distinguished_name.push(DnType::CommonName, name);
+    params.is_ca = IsCa::ExplicitNoCa;
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    // Services dial each other: every certificate serves on both sides.
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    params.use_authority_key_identifier_extension = true;
+    Ok((params, end))
 }
 
 /// Default roles of people and systems: all roles, so that nothing blocks development.

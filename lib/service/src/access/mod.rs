@@ -2,7 +2,7 @@
 //! that table.
 //!
 //! People and systems need a role that the method's row names. Roles are in the caller's certificate, so a node can check them even with its link
-//! cut. A revoked role lasts until the certificate expires, so give people short-lived certificates. This layer lets services (nodes, coordinators,
+//! cut. A role lasts until the certificate expires or is revoked. This layer lets services (nodes, coordinators,
 //! finance) through, unless they call the desk's methods for people. Each method does its own checks on requests from services. A desk calls on
 //! behalf of the people who signed in there ([`desk`]).
 //!

@@ -17,25 +17,31 @@ use tower_service::Service;
 
 use super::Identity;
 use super::identity::H2;
+use super::revocation::Revocable;
 
 /// Handshakes at a time; further connections wait to be accepted.
 const MAX_HANDSHAKES: usize = 1024;
 
-/// Runs the handshake on each incoming connection. Drops a connection whose handshake fails or takes longer than `patience`.
+/// Runs the handshake on each incoming connection. Drops a connection whose handshake fails or takes longer than `patience`, or whose peer is revoked.
 pub(crate) fn accept(
     identity: Identity,
     incoming: TcpIncoming,
     patience: Duration,
-) -> impl Stream<Item = io::Result<server::TlsStream<TcpStream>>> {
+) -> impl Stream<Item = io::Result<Revocable<server::TlsStream<TcpStream>>>> {
     let shaken = incoming.map(move |connection| {
         let acceptor = TlsAcceptor::from(identity.current().server.clone());
+        let identity = identity.clone();
         async move {
             let connection = match connection {
                 Ok(connection) => connection,
                 Err(error) => return Some(Err(error)),
             };
             // On a task of its own, so that several cores take part when many come at once.
-            let shaken = tokio::spawn(tokio::time::timeout(patience, acceptor.accept(connection)));
+            let shaken = tokio::spawn(tokio::time::timeout(patience, async move {
+                let stream = acceptor.accept(connection).await?;
+                let peer = identity.revocations().watch_peer(stream.get_ref().1)?;
+                Ok::<_, io::Error>(peer.guard(stream))
+            }));
             match shaken.await {
                 Ok(Ok(Ok(stream))) => Some(Ok(stream)),
                 Ok(Ok(Err(error))) => {
@@ -65,7 +71,7 @@ impl Connector {
 type Error = Box<dyn std::error::Error + Send + Sync>;
 
 impl Service<Uri> for Connector {
-    type Response = TokioIo<client::TlsStream<TcpStream>>;
+    type Response = TokioIo<Revocable<client::TlsStream<TcpStream>>>;
     type Error = Error;
     type Future = BoxFuture<'static, Result<Self::Response, Error>>;
 
@@ -85,7 +91,8 @@ impl Service<Uri> for Connector {
             if stream.get_ref().1.alpn_protocol() != Some(H2) {
                 return Err("the other side does not speak HTTP/2".into());
             }
-            Ok(TokioIo::new(stream))
+            let peer = identity.revocations().watch_peer(stream.get_ref().1)?;
+            Ok(TokioIo::new(peer.guard(stream)))
         }
         .boxed()
     }

@@ -14,6 +14,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore, ServerConfig};
 
+use super::revocation::Revocations;
 use super::validity::Validity;
 use super::{TlsError, names};
 use crate::clock::Clock;
@@ -155,6 +156,7 @@ struct Shared {
     current: RwLock<Arc<Certificates>>,
     /// Principals that a renewed certificate must name.
     service: RwLock<Vec<Principal>>,
+    revocations: Revocations,
 }
 
 impl fmt::Debug for Identity {
@@ -178,12 +180,18 @@ impl Identity {
     pub(super) fn open(paths: Paths, clock: Clock) -> Result<Self, TlsError> {
         let certificates = Certificates::new(paths.read()?, &clock)?;
         certificates.check_end(&paths.cert, clock.now())?;
-        Ok(Self::new(Some(paths), clock, certificates))
+        let identity = Self::new(Some(paths), clock, certificates);
+        // A damaged list must not keep a site from selling.
+        if let Err(error) = identity.reload_revocations() {
+            tracing::error!(%error, "no certificate counts as revoked until the list is replaced");
+        }
+        Ok(identity)
     }
 
     fn new(paths: Option<Paths>, clock: Clock, certificates: Certificates) -> Self {
         let service = RwLock::new(certificates.principals.clone());
-        Self(Arc::new(Shared { paths, clock, current: RwLock::new(Arc::new(certificates)), service }))
+        let current = RwLock::new(Arc::new(certificates));
+        Self(Arc::new(Shared { paths, clock, current, service, revocations: Revocations::new() }))
     }
 
     /// Principals that this certificate names; empty when it has no `stockmesh://` name.
@@ -219,12 +227,25 @@ impl Identity {
         Ok(())
     }
 
+    pub(super) fn revocations(&self) -> &Revocations {
+        &self.0.revocations
+    }
+
+    /// Reads the revocation list beside the CA's file, and returns whether it revokes further certificates. A server does this by itself.
+    ///
+    /// # Errors
+    /// The list is damaged, or not the CA's. Earlier revocations stay in force.
+    pub fn reload_revocations(&self) -> Result<bool, TlsError> {
+        let Some(paths) = &self.0.paths else { return Ok(false) };
+        self.0.revocations.reload(&paths.ca, &self.current().pem.ca)
+    }
+
     /// Reloads the files, and adopts them if they are complete, valid and name the same service. Returns whether anything changed.
     ///
     /// # Errors
     /// The new files are refused. The previous certificates stay in use.
     pub fn renew(&self) -> Result<bool, TlsError> {
-        let Shared { paths, clock, current, service } = &*self.0;
+        let Shared { paths, clock, current, service, revocations: _ } = &*self.0;
         let Some(paths) = paths else { return Ok(false) };
         let pem = paths.read()?;
         if pem == self.current().pem {

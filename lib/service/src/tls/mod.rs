@@ -5,6 +5,7 @@
 mod connections;
 mod identity;
 mod renewal;
+mod revocation;
 mod validity;
 
 use std::ffi::OsString;

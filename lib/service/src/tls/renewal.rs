@@ -1,4 +1,4 @@
-//! Reloads a running service's certificates when they are renewed. Warns in time if no renewed files appear.
+//! Reloads a running service's certificates and revocation list when they change. Warns in time if no renewed files appear.
 
 use std::time::Duration;
 
@@ -19,6 +19,7 @@ pub(crate) async fn follow(security: Security, every: Duration) {
         }
     };
     let (mut refusal, mut own, mut ca) = (Refusal::default(), Reminder::default(), Reminder::default());
+    let mut list_refusal = Refusal::default();
     loop {
         remind(&identity, &mut own, &mut ca);
         let asked = tokio::select! {
@@ -27,7 +28,14 @@ pub(crate) async fn follow(security: Security, every: Duration) {
         };
         let reader = identity.clone();
         // An error means that the runtime goes down.
-        let Ok(read) = tokio::task::spawn_blocking(move || reader.renew()).await else { return };
+        let reading = tokio::task::spawn_blocking(move || (reader.renew(), reader.reload_revocations()));
+        let Ok((read, list)) = reading.await else { return };
+        if matches!(list, Ok(true)) {
+            tracing::info!("further certificates are revoked");
+        }
+        if let Some(error) = list_refusal.due(list, asked) {
+            tracing::warn!(%error, "the revocation list is refused, and earlier revocations stay in force; trying again");
+        }
         if asked && matches!(read, Ok(false)) {
             tracing::info!("SIGHUP: the certificates are as they were");
         }
