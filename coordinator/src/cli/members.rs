@@ -2,8 +2,8 @@
 
 use stockmesh_proto::coordinator::v1::member_service_client::MemberServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    AddMemberRequest, ListMembersRequest, Member, MemberRole, PromoteMemberRequest, RaiseFeatureLevelRequest,
-    RemoveMemberRequest, TransferLeadershipRequest,
+    AddMemberRequest, ListMembersRequest, Member, MemberRole, MoveMemberRequest, PromoteMemberRequest,
+    RaiseFeatureLevelRequest, RemoveMemberRequest, TransferLeadershipRequest,
 };
 use stockmesh_service::hint;
 use stockmesh_service::output::{Table, print};
@@ -39,6 +39,14 @@ pub(super) enum MemberCommand {
         #[arg(long = "at", value_name = "HOST:PORT")]
         at: String,
     },
+    /// Change the address of a group's only replica, before others join it
+    Move {
+        /// Replica id
+        id: u64,
+        /// Address at which other replicas and clients reach it
+        #[arg(long = "at", value_name = "HOST:PORT")]
+        at: String,
+    },
     /// Make a replica that has caught up a voter
     Promote {
         /// Replica id
@@ -60,6 +68,10 @@ pub(super) async fn run(asking: &Asking, command: MemberCommand) -> Result<(), C
         MemberCommand::Add { id, at } => {
             let request = AddMemberRequest { replica_id: id, address: at };
             call!(asking, MemberServiceClient, add_member, request)?.member
+        }
+        MemberCommand::Move { id, at } => {
+            let request = MoveMemberRequest { replica_id: id, address: at };
+            call!(asking, MemberServiceClient, move_member, request)?.member
         }
         MemberCommand::Promote { id, instead_of } => {
             let request = PromoteMemberRequest { replica_id: id, instead_of };

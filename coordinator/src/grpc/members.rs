@@ -8,8 +8,9 @@ use stockmesh_proto::coordinator::v1::member_service_client::MemberServiceClient
 use stockmesh_proto::coordinator::v1::member_service_server::MemberService;
 use stockmesh_proto::coordinator::v1::{
     AddMemberRequest, AddMemberResponse, ListMembersRequest, ListMembersResponse, Member, MemberRole,
-    PromoteMemberRequest, PromoteMemberResponse, RaiseFeatureLevelRequest, RaiseFeatureLevelResponse,
-    RemoveMemberRequest, RemoveMemberResponse, TransferLeadershipRequest, TransferLeadershipResponse,
+    MoveMemberRequest, MoveMemberResponse, PromoteMemberRequest, PromoteMemberResponse, RaiseFeatureLevelRequest,
+    RaiseFeatureLevelResponse, RemoveMemberRequest, RemoveMemberResponse, TransferLeadershipRequest,
+    TransferLeadershipResponse,
 };
 use stockmesh_proto::raft::v1::{Command, RaiseFeatureLevel, command};
 use stockmesh_service::status::{known_reason, to_status};
@@ -130,6 +131,14 @@ impl MemberService for MemberHandlers {
         let AddMemberRequest { replica_id, address } = request.into_inner();
         let member = self.change(Change::Add { id: replica_id, address }, replica_id).await?;
         Ok(Response::new(AddMemberResponse { member: Some(member) }))
+    }
+
+    async fn move_member(&self, request: Request<MoveMemberRequest>) -> Result<Response<MoveMemberResponse>, Status> {
+        let asked = self.asked(&request, MASTER_DATA)?;
+        at_leader!(self, request, asked, move_member);
+        let MoveMemberRequest { replica_id, address } = request.into_inner();
+        let member = self.change(Change::Move { id: replica_id, address }, replica_id).await?;
+        Ok(Response::new(MoveMemberResponse { member: Some(member) }))
     }
 
     async fn promote_member(

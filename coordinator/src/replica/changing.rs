@@ -22,7 +22,7 @@ impl<L: Storage> Replica<L> {
         let leaves = match change {
             Change::Remove { id } => Some(*id),
             Change::Promote { instead_of, .. } => *instead_of,
-            Change::Add { .. } | Change::Met { .. } => None,
+            Change::Add { .. } | Change::Move { .. } | Change::Met { .. } => None,
         };
         let Some(planned) = self.members.plan(change)? else { return Ok(None) };
         if leaves == Some(me) {
@@ -36,7 +36,7 @@ impl<L: Storage> Replica<L> {
         }
         let joins = match change {
             Change::Promote { id, .. } => Some(*id),
-            Change::Add { .. } | Change::Remove { .. } | Change::Met { .. } => None,
+            Change::Add { .. } | Change::Remove { .. } | Change::Move { .. } | Change::Met { .. } => None,
         };
         let checked = joins.map_or(Ok(()), |id| self.check_caught_up(id));
         let checked = checked.and_then(|()| leaves.map_or(Ok(()), |id| self.check_majority(id, joins)));

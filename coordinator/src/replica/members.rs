@@ -198,6 +198,13 @@ pub enum Change {
         /// Member.
         id: u64,
     },
+    /// The only member gets another address.
+    Move {
+        /// Member.
+        id: u64,
+        /// host:port.
+        address: String,
+    },
     /// A member's disk was seen for the first time.
     Met {
         /// Member.
@@ -335,6 +342,22 @@ impl Members {
                 let left = Record { removed: true, ..record(*id) };
                 (vec![(*id, ConfChangeType::RemoveNode)], vec![wire(*id, left)])
             }
+            Change::Move { id, address } => {
+                if !self.contains(*id) {
+                    return Err(ChangeError::Unknown(*id));
+                }
+                if record(*id).address == *address {
+                    return Ok(None);
+                }
+                check_address(*id, address)?;
+                // Among several voters, a wrong address could cost the majority that is needed to correct it.
+                if self.conf.voters != [*id] || !self.conf.learners.is_empty() {
+                    let message = "only a group's sole member can change its address: replace the replica instead";
+                    return Err(ChangeError::Invalid(message.to_owned()));
+                }
+                let moved = Record { address: address.clone(), ..record(*id) };
+                (vec![(*id, ConfChangeType::AddNode)], vec![wire(*id, moved)])
+            }
             Change::Met { id, store } => {
                 if !self.contains(*id) || record(*id).store.is_some() {
                     return Ok(None);
@@ -373,9 +396,7 @@ impl Members {
         if known.is_some_and(|record| record.removed) {
             return Err(ChangeError::Removed(id));
         }
-        if id == 0 || address.is_empty() || address.len() > 255 || !address.contains(':') {
-            return Err(ChangeError::Invalid("a member has an id from 1 and an address host:port".to_owned()));
-        }
+        check_address(id, address)?;
         if self.contains(id) {
             let present = known.map_or_else(String::new, |record| record.address.clone());
             return if present == address { Ok(true) } else { Err(ChangeError::Exists { id, address: present }) };
@@ -397,6 +418,13 @@ impl Members {
     pub(super) fn took(&mut self, records: Vec<MemberRecord>) -> Result<(), MalformedRecord> {
         records.into_iter().try_for_each(|record| self.directory.take(record))
     }
+}
+
+fn check_address(id: u64, address: &str) -> Result<(), ChangeError> {
+    if id == 0 || address.is_empty() || address.len() > 255 || !address.contains(':') {
+        return Err(ChangeError::Invalid("a member has an id from 1 and an address host:port".to_owned()));
+    }
+    Ok(())
 }
 
 /// Sorts the members. Raft lists them in any order, but replicas must write the same bytes.

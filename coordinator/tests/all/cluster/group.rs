@@ -65,18 +65,22 @@ impl Group {
     }
 
     pub(crate) async fn start_secured(snapshot_every: u64, security: Security, asker: Security) -> Self {
+        Self::start_replicas(3, snapshot_every, security, asker).await
+    }
+
+    pub(crate) async fn start_replicas(count: u8, snapshot_every: u64, security: Security, asker: Security) -> Self {
         let mut listeners = Vec::new();
-        for port in ports::free(3).unwrap() {
+        for port in ports::free(count.into()).unwrap() {
             listeners.push(TcpListener::bind(("127.0.0.1", port)).await.unwrap());
         }
         let addresses = listeners.iter().map(|listener| listener.local_addr().unwrap().to_string()).collect();
         let mut group = Self {
             folder: tempfile::tempdir().unwrap(),
             addresses,
-            replicas: (0..3).map(|_| None).collect(),
+            replicas: (0..count).map(|_| None).collect(),
             snapshot_every,
             feed_retention_days: 30,
-            ids: vec![1, 2, 3],
+            ids: (1..=u64::from(count)).collect(),
             joined: Vec::new(),
             security,
             asker,

@@ -3,14 +3,16 @@
 use stockmesh_coordinator::serve::Stop;
 use stockmesh_proto::coordinator::v1::member_service_client::MemberServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    AddMemberRequest, ListMembersRequest, ListMembersResponse, Member, MemberRole, PromoteMemberRequest,
-    RemoveMemberRequest, TransferLeadershipRequest,
+    AddMemberRequest, ListMembersRequest, ListMembersResponse, Member, MemberRole, MoveMemberRequest,
+    PromoteMemberRequest, RemoveMemberRequest, TransferLeadershipRequest,
 };
+use stockmesh_service::Security;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::Reason;
 use tonic::Status;
 
 use super::group::*;
+use super::ports;
 
 async fn list(group: &Group, at: usize) -> Option<ListMembersResponse> {
     let mut client = MemberServiceClient::new(group.channel(at));
@@ -22,6 +24,14 @@ async fn add(group: &Group, id: u64, address: &str) -> Result<Option<Member>, St
     let call = |channel| {
         let request = request.clone();
         async move { MemberServiceClient::new(channel).add_member(request).await }
+    };
+    group.client().call(call).await.map(|answer| answer.member)
+}
+
+async fn move_to(group: &Group, id: u64, address: &str) -> Result<Option<Member>, Status> {
+    let call = |channel| {
+        let request = MoveMemberRequest { replica_id: id, address: address.to_owned() };
+        async move { MemberServiceClient::new(channel).move_member(request).await }
     };
     group.client().call(call).await.map(|answer| answer.member)
 }
@@ -208,5 +218,43 @@ async fn a_leader_can_be_removed_and_leadership_handed_over() {
     place(&group, order("R1", "MUG-1", 1)).await;
     group.leader().await;
     group.agree().await;
+    group.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sole_replica_changes_its_address_and_grows_to_three_without_losing_an_order() {
+    let mut group = Group::start_replicas(1, 10_000, Security::InsecureDev, Security::InsecureDev).await;
+    stock(&group, &[("MUG-1", 10)]).await;
+    all_met(&group, 0).await;
+    place(&group, order("G1", "MUG-1", 1)).await;
+
+    // The log keeps the old address, at which nobody listens any more.
+    let address = format!("127.0.0.1:{}", ports::free(1).unwrap()[0]);
+    group.stop(0, Stop::AtOnce).await;
+    group.addresses[0].clone_from(&address);
+    group.restart(0).await;
+    group.leader().await;
+    place(&group, order("G2", "MUG-1", 1)).await;
+    let malformed = move_to(&group, 1, "nowhere").await.unwrap_err();
+    assert_eq!(known_reason(&malformed), Some(Reason::InvalidValue), "{malformed:?}");
+    assert_eq!(move_to(&group, 1, &address).await.unwrap().unwrap().address, address);
+
+    for id in [2, 3] {
+        let at = group.join(id).await;
+        eventually("the learner to be added", || async { add(&group, id, &group.addresses[at]).await.ok() }).await;
+        place(&group, order(&format!("L{id}"), "MUG-1", 1)).await;
+        eventually("the learner to be promoted", || async { promote(&group, id, 0).await.ok() }).await;
+    }
+    move_to(&group, 1, &address).await.expect("a repeat changes nothing");
+    let refused = move_to(&group, 1, "127.0.0.1:1").await.unwrap_err();
+    assert_eq!(known_reason(&refused), Some(Reason::InvalidValue), "{refused:?}");
+    group.agree().await;
+    let listed = list(&group, 2).await.unwrap().members;
+    assert_eq!(listed.into_iter().map(|member| member.address).collect::<Vec<_>>(), group.addresses);
+
+    group.stop(0, Stop::AtOnce).await;
+    place(&group, order("G3", "MUG-1", 1)).await;
+    let leader = group.leader().await;
+    assert_eq!(available(&group, leader, "MUG-1").await, 5);
     group.end().await;
 }
