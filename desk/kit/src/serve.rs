@@ -17,6 +17,7 @@ use tonic::service::RoutesBuilder;
 
 use crate::config::Config;
 use crate::feeds::{Following, Sink, follow_archive, follow_coordinator, run_backfills};
+use crate::jobs::probe_coordinator;
 use crate::keys::{KeyError, Keys};
 use crate::readers::Readers;
 use crate::standby::{Changes, Copying, Ended, Retiring, is_copy, meet, stand_by, taken_over_note};
@@ -197,7 +198,10 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
         beside.spawn(web::serve(web::router(&desk), listener, tls, stopping.clone()));
     }
     for task in capabilities.iter().flat_map(|capability| capability.jobs(&desk)) {
-        beside.spawn(task.run(stopping.clone()));
+        beside.spawn(task.woken_by(desk.writer.activity()).run(stopping.clone()));
+    }
+    if !config.coordinator.is_empty() {
+        beside.spawn(probe_coordinator(&desk).run(stopping.clone()));
     }
     if !config.copy_of.is_empty() {
         beside.spawn(meet(Arc::clone(&desk), stopping.clone()));

@@ -29,6 +29,7 @@ pub struct Writer {
     queue: mpsc::Sender<Work>,
     closed: Arc<AtomicBool>,
     enqueued: watch::Receiver<()>,
+    activity: watch::Sender<()>,
 }
 
 fn gone() -> Reject {
@@ -86,6 +87,16 @@ impl Writer {
         self.enqueued.clone()
     }
 
+    /// Changes with each commit that changed a row, and with [`Self::wake_idle_tasks`].
+    pub(crate) fn activity(&self) -> watch::Receiver<()> {
+        self.activity.subscribe()
+    }
+
+    /// Signals a change outside the file.
+    pub(crate) fn wake_idle_tasks(&self) {
+        self.activity.send_replace(());
+    }
+
     /// Accepts work again.
     pub fn reopen(&self) {
         self.closed.store(false, Ordering::Relaxed);
@@ -117,8 +128,13 @@ pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std:
     let (queue, waiting) = mpsc::channel(QUEUE);
     let (alive, ended) = oneshot::channel();
     let (wake, enqueued) = watch::channel(());
-    let mut committed = move || {
+    let activity = watch::Sender::new(());
+    let changed = activity.clone();
+    let mut committed = move |has_changed: bool| {
         committed();
+        if has_changed {
+            changed.send_replace(());
+        }
         if take_enqueued() {
             wake.send_replace(());
         }
@@ -131,12 +147,13 @@ pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std:
         drop(alive);
         result
     })?;
-    Ok((Writer { queue, closed: Arc::default(), enqueued }, Thread { thread, ended }))
+    Ok((Writer { queue, closed: Arc::default(), enqueued, activity }, Thread { thread, ended }))
 }
 
-fn write(store: &Store, mut waiting: mpsc::Receiver<Work>, committed: &mut impl FnMut()) -> Result<(), StoreError> {
+fn write(store: &Store, mut waiting: mpsc::Receiver<Work>, committed: &mut impl FnMut(bool)) -> Result<(), StoreError> {
     let connection = store.connection();
     while let Some(first) = waiting.blocking_recv() {
+        let changes_before = connection.0.total_changes();
         connection.execute("BEGIN IMMEDIATE", params![])?;
         let mut answers = Vec::new();
         let mut next = Some(first);
@@ -145,7 +162,7 @@ fn write(store: &Store, mut waiting: mpsc::Receiver<Work>, committed: &mut impl 
             next = if answers.len() < MAX_BATCH { waiting.try_recv().ok() } else { None };
         }
         connection.execute("COMMIT", params![])?;
-        committed();
+        committed(connection.0.total_changes() != changes_before);
         answers.into_iter().for_each(|answer| answer());
     }
     Ok(())

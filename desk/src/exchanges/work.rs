@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
-use kit::jobs::{Cause, Pace, Task};
+use kit::jobs::{Cause, Pace, Task, idle_end_ms};
+use kit::store::Connection;
 use kit::web::service_client::ServiceClient;
 use stockmesh_service::clock::now_ms;
 
@@ -22,7 +23,8 @@ pub fn task(desk: &Arc<Desk>) -> Task {
 }
 
 async fn resume_due(desk: &Arc<Desk>) -> Result<Pace, Cause> {
-    let waiting = desk.readers.read(|connection| Ok(due(connection, now_ms(), MOST)?)).await?;
+    let read = |connection: &Connection| Ok((due(connection, now_ms(), MOST)?, due(connection, idle_end_ms(), 1)?));
+    let (waiting, scheduled) = desk.readers.read(read).await?;
     for kept in waiting {
         // Somebody who may not do it any more is refused, and another person goes on.
         let credentials = present(desk, &kept.asked_by, &kept.roles).await?;
@@ -31,5 +33,5 @@ async fn resume_due(desk: &Arc<Desk>) -> Result<Pace, Cause> {
             tracing::info!(order = new_order, %reject, "an exchange waits");
         }
     }
-    Ok(Pace::Interval)
+    Ok(Pace::idle_unless(!scheduled.is_empty()))
 }

@@ -124,6 +124,16 @@ pub struct Round {
 }
 
 impl Round {
+    /// Whether the next call of [`Self::advance`] begins with the first order.
+    pub fn is_due(&self, now_ms: i64) -> bool {
+        self.is_finished(now_ms) && now_ms >= self.next_batch_ms
+    }
+
+    /// Whether the last batch was reached, and answered.
+    pub fn is_finished(&self, now_ms: i64) -> bool {
+        self.after.is_empty() && now_ms >= self.paused_until_ms
+    }
+
     /// Asks about new waiting orders, and about the next batch of the others if it is due.
     pub async fn advance(&mut self, desk: &Desk) -> Result<(), Reject> {
         if now_ms() < self.paused_until_ms {

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::Desk;
-use kit::jobs::{Cause, Pace, Task};
+use kit::jobs::{Cause, Pace, Task, idle_end_ms};
+use kit::store::Connection;
 use stockmesh_desk_core::webhooks::RETRY;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
@@ -53,6 +54,7 @@ async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Resu
         desk.writer.run(move |connection| Ok(tables::tidy(connection, now_ms - KEPT_MS)?)).await?;
     }
     let more = look::look(desk, mail).await?;
+    let begins_round = round.is_due(now_ms);
     round.advance(desk).await?;
     if !mail.may_try(now_ms) {
         return Ok(Pace::now_if(more));
@@ -61,7 +63,14 @@ async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Resu
     let lanes = due.chunks(TURN.div_ceil(LANES)).map(|rows| send(stories, mail, rows));
     let ended = futures::future::join_all(lanes).await;
     ended.into_iter().collect::<Result<(), _>>()?;
-    Ok(Pace::now_if(more || (due.len() == TURN && mail.may_try(now_ms))))
+    if more || !due.is_empty() || !begins_round || !round.is_finished(now_ms) {
+        return Ok(Pace::now_if(more || (due.len() == TURN && mail.may_try(now_ms))));
+    }
+    let soon = idle_end_ms();
+    let has_scheduled = move |connection: &Connection| {
+        Ok(!tables::due(connection, soon, 1)?.is_empty() || !tables::looks(connection, soon, 1)?.is_empty())
+    };
+    Ok(Pace::idle_unless(desk.readers.read(has_scheduled).await?))
 }
 
 /// Sends messages one after the other.

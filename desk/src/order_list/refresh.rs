@@ -43,8 +43,12 @@ pub(super) fn task(desk: &Arc<Desk>) -> Task {
 }
 
 async fn turn(desk: &Arc<Desk>) -> Result<Pace, Cause> {
-    let rows = desk.readers.read(|connection| Ok(build(connection, now_ms())?)).await?;
-    let pace = Pace::now_if(rows.len() == BATCH);
+    let read = |connection: &Connection| {
+        Ok((build(connection, now_ms())?, connection.exists("SELECT 1 FROM order_queue", params![])?))
+    };
+    // An order may be queued and resting.
+    let (rows, has_queued) = desk.readers.read(read).await?;
+    let pace = if has_queued { Pace::now_if(rows.len() == BATCH) } else { Pace::Idle };
     if !rows.is_empty() {
         desk.writer.run(move |connection| Ok(store(connection, &rows, now_ms())?)).await?;
     }

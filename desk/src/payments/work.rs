@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use kit::Desk;
-use kit::jobs::{self, Cause, Pace};
+use kit::jobs::{self, Cause, Pace, idle_end_ms};
 use kit::store::Connection;
 use stockmesh_desk_core::payments::{Outcome, Verb};
 use stockmesh_service::clock::now_ms;
@@ -84,7 +84,7 @@ impl Worker {
         if restates && !moved {
             self.desk.writer.run(|connection| Ok(statements::restate(connection)?)).await?;
         }
-        self.report_totals().await?;
+        let are_totals_current = self.report_totals().await?;
         if moved {
             let id = self.desk.config.id.clone();
             let hand_over = move |connection: &Connection| Ok(moves::hand_over(connection, &id)?);
@@ -101,6 +101,9 @@ impl Worker {
         }
         if looks || sends {
             self.send().await?;
+        }
+        if are_totals_current && !(moved || restates) && !self.has_scheduled().await? {
+            return Ok(Pace::Idle);
         }
         let answered = async {
             tokio::select! {
@@ -122,16 +125,27 @@ impl Worker {
         Ok(Pace::Now)
     }
 
-    /// Reports the totals of the gift cards when they have changed.
-    async fn report_totals(&mut self) -> Result<(), Reject> {
+    /// Whether a command is in flight, or an order or a command falls due soon.
+    async fn has_scheduled(&mut self) -> Result<bool, Reject> {
+        if !self.to_provider.is_empty() || !self.to_coordinator.is_empty() {
+            return Ok(true);
+        }
+        let soon = idle_end_ms();
+        let read =
+            move |connection: &Connection| Ok(look::is_due(connection, soon)? || send::is_due(connection, soon)?);
+        self.desk.readers.read(read).await
+    }
+
+    /// Reports the totals of the gift cards when they have changed. Returns whether it was time to compare them.
+    async fn report_totals(&mut self) -> Result<bool, Reject> {
         if Instant::now() < self.totals_due {
-            return Ok(());
+            return Ok(false);
         }
         self.totals_due = Instant::now() + TOTALLING;
         if self.desk.readers.read(|connection| Ok(statements::totals(connection)?)).await? != self.totals {
             self.totals = self.desk.writer.run(|connection| Ok(statements::report_totals(connection)?)).await?;
         }
-        Ok(())
+        Ok(true)
     }
 
     async fn send(&mut self) -> Result<(), Reject> {

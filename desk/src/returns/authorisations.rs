@@ -49,7 +49,8 @@ impl Poller {
                 self.last = read;
             }
         }
-        Ok(Pace::Interval)
+        // Several pages are compared in rotation, one in each turn.
+        Ok(Pace::idle_unless(!self.last.is_empty()))
     }
 }
 

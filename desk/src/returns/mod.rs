@@ -187,7 +187,7 @@ impl Capability for Returns {
 async fn refresh_stale(desk: &Arc<Desk>) -> Result<Pace, Cause> {
     let today = today(desk);
     let orders = desk.readers.read(move |connection| Ok(tables::stale_orders(connection, today, BATCH)?)).await?;
-    let pace = Pace::now_if(orders.len() >= BATCH);
+    let pace = Pace::now_or_idle(orders.len() >= BATCH);
     if !orders.is_empty() {
         let refresh = move |connection: &Connection| {
             Ok(orders.iter().try_for_each(|order_id| tables::refresh(connection, order_id, today))?)

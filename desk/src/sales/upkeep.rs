@@ -34,7 +34,7 @@ pub fn task(desk: &Arc<Desk>) -> Task {
 async fn run(desk: &Desk) -> Result<Pace, Cause> {
     let today = today(desk);
     let has_worked = desk.writer.run(move |connection| Ok(step(connection, today, BATCH)?)).await?;
-    Ok(Pace::now_if(has_worked))
+    Ok(Pace::now_or_idle(has_worked))
 }
 
 /// Does the next batch of work, and returns whether there was any.

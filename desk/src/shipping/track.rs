@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use kit::Desk;
-use kit::jobs::{Cause, Pace, Task};
+use kit::jobs::{Cause, Pace, Task, idle_end_ms};
 use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, turns};
 use stockmesh_proto::desk::v1::DeliveryData;
@@ -156,7 +156,8 @@ async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<Pace, Cause> {
         return Ok(Pace::Interval);
     }
     let name = carrier.name();
-    let found = desk.readers.read(|connection| Ok(due(connection, now_ms(), AT_ONCE)?)).await?;
+    let read = |connection: &Connection| Ok((due(connection, now_ms(), AT_ONCE)?, due(connection, idle_end_ms(), 1)?));
+    let (found, scheduled) = desk.readers.read(read).await?;
     let (ours, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|parcel| parcel.provider == name);
     if !others.is_empty() {
         // The settings named another carrier when they were sent.
@@ -169,7 +170,7 @@ async fn turn(desk: &Arc<Desk>, carrier: &dyn Carrier) -> Result<Pace, Cause> {
     let asked: Vec<_> = ours.into_iter().map(|parcel| ask(desk, carrier, parcel)).collect();
     let answers: Vec<Result<(), Reject>> = futures::stream::iter(asked).buffer_unordered(AT_ONCE).collect().await;
     answers.into_iter().collect::<Result<(), _>>()?;
-    Ok(Pace::Interval)
+    Ok(Pace::idle_unless(!scheduled.is_empty()))
 }
 
 /// Polls the carrier for tracking data; `None`: no carrier is configured.

@@ -59,7 +59,7 @@ pub fn task(desk: &Arc<Desk>) -> Task {
 
 async fn poll(desk: &Desk) -> Result<Pace, Cause> {
     refresh(desk).await?;
-    Ok(Pace::Interval)
+    Ok(Pace::Idle)
 }
 
 async fn nodes(desk: &Desk) -> Result<Vec<Node>, Reject> {

@@ -123,7 +123,7 @@ pub fn settle(connection: &Connection, doubted: &OpenAllocation, answer: Option<
 /// Asks the coordinator about a batch of allocations that are in doubt.
 pub async fn confirm(desk: &Desk) -> Result<Pace, Cause> {
     let doubted = desk.readers.read(|connection| Ok(in_doubt(connection)?)).await?;
-    let pace = Pace::now_if(doubted.len() == BATCH);
+    let pace = Pace::now_or_idle(doubted.len() == BATCH);
     for allocation in doubted {
         let answer = match ask(desk, &allocation).await {
             Err(reject) if matches!(reject.reason, Reason::UnknownOrder | Reason::UnknownTransfer) => None,

@@ -23,7 +23,7 @@ from_row! { BackorderedItem { item, units } }
 pub async fn copy(desk: &Desk) -> Result<Pace, Cause> {
     let items = desk.readers.read(|connection| Ok(changed(connection)?)).await?;
     write_in_batches(desk, items, BATCH, put).await?;
-    Ok(Pace::Interval)
+    Ok(Pace::Idle)
 }
 
 /// The items whose waiting units differ from their copy.

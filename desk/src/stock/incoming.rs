@@ -56,7 +56,7 @@ pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
     let transfer_lines = transfers::sample_open(desk).await?;
     desk.get::<SampleTime>().0.store(started_ms, Ordering::Relaxed);
     pause_after(order_lines + transfer_lines).await;
-    Ok(Pace::Interval)
+    Ok(Pace::Idle)
 }
 
 /// Purchase orders that differ from the last sample. One that is no longer open has no lines.

@@ -26,7 +26,7 @@ from_row! { SalesRate { item, node, units, changed } }
 
 pub async fn copy(desk: &Desk) -> Result<Pace, Cause> {
     let rates = desk.readers.read(|connection| Ok(changed(connection)?)).await?;
-    let pace = Pace::now_if(rates.len() == BATCH);
+    let pace = Pace::now_or_idle(rates.len() == BATCH);
     if !rates.is_empty() {
         desk.writer.run(move |connection| Ok(put(connection, &rates)?)).await?;
     }

@@ -51,7 +51,7 @@ pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
     let changes = desk.readers.read(move |connection| Ok(changes(connection, &carts, &orders, day)?)).await?;
     write_in_batches(desk, changes, BATCH, put).await?;
     pause_after(lines).await;
-    Ok(Pace::Interval)
+    Ok(Pace::Idle)
 }
 
 async fn unreleased(desk: &Desk) -> Result<Vec<UnreleasedUnits>, Cause> {

@@ -29,7 +29,7 @@ pub async fn follow(desk: &Desk) -> Result<Pace, Cause> {
     while desk.readers.read(|connection| Ok(unmarked(connection)?.is_some())).await? {
         desk.writer.run(|connection| Ok(mark_levels(connection)?)).await?;
     }
-    Ok(Pace::Interval)
+    Ok(Pace::Idle)
 }
 
 async fn sample(desk: &Desk) -> Result<(), Reject> {

@@ -57,7 +57,7 @@ pub async fn read_history(desk: &Desk) -> Result<Pace, Cause> {
     let (transfers, token) = (page.transfers, page.next_page_token);
     store(desk, transfers, fetched_ms).await?;
     if token.is_empty() {
-        return Ok(Pace::Interval);
+        return Ok(Pace::Idle);
     }
     desk.writer.run(move |connection| Ok(set_cursor(connection, CURSOR, &token)?)).await?;
     Ok(Pace::Now)

@@ -178,7 +178,8 @@ impl Dispatcher {
         }
         head.send_if_modified(|known| std::mem::replace(known, last) != last);
         while senders.try_join_next().is_some() {}
-        Ok(Pace::Interval)
+        // A sender that ends is started again by the next turn.
+        Ok(Pace::idle_unless(!running.is_empty()))
     }
 }
 

@@ -2,11 +2,12 @@
 //!
 //! ```text
 //!   a transaction ── Queue::enqueue ──▶ table `job` ── commit wakes ──▶ Queue::worker ──▶ done | again at a time | failed: backoff
-//!   Task::periodic ──▶ step ──▶ again now | after the interval | failed: backoff
+//!   Task::periodic ──▶ step ──▶ again now | after the interval | idle until a change | failed: backoff
 //! ```
 //!
 //! A job runs at least once, so it must be safe to repeat. Must not know: the meaning of any job.
 
+mod probe;
 mod queue;
 mod task;
 #[cfg(test)]
@@ -17,9 +18,10 @@ use stockmesh_service::status::explain;
 use stockmesh_types::Reject;
 use tonic::Status;
 
+pub(crate) use probe::probe_coordinator;
 pub(crate) use queue::take_enqueued;
 pub use queue::{FailingJob, Job, Next, Queue, failing, waiting};
-pub use task::{Pace, Task};
+pub use task::{Pace, Task, idle_end_ms};
 
 /// Cause of a failed run, in words for people.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use stockmesh_service::clock::now_ms;
 use stockmesh_types::Backoff;
 use tokio::sync::watch;
 
@@ -14,6 +15,14 @@ use super::Cause;
 
 /// Shortest pause after a panic, so that a repeated one does not flood the log.
 const AFTER_PANIC: Duration = Duration::from_secs(10);
+/// Longest pause of an idle task, for changes that only the clock brings, such as a new day.
+const LONGEST_IDLE_MS: i64 = 30_000;
+
+/// Latest time of the next step after [`Pace::Idle`]. A step with work that falls due before then returns [`Pace::Interval`].
+#[must_use]
+pub fn idle_end_ms() -> i64 {
+    now_ms() + LONGEST_IDLE_MS
+}
 
 /// Time of a task's next step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,6 +31,8 @@ pub enum Pace {
     Now,
     /// After the task's interval.
     Interval,
+    /// After the interval, once the desk's file or the coordinator's state has changed since this step began; at the latest at [`idle_end_ms`].
+    Idle,
 }
 
 impl Pace {
@@ -29,6 +40,18 @@ impl Pace {
     #[must_use]
     pub fn now_if(has_more: bool) -> Self {
         if has_more { Self::Now } else { Self::Interval }
+    }
+
+    /// [`Self::Now`] while more work may be waiting, for a task that only a change gives new work.
+    #[must_use]
+    pub fn now_or_idle(has_more: bool) -> Self {
+        if has_more { Self::Now } else { Self::Idle }
+    }
+
+    /// [`Self::Interval`] while some work waits for its time.
+    #[must_use]
+    pub fn idle_unless(has_scheduled: bool) -> Self {
+        if has_scheduled { Self::Interval } else { Self::Idle }
     }
 }
 
@@ -54,13 +77,14 @@ pub struct Task {
     backoff: Option<Backoff>,
     is_graceful: bool,
     warns: bool,
+    activity: Option<watch::Receiver<()>>,
 }
 
 impl Task {
     /// Runs `step` on `state` at the start, and again `interval` after each end. A shutdown cancels a running step.
     pub fn periodic<S: Send + 'static>(name: impl Into<String>, interval: Duration, state: S, step: StepFn<S>) -> Self {
         let (name, step) = (name.into(), Box::new((state, step)));
-        Self { name, step, interval, backoff: None, is_graceful: false, warns: false }
+        Self { name, step, interval, backoff: None, is_graceful: false, warns: false, activity: None }
     }
 
     /// Waits by this policy after a failed step, instead of the interval.
@@ -78,11 +102,20 @@ impl Task {
         Self { warns: true, ..self }
     }
 
+    /// Sets the signal that ends [`Pace::Idle`]. Without one, an idle task keeps its interval.
+    pub(crate) fn woken_by(self, activity: watch::Receiver<()>) -> Self {
+        Self { activity: Some(activity), ..self }
+    }
+
     /// Runs until `stopping` is true. Only the first of consecutive failures is logged.
     pub async fn run(self, mut stopping: watch::Receiver<bool>) {
-        let Self { name, mut step, interval, backoff, is_graceful, warns } = self;
+        let Self { name, mut step, interval, backoff, is_graceful, warns, mut activity } = self;
         let mut failures = 0_u32;
         while !*stopping.borrow() {
+            // Before the step reads, so that no change is missed.
+            if let Some(activity) = &mut activity {
+                activity.mark_unchanged();
+            }
             let outcome = tokio::select! {
                 outcome = catch_panic(&name, async { step.step().await }) => outcome,
                 _ = stopping.wait_for(|down| *down), if !is_graceful => return,
@@ -90,7 +123,7 @@ impl Task {
             let retry = backoff.map_or(interval, |backoff| duration(backoff.delay_ms(failures)));
             let pause = match &outcome {
                 Some(Ok(Pace::Now)) => Duration::ZERO,
-                Some(Ok(Pace::Interval)) => interval,
+                Some(Ok(Pace::Interval | Pace::Idle)) => interval,
                 Some(Err(Cause(cause))) => {
                     if failures == 0 && warns {
                         tracing::warn!(task = name, cause, "a background task failed: it is tried again");
@@ -104,6 +137,13 @@ impl Task {
             failures = if matches!(outcome, Some(Ok(_))) { 0 } else { failures.saturating_add(1) };
             if !pause.is_zero() && tokio::time::timeout(pause, stopping.wait_for(|down| *down)).await.is_ok() {
                 return;
+            }
+            if let (Some(Ok(Pace::Idle)), Some(activity)) = (&outcome, &mut activity) {
+                tokio::select! {
+                    _ = activity.changed() => {}
+                    () = tokio::time::sleep(duration(LONGEST_IDLE_MS).saturating_sub(interval)) => {}
+                    _ = stopping.wait_for(|down| *down) => return,
+                }
             }
         }
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use stockmesh_types::Backoff;
 use tempfile::TempDir;
 use tokio::sync::{Notify, mpsc, watch};
@@ -228,4 +229,35 @@ async fn a_shutdown_lets_only_a_graceful_step_end() {
         if is_graceful { task.graceful() } else { task }.run(stopping).await;
         assert_eq!(*has_ended.borrow(), is_graceful);
     }
+}
+
+#[tokio::test]
+async fn only_a_commit_that_changes_a_row_is_activity() {
+    let bench = Bench::new();
+    let activity = bench.writer.activity();
+    bench.writer.run(|connection| Ok(toys().cancel(connection, "a")?)).await.unwrap();
+    assert!(!activity.has_changed().unwrap());
+    bench.enqueue("toy", "a", 1).await;
+    assert!(activity.has_changed().unwrap());
+}
+
+#[test]
+fn an_idle_task_steps_again_only_after_a_change_even_one_during_its_step() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    let _timers = runtime.enter();
+    let ((stop, stopping), (change, activity)) = (watch::channel(false), watch::channel(()));
+    let (count, steps) = watch::channel(0_u32);
+    let task = Task::periodic("toy", Duration::ZERO, (count, change.clone()), |(count, change)| {
+        count.send_modify(|steps| *steps += 1);
+        if *count.borrow() == 2 {
+            change.send_replace(());
+        }
+        Box::pin(async { Ok(Pace::Idle) })
+    });
+    let mut running = Box::pin(task.woken_by(activity).run(stopping));
+    assert_eq!((running.as_mut().now_or_never(), *steps.borrow()), (None, 1));
+    change.send_replace(());
+    assert_eq!((running.as_mut().now_or_never(), *steps.borrow()), (None, 3));
+    stop.send_replace(true);
+    assert_eq!((running.as_mut().now_or_never(), *steps.borrow()), (Some(()), 3));
 }
