@@ -1,9 +1,11 @@
-//! A minimal PDF 1.4 writer: text in the standard fonts and filled boxes, on A4 pages. Positions are in points from the lower left corner.
+//! A minimal PDF 1.4 writer: text in the standard fonts and filled boxes, on A4 pages or labels. Positions are in points from the lower left corner.
 //!
 //! The standard fonts have the characters of Latin-1. Other Latin letters lose their accents; all else becomes a question mark.
 //!
-//! Must not know: the content and layout of documents.
+//! Must not know: the content and layout of documents, other than [`labels`].
 
+pub mod barcode;
+pub mod labels;
 mod widths;
 
 use std::fmt::Write;
@@ -133,6 +135,11 @@ impl Page {
 /// The file of a document, which must have a page.
 #[must_use]
 pub fn document(pages: &[Page]) -> Vec<u8> {
+    sized_document(pages, "595 842")
+}
+
+/// Like [`document`]. `size` is the pages' width and height, as PDF writes them.
+fn sized_document(pages: &[Page], size: &str) -> Vec<u8> {
     // 1 catalog, 2 page tree, the fonts, then a page and its content each.
     let page_object = |n: usize| 3 + FONTS.len() + 2 * n;
     let mut objects: Vec<Vec<u8>> = vec![b"<< /Type /Catalog /Pages 2 0 R >>".to_vec()];
@@ -146,7 +153,7 @@ pub fn document(pages: &[Page]) -> Vec<u8> {
     for (n, Page { content }) in pages.iter().enumerate() {
         objects.push(
             format!(
-                "<< /Type /Page /Parent 2 0 R /MediaBox [0 0 595 842] /Resources << /Font << {fonts} >> >> \
+                "<< /Type /Page /Parent 2 0 R /MediaBox [0 0 {size}] /Resources << /Font << {fonts} >> >> \
                  /Contents {} 0 R >>",
                 page_object(n) + 1
             )

@@ -9,10 +9,10 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use stockmesh_pdf::barcode::PATTERNS;
 use stockmesh_service::web::PARTS;
 
 use super::{Floor, texts};
-use crate::paper::barcode::PATTERNS;
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 /// Cache header for a versioned path, whose file never changes.

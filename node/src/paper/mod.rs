@@ -4,7 +4,6 @@
 //!
 //! Must not know: stock; callers pass in the content.
 
-pub mod barcode;
 mod sheet_pdf;
 mod zpl;
 

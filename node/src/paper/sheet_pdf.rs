@@ -2,9 +2,9 @@
 //!
 //! Must not know: the content of documents.
 
-use stockmesh_pdf::{Font, Page, Style, document};
+use stockmesh_pdf::{Font, Page, Style, barcode, document};
 
-use super::{Sheet, barcode};
+use super::Sheet;
 
 const TITLE: Style = Style { font: Font::CourierBold, size: 12.0 };
 const BODY: Style = Style { font: Font::Courier, size: 9.0 };
