@@ -104,7 +104,7 @@ fn words(row: &Row<'_>, column: &str) -> Option<Vec<String>> {
 }
 
 /// `NAME:NUMBER` words.
-fn pairs<T>(row: &Row<'_>, column: &str, pair: fn(String, i64) -> T) -> Option<Vec<T>> {
+pub(crate) fn pairs<T>(row: &Row<'_>, column: &str, pair: fn(String, i64) -> T) -> Option<Vec<T>> {
     let read = |word: String| {
         let parts = word.rsplit_once(':').and_then(|(name, number)| Some((name.to_owned(), number.parse().ok()?)));
         if parts.is_none() {
@@ -151,7 +151,7 @@ pub(crate) fn rounded(grams: Decimal) -> i64 {
     i64::try_from(grams.round()).unwrap_or(i64::MAX).max(if grams > Decimal::ZERO { 1 } else { i64::MIN })
 }
 
-fn weight_grams(row: &Row<'_>, has_unit_column: bool) -> Option<i64> {
+pub(crate) fn weight_grams(row: &Row<'_>, has_unit_column: bool) -> Option<i64> {
     let (column, mut unit) = WEIGHT_COLUMNS.into_iter().find(|(column, _)| row.has(column))?;
     if has_unit_column && column == "weight_grams" {
         unit = row.word("weight_unit", &WEIGHT_UNITS).unwrap_or(unit);

@@ -5,11 +5,14 @@
 //!                                    \- shopify: a shop's product export, as items or prices
 //! ```
 //!
+//! [`products`] reads all three from one table, with the same headings, as products with variants.
+//!
 //! Must not know: the file system, services, what the network holds.
 
 pub mod fields;
 pub mod items;
 pub mod prices;
+pub mod products;
 mod sheet;
 mod shopify;
 pub mod stock;

@@ -15,7 +15,7 @@ use crate::{Options, Sheet};
 /// Properties that tell the variants of a product apart.
 const OPTIONS: [&str; 3] = ["option1_value", "option2_value", "option3_value"];
 /// Option of a product without variants.
-const NO_OPTION: &str = "Default Title";
+pub(crate) const NO_OPTION: &str = "Default Title";
 /// Longest item number.
 const MAX_SKU: usize = 64;
 
@@ -66,7 +66,7 @@ fn counted(matched: &Matched, read: impl Fn(&Row<'_>) -> Vec<String>) -> BTreeMa
 }
 
 /// A SKU of the handle and the options, which stays the same from one export to the next: `linen-shirt-S-White`.
-fn made_sku(handle: &str, options: &[&str]) -> String {
+pub(crate) fn made_sku(handle: &str, options: &[&str]) -> String {
     let name = [&[handle][..], options].concat().join(" ");
     let words = name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let mut sku = words.collect::<Vec<_>>().join("-");
@@ -137,7 +137,7 @@ pub(crate) fn variants<T>(
 }
 
 /// Weight of a variant. Shopify exports a weight entered in pounds with fractions of a gram.
-fn grams(row: &Row<'_>) -> Option<i64> {
+pub(crate) fn grams(row: &Row<'_>) -> Option<i64> {
     // Three digits behind a mark may be thousands, and a fraction would not end in 0.
     let is_fraction = |digits: &str| {
         (digits.len() != 3 || !digits.ends_with('0')) && digits.bytes().all(|byte| byte.is_ascii_digit())

@@ -5,7 +5,7 @@ use crate::fault::Fault;
 use crate::grid::Grid;
 
 /// Leading rows that are searched for the heading. An export may put titles and details above the heading.
-const LOOKED_AT: usize = 50;
+pub(crate) const LOOKED_AT: usize = 50;
 
 /// Bytes of a text in which separators are tried out.
 const TRIED: usize = 64 << 10;

@@ -11,6 +11,7 @@
 //! ```
 //!
 //! [`Columns`] reads a table of fixed headings. [`Schema`] reads one that other systems write too, under headings of their own.
+//! [`Unmapped`] leaves the meaning of each column to the caller.
 //!
 //! Must not know: the meaning of rows, the file system, services.
 
@@ -31,6 +32,7 @@ mod row;
 mod schema;
 mod table;
 pub mod typed;
+mod unmapped;
 mod workbook;
 
 pub use allowance::Allowance;
@@ -43,3 +45,4 @@ pub use marked::{csv_field, from_csv};
 pub use row::Row;
 pub use schema::{Choices, Field, Matched, Schema};
 pub use table::{Columns, Layout, Opened, Table};
+pub use unmapped::Unmapped;

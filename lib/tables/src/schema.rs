@@ -93,6 +93,12 @@ impl Field {
         std::iter::once(plain(self.name)).chain(listed(self.aliases)).collect()
     }
 
+    /// The name, the aliases and the fallbacks in this order, as letters and digits in lower case.
+    #[must_use]
+    pub fn headings(&self) -> Vec<String> {
+        self.names().into_iter().chain(listed(self.fallbacks)).collect()
+    }
+
     /// Whether a heading is the field's name or an alias.
     #[must_use]
     pub fn is_called(&self, heading: &str) -> bool {
