@@ -18,6 +18,7 @@ pub mod config;
 pub mod driver;
 pub mod exchange;
 pub mod fault;
+pub mod governed;
 pub mod grpc;
 pub mod history;
 pub mod leader;

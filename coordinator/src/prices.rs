@@ -40,18 +40,22 @@ fn key(text: &str) -> Option<Vec<u8>> {
     if is_key { bytes.collect() } else { None }
 }
 
+/// Reads the `desk_keys` of a section of the settings.
+pub(crate) fn desk_keys(section: &str, texts: &[String]) -> Result<Vec<Vec<u8>>, Reject> {
+    let wrong = |at: usize| {
+        let message = "it is no key: `stockmesh-desk price key` prints 64 hexadecimal digits";
+        Reject::new(Reason::InvalidValue, message).field(format!("{section}.desk_keys[{at}]"))
+    };
+    texts.iter().enumerate().map(|(at, text)| key(text.trim()).ok_or_else(|| wrong(at))).collect()
+}
+
 impl Prices {
     /// Reads the keys.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`]: one is no key.
     pub fn new(settings: &PriceSettings) -> Result<Self, Reject> {
-        let wrong = |at: usize| {
-            let message = "it is no key: `stockmesh-desk price key` prints 64 hexadecimal digits";
-            Reject::new(Reason::InvalidValue, message).field(format!("prices.desk_keys[{at}]"))
-        };
-        let keys = settings.desk_keys.iter().enumerate().map(|(at, text)| key(text.trim()).ok_or_else(|| wrong(at)));
-        Ok(Self { governed: settings.governed, keys: keys.collect::<Result<_, _>>()? })
+        Ok(Self { governed: settings.governed, keys: desk_keys("prices", &settings.desk_keys)? })
     }
 
     /// Whether prices need a signature.

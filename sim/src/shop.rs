@@ -290,7 +290,8 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
         weight_grams: *weight_grams,
         ..coordinator::Item::default()
     });
-    let request = coordinator::CreateItemsRequest { request_id: new_request_id(), items: items.collect() };
+    let request =
+        coordinator::CreateItemsRequest { request_id: new_request_id(), items: items.collect(), ..Default::default() };
     clients.create_items(request).await.map_err(told)?;
     for spec in &network.layout().nodes {
         let node = Some(spec.registration(&network.layout().legal_entity));

@@ -162,7 +162,13 @@ async fn send(
         let mut some = Cow::Borrowed(request.as_slice());
         while !some.is_empty() {
             let items = some.to_vec();
-            let request = UpdateItemsRequest { request_id: new_request_id(), items, allow_missing, validate_only };
+            let request = UpdateItemsRequest {
+                request_id: new_request_id(),
+                items,
+                allow_missing,
+                validate_only,
+                ..Default::default()
+            };
             let response = call!(asking, ItemServiceClient, update_items, request);
             let response = response.map_err(|status| naming_item(&status, &some))?;
             counts.updated += response.updated;

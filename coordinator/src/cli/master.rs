@@ -160,7 +160,8 @@ pub(super) async fn run_item(asking: &Asking, command: ItemCommand) -> Result<()
             };
             let (mut created, mut existing) = (0, 0);
             for some in items.chunks(AT_ONCE) {
-                let request = CreateItemsRequest { request_id: new_request_id(), items: some.to_vec() };
+                let request =
+                    CreateItemsRequest { request_id: new_request_id(), items: some.to_vec(), ..Default::default() };
                 let response = call!(asking, CatalogServiceClient, create_items, request)?;
                 created += response.created;
                 existing += response.existing;

@@ -3,13 +3,17 @@
 use stockmesh_coordinator_core::{Answer, validate};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::catalog_service_server::CatalogService;
-use stockmesh_proto::coordinator::v1::{CreateItemsRequest, CreateItemsResponse, ListItemsRequest, ListItemsResponse};
+use stockmesh_proto::coordinator::v1::{
+    CreateItemsRequest, CreateItemsResponse, Item, ListItemsRequest, ListItemsResponse,
+};
 use stockmesh_proto::raft::v1::{CreateItems, command};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::governed::unsigned;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::status::to_status;
 use tonic::{Request, Response, Status};
 
-use super::{MASTER_DATA, READERS, command_of, other_answer, service};
+use super::{ITEM_WRITERS, READERS, command_of, other_answer, service};
 
 const LIST: &str = "items";
 
@@ -20,9 +24,15 @@ impl CatalogService for Catalog {
         &self,
         request: Request<CreateItemsRequest>,
     ) -> Result<Response<CreateItemsResponse>, Status> {
-        let asked = self.asked(&request, MASTER_DATA)?;
+        let asked = self.asked(&request, ITEM_WRITERS)?;
         let message = request.into_inner();
         validate::create_items(&message).map_err(|reject| to_status(&reject))?;
+        if let Err(refusal) = self.item_signatures.check(&message, now_ms()) {
+            // This method ignores versions.
+            let items: Vec<Item> = message.items.into_iter().map(|item| Item { version: 0, ..item }).collect();
+            let existing = self.unchanged_items(&items).await?.ok_or_else(|| to_status(&refusal))?;
+            return Ok(Response::new(CreateItemsResponse { created: 0, existing }));
+        }
         self.await_leader().await;
         if !self.leads() {
             let forward =
@@ -30,7 +40,7 @@ impl CatalogService for Catalog {
             return self.forward(&asked, message, forward).await;
         }
         let kind = command::Kind::CreateItems(CreateItems { items: message.items.clone() });
-        match self.submit(command_of(&asked, &message.request_id, &message, kind)).await? {
+        match self.submit(command_of(&asked, &message.request_id, &unsigned(&message), kind)).await? {
             Answer::ItemsCreated { created, existing } => Ok(Response::new(CreateItemsResponse { created, existing })),
             other => Err(other_answer(&other)),
         }

@@ -43,6 +43,7 @@ impl ClusterService for Cluster {
             state_hash: hex(&state.digest()),
             feature_level: state.feature_level(),
             replicas,
+            items_governed: self.item_signatures.is_governed(),
             backordered_units: counters.backordered_units,
             open_orders: counters.open_orders,
             orders: counters.orders,

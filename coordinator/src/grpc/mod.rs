@@ -86,6 +86,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
 use crate::driver::Handle;
+use crate::governed::SignatureCheck;
 use crate::taxes::{AmendedTaxes, Taxes};
 use crate::transport::MAX_RAFT_BYTES;
 
@@ -108,6 +109,8 @@ const ORDER_READERS: &[PrincipalKind] =
     &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk, PrincipalKind::Node];
 /// Callers that may change master data.
 const MASTER_DATA: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System];
+/// Callers that may create and update items. The desk publishes approved changes in its own name.
+const ITEM_WRITERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
 /// Callers that may read data that is not personal.
 const READERS: &[PrincipalKind] = &[
     PrincipalKind::User,
@@ -137,6 +140,7 @@ pub struct Context {
     return_reasons: stockmesh_service::reasons::ReturnReasons,
     taxes: Taxes,
     prices: crate::prices::Prices,
+    item_signatures: SignatureCheck,
     /// Held while a refund is checked and logged, in groups where `apply` does not check it.
     refunds: tokio::sync::Mutex<()>,
 }
@@ -161,7 +165,7 @@ impl Context {
         shutdown: watch::Receiver<bool>,
         refund_limits: RefundLimits,
         return_reasons: stockmesh_service::reasons::ReturnReasons,
-        (taxes, prices): (Taxes, crate::prices::Prices),
+        (taxes, prices, item_signatures): (Taxes, crate::prices::Prices, SignatureCheck),
     ) -> std::io::Result<Arc<Self>> {
         let channels = Channels::new(Dialer::new(security.clone()));
         let state = handle.state();
@@ -180,6 +184,7 @@ impl Context {
             return_reasons,
             taxes,
             prices,
+            item_signatures,
             refunds: tokio::sync::Mutex::default(),
         }))
     }

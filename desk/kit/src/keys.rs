@@ -137,7 +137,7 @@ impl Keys {
         Ok([nonce.as_slice(), &sealed].concat())
     }
 
-    /// Seed of the key that signs prices. No person's key can be derived from it, since people have random salts.
+    /// Seed of the key that signs prices and governed requests. No person's key can be derived from it, since people have random salts.
     #[must_use]
     pub fn prices(&self) -> [u8; KEY_BYTES] {
         let mut seed = [0; KEY_BYTES];

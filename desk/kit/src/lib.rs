@@ -16,6 +16,7 @@ mod capability;
 pub mod config;
 mod desk;
 pub mod feeds;
+pub mod governed;
 pub mod grpc;
 pub mod http;
 pub mod jobs;

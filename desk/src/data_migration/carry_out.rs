@@ -64,7 +64,13 @@ impl Done {
 async fn missing_items(calls: Calls<'_>, items: &[Item]) -> Result<BTreeSet<String>, Reject> {
     let stub = |item: &Item| Item { item: item.item.clone(), weight_grams: 1, ..Item::default() };
     let items = items.iter().map(stub).collect();
-    let message = UpdateItemsRequest { request_id: String::new(), items, allow_missing: false, validate_only: true };
+    let message = UpdateItemsRequest {
+        request_id: String::new(),
+        items,
+        allow_missing: false,
+        validate_only: true,
+        ..Default::default()
+    };
     let looked: UpdateItemsResponse = calls.ask("stockmesh.coordinator.v1.ItemService/UpdateItems", &message).await?;
     let missing = looked.problems.into_iter().filter(|problem| problem.reason == Reason::UnknownItem.code());
     Ok(missing.map(|problem| problem.item).collect())
@@ -104,7 +110,7 @@ async fn items(calls: Calls<'_>, request_id: String, mut items: Vec<Item>) -> Re
     let kept = differing(&known, &items);
     items.retain(|item| !known.contains_key(&item.item));
     if !items.is_empty() {
-        let message = CreateItemsRequest { request_id, items };
+        let message = CreateItemsRequest { request_id, items, ..Default::default() };
         let _: CreateItemsResponse = calls.ask("stockmesh.coordinator.v1.CatalogService/CreateItems", &message).await?;
     }
     Ok(Done { kept, ..Done::default() })

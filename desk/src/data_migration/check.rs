@@ -53,7 +53,13 @@ async fn items(calls: Calls<'_>, document: &MoveDocument, mut items: Vec<Item>) 
     if items.is_empty() {
         return Ok(outcomes);
     }
-    let message = UpdateItemsRequest { request_id: String::new(), items, allow_missing: true, validate_only: true };
+    let message = UpdateItemsRequest {
+        request_id: String::new(),
+        items,
+        allow_missing: true,
+        validate_only: true,
+        ..Default::default()
+    };
     let checked: UpdateItemsResponse = calls.ask("stockmesh.coordinator.v1.ItemService/UpdateItems", &message).await?;
     let problems = checked.problems.into_iter();
     outcomes.extend(problems.map(|one| refused(document, format!("items/{}", one.item), &one.reason, one.message)));

@@ -26,6 +26,7 @@ pub mod clock;
 pub mod config;
 mod data_folder;
 pub mod files;
+pub mod governed;
 pub mod link;
 pub mod logging;
 pub mod metrics;

@@ -205,7 +205,8 @@ impl Group {
         let names: Vec<String> = (0..items).map(item_name).collect();
         for names in names.chunks(ITEMS_AT_ONCE) {
             let items = names.iter().map(|name| Item { item: name.clone(), weight_grams: 250, ..Item::default() });
-            let request = CreateItemsRequest { request_id: new_request_id(), items: items.collect() };
+            let request =
+                CreateItemsRequest { request_id: new_request_id(), items: items.collect(), ..Default::default() };
             let created = self.client.call(|channel| {
                 let request = request.clone();
                 async move { CatalogServiceClient::new(channel).create_items(request).await }

@@ -54,7 +54,7 @@ pub async fn set_up(context: &Context, say: impl Fn(&str)) -> Result<(), SetupEr
                 ..coordinator::Item::default()
             })
             .collect();
-        let request = coordinator::CreateItemsRequest { request_id: new_request_id(), items };
+        let request = coordinator::CreateItemsRequest { request_id: new_request_id(), items, ..Default::default() };
         clients.create_items(request).await.tried("items can't be created")?;
     }
     say("ranging items at nodes");

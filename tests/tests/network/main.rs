@@ -18,6 +18,7 @@ mod edits;
 mod exchanges;
 mod filters;
 mod found;
+mod governed;
 mod group_restores;
 mod images;
 mod import_page;

@@ -328,7 +328,7 @@ pub fn create_items(items: &[&str]) -> CreateItemsRequest {
         weight_grams: 400,
         ..Item::default()
     });
-    CreateItemsRequest { request_id: new_request_id(), items: items.collect() }
+    CreateItemsRequest { request_id: new_request_id(), items: items.collect(), ..Default::default() }
 }
 
 pub fn receipt(node: &str, item: &str, quantity: i64, unit_cost_minor: i64) -> ReceiveStockRequest {

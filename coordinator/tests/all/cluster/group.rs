@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stockmesh_coordinator::config::{Config, ReplicaConfig};
+use stockmesh_coordinator::governed::GovernedSettings;
 use stockmesh_coordinator::prices::PriceSettings;
 use stockmesh_coordinator::serve::{Stop, run};
 use stockmesh_coordinator::taxes::TaxSettings;
@@ -115,6 +116,7 @@ impl Group {
             return_reasons: Vec::new(),
             taxes: TaxSettings::default(),
             prices: PriceSettings::default(),
+            items: GovernedSettings::default(),
             feed_retention_days: self.feed_retention_days,
             feed_retention_mib: 1_024,
             join: self.joined.contains(&id),
@@ -354,6 +356,7 @@ pub(crate) async fn create(group: &Group, request_id: &str, item: &str) -> Creat
             weight_grams: 100,
             ..Item::default()
         }],
+        ..Default::default()
     };
     let client = group.client();
     let created = client.call(|channel| {
