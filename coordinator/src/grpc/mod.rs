@@ -89,6 +89,7 @@ use tonic::{Request, Response, Status};
 
 use crate::business_settings::{ReplicaSettings, SettingsInForce};
 use crate::driver::Handle;
+use crate::governed::SignatureCheck;
 use crate::taxes::AmendedTaxes;
 use crate::transport::MAX_RAFT_BYTES;
 
@@ -111,6 +112,8 @@ const ORDER_READERS: &[PrincipalKind] =
     &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk, PrincipalKind::Node];
 /// Callers that may change master data.
 const MASTER_DATA: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System];
+/// Callers that may create and update items. The desk publishes approved changes in its own name.
+const ITEM_WRITERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
 /// Callers that may read data that is not personal.
 const READERS: &[PrincipalKind] = &[
     PrincipalKind::User,
@@ -139,6 +142,7 @@ pub struct Context {
     settings: ReplicaSettings,
     return_reasons: stockmesh_service::reasons::ReturnReasons,
     prices: crate::prices::Prices,
+    item_signatures: SignatureCheck,
     /// Held while a refund is checked and logged, in groups where `apply` does not check it.
     refunds: tokio::sync::Mutex<()>,
 }
@@ -163,7 +167,7 @@ impl Context {
         shutdown: watch::Receiver<bool>,
         settings: ReplicaSettings,
         return_reasons: stockmesh_service::reasons::ReturnReasons,
-        prices: crate::prices::Prices,
+        (prices, item_signatures): (crate::prices::Prices, SignatureCheck),
     ) -> std::io::Result<Arc<Self>> {
         let channels = Channels::new(Dialer::new(security.clone()));
         let state = handle.state();
@@ -181,6 +185,7 @@ impl Context {
             settings,
             return_reasons,
             prices,
+            item_signatures,
             refunds: tokio::sync::Mutex::default(),
         }))
     }
