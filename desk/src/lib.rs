@@ -26,6 +26,7 @@ mod gift_cards;
 mod held_goods;
 mod imports;
 mod invoices;
+mod launcher;
 mod mail;
 mod messages;
 mod new_order;
@@ -58,6 +59,7 @@ mod webhooks;
 ///
 /// Migrations and facts are applied in this order too, so the tables that a capability reads are up to date.
 pub const CAPABILITIES: kit::Capabilities = &[
+    &launcher::Launcher,
     &people::People,
     &outbox::Outbox,
     &decisions::Decisions,

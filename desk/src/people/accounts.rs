@@ -39,18 +39,33 @@ fn covers_owner(roles: &[RoleGrant]) -> bool {
     owner_grants().iter().all(|grant| roles.contains(grant))
 }
 
+/// Refuses the first owner's link once there is an owner.
+pub fn check_no_owner(connection: &Connection) -> Result<(), Stop> {
+    if tables::owners(connection)?.is_empty() {
+        return Ok(());
+    }
+    Err(Reject::new(Reason::LinkEnded, "this business has an owner already: sign in").into())
+}
+
 /// The caller who changes an account.
 #[derive(Clone)]
 pub struct Manager {
     by: Principal,
     /// `None`: the rules that protect owners don't apply.
     is_owner: Option<bool>,
+    /// The caller holds the launcher's link, which counts only while there is no owner.
+    is_first: bool,
 }
 
 impl Manager {
     /// An operator at the command line, who must be able to let a locked-out owner back in; or a person who sets their own password.
     pub fn unchecked(by: Principal) -> Self {
-        Self { by, is_owner: None }
+        Self { by, is_owner: None, is_first: false }
+    }
+
+    /// The person who makes themselves the first owner.
+    pub fn first_owner(name: &str) -> Self {
+        Self { by: Principal { kind: PrincipalKind::User, id: name.to_owned() }, is_owner: None, is_first: true }
     }
 
     /// A caller of the pages or of their methods. A system is refused: a leaked key must not make further ones.
@@ -59,7 +74,7 @@ impl Manager {
         if !is_person(&by) {
             return Err(Reject::new(Reason::NotAllowed, "only a person may change accounts"));
         }
-        Ok(Self { by, is_owner: Some(is_owner(credentials)) })
+        Ok(Self { by, is_owner: Some(is_owner(credentials)), is_first: false })
     }
 
     fn is(&self, account: &AccountRow) -> bool {
@@ -68,6 +83,9 @@ impl Manager {
 
     /// Refuses a change that this caller may not make. `before`: `None` for a new account.
     pub fn check(&self, connection: &Connection, before: Option<&AccountRow>, after: &AccountRow) -> Result<(), Stop> {
+        if self.is_first {
+            check_no_owner(connection)?;
+        }
         let Some(by_owner) = self.is_owner else { return Ok(()) };
         let is_other_owner = |other: &AccountRow| other.name != after.name && other.state().is_active_owner();
         let has_other_owner = tables::owners(connection)?.iter().any(is_other_owner);
@@ -486,7 +504,7 @@ mod tests {
         let all = person("max", owner_grants().into_iter().map(AccountRole::Grant).collect());
         let fewer = person("max", all.roles[1..].to_vec());
         let may = |by_owner: bool, before: Option<&AccountRow>, after: &AccountRow| {
-            let manager = Manager { by: Principal::insecure(), is_owner: Some(by_owner) };
+            let manager = Manager { by: Principal::insecure(), is_owner: Some(by_owner), is_first: false };
             manager.check(store.connection(), before, after).is_ok()
         };
         assert!(may(false, None, &all), "there is no owner yet");

@@ -133,6 +133,10 @@ pub const CHANGE_PASSWORD: &str = "Change password";
 pub const OTHER_SESSIONS: &str = "You are signed out on all other devices.";
 pub const PASSWORD_CHANGED: &str = "Password changed";
 pub const NO_PASSWORD: &str = "You sign in through your company's identity provider: change your password there.";
+pub const WELCOME: &str = "Welcome to Stockmesh";
+pub const WELCOME_LINE: &str = "Create your account. As the owner, you can do everything and add your staff.";
+pub const WELCOME_ENDED: &str = "this link is incomplete or was used: if you have an account, sign in";
+pub const CREATE_AND_SIGN_IN: &str = "Create account and sign in";
 pub const SET_PASSWORD: &str = "Set your password";
 pub const SET_AND_SIGN_IN: &str = "Set password and sign in";
 

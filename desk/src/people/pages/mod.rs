@@ -8,6 +8,7 @@ mod password;
 mod reveal;
 mod roles;
 mod sign_in;
+mod welcome;
 
 use std::sync::Arc;
 
@@ -29,6 +30,7 @@ const PEOPLE: &str = "/settings/people";
 const NEW: &str = "/settings/people/new";
 const ACCOUNT: &str = "/settings/people/account";
 const OWN_ACCOUNT: &str = "/account";
+const WELCOME: &str = "/welcome";
 const AUDIT: &str = "/settings/audit";
 
 /// Methods behind the pages. All that change an account have the callers of `UpdateAccount`.
@@ -56,6 +58,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(ACCOUNT, get(account::show).post(account::act))
         .route(OWN_ACCOUNT, get(password::show_own).post(password::change_own))
         .route(SET_PASSWORD, get(password::open_link).post(password::use_link))
+        .route(WELCOME, get(welcome::show).post(welcome::submit))
         .route(AUDIT, get(audit::show))
         .with_state(Arc::clone(desk))
         .merge(sign_in::routes(desk))

@@ -29,7 +29,7 @@ fn new_password_fields(name: &str) -> Markup {
     }
 }
 
-fn new_password(form: &Form) -> Result<String, Reject> {
+pub fn new_password(form: &Form) -> Result<String, Reject> {
     if form.get("password") != form.get("repeated") {
         return Err(Reject::new(Reason::InvalidValue, say::DIFFERENT).field("repeated"));
     }
