@@ -89,6 +89,9 @@ struct UpArgs {
     /// Hold orders for review if their prices differ from the price list
     #[arg(long)]
     governed: bool,
+    /// As --governed, and items change only through the desk, as in a business of `stockmesh up`
+    #[arg(long)]
+    governed_all: bool,
 }
 
 #[derive(Args)]
@@ -236,7 +239,7 @@ fn said_once(error: &anyhow::Error) -> String {
 
 fn up(args: &UpArgs) -> anyhow::Result<bool> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("no runtime")?;
-    runtime.block_on(crate::shop::up(&args.data, args.governed))?;
+    runtime.block_on(crate::shop::up(&args.data, args.governed || args.governed_all, args.governed_all))?;
     Ok(true)
 }
 

@@ -4,7 +4,7 @@
 //! ```text
 //!   streams ── orders of real retailers, or generated in their shape (pure)
 //!      │
-//!   network ── certificates, ports, processes, clients        service: this program as one of the services
+//!   network ── certificates, ports, processes, clients; processes and certificates are the launcher's (`deploy/`)
 //!      │
 //!   demo ───── set-up, customers, node staff, faults, aftermath; acknowledged facts
 //!      │
@@ -26,10 +26,9 @@ pub mod demo;
 pub mod load;
 pub mod network;
 pub mod report;
-pub mod service;
 pub mod shop;
 pub mod stories;
 pub mod streams;
 
-pub use service::{SERVICE_ARGUMENT, service_main};
+pub use stockmesh::service::{SERVICE_ARGUMENT, service_main};
 pub use stockmesh_chaos as chaos;

@@ -28,7 +28,7 @@ use stockmesh_service::status::{explain, known_reason};
 use stockmesh_types::Reason;
 use tonic::Status;
 
-use crate::network::config::{GUARDED, INVOICING, MAILS, TAX_RATES};
+use crate::network::config::{DESK_PROCESS, GOVERNED_ITEMS, GUARDED, INVOICING, MAILS, TAX_RATES};
 use crate::network::floor::{Counter, Floor, Printer, print_to_files};
 use crate::network::{Clients, Layout, Network, NetworkOptions, clients, kept_ports, patiently};
 
@@ -86,18 +86,26 @@ fn told(status: Status) -> anyhow::Error {
     anyhow::anyhow!("{}", explain(&status))
 }
 
-/// Runs the shop in a folder until a signal. With `governed`, orders whose prices differ from the price list wait for a person.
+/// Runs the shop in a folder until a signal. With `governed`, orders whose prices differ from the price list wait for a person. With
+/// `governed_items` as well, items change only through the desk.
 ///
 /// # Errors
 /// A process that does not start, or a call that is refused.
-pub async fn up(dir: &Path, governed: bool) -> anyhow::Result<()> {
+pub async fn up(dir: &Path, governed: bool, governed_items: bool) -> anyhow::Result<()> {
     let mut layout = Layout::european();
     layout.nodes.retain(|node| NODES.contains(&node.node.as_str()));
     for node in &mut layout.nodes {
         node.walk_in_reserve = if node.kind == NodeKind::Store { 2 } else { 0 };
     }
     println!("starting the shop in {} ...", dir.display());
-    std::fs::create_dir_all(dir)?;
+    let folder = stockmesh::folder::Folder::new(dir)?;
+    let _lock = folder.lock()?;
+    anyhow::ensure!(!folder.state().exists(), "this folder belongs to `stockmesh up --data {}`", dir.display());
+    if governed_items {
+        std::fs::write(dir.join(GOVERNED_ITEMS), "")?;
+    } else if dir.join(GOVERNED_ITEMS).exists() {
+        std::fs::remove_file(dir.join(GOVERNED_ITEMS))?;
+    }
     if !dir.join("data").exists() {
         std::fs::write(dir.join(GUARDED), "")?;
         std::fs::write(dir.join(INVOICING), "")?;
@@ -290,7 +298,12 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
         weight_grams: *weight_grams,
         ..coordinator::Item::default()
     });
-    let request = coordinator::CreateItemsRequest { request_id: new_request_id(), items: items.collect() };
+    let mut request =
+        coordinator::CreateItemsRequest { request_id: new_request_id(), items: items.collect(), ..Default::default() };
+    if network.dir().join(GOVERNED_ITEMS).exists() {
+        let keys = kit::keys::Keys::open(&network.dir().join("data").join(DESK_PROCESS).join("customers.key"))?;
+        kit::governed::sign_with(&keys, &mut request);
+    }
     clients.create_items(request).await.map_err(told)?;
     for spec in &network.layout().nodes {
         let node = Some(spec.registration(&network.layout().legal_entity));

@@ -145,6 +145,10 @@ fn services_meet_only_in_the_contract() {
                     && (name != "stockmesh-chaos" || manifest == "sim/Cargo.toml"),
                 "{manifest} depends on {name}: nothing of the product imports the simulator or the tests."
             );
+            assert!(
+                name != "stockmesh" || ["sim/Cargo.toml", "tests/Cargo.toml"].contains(&manifest.as_str()),
+                "{manifest} depends on the launcher, which links all services: only the simulator and the tests import it."
+            );
             let Some(own) = of else { continue };
             let other = SERVICES.iter().find(|(_, package)| {
                 *package != own.1 && ["", "-core", "-kit"].iter().any(|end| *name == format!("{package}{end}"))
@@ -175,7 +179,7 @@ fn the_contract_and_the_libraries_know_no_service() {
 
 #[test]
 fn an_edit_of_the_office_protos_rebuilds_no_other_service() {
-    let may = |path: &str| ["desk/", "sim/", "tests/"].iter().any(|top| path.starts_with(top));
+    let may = |path: &str| ["desk/", "deploy/", "sim/", "tests/"].iter().any(|top| path.starts_with(top));
     for manifest in files().iter().filter(|path| path.ends_with("/Cargo.toml") && !may(path)) {
         assert!(
             !dependencies(manifest).iter().any(|name| name == "stockmesh-office-proto"),

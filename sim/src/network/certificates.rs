@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use stockmesh_service::certs::{CertsError, DevCa};
+use stockmesh::certificates::{Certificates, principal};
+use stockmesh_service::certs::DevCa;
 use stockmesh_types::{Principal, PrincipalKind};
 
 use super::layout::Layout;
@@ -13,22 +14,13 @@ pub const SIMULATOR: &str = "simulator";
 /// Name of the certificate with which the checks read the heads of feeds, as their consumer would.
 pub const AUDITOR: &str = "auditor";
 
-fn principal(kind: PrincipalKind, id: &str) -> Principal {
-    Principal { kind, id: id.to_owned() }
-}
-
-/// Creates the CA and a certificate named after each process. Existing certificates are kept.
+/// Creates the CA and a certificate named after each process. Existing certificates are kept until they end soon.
 ///
 /// # Errors
-/// See [`CertsError`].
-pub fn issue(dir: &Path, layout: &Layout) -> Result<DevCa, CertsError> {
-    let ca = if dir.join("ca.pem").exists() { DevCa::open(dir)? } else { DevCa::init(dir)? };
-    let issue = |name: &str, principals: &[Principal]| {
-        if ca.files_of(name).cert.is_some_and(|cert| cert.exists()) {
-            return Ok(());
-        }
-        ca.issue(name, principals, &[]).map(|_| ())
-    };
+/// Files that can't be read or written.
+pub fn issue(dir: &Path, layout: &Layout) -> anyhow::Result<DevCa> {
+    let ca = Certificates::open(dir, "Stockmesh development CA")?;
+    let issue = |name: &str, principals: &[Principal]| ca.ensure(name, principals, &[]);
     for replica in 1..=REPLICAS {
         let name = super::config::replica_name(replica);
         issue(&name, &[principal(PrincipalKind::Coordinator, &GROUP.to_string())])?;
@@ -42,5 +34,5 @@ pub fn issue(dir: &Path, layout: &Layout) -> Result<DevCa, CertsError> {
     issue(AUDITOR, &[finance])?;
     issue(super::config::DESK_PROCESS, &[principal(PrincipalKind::Desk, DESK)])?;
     issue(SIMULATOR, &[principal(PrincipalKind::System, "simulator"), principal(PrincipalKind::User, "simulator")])?;
-    Ok(ca)
+    Ok(DevCa::open(dir)?)
 }

@@ -22,10 +22,9 @@ use stockmesh_types::Reason;
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::NetworkError;
 use super::config::Plan;
 use super::patient::{Patient, retry};
-use super::process::ServiceKind;
+use super::{NetworkError, ServiceKind};
 
 /// Largest answer that is taken: pages of long orders are large.
 const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;

@@ -4,18 +4,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use stockmesh::process::{ProcessSpec, ServiceKind};
+pub use stockmesh::settings::{DESK as DESK_PROCESS, FINANCE as FINANCE_PROCESS, node_process_name, replica_name};
 use stockmesh_service::certs::DevCa;
 use stockmesh_service::tls::{Security, TlsError, TlsFiles};
 
 use super::certificates::{AUDITOR, SIMULATOR};
 use super::floor::Floor;
 use super::layout::{Layout, NodeSpec};
-use super::process::ServiceKind;
 use super::relay::{Link, PEERS, Relays};
 use super::{DESK, FINANCE, GROUP, NetworkError, REPLICAS};
-
-/// Name of finance's process.
-pub const FINANCE_PROCESS: &str = "finance";
 
 /// Folder of the mails that customers get.
 pub const MAILS: &str = "mails";
@@ -27,23 +25,11 @@ pub const GUARDED: &str = "money-guarded";
 /// Marker file, like [`GUARDED`]: finance issues invoices.
 pub const INVOICING: &str = "invoicing";
 
+/// Marker file: where prices are governed, items are too.
+pub const GOVERNED_ITEMS: &str = "governed-items";
+
 /// File in a network's folder: if it exists, the replicas tax orders by it.
 pub const TAX_RATES: &str = "tax-rates.csv";
-
-/// Name of the desk's process.
-pub const DESK_PROCESS: &str = "desk";
-
-/// Name of a replica's process.
-#[must_use]
-pub fn replica_name(replica: u64) -> String {
-    format!("coordinator-{replica}")
-}
-
-/// Name of the process of the nodes of a host.
-#[must_use]
-pub fn node_process_name(host: &str) -> String {
-    format!("node-{host}")
-}
 
 /// A planned process.
 pub struct Planned {
@@ -58,6 +44,14 @@ pub struct Planned {
     /// Its config file.
     pub config: PathBuf,
     text: Config,
+}
+
+impl Planned {
+    pub(super) fn spec(&self) -> ProcessSpec {
+        let Self { name, kind, address, nodes, config, .. } = self;
+        let (name, address) = (name.clone(), address.clone());
+        ProcessSpec { name, kind: *kind, address, nodes: nodes.clone(), config: config.clone() }
+    }
 }
 
 /// Every process of a network.

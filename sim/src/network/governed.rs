@@ -7,7 +7,7 @@ use std::path::Path;
 use kit::keys::Keys;
 use stockmesh_desk::prices::public_key;
 
-use super::config::{DESK_PROCESS, Planned};
+use super::config::{DESK_PROCESS, GOVERNED_ITEMS, Planned};
 use super::{NetworkError, ServiceKind};
 
 /// Adds the settings to the config files of the desk and the replicas.
@@ -18,10 +18,12 @@ pub(super) fn govern(dir: &Path, processes: &[Planned]) -> Result<(), NetworkErr
     // The desk finds its key there.
     let key = public_key(&Keys::open(&data.join("customers.key"))?);
     let key = key.map_err(|reject| io(std::io::Error::other(reject.to_string())))?;
+    let table = |name: &str| format!("\n[{name}]\ngoverned = true\ndesk_keys = [\"{key}\"]\n");
+    let items = if dir.join(GOVERNED_ITEMS).exists() { table("items") } else { String::new() };
     for planned in processes {
         let settings = match planned.kind {
             ServiceKind::Desk => "\n[prices]\ngoverned = true\n".to_owned(),
-            ServiceKind::Coordinator => format!("\n[prices]\ngoverned = true\ndesk_keys = [\"{key}\"]\n"),
+            ServiceKind::Coordinator => table("prices") + &items,
             ServiceKind::Node | ServiceKind::Finance => continue,
         };
         let file = OpenOptions::new().append(true).open(&planned.config);

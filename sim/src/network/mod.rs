@@ -5,8 +5,7 @@
 //!
 //! ```text
 //!   layout.rs        the location and process of each node
-//!   certificates.rs, ports.rs, config.rs   prerequisites of a process
-//!   process.rs       one child: start, ready, kill -9, restart, log
+//!   certificates.rs, config.rs   prerequisites of a process, which the launcher's `ServiceProcess` runs
 //!   relay.rs, small_disk.rs   links to cut, a disk to fill
 //!   clients.rs, calls.rs   typed clients over mTLS
 //! ```
@@ -19,8 +18,6 @@ pub mod floor;
 mod governed;
 pub mod layout;
 mod patient;
-pub mod ports;
-pub mod process;
 pub mod relay;
 pub mod small_disk;
 
@@ -33,8 +30,9 @@ use tempfile::TempDir;
 
 pub use clients::{Clients, patiently};
 pub use layout::{Layout, NodeSpec};
-pub use process::{ProcessError, ServiceKind, ServiceProcess};
 use relay::Relays;
+pub use stockmesh::ports;
+pub use stockmesh::process::{ProcessError, ServiceKind, ServiceProcess};
 
 /// Coordinator group.
 pub const GROUP: u32 = 1;
@@ -52,8 +50,8 @@ pub enum NetworkError {
     #[error(transparent)]
     Process(#[from] ProcessError),
     /// Certificates.
-    #[error("certificates can't be made: {0}")]
-    Certificates(#[from] stockmesh_service::certs::CertsError),
+    #[error("certificates can't be made: {0:#}")]
+    Certificates(anyhow::Error),
     /// TLS files.
     #[error("certificates can't be used: {0}")]
     Tls(#[from] stockmesh_service::tls::TlsError),
@@ -169,7 +167,8 @@ impl Network {
         let count = usize::try_from(REPLICAS).unwrap_or(3) + node_processes.len() + 1 + if desk { 2 } else { 0 };
         let ports = if kept { kept_ports(&dir.join("ports"), count) } else { ports::free(count) };
         let ports = ports.map_err(|e| io("no free ports on 127.0.0.1", e))?;
-        let certificates = certificates::issue(&dir.join("certificates"), &layout)?;
+        let certificates =
+            certificates::issue(&dir.join("certificates"), &layout).map_err(NetworkError::Certificates)?;
         let links = if relayed { config::links(&layout, &ports) } else { Vec::new() };
         let relays = Relays::start(links).await.map_err(|e| io("no free ports on 127.0.0.1", e))?;
         let mut plan = config::Plan::new(&dir, &layout, &ports, certificates, &relays, desk);
@@ -189,7 +188,7 @@ impl Network {
             governed::govern(&dir, &plan.processes)?;
         }
         for planned in &plan.processes {
-            let process = ServiceProcess::new(planned, &program, &dir, &log_filter, plan.security()?)?;
+            let process = ServiceProcess::new(planned.spec(), &program, &dir, &log_filter, plan.security()?)?;
             processes.insert(planned.name.clone(), process);
         }
         let clients = Clients::new(&plan)?;
@@ -308,7 +307,7 @@ impl Network {
     /// # Errors
     /// [`ProcessError`].
     pub async fn shut_down(&mut self) -> Result<(), NetworkError> {
-        for kind in [ServiceKind::Desk, ServiceKind::Node, ServiceKind::Finance, ServiceKind::Coordinator] {
+        for kind in ServiceKind::STOP_ORDER {
             let of_kind = self.processes.values_mut().filter(|process| process.kind() == kind);
             try_join_all(of_kind.map(|process| process.stop(Duration::from_secs(10)))).await?;
         }

@@ -1,27 +1,38 @@
-//! Runs this program as one of the services. Every process of a network starts this way.
+//! Runs this program as one of the services. Every process that the launcher or the simulator runs starts this way.
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use nix::sys::prctl::set_pdeathsig;
+use nix::sys::prctl::{set_name, set_pdeathsig};
 use nix::sys::signal::Signal;
+use nix::unistd::getppid;
 
-/// First argument that makes this program a service: `stockmesh-sim service node serve --config node.toml`.
+/// First argument that makes this program a service: `stockmesh service node serve --config node.toml`.
 pub const SERVICE_ARGUMENT: &str = "service";
+/// Variable with the process id of the launcher that started a service.
+pub(crate) const PARENT: &str = "STOCKMESH_PARENT";
 
 /// Runs a service if the arguments ask for one. Otherwise returns `None`, and the program continues as itself.
 ///
-/// Any program may call this first in its `main`, and then be the `program` of [`crate::network::NetworkOptions`].
+/// Any program may call this first in its `main`, and then be the program of a [`crate::process::ServiceProcess`].
 #[must_use]
 pub fn service_main(args: impl IntoIterator<Item = OsString>) -> Option<ExitCode> {
     let mut args = args.into_iter().skip(1);
     if args.next()? != SERVICE_ARGUMENT {
         return None;
     }
-    // A service of a simulated network has no reason to outlive the simulator, however that ends.
+    // A service must not outlive the program that started it, however that ends.
     if let Err(errno) = set_pdeathsig(Signal::SIGKILL) {
-        eprintln!("error: the end of the simulator can't be followed ({errno})");
+        eprintln!("error: the end of the parent process can't be followed ({errno})");
         return Some(ExitCode::FAILURE);
+    }
+    if let Ok(parent) = std::env::var(PARENT) {
+        // The launcher may have ended before that call.
+        if parent != getppid().to_string() {
+            return Some(ExitCode::FAILURE);
+        }
+        // It starts /proc/self/exe, which `top` would list as "exe".
+        let _ = set_name(c"stockmesh");
     }
     let kind = args.next().unwrap_or_default();
     let of = |name: &str| [OsString::from(name)].into_iter().chain(args);

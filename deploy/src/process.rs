@@ -1,9 +1,10 @@
 //! One service in a process of its own: started, watched until it serves, killed, started again.
 //!
-//! No child process outlives the simulator. A child is killed when its handle is dropped. If the simulator itself is killed, the system kills the
-//! child with a signal ([`crate::service_main`]).
+//! No child process outlives its parent. A child is killed when its handle is dropped. If the parent itself is killed, the system kills the
+//! child with a signal ([`crate::service::service_main`]).
 
 use std::fs::OpenOptions;
+use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
@@ -13,12 +14,13 @@ use nix::unistd::Pid;
 use stockmesh_service::client::Dialer;
 use stockmesh_service::tls::Security;
 use tokio::process::{Child, Command};
-use tonic::transport::Channel;
+use tokio::sync::oneshot;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
-use super::config::Planned;
+use crate::log;
+use crate::service::{PARENT, SERVICE_ARGUMENT};
 
 /// Lines of a log that an error shows.
 const TAIL_LINES: usize = 15;
@@ -39,6 +41,9 @@ pub enum ServiceKind {
 }
 
 impl ServiceKind {
+    /// Order of a clean stop: a service stops before those that it sends its work to.
+    pub const STOP_ORDER: [Self; 4] = [Self::Desk, Self::Node, Self::Finance, Self::Coordinator];
+
     /// The word after `service`.
     #[must_use]
     pub fn word(self) -> &'static str {
@@ -103,6 +108,20 @@ pub enum ProcessError {
     Dial(#[from] stockmesh_service::client::DialError),
 }
 
+/// Description of a service's process.
+pub struct ProcessSpec {
+    /// Name of the process and of its log.
+    pub name: String,
+    /// Service.
+    pub kind: ServiceKind,
+    /// Address that it listens on.
+    pub address: String,
+    /// Nodes that it hosts.
+    pub nodes: Vec<String>,
+    /// Its settings file.
+    pub config: PathBuf,
+}
+
 /// One service.
 pub struct ServiceProcess {
     name: String,
@@ -113,8 +132,11 @@ pub struct ServiceProcess {
     config: PathBuf,
     log: PathBuf,
     log_filter: String,
-    channel: Channel,
+    dialer: Dialer,
+    is_supervised: bool,
     child: Option<Child>,
+    /// Closes when all output of a supervised process is in its log.
+    logged: Option<oneshot::Receiver<()>>,
 }
 
 impl ServiceProcess {
@@ -123,26 +145,35 @@ impl ServiceProcess {
     /// # Errors
     /// [`ProcessError::Io`] when the log can't be created.
     pub fn new(
-        planned: &Planned,
+        spec: ProcessSpec,
         program: &Path,
         dir: &Path,
         log_filter: &str,
         security: Security,
     ) -> Result<Self, ProcessError> {
+        let ProcessSpec { name, kind, address, nodes, config } = spec;
         let logs = dir.join("logs");
-        std::fs::create_dir_all(&logs).map_err(|source| ProcessError::Io { name: planned.name.clone(), source })?;
+        std::fs::create_dir_all(&logs).map_err(|source| ProcessError::Io { name: name.clone(), source })?;
         Ok(Self {
-            name: planned.name.clone(),
-            kind: planned.kind,
-            address: planned.address.clone(),
-            nodes: planned.nodes.clone(),
+            log: logs.join(format!("{name}.log")),
+            name,
+            kind,
+            address,
+            nodes,
             program: program.to_owned(),
-            config: planned.config.clone(),
-            log: logs.join(format!("{}.log", planned.name)),
+            config,
             log_filter: log_filter.to_owned(),
-            channel: Dialer::new(security).channel(&planned.address)?,
+            dialer: Dialer::new(security),
+            is_supervised: false,
             child: None,
+            logged: None,
         })
+    }
+
+    /// Prepares it for a long run: its log is bounded, and Ctrl-C reaches only the parent, which stops services in order.
+    #[must_use]
+    pub fn supervised(self) -> Self {
+        Self { is_supervised: true, ..self }
     }
 
     /// Name.
@@ -187,9 +218,25 @@ impl ServiceProcess {
     /// [`ProcessError::Spawn`], [`ProcessError::Io`].
     pub fn spawn(&mut self) -> Result<(), ProcessError> {
         let io = |source| ProcessError::Io { name: self.name.clone(), source };
-        let log = OpenOptions::new().create(true).append(true).open(&self.log).map_err(io)?;
-        let child = Command::new(&self.program)
-            .arg(crate::service::SERVICE_ARGUMENT)
+        let mut command = Command::new(&self.program);
+        let output = if self.is_supervised {
+            let ((reader, writer), (done, logged)) = (std::io::pipe().map_err(io)?, oneshot::channel::<()>());
+            let file = self.log.clone();
+            let copy = move || {
+                log::copy(reader, &file, log::MAX_BYTES);
+                drop(done);
+            };
+            std::thread::Builder::new().spawn(copy).map_err(io)?;
+            self.logged = Some(logged);
+            command.arg0("stockmesh").process_group(0).env(PARENT, std::process::id().to_string());
+            // Huge pages would double the memory of a small business.
+            command.env("MIMALLOC_ALLOW_THP", "0");
+            OwnedFd::from(writer)
+        } else {
+            OwnedFd::from(OpenOptions::new().create(true).append(true).open(&self.log).map_err(io)?)
+        };
+        let child = command
+            .arg(SERVICE_ARGUMENT)
             .arg(self.kind.word())
             .arg("serve")
             .arg("--config")
@@ -197,8 +244,8 @@ impl ServiceProcess {
             .env("RUST_LOG", &self.log_filter)
             .env("NO_COLOR", "1")
             .stdin(Stdio::null())
-            .stdout(Stdio::from(log.try_clone().map_err(io)?))
-            .stderr(Stdio::from(log))
+            .stdout(Stdio::from(output.try_clone().map_err(io)?))
+            .stderr(Stdio::from(output))
             .kill_on_drop(true)
             .spawn()
             .map_err(|source| ProcessError::Spawn { name: self.name.clone(), program: self.program.clone(), source })?;
@@ -212,10 +259,13 @@ impl ServiceProcess {
     /// [`ProcessError::Ended`], [`ProcessError::NotReady`], each with the end of the log.
     pub async fn ready(&mut self, within: Duration) -> Result<(), ProcessError> {
         let end = tokio::time::Instant::now() + within;
-        let mut health = HealthClient::new(self.channel.clone());
+        let mut health = HealthClient::new(self.dialer.channel(&self.address)?);
         let mut last = String::from("no answer yet");
         while tokio::time::Instant::now() < end {
             if let Some(status) = self.try_wait()? {
+                if let Some(logged) = self.logged.take() {
+                    let _ = tokio::time::timeout(Duration::from_secs(1), logged).await;
+                }
                 let (name, log, tail) = (self.name.clone(), self.log.clone(), self.tail());
                 self.child = None;
                 return Err(ProcessError::Ended { name, status, log, tail });
@@ -231,6 +281,18 @@ impl ServiceProcess {
         }
         let (name, log, tail) = (self.name.clone(), self.log.clone(), self.tail());
         Err(ProcessError::NotReady { name, seconds: within.as_secs(), last, log, tail })
+    }
+
+    /// Waits until the process ends by itself.
+    ///
+    /// # Errors
+    /// [`ProcessError::Io`], also if it was not started.
+    pub async fn ended(&mut self) -> Result<ExitStatus, ProcessError> {
+        let ended = match &mut self.child {
+            Some(child) => child.wait().await,
+            None => Err(std::io::ErrorKind::NotFound.into()),
+        };
+        ended.map_err(|source| ProcessError::Io { name: self.name.clone(), source })
     }
 
     /// Sends `kill -9`, and waits until the process is gone.

@@ -1,0 +1,290 @@
+//! The description of a business, from which all settings are generated. Only the launcher writes it.
+//!
+//! It holds secrets, so its types have no `Debug`. A field that is added later needs `#[serde(default)]`.
+//!
+//! Must not know: the services' settings files, or messages.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use anyhow::Context as _;
+use serde::{Deserialize, Serialize};
+
+use crate::folder::{self, Folder};
+use crate::ports;
+
+/// A business. Texts that are not chosen yet are empty.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Business {
+    /// Raised by each change.
+    pub version: u64,
+    /// Legal entity of all sites. It never changes.
+    pub legal_entity: String,
+    /// The company that sells.
+    pub company: Company,
+    /// ISO 4217 code of the books and the tills.
+    pub currency: String,
+    /// IANA time zone of pages and business days.
+    pub time_zone: String,
+    /// Nothing waits for a second person.
+    pub one_person: bool,
+    /// Rules that a business from the simulator may lack.
+    pub guards: Guards,
+    /// Outgoing mail.
+    pub mail: Mail,
+    /// Payment provider.
+    pub payments: Provider,
+    /// Carrier of parcels.
+    pub carrier: Provider,
+    /// Sites, in the order in which they were added.
+    pub sites: Vec<Site>,
+    /// The launcher's machine.
+    pub machine: Machine,
+}
+
+/// The company, as invoices name it.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Company {
+    /// Legal name.
+    pub name: String,
+    /// Registered address.
+    pub address: Address,
+    /// VAT number, with its country's letters.
+    pub vat_number: String,
+    /// Account that customers pay invoices to.
+    pub iban: String,
+}
+
+/// A postal address.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Address {
+    /// Street and number.
+    pub lines: Vec<String>,
+    /// Town.
+    pub city: String,
+    /// Postal code.
+    pub postal_code: String,
+    /// State, province or county.
+    pub region: String,
+    /// ISO 3166-1 alpha-2 code.
+    pub country: String,
+}
+
+impl Address {
+    /// Whether the state or province levies the tax on sales.
+    #[must_use]
+    pub fn is_taxed_by_region(&self) -> bool {
+        matches!(self.country.as_str(), "US" | "CA")
+    }
+}
+
+/// Rules that protect items and money.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Guards {
+    /// Items change only through the desk.
+    pub items: bool,
+    /// The price list is binding.
+    pub prices: bool,
+    /// Gift cards that the desk did not issue are refused.
+    pub gift_cards: bool,
+}
+
+/// Outgoing mail.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Mail {
+    /// Empty: no mail is sent.
+    pub sender: String,
+    /// Empty: replies go to the sender.
+    pub reply_to: String,
+    /// SMTP host. Empty: mails are written to a folder.
+    pub server: String,
+    /// 0: the usual port.
+    pub port: u16,
+    /// `on`, `starttls` or `off`.
+    pub tls: String,
+    /// Empty: the server needs no sign-in.
+    pub user: String,
+    /// The user's password.
+    pub password: String,
+}
+
+/// An account at a payment provider or a carrier.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Provider {
+    /// Its name in the desk's settings. Empty: there is none.
+    pub name: String,
+    /// API key.
+    pub key: String,
+    /// Signing secret of its events.
+    pub event_secret: String,
+}
+
+/// Name of the provider that needs no account.
+pub const SIMULATED: &str = "simulated";
+
+/// A site with a node of its own.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Site {
+    /// Id of its node.
+    pub id: String,
+    /// Name for people.
+    pub name: String,
+    /// Kind.
+    pub kind: SiteKind,
+    /// Address, which also gives the till's tax region.
+    pub address: Address,
+    /// Machine of its node.
+    pub placement: Placement,
+}
+
+/// Kind of a site.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SiteKind {
+    /// Ships orders.
+    Warehouse,
+    /// Ships orders, and sells at a till.
+    Store,
+    /// A store without customers.
+    DarkStore,
+    /// A logistics provider's warehouse.
+    ThirdParty,
+    /// A supplier who ships to customers.
+    DropShipper,
+}
+
+/// The machine on which a site's node runs.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub enum Placement {
+    /// The launcher's.
+    Here {
+        /// Port of gRPC.
+        port: u16,
+        /// Port of the floor pages.
+        floor_port: u16,
+    },
+    /// Another one.
+    Elsewhere {
+        /// Address of the floor pages; empty until the machine has joined.
+        floor_url: String,
+    },
+}
+
+/// Addresses of the launcher's machine. Ports are chosen once.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Machine {
+    /// Address on which pages are served. Beyond loopback they use HTTPS.
+    pub listen: IpAddr,
+    /// Host name or address by which browsers reach the pages; empty: `listen`.
+    pub name: String,
+    /// The launcher's own gRPC.
+    pub launcher_port: u16,
+    /// The coordinator's replicas, whose ids count from 1.
+    pub replica_ports: Vec<u16>,
+    /// Finance's gRPC.
+    pub finance_port: u16,
+    /// The desk's gRPC.
+    pub desk_port: u16,
+    /// The desk's pages.
+    pub pages_port: u16,
+}
+
+impl Machine {
+    /// Whether pages use HTTPS: other machines reach them, or they have a name.
+    #[must_use]
+    pub fn is_public(&self) -> bool {
+        !self.listen.is_loopback() || !self.name.is_empty()
+    }
+
+    /// The host in the addresses of pages.
+    #[must_use]
+    pub fn host(&self) -> String {
+        if self.name.is_empty() { self.listen.to_string() } else { self.name.clone() }
+    }
+
+    /// The address of the pages on a port, without a final slash.
+    #[must_use]
+    pub fn url(&self, port: u16) -> String {
+        let (scheme, host) = (if self.is_public() { "https" } else { "http" }, self.host());
+        if host.contains(':') { format!("{scheme}://[{host}]:{port}") } else { format!("{scheme}://{host}:{port}") }
+    }
+}
+
+impl Business {
+    /// A new business on loopback, with the ports of launcher, replica, finance, desk and pages.
+    #[must_use]
+    pub fn new([launcher_port, replica, finance_port, desk_port, pages_port]: [u16; 5]) -> Self {
+        Self {
+            version: 1,
+            legal_entity: "MAIN".to_owned(),
+            company: Company::default(),
+            currency: String::new(),
+            time_zone: String::new(),
+            one_person: false,
+            guards: Guards { items: true, prices: true, gift_cards: true },
+            mail: Mail::default(),
+            payments: Provider::default(),
+            carrier: Provider::default(),
+            sites: Vec::new(),
+            machine: Machine {
+                listen: Ipv4Addr::LOCALHOST.into(),
+                name: String::new(),
+                launcher_port,
+                replica_ports: vec![replica],
+                finance_port,
+                desk_port,
+                pages_port,
+            },
+        }
+    }
+
+    /// Reads a folder's business; `None`: it has none.
+    ///
+    /// # Errors
+    /// A file that is unreadable or damaged, or that has fields of a later release.
+    pub fn load(folder: &Folder) -> anyhow::Result<Option<Self>> {
+        let file = folder.state();
+        let business = folder::read(&file)?.map(|text| serde_json::from_str::<Self>(&text)).transpose();
+        business.with_context(|| format!("{} is damaged, or from a later release", file.display()))
+    }
+
+    /// Stores the business atomically.
+    ///
+    /// # Errors
+    /// The file can't be written.
+    pub fn save(&self, folder: &Folder) -> anyhow::Result<()> {
+        folder::write(&folder.state(), &serde_json::to_string_pretty(self)?)
+    }
+
+    /// Ports that the business holds on this machine, even while a service is down.
+    #[must_use]
+    pub fn ports(&self) -> Vec<u16> {
+        let Machine { launcher_port, replica_ports, finance_port, desk_port, pages_port, .. } = &self.machine;
+        let mut ports = vec![*launcher_port, *finance_port, *desk_port, *pages_port];
+        ports.extend(replica_ports);
+        for site in &self.sites {
+            if let Placement::Here { port, floor_port } = site.placement {
+                ports.extend([port, floor_port]);
+            }
+        }
+        ports
+    }
+}
+
+/// Finds free ports that are not among `taken`.
+///
+/// # Errors
+/// Too few ports are free.
+pub fn free_ports<const N: usize>(taken: &[u16]) -> anyhow::Result<[u16; N]> {
+    let mut free = ports::free(N + taken.len())?;
+    free.retain(|port| !taken.contains(port));
+    free.first_chunk().copied().context("too few ports are free")
+}

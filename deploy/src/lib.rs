@@ -1,0 +1,36 @@
+//! The launcher: `stockmesh up` runs a whole business on one machine, from one folder.
+//!
+//! ```text
+//!   cli ── up, status                        service: this program as one of the four services
+//!    │
+//!   grpc ── wire, network                    the desk reads and changes the business
+//!    │
+//!   launcher                                 one change at a time: check, store, restart, undo
+//!    │
+//!   business ──> settings ──> supervisor ──> process, log
+//!   (stored)     (pure)       certificates
+//! ```
+//!
+//! Must not know: stock, orders and books, or the simulator. Only the simulator and the tests import this package.
+
+pub mod business;
+pub mod certificates;
+pub mod cli;
+pub mod folder;
+mod grpc;
+pub mod launcher;
+mod log;
+mod network;
+pub mod ports;
+pub mod process;
+pub mod service;
+pub mod settings;
+pub mod supervisor;
+mod takeover;
+mod wire;
+
+/// Prints a line for the operator. A closed terminal or a full disk must not end the business, so errors are dropped.
+pub(crate) fn tell(line: impl std::fmt::Display) {
+    use std::io::Write as _;
+    let _ = writeln!(std::io::stdout(), "{}", stockmesh_service::output::plain_line(format_args!("{line}")));
+}

@@ -1,0 +1,356 @@
+//! Generates the settings of every process from a [`Business`]. [`generate`] is pure: it reads no file, clock or port.
+//!
+//! Must not know: whether a process runs.
+
+mod overrides;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use stockmesh_types::{Principal, PrincipalKind};
+use toml::{Table, Value};
+
+pub use overrides::{Locked, Overrides};
+
+use crate::business::{Address, Business, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
+use crate::certificates::{paths, principal};
+use crate::folder::Folder;
+use crate::process::ServiceKind;
+
+/// Name of the desk's process.
+pub const DESK: &str = "desk";
+/// Name of finance's process.
+pub const FINANCE: &str = "finance";
+/// Name of the certificate of all pages.
+pub const PAGES: &str = "pages";
+/// Id of the desk, and of finance.
+const MAIN: &str = "main";
+const GROUP: u32 = 1;
+
+/// Inputs of [`generate`] that are in files of their own.
+pub struct Surroundings {
+    /// The business's folder.
+    pub folder: Folder,
+    /// Public key with which the desk signs items and prices.
+    pub desk_key: String,
+    /// The operator's own files.
+    pub overrides: Overrides,
+}
+
+/// Everything that a process starts from. It restarts when this changes.
+#[derive(Clone, PartialEq)]
+pub struct ProcessSettings {
+    /// Name of the process, and of its certificate, settings file, log and data folder.
+    pub name: String,
+    /// Service.
+    pub kind: ServiceKind,
+    /// Address of its gRPC methods, as this machine dials it.
+    pub address: String,
+    /// Principal of its certificate.
+    pub principal: Principal,
+    /// Content of its settings file.
+    pub table: Table,
+    /// Files that the settings name, with their content.
+    pub secrets: BTreeMap<PathBuf, String>,
+}
+
+/// Name of a replica's process.
+#[must_use]
+pub fn replica_name(replica: u64) -> String {
+    format!("coordinator-{replica}")
+}
+
+/// Name of a node's process.
+#[must_use]
+pub fn node_process_name(node: &str) -> String {
+    format!("node-{node}")
+}
+
+/// The address of a gRPC port of this machine.
+#[must_use]
+pub fn local(port: u16) -> String {
+    format!("127.0.0.1:{port}")
+}
+
+/// Addresses of the coordinator's replicas.
+#[must_use]
+pub fn replicas(business: &Business) -> Vec<String> {
+    business.machine.replica_ports.iter().copied().map(local).collect()
+}
+
+/// The processes of the launcher's machine, in the order in which a change restarts them. The desk is last.
+#[must_use]
+pub fn generate(business: &Business, surroundings: &Surroundings) -> Vec<ProcessSettings> {
+    let generator = Generator { business, surroundings };
+    let ports = business.machine.replica_ports.iter();
+    let mut processes: Vec<_> = (1..).zip(ports).map(|(id, port)| generator.coordinator(id, *port)).collect();
+    processes.push(generator.finance());
+    for site in &business.sites {
+        if let Placement::Here { port, floor_port } = site.placement {
+            processes.push(generator.node(site, port, floor_port));
+        }
+    }
+    processes.push(generator.desk());
+    for process in &mut processes {
+        surroundings.overrides.apply(process);
+    }
+    processes
+}
+
+/// The value at a dotted key.
+pub(crate) fn lookup<'a>(table: &'a Table, key: &str) -> Option<&'a Value> {
+    match key.split_once('.') {
+        Some((outer, inner)) => lookup(table.get(outer)?.as_table()?, inner),
+        None => table.get(key),
+    }
+}
+
+/// Sets the value at a dotted key, and creates the tables above it.
+pub(crate) fn insert(table: &mut Table, key: &str, value: impl Into<Value>) {
+    let Some((outer, inner)) = key.split_once('.') else {
+        table.insert(key.to_owned(), value.into());
+        return;
+    };
+    if let Value::Table(table) = table.entry(outer).or_insert_with(|| Value::Table(Table::new())) {
+        insert(table, inner, value);
+    }
+}
+
+impl ProcessSettings {
+    fn set(&mut self, key: &str, value: impl Into<Value>) {
+        insert(&mut self.table, key, value);
+    }
+
+    /// Leaves an empty text out, so that the service's default applies.
+    fn set_text(&mut self, key: &str, text: &str) {
+        if !text.is_empty() {
+            self.set(key, text);
+        }
+    }
+
+    fn set_path(&mut self, key: &str, path: &Path) {
+        self.set(key, path.display().to_string());
+    }
+
+    fn set_secret(&mut self, key: &str, secret: &str, folder: &Folder) {
+        if !secret.is_empty() {
+            let file = folder.secrets().join(&self.name).join(key);
+            self.set_path(key, &file);
+            self.secrets.insert(file, secret.to_owned());
+        }
+    }
+
+    fn set_sender(&mut self, site: &str, name: &str, address: &Address) {
+        if address.lines.is_empty() {
+            return;
+        }
+        let Address { lines, city, postal_code, region, country } = address;
+        self.set(&format!("shipping.senders.{site}.lines"), lines.clone());
+        let texts = [("city", city), ("postal_code", postal_code), ("region", region), ("country", country)];
+        for (key, text) in texts {
+            self.set(&format!("shipping.senders.{site}.{key}"), text.as_str());
+        }
+        self.set(&format!("shipping.senders.{site}.name"), name);
+    }
+}
+
+struct Generator<'a> {
+    business: &'a Business,
+    surroundings: &'a Surroundings,
+}
+
+impl Generator<'_> {
+    fn process(&self, name: &str, kind: ServiceKind, port: u16, principal: Principal) -> ProcessSettings {
+        let folder = &self.surroundings.folder;
+        let (table, secrets) = (Table::new(), BTreeMap::new());
+        let mut process =
+            ProcessSettings { name: name.to_owned(), kind, address: local(port), principal, table, secrets };
+        process.set("listen", local(port));
+        process.set("group", GROUP);
+        process.set_path("data_dir", &folder.data(name));
+        let (cert, key) = paths(&folder.certificates(), name);
+        process.set_path("tls.ca", &folder.certificates().join("ca.pem"));
+        process.set_path("tls.cert", &cert);
+        process.set_path("tls.key", &key);
+        process
+    }
+
+    /// Sets the address and the certificate of the pages in `table`.
+    fn pages(&self, process: &mut ProcessSettings, table: &str, port: u16) {
+        let (machine, Surroundings { folder, overrides, .. }) = (&self.business.machine, self.surroundings);
+        process.set(&format!("{table}.listen"), SocketAddr::new(machine.listen, port).to_string());
+        if machine.is_public() {
+            let dir = if overrides.has_page_certificate { folder.overrides() } else { folder.page_certificates() };
+            let (cert, key) = paths(&dir, PAGES);
+            process.set_path(&format!("{table}.cert"), &cert);
+            process.set_path(&format!("{table}.key"), &key);
+        }
+    }
+
+    fn coordinator(&self, id: u32, port: u16) -> ProcessSettings {
+        let group = principal(PrincipalKind::Coordinator, &GROUP.to_string());
+        let mut process = self.process(&replica_name(id.into()), ServiceKind::Coordinator, port, group);
+        process.set("replica_id", id);
+        process.set("finance", vec![MAIN]);
+        process.set("desk", vec![MAIN]);
+        let members = (1_u32..).zip(replicas(self.business)).map(|(id, address)| {
+            let mut member = Table::new();
+            insert(&mut member, "id", id);
+            insert(&mut member, "address", address);
+            Value::Table(member)
+        });
+        process.set("replicas", members.collect::<Vec<_>>());
+        if self.business.machine.replica_ports.len() == 1 {
+            // A sole replica has no leader to watch, and slow ticks save idle processor time.
+            process.set("tick_ms", 200_u32);
+            process.set("election_ticks", 4_u32);
+        }
+        let guards = self.business.guards;
+        for (table, is_governed) in [("items", guards.items), ("prices", guards.prices)] {
+            if is_governed {
+                process.set(&format!("{table}.governed"), true);
+                process.set(&format!("{table}.desk_keys"), vec![self.surroundings.desk_key.as_str()]);
+            }
+        }
+        process
+    }
+
+    fn finance(&self) -> ProcessSettings {
+        let Business { legal_entity, company, currency, machine, .. } = self.business;
+        let holder = principal(PrincipalKind::Finance, MAIN);
+        let mut process = self.process(FINANCE, ServiceKind::Finance, machine.finance_port, holder);
+        process.set("id", MAIN);
+        process.set("coordinator", replicas(self.business));
+        process.set("desk", vec![local(machine.desk_port)]);
+        process.set_text(&format!("accounting.functional_currencies.{legal_entity}"), currency);
+        if !company.name.is_empty() {
+            let address = &company.address;
+            let street = address.lines.join(", ");
+            for (key, text) in [
+                ("prefix", "INV-"),
+                ("iban", company.iban.as_str()),
+                ("party.name", company.name.as_str()),
+                ("party.street", street.as_str()),
+                ("party.city", address.city.as_str()),
+                ("party.postal_code", address.postal_code.as_str()),
+                ("party.country_code", address.country.as_str()),
+                ("party.vat_id", company.vat_number.as_str()),
+            ] {
+                process.set_text(&format!("accounting.invoicing.{legal_entity}.{key}"), text);
+            }
+        }
+        process
+    }
+
+    fn node(&self, site: &Site, port: u16, floor_port: u16) -> ProcessSettings {
+        let Business { currency, time_zone, payments, machine, .. } = self.business;
+        let holder = principal(PrincipalKind::Node, &site.id);
+        let mut process = self.process(&node_process_name(&site.id), ServiceKind::Node, port, holder);
+        process.set("coordinator", replicas(self.business));
+        process.set("finance_id", MAIN);
+        process.set("finance", vec![local(machine.finance_port)]);
+        process.set("desk", vec![local(machine.desk_port)]);
+        // No grant policy: by default a store keeps one unit in four for its till, and other sites keep none.
+        let mut hosted = Table::new();
+        insert(&mut hosted, "id", site.id.as_str());
+        insert(&mut hosted, "time_zone", time_zone.as_str());
+        process.set("nodes", vec![Value::Table(hosted)]);
+        self.pages(&mut process, "floor", floor_port);
+        if site.kind == SiteKind::Store {
+            let Address { country, region, .. } = &site.address;
+            let taxed_by =
+                if site.address.is_taxed_by_region() { format!("{country}-{region}") } else { country.clone() };
+            process.set("floor.counter.currency", currency.as_str());
+            process.set("floor.counter.tax_jurisdiction", taxed_by);
+            if payments.name == SIMULATED {
+                process.set("floor.counter.card_terminal", SIMULATED);
+            }
+        }
+        process
+    }
+
+    fn desk(&self) -> ProcessSettings {
+        let Business { company, time_zone, one_person, guards, payments, carrier, sites, machine, .. } = self.business;
+        let mut process =
+            self.process(DESK, ServiceKind::Desk, machine.desk_port, principal(PrincipalKind::Desk, MAIN));
+        process.set("id", MAIN);
+        process.set("coordinator", replicas(self.business));
+        process.set("finance", vec![local(machine.finance_port)]);
+        process.set("launcher.address", local(machine.launcher_port));
+        process.set_path("launcher.owner_link", &self.surroundings.folder.owner_link());
+        self.pages(&mut process, "pages", machine.pages_port);
+        process.set_text("pages.time_zone", time_zone);
+        process.set_text(
+            "pages.locale",
+            match company.address.country.as_str() {
+                "US" => "en-US",
+                "IE" => "en-IE",
+                _ => "",
+            },
+        );
+        for (key, is_on) in [
+            ("approvals.one_person", *one_person),
+            ("prices.governed", guards.prices),
+            ("gift_cards.refuse_unknown", guards.gift_cards),
+        ] {
+            if is_on {
+                process.set(key, true);
+            }
+        }
+        self.mail(&mut process);
+        self.provider(&mut process, "payments", "provider", payments);
+        self.provider(&mut process, "shipping", "carrier", carrier);
+        if carrier.name == SIMULATED {
+            // The prefix of GS1's own examples.
+            process.set("shipping.gs1_prefix", "0614141");
+        } else if !carrier.name.is_empty() {
+            process.set_sender("default", &company.name, &company.address);
+            for site in sites {
+                process.set_sender(&site.id, &company.name, &site.address);
+            }
+        }
+        process
+    }
+
+    fn provider(&self, process: &mut ProcessSettings, table: &str, name_key: &str, provider: &Provider) {
+        let folder = &self.surroundings.folder;
+        process.set_text(&format!("{table}.{name_key}"), &provider.name);
+        process.set_secret(&format!("{table}.key"), &provider.key, folder);
+        process.set_secret(&format!("{table}.event_secrets"), &provider.event_secret, folder);
+    }
+
+    fn mail(&self, process: &mut ProcessSettings) {
+        let Business { mail, sites, machine, .. } = self.business;
+        let Mail { sender, reply_to, server, port, tls, user, password } = mail;
+        if sender.is_empty() {
+            return;
+        }
+        let Surroundings { folder, overrides, .. } = self.surroundings;
+        process.set("mail.from", sender.as_str());
+        process.set_text("mail.reply_to", reply_to);
+        process.set("mail.url", machine.url(machine.pages_port));
+        for Site { id, name, address, .. } in sites {
+            let parts = [name].into_iter().chain(&address.lines).chain([&address.city]);
+            let parts: Vec<&str> = parts.map(String::as_str).filter(|part| !part.is_empty()).collect();
+            process.set(&format!("mail.sites.{id}"), parts.join(", "));
+        }
+        // The desk takes one destination, and a stored password must not go to the operator's server.
+        if overrides.sets(DESK, "mail.server") || overrides.sets(DESK, "mail.folder") {
+            return;
+        }
+        if server.is_empty() {
+            process.set_path("mail.folder", &folder.root().join("mails"));
+            return;
+        }
+        process.set("mail.server", server.as_str());
+        process.set_text("mail.tls", tls);
+        process.set_text("mail.user", user);
+        process.set_secret("mail.password", password, folder);
+        if *port != 0 {
+            process.set("mail.port", u32::from(*port));
+        }
+    }
+}

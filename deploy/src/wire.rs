@@ -1,0 +1,283 @@
+//! Converts between the business and its messages: checks what comes in, and keeps secrets from going out.
+//!
+//! Must not know: processes, files or other services.
+
+use stockmesh_office_proto::v1::{
+    BusinessCompany, BusinessMail, BusinessProfile, BusinessProvider, BusinessSite, LockedSetting,
+    UpdateBusinessRequest,
+};
+use stockmesh_proto::common::v1::{NodeKind, Place};
+use stockmesh_proto::desk::v1::PostalAddress;
+use stockmesh_service::time_zones;
+use stockmesh_types::{Country, Currency, NodeId, Reason, Reject};
+
+use crate::business::{Address, Business, Company, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
+use crate::launcher::Snapshot;
+use crate::supervisor::Health;
+
+// No looser than the desk's limits: it sees a site only after the registration, which can't be undone.
+const MAX_NAME: usize = 60;
+const MAX_TEXT: usize = 100;
+const MAX_SECRET: usize = 1_000;
+const MAX_LINES: usize = 3;
+
+fn invalid(field: &str, message: impl Into<String>) -> Reject {
+    Reject::new(Reason::InvalidValue, message).field(field)
+}
+
+fn text(field: &str, entered: &str, max: usize) -> Result<String, Reject> {
+    let text = entered.trim();
+    if text.chars().count() > max || text.contains(char::is_control) {
+        return Err(invalid(field, format!("enter one line of at most {max} characters")));
+    }
+    Ok(text.to_owned())
+}
+
+fn required(field: &str, entered: &str, max: usize, message: &str) -> Result<String, Reject> {
+    let text = text(field, entered, max)?;
+    if text.is_empty() { Err(Reject::new(Reason::MissingField, message).field(field)) } else { Ok(text) }
+}
+
+/// A VAT or account number: a country's letters first, in capitals, without the spaces and dots that people write.
+fn number(field: &str, entered: &str) -> Result<String, Reject> {
+    let number = text(field, entered, 50)?.replace([' ', '.', '-'], "").to_ascii_uppercase();
+    let has_country = number.len() > 2 && number.bytes().take(2).all(|letter| letter.is_ascii_uppercase());
+    if number.is_empty() || (has_country && number.bytes().all(|letter| letter.is_ascii_alphanumeric())) {
+        return Ok(number);
+    }
+    Err(invalid(field, "begin with the country's two letters, and use only letters and digits"))
+}
+
+fn address(entered: Option<PostalAddress>) -> Result<Address, Reject> {
+    let entered = entered.unwrap_or_default();
+    let lines = entered.lines.iter().filter(|line| !line.trim().is_empty());
+    let lines = lines.map(|line| text("address.lines", line, MAX_TEXT)).collect::<Result<Vec<_>, _>>()?;
+    if lines.len() > MAX_LINES {
+        return Err(invalid("address.lines", format!("an address has at most {MAX_LINES} lines")));
+    }
+    let country = Country::entered(&entered.country_code).map_err(|reject| reject.field("address.country_code"))?;
+    Ok(Address {
+        lines,
+        city: text("address.city", &entered.city, MAX_NAME)?,
+        postal_code: text("address.postal_code", &entered.postal_code, 16)?,
+        region: text("address.region", &entered.region, MAX_NAME)?,
+        country: country.code().to_owned(),
+    })
+}
+
+fn company(entered: BusinessCompany) -> Result<Company, Reject> {
+    Ok(Company {
+        name: required("name", &entered.name, MAX_TEXT, "enter the company's legal name")?,
+        vat_number: number("vat_number", &entered.vat_number)?,
+        iban: number("iban", &entered.iban)?,
+        address: address(entered.address)?,
+    })
+}
+
+fn mail(entered: &BusinessMail, stored: &Mail) -> Result<Mail, Reject> {
+    let mut mail = Mail {
+        sender: text("sender", &entered.sender, 254)?,
+        reply_to: text("reply_to", &entered.reply_to, 254)?,
+        server: text("server", &entered.server, 254)?,
+        port: u16::try_from(entered.port).map_err(|_| invalid("port", "a port is at most 65535"))?,
+        tls: entered.tls.clone(),
+        user: text("user", &entered.user, 254)?,
+        password: String::new(),
+    };
+    if mail.sender.is_empty() {
+        return Ok(Mail::default());
+    }
+    if !mail.sender.contains('@') {
+        return Err(invalid("sender", "enter an e-mail address"));
+    }
+    if !["", "on", "starttls", "off"].contains(&mail.tls.as_str()) {
+        return Err(invalid("tls", "choose on, starttls or off"));
+    }
+    if !mail.user.is_empty() {
+        // Otherwise anybody who may edit the server could have the stored password sent to their own.
+        let is_same = (&mail.server, mail.port, &mail.user) == (&stored.server, stored.port, &stored.user);
+        let password = if is_same && entered.password.is_empty() { &stored.password } else { &entered.password };
+        mail.password = required("password", password, MAX_SECRET, "enter the password for this server and user")?;
+    }
+    Ok(mail)
+}
+
+/// `real` is the one provider of this kind that takes a key.
+fn provider(entered: &BusinessProvider, stored: &Provider, real: &str) -> Result<Provider, Reject> {
+    let name = entered.name.clone();
+    if name.is_empty() || name == SIMULATED {
+        return Ok(Provider { name, ..Provider::default() });
+    }
+    if name != real {
+        return Err(invalid("name", format!("choose {real} or {SIMULATED}")));
+    }
+    let key = if entered.key.is_empty() { &stored.key } else { &entered.key };
+    let secret = if entered.event_secret.is_empty() { &stored.event_secret } else { &entered.event_secret };
+    Ok(Provider {
+        name,
+        key: required("key", key, MAX_SECRET, "enter the API key")?,
+        event_secret: text("event_secret", secret, MAX_SECRET)?,
+    })
+}
+
+/// The business after a request.
+pub(crate) fn updated(stored: &Business, request: UpdateBusinessRequest, now_ms: i64) -> Result<Business, Reject> {
+    if request.base_version != stored.version {
+        let message = "somebody changed these settings meanwhile: open them again";
+        return Err(Reject::new(Reason::RevisionChanged, message).field("base_version"));
+    }
+    let mut business = stored.clone();
+    if let Some(entered) = request.company {
+        business.company = company(entered).map_err(|reject| reject.within("company"))?;
+    }
+    if !request.currency_code.is_empty() {
+        let currency = Currency::entered(&request.currency_code).map_err(|reject| reject.field("currency_code"))?;
+        currency.code().clone_into(&mut business.currency);
+    }
+    if !request.time_zone.is_empty() {
+        if time_zones::offsets(&request.time_zone, now_ms).is_none() {
+            return Err(invalid("time_zone", "there is no such time zone: write it like Europe/London"));
+        }
+        business.time_zone = request.time_zone;
+    }
+    business.one_person = request.one_person.unwrap_or(stored.one_person);
+    if let Some(entered) = &request.mail {
+        business.mail = mail(entered, &stored.mail).map_err(|reject| reject.within("mail"))?;
+    }
+    if let Some(entered) = &request.payments {
+        business.payments =
+            provider(entered, &stored.payments, "stripe").map_err(|reject| reject.within("payments"))?;
+    }
+    if let Some(entered) = &request.carrier {
+        business.carrier = provider(entered, &stored.carrier, "easypost").map_err(|reject| reject.within("carrier"))?;
+    }
+    if !business.carrier.key.is_empty() && business.company.address.lines.is_empty() {
+        return Err(invalid("company.address.lines", "a carrier needs the company's address, as the sender"));
+    }
+    Ok(business)
+}
+
+/// A checked site without a machine, and its place for sourcing.
+pub(crate) fn site(entered: BusinessSite) -> Result<(Site, Place), Reject> {
+    NodeId::new(&entered.node).map_err(|reject| reject.field("node"))?;
+    let kind = match entered.kind() {
+        NodeKind::DistributionCenter => SiteKind::Warehouse,
+        NodeKind::Store => SiteKind::Store,
+        NodeKind::DarkStore => SiteKind::DarkStore,
+        NodeKind::ThirdPartyLogistics => SiteKind::ThirdParty,
+        NodeKind::DropShipSupplier => SiteKind::DropShipper,
+        NodeKind::Unspecified => return Err(Reject::new(Reason::MissingField, "choose the kind of site").field("kind")),
+    };
+    let name = required("name", &entered.name, MAX_NAME, "enter the site's name")?;
+    let mut address = address(entered.address)?;
+    if address.is_taxed_by_region() {
+        address.region.make_ascii_uppercase();
+        if address.region.len() != 2 || !address.region.bytes().all(|letter| letter.is_ascii_uppercase()) {
+            return Err(invalid("address.region", "enter the state or province as two letters, like OH"));
+        }
+    }
+    let (latitude_e7, longitude_e7) = match (entered.latitude_e7, entered.longitude_e7) {
+        (0, 0) => Country::entered(&address.country)?.town_e7(),
+        given => given,
+    };
+    let place = Place {
+        country_code: address.country.clone(),
+        postal_code: address.postal_code.clone(),
+        latitude_e7,
+        longitude_e7,
+    };
+    let placement = Placement::Elsewhere { floor_url: String::new() };
+    Ok((Site { id: entered.node, name, kind, address, placement }, place))
+}
+
+pub(crate) fn node_kind(kind: SiteKind) -> NodeKind {
+    match kind {
+        SiteKind::Warehouse => NodeKind::DistributionCenter,
+        SiteKind::Store => NodeKind::Store,
+        SiteKind::DarkStore => NodeKind::DarkStore,
+        SiteKind::ThirdParty => NodeKind::ThirdPartyLogistics,
+        SiteKind::DropShipper => NodeKind::DropShipSupplier,
+    }
+}
+
+pub(crate) fn postal_address(address: &Address) -> PostalAddress {
+    let Address { lines, city, postal_code, region, country } = address.clone();
+    PostalAddress { lines, city, postal_code, region, country_code: country }
+}
+
+pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
+    let Snapshot { business, locked, changing, undone, .. } = snapshot;
+    let Business { company, mail, machine, .. } = business;
+    let provider = |provider: Provider| BusinessProvider {
+        has_event_secret: !provider.event_secret.is_empty(),
+        name: provider.name,
+        ..BusinessProvider::default()
+    };
+    let sites = business.sites.into_iter().map(|site| BusinessSite {
+        kind: node_kind(site.kind).into(),
+        address: Some(postal_address(&site.address)),
+        remote: matches!(site.placement, Placement::Elsewhere { .. }),
+        floor_url: match site.placement {
+            Placement::Here { floor_port, .. } => machine.url(floor_port),
+            Placement::Elsewhere { floor_url } => floor_url,
+        },
+        node: site.id,
+        name: site.name,
+        ..BusinessSite::default()
+    });
+    let locked = locked.into_iter().map(|setting| LockedSetting {
+        file: setting.file,
+        key: setting.key,
+        field: setting.field.to_owned(),
+        value: setting.value,
+    });
+    BusinessProfile {
+        version: business.version,
+        company: Some(BusinessCompany {
+            address: Some(postal_address(&company.address)),
+            name: company.name,
+            vat_number: company.vat_number,
+            iban: company.iban,
+        }),
+        currency_code: business.currency,
+        time_zone: business.time_zone,
+        one_person: business.one_person,
+        mail: Some(BusinessMail {
+            sender: mail.sender,
+            reply_to: mail.reply_to,
+            server: mail.server,
+            port: mail.port.into(),
+            tls: mail.tls,
+            user: mail.user,
+            password: String::new(),
+        }),
+        payments: Some(provider(business.payments)),
+        carrier: Some(provider(business.carrier)),
+        sites: sites.collect(),
+        legal_entity: business.legal_entity,
+        desk_url: machine.url(machine.pages_port),
+        locked: locked.collect(),
+        processes: health.into_values().collect(),
+        changing,
+        undone,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_password_is_kept_only_for_the_same_server() {
+        let entered = |server: &str, password: &str| BusinessMail {
+            sender: "shop@example.com".into(),
+            server: server.into(),
+            user: "shop".into(),
+            password: password.into(),
+            ..BusinessMail::default()
+        };
+        let stored = mail(&entered("smtp.example", "hunter2"), &Mail::default()).unwrap();
+        assert_eq!(mail(&entered("smtp.example", ""), &stored).unwrap().password, "hunter2");
+        assert_eq!(mail(&entered("other.example", ""), &stored).err().unwrap().field, "password");
+    }
+}

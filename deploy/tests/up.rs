@@ -1,0 +1,197 @@
+//! Runs `stockmesh up` in real processes, from an empty folder.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use stockmesh::business::Business;
+use stockmesh::folder::Folder;
+use stockmesh::launcher::{LAUNCHER, security};
+use stockmesh::settings::local;
+use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
+use stockmesh_office_proto::v1::{
+    AddBusinessSiteRequest, BusinessProfile, BusinessSite, GetBusinessRequest, UpdateBusinessRequest,
+};
+use stockmesh_proto::common::v1::NodeKind;
+use stockmesh_proto::desk::v1::PostalAddress;
+use stockmesh_service::Dialer;
+use stockmesh_service::status::known_reason;
+use stockmesh_types::Reason;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Lines};
+use tokio::net::TcpStream;
+use tokio::process::{Child, ChildStdout, Command};
+use tonic::Code;
+use tonic::transport::Channel;
+
+fn stockmesh(verb: &str, dir: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_stockmesh"));
+    command.arg(verb).arg("--data").arg(dir).kill_on_drop(true);
+    command
+}
+
+async fn status(dir: &Path) -> (bool, String) {
+    let output = stockmesh("status", dir).output().await.unwrap();
+    (output.status.success(), String::from_utf8(output.stdout).unwrap())
+}
+
+struct Up {
+    child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Up {
+    fn start(dir: &Path) -> Self {
+        let mut child = stockmesh("up", dir).stdout(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        Self { child, lines }
+    }
+
+    /// Waits for a line with these words, and returns its rest.
+    async fn says(&mut self, words: &str) -> String {
+        loop {
+            let line = self.lines.next_line().await.unwrap().unwrap_or_else(|| panic!("it ended before {words:?}"));
+            println!("{line}");
+            if let Some((_, rest)) = line.split_once(words) {
+                return rest.to_owned();
+            }
+        }
+    }
+}
+
+fn signal(pid: u32, signal: Signal) {
+    kill(Pid::from_raw(pid.try_into().unwrap()), signal).unwrap();
+}
+
+fn client(folder: &Folder, certificate: &str) -> LauncherServiceClient<Channel> {
+    let address = local(Business::load(folder).unwrap().unwrap().machine.launcher_port);
+    LauncherServiceClient::new(Dialer::new(security(folder, certificate).unwrap()).channel(&address).unwrap())
+}
+
+/// The business, once no change is being applied.
+async fn settled(client: &mut LauncherServiceClient<Channel>) -> BusinessProfile {
+    loop {
+        let business = client.get_business(GetBusinessRequest::default()).await.unwrap().into_inner().business.unwrap();
+        if !business.changing {
+            return business;
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+}
+
+fn pid(business: &BusinessProfile, name: &str) -> u32 {
+    business.processes.iter().find(|process| process.name == name).unwrap().pid
+}
+
+/// Posts the owner's form, and returns the status code.
+async fn welcome(host: &str, token: &str, name: &str) -> String {
+    let password = "four+words+are+enough";
+    let form = format!("token={token}&name={name}&password={password}&repeated={password}");
+    let request = format!(
+        "POST /welcome HTTP/1.1\r\nhost: {host}\r\norigin: http://{host}\r\nconnection: close\r\n\
+         content-type: application/x-www-form-urlencoded\r\ncontent-length: {}\r\n\r\n{form}",
+        form.len()
+    );
+    let (mut stream, mut answer) = (TcpStream::connect(host).await.unwrap(), String::new());
+    stream.write_all(request.as_bytes()).await.unwrap();
+    stream.read_to_string(&mut answer).await.unwrap();
+    answer.split(' ').nth(1).unwrap().to_owned()
+}
+
+/// Chooses currency and time zone, and adds a store.
+async fn set_up(folder: &Folder) -> BusinessProfile {
+    let mut desk = client(folder, "desk");
+    let first = settled(&mut desk).await;
+    let update = |base_version, currency: &str| UpdateBusinessRequest {
+        base_version,
+        currency_code: currency.into(),
+        time_zone: "Europe/London".into(),
+        ..UpdateBusinessRequest::default()
+    };
+    let answer = desk.update_business(update(1, "EUR")).await.unwrap().into_inner().business.unwrap();
+    assert!(answer.changing && pid(&answer, "desk") == pid(&first, "desk"), "the desk restarts after the answer");
+    let stale = desk.update_business(update(1, "GBP")).await.unwrap_err();
+    assert_eq!(known_reason(&stale), Some(Reason::RevisionChanged));
+    // Nothing is priced or booked yet.
+    desk.update_business(update(2, "GBP")).await.unwrap();
+
+    let site = BusinessSite {
+        node: "leeds".into(),
+        name: "Leeds".into(),
+        kind: NodeKind::Store.into(),
+        address: Some(PostalAddress {
+            lines: vec!["12 Sample Arcade".into()],
+            city: "Leeds".into(),
+            postal_code: "LS1 0ZZ".into(),
+            region: String::new(),
+            country_code: "GB".into(),
+        }),
+        ..BusinessSite::default()
+    };
+    for _ in 0..2 {
+        desk.add_business_site(AddBusinessSiteRequest { site: Some(site.clone()) }).await.unwrap();
+    }
+    let business = settled(&mut desk).await;
+    assert_eq!((business.version, business.sites.len(), business.currency_code.as_str()), (4, 1, "GBP"));
+    assert_eq!(pid(&business, "coordinator-1"), pid(&first, "coordinator-1"));
+    assert_ne!(pid(&business, "desk"), pid(&first, "desk"));
+    TcpStream::connect(business.sites[0].floor_url.trim_start_matches("http://")).await.unwrap();
+    let of_a_site = client(folder, "node-leeds").update_business(update(4, "EUR")).await.unwrap_err();
+    assert_eq!(of_a_site.code(), Code::PermissionDenied);
+    business
+}
+
+/// An operator's file that passes the check, but with which the desk can't start.
+async fn a_change_is_undone(folder: &Folder) {
+    let own = folder.overrides().join("desk.toml");
+    stockmesh::folder::write(&own, "[payments]\nprovider = 'stripe'\nkey = '/nonexistent/stripe.key'").unwrap();
+    let mut launcher = client(folder, LAUNCHER);
+    let request = UpdateBusinessRequest { base_version: 4, time_zone: "Europe/Dublin".into(), ..Default::default() };
+    launcher.update_business(request).await.unwrap();
+    let business = settled(&mut launcher).await;
+    assert!(business.undone.contains("desk did not start"), "{}", business.undone);
+    assert_eq!(business.time_zone, "Europe/London");
+    assert!(status(folder.root()).await.0);
+    std::fs::remove_file(own).unwrap();
+}
+
+async fn scenario(dir: &Path) {
+    let folder = Folder::new(dir).unwrap();
+    let mut up = Up::start(dir);
+    let link = up.says("owner's account: http://").await;
+    let (host, token) = link.split_once("/welcome?token=").unwrap();
+    assert_eq!(std::fs::metadata(folder.state()).unwrap().permissions().mode() & 0o777, 0o600);
+    let second = stockmesh("up", dir).output().await.unwrap();
+    assert!(String::from_utf8_lossy(&second.stderr).contains("already runs"), "{second:?}");
+
+    assert_eq!(welcome(host, "guessed", "eve").await, "404");
+    assert_eq!(welcome(host, token, "dana").await, "303");
+    assert_eq!(welcome(host, token, "eve").await, "404", "the link works once");
+
+    let business = set_up(&folder).await;
+    signal(pid(&business, "node-leeds"), Signal::SIGKILL);
+    up.says("node-leeds stopped").await;
+    up.says("node-leeds is running again").await;
+    let (is_well, said) = status(dir).await;
+    assert!(is_well && said.contains("failures: 1"), "{said}");
+    a_change_is_undone(&folder).await;
+
+    // No service outlives the launcher, or the next start would find its ports and folders taken.
+    up.child.kill().await.unwrap();
+    let (is_well, said) = status(dir).await;
+    assert!(!is_well && said.contains("not running"), "{said}");
+    let mut up = Up::start(dir);
+    assert_eq!(up.says("Stockmesh is open: ").await, format!("http://{host}/"));
+    assert!(status(dir).await.0);
+    signal(up.child.id().unwrap(), Signal::SIGTERM);
+    assert!(up.child.wait().await.unwrap().success());
+    assert!(TcpStream::connect(host).await.is_err());
+}
+
+#[tokio::test]
+async fn a_business_begins_in_an_empty_folder_gets_a_site_and_survives_its_services() {
+    let dir = tempfile::tempdir().unwrap();
+    tokio::time::timeout(Duration::from_secs(300), Box::pin(scenario(dir.path()))).await.expect("it hangs");
+}
