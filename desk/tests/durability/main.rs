@@ -13,7 +13,7 @@ mod messages;
 mod million;
 mod network;
 mod payments;
-#[path = "../../../sim/src/network/ports.rs"]
+#[path = "../../../deploy/src/ports.rs"]
 mod ports;
 mod process;
 mod program;

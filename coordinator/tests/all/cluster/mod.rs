@@ -13,7 +13,7 @@ mod network_data;
 mod operating;
 mod order_ids;
 mod overload;
-#[path = "../../../../sim/src/network/ports.rs"]
+#[path = "../../../../deploy/src/ports.rs"]
 mod ports;
 mod processes;
 mod promises;

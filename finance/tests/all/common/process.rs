@@ -1,6 +1,6 @@
 //! The service as a process of its own.
 
-#[path = "../../../../sim/src/network/ports.rs"]
+#[path = "../../../../deploy/src/ports.rs"]
 mod ports;
 
 use std::io::{BufRead, BufReader};

@@ -1,6 +1,6 @@
 //! Tests links under restarts, lost acknowledgements, gaps and forks: every entry takes effect once, in order, or the link halts.
 
-#[path = "../../../../sim/src/network/ports.rs"]
+#[path = "../../../../deploy/src/ports.rs"]
 mod ports;
 
 use std::sync::Arc;

@@ -1,1 +1,0 @@
-../../../deploy/src/ports.rs
