@@ -5,9 +5,12 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use kit::approvals::{Listing, Query, list, position};
+use kit::approvals::{Listing, Query, Settings, list, position};
+use kit::config::{Config, Section};
 use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
-use kit::{Capability, Desk};
+use kit::keys::Keys;
+use kit::store::Connection;
+use kit::{Capability, Desk, StartError};
 use stockmesh_office_proto::v1::approval_service_server::{ApprovalService, ApprovalServiceServer};
 use stockmesh_office_proto::v1::{Approval, ApprovalState, ListApprovalsRequest, ListApprovalsResponse};
 use stockmesh_types::{Reason, Reject};
@@ -22,6 +25,14 @@ pub struct Approvals;
 impl Capability for Approvals {
     fn name(&self) -> &'static str {
         "approvals"
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("approvals", |_: &Settings| Ok(())))
+    }
+
+    fn recover(&self, connection: &Connection, config: &Config, _: &Keys) -> Result<(), StartError> {
+        Ok(config.get::<Settings>().store(connection)?)
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

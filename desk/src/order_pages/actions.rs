@@ -507,7 +507,9 @@ impl Action {
                 judge(WAIVE, client.credentials())?;
                 let (payment_id, reason) = (format!("waived-{request}"), why.clone());
                 let request = WaivePaymentRequest { payment_id, order_id, amount_minor: *minor, reason };
-                payments::waive(&client.desk, request, client.credentials().caller.principal()).await?;
+                if !payments::waive(client, request).await?.awaits_waiver() {
+                    return Ok(Flash::done(say::done::WAIVED));
+                }
                 return Ok(Flash { tone: Tone::Care, ..Flash::done(say::done::WAITS) });
             }
             Self::ApproveWaiver(payment) => {

@@ -327,8 +327,8 @@ impl PaymentService for Handlers {
     }
 
     async fn waive_payment(&self, request: Request<WaivePaymentRequest>) -> Reply<WaivePaymentResponse> {
-        let (by, request) = (self.0.by(&request)?, request.into_inner());
-        let payment = super::waive(&self.0, request, &by).await.map_err(refused)?;
+        let (client, request) = (self.0.client(&request)?, request.into_inner());
+        let payment = super::waive(&client, request).await.map_err(refused)?;
         reply(WaivePaymentResponse { payment: Some(payment_view(&payment)) })
     }
 

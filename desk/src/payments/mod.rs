@@ -184,9 +184,16 @@ pub async fn add(client: &ServiceClient, request: &AddPaymentRequest) -> Result<
 ///
 /// # Errors
 /// Refusals of `WaivePayment`.
-pub async fn waive(desk: &Desk, request: WaivePaymentRequest, by: &Principal) -> Result<Payment, Reject> {
-    let by = by.clone();
-    desk.writer.run(move |connection| waive::ask(connection, &request, &by)).await
+pub async fn waive(client: &ServiceClient, request: WaivePaymentRequest) -> Result<Payment, Reject> {
+    let by = client.credentials().caller.principal().clone();
+    let ask = move |connection: &Connection| {
+        Ok((waive::ask(connection, &request, &by)?, approvals::approves_alone(connection, &by)?))
+    };
+    let (waiver, is_alone) = client.desk.writer.run(ask).await?;
+    if is_alone && waiver.awaits_waiver() && client.may(waive::RULES.kind.decide) {
+        return approve_waiver(client, &waiver.payment_id).await;
+    }
+    Ok(waiver)
 }
 
 /// Approves a waiver, as the second person.

@@ -175,7 +175,14 @@ pub async fn change(
         return Err(reject.within(&field(&request, at)));
     }
     let limit_ppm = desk.config.get::<Settings>().limit_ppm();
-    let take = move |connection: &Connection| take(connection, &request, &wanted, &by, limit_ppm);
+    let today = today(desk);
+    let take = move |connection: &Connection| {
+        let change = take(connection, &request, &wanted, &by, limit_ppm)?;
+        if change.state() == PriceChangeState::Waiting && approvals::approves_alone(connection, &by)? {
+            return decide(connection, &change.change_id, true, &by, today);
+        }
+        Ok(change)
+    };
     Ok(ChangePricesResponse { change: Some(desk.writer.run(take).await?), faults: Vec::new() })
 }
 

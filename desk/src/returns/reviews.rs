@@ -264,8 +264,31 @@ pub async fn hold_back(desk: &Desk, client: Option<&ServiceClient>, proposal: Pr
     let (waits, risk) = desk.readers.read(read).await?;
     let Some(ReturnRisk { currency_code, .. }) = risk else { return Ok(waits) };
     let amount = (minor > 0).then_some(Money { currency_code, minor });
-    desk.writer.run(move |connection| request(connection, action, amount, by)).await?;
-    Ok(true)
+    let may_decide = client.is_some_and(|client| client.may(RULES.kind.decide));
+    let hold = move |connection: &Connection| {
+        if let Some((person, _)) = &by
+            && may_decide
+            && approvals::approves_alone(connection, person)?
+        {
+            return approve_own(connection, &action, amount, person).map(|()| false);
+        }
+        request(connection, action, amount, by).map(|()| true)
+    };
+    desk.writer.run(hold).await
+}
+
+/// Records the approval in a business of one person. No review is stored, because the caller carries the request out.
+fn approve_own(connection: &Connection, action: &Action, amount: Option<Money>, by: &Principal) -> Result<(), Stop> {
+    let (_, order_id) = ids(action);
+    let approval = Request {
+        subject: new_request_id(),
+        summary: say::review(action, &order_id),
+        link: format!("/orders/{}", kit::web::request::encoded(&order_id)),
+        amount,
+        ..Request::default()
+    };
+    approvals::request(connection, &RULES, &approval, by)?;
+    approvals::decide(connection, &RULES, &approval.subject, Decision::Approve, by)
 }
 
 /// The answer to a call in JSON, from the result of [`hold_back`].

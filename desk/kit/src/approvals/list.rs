@@ -20,6 +20,7 @@ pub struct Source<'a> {
     kind: &'static Kind,
     /// `None`: the desk has the records.
     fetch: Option<BoxFuture<'a, Result<Vec<Approval>, Reject>>>,
+    may_decide: bool,
 }
 
 /// Selects approvals.
@@ -66,7 +67,13 @@ impl<'a> Source<'a> {
     /// A kind whose records the desk keeps.
     #[must_use]
     pub fn stored(rules: &'static Rules) -> Self {
-        Self { kind: &rules.kind, fetch: None }
+        Self { kind: &rules.kind, fetch: None, may_decide: true }
+    }
+
+    /// Narrows who decides, for kinds that share one method.
+    #[must_use]
+    pub fn decidable_if(self, may_decide: bool) -> Self {
+        Self { may_decide, ..self }
     }
 
     /// A kind that another service keeps. `pending` runs only for callers who may see the kind. The kit fills in `kind`, `state` and `has_role`.
@@ -74,7 +81,7 @@ impl<'a> Source<'a> {
         kind: &'static Kind,
         pending: impl Future<Output = Result<Vec<Approval>, Reject>> + Send + 'a,
     ) -> Self {
-        Self { kind, fetch: Some(Box::pin(pending)) }
+        Self { kind, fetch: Some(Box::pin(pending)), may_decide: true }
     }
 
     async fn read(self, readers: &Readers, viewer: &Principal, query: &Query) -> Result<Vec<Approval>, Reject> {
@@ -108,8 +115,9 @@ async fn stored(
 }
 
 /// An approval as the caller sees it; `None`: their roles don't count at its site.
-fn visible(kind: &Kind, approval: Approval, credentials: &Credentials) -> Option<Approval> {
+fn visible((kind, may_decide): (&Kind, bool), approval: Approval, credentials: &Credentials) -> Option<Approval> {
     let [reads, has_role] = [kind.read, kind.decide].map(|method| may_at(credentials, method, &approval.node));
+    let has_role = has_role && may_decide;
     let link = if reads { approval.link } else { String::new() };
     (reads || has_role).then(|| Approval { kind: kind.name.to_owned(), has_role, link, ..approval })
 }
@@ -139,7 +147,7 @@ pub(super) async fn join(
         let kind = source.kind;
         let is_allowed = judge(kind.read, credentials).is_ok() || judge(kind.decide, credentials).is_ok();
         if is_allowed && (query.kind.is_empty() || query.kind == kind.name) {
-            kinds.push(kind);
+            kinds.push((kind, source.may_decide));
             reads.push(source.read(readers, credentials.caller.principal(), query));
         }
     }
@@ -148,7 +156,7 @@ pub(super) async fn join(
     for (kind, answer) in kinds.into_iter().zip(answers) {
         match answer {
             Ok(found) => listing.approvals.extend(found.into_iter().filter_map(|one| visible(kind, one, credentials))),
-            Err(_) => listing.missing_kinds.push(kind.name.to_owned()),
+            Err(_) => listing.missing_kinds.push(kind.0.name.to_owned()),
         }
     }
     listing.approvals.retain(|one| query.after.as_ref().is_none_or(|last| position(one) < position(last)));

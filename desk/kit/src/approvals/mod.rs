@@ -9,11 +9,13 @@
 
 mod list;
 mod record;
+mod settings;
 #[cfg(test)]
 mod tests;
 
 pub use list::{Listing, Query, Source, list, position};
 pub use record::{Decision, Request, Rules, adopt, check, decide, request};
+pub use settings::{Settings, approves_alone};
 
 /// A kind of approval, and the methods whose callers see it.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use stockmesh_proto::common::v1::Money;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, Reason, Reject, is_person, is_second_person};
 
-use super::Kind;
+use super::{Kind, approves_alone};
 use crate::store::{Connection, Row, Stop, StoreError, audit, columns, params, to_json};
 
 /// Rules of a kind that waits at the desk.
@@ -104,7 +104,7 @@ pub fn check(
     let (requester, base_version): (String, u64) =
         pending.ok_or_else(|| refuse(rules.not_pending, "does not wait for a second person"))?;
     let needs_second = decision != Decision::Reject || !rules.rejects_alone;
-    if needs_second && !is_second(&requester, by) {
+    if needs_second && !is_second(&requester, by) && !approves_alone(connection, by)? {
         return Err(refuse(Reason::SamePerson, &format!("was requested by {requester}: another person decides")));
     }
     if matches!(decision, Decision::ApproveVersion(version) if version != base_version) {
@@ -144,7 +144,7 @@ fn display_name(stored: String) -> String {
     Principal::parse(&stored).filter(is_person).map_or(stored, |person| person.id)
 }
 
-fn from_row(row: &Row<'_>, viewer: &Principal) -> Result<Approval, StoreError> {
+fn from_row(row: &Row<'_>, viewer: &Principal, is_alone: bool) -> Result<Approval, StoreError> {
     let changes: Vec<[String; 3]> = row.json("changes")?;
     let amount = Money { currency_code: row.get("currency_code")?, minor: row.get("amount_minor")? };
     let requester: String = row.get("requester")?;
@@ -156,7 +156,7 @@ fn from_row(row: &Row<'_>, viewer: &Principal) -> Result<Approval, StoreError> {
         base_version: row.get("base_version")?,
         amount: (!amount.currency_code.is_empty()).then_some(amount),
         reason: row.get("reason")?,
-        is_own: !is_second(&requester, viewer),
+        is_own: !is_alone && !is_second(&requester, viewer),
         requester: display_name(requester),
         requested_time_ms: row.get("requested_ms")?,
         state: row.get("state")?,
@@ -177,5 +177,6 @@ pub(super) fn read(
     let sql = "SELECT * FROM approval WHERE kind = ?1 AND state = ?2 AND (requested_ms, subject) <= (?3, ?4) \
                ORDER BY requested_ms DESC, subject DESC LIMIT ?5";
     let params = params![kind.name, i32::from(state), requested_ms, subject, limit];
-    connection.all_with(sql, params, |row| from_row(row, viewer))
+    let is_alone = approves_alone(connection, viewer)?;
+    connection.all_with(sql, params, |row| from_row(row, viewer, is_alone))
 }

@@ -61,6 +61,10 @@ CREATE INDEX job_failing ON job (failed_ms, id) WHERE failed_ms IS NOT NULL;
 ",
     super::search::MIGRATION,
     super::audit::MIGRATION,
+    "
+-- Has a row while `[approvals] one_person` is set, so that each transaction can read the setting.
+CREATE TABLE approval_one_person (id INTEGER NOT NULL PRIMARY KEY) STRICT;
+",
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -169,7 +173,10 @@ mod tests {
         assert!(expected.iter().all(Option::is_some));
         let as_released = "ALTER TABLE step DROP COLUMN checksum; DELETE FROM step WHERE capability = 'frame'";
         store.connection().execute_batch(as_released).unwrap();
-        store.connection().execute_batch("DROP TABLE approval; DROP TABLE job").unwrap();
+        store
+            .connection()
+            .execute_batch("DROP TABLE approval; DROP TABLE approval_one_person; DROP TABLE job")
+            .unwrap();
         let backfill = "DROP TABLE backfill; DROP TABLE backfill_feed; DROP TABLE backfill_digest";
         store.connection().execute_batch(backfill).unwrap();
         let search = "DROP TABLE search_record; DROP TABLE search_word; DROP TABLE search_backfill";
