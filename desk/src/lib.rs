@@ -26,6 +26,7 @@ mod gift_cards;
 mod held_goods;
 mod imports;
 mod invoices;
+pub mod items;
 mod mail;
 mod messages;
 mod new_order;
@@ -63,6 +64,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &decisions::Decisions,
     &sites::Sites,
     &catalog::Catalog,
+    &items::Items,
     &counts::Counts,
     &held_goods::HeldGoodsPages,
     &approvals::Approvals,

@@ -8,7 +8,7 @@
 //! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and refunds.
 //! [`messages`] go to customers, [`customer_portal`] is the customer's order page, and [`alerts`] go to staff. [`shipping`] chooses carrier services and
 //! reads carrier scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Office pages: [`effects`], [`cases`]. [`data_migration`] imports the
-//! data of an old system. [`order_list`] and [`returns`] build the rows of the office's lists.
+//! data of an old system. [`order_list`] and [`returns`] build the rows of the office's lists. [`items`] has the rules of the item master.
 
 pub mod about;
 pub mod accounts;
@@ -20,6 +20,7 @@ pub mod customers;
 pub mod data_migration;
 pub mod effects;
 pub mod exchanges;
+pub mod items;
 pub mod memory;
 pub mod messages;
 pub mod order_list;

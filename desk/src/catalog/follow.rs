@@ -149,6 +149,11 @@ async fn follow(desk: &Desk) -> Result<Pace, Cause> {
     Ok(Pace::Interval)
 }
 
+/// Stops the copying while the guard lives, so that no older answer is stored over the items that its holder publishes.
+pub async fn pause(desk: &Desk) -> impl Send + '_ {
+    desk.get::<Follower>().0.lock().await
+}
+
 /// Copies the items that are new, as far as the coordinator answers in time.
 pub async fn fetch_new(desk: &Desk) {
     // The caller goes on with the copy as it is, and the task logs a failure.

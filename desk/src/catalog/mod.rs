@@ -1,6 +1,7 @@
 //! The desk's copy of the coordinator's items, and the search for them.
 //!
 //! Other capabilities join the table `catalog_item`. It follows the coordinator within seconds, so an item may be missing: use `LEFT JOIN`.
+//! The item master keeps its variants in the same rows. Its drafts and bundles have the status `local`, and nothing here returns them.
 //! Must not know: other capabilities.
 
 mod follow;
@@ -23,7 +24,10 @@ use stockmesh_types::Reject;
 use tonic::Request;
 use tonic::service::RoutesBuilder;
 
-pub use tables::{INDEX, names};
+pub use follow::{fetch_new, pause};
+#[cfg(test)]
+pub use tables::put_page;
+pub use tables::{INDEX, names, put_published, record};
 
 const FIND: &str = "stockmesh.office.v1.ItemSearchService/FindItems";
 const GROUP: &str = "Items";
@@ -38,7 +42,7 @@ impl Capability for Catalog {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, tables::VARIANTS]
     }
 
     fn fills_itself(&self) -> bool {

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use kit::store::search::{Index, Match, Words};
-use kit::store::{Connection, StoreError, from_row, params};
+use kit::store::{Connection, StoreError, columns, from_row, params};
+use prost::Message as _;
 use stockmesh_office_proto::v1::FoundItem;
 use stockmesh_proto::coordinator::v1::Item;
 
@@ -22,6 +23,21 @@ CREATE INDEX catalog_item_by_name ON catalog_item (name, item);
 CREATE INDEX catalog_item_by_page ON catalog_item (list_page);
 ";
 
+pub const VARIANTS: &str = "
+-- Each row is also a variant of the item master. Status 'local': a draft or bundle, which the coordinator does not have.
+ALTER TABLE catalog_item ADD COLUMN record BLOB;                         -- stockmesh.coordinator.v1.Item
+ALTER TABLE catalog_item ADD COLUMN unmerged INTEGER NOT NULL DEFAULT 0; -- its product lacks a change at the coordinator
+ALTER TABLE catalog_item ADD COLUMN product_id TEXT NOT NULL DEFAULT ''; -- empty: none yet
+ALTER TABLE catalog_item ADD COLUMN place INTEGER NOT NULL DEFAULT 0;    -- among the product's variants
+ALTER TABLE catalog_item ADD COLUMN lifecycle TEXT NOT NULL DEFAULT 'active'; -- or 'draft', 'phasing_out', 'ended'
+ALTER TABLE catalog_item ADD COLUMN fields TEXT NOT NULL DEFAULT '{}';   -- JSON: values by field
+CREATE INDEX catalog_item_by_product ON catalog_item (product_id, place);
+CREATE INDEX catalog_item_unmerged ON catalog_item (list_page) WHERE unmerged = 1;
+";
+
+/// The page of an item that no answer has listed yet.
+const NO_PAGE: i64 = -1;
+
 /// Active items by the words of name and SKU, and by barcode. Keys are SKUs.
 pub const INDEX: Index = Index::new("item");
 
@@ -38,8 +54,8 @@ pub fn names(
     let mut names = BTreeMap::new();
     for item in items {
         let item: &str = item.as_ref();
-        let name: Option<String> =
-            connection.optional("SELECT name FROM catalog_item WHERE item = ?1", params![item])?;
+        let name: Option<String> = connection
+            .optional("SELECT name FROM catalog_item WHERE item = ?1 AND status <> 'local'", params![item])?;
         names.extend(name.map(|name| (item.to_owned(), name)));
     }
     Ok(names)
@@ -67,23 +83,44 @@ pub fn put_page(connection: &Connection, page: usize, items: Vec<Item>, is_last:
     let sql = "SELECT item FROM catalog_item WHERE list_page BETWEEN ?1 AND ?2 AND status = 'active'";
     let before: Vec<String> = connection.all(sql, params![page, if is_last { usize::MAX } else { page }])?;
     for gone in before.iter().filter(|known| items.iter().all(|item| item.item != **known)) {
-        connection.execute("UPDATE catalog_item SET status = 'ended' WHERE item = ?1", params![gone])?;
+        connection.execute("UPDATE catalog_item SET status = 'ended', unmerged = 1 WHERE item = ?1", params![gone])?;
         INDEX.remove(connection, gone)?;
     }
-    let sql = "INSERT INTO catalog_item (item, name, tax_class, track_lots, track_serials, list_page) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT (item) DO UPDATE \
-               SET name = ?2, tax_class = ?3, track_lots = ?4, track_serials = ?5, list_page = ?6, status = 'active' \
-               WHERE (catalog_item.name, catalog_item.tax_class, catalog_item.track_lots, catalog_item.track_serials, \
-               catalog_item.list_page, catalog_item.status) <> (?2, ?3, ?4, ?5, ?6, 'active')";
-    for Item { item, description, attributes, .. } in items {
-        let of = attributes.unwrap_or_default();
-        connection.execute(sql, params![item, description, of.tax_class, of.track_lots, of.track_serials, page])?;
-        let words = Words::default().with(&item).with(&description);
-        INDEX.put(
-            connection,
-            &item,
-            &of.scan_codes.iter().fold(words, |words, scan| words.with_barcode(&scan.code)),
-        )?;
+    let page = i64::try_from(page).unwrap_or(i64::MAX);
+    items.iter().try_for_each(|item| put(connection, item, Some(page)))
+}
+
+/// Stores an item that the desk has just published. The caller holds [`pause`](super::pause).
+pub fn put_published(connection: &Connection, item: &Item) -> Result<(), StoreError> {
+    put(connection, item, None)
+}
+
+/// An item as the coordinator has it, with its version.
+pub fn record(connection: &Connection, item: &str) -> Result<Option<Item>, StoreError> {
+    let sql = "SELECT record FROM catalog_item WHERE item = ?1 AND status = 'active' AND record IS NOT NULL";
+    connection.optional_with(sql, params![item], |row| row.message("record"))
+}
+
+/// `page`: the item comes from this page of the coordinator's list, so the item master has yet to merge what is new in it.
+fn put(connection: &Connection, given: &Item, page: Option<i64>) -> Result<(), StoreError> {
+    let (item, name, record) = (&given.item, &given.description, given.encode_to_vec());
+    let sql = "SELECT record, list_page FROM catalog_item WHERE item = ?1 AND status = 'active'";
+    let stored: Option<(Option<Vec<u8>>, i64)> =
+        connection.optional_with(sql, params![item], |row| Ok((row.get("record")?, row.get("list_page")?)))?;
+    let (stored_record, stored_page) = stored.unwrap_or((None, NO_PAGE));
+    let list_page = page.unwrap_or(stored_page);
+    if stored_record.as_ref() == Some(&record) {
+        if list_page != stored_page {
+            connection.update("catalog_item", &["item"], columns! { item, list_page })?;
+        }
+        return Ok(());
     }
-    Ok(())
+    let of = given.attributes.clone().unwrap_or_default();
+    let row = columns! {
+        item, name, tax_class: of.tax_class, track_lots: of.track_lots, track_serials: of.track_serials,
+        status: "active", list_page, record, unmerged: page.is_some(),
+    };
+    connection.upsert("catalog_item", &["item"], row)?;
+    let words = Words::default().with(item).with(name);
+    INDEX.put(connection, item, &of.scan_codes.iter().fold(words, |words, scan| words.with_barcode(&scan.code)))
 }

@@ -9,7 +9,7 @@ use stockmesh_proto::coordinator::v1::{Item, ListItemsResponse};
 use stockmesh_types::Reject;
 
 use super::follow::{Follower, Replication, SWEPT_PAGES};
-use super::tables::{MIGRATION, find, names, put_page};
+use super::tables::{MIGRATION, VARIANTS, find, names, put_page};
 
 const PAGE_SIZE: usize = 2;
 
@@ -43,7 +43,7 @@ fn item(sku: &str, name: &str) -> Item {
 }
 
 fn store() -> Connection {
-    Connection::in_memory(&[search::MIGRATION, MIGRATION])
+    Connection::in_memory(&[search::MIGRATION, MIGRATION, VARIANTS])
 }
 
 fn skus(connection: &Connection, text: &str) -> Vec<String> {

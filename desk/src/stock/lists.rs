@@ -80,7 +80,8 @@ fn quantities(units: Units) -> StockQuantities {
 }
 
 pub fn item_name(connection: &Connection, item: &str) -> Result<String, StoreError> {
-    let name: Option<String> = connection.optional("SELECT name FROM catalog_item WHERE item = ?1", params![item])?;
+    let name: Option<String> =
+        connection.optional("SELECT name FROM catalog_item WHERE item = ?1 AND status <> 'local'", params![item])?;
     Ok(name.unwrap_or_default())
 }
 

@@ -91,7 +91,7 @@ async fn check_known(desk: &Desk, minimums: &[StockMinimum]) -> Result<(), Rejec
 fn unlisted(connection: &Connection, items: BTreeMap<String, usize>) -> Result<Vec<(String, usize)>, StoreError> {
     let mut unlisted = Vec::new();
     for (item, index) in items {
-        if !connection.exists("SELECT 1 FROM catalog_item WHERE item = ?1", params![item])? {
+        if !connection.exists("SELECT 1 FROM catalog_item WHERE item = ?1 AND status <> 'local'", params![item])? {
             unlisted.push((item, index));
         }
     }

@@ -24,8 +24,8 @@ use super::*;
 
 /// The tables of other capabilities that stock reads.
 const OTHERS: &str = "
-    CREATE TABLE catalog_item (item TEXT PRIMARY KEY, name TEXT NOT NULL);
-    INSERT INTO catalog_item VALUES ('MUG', 'Stoneware mug'), ('TEA', 'Green tea');
+    CREATE TABLE catalog_item (item TEXT PRIMARY KEY, name TEXT NOT NULL, status TEXT NOT NULL DEFAULT 'active');
+    INSERT INTO catalog_item (item, name) VALUES ('MUG', 'Stoneware mug'), ('TEA', 'Green tea');
     CREATE TABLE order_backorder (order_id TEXT, item TEXT, units INTEGER);
     CREATE TABLE sales_rate (item TEXT, node TEXT, units INTEGER, changed INTEGER, PRIMARY KEY (item, node));";
 const ALONE: Capabilities = &[&Stock];
