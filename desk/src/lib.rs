@@ -26,6 +26,7 @@ mod gift_cards;
 mod held_goods;
 mod imports;
 mod invoices;
+pub mod items;
 mod launcher;
 mod mail;
 mod messages;
@@ -65,6 +66,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &decisions::Decisions,
     &sites::Sites,
     &catalog::Catalog,
+    &items::Items,
     &counts::Counts,
     &held_goods::HeldGoodsPages,
     &approvals::Approvals,
