@@ -112,7 +112,7 @@ const ORDER_READERS: &[PrincipalKind] =
     &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk, PrincipalKind::Node];
 /// Callers that may change master data.
 const MASTER_DATA: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System];
-/// Callers that may create and update items. The desk publishes approved changes in its own name.
+/// Callers that may create, update and range items. The desk publishes approved changes in its own name.
 const ITEM_WRITERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
 /// Callers that may read data that is not personal.
 const READERS: &[PrincipalKind] = &[

@@ -12,7 +12,7 @@ use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::status::to_status;
 use tonic::{Request, Response, Status};
 
-use super::{MASTER_DATA, READERS, command_of, other_answer, service};
+use super::{ITEM_WRITERS, MASTER_DATA, READERS, command_of, other_answer, service};
 
 const LIST: &str = "nodes";
 
@@ -51,7 +51,7 @@ impl NetworkService for Network {
     }
 
     async fn range_items(&self, request: Request<RangeItemsRequest>) -> Result<Response<RangeItemsResponse>, Status> {
-        let asked = self.asked(&request, MASTER_DATA)?;
+        let asked = self.asked(&request, ITEM_WRITERS)?;
         let message = request.into_inner();
         validate::range_items(&message).map_err(|reject| to_status(&reject))?;
         self.await_leader().await;

@@ -293,6 +293,7 @@ impl Generator<'_> {
         );
         for (key, is_on) in [
             ("approvals.one_person", *one_person),
+            ("items.governed", guards.items),
             ("prices.governed", guards.prices),
             ("gift_cards.refuse_unknown", guards.gift_cards),
         ] {

@@ -19,11 +19,12 @@ pub(super) fn govern(dir: &Path, processes: &[Planned]) -> Result<(), NetworkErr
     let key = public_key(&Keys::open(&data.join("customers.key"))?);
     let key = key.map_err(|reject| io(std::io::Error::other(reject.to_string())))?;
     let table = |name: &str| format!("\n[{name}]\ngoverned = true\ndesk_keys = [\"{key}\"]\n");
-    let items = if dir.join(GOVERNED_ITEMS).exists() { table("items") } else { String::new() };
+    let switch = |name: &str| format!("\n[{name}]\ngoverned = true\n");
+    let names: &[&str] = if dir.join(GOVERNED_ITEMS).exists() { &["prices", "items"] } else { &["prices"] };
     for planned in processes {
-        let settings = match planned.kind {
-            ServiceKind::Desk => "\n[prices]\ngoverned = true\n".to_owned(),
-            ServiceKind::Coordinator => table("prices") + &items,
+        let settings: String = match planned.kind {
+            ServiceKind::Desk => names.iter().copied().map(switch).collect(),
+            ServiceKind::Coordinator => names.iter().copied().map(table).collect(),
             ServiceKind::Node | ServiceKind::Finance => continue,
         };
         let file = OpenOptions::new().append(true).open(&planned.config);
