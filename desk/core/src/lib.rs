@@ -8,12 +8,14 @@
 //! Reading order: [`about`], [`story`], [`customers`], [`accounts`]; [`memory`] is for simulations. [`payments`] plans captures and refunds.
 //! [`messages`] go to customers, [`customer_portal`] is the customer's order page, and [`alerts`] go to staff. [`shipping`] chooses carrier services and
 //! reads carrier scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Office pages: [`effects`], [`cases`]. [`data_migration`] imports the
-//! data of an old system. [`order_list`] and [`returns`] build the rows of the office's lists. [`items`] has the rules of the item master.
+//! data of an old system. [`order_list`] and [`returns`] build the rows of the office's lists. [`items`] has the rules of the item master,
+//! and [`bundles`] turns a bundle into order lines.
 
 pub mod about;
 pub mod accounts;
 pub mod alerts;
 pub mod api;
+pub mod bundles;
 pub mod cases;
 pub mod customer_portal;
 pub mod customers;

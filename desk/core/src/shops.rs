@@ -5,12 +5,16 @@
 //!
 //! Must not know: how shops are reached.
 
+mod bundles;
+
 use std::collections::BTreeMap;
 
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{OrderStory, StoryLine, StoryParcel};
 
 use crate::payments::Grant;
+
+pub use bundles::next_with_bundles;
 
 /// How long a parcel waits for its tracking number, milliseconds. An unresponsive carrier delivers its label later.
 const LABEL_MS: i64 = 30 * 60_000;

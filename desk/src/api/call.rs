@@ -23,7 +23,7 @@ use stockmesh_types::{Reason, Reject};
 use tonic::{Code, Status};
 
 use super::keys::{self, HEADER, hash};
-use super::{ApiState, CONTRACT, places, shop};
+use super::{ApiState, CONTRACT, bundles, places, shop};
 
 /// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
@@ -55,7 +55,10 @@ pub async fn call(State(state): State<ApiState>, mut visitor: Visitor, request: 
             shop::check(&visitor, admitted, ready.method, &mut message).await.map_err(|reject| refused(&reject))?;
         }
         places::check(&visitor.desk, ready.method, &message).await.map_err(|reject| refused(&reject))?;
-        let mut answer = state.forward(&visitor, &parts, &ready, (path, package), message).await?;
+        let asked = Box::pin(bundles::expand(&visitor, ready.method, &mut message)).await;
+        let asked = asked.map_err(|reject| refused(&reject))?;
+        let answer = state.forward(&visitor, &parts, &ready, (path, package), message).await?;
+        let mut answer = asked.answer(ready.method, answer);
         if admitted.is_some() {
             hide_costs(&mut answer);
         }

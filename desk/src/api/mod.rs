@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   /v1/… ── call (who, which method, JSON to message) ── keys (a repeat takes effect once) ── forward ──▶ the service
+//!              ├── bundles (their parts go to the coordinator; ended items)
 //!              ├── places (unknown countries and sites)
 //!              └── shop (the calls of a web shop's key)
 //!   /v1/openapi.json, /api ── pages, from the same descriptors
@@ -11,6 +12,7 @@
 
 #[cfg(test)]
 mod access_tests;
+mod bundles;
 mod call;
 mod forward;
 mod keys;

@@ -1,7 +1,7 @@
 //! The desk's copy of the coordinator's items, and the search for them.
 //!
 //! Other capabilities join the table `catalog_item`. It follows the coordinator within seconds, so an item may be missing: use `LEFT JOIN`.
-//! The item master keeps its variants in the same rows. Its drafts and bundles have the status `local`, and nothing here returns them.
+//! The item master keeps its variants in the same rows. Its drafts and bundles have the status `local`, and only `variant_names` and `pick_among` return them.
 //! Must not know: other capabilities.
 
 mod follow;
@@ -27,7 +27,7 @@ use tonic::service::RoutesBuilder;
 pub use follow::{fetch_new, pause};
 #[cfg(test)]
 pub use tables::put_page;
-pub use tables::{INDEX, names, put_published, record};
+pub use tables::{Among, INDEX, index_local, names, put_published, record, variant_names};
 
 const FIND: &str = "stockmesh.office.v1.ItemSearchService/FindItems";
 const GROUP: &str = "Items";
@@ -64,7 +64,7 @@ impl Capability for Catalog {
 
     fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
         // Asks no other service: the search at the top must stay quick while the coordinator is down.
-        let hits = Box::pin(hits(&visitor.desk, text));
+        let hits = Box::pin(hits(&visitor.desk, text, Among::Items));
         visitor.client().may(FIND).then(|| Search { group: GROUP, all: address("/stock", &[("q", text)]), hits })
     }
 }
@@ -82,25 +82,30 @@ pub async fn fresh_names(desk: &Desk, items: BTreeSet<String>) -> Result<BTreeMa
 
 /// Hits for `Editor::picker`, by words of the name or SKU, or by barcode. An item that was created a moment ago is among them.
 pub async fn pick(desk: &Desk, text: &str) -> Result<Vec<Hit>, Reject> {
+    pick_among(desk, text, Among::Stocked).await
+}
+
+/// Like [`pick`], for a picker that offers more than items with stock.
+pub async fn pick_among(desk: &Desk, text: &str, among: Among) -> Result<Vec<Hit>, Reject> {
     if text.is_empty() {
         return Ok(Vec::new());
     }
     follow::fetch_new(desk).await;
-    hits(desk, text).await
+    hits(desk, text, among).await
 }
 
-async fn find(desk: &Desk, text: &str, limit: usize) -> Result<Vec<FoundItem>, Reject> {
+async fn find(desk: &Desk, text: &str, among: Among, limit: usize) -> Result<Vec<FoundItem>, Reject> {
     let text = text.trim().to_owned();
-    desk.readers.read(move |connection| Ok(tables::find(connection, &text, limit)?)).await
+    desk.readers.read(move |connection| Ok(tables::find(connection, &text, among, limit)?)).await
 }
 
-async fn hits(desk: &Desk, text: &str) -> Result<Vec<Hit>, Reject> {
+async fn hits(desk: &Desk, text: &str, among: Among) -> Result<Vec<Hit>, Reject> {
     let hit = |FoundItem { item, description, .. }| {
         let (title, note) =
             if description.is_empty() { (item.clone(), description) } else { (description, item.clone()) };
         Hit { title, note, href: address("/stock/item", &[("item", item.as_str())]), key: item }
     };
-    Ok(find(desk, text, MAX_HITS + 1).await?.into_iter().map(hit).collect())
+    Ok(find(desk, text, among, MAX_HITS + 1).await?.into_iter().map(hit).collect())
 }
 
 struct Handlers(Context);
@@ -109,6 +114,6 @@ impl ItemSearchService for Handlers {
     async fn find_items(&self, request: Request<FindItemsRequest>) -> Reply<FindItemsResponse> {
         let query = request.into_inner().query;
         follow::fetch_new(&self.0).await;
-        reply(FindItemsResponse { items: find(&self.0, &query, MAX_FOUND).await.map_err(refused)? })
+        reply(FindItemsResponse { items: find(&self.0, &query, Among::Items, MAX_FOUND).await.map_err(refused)? })
     }
 }

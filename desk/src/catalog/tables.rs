@@ -1,6 +1,6 @@
 //! The table of items, and their words in the search index.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kit::store::search::{Index, Match, Words};
 use kit::store::{Connection, StoreError, columns, from_row, params};
@@ -38,7 +38,7 @@ CREATE INDEX catalog_item_unmerged ON catalog_item (list_page) WHERE unmerged = 
 /// The page of an item that no answer has listed yet.
 const NO_PAGE: i64 = -1;
 
-/// Active items by the words of name and SKU, and by barcode. Keys are SKUs.
+/// Active items, drafts and bundles by the words of name and SKU, and by barcode. Keys are SKUs.
 pub const INDEX: Index = Index::new("item");
 
 /// Matches among which the best are chosen.
@@ -51,25 +51,77 @@ pub fn names(
     connection: &Connection,
     items: impl IntoIterator<Item = impl AsRef<str>>,
 ) -> Result<BTreeMap<String, String>, StoreError> {
+    names_by(connection, "SELECT name FROM catalog_item WHERE item = ?1 AND status <> 'local'", items)
+}
+
+/// Like [`names`], with drafts and bundles.
+pub fn variant_names(
+    connection: &Connection,
+    items: impl IntoIterator<Item = impl AsRef<str>>,
+) -> Result<BTreeMap<String, String>, StoreError> {
+    names_by(connection, "SELECT name FROM catalog_item WHERE item = ?1", items)
+}
+
+fn names_by(
+    connection: &Connection,
+    sql: &str,
+    items: impl IntoIterator<Item = impl AsRef<str>>,
+) -> Result<BTreeMap<String, String>, StoreError> {
     let mut names = BTreeMap::new();
     for item in items {
         let item: &str = item.as_ref();
-        let name: Option<String> = connection
-            .optional("SELECT name FROM catalog_item WHERE item = ?1 AND status <> 'local'", params![item])?;
+        let name: Option<String> = connection.optional(sql, params![item])?;
         names.extend(name.map(|name| (item.to_owned(), name)));
     }
     Ok(names)
 }
 
+/// Makes a draft or a bundle searchable. Other items have the words of the coordinator's record.
+pub fn index_local(connection: &Connection, item: &str, barcodes: &BTreeSet<String>) -> Result<(), StoreError> {
+    let sql = "SELECT name FROM catalog_item WHERE item = ?1 AND status = 'local'";
+    let name: Option<String> = connection.optional(sql, params![item])?;
+    let Some(name) = name else { return Ok(()) };
+    let words = Words::default().with(item).with(&name);
+    INDEX.put(connection, item, &barcodes.iter().fold(words, |words, code| words.with_barcode(code)))
+}
+
+/// The SKUs that a search offers. Pickers offer an ended one only for its exact SKU, since it may still have stock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Among {
+    /// All items of the coordinator, ended ones included.
+    Items,
+    /// Items of the coordinator.
+    Stocked,
+    /// Items and published bundles.
+    Sold,
+    /// Items, bundles and drafts.
+    Priced,
+}
+
+impl Among {
+    fn offers(self, status: &str, lifecycle: &str, is_exact: bool) -> bool {
+        let is_shown = self == Self::Items || lifecycle != "ended" || is_exact;
+        let has_local = self == Self::Priced || (self == Self::Sold && lifecycle != "draft");
+        is_shown && (status == "active" || (status == "local" && has_local))
+    }
+}
+
 /// The best matches: the item with this SKU, then whole words, each by name.
-pub fn find(connection: &Connection, text: &str, limit: usize) -> Result<Vec<FoundItem>, StoreError> {
+pub fn find(connection: &Connection, text: &str, among: Among, limit: usize) -> Result<Vec<FoundItem>, StoreError> {
     let mut candidates: BTreeMap<String, Match> = INDEX.find(connection, text, CANDIDATES)?.into_iter().collect();
     // An SKU such as `TEA` may be a word of more items than that.
     candidates.extend([text.to_owned(), text.to_ascii_uppercase()].map(|item| (item, Match::Whole)));
     let mut found = Vec::new();
     for (item, quality) in candidates {
-        let sql = "SELECT * FROM catalog_item WHERE item = ?1 AND status = 'active'";
-        let row: Option<FoundItem> = connection.optional(sql, params![item])?;
+        let sql = "SELECT status, lifecycle FROM catalog_item WHERE item = ?1";
+        let state: Option<(String, String)> =
+            connection.optional_with(sql, params![item], |row| Ok((row.get("status")?, row.get("lifecycle")?)))?;
+        if !state.is_some_and(|(status, lifecycle)| among.offers(&status, &lifecycle, item.eq_ignore_ascii_case(text)))
+        {
+            continue;
+        }
+        let row: Option<FoundItem> =
+            connection.optional("SELECT * FROM catalog_item WHERE item = ?1", params![item])?;
         found.extend(row.map(|row| (quality, row)));
     }
     found.sort_by_cached_key(|(quality, row)| {

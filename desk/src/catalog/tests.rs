@@ -47,7 +47,7 @@ fn store() -> Connection {
 }
 
 fn skus(connection: &Connection, text: &str) -> Vec<String> {
-    find(connection, text, 10).unwrap().into_iter().map(|found| found.item).collect()
+    find(connection, text, super::Among::Items, 10).unwrap().into_iter().map(|found| found.item).collect()
 }
 
 impl Fake {
@@ -130,10 +130,34 @@ fn items_are_found_by_name_sku_and_barcode_with_the_exact_sku_first() {
     ] {
         assert_eq!(skus(&connection, text), expected, "{text}");
     }
-    assert!(find(&connection, "H-1", 1).unwrap()[0].track_serials);
+    assert!(find(&connection, "H-1", super::Among::Items, 1).unwrap()[0].track_serials);
 
     let writes = || -> i64 { connection.one("SELECT total_changes()", params![]).unwrap() };
     let before = writes();
     put_page(&connection, 0, items, true).unwrap();
     assert_eq!(writes(), before, "each start stores every page again");
+}
+
+#[test]
+fn pickers_offer_bundles_and_drafts_by_their_purpose_and_hide_ended_items() {
+    use super::Among;
+
+    let dir = tempfile::tempdir().unwrap();
+    let store = kit::store::Store::open(dir.path(), "main", crate::CAPABILITIES).unwrap();
+    let connection = store.connection();
+    let rows = "INSERT INTO catalog_item (item, name, status, lifecycle) VALUES ('A', 'Tea a', 'local', 'active'), \
+                ('B', 'Tea b', 'local', 'draft'), ('OLD', 'Tea c', 'local', 'ended'), ('D', 'Tea d', 'local', 'active')";
+    connection.execute_batch(rows).unwrap();
+    for item in ["A", "B", "OLD", "D"] {
+        super::index_local(connection, item, &std::collections::BTreeSet::new()).unwrap();
+    }
+    connection.execute_batch("UPDATE catalog_item SET status = 'active' WHERE item IN ('OLD', 'D')").unwrap();
+    let offered = |text, among| -> Vec<String> {
+        find(connection, text, among, 10).unwrap().into_iter().map(|found| found.item).collect()
+    };
+    assert_eq!(offered("tea", Among::Items), ["OLD", "D"]);
+    assert_eq!(offered("tea", Among::Stocked), ["D"]);
+    assert_eq!(offered("tea", Among::Sold), ["A", "D"]);
+    assert_eq!(offered("tea", Among::Priced), ["A", "B", "D"]);
+    assert_eq!(offered("old", Among::Stocked), ["OLD"]);
 }

@@ -26,6 +26,7 @@ use super::addresses::{after_order, while_placing};
 use super::changes::changed;
 use super::records::new_reference;
 use super::tables::{find, forget_recipient, get, noted, put, put_recipient, resolve, set_placed};
+use crate::prices::bundles;
 
 /// Longest note of a hold, characters.
 const MAX_NOTE: usize = 200;
@@ -138,6 +139,7 @@ pub async fn check_placement(
     request: PlaceOrderForCustomerRequest,
 ) -> Result<(), Status> {
     let mut order = checked(&request).map_err(|reject| to_status(&reject))?;
+    Box::pin(bundles::preview_order(desk, &mut order)).await.map_err(|reject| to_status(&reject))?;
     let order_id = order.order_id.clone();
     let earlier = desk.readers.read(move |connection| Ok(noted(connection, &order_id)?)).await;
     let earlier = earlier.map_err(|reject| to_status(&reject))?.map(|(named, ..)| named);
@@ -182,7 +184,8 @@ pub(crate) async fn place_on_hold(
     holds: &[HoldReason],
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
     let refused = |reject: Reject| to_status(&reject);
-    let order = checked(&request).map_err(refused)?;
+    let mut order = checked(&request).map_err(refused)?;
+    Box::pin(bundles::expand_order(desk, &mut order)).await.map_err(refused)?;
     let PlaceOrderForCustomerRequest {
         order: _,
         customer,

@@ -227,7 +227,7 @@ async fn begin(
     let (Exchange { basis, credit_minor, order }, old) = arranged(client, request, new_order_id).await?;
     let replaced = Replaced { line: request.line, units: request.quantity, credit_minor };
     for goods in &order.lines {
-        prices::count_markdown(client, request_id, &old, goods, Some(replaced)).await?;
+        payments::count_markdown(client, request_id, &old, goods, Some(replaced)).await?;
     }
     let (credentials, now) = (client.credentials(), now_ms());
     let by = credentials.caller.principal().clone();

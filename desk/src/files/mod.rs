@@ -68,7 +68,8 @@ impl Handler {
     }
 
     /// Refuses an order that differs from the one that was placed under its id.
-    async fn check_repeat(&self, order: Order) -> Result<(), Reject> {
+    async fn check_repeat(&self, mut order: Order) -> Result<(), Reject> {
+        crate::prices::bundles::preview_order(&self.0, &mut order).await?;
         for price in order.lines.iter().map(|line| &line.price).chain(order.charges.iter().map(|charge| &charge.price))
         {
             check_price(price, "price")?;
@@ -79,6 +80,9 @@ impl Handler {
     }
 
     async fn has_item(&self, credentials: &Credentials, item: &str) -> Result<bool, Status> {
+        if !crate::prices::bundles::find(&self.0, vec![item.to_owned()]).await.map_err(refused)?.is_empty() {
+            return Ok(true);
+        }
         let message = GetItemRequest { item: item.to_owned() };
         let ask = |channel, request| async move { ItemServiceClient::new(channel).get_item(request).await };
         let answer = self.0.call_as(credentials, &self.0.coordinator, message, ask).await;

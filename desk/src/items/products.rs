@@ -124,6 +124,7 @@ fn put_variant(connection: &Connection, product: &Product, place: usize, variant
                SET product_id = ?3, place = ?4, lifecycle = ?5, fields = ?6, \
                name = CASE WHEN catalog_item.status = 'active' THEN catalog_item.name ELSE ?2 END";
     connection.execute(sql, params![item, name, product.id, place, variant.status().word(), fields])?;
+    crate::catalog::index_local(connection, item, &barcodes(variant))?;
     for code in barcodes(variant) {
         let sql = "INSERT INTO item_barcode (code, item) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
         connection.execute(sql, params![code, item])?;
@@ -149,7 +150,10 @@ fn words(product: &Product) -> Words {
 pub(super) fn save(connection: &Connection, before: &Product, after: &Product) -> Result<(), StoreError> {
     for gone in before.variants.iter().filter(|old| after.variant(&old.item).is_none()) {
         unlink(connection, gone)?;
-        connection.execute("DELETE FROM catalog_item WHERE item = ?1 AND status = 'local'", params![gone.item])?;
+        let sql = "DELETE FROM catalog_item WHERE item = ?1 AND status = 'local'";
+        if connection.execute_count(sql, params![gone.item])? > 0 {
+            crate::catalog::INDEX.remove(connection, &gone.item)?;
+        }
         connection.execute("UPDATE catalog_item SET product_id = '' WHERE item = ?1", params![gone.item])?;
     }
     for (place, variant) in after.variants.iter().enumerate() {

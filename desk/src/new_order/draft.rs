@@ -101,6 +101,8 @@ pub struct Draft<'a> {
     pub duplicates: Vec<Customer>,
     /// By line; `None`: the item has no price.
     pub listed: Vec<Option<Listed>>,
+    /// The refusal of the first line that can't be ordered at any price.
+    not_for_sale: Option<Reject>,
 }
 
 /// An order that is ready for a quote. It has no number yet.
@@ -138,11 +140,18 @@ impl<'a> Draft<'a> {
         };
         let duplicates =
             if known.is_some() { Vec::new() } else { records::duplicates(desk, &id, &fields::typed(&editor)).await? };
-        let mut listed = Vec::new();
+        let (mut listed, mut not_for_sale) = (Vec::new(), None);
         // One by one, since a single item without a price fails a whole basket.
         for line in editor.lines().chunks(1) {
             let quoted = match prices::quote_prices(desk, basket(&editor, line)).await {
-                Ok(quote) => quote.lines.into_iter().next(),
+                Ok(quote) => Some(quote),
+                // A draft, or an ended item.
+                Err(reject) if matches!(reject.reason, Reason::UnknownItem | Reason::NotRanged) => {
+                    let reject = line[0].blame(&QUANTITY, reject);
+                    editor.refuse(reject.clone());
+                    not_for_sale.get_or_insert(reject);
+                    None
+                }
                 Err(reject) if reject.reason == Reason::NoPrice => None,
                 Err(reject) if reject.reason == Reason::AmountTooLarge => {
                     editor.refuse(line[0].blame(&QUANTITY, Reject::new(reject.reason, say::TOO_DEAR)));
@@ -150,12 +159,13 @@ impl<'a> Draft<'a> {
                 }
                 Err(reject) => return Err(reject),
             };
-            listed.push(quoted.map(|quoted| Listed {
-                each_minor: quoted.each_minor,
-                has_taxes: quoted.price.is_some_and(|price| price.taxes_inside),
+            // A bundle is quoted as the lines of its parts.
+            listed.push(quoted.map(|quote| Listed {
+                each_minor: quote.total_minor / line[0].number(&QUANTITY).unwrap_or(1_i64).max(1),
+                has_taxes: quote.lines.iter().filter_map(|line| line.price.as_ref()).any(|price| price.taxes_inside),
             }));
         }
-        Ok(Self { visitor, editor, markets, known, duplicates, listed })
+        Ok(Self { visitor, editor, markets, known, duplicates, listed, not_for_sale })
     }
 
     pub fn currency(&self) -> &str {
@@ -224,6 +234,9 @@ impl<'a> Draft<'a> {
 
     /// Checks all entries.
     pub async fn entered(&self) -> Result<Entered, Reject> {
+        if let Some(reject) = &self.not_for_sale {
+            return Err(reject.clone());
+        }
         let editor = &self.editor;
         let details = match &self.known {
             Some(known) => known.details.clone().unwrap_or_default(),

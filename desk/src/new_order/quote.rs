@@ -3,18 +3,21 @@
 use kit::keys::hex;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use prost::Message;
+use stockmesh_proto::common::v1::{Order, OrderLine};
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
 use stockmesh_proto::coordinator::v1::{QuoteOrderRequest, QuoteOrderResponse};
-use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
 use stockmesh_proto::finance::v1::{CheckCreditRequest, CheckCreditResponse};
 use stockmesh_types::{Reason, Reject};
 
 use super::draft::{CUSTOMER, Draft, Entered};
 use super::texts as say;
 use crate::customer_pages::credit;
+use crate::prices::bundles;
 
 pub struct Quote {
     pub entered: Entered,
+    /// The lines that `answer` refers to, with parts in place of bundles.
+    pub lines: Vec<OrderLine>,
     pub answer: QuoteOrderResponse,
     /// The reason that the order has no tax; `None`: it is taxed.
     pub untaxed: Option<String>,
@@ -39,11 +42,8 @@ fn lacks_rates(reject: &Reject) -> Option<String> {
     }
 }
 
-async fn quote_order(
-    client: &ServiceClient,
-    request: &PlaceOrderForCustomerRequest,
-) -> Result<QuoteOrderResponse, Reject> {
-    let (order, compute_taxes) = (request.order.clone(), request.compute_taxes);
+async fn quote_order(client: &ServiceClient, order: &Order, compute_taxes: bool) -> Result<QuoteOrderResponse, Reject> {
+    let order = Some(order.clone());
     let message = QuoteOrderRequest { order, compute_taxes, ..QuoteOrderRequest::default() };
     soon(ask!(client, coordinator, OrderStreamServiceClient::quote_order, message)).await.map_err(for_form)
 }
@@ -68,12 +68,14 @@ async fn check_credit(draft: &Draft<'_>, answer: &QuoteOrderResponse) -> Option<
 impl Quote {
     pub async fn of(draft: &Draft<'_>) -> Result<Self, Reject> {
         let (client, mut entered) = (draft.visitor.client(), draft.entered().await?);
-        let taxed = quote_order(&client, &entered.request).await;
+        let mut order = entered.request.order.clone().unwrap_or_default();
+        Box::pin(bundles::preview_order(&draft.visitor.desk, &mut order)).await.map_err(for_form)?;
+        let taxed = quote_order(&client, &order, true).await;
         let untaxed = taxed.as_ref().err().and_then(lacks_rates);
         entered.request.compute_taxes = untaxed.is_none();
-        let answer = if untaxed.is_none() { taxed? } else { quote_order(&client, &entered.request).await? };
+        let answer = if untaxed.is_none() { taxed? } else { quote_order(&client, &order, false).await? };
         let credit = check_credit(draft, &answer).await;
-        Ok(Self { entered, answer, untaxed, credit })
+        Ok(Self { entered, lines: order.lines, answer, untaxed, credit })
     }
 
     /// The promised day; empty: none.

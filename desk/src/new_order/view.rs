@@ -9,6 +9,7 @@ use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ask, soon};
 use kit::web::{Cell, Column, Entries, Field, Hit, Table, Tone, amounts, card, card_with, hidden, more, notice};
 use maud::{Markup, html};
+use stockmesh_desk_core::bundles;
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, StockKey};
 use stockmesh_proto::coordinator::v1::BatchGetAvailabilityRequest;
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
@@ -32,12 +33,14 @@ struct Goods {
 impl Goods {
     async fn load(draft: &Draft<'_>) -> Result<Self, Reject> {
         let (visitor, editor, client) = (draft.visitor, &draft.editor, draft.visitor.client());
-        let mut hits = catalog::pick(&visitor.desk, editor.search_text()).await?;
+        let mut hits = catalog::pick_among(&visitor.desk, editor.search_text(), catalog::Among::Sold).await?;
         let mut items: Vec<String> = editor.lines().iter().map(|line| line.get(&ITEM).to_owned()).collect();
-        let named = items.clone();
-        let names = visitor.desk.readers.read(move |connection| Ok(catalog::names(connection, named)?)).await?;
         items.extend(hits.iter().map(|hit| hit.key.clone()));
-        let mut available = BTreeMap::new();
+        let parts = prices::bundles::find(&visitor.desk, items.clone()).await?;
+        items.extend(prices::bundles::items_in(&parts).map(str::to_owned));
+        let named = items.clone();
+        let names = visitor.desk.readers.read(move |connection| Ok(catalog::variant_names(connection, named)?)).await?;
+        let mut available: BTreeMap<String, i64> = BTreeMap::new();
         if !items.is_empty() {
             let stock_keys = items.iter().map(|item| StockKey { item: item.clone(), ..StockKey::default() }).collect();
             let channel = editor.get(&CHANNEL).to_owned();
@@ -45,6 +48,10 @@ impl Goods {
             let answer =
                 soon(ask!(client, coordinator, AvailabilityStreamServiceClient::batch_get_availability, message)).await;
             available.extend(items.into_iter().zip(answer.unwrap_or_default().available_to_fulfill));
+        }
+        for (bundle, parts) in &parts {
+            let whole = bundles::available(parts, |item| available.get(item).copied().unwrap_or(0));
+            available.entry(bundle.clone()).and_modify(|units| *units = whole);
         }
         for hit in &mut hits {
             if let Some(units) = available.get(&hit.key) {
@@ -144,7 +151,7 @@ fn totals(draft: &Draft<'_>, goods: &Goods, quote: &Quote) -> Markup {
         rows.into_iter().map(|(label, minor)| (label, locale.money(minor, draft.currency()))).collect();
     let shortages = &quote.answer.shortages;
     let waiting = shortages.iter().filter_map(|short| {
-        let key = order.lines.iter().find(|line| line.line == short.line)?.stock_key.as_ref()?;
+        let key = quote.lines.iter().find(|line| line.line == short.line)?.stock_key.as_ref()?;
         Some(say::waiting(&locale.number(short.units), goods.name(&key.item)))
     });
     let day = match quote.day() {

@@ -26,7 +26,7 @@ use super::texts::amendments as say;
 use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields};
 use crate::orders::{known, tax_by_class, texts as order_texts};
 use crate::payments::money_of;
-use crate::{customers, prices};
+use crate::{customers, payments};
 
 const AMEND: &str = "stockmesh.coordinator.v1.AmendmentService/AmendOrder";
 const ROUTE: Route = Route { path: "amend", method: "post", selector: "change" };
@@ -284,7 +284,7 @@ async fn amend(
         return Ok(Some(change.effects(&quote, standing, by_terms, &visitor.locale)));
     }
     if let Change::Add(line) = &change {
-        prices::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
+        payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
     }
     ask!(client, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?;
     if let Change::Send(address) = change {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use kit::Desk;
+use kit::store::{Connection, params};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::{GetItemRequest, ListItemsRequest};
@@ -34,7 +35,7 @@ async fn is_unknown(desk: &Desk, credentials: &Credentials, item: &str) -> Resul
     }
 }
 
-/// Items that the catalog does not have.
+/// SKUs that are neither in the catalog, nor drafts or bundles.
 ///
 /// # Errors
 /// [`Reason::NoAnswer`]: the coordinator can't tell now.
@@ -44,6 +45,19 @@ pub async fn unknown(
     items: BTreeSet<&str>,
 ) -> Result<BTreeSet<String>, Reject> {
     let mut left: BTreeSet<String> = items.into_iter().map(str::to_owned).collect();
+    let wanted = left.clone();
+    let read = move |connection: &Connection| {
+        let (sql, mut local) = ("SELECT 1 FROM catalog_item WHERE item = ?1 AND status = 'local'", Vec::new());
+        for item in wanted {
+            if connection.exists(sql, params![item])? {
+                local.push(item);
+            }
+        }
+        Ok(local)
+    };
+    for item in desk.readers.read(read).await? {
+        left.remove(&item);
+    }
     if left.len() <= ONE_BY_ONE {
         let all: Vec<String> = std::mem::take(&mut left).into_iter().collect();
         for some in all.chunks(TOGETHER) {

@@ -19,7 +19,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
 use stockmesh_types::Backoff;
 
-use super::{Settings, day_of, tables};
+use super::{Settings, bundles, day_of, tables};
 use crate::orders;
 
 /// Delay after a verdict that did not reach the coordinator.
@@ -84,9 +84,13 @@ pub fn note_of(connection: &Connection, order_id: &str) -> Result<Option<String>
 
 /// Compares an order with the list.
 pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Verdict, StoreError> {
-    let Some(held) = HeldOrder::of(&orders::facts(connection, order_id)?) else {
+    let Some(mut held) = HeldOrder::of(&orders::facts(connection, order_id)?) else {
         return Ok(Verdict::Leave("the desk does not know what was ordered".to_owned()));
     };
+    // The list has the price of a bundle, not the shares of its parts.
+    for bundle in bundles::attempted(connection, order_id)? {
+        held.lines.values_mut().for_each(|lines| bundle.fold(lines));
+    }
     let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
     let list = tables::list_of(connection, items)?;
     Ok(held.judge(&list, &|time_ms| day_of(desk, time_ms), desk.config.get::<Settings>().discount_ppm()))

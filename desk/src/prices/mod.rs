@@ -12,12 +12,12 @@
 //! Must not know: customers, payments.
 
 mod approval;
+pub(crate) mod bundles;
 mod catalog;
 mod change;
 pub mod file;
 mod grpc;
 mod holds;
-mod markdown;
 mod pages;
 mod quote;
 mod settings;
@@ -50,12 +50,11 @@ use tonic::service::RoutesBuilder;
 
 pub(crate) use change::change as change_list;
 pub(crate) use grpc::waiting;
-pub use markdown::count_markdown;
 pub(crate) use pages::{currency, describe};
 pub use quote::public_key;
 pub(crate) use quote::quote as quote_prices;
 pub use settings::Settings;
-pub(crate) use tables::markets;
+pub(crate) use tables::{list_of, markets};
 pub(crate) use texts::limit;
 
 pub(crate) struct Prices;

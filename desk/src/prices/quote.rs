@@ -2,12 +2,13 @@
 //!
 //! The signing key is derived from the desk's key (`customer_key`), so a standby copy that takes over makes the same signatures.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kit::Desk;
 use kit::keys::{Keys, hex};
 use kit::store::Connection;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
+use stockmesh_desk_core::bundles::{Expansion, item_of, own_minor};
 use stockmesh_pricing::price::check_channel;
 use stockmesh_pricing::{Market, Priced, Signature, Wanted, price_basket, signature};
 use stockmesh_proto::common::v1::{OrderLine, StockKey};
@@ -15,7 +16,7 @@ use stockmesh_proto::desk::v1::{QuoteLine, QuotePricesRequest, QuotePricesRespon
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Currency, Reason, Reject};
 
-use super::{Settings, tables, today};
+use super::{Settings, bundles, tables, today};
 
 /// Maximum lines of a basket, the same as for an order.
 const MAX_LINES: usize = 2_000;
@@ -49,10 +50,10 @@ fn why(priced: &Priced<'_>) -> String {
     if is_own { priced.found.why.to_string() } else { "the quantity price, which is below the offer".to_owned() }
 }
 
-/// Prices a basket as of today.
+/// Prices a basket as of today. A bundle is answered with the lines of its parts, as an order gets them.
 ///
 /// # Errors
-/// [`Reason::NoPrice`] for goods without a price, and the faults of a line, each with its field.
+/// [`Reason::NoPrice`] for goods without a price, goods that are not for sale, and the faults of a line, each with its field.
 pub async fn quote(desk: &Desk, request: QuotePricesRequest) -> Result<QuotePricesResponse, Reject> {
     let QuotePricesRequest { channel, currency_code, lines } = request;
     if channel.is_empty() {
@@ -64,9 +65,17 @@ pub async fn quote(desk: &Desk, request: QuotePricesRequest) -> Result<QuotePric
         let message = format!("{} lines: a basket has 1 to {MAX_LINES}", lines.len());
         return Err(Reject::new(Reason::TooManyLines, message).field("lines"));
     }
-    let items: BTreeSet<String> = lines.iter().map(|line| line.item.clone()).collect();
-    let read = move |connection: &Connection| Ok(tables::list_of(connection, items.iter().map(String::as_str))?);
-    let list = desk.readers.read(read).await?;
+    let skus: Vec<String> = lines.iter().map(|line| line.item.clone()).collect();
+    let read = move |connection: &Connection| {
+        let parts = bundles::parts_of(connection, skus.iter().map(String::as_str))?;
+        let items: BTreeSet<&str> = skus.iter().map(String::as_str).chain(bundles::items_in(&parts)).collect();
+        let list = tables::list_of(connection, items)?;
+        Ok((bundles::not_for_sale(connection, &skus)?, parts, list))
+    };
+    let (refusal, parts, list) = desk.readers.read(read).await?;
+    if let Some((at, reject)) = refusal {
+        return Err(reject.field(format!("lines[{at}].item")));
+    }
     let market = Market { channel: &channel, currency, day: today(desk) };
     let wanted: Vec<Wanted<'_>> =
         lines.iter().map(|QuoteLine { item, quantity }| Wanted { item, quantity: *quantity }).collect();
@@ -78,14 +87,22 @@ pub async fn quote(desk: &Desk, request: QuotePricesRequest) -> Result<QuotePric
         price: Some(priced.price.clone()),
         ..OrderLine::default()
     });
+    let mut ordered: Vec<OrderLine> = ordered.collect();
+    let expansion = Expansion::of(&ordered, &parts, |item| own_minor(&list, &market, item))?;
+    let mut whys: BTreeMap<u32, String> = (1..).zip(priced.iter().map(why)).collect();
+    for bundle in &expansion.bundles {
+        let share = format!("its share of the bundle {}", item_of(&bundle.ordered));
+        whys.extend(bundle.parts.iter().map(|part| (part.line, share.clone())));
+    }
+    expansion.apply(&mut ordered);
     let until_time_ms = now_ms() + i64::from(desk.config.get::<Settings>().quote_minutes) * 60_000;
-    let price_signature = sign(&desk.keys, &market, until_time_ms, &ordered.collect::<Vec<_>>())?;
-    let quoted = wanted.iter().zip(&priced).map(|(wanted, priced)| QuotedLine {
-        item: wanted.item.to_owned(),
-        quantity: wanted.quantity,
-        each_minor: priced.each_minor,
-        price: Some(priced.price.clone()),
-        why: why(priced),
+    let price_signature = sign(&desk.keys, &market, until_time_ms, &ordered)?;
+    let quoted = ordered.iter().map(|line| QuotedLine {
+        item: item_of(line).to_owned(),
+        quantity: line.quantity,
+        each_minor: line.price.as_ref().map_or(0, |price| price.sales_minor / line.quantity),
+        price: line.price.clone(),
+        why: whys.remove(&line.line).unwrap_or_default(),
     });
     Ok(QuotePricesResponse {
         lines: quoted.collect(),

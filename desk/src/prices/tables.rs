@@ -84,6 +84,7 @@ INSERT INTO job (name, key, payload, due_ms)
     SELECT 'price check', order_id, 'null', look_ms FROM price_hold WHERE look_ms < 9223372036854775807;
 ALTER TABLE price_hold DROP COLUMN look_ms;
 ",
+    super::bundles::MIGRATION,
 ];
 
 /// End day stored for an open-ended price.

@@ -10,7 +10,7 @@ use kit::Desk;
 use kit::jobs::{self, Cause, Job, Task};
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
-use stockmesh_desk_core::shops::{InShop, Next, ShopCancelled, Sold, next};
+use stockmesh_desk_core::shops::{InShop, Next, ShopCancelled, Sold, next_with_bundles};
 use stockmesh_desk_core::story::Words;
 use stockmesh_formats::orders::Person;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
@@ -30,6 +30,7 @@ use tonic::Status;
 use super::port::{Placed, State, Trouble};
 use super::{ShopConnection, sold};
 use crate::payments::claims_of;
+use crate::prices::bundles;
 use crate::shop_orders::tables::{self, Cancelling, ShopOrderRow};
 use crate::stories::story_of;
 
@@ -338,7 +339,7 @@ pub(super) fn next_of(
     let unpaid = claims.as_ref().filter(|claims| claims.terms != Terms::Prepaid);
     let ungranted_minor = unpaid.map_or(0, |claims| claims.account.cancelled_minor);
     let sold = Sold { story: &story, grants, ungranted_minor, lines: &known.lines, asked: &known.asked };
-    let step = next(&sold, shop, now_ms());
+    let step = next_with_bundles(&sold, &bundles::of_order(connection, &known.order_id, &story.lines)?, shop, now_ms());
     let is_done = matches!(step, Next::Nothing | Next::Later(_));
     if is_done && is_open(&story) && sold::goes_elsewhere(connection, keys, known, recipient)? {
         return Ok(Next::Differs(ELSEWHERE.to_owned()));
@@ -359,7 +360,12 @@ async fn cancel(
     cancelling: Cancelling,
 ) -> Result<(), Failure> {
     let Cancelling { request_id, units, in_all } = cancelling;
-    let lines = units.into_iter().map(|(line, quantity)| CancelLine { line, quantity }).collect();
+    // Some parts of a bundle may be cancelled already, but never all.
+    let lines = units
+        .into_iter()
+        .filter(|(_, quantity)| *quantity > 0)
+        .map(|(line, quantity)| CancelLine { line, quantity })
+        .collect();
     let request = CancelOrderRequest { request_id, order_id: order.order_id.clone(), lines };
     if let Err(status) = ask!(desk, link, OrderServiceClient, cancel_order, request) {
         match Failure::from(status) {

@@ -4,7 +4,7 @@
 //! promised, units reserved for customers who are paying, and units of the shop's open orders. The figures are read in that sequence, so an order
 //! placed meanwhile counts twice rather than not at all. If the level is too high, the Stockmesh module in the shop refuses units that are gone. Once
 //! a shop order names a reservation, the reservation counts as that order, even before the desk has imported the order. The coordinator only reports
-//! which items changed, so only item numbers are queued.
+//! which items changed, so only item numbers are queued. A bundle follows its parts, and has as many units as the scarcest allows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,6 +12,8 @@ use std::time::{Duration, Instant};
 
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
+use kit::store::{Connection, params};
+use stockmesh_desk_core::bundles::available;
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
@@ -19,14 +21,16 @@ use stockmesh_proto::coordinator::v1::{
     BatchGetAvailabilityRequest, GetItemRequest, Reservation, WatchAvailabilityRequest,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::status::{explain, known_reason};
-use stockmesh_types::{Backoff, ItemId, Reason};
+use stockmesh_service::status::{explain, known_reason, to_status};
+use stockmesh_types::{Backoff, ItemId, Reason, Reject};
 use tonic::Status;
 
 use super::ShopConnection;
 use super::orders::{ask, reservations};
 use super::poll::{OVERLAP_MS, onward};
 use super::port::{Level, Shop, Trouble};
+use crate::items;
+use crate::prices::bundles;
 use crate::shop_orders::tables;
 
 /// Changes are gathered for this long, milliseconds.
@@ -120,6 +124,12 @@ impl From<Status> for Failure {
     }
 }
 
+impl From<Reject> for Failure {
+    fn from(reject: Reject) -> Self {
+        Self::Network(to_status(&reject))
+    }
+}
+
 /// Follows stock for a shop.
 pub fn task(desk: &Arc<Desk>, link: &Arc<ShopConnection>) -> Task {
     let (name, state) = (format!("stock of shop {}", link.name), (Arc::clone(desk), Arc::clone(link)));
@@ -160,6 +170,7 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
     while totals.message().await?.is_some_and(|message| message.cursor.is_none() && !message.totals.is_empty()) {}
     let (mut looked, mut rested, mut again) = (Instant::now(), Instant::now(), BTreeSet::new());
     let (mut is_right, mut ordered) = (false, Ordered::default());
+    let mut last_change = 0;
     loop {
         let pause = if wanted.is_none() { Duration::from_millis(GATHERED_MS.into()) } else { Duration::ZERO };
         tokio::select! {
@@ -177,6 +188,7 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
         if rested.elapsed() > REST {
             rested = Instant::now();
             wanted.add(std::mem::take(&mut again));
+            wanted.add(edited_bundles(desk, &mut last_change).await?);
         }
         if looked.elapsed() > ALL {
             (looked, wanted.from) = (Instant::now(), Some(0));
@@ -185,6 +197,7 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
         if !items.is_empty() {
             again.extend(set(desk, link, &items, &mut ordered).await?);
             items.iter().for_each(|item| _ = wanted.items.remove(item));
+            wanted.add(bundles_with(desk, items).await?);
         } else if let Some(from) = wanted.from {
             let (levels, has_more) = link.shop.all_levels(from).await?;
             wanted.from = has_more.then_some(from + levels.len());
@@ -194,6 +207,33 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
             hear(desk, link, "").await;
         }
     }
+}
+
+/// The bundles that contain any of these items.
+async fn bundles_with(desk: &Desk, parts: Vec<String>) -> Result<Vec<String>, Reject> {
+    let read = move |connection: &Connection| {
+        let mut found = Vec::new();
+        for part in &parts {
+            found.extend(items::bundles_with(connection, part)?);
+        }
+        Ok(found)
+    };
+    desk.readers.read(read).await
+}
+
+/// The bundles whose product changed after `last_change`, which then moves on. They may have other parts now.
+async fn edited_bundles(desk: &Desk, last_change: &mut u64) -> Result<Vec<String>, Reject> {
+    let after = *last_change;
+    let read = move |connection: &Connection| {
+        let sql = "SELECT DISTINCT bundle FROM item_product JOIN catalog_item USING (product_id) \
+                   JOIN item_part ON bundle = catalog_item.item WHERE changed > ?1";
+        let last = items::last_changed(connection)?;
+        let edited: Vec<String> = if last == after { Vec::new() } else { connection.all(sql, params![after])? };
+        Ok((last, edited))
+    };
+    let (last, edited) = desk.readers.read(read).await?;
+    *last_change = last;
+    Ok(edited)
 }
 
 /// Whether a stock key is of the plain kind that shop orders use.
@@ -209,9 +249,11 @@ async fn set(
     ordered: &mut Ordered,
 ) -> Result<BTreeSet<String>, Failure> {
     let items: Vec<String> = items.iter().filter(|item| ItemId::check(item).is_ok()).cloned().collect();
+    let parts = bundles::find(desk, items.clone()).await?;
+    let counted: BTreeSet<String> = items.iter().cloned().chain(bundles::items_in(&parts).map(str::to_owned)).collect();
     let key = |item: &String| StockKey { item: item.clone(), ..StockKey::default() };
     let request = BatchGetAvailabilityRequest {
-        stock_keys: items.iter().map(key).collect(),
+        stock_keys: counted.iter().map(key).collect(),
         // A replica that is behind asks the leader.
         max_staleness_ms: 1,
         channel: link.channel().to_owned(),
@@ -219,7 +261,7 @@ async fn set(
     let mut units: BTreeMap<String, i64> = BTreeMap::new();
     if !items.is_empty() {
         let known = ask!(desk, link, AvailabilityStreamServiceClient, batch_get_availability, request)?;
-        units.extend(items.iter().cloned().zip(known.available_to_fulfill));
+        units.extend(counted.into_iter().zip(known.available_to_fulfill));
     }
     let mut paying = BTreeSet::new();
     let open = reservations(desk, link).await?;
@@ -230,11 +272,15 @@ async fn set(
             paying.insert(item);
         }
     }
+    for (bundle, parts) in &parts {
+        let whole = available(parts, |item| units.get(item).copied().unwrap_or(0));
+        units.insert(bundle.clone(), whole);
+    }
     let levels = link.shop.levels(&items).await?;
     let mut changed: Vec<(Level, i64)> = Vec::new();
     for (level, wanted) in levels.into_iter().filter_map(|level| change(level, &units)) {
         // Goods that the catalog does not have are none of ours.
-        if units[&level.item] > 0 || is_item(desk, link, &level.item).await? {
+        if units[&level.item] > 0 || parts.contains_key(&level.item) || is_item(desk, link, &level.item).await? {
             changed.push((level, wanted));
         }
     }

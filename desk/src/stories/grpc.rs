@@ -20,6 +20,7 @@ use tonic::Request;
 
 use super::queries::{OrderRow, Position, find, story_of};
 use crate::orders::{expect, facts, unknown};
+use crate::prices::bundles;
 use crate::{catalog, customers};
 
 /// Kind of the list's page tokens.
@@ -70,7 +71,13 @@ impl Stories {
         let told = self.tell(facts, &tracks, &items);
         let mut told = told.ok_or_else(|| unknown(&id))?;
         expect(&self.desk.coordinator, &mut told).await;
-        Ok(told)
+        let wanted = id.to_string();
+        let label = move |connection: &Connection| {
+            let mut told = told;
+            bundles::label(connection, &wanted, &mut told)?;
+            Ok(told)
+        };
+        self.desk.readers.read(label).await
     }
 
     /// Orders that match a query: the best matches first, and equal ones the latest first.

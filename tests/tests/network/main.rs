@@ -6,6 +6,7 @@ mod access;
 mod approvals;
 mod backfill;
 mod bookkeeping;
+mod bundles;
 mod business_settings;
 mod call;
 mod contract;

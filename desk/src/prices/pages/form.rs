@@ -11,7 +11,7 @@ use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
 use stockmesh_types::{Currency, Reason, Reject};
 
 use super::{CHANGE, amounts, apply, currency};
-use crate::catalog::{names, pick};
+use crate::catalog::{Among, pick_among, variant_names};
 use crate::prices::{Settings, tables, texts as say, today};
 
 pub const ADDRESS: &str = "/prices/change";
@@ -84,10 +84,10 @@ async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<
 async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
     let items: Vec<String> = editor.lines().iter().map(|line| line.get(&ITEM).to_owned()).collect();
     let read = move |connection: &Connection| {
-        Ok((tables::list_of(connection, items.iter().map(String::as_str))?, names(connection, &items)?))
+        Ok((tables::list_of(connection, items.iter().map(String::as_str))?, variant_names(connection, &items)?))
     };
     let (list, names) = visitor.desk.readers.read(read).await?;
-    let hits = pick(&visitor.desk, editor.search_text()).await?;
+    let hits = pick_among(&visitor.desk, editor.search_text(), Among::Priced).await?;
     let (channel, day) = (editor.get(&CHANNEL).to_lowercase(), today(&visitor.desk));
     let current = |item: &str| {
         let price = list.charged(item, &Market { channel: &channel, currency: read_currency(editor).ok()?, day })?;

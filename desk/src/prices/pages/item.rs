@@ -12,7 +12,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::{CHANGE, amounts, days, form, person, waiting};
-use crate::catalog::fresh_names;
+use crate::catalog::{fresh_names, variant_names};
 use crate::prices::{SHOW, grpc, sites, tables, texts as say, today};
 
 /// Maximum counter overrides shown.
@@ -26,7 +26,12 @@ pub async fn show(visitor: Visitor) -> Reply {
     let read =
         move |connection: &Connection| Ok(counting(&tables::list_of(connection, [key.as_str()])?, &key, None, "", day));
     let in_force: Vec<Price> = desk.readers.read(read).await?.into_iter().filter_map(|listed| listed.price).collect();
-    let name = fresh_names(desk, [item.to_owned()].into()).await?.remove(item).unwrap_or_default();
+    let key = item.to_owned();
+    let mut names = desk.readers.read(move |connection| Ok(variant_names(connection, [key])?)).await?;
+    if names.is_empty() {
+        names = fresh_names(desk, [item.to_owned()].into()).await?;
+    }
+    let name = names.remove(item).unwrap_or_default();
     let may_change = visitor.client().may(CHANGE);
 
     let figure = |price: &Price| {

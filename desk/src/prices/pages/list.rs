@@ -76,7 +76,7 @@ async fn load(visitor: &Visitor, selection: Selection, day: BusinessDate) -> Res
             selection.and(COVERS_DAY, &day.days()).matching(connection, &QUERY, catalog::INDEX, "price.item")?;
         let mut batch: Batch<PriceRow> = selection.select(connection, "price", &key, in_force)?;
         if is_page {
-            let names = catalog::names(connection, batch.rows.iter().map(|row| &row.price.item))?;
+            let names = catalog::variant_names(connection, batch.rows.iter().map(|row| &row.price.item))?;
             batch.rows.iter_mut().for_each(|row| row.name = names.get(&row.price.item).cloned().unwrap_or_default());
         }
         Ok(batch)

@@ -9,8 +9,8 @@ const Turns = require("./turns");
 
 /** Answers after which the same request is sent again. */
 const PUTS_OFF = [408, 409, 429, 500, 502, 503, 504];
-/** Reasons of the desk that customers can do something about. */
-const SOLD_OUT = ["INSUFFICIENT_RIGHTS"];
+/** Reasons of the desk that customers can do something about: the goods are gone, or have ended. */
+const SOLD_OUT = ["INSUFFICIENT_RIGHTS", "NOT_RANGED"];
 /** @type {Omit<Required<Options>, "url" | "key" | "channel">} */
 const USUAL = { unreachable: "refuse", holdSeconds: 3_600, patienceMs: 8_000, queueMs: 90_000 };
 

@@ -8,8 +8,8 @@ use stockmesh_proto::common::v1::{Order, OrderLine};
 use stockmesh_proto::convert::money_text;
 use stockmesh_types::{Currency, Reason, Reject};
 
-use super::{tables, today};
-use crate::payments::Disbursement;
+use super::Disbursement;
+use crate::prices::{list_of, today};
 
 /// Counts the markdown of goods that join `order`, or replace some of its goods. `id` names the goods, so that a repeat counts nothing twice.
 ///
@@ -26,7 +26,7 @@ pub async fn count_markdown(
     let old = order.lines.iter().filter(|line| replaced.is_some_and(|replaced| replaced.line == line.line));
     let items: Vec<String> =
         old.chain([goods]).filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
-    let read = move |connection: &Connection| Ok(tables::list_of(connection, items.iter().map(String::as_str))?);
+    let read = move |connection: &Connection| Ok(list_of(connection, items.iter().map(String::as_str))?);
     let list = client.desk.readers.read(read).await?;
     let total_minor = markdown_minor(&list, &Market { channel: &order.channel, currency, day }, order, goods, replaced);
     if total_minor == 0 {
