@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
 use stockmesh_office_proto::v1::{GetBusinessRequest, ProcessState};
 use stockmesh_service::clock::now_ms;
@@ -20,16 +20,16 @@ use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
 use crate::settings::{Overrides, local};
-use crate::tell;
+use crate::{sample, tell};
 
 /// Runs a retail business on this machine: stock, orders, tills and books
 #[derive(Parser)]
 #[command(name = "stockmesh", version)]
 #[command(after_help = "Each service has a command line too: stockmesh service <coordinator|node|finance|desk> --help")]
 struct Cli {
-    /// Folder of the business; created at the first start
-    #[arg(long, global = true, value_name = "FOLDER", env = "STOCKMESH_DATA", default_value = "stockmesh-data")]
-    data: PathBuf,
+    /// Folder of the business; created at the first start [default: stockmesh-data, or stockmesh-sample with --sample]
+    #[arg(long, global = true, value_name = "FOLDER", env = "STOCKMESH_DATA")]
+    data: Option<PathBuf>,
     #[command(subcommand)]
     command: Command,
 }
@@ -40,6 +40,8 @@ enum Command {
     Up(UpArgs),
     /// Show whether the business runs; the exit code is 0 if every service does
     Status,
+    /// Print completions for a shell
+    Completions(program::Completions),
 }
 
 #[derive(Args)]
@@ -50,6 +52,12 @@ struct UpArgs {
     /// Host name or address by which browsers reach this machine; remembered
     #[arg(long, value_name = "HOST")]
     name: Option<String>,
+    /// Serve the office on this port, and the sites' floors on the ports after it; remembered
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    port: Option<u16>,
+    /// Fill an empty folder with a sample clothing shop
+    #[arg(long)]
+    sample: bool,
 }
 
 /// Runs the command line.
@@ -66,16 +74,23 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 }
 
 fn run(cli: Cli) -> anyhow::Result<ExitCode> {
-    let folder = Folder::new(&cli.data)?;
+    let is_sample = matches!(cli.command, Command::Up(UpArgs { sample: true, .. }));
+    let usual = if is_sample { "stockmesh-sample" } else { "stockmesh-data" };
+    let folder = Folder::new(&cli.data.unwrap_or_else(|| usual.into()))?;
     // The system ends a service with the thread that started it, so that must be the main thread.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     match cli.command {
-        Command::Up(UpArgs { listen, name }) => {
+        Command::Up(UpArgs { listen, name, port, .. }) => {
+            sample::prepare(&folder, is_sample)?;
             // Still this release after its file is replaced, so a restarted service matches the others.
             let program = PathBuf::from("/proc/self/exe");
-            runtime.block_on(up(UpOptions { folder, program, listen, name })).map(|()| ExitCode::SUCCESS)
+            runtime.block_on(up(UpOptions { folder, program, listen, name, port })).map(|()| ExitCode::SUCCESS)
         }
         Command::Status => runtime.block_on(status(&folder)),
+        Command::Completions(shell) => {
+            shell.print(Cli::command());
+            Ok(ExitCode::SUCCESS)
+        }
     }
 }
 
@@ -99,7 +114,9 @@ async fn serve(launcher: &Arc<Launcher>) -> anyhow::Result<()> {
     }
     let (folder, machine) = (launcher.folder(), launcher.snapshot().business.machine);
     let url = machine.url(machine.pages_port);
+    let is_sample = sample::open(launcher).await?;
     match folder::read(&folder.owner_link())? {
+        _ if is_sample => {}
         Some(token) => tell(format!("Open this link to create the owner's account: {url}/welcome?token={token}")),
         None => tell(format!("Stockmesh is open: {url}/")),
     }

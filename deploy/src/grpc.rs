@@ -19,9 +19,8 @@ use tokio::net::TcpListener;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
-use crate::business::{Placement, free_ports};
 use crate::launcher::{Launcher, fault};
-use crate::{network, tell, wire};
+use crate::{network, page_ports, tell, wire};
 
 /// Serves until the program ends.
 pub(crate) async fn serve(launcher: Arc<Launcher>, options: ServerOptions, listener: TcpListener) {
@@ -98,8 +97,7 @@ impl Handlers {
             return Err(refused(Reject::new(Reason::NodeExists, "another site has this name").field("site.name")));
         }
         if !is_remote {
-            let [port, floor_port] = free_ports::<2>(&business.ports()).map_err(|error| refused(fault(&error)))?;
-            site.placement = Placement::Here { port, floor_port };
+            site.placement = page_ports::place_site(business).map_err(|error| refused(fault(&error)))?;
         }
         business.sites.push(site.clone());
         // A registration can't be undone, so the check comes first. The site is stored last: after a failure the same request completes it.

@@ -19,7 +19,7 @@ use crate::certificates::{self, Certificates, principal};
 use crate::folder::{self, Folder, LOCK, OVERRIDES, OWNER_LINK};
 use crate::settings::{self, DESK, Locked, Overrides, PAGES, ProcessSettings, Surroundings};
 use crate::supervisor::{Health, Supervisor};
-use crate::{grpc, takeover, tell};
+use crate::{grpc, page_ports, takeover, tell};
 
 /// Certificate of the launcher's service and of its command line. Its kind is `desk`, because only services may call that service.
 pub const LAUNCHER: &str = "launcher";
@@ -40,6 +40,8 @@ pub struct UpOptions {
     pub listen: Option<IpAddr>,
     /// New host name of the pages, which is remembered.
     pub name: Option<String>,
+    /// New port of the office's pages, which is remembered. The floors get the ports after it.
+    pub port: Option<u16>,
 }
 
 /// The business as it was last stored.
@@ -173,7 +175,7 @@ impl Launcher {
     /// # Errors
     /// A folder that is in use or holds something else, or settings that a service refuses.
     pub async fn open(options: UpOptions) -> anyhow::Result<Arc<Self>> {
-        let UpOptions { folder, program, listen, name } = options;
+        let UpOptions { folder, program, listen, name, port } = options;
         let lock = folder.lock()?;
         let mut business = match Business::load(&folder)? {
             Some(business) => business,
@@ -184,6 +186,9 @@ impl Launcher {
             }
         };
         relocate(&mut business, listen, name)?;
+        if let Some(port) = port {
+            page_ports::move_to(&mut business, port)?;
+        }
         let snapshot = prepare(&folder, business)?;
         let operator = security(&folder, OPERATOR)?;
         let supervisor = Supervisor::new(folder.clone(), program, operator.clone());

@@ -11,7 +11,7 @@
 //!   (stored)     (pure)       certificates
 //! ```
 //!
-//! Must not know: stock, orders and books, or the simulator. Only the simulator and the tests import this package.
+//! Must not know: stock, orders and books (only `sample` enters some), or the simulator. Only the simulator and the tests import this package.
 
 pub mod business;
 pub mod certificates;
@@ -21,8 +21,10 @@ mod grpc;
 pub mod launcher;
 mod log;
 mod network;
+mod page_ports;
 pub mod ports;
 pub mod process;
+pub mod sample;
 pub mod service;
 pub mod settings;
 pub mod supervisor;

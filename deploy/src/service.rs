@@ -1,6 +1,7 @@
 //! Runs this program as one of the services. Every process that the launcher or the simulator runs starts this way.
 
 use std::ffi::OsString;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use nix::sys::prctl::{set_name, set_pdeathsig};
@@ -35,15 +36,27 @@ pub fn service_main(args: impl IntoIterator<Item = OsString>) -> Option<ExitCode
         let _ = set_name(c"stockmesh");
     }
     let kind = args.next().unwrap_or_default();
+    Some(run(kind.to_str().unwrap_or_default(), args).unwrap_or_else(|| {
+        eprintln!("error: {kind:?} is no service: give coordinator, node, finance or desk");
+        ExitCode::from(2)
+    }))
+}
+
+/// Runs a service if this program was started under its name: in the package, `stockmesh-node` is a link to `stockmesh`.
+#[must_use]
+pub fn linked_main(args: impl IntoIterator<Item = OsString>) -> Option<ExitCode> {
+    let mut args = args.into_iter();
+    let program = PathBuf::from(args.next()?);
+    run(program.file_name()?.to_str()?.strip_prefix("stockmesh-")?, args)
+}
+
+fn run(kind: &str, args: impl Iterator<Item = OsString>) -> Option<ExitCode> {
     let of = |name: &str| [OsString::from(name)].into_iter().chain(args);
-    Some(match kind.to_str() {
-        Some("coordinator") => stockmesh_coordinator::cli::main(of("stockmesh-coordinator")),
-        Some("node") => stockmesh_node::cli::main(of("stockmesh-node")),
-        Some("finance") => stockmesh_finance::cli::main(of("stockmesh-finance")),
-        Some("desk") => stockmesh_desk::cli::main(of("stockmesh-desk")),
-        _ => {
-            eprintln!("error: {kind:?} is no service: give coordinator, node, finance or desk");
-            ExitCode::from(2)
-        }
+    Some(match kind {
+        "coordinator" => stockmesh_coordinator::cli::main(of("stockmesh-coordinator")),
+        "node" => stockmesh_node::cli::main(of("stockmesh-node")),
+        "finance" => stockmesh_finance::cli::main(of("stockmesh-finance")),
+        "desk" => stockmesh_desk::cli::main(of("stockmesh-desk")),
+        _ => return None,
     })
 }

@@ -195,3 +195,35 @@ async fn a_business_begins_in_an_empty_folder_gets_a_site_and_survives_its_servi
     let dir = tempfile::tempdir().unwrap();
     tokio::time::timeout(Duration::from_secs(300), Box::pin(scenario(dir.path()))).await.expect("it hangs");
 }
+
+#[tokio::test]
+#[ignore = "takes over a minute"]
+async fn an_interrupted_sample_begins_again_and_a_finished_one_is_kept() {
+    let dir = tempfile::tempdir().unwrap();
+    let sample = || {
+        let mut child = stockmesh("up", dir.path()).arg("--sample").stdout(Stdio::piped()).spawn().unwrap();
+        Up { lines: BufReader::new(child.stdout.take().unwrap()).lines(), child }
+    };
+    let stop = async |mut up: Up| {
+        signal(up.child.id().unwrap(), Signal::SIGTERM);
+        assert!(up.child.wait().await.unwrap().success());
+    };
+    let mut up = sample();
+    up.says("Items and prices").await;
+    stop(up).await;
+
+    let mut up = sample();
+    up.says("begins again").await;
+    let url = up.says("The sample shop is open: ").await;
+    let password = up.says("password ").await;
+    let file = dir.path().join("sample.json");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(std::fs::read_to_string(&file).unwrap().contains(&password));
+    assert!(!dir.path().join("owner-link").exists());
+    stop(up).await;
+
+    let mut up = Up::start(dir.path());
+    assert_eq!(up.says("The sample shop is open: ").await, url);
+    assert_eq!(up.says("password ").await, password);
+    stop(up).await;
+}

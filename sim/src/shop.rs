@@ -315,7 +315,7 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
     }
     let request = &coordinator::SetNetworkDataRequest {
         request_id: new_request_id(),
-        data: Some(deliveries()),
+        data: Some(stockmesh::sample::deliveries(&NODES)),
         ..coordinator::SetNetworkDataRequest::default()
     };
     let set = |channel| async move { NetworkDataServiceClient::new(channel).set_network_data(request.clone()).await };
@@ -367,42 +367,6 @@ async fn set_prices(clients: &Clients) -> anyhow::Result<()> {
     };
     let change = |channel| async move { PriceServiceClient::new(channel).change_prices(request.clone()).await };
     clients.desk().call(change).await.map(drop).map_err(told)
-}
-
-/// A carrier collects from both sites daily at 17:00, and takes a day to deliver.
-fn deliveries() -> coordinator::NetworkData {
-    let every_day: Vec<u32> = (1..=7).collect();
-    let calendar = coordinator::Calendar {
-        name: "london".into(),
-        time_zone: "Europe/London".into(),
-        weekdays: every_day,
-        ..coordinator::Calendar::default()
-    };
-    let steps = vec![coordinator::WeightStep { up_to_grams: 30_000, price_minor: 395 }];
-    let zone =
-        coordinator::Zone { name: "all".into(), transit_days: 1, steps, further_kg_minor: 100, ..Default::default() };
-    let service = coordinator::CarrierService { name: "standard".into(), zones: vec![zone], hazardous: false };
-    let carrier =
-        coordinator::Carrier { name: "example-post".into(), calendar: String::new(), services: vec![service] };
-    let collection = coordinator::Collection {
-        carrier: "example-post".into(),
-        service: "standard".into(),
-        cut_off_minute: 17 * 60,
-        weekdays: Vec::new(),
-    };
-    let site = coordinator::SiteTerms {
-        nodes: NODES.map(str::to_owned).into(),
-        calendar: "london".into(),
-        collections: vec![collection],
-        pickup_cut_off_minute: 16 * 60,
-        ..coordinator::SiteTerms::default()
-    };
-    coordinator::NetworkData {
-        calendars: vec![calendar],
-        carriers: vec![carrier],
-        sites: vec![site],
-        ..coordinator::NetworkData::default()
-    }
 }
 
 fn opening_stock(at: usize, name: &str) -> node::ReceiveStockRequest {
