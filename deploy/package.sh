@@ -12,7 +12,9 @@ out="$(realpath "$2")"
 cd "$(dirname "$0")"
 
 services=(coordinator node finance desk)
-programs=("${services[@]/#/stockmesh-}" stockmesh-sim)
+programs=(stockmesh "${services[@]/#/stockmesh-}" stockmesh-sim)
+# `stockmesh` acts as these when it is called by their names. The coordinator is a file of its own, because pgo.sh may have built it.
+links=" stockmesh-node stockmesh-finance stockmesh-desk "
 root="$(mktemp -d "${TMPDIR:-/tmp}/stockmesh-package.XXXXXX")"
 trap 'rm -rf "$root"' EXIT
 # Not the mode of a temporary folder: it becomes that of the root folder.
@@ -21,16 +23,20 @@ umask 022
 
 version=""
 for program in "${programs[@]}"; do
-    said="$("$built/$program" --version)"
+    if [[ "$links" == *" $program "* ]]; then
+        ln -s stockmesh "$root/usr/bin/$program"
+    else
+        install -D -m 755 "$built/$program" "$root/usr/bin/$program"
+        strip "$root/usr/bin/$program"
+    fi
+    said="$("$root/usr/bin/$program" --version)"
     [ -z "$version" ] || [ "$said" = "$program $version" ] || { echo "$said, and the others are $version" >&2; exit 1; }
     version="${said#"$program "}"
-    install -D -m 755 "$built/$program" "$root/usr/bin/$program"
-    strip "$root/usr/bin/$program"
     for shell in bash:usr/share/bash-completion/completions/"$program" \
         zsh:usr/share/zsh/vendor-completions/_"$program" \
         fish:usr/share/fish/vendor_completions.d/"$program".fish; do
         mkdir -p "$root/$(dirname "${shell#*:}")"
-        "$built/$program" completions "${shell%%:*}" > "$root/${shell#*:}"
+        "$root/usr/bin/$program" completions "${shell%%:*}" > "$root/${shell#*:}"
     done
 done
 # Debian sorts 0.3.0~dev before 0.3.0, but 0.3.0-dev after it.
@@ -38,10 +44,11 @@ version="${version/-/\~}"
 
 for service in "${services[@]}"; do
     install -D -m 644 "config/$service.toml" "$root/etc/stockmesh/$service.toml"
+done
+mkdir -p "$root/usr/lib/systemd/system"
+for unit in systemd/*.service; do
     # The units in this folder are for programs that were installed by hand.
-    mkdir -p "$root/usr/lib/systemd/system"
-    sed -e '/^# .*Install the binary as/d' -e 's|/usr/local/bin/|/usr/bin/|' "systemd/stockmesh-$service.service" \
-        > "$root/usr/lib/systemd/system/stockmesh-$service.service"
+    sed -e '/^# .*Install the binary as/d' -e 's|/usr/local/bin/|/usr/bin/|' "$unit" > "$root/usr/lib/systemd/system/${unit##*/}"
 done
 install -D -m 644 -t "$root/usr/share/doc/stockmesh" ../CHANGELOG.md
 cp -r ../docs "$root/usr/share/doc/stockmesh"
