@@ -265,6 +265,7 @@ impl Generator<'_> {
                 if site.address.is_taxed_by_region() { format!("{country}-{region}") } else { country.clone() };
             process.set("floor.counter.currency", currency.as_str());
             process.set("floor.counter.tax_jurisdiction", taxed_by);
+            process.set_text("floor.counter.postal_code", &site.address.postal_code);
             if payments.name == SIMULATED {
                 process.set("floor.counter.card_terminal", SIMULATED);
             }
@@ -283,6 +284,7 @@ impl Generator<'_> {
         process.set_path("launcher.owner_link", &self.surroundings.folder.owner_link());
         self.pages(&mut process, "pages", machine.pages_port);
         process.set_text("pages.time_zone", time_zone);
+        process.set_text("pages.currency", &self.business.currency);
         process.set_text(
             "pages.locale",
             match company.address.country.as_str() {

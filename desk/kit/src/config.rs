@@ -81,6 +81,9 @@ pub struct Pages {
     /// How pages write numbers, money and times: `en-GB`, `en-IE` or `en-US`.
     #[serde(default = "usual_locale")]
     pub locale: String,
+    /// ISO 4217 code that forms and empty figures begin with. None: that of the locale's country.
+    #[serde(default)]
+    pub currency: Option<String>,
 }
 
 fn main_id() -> String {
@@ -199,6 +202,9 @@ impl Config {
             (section.check)(self).map_err(|reject| reject.within(section.path))?;
         }
         let Some(pages) = &self.pages else { return Ok(()) };
+        if let Some(code) = &pages.currency {
+            stockmesh_types::Currency::entered(code).map_err(|reject| reject.field("pages.currency"))?;
+        }
         if pages.cert.is_some() != pages.key.is_some() {
             let message = "a certificate and its key go together: give both, or none";
             return Err(Reject::new(Reason::MissingField, message).field("pages.cert"));

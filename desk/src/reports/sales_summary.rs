@@ -110,7 +110,7 @@ impl SalesSummary {
     }
 
     /// The currency of the sales; without any, the country's.
-    pub fn currency<'a>(&'a self, locale: &Locale) -> &'a str {
+    pub fn currency<'a>(&'a self, locale: &'a Locale) -> &'a str {
         if self.scope.books.currency.is_empty() { locale.currency() } else { &self.scope.books.currency }
     }
 

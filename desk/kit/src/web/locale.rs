@@ -66,6 +66,8 @@ const NEAR_DAYS: i64 = 90;
 pub struct Locale {
     terms: &'static Terms,
     zone: TimeZone,
+    /// The business's currency, if the settings name one.
+    currency: Option<Currency>,
     /// The clock. The default locale has none, and takes every day for a near one.
     now: Option<fn() -> i64>,
     pub(super) sites: SiteDirectory,
@@ -96,7 +98,7 @@ fn grouped(digits: &str, group: char) -> String {
 
 impl Default for Locale {
     fn default() -> Self {
-        Self { terms: &LOCALES[0], zone: TimeZone::UTC, now: None, sites: SiteDirectory::default() }
+        Self { terms: &LOCALES[0], zone: TimeZone::UTC, currency: None, now: None, sites: SiteDirectory::default() }
     }
 }
 
@@ -108,17 +110,18 @@ impl Locale {
             config.pages.as_ref().map_or(("UTC", USUAL), |pages| (pages.time_zone.as_str(), pages.locale.as_str()));
         let terms = LOCALES.iter().find(|known| known.tag == tag).unwrap_or(&LOCALES[0]);
         let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
-        Self { terms, zone, now: Some(clock::now_ms), sites: SiteDirectory::default() }
+        let currency = config.pages.as_ref().and_then(|pages| Currency::new(pages.currency.as_deref()?).ok());
+        Self { terms, zone, currency, now: Some(clock::now_ms), sites: SiteDirectory::default() }
     }
 
     pub(crate) fn with_sites(self, sites: &SiteDirectory) -> Self {
         Self { sites: sites.clone(), ..self }
     }
 
-    /// ISO 4217 code of the country's own currency.
+    /// ISO 4217 code of the business's currency, or else of the country's.
     #[must_use]
-    pub fn currency(&self) -> &'static str {
-        self.terms.signs.first().map_or("", |(code, _)| code)
+    pub fn currency(&self) -> &str {
+        self.currency.as_ref().map_or(self.terms.signs.first().map_or("", |(code, _)| *code), Currency::code)
     }
 
     /// Formats a decimal number for people. Other text stays unchanged.
