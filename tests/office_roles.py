@@ -13,7 +13,7 @@ BOOKS = "sales sites reports payables receivables journal books"
 SELLING = "orders returns customers"
 # Each role's navigation after the overview, in its order.
 NAVIGATION = {
-    "owner": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections messages imports "
+    "owner": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} setup settings/sites settings/people settings/connections messages imports "
     "settings/retention settings/audit",
     "customer-service": f"today {SELLING} {STOCK} prices settings/connections messages imports",
     "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods prices sales sites settings/sites imports",
@@ -24,10 +24,10 @@ NAVIGATION = {
     "merchandiser": f"today {STOCK} prices sales messages imports",
     "ar-clerk": f"{BOOKS} imports",
     "ap-clerk": f"{BOOKS} settings/connections imports",
-    "controller": f"today returns {STOCK} counts held-goods prices {BOOKS} settings/connections imports settings/retention",
+    "controller": f"today returns {STOCK} counts held-goods prices {BOOKS} setup settings/connections imports settings/retention",
     "tax": BOOKS,
-    "operator": f"today {STOCK} settings/sites settings/people settings/connections messages imports settings/retention settings/audit",
-    "auditor": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections imports "
+    "operator": f"today {STOCK} setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit",
+    "auditor": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} setup settings/sites settings/people settings/connections imports "
     "settings/retention settings/audit",
 }
 # Whoever sees stock may open these from the overview or the search, without the customers' names.

@@ -45,6 +45,7 @@ mod reports;
 mod retention;
 mod returns;
 mod sales;
+mod setup;
 mod shipping;
 mod shop_orders;
 mod shops;
@@ -108,6 +109,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &close::Close,
     &figures::Figures,
     &today::Today,
+    &setup::Setup,
     &overview::Overview,
     &data_migration::DataMigration,
     &imports::Imports,

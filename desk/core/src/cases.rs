@@ -89,6 +89,8 @@ pub enum Document<'a> {
     Suspense,
     /// A failing link to another system, or a file or order that is stuck in it.
     Connection,
+    /// A service or a setting of this installation.
+    Setup,
     /// A parcel of the order.
     Parcel,
     /// A problem of the order's payments.
@@ -123,6 +125,7 @@ impl<'a> Document<'a> {
             ("books", _) if id.starts_with("payout/") => Self::Payout,
             ("books", _) if id.starts_with("statement/") => Self::Statement,
             ("books", _) => Self::Suspense,
+            ("setup", _) => Self::Setup,
             ("parcels", _) => Self::Parcel,
             ("payments", &[_, code, about]) => Self::Payment { code, about },
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },

@@ -35,6 +35,7 @@ const BILLS: &str = "stockmesh.finance.v1.BillingService/ListBills";
 const PAYOUTS: &str = "stockmesh.finance.v1.SettlementService/ListPayouts";
 const BOOKS: &str = "stockmesh.finance.v1.CloseService/GetCloseStatus";
 const SUSPENSE: &str = "stockmesh.finance.v1.LedgerService/ListSuspense";
+const SETUP: &str = "stockmesh.office.v1.SetupService/GetSetup";
 const CONNECTIONS: &str = "stockmesh.office.v1.ConnectionService/ListConnections";
 
 /// A record with its page.
@@ -192,6 +193,7 @@ impl Names {
             Document::Payout => Reference::new("Payout differences", "/journal/payouts", PAYOUTS),
             Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
+            Document::Setup => Reference::new("Set-up", "/setup", SETUP),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
                 return None;

@@ -4,13 +4,50 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::OnceLock;
+use std::time::Duration;
 
-use kit::Capability;
-use kit::config::Section;
+use kit::config::{Config, Section};
+use kit::web::service_client::{refusal, soon};
+use kit::{Capability, Desk, StartError, TypeMap};
 use serde::Deserialize;
+use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
+use stockmesh_office_proto::v1::{BusinessProfile, GetBusinessRequest, GetBusinessResponse};
+use stockmesh_service::{Cluster, Dialer};
 use stockmesh_types::{Reason, Reject};
 
+/// A change restarts services, and the launcher allows a call 30 seconds.
+const DEADLINE: Duration = Duration::from_secs(35);
+
 pub struct Launcher;
+
+#[derive(Default)]
+struct Client(OnceLock<Cluster>);
+
+/// The launcher's service, which is called as the desk itself; `None`: there is no launcher.
+pub fn service(desk: &Desk) -> Option<Cluster> {
+    let address = desk.config.get::<Option<Settings>>().as_ref()?.address;
+    let connect = || Cluster::new(Dialer::new(desk.security.clone()), vec![address.to_string()], DEADLINE);
+    Some(desk.get::<Client>().0.get_or_init(connect).clone())
+}
+
+async fn get(desk: &Desk, check_trading: bool) -> Result<GetBusinessResponse, Reject> {
+    let Some(service) = service(desk) else { return Ok(GetBusinessResponse::default()) };
+    let call = |channel| async move {
+        LauncherServiceClient::new(channel).get_business(GetBusinessRequest { check_trading }).await
+    };
+    soon(async { service.call(call).await.map_err(|status| refusal(&status)) }).await
+}
+
+/// The business; `None`: there is no launcher.
+pub async fn business(desk: &Desk) -> Result<Option<BusinessProfile>, Reject> {
+    Ok(get(desk, false).await?.business)
+}
+
+/// Whether currency and time zone are fixed. The launcher asks three services for it.
+pub async fn has_traded(desk: &Desk) -> Result<bool, Reject> {
+    Ok(get(desk, true).await?.has_traded)
+}
 
 /// The table `[launcher]`, which the launcher writes.
 #[derive(Deserialize)]
@@ -38,5 +75,10 @@ impl Capability for Launcher {
 
     fn settings(&self) -> Option<Section> {
         Some(Section::optional("launcher", Settings::check))
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Client::default());
+        Ok(())
     }
 }

@@ -232,6 +232,22 @@ impl Mail {
         Ok(Some(Self { settings, from, reply_to, way, trouble: Mutex::default() }))
     }
 
+    /// Signs in with a password that is in no file yet.
+    pub fn with_login(mut self, user: String, password: String) -> Self {
+        if let Way::Server(server) = &mut self.way {
+            server.login = Some(Credentials::new(user, password));
+        }
+        self
+    }
+
+    /// Encodes the test mail. `id` is the first part of its Message-ID.
+    pub fn test_message(&self, address: &str, id: &str, written_ms: i64) -> Result<Message, Reject> {
+        let (subject, text) =
+            (format!("Test of {}", self.shop()), "This is a test. Messages to customers can be sent.");
+        let (plain, html) = (format!("{text}\n"), format!("<p>{text}</p>"));
+        self.form(&Draft { name: "", address, subject: &subject, plain, html, id: id.to_owned(), written_ms })
+    }
+
     /// Name of the shop, as customers read it.
     pub fn shop(&self) -> String {
         self.from.name.clone().unwrap_or_else(|| self.from.email.domain().to_owned())

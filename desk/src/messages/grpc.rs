@@ -21,7 +21,7 @@ use tonic::Request;
 
 use super::content;
 use super::tables::{self, MessageRow, Text};
-use crate::mail::{Draft, Mail, html};
+use crate::mail::{Mail, html};
 use crate::{customer_portal, orders};
 
 /// Kind of the list's page tokens.
@@ -216,19 +216,9 @@ impl MessageService for Handlers {
     async fn test_mail(&self, request: Request<TestMailRequest>) -> Reply<TestMailResponse> {
         let address = request.into_inner().address;
         let mail = mail_of(&self.0).map_err(refused)?;
-        let subject = format!("Test of {}", mail.shop());
-        let text = "This is a test. Messages to customers can be sent.\n".to_owned();
-        let draft = Draft {
-            name: "",
-            address: &address,
-            subject: &subject,
-            html: format!("<p>{}</p>", text.trim_end()),
-            plain: text,
-            id: format!("test-{}", new_request_id()),
-            written_ms: now_ms(),
-        };
-        let message = mail.form(&draft).map_err(refused)?;
+        let id = format!("test-{}", new_request_id());
+        let message = mail.test_message(&address, &id, now_ms()).map_err(refused)?;
         mail.send_now(&message).await.map_err(refused)?;
-        reply(TestMailResponse { message_id: mail.message_id(&draft.id) })
+        reply(TestMailResponse { message_id: mail.message_id(&id) })
     }
 }

@@ -103,7 +103,7 @@ async fn show(visitor: Visitor) -> Reply {
     let orders = |view: OrderListView, title: &'static str| {
         if_allowed(visitor, (work::LIST_ORDERS, title), work::orders(visitor, site, view, title))
     };
-    let ((summary, [chart, margin, best_sellers]), late, to_ship, low, incoming, owed, value, approvals) = tokio::join!(
+    let ((summary, [chart, margin, best_sellers]), late, to_ship, low, incoming, owed, value, approvals, setup) = tokio::join!(
         Box::pin(sales_cards::load(visitor, sees_sales.then_some(scope))),
         orders(OrderListView::Late, say::LATE_ORDERS),
         orders(OrderListView::ToShip, say::TO_SHIP),
@@ -112,6 +112,7 @@ async fn show(visitor: Visitor) -> Reply {
         if_allowed(visitor, (money::GET_DUE, say::OWED), money::owed(visitor, site)),
         if_allowed(visitor, (GET_STOCK_VALUE, say::STOCK_VALUE), money::stock_value(visitor, site)),
         if_allowed(visitor, (SHOW, say::APPROVALS), work::approvals(visitor, site)),
+        in_time(crate::setup::pointer(visitor)),
     );
 
     let comparable = summary.as_ref().filter(|summary| summary.late_start().is_none());
@@ -130,6 +131,7 @@ async fn show(visitor: Visitor) -> Reply {
         @if sites.len() > 1 { (site_menu(visitor, &sites)) }
     };
     let main = html! {
+        @if let Ok(pointer) = &setup { (pointer) }
         @if let Some(summary) = &summary { (summary.notices()) }
         div.thirds.packed { (chart) (late) (margin) (best_sellers) (low) (owed) (value) (to_ship) (incoming) (approvals) }
     };

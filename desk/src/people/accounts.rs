@@ -17,6 +17,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant, is_person, same_person};
 
+use super::approvers::check_newcomer;
 use super::badges::{self, HashedPin};
 use super::revoked::{self, Revocation};
 use super::sessions::{hash_random, verify};
@@ -87,6 +88,7 @@ impl Manager {
             check_no_owner(connection)?;
         }
         let Some(by_owner) = self.is_owner else { return Ok(()) };
+        check_newcomer(connection, &self.by, before, after)?;
         let is_other_owner = |other: &AccountRow| other.name != after.name && other.state().is_active_owner();
         let has_other_owner = tables::owners(connection)?.iter().any(is_other_owner);
         // A person with all single roles passes `is_owner`, and could then take an owner's account over.

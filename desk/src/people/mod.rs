@@ -6,6 +6,7 @@
 //! Must not know: the work of people at the desk.
 
 mod accounts;
+mod approvers;
 pub(crate) mod badges;
 mod grpc;
 mod pages;
@@ -32,6 +33,8 @@ use stockmesh_proto::desk::v1::account_service_server::AccountServiceServer;
 use stockmesh_service::clock::now_ms;
 use tonic::service::RoutesBuilder;
 
+pub use accounts::is_owner;
+pub use approvers::{approvers, check_alone};
 pub use present::{present, words};
 pub use tables::Shop;
 

@@ -34,6 +34,7 @@ pub use self::sales_scope::{Combined, SalesScope};
 pub use self::sales_summary::SalesSummary;
 pub use self::stock_value::{ADDRESS as STOCK_VALUE, SHOW as GET_STOCK_VALUE, values as stock_values};
 use self::texts as say;
+pub use self::texts::rate as tax_rate;
 use crate::sales::report::LIST;
 
 /// Method that opens an order's page.

@@ -1,6 +1,6 @@
 //! Sites: names, addresses and opening hours of the coordinator's nodes, and the orders that concern each.
 //!
-//! It keeps `desk.sites` current, from which all pages take the names of sites. Must not know: other capabilities.
+//! It keeps `desk.sites` current, from which all pages take the names of sites. Must not know: other capabilities, except the launcher.
 
 mod directory;
 mod grpc;

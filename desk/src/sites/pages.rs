@@ -23,6 +23,7 @@ use stockmesh_service::text::sentence;
 use stockmesh_types::{NodeId, Reject};
 
 use super::{ADDRESS, SET_DETAILS, SET_HOURS, SHOW, directory, rules, texts as say};
+use crate::launcher;
 
 const LIST: List = List { views: &[], filters: &[(Field::search("q", say::FILTER), "")], empty: say::NO_SITES };
 
@@ -76,8 +77,10 @@ async fn list(visitor: Visitor) -> Reply {
     if list.is_export() {
         return list.export_rows("sites", &sites).await;
     }
-    let head = Head::new(say::SITES).line(line).actions(export_menu(&visitor));
-    Ok(visitor.page(head, list.card_of_rows(&sites, html! {})?))
+    let may_add = launcher::service(&visitor.desk).is_some() && visitor.client().may(SET_DETAILS);
+    let add = html! { @if may_add { a.button.main href="/setup/sites" { (say::ADD) } } };
+    let head = Head::new(say::SITES).line(line).actions(html! { (export_menu(&visitor)) (add) });
+    Ok(visitor.page(head, list.card_of_rows(&sites, add)?))
 }
 
 fn hours(site: &SiteProfile) -> Markup {
@@ -98,6 +101,8 @@ async fn show(Path(node): Path<String>, visitor: Visitor) -> Reply {
     let (client, locale, address) = (visitor.client(), &visitor.locale, site_address(&node));
     let GetSiteResponse { site, collections, lacks_collections } = directory::get(&client, &node).await?;
     let site = site.unwrap_or_default();
+    let business = launcher::business(&visitor.desk).await.ok().flatten().unwrap_or_default();
+    let floor = business.sites.into_iter().find(|known| known.node == node && !known.floor_url.is_empty());
     let (tone, word, meaning) = say::status(site.status());
     let carriers = Table::<Collection>::new()
         .column(say::CARRIER, |one| Cell::text(sentence(&one.carrier)))
@@ -121,7 +126,10 @@ async fn show(Path(node): Path<String>, visitor: Visitor) -> Reply {
     ]);
     let hours_link =
         html! { @if client.may_at(SET_HOURS, &node) { (more(&format!("{address}/hours"), say::EDIT_HOURS)) } };
-    let edit = html! { @if client.may(SET_DETAILS) { a.button href={ (address) "/edit" } { (say::EDIT) } } };
+    let edit = html! {
+        @if let Some(floor) = &floor { a.button href={ (floor.floor_url) "/" } { (say::OPEN_FLOOR) } }
+        @if client.may(SET_DETAILS) { a.button href={ (address) "/edit" } { (say::EDIT) } }
+    };
     let main = html! {
         @if !meaning.is_empty() { (notice(tone, meaning)) }
         div.split {

@@ -34,6 +34,8 @@ pub const DAYS: &str = "Collects on";
 pub const NO_CARRIERS: &str = "No carrier is set to collect here.";
 pub const CARRIERS_NOT_KNOWN: &str = "The carriers can't be shown at the moment.";
 
+pub const ADD: &str = "Add site";
+pub const OPEN_FLOOR: &str = "Open floor";
 pub const EDIT: &str = "Edit site";
 pub const EDIT_HOURS: &str = "Edit hours";
 pub const SAVE: &str = "Save site";

@@ -14,6 +14,9 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
         }
         Document::PartnerStock { .. } => ("Check the partner's figure", "Enter it as a count if it is right."),
+        Document::Setup => {
+            ("Check Set-up", "The case closes once its cause is gone. A restart or an undone change shows for a day.")
+        }
         Document::Connection => (
             "Check the connection",
             "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",

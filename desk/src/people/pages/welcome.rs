@@ -79,5 +79,5 @@ pub async fn submit(State(desk): State<Arc<Desk>>, form: Form) -> Reply {
         tracing::warn!(%error, file = %file.display(), "the owner's link is used up, but its file stays");
     }
     let session = sessions::begin_for(&desk, name).await?;
-    Ok((AppendHeaders([session_cookie(&desk, &session)]), redirect("/")).into_response())
+    Ok((AppendHeaders([session_cookie(&desk, &session)]), redirect("/setup")).into_response())
 }

@@ -1,0 +1,229 @@
+//! The forms for company, approvals, mail, payments and carrier.
+//!
+//! A field's name is its path in the launcher's messages, so refusals and the operator's files find it without a mapping.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use kit::Desk;
+use kit::web::flash::Flash;
+use kit::web::request::{Form, Visitor};
+use kit::web::{Editor, Field, Head, Reply, Tone, card, hidden, notice};
+use maud::{Markup, html};
+use stockmesh_desk_core::usual_rates::{self, COUNTRIES};
+use stockmesh_office_proto::v1::{
+    BusinessCompany, BusinessMail, BusinessProfile, BusinessProvider, UpdateBusinessRequest,
+};
+use stockmesh_proto::desk::v1::PostalAddress;
+use stockmesh_types::{Reason, Reject};
+
+use super::change::{self, NONE, Part};
+use super::pages::{self, VERSION, read_only};
+use super::{ADDRESS, CHANGE, SHOW, texts as say, trials};
+use crate::launcher;
+
+const fn secret(name: &'static str, label: &'static str) -> Field<'static> {
+    Field::password(name, label).optional().max_length(1_000).autocomplete("new-password").hint(say::SECRET_HINT)
+}
+
+/// Country, street, city, region and postal code, under these names.
+pub const fn address_fields([country, lines, city, region, postal_code]: [&'static str; 5]) -> [Field<'static>; 5] {
+    [
+        Field::country(country, say::COUNTRY),
+        Field::area(lines, say::STREET, 2).max_length(300),
+        Field::text(city, say::CITY).max_length(60),
+        Field::text(region, say::REGION).optional().max_length(60).hint(say::REGION_HINT),
+        Field::text(postal_code, say::POSTAL_CODE).optional().max_length(16),
+    ]
+}
+
+pub fn read_address(editor: &Editor, fields: &[Field<'_>; 5]) -> Result<PostalAddress, Reject> {
+    let [country, lines, city, region, postal_code] = fields;
+    Ok(PostalAddress {
+        country_code: editor.text(country)?,
+        lines: editor.text(lines)?.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect(),
+        city: editor.text(city)?,
+        region: editor.text(region)?,
+        postal_code: editor.text(postal_code)?,
+    })
+}
+
+const NAME: Field = Field::text("company.name", say::LEGAL_NAME).max_length(100);
+const SEAT: [Field; 5] = address_fields([
+    "company.address.country_code",
+    "company.address.lines",
+    "company.address.city",
+    "company.address.region",
+    "company.address.postal_code",
+]);
+const VAT: Field = Field::text("company.vat_number", say::VAT_NUMBER).optional().max_length(50).hint(say::VAT_HINT);
+const IBAN: Field = Field::text("company.iban", say::IBAN).optional().max_length(50).hint(say::IBAN_HINT);
+const CURRENCY: Field = Field::text("currency_code", say::CURRENCY).optional().max_length(3).hint(say::CURRENCY_HINT);
+const ZONE: Field = Field::text("time_zone", say::TIME_ZONE).optional().datalist("zones").hint(say::TIME_ZONE_HINT);
+const ALONE: Field = Field::checkbox("one_person", say::ALONE).hint(say::ALONE_HINT);
+
+const SENDER: Field = Field::text("mail.sender", say::SENDER).optional().hint(say::SENDER_HINT);
+const REPLY_TO: Field = Field::text("mail.reply_to", say::REPLY_TO).optional();
+const SERVER: Field = Field::text("mail.server", say::SERVER).optional().hint(say::SERVER_HINT);
+const PORT: Field = Field::number("mail.port", say::PORT, 1, 65_535).optional().hint(say::PORT_HINT);
+const TLS: Field = Field::choice("mail.tls", say::ENCRYPTION, say::ENCRYPTIONS);
+const USER: Field = Field::text("mail.user", say::USER).optional().autocomplete("off");
+const PASSWORD: Field = secret("mail.password", say::PASSWORD);
+const RECIPIENT: Field = Field::text("recipient", say::RECIPIENT).optional().hint(say::RECIPIENT_HINT);
+
+const PAYMENTS: [Field; 3] = [
+    Field::choice("payments.name", say::PROVIDER, say::PAYMENT_PROVIDERS),
+    secret("payments.key", say::KEY),
+    secret("payments.event_secret", say::EVENT_SECRET),
+];
+const CARRIER: [Field; 3] = [
+    Field::choice("carrier.name", say::PROVIDER, say::CARRIERS),
+    secret("carrier.key", say::KEY),
+    secret("carrier.event_secret", say::EVENT_SECRET),
+];
+
+fn fields(part: Part) -> Vec<Field<'static>> {
+    match part {
+        Part::Company => [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, CURRENCY, ZONE]).collect(),
+        Part::Approvals => vec![ALONE],
+        Part::Mail => vec![SENDER, REPLY_TO, SERVER, PORT, TLS, USER, PASSWORD],
+        Part::Payments => PAYMENTS.into(),
+        Part::Carrier => CARRIER.into(),
+    }
+}
+
+pub fn routes(router: Router<Arc<Desk>>) -> Router<Arc<Desk>> {
+    Part::ALL.into_iter().fold(router, |router, part| {
+        let handlers = get(move |visitor: Visitor| show(part, visitor));
+        let handlers = handlers.post(move |visitor: Visitor, form: Form| submit(part, visitor, form));
+        router.route(&format!("{ADDRESS}/{}", part.word()), handlers)
+    })
+}
+
+/// A field, or its value if an operator's file sets it, trade has fixed it, or the visitor may only read.
+fn input(editor: &Editor, field: &Field<'_>, business: &BusinessProfile, has_traded: bool, may: bool) -> Markup {
+    let stored = editor.get(field);
+    let is_fixed = has_traded && !stored.is_empty() && [CURRENCY.name, ZONE.name].contains(&field.name);
+    let is_secret = matches!(field.name.rsplit('.').next(), Some("password" | "key" | "event_secret"));
+    let (value, why) = match business.locked.iter().find(|setting| setting.field == field.name) {
+        Some(setting) => (setting.value.as_str(), say::set_in(&setting.file)),
+        None if is_fixed => (stored, say::FIXED.to_owned()),
+        None if may => return editor.field(field),
+        None => (stored, String::new()),
+    };
+    // The form sends the stored value back. The file's stands in only where the launcher needs one.
+    let is_needed = !field.name.contains('.') || field.name.starts_with("company.") || field.name == SENDER.name;
+    let sent = if stored.is_empty() && is_needed { value } else { stored };
+    html! { (read_only(field.label, if is_secret { say::NOT_SHOWN } else { value }, &why)) (hidden(&[(field.name, sent)])) }
+}
+
+async fn page(part: Part, visitor: &Visitor, business: &BusinessProfile, editor: &Editor) -> Reply {
+    // If a service is down, the launcher still refuses a late change.
+    let has_traded = part == Part::Company && launcher::has_traded(&visitor.desk).await.unwrap_or(false);
+    let (allowed, (title, help, _)) = (part.check(&visitor.client()), say::step(part.word()));
+    let (may, has_test) = (allowed.is_ok(), !matches!(part, Part::Company | Part::Approvals));
+    let inputs = html! { div.body {
+        @for field in fields(part) { (input(editor, &field, business, has_traded, may)) }
+        @match part {
+            Part::Company => { datalist id="zones" { @for country in COUNTRIES { option value=(country.time_zone) {} } } }
+            Part::Approvals => { p { (say::ALONE_RULES) } }
+            Part::Mail => { @if may { (editor.field(&RECIPIENT)) } }
+            Part::Payments => { p.quiet { (say::events_at(&business.desk_url, "payments")) } }
+            Part::Carrier => { p.quiet { (say::events_at(&business.desk_url, "shipping")) } }
+        }
+    } };
+    let details = html! { div.narrow { (card(say::SETTINGS, inputs)) } };
+    let main = match allowed {
+        Err(reject) => html! { (notice(Tone::Neutral, reject.message)) (details) },
+        Ok(()) => editor.form(&visitor.path, html! {
+            (editor.field(&VERSION)) (details)
+            div.savebar {
+                p { (say::SAVE_EFFECT) }
+                @if has_test { button.main name="do" value="test" { (say::TEST_AND_SAVE) } button name="do" value="save" { (say::SAVE_UNTESTED) } }
+                @else { button.main name="do" value="save" { (say::SAVE) } }
+            }
+        }),
+    };
+    Ok(visitor.page(Head::new(title).line(help), main))
+}
+
+async fn show(part: Part, visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let business = change::business(&visitor.desk).await?;
+    let mut editor = Editor::new(&visitor.locale).with(&VERSION, business.version.to_string());
+    for (name, value) in change::values(&business) {
+        editor = editor.with(&Field::hidden(name), value);
+    }
+    page(part, &visitor, &business, &editor).await
+}
+
+/// A typed value, or else the country's usual one.
+fn or_usual(editor: &Editor, field: &Field<'_>, usual: Option<&str>) -> Result<String, Reject> {
+    let typed = Some(editor.text(field)?).filter(|typed| !typed.is_empty());
+    let missing = || Reject::new(Reason::MissingField, say::NOT_PROPOSED).field(field.name);
+    typed.or(usual.map(str::to_owned)).ok_or_else(missing)
+}
+
+fn read(part: Part, editor: &Editor) -> Result<UpdateBusinessRequest, Reject> {
+    let provider = |[name, key, event_secret]: [Field<'static>; 3]| -> Result<BusinessProvider, Reject> {
+        let name = Some(editor.text(&name)?).filter(|name| name != NONE).unwrap_or_default();
+        let (key, event_secret) = (editor.text(&key)?, editor.text(&event_secret)?);
+        Ok(BusinessProvider { name, key, event_secret, has_event_secret: false })
+    };
+    let mut request = UpdateBusinessRequest { base_version: pages::seen_version(editor), ..Default::default() };
+    match part {
+        Part::Company => {
+            let (name, address) = (editor.text(&NAME)?, read_address(editor, &SEAT)?);
+            let usual = usual_rates::country(&address.country_code);
+            request.currency_code = or_usual(editor, &CURRENCY, usual.map(|usual| usual.currency_code))?.to_uppercase();
+            request.time_zone = or_usual(editor, &ZONE, usual.map(|usual| usual.time_zone))?;
+            let (vat_number, iban) = (editor.text(&VAT)?, editor.text(&IBAN)?);
+            request.company = Some(BusinessCompany { name, address: Some(address), vat_number, iban });
+        }
+        Part::Approvals => request.one_person = Some(editor.is_ticked(&ALONE)),
+        Part::Mail => {
+            request.mail = Some(BusinessMail {
+                sender: editor.text(&SENDER)?,
+                reply_to: editor.text(&REPLY_TO)?,
+                server: editor.text(&SERVER)?,
+                port: u32::try_from(editor.number(&PORT)?).unwrap_or(0),
+                tls: editor.text(&TLS)?,
+                user: editor.text(&USER)?,
+                password: editor.text(&PASSWORD)?,
+            });
+        }
+        Part::Payments => request.payments = Some(provider(PAYMENTS)?),
+        Part::Carrier => request.carrier = Some(provider(CARRIER)?),
+    }
+    Ok(request)
+}
+
+async fn save(part: Part, visitor: &Visitor, editor: &Editor, is_test: bool) -> Result<BusinessProfile, Reject> {
+    let (client, request) = (visitor.client(), read(part, editor)?);
+    if is_test {
+        trials::test(&client, &request, editor.get(&RECIPIENT)).await?;
+    }
+    change::change(&client, request).await
+}
+
+async fn submit(part: Part, visitor: Visitor, form: Form) -> Reply {
+    visitor.may(CHANGE)?;
+    part.check(&visitor.client())?;
+    let (editor, is_test) = (Editor::submitted(&visitor.locale, &form), form.get("do") == "test");
+    let mut reject = match save(part, &visitor, &editor, is_test).await {
+        Ok(business) => {
+            let outcome = Flash::done(if is_test { say::TESTED } else { say::SAVED });
+            return Ok(pages::finish(&visitor, &business, false, outcome));
+        }
+        Err(reject) => reject,
+    };
+    // No page shows a secret, so the form has lost it, and would go on with the saved one.
+    let secrets = [PASSWORD, PAYMENTS[1], PAYMENTS[2], CARRIER[1], CARRIER[2]];
+    if secrets.iter().any(|field| !editor.get(field).is_empty()) {
+        reject.message = format!("{}. {}", reject.message.trim_end_matches('.'), say::ENTER_AGAIN);
+    }
+    let business = change::business(&visitor.desk).await?;
+    let editor = pages::refused(editor, reject, business.version);
+    page(part, &visitor, &business, &editor).await
+}

@@ -1,0 +1,94 @@
+//! Set-up: the checklist of a new business, and the forms for its company, sites, mail, payments, carrier, tax rates and refund limits.
+//!
+//! The launcher keeps the business, and the coordinator keeps rates and limits. This capability checks roles and writes the audit log.
+//! Must not know: settings files, or how services restart.
+
+mod change;
+mod checklist;
+mod forms;
+mod grpc;
+mod limits_page;
+mod pages;
+mod rates;
+mod sites;
+mod tax_pages;
+mod texts;
+mod trials;
+mod watch;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use kit::config::Config;
+use kit::jobs::Task;
+use kit::problems::Source;
+use kit::web::Icon;
+use kit::web::page::Destination;
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::setup_service_server::SetupServiceServer;
+use tonic::service::RoutesBuilder;
+
+pub use pages::pointer;
+
+pub struct Setup;
+
+const ADDRESS: &str = "/setup";
+const SITES: &str = "/setup/sites";
+const TAX: &str = "/setup/tax";
+const RATE: &str = "/setup/tax/rate";
+const LIMITS: &str = "/setup/limits";
+const WAIT: &str = "/setup/wait";
+
+const SHOW: &str = "stockmesh.office.v1.SetupService/GetSetup";
+const CHANGE: &str = "stockmesh.office.v1.SetupService/ChangeSetup";
+/// Its callers are the operators.
+const ADD_SITE: &str = "stockmesh.office.v1.SetupService/AddSetupSite";
+/// Its callers are the controllers.
+const SET_RATES: &str = "stockmesh.coordinator.v1.BusinessSettingsService/SetBusinessSettings";
+
+impl Capability for Setup {
+    fn name(&self) -> &'static str {
+        "setup"
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(watch::Findings::default());
+        Ok(())
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(SetupServiceServer::new(grpc::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        watch::tasks(desk)
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        let router = Router::new()
+            .route(ADDRESS, get(pages::show))
+            .route(WAIT, get(pages::wait))
+            .route(SITES, get(sites::show).post(sites::submit))
+            .route(TAX, get(tax_pages::list).post(tax_pages::add_usual))
+            .route(RATE, get(tax_pages::edit).post(tax_pages::save))
+            .route(LIMITS, get(limits_page::show).post(limits_page::save));
+        forms::routes(router).with_state(Arc::clone(desk))
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination {
+            path: ADDRESS,
+            title: texts::SETUP,
+            icon: Icon::SETUP,
+            group: "Settings",
+            method: SHOW,
+            rank: 79,
+        }]
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        let problems = desk.get::<watch::Findings>().all();
+        vec![Source::capped("setup", SHOW, move |_| Ok(problems.clone()))]
+    }
+}

@@ -1,0 +1,149 @@
+//! The checklist, its pointer on the overview, the page that waits for a restart, and parts that all forms of set-up share.
+
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use kit::web::flash::Flash;
+use kit::web::page::bare;
+use kit::web::request::{Visitor, address};
+use kit::web::{Editor, Field, Head, Icon, Reply, Tone, card, meter, notice};
+use maud::{Markup, PreEscaped, html};
+use ring::digest::{SHA256, digest};
+use stockmesh_office_proto::v1::{BusinessProfile, GetSetupResponse, SetupStep};
+use stockmesh_types::{Reason, Reject};
+
+use super::{ADDRESS, CHANGE, SHOW, SITES, WAIT, change, checklist, sites, texts as say, watch};
+use crate::{items, launcher};
+
+/// Version of the settings that a form showed.
+pub const VERSION: Field = Field::hidden("version");
+const SHOW_PEOPLE: &str = "stockmesh.office.v1.PeopleService/ListPeople";
+
+/// The office's only script. A page that reloads by itself would meet a closed port, and stay on the browser's error page.
+const SCRIPT: &str = "const next = document.getElementById('next').href;
+const ask = async () => {
+  const answer = await fetch(next, { redirect: 'manual' }).catch(() => null);
+  if (answer && answer.status !== 202 && answer.status < 500) location.replace(next);
+  else setTimeout(ask, 500);
+};
+setTimeout(ask, 1000);";
+
+/// A step's page, if the visitor may open it.
+fn link(visitor: &Visitor, step: &SetupStep) -> Option<String> {
+    match step.name.as_str() {
+        "items" => visitor.client().may(items::SUBMIT).then(|| "/items/import".to_owned()),
+        "staff" => visitor.client().may(SHOW_PEOPLE).then(|| "/settings/people".to_owned()),
+        name => Some(format!("{ADDRESS}/{name}")),
+    }
+}
+
+fn next(steps: &[SetupStep]) -> Option<&SetupStep> {
+    steps.iter().find(|step| !step.done && !step.skippable)
+}
+
+fn checklist_card(visitor: &Visitor, steps: &[SetupStep]) -> Markup {
+    let (done, next) = (steps.iter().filter(|step| step.done).count(), next(steps));
+    html! {
+        nav.card aria-label=(say::STEPS) {
+            header { h2 { (say::steps_done(done, steps.len())) } }
+            div.body { (meter(done as i64, steps.len() as i64)) }
+            ol.checklist {
+                @for (at, step) in steps.iter().enumerate() {
+                    li { a href=[link(visitor, step)] aria-current=[(Some(step) == next).then_some("step")] {
+                        @if step.done { span.mark.done { (Icon::CHECK) span.unseen { (say::DONE) } } } @else { span.mark { (at + 1) } }
+                        " " span.what { (say::step(&step.name).0) " " small { @if step.skippable && !step.done { (say::OPTIONAL) " " } (step.note) } }
+                    } }
+                }
+            }
+        }
+    }
+}
+
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let GetSetupResponse { steps, business } = checklist::get(&visitor.client()).await?;
+    let (has_launcher, business) = (business.is_some(), business.unwrap_or_default());
+    let problems = visitor.desk.get::<watch::Findings>().all();
+    let main = html! {
+        @for problem in &problems { (notice(Tone::Care, &problem.text)) }
+        div.split.flip {
+            (checklist_card(&visitor, &steps))
+            div.stack {
+                @if let Some(step) = next(&steps) {
+                    @let (title, help, button) = say::step(&step.name);
+                    (card(&say::next(title), html! {
+                        div.body { p { (help) } }
+                        @if let Some(href) = link(&visitor, step) { footer { a.button.main href=(href) { (button) } } }
+                    }))
+                } @else if has_launcher { (card(say::READY, html! { div.body { p { (say::READY_HELP) } } })) }
+                @if !has_launcher { (notice(Tone::Neutral, say::NO_LAUNCHER)) }
+                (sites::floors(&visitor, &business))
+            }
+        }
+    };
+    let line = if next(&steps).is_some() { say::CARRY_ON } else { say::FINISHED };
+    Ok(visitor.page(Head::new(say::SETUP).line(line), main))
+}
+
+/// A notice for the overview while a needed step is open.
+pub async fn pointer(visitor: &Visitor) -> Result<Markup, Reject> {
+    let client = visitor.client();
+    if !client.may(CHANGE) || launcher::service(&visitor.desk).is_none() {
+        return Ok(html! {});
+    }
+    let steps = checklist::get(&client).await?.steps;
+    Ok(html! {
+        @if let Some(step) = next(&steps) {
+            (notice(Tone::Info, html! { b { (say::UNFINISHED) } " " (say::next(say::step(&step.name).0)) ". " a href=(ADDRESS) { (say::CONTINUE) } }))
+        }
+    })
+}
+
+fn waiting_page(is_for_site: bool) -> Response {
+    let next = address(WAIT, &[("site", if is_for_site { "yes" } else { "" })]);
+    let main = html! {
+        div.door.card { div.body { h1 { (say::APPLYING) } p { (say::APPLYING_HELP) } a.button id="next" href=(next) { (say::CHECK_AGAIN) } } }
+        script { (PreEscaped(SCRIPT)) }
+    };
+    let hash = BASE64_STANDARD.encode(digest(&SHA256, SCRIPT.as_bytes()));
+    let policy = format!(
+        "default-src 'none'; style-src 'self'; script-src 'sha256-{hash}'; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'"
+    );
+    (StatusCode::ACCEPTED, [("content-security-policy", policy)], bare(say::APPLYING, main)).into_response()
+}
+
+/// Ends a form that the launcher took. The waiting page is the answer itself: a redirect could reach the desk too late.
+pub fn finish(visitor: &Visitor, business: &BusinessProfile, is_for_site: bool, outcome: Flash) -> Response {
+    if business.changing {
+        return waiting_page(is_for_site);
+    }
+    visitor.finish(if is_for_site { SITES } else { ADDRESS }, Ok(outcome))
+}
+
+pub async fn wait(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (business, is_for_site) = (change::business(&visitor.desk).await?, !visitor.query.get("site").is_empty());
+    let outcome = if business.undone.is_empty() {
+        Flash::done(if is_for_site { say::SITE_ADDED } else { say::SAVED })
+    } else {
+        Flash::refused(say::UNDONE, &Reject::new(Reason::InvalidValue, business.undone.as_str()))
+    };
+    Ok(finish(&visitor, &business, is_for_site, outcome))
+}
+
+/// A value that can't be changed here, in place of its field.
+pub fn read_only(label: &str, value: &str, why: &str) -> Markup {
+    html! { div.field { span { (label) } b { @if value.is_empty() { (say::NOT_SET) } @else { (value) } } @if !why.is_empty() { small { (why) } } } }
+}
+
+/// Notes a refusal. After one for a change by somebody else, the person knows of it, and may save again.
+pub fn refused(editor: Editor, reject: Reject, version: u64) -> Editor {
+    let is_stale = reject.reason == Reason::RevisionChanged;
+    editor.refuse(reject);
+    if is_stale { editor.with(&VERSION, version.to_string()) } else { editor }
+}
+
+pub fn seen_version(editor: &Editor) -> u64 {
+    editor.get(&VERSION).parse().unwrap_or(u64::MAX)
+}

@@ -1,0 +1,173 @@
+//! Adding a site, and the links to the sites' floors.
+
+use kit::web::flash::Flash;
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::{ServiceClient, refusal};
+use kit::web::{Editor, Field, Head, Reply, Tone, card, notice, row};
+use maud::{Markup, html};
+use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
+use stockmesh_office_proto::v1::{AddBusinessSiteRequest, BusinessProfile, BusinessSite};
+use stockmesh_proto::common::v1::NodeKind;
+use stockmesh_types::Reject;
+
+use super::forms::{address_fields, read_address};
+use super::{ADD_SITE, ADDRESS, SHOW, SITES, change, pages, texts as say};
+
+const NAME: Field = Field::text("site.name", say::SITE_NAME).max_length(60).path("site.node");
+const KIND: Field = Field::choice("site.kind", say::KIND, say::KINDS);
+const PLACE: [Field; 5] = address_fields([
+    "site.address.country_code",
+    "site.address.lines",
+    "site.address.city",
+    "site.address.region",
+    "site.address.postal_code",
+]);
+
+/// An id from a name, which `is_taken` does not know.
+fn id_of(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let lower = name.to_lowercase().replace(|letter: char| !letter.is_ascii() || letter == '\'', "");
+    let words = lower.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let mut stem = words.collect::<Vec<_>>().join("-");
+    // The carrier's settings keep `default` for themselves.
+    if !stem.starts_with(|letter: char| letter.is_ascii_lowercase()) || stem == "default" {
+        stem.insert_str(0, "site-");
+    }
+    stem.truncate(40);
+    let stem = stem.trim_end_matches('-');
+    let (mut id, mut number) = (stem.to_owned(), 1);
+    while is_taken(&id) {
+        number += 1;
+        id = format!("{stem}-{number}");
+    }
+    id
+}
+
+pub async fn add(client: &ServiceClient, mut site: BusinessSite) -> Result<BusinessProfile, Reject> {
+    change::check_person(client)?;
+    let before = change::business(&client.desk).await?;
+    if site.node.is_empty() {
+        let name = site.name.trim();
+        // A site of this name keeps its id, so a repeat adds nothing. One that an interrupted attempt registered has no name yet.
+        let is_taken = |id: &str| match before.sites.iter().find(|known| known.node == id) {
+            Some(known) => known.name != name,
+            None => client.desk.sites.get(id).is_ok_and(|known| known.name != name && known.name != id),
+        };
+        site.node = id_of(name, is_taken);
+    }
+    change::detached(register(client.clone(), site, before)).await
+}
+
+async fn register(
+    client: ServiceClient,
+    site: BusinessSite,
+    before: BusinessProfile,
+) -> Result<BusinessProfile, Reject> {
+    let (launcher, id) = (change::service(&client.desk)?, site.node.clone());
+    let request = &AddBusinessSiteRequest { site: Some(site) };
+    let add = |channel| async move { LauncherServiceClient::new(channel).add_business_site(request.clone()).await };
+    let after = launcher.call(add).await.map_err(|status| refusal(&status))?.business.unwrap_or_default();
+    let is_new = before.sites.iter().all(|known| known.node != id);
+    if let Some(site) = after.sites.iter().find(|site| is_new && site.node == id) {
+        let values = [("name", site.name.clone()), ("address", written_address(site))];
+        let differences = values.map(|(field, value)| (field.to_owned(), String::new(), value));
+        change::record(&client, "site.added", site.node.clone(), differences.into()).await?;
+    }
+    Ok(after)
+}
+
+fn written_address(site: &BusinessSite) -> String {
+    let address = site.address.clone().unwrap_or_default();
+    let parts = address.lines.into_iter().chain([address.city, address.postal_code, address.country_code]);
+    parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
+}
+
+/// The sites with links to their floors, if there are any.
+pub fn floors(visitor: &Visitor, business: &BusinessProfile) -> Markup {
+    let floor = |site: &BusinessSite| {
+        let name = visitor.desk.sites.get(&site.node).map_or_else(|_| site.name.clone(), |known| known.name);
+        let link = html! {
+            @if site.floor_url.is_empty() { (say::NOT_JOINED) }
+            @else { a.button href={ (site.floor_url) "/" } { (say::OPEN_FLOOR) span.unseen { " " (name) } } }
+        };
+        row(&name, if site.kind() == NodeKind::Store { say::WITH_TILL } else { say::WITHOUT_TILL }, link)
+    };
+    html! { @if !business.sites.is_empty() { (card(say::FLOORS, html! { ul.rows { @for site in &business.sites { (floor(site)) } } })) } }
+}
+
+fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) -> Reply {
+    let form = html! {
+        (card(say::NEW_SITE, html! { div.body {
+            @for field in [NAME, KIND].iter().chain(&PLACE) { (editor.field(field)) }
+            p.quiet { (say::RUNS_HERE) " " a href="/settings/machines" { (say::OWN_MACHINE) } }
+        } }))
+        (editor.savebar(say::SITE_EFFECT, say::ADD_SITE))
+    };
+    let main = html! { div.narrow.stack {
+        (floors(visitor, business))
+        @if business.currency_code.is_empty() || business.time_zone.is_empty() {
+            (notice(Tone::Info, html! { (say::COMPANY_FIRST) " " a href={ (ADDRESS) "/company" } { (say::step("company").2) } }))
+        } @else if visitor.client().may(ADD_SITE) { (editor.form(SITES, form)) }
+        @else { (notice(Tone::Neutral, say::NEEDS_OPERATOR)) }
+    } };
+    let (title, help, _) = say::step("sites");
+    let back = html! { a.button href=(ADDRESS) { (say::CONTINUE) } };
+    Ok(visitor.page(Head::new(title).line(help).actions(back), main))
+}
+
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let business = change::business(&visitor.desk).await?;
+    let mut editor = Editor::new(&visitor.locale);
+    // The first site is often at the company's address. Later ones only share its country.
+    for (name, value) in change::values(&business) {
+        if let Some(part) = name.strip_prefix("company.address.")
+            && (business.sites.is_empty() || part == "country_code")
+        {
+            editor = editor.with(&Field::hidden(&format!("site.address.{part}")), value);
+        }
+    }
+    page(&visitor, &business, &editor)
+}
+
+async fn save(visitor: &Visitor, editor: &Editor) -> Result<BusinessProfile, Reject> {
+    let name = editor.text(&NAME)?;
+    let kind = match editor.text(&KIND)?.as_str() {
+        "store" => NodeKind::Store,
+        "dark-store" => NodeKind::DarkStore,
+        _ => NodeKind::DistributionCenter,
+    };
+    let address = Some(read_address(editor, &PLACE)?);
+    add(&visitor.client(), BusinessSite { name, kind: kind.into(), address, ..BusinessSite::default() }).await
+}
+
+pub async fn submit(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(ADD_SITE)?;
+    let editor = Editor::submitted(&visitor.locale, &form);
+    match save(&visitor, &editor).await {
+        Ok(business) => return Ok(pages::finish(&visitor, &business, true, Flash::done(say::SITE_ADDED))),
+        Err(reject) => editor.refuse(reject),
+    }
+    let business = change::business(&visitor.desk).await?;
+    page(&visitor, &business, &editor)
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_types::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn every_name_gives_a_valid_id_that_is_free() {
+        for (name, id) in [
+            (" St Mary's  Road", "st-marys-road"),
+            ("Leeds", "leeds-2"),
+            ("5th Avenue", "site-5th-avenue"),
+            ("Αθήνα", "site"),
+            ("Default", "site-default"),
+        ] {
+            assert_eq!(id_of(name, |id| id == "leeds"), id);
+            assert!(NodeId::new(id).is_ok(), "{id}");
+        }
+    }
+}

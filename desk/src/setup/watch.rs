@@ -1,0 +1,140 @@
+//! Finds the problems of the installation: services that failed, an undone change, and guards that don't hold.
+//!
+//! Must not know: who shows or mails problems.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use kit::Desk;
+use kit::jobs::{Cause, Pace, Task};
+use kit::problems::Problem;
+use kit::store::{Connection, StoreError, audit};
+use stockmesh_office_proto::v1::{ProcessHealth, ProcessState};
+use stockmesh_proto::coordinator::v1::GetClusterStatusRequest;
+use stockmesh_proto::coordinator::v1::cluster_service_client::ClusterServiceClient;
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::{Cluster, Dialer};
+use stockmesh_types::Backoff;
+use tonic::transport::Channel;
+
+use super::texts as say;
+use crate::{items, launcher, people};
+
+/// Time for which a restart or an undone change stays a problem.
+const SHOWN_MS: i64 = 24 * 3_600_000;
+/// Audit action of an undone change.
+const UNDONE: &str = "business.change_undone";
+const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Open problems, by the check that found them.
+#[derive(Default)]
+pub struct Findings(Mutex<BTreeMap<&'static str, Vec<Problem>>>);
+
+impl Findings {
+    pub fn all(&self) -> Vec<Problem> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).values().flatten().cloned().collect()
+    }
+
+    /// A problem that was open already keeps its start.
+    fn replace(&self, check: &'static str, mut found: Vec<Problem>) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = all.entry(check).or_default();
+        for problem in &mut found {
+            problem.since_ms =
+                known.iter().find(|old| old.id == problem.id).map_or(problem.since_ms, |old| old.since_ms);
+        }
+        *known = found;
+    }
+}
+
+pub fn tasks(desk: &Arc<Desk>) -> Vec<Task> {
+    let mut tasks = Vec::new();
+    if launcher::service(desk).is_some() {
+        let interval = Duration::from_secs(10);
+        tasks.push(Task::periodic("launcher", interval, Arc::clone(desk), |desk| Box::pin(ask_launcher(desk))));
+    }
+    if desk.config.get::<items::Settings>().governed {
+        let interval = Duration::from_secs(60);
+        let task = Task::periodic("governed replicas", interval, Arc::clone(desk), |desk| Box::pin(ask_replicas(desk)));
+        tasks.push(task.backoff(Backoff::doubling(2_000, 60_000)));
+    }
+    tasks
+}
+
+fn failure(process: &ProcessHealth, service: &str, now_ms: i64) -> Option<Problem> {
+    let text = match process.state() {
+        _ if process.failures == 0 => return None,
+        ProcessState::Down => say::is_down(service, &process.failure),
+        _ if now_ms - process.failure_time_ms >= SHOWN_MS => return None,
+        _ => say::restarted(service, process.failures, &process.failure),
+    };
+    Some(Problem::delivery(format!("process {}", process.name), text, process.failure_time_ms))
+}
+
+/// The time at which the audit log learnt of this undone change.
+fn logged(connection: &Connection, subject: &str) -> Result<Option<i64>, StoreError> {
+    Ok(audit::subjects(connection, UNDONE)?.into_iter().find(|(_, known)| known == subject).map(|(time_ms, _)| time_ms))
+}
+
+async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
+    let (business, now_ms) = (launcher::business(desk).await?.unwrap_or_default(), now_ms());
+    let locale = desk.locale();
+    let of_process = |process: &ProcessHealth| failure(process, &say::service(&locale, &process.name), now_ms);
+    let mut found: Vec<Problem> = business.processes.iter().filter_map(of_process).collect();
+    if !business.undone.is_empty() {
+        let subject = format!("version {}", business.version);
+        let (id, wanted) = (format!("undone {subject}"), subject.clone());
+        let since_ms = desk.readers.read(move |connection| Ok(logged(connection, &wanted)?)).await?;
+        if since_ms.is_none() {
+            desk.writer.run(move |connection| Ok(audit::record_again(connection, now_ms, UNDONE, &subject)?)).await?;
+        }
+        let problem = Problem::delivery(id, say::was_undone(&business.undone), since_ms.unwrap_or(now_ms));
+        found.extend(Some(problem).filter(|problem| now_ms - problem.since_ms < SHOWN_MS));
+    }
+    // The pages refuse this, but a file or the command line can bring it about.
+    if desk.config.get::<kit::approvals::Settings>().one_person {
+        let approvers = desk.readers.read(|connection| Ok(people::approvers(connection)?)).await?;
+        if approvers.len() > 1 {
+            found.push(Problem::delivery("alone".to_owned(), say::not_alone(&approvers.join(", ")), now_ms));
+        }
+    }
+    desk.get::<Findings>().replace("launcher", found);
+    // The end of a change shows in nothing that wakes an idle task.
+    Ok(Pace::idle_unless(business.changing))
+}
+
+/// Each replica has its own setting, and takes unsigned changes of items while it leads.
+async fn ask_replicas(desk: &Desk) -> Result<Pace, Cause> {
+    let status = |channel: Channel| async move {
+        ClusterServiceClient::new(channel).get_cluster_status(GetClusterStatusRequest {}).await
+    };
+    let (known, mut found) = (desk.get::<Findings>().all(), Vec::new());
+    let replicas = desk.coordinator.call(status).await?.replicas;
+    for replica in replicas {
+        let id = format!("ungoverned {}", replica.replica_id);
+        let client = Cluster::new(Dialer::new(desk.security.clone()), vec![replica.address], REPLICA_TIMEOUT);
+        let answer = client.call(status).await;
+        if answer.map_or(known.iter().any(|problem| problem.id == id), |answer| !answer.items_governed) {
+            found.push(Problem::delivery(id, say::ungoverned(replica.replica_id), now_ms()));
+        }
+    }
+    desk.get::<Findings>().replace("replicas", found);
+    Ok(Pace::Interval)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restart_is_a_problem_for_a_day_and_a_dead_service_until_it_runs() {
+        let is_problem = |state: ProcessState, failures: u32, now_ms: i64| {
+            let process = ProcessHealth { state: state.into(), failures, ..ProcessHealth::default() };
+            failure(&process, "Finance", now_ms).is_some()
+        };
+        assert!(!is_problem(ProcessState::Starting, 0, 0), "a planned restart");
+        assert!(is_problem(ProcessState::Running, 1, SHOWN_MS - 1) && !is_problem(ProcessState::Running, 1, SHOWN_MS));
+        assert!(is_problem(ProcessState::Down, 1, SHOWN_MS));
+    }
+}
