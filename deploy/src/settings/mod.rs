@@ -266,6 +266,11 @@ impl Generator<'_> {
             process.set("floor.counter.currency", currency.as_str());
             process.set("floor.counter.tax_jurisdiction", taxed_by);
             process.set_text("floor.counter.postal_code", &site.address.postal_code);
+            let company = &self.business.company;
+            let vat = if company.vat_number.is_empty() { String::new() } else { format!("VAT {}", company.vat_number) };
+            let place = [site.address.lines.as_slice(), std::slice::from_ref(&site.address.city)].concat().join(", ");
+            let seller = [company.name.clone(), place, vat].into_iter().filter(|line| !line.is_empty());
+            process.set("floor.counter.seller", seller.collect::<Vec<_>>());
             if payments.name == SIMULATED {
                 process.set("floor.counter.card_terminal", SIMULATED);
             }

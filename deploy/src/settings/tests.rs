@@ -57,7 +57,7 @@ fn sites_of_this_machine_get_a_process_and_stores_a_till() {
 
 #[test]
 fn a_change_restarts_only_the_services_that_it_concerns() {
-    assert_eq!(restarted(|business| business.company.name = "Example Inc".into()), ["finance"]);
+    assert_eq!(restarted(|business| business.company.name = "Example Inc".into()), ["finance", "node-akron"]);
     assert_eq!(restarted(|business| business.currency = "CAD".into()), ["finance", "node-akron", "desk"]);
     assert_eq!(restarted(|business| business.payments.key = "new".into()), ["desk"]);
     assert!(restarted(|business| business.version += 1).is_empty());

@@ -216,7 +216,7 @@ pub fn limited(role: &str) -> &'static str {
 #[rustfmt::skip]
 pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
     match name {
-        "company" => ("Company", "Invoices name your company as you enter it here. Its country proposes the currency and the time zone.", "Enter company"),
+        "company" => ("Company", "Invoices and receipts name your company as you enter it here. Its country proposes the currency and the time zone.", "Enter company"),
         "approvals" => ("Approvals", "New items and larger changes of prices wait for a second person. Say that you work alone, or add a colleague under People.", "Choose approvals"),
         "tax" => ("Tax rates", "Each country that you sell in needs its rates. The usual ones of the UK and the EU are ready.", "Choose tax rates"),
         "sites" => ("Sites", "Add each place that holds stock. Each gets a floor for handhelds, and a store gets a till.", "Add sites"),

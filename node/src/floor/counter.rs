@@ -44,6 +44,7 @@ pub fn money(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<JobM
         digits: currency.exponent(),
         terminal: floor.terminal.is_some(),
         prints: floor.office_printer.is_some(),
+        seller: super::receipts::seller(floor),
         drawer: drawer(floor, headers),
         alone_minor: floor.may_give(person, currency.code()),
     })

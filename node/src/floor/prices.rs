@@ -175,6 +175,7 @@ mod tests {
             channel: "store".into(),
             tax_ppm: None,
             postal_code: String::new(),
+            seller: Vec::new(),
             card_terminal: None,
             drawers: Vec::new(),
         };

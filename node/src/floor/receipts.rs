@@ -35,6 +35,12 @@ pub fn place(floor: &Floor, person: &Person) -> String {
     format!("{}, {} {}", person.node, t.day(&clock.day(now)), clock.time(now, now, t))
 }
 
+/// Lines that name the seller.
+#[must_use]
+pub fn seller(floor: &Floor) -> Vec<String> {
+    floor.settings.counter.as_ref().map(|counter| counter.seller.clone()).unwrap_or_default()
+}
+
 /// The text of a sale's receipt. A bundle stands above its parts, which show the shares that a return gives back.
 ///
 /// # Errors
@@ -73,6 +79,7 @@ pub async fn of_sale(floor: &Floor, person: &Person, sale: &str) -> Result<Sheet
     };
     let mut lines = floor.look(person, "CounterService/Sell", look).await?;
     lines.extend([String::new(), place(floor, person)]);
+    lines.extend(seller(floor));
     Ok(Sheet { title: filled(t.receipt_of, &[("id", &sale_id)]), lines, code: sale_id.to_string() })
 }
 

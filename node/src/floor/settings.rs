@@ -58,6 +58,9 @@ pub struct CounterSettings {
     /// Postal code of the counter, for the group's tax rates that apply to a part of the country.
     #[serde(default)]
     pub postal_code: String,
+    /// Lines that name the seller on receipts: company, address, VAT number.
+    #[serde(default)]
+    pub seller: Vec<String>,
     /// The table's prices include tax (VAT). Otherwise tax is added (sales tax).
     #[serde(default = "yes")]
     pub tax_included: bool,

@@ -83,6 +83,9 @@ pub struct JobMoney {
     pub terminal: bool,
     /// The site's office printer prints receipts.
     pub prints: bool,
+    /// Lines that name the seller on receipts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub seller: Vec<String>,
     /// This handheld's drawer, whose name prefixes the ids of sales and refunds. Empty: none.
     pub drawer: String,
     /// Discount from the list price that the person may give without approval, minor units. `None`: any.

@@ -132,7 +132,7 @@ export function counter(job, state, { units, change, wrong, inTurn }) {
       el('section', { class: 'plate' }, el('h1', {}, t(job.receipt), el('span', { class: 'huge long' }, shown(total())))),
       ...(said.later ? [el('p', {}, t(job.back ? 'kept_step' : 'kept_sale'))] : []),
       el('ol', { class: 'lines' }, ...job.lines.filter((of) => units(of) > 0).map(row)),
-      el('p', {}, t(`paid_${more.tender ?? 'none'}`, { amount: shown(total()) }), el('br'), ...(fee() ? [t('less_fee', { amount: shown(fee()) }), el('br')] : []), el('small', {}, where, el('br'), el('span', { class: 'whole' }, job.back ? job.title : more.sale))),
+      el('p', {}, t(`paid_${more.tender ?? 'none'}`, { amount: shown(total()) }), el('br'), ...(fee() ? [t('less_fee', { amount: shown(fee()) }), el('br')] : []), el('small', {}, ...(job.seller ?? []).flatMap((line) => [line, el('br')]), where, el('br'), el('span', { class: 'whole' }, job.back ? job.title : more.sale))),
       job.back ? '' : barcode(more.sale ?? '') ?? '',
     ];
   }
