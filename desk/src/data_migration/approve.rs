@@ -1,6 +1,7 @@
 //! Approves those documents of a migration that wait for a second person. Each approval goes through the ordinary public method for its kind of
 //! document.
 
+use stockmesh_office_proto::v1::{DecideProductChangeRequest, DecideProductChangeResponse};
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::{DecidePriceChangeRequest, DecidePriceChangeResponse};
 use stockmesh_proto::finance::v1::{
@@ -20,6 +21,10 @@ pub async fn approve(calls: Calls<'_>, request_id: &str, content: Content) -> Re
     let (person, note) = (calls.person(), String::new());
     let request = new_request_id();
     match content {
+        Content::Items(_) => {
+            let message = DecideProductChangeRequest { change_id: request_id.to_owned(), approve: true };
+            calls.ask::<DecideProductChangeResponse>(crate::items::DECIDE, &message).await.map(drop)
+        }
         Content::Prices(_) => {
             let message = DecidePriceChangeRequest { change_id: request_id.to_owned(), approve: true };
             let method = "stockmesh.desk.v1.PriceService/DecidePriceChange";
@@ -41,8 +46,7 @@ pub async fn approve(calls: Calls<'_>, request_id: &str, content: Content) -> Re
             let method = "stockmesh.finance.v1.VoucherService/ApproveVoucher";
             calls.ask::<ApproveVoucherResponse>(method, &message).await.map(drop)
         }
-        Content::Items(_)
-        | Content::Range(_)
+        Content::Range(_)
         | Content::Customer(_)
         | Content::Stock(_)
         | Content::PurchaseOrder(_)

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use stockmesh_desk_core::data_migration::Step;
+use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::{
     BookMoveDocumentsRequest, BookMoveDocumentsResponse, MoveDocument, MoveOutcome, MoveState,
 };
 use stockmesh_service::program::Failure;
 
+use super::governed::ITEMS_WAIT;
 use crate::api::Link;
 
 /// Documents per request.
@@ -70,6 +72,7 @@ async fn book_all(link: &Link, move_id: &str, documents: Vec<MoveDocument>, all:
 }
 
 /// Books a folder. Documents that an earlier run began are finished first. `on_step` is called as each step begins.
+/// It ends early while governed items wait for approval.
 pub async fn book(
     link: &Link,
     move_id: &str,
@@ -79,6 +82,10 @@ pub async fn book(
     let mut all = Outcomes::new();
     finish(link, move_id, &mut all).await?;
     for step in steps {
+        let has_items = step.documents.iter().any(|document| matches!(document.content, Some(Content::Items(_))));
+        if !has_items && all.values().any(|outcome| outcome.message == ITEMS_WAIT) {
+            break;
+        }
         on_step(&step);
         book_all(link, move_id, step.documents, &mut all).await?;
         if all.values().any(is_begun) {

@@ -28,7 +28,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::calls::Calls;
-use super::stock;
+use super::{governed, stock};
 use crate::gift_cards;
 
 /// Items that are looked up at a time.
@@ -55,7 +55,7 @@ impl Default for Done {
 }
 
 impl Done {
-    fn waiting(message: &str) -> Self {
+    pub fn waiting(message: &str) -> Self {
         Self { state: MoveState::Waiting, message: message.to_owned(), ..Self::default() }
     }
 }
@@ -105,10 +105,16 @@ pub fn differing(known: &BTreeMap<String, Item>, items: &[Item]) -> Vec<String> 
     items.iter().filter(differs).map(told).collect()
 }
 
-async fn items(calls: Calls<'_>, request_id: String, mut items: Vec<Item>) -> Result<Done, Reject> {
+async fn items(desk: &Arc<Desk>, calls: Calls<'_>, request_id: String, mut items: Vec<Item>) -> Result<Done, Reject> {
+    if let Some(done) = governed::submitted(desk, &request_id).await? {
+        return Ok(done);
+    }
     let known = known_items(calls, &items).await?;
     let kept = differing(&known, &items);
     items.retain(|item| !known.contains_key(&item.item));
+    if !items.is_empty() && governed::is_on(desk) {
+        return Ok(Done { kept, ..governed::submit(desk, calls.credentials, &request_id, &items).await? });
+    }
     if !items.is_empty() {
         let message = CreateItemsRequest { request_id, items, ..Default::default() };
         let _: CreateItemsResponse = calls.ask("stockmesh.coordinator.v1.CatalogService/CreateItems", &message).await?;
@@ -276,7 +282,7 @@ pub async fn carry_out(
     content: Content,
 ) -> Result<Done, Reject> {
     match content {
-        Content::Items(of) => items(calls, request_id, of.items).await,
+        Content::Items(of) => items(desk, calls, request_id, of.items).await,
         Content::Range(of) => range(calls, of).await,
         Content::Prices(of) => prices(calls, request_id, of.prices).await,
         Content::Customer(of) => customer(calls, of).await,

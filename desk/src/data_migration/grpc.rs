@@ -7,6 +7,7 @@ use futures::future::join_all;
 use kit::Desk;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::Connection;
+use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::move_in_service_server::MoveInService;
 use stockmesh_proto::desk::v1::{
     ApproveMoveDocumentsRequest, ApproveMoveDocumentsResponse, BookMoveDocumentsRequest, BookMoveDocumentsResponse,
@@ -45,8 +46,13 @@ const SHOWN: (i64, usize) = (1_000, 100);
 const MAX_NAME: usize = 24;
 
 /// Refusals of an approval that mean that the document was already decided.
-const DECIDED: [Reason; 4] =
-    [Reason::JournalDecided, Reason::InvoiceDecided, Reason::VoucherDecided, Reason::PriceChangeDecided];
+const DECIDED: [Reason; 5] = [
+    Reason::StepTaken,
+    Reason::JournalDecided,
+    Reason::InvoiceDecided,
+    Reason::VoucherDecided,
+    Reason::PriceChangeDecided,
+];
 
 /// Methods that a move calls.
 const CALLED: [&str; 11] = [
@@ -238,7 +244,10 @@ impl MoveInService for Handlers {
         let (begun, mut outcomes) = (Instant::now(), Vec::with_capacity(documents.len()));
         if documents.is_empty() {
             // In their order: later ones need what earlier ones bring.
-            let open = self.open(&move_id, MoveState::Begun, MOST_BEGUN).await.map_err(refused)?;
+            let mut open = self.open(&move_id, MoveState::Waiting, MOST_DOCUMENTS).await.map_err(refused)?;
+            // Items may have been approved on their own page meanwhile.
+            open.retain(|kept| matches!(kept.document.content, Some(Content::Items(_))));
+            open.extend(self.open(&move_id, MoveState::Begun, MOST_BEGUN).await.map_err(refused)?);
             for kept in open {
                 outcomes.push(self.go_on(calls, &move_id, kept).await.map_err(refused)?);
                 if begun.elapsed() >= BUDGET {

@@ -18,6 +18,7 @@ pub mod book;
 mod calls;
 mod carry_out;
 mod check;
+mod governed;
 mod grpc;
 mod opened;
 pub mod rehearse;

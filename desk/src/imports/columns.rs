@@ -10,7 +10,7 @@ use stockmesh_tables::{Choices, Columns, Field, Opened, Schema, Table};
 pub type Mapping = Vec<(String, String)>;
 
 /// Most columns that can be mapped; their choices must fit into a form.
-const MAX_COLUMNS: usize = 200;
+pub const MAX_COLUMNS: usize = 200;
 const EXAMPLES: usize = 3;
 /// Rows in which examples are looked for.
 const EXAMPLE_ROWS: usize = 200;

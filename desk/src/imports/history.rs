@@ -1,15 +1,22 @@
-//! The history of imports, and its method. Sales history keeps its own list, which is joined in.
+//! The history of imports, and the methods of imports. Sales history keeps its own list, which is joined in.
 //!
 //! Must not know: the content of files.
 
 use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_office_proto::v1::import_service_server::ImportService;
-use stockmesh_office_proto::v1::{FileImport, ListImportsRequest, ListImportsResponse, SalesImportState};
+use stockmesh_office_proto::v1::{
+    FileImport, GetProductImportRequest, GetProductImportResponse, ImportProductsRequest, ImportProductsResponse,
+    ListImportsRequest, ListImportsResponse, SalesImportState,
+};
 use stockmesh_types::{Reason, Reject};
 use tonic::Request;
 
-pub const MIGRATIONS: &[&str] = &["
+use super::products;
+
+pub const MIGRATIONS: &[&str] = &[HISTORY, products::tables::MIGRATION];
+
+const HISTORY: &str = "
 CREATE TABLE file_import (
     import_id TEXT NOT NULL PRIMARY KEY,
     kind TEXT NOT NULL,
@@ -21,7 +28,7 @@ CREATE TABLE file_import (
     is_finished INTEGER NOT NULL
 ) STRICT;
 CREATE INDEX file_import_by_time ON file_import (time_ms, import_id);
-"];
+";
 
 /// Kind of the page tokens.
 const TOKEN: &str = "imports";
@@ -53,6 +60,17 @@ pub fn list(
 pub struct Handlers(pub Context);
 
 impl ImportService for Handlers {
+    async fn import_products(&self, request: Request<ImportProductsRequest>) -> Reply<ImportProductsResponse> {
+        let client = self.0.client(&request)?;
+        reply(products::call(client, request.into_inner()).await.map_err(refused)?)
+    }
+
+    async fn get_product_import(&self, request: Request<GetProductImportRequest>) -> Reply<GetProductImportResponse> {
+        let import_id = request.into_inner().import_id;
+        let found = self.0.read(move |connection, _| products::tables::get(connection, &import_id)).await?;
+        reply(GetProductImportResponse { product_import: Some(found) })
+    }
+
     async fn list_imports(&self, request: Request<ListImportsRequest>) -> Reply<ListImportsResponse> {
         let ListImportsRequest { page_size, page_token } = request.into_inner();
         let (size, before) = paging::<String>(TOKEN, page_size, &page_token)?;

@@ -23,10 +23,10 @@ use super::columns::{self, Mapping};
 use super::drafts::{Draft, Drafts, Stage};
 use super::kinds::{CURRENCY, DATES, Kind, Reader, SITE_NAMES};
 use super::outcome::{Outcome, State};
-use super::{documents, history, recognise, sheets, texts as say};
+use super::{documents, history, products, recognise, sheets, texts as say};
 
 /// Runs at a time. With the limits of one file, this bounds the desk's memory.
-static TURNS: Semaphore = Semaphore::const_new(2);
+pub static TURNS: Semaphore = Semaphore::const_new(2);
 /// Time for which a form waits for its run. After it, a page that reloads takes over.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// Cells that stand for a row in the preview.
@@ -103,6 +103,7 @@ impl Job<'_> {
     async fn read(&self, outcome: &mut Outcome) -> Result<(), Failure> {
         match self.kind.reader {
             Reader::Migration(table) => sheets::migration(self, table, outcome).await,
+            Reader::Products => Ok(products::read(self, outcome).await?),
             Reader::Prices => sheets::prices(self, outcome).await,
             Reader::Minimums => sheets::minimums(self, outcome).await,
             Reader::Sales => sheets::sales(self, outcome).await,
@@ -180,8 +181,8 @@ async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Res
         return Err(Failure::usage(say::not_yours(kind.name)));
     }
     let job = Job { visitor, draft, kind };
-    // Sales history records its imports itself.
-    let is_recorded = job.is_booking() && kind.reader != Reader::Sales;
+    // These record their imports themselves.
+    let is_recorded = job.is_booking() && !matches!(kind.reader, Reader::Sales | Reader::Products);
     let result = if is_recorded { job.read_recorded(outcome).await } else { job.read(outcome).await };
     job.add_cells(outcome);
     result

@@ -7,6 +7,7 @@ use stockmesh_desk_core::sales::history;
 use stockmesh_sheets::fields::{ITEM, PRICES, SITE};
 use stockmesh_tables::Field as TableField;
 
+use super::products;
 use crate::stock::SET_MINIMUMS;
 
 pub const CURRENCY: Field = Field::text("currency", "Currency").max_length(3).hint("For amounts that name none.");
@@ -18,6 +19,9 @@ pub const DATES: Field = Field::choice(
 pub const WEIGHT: Field =
     Field::number("weight", "Weight in grams", 1, 1_000_000).optional().hint("For items that have none in the file.");
 pub const MAKE_SKUS: Field = Field::checkbox("make_skus", "Make SKUs for Shopify variants without one");
+pub const REPLACE_SKUS: Field = Field::checkbox("make_skus", "Make SKUs where they are missing, invalid or shared");
+pub const OTHER_COLUMNS: Field = Field::checkbox("other_columns", "Keep other columns as attributes");
+pub const NO_COST: Field = Field::checkbox("no_cost", "Book stock that has no cost at no value");
 pub const COUNTRY: Field = Field::country("country", "Country").optional().hint("For addresses that name none.");
 pub const REASON: Field = Field::text("reason", "Reason").optional().max_length(200);
 pub const CHANNEL: Field = Field::text("channel", "Channel").optional().hint("For rows that name none, such as web.");
@@ -76,6 +80,7 @@ const MOVE_IN: &str = "stockmesh.desk.v1.MoveInService/BookMoveDocuments";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
     Migration(MoveTable),
+    Products,
     Prices,
     Minimums,
     Sales,
@@ -110,7 +115,20 @@ impl PartialEq for Kind {
 }
 
 /// Of two kinds that fit a table equally well, the earlier one is taken.
-pub static KINDS: [Kind; 11] = [
+pub static KINDS: [Kind; 12] = [
+    Kind {
+        code: products::KIND,
+        name: "Products with prices and stock",
+        reader: Reader::Products,
+        methods: &[products::IMPORT],
+        options: &[CURRENCY, DEFAULT_SITE, WEIGHT, REASON, TAX_INCLUDED, REPLACE_SKUS, OTHER_COLUMNS, NO_COST],
+        effect: "Adds and changes products with their variants and prices, and books opening stock. Empty cells change nothing.",
+        unit: "product",
+        list: None,
+        sample: "Style,Product name,Category,Colour,Size,SKU,Weight (g),Price,Cost,{site}\r\n\
+                 HOOD,Hoodie,Clothing > Hoodies,Navy,S,HOOD-NAV-S,450,45.00,18.00,6\r\n\
+                 HOOD,Hoodie,Clothing > Hoodies,Navy,M,HOOD-NAV-M,480,45.00,18.00,12\r\n",
+    },
     Kind {
         code: "items",
         name: "Items",
@@ -251,7 +269,7 @@ impl Kind {
         self.methods.iter().all(|method| client.may(method))
     }
 
-    /// Fields that columns can be mapped to; none for files of a fixed format.
+    /// Fields that columns can be mapped to; none for files of a fixed format, and for products, whose columns have roles.
     pub fn fields(&self) -> Vec<TableField> {
         match self.reader {
             Reader::Migration(table) => fields_of(table)
@@ -263,7 +281,7 @@ impl Kind {
             Reader::Minimums => MINIMUMS.to_vec(),
             Reader::Sales => history::FIELDS.to_vec(),
             Reader::Statements => BANK_TABLE.to_vec(),
-            Reader::Orders | Reader::Payouts | Reader::Invoice => Vec::new(),
+            Reader::Products | Reader::Orders | Reader::Payouts | Reader::Invoice => Vec::new(),
         }
     }
 }

@@ -16,6 +16,7 @@ mod kinds;
 mod outcome;
 mod pages;
 mod preview;
+mod products;
 mod recognise;
 mod sheets;
 #[cfg(test)]
@@ -25,7 +26,7 @@ mod texts;
 use std::sync::Arc;
 
 use axum::Router;
-use kit::config::Config;
+use kit::config::{Config, Section};
 use kit::jobs::Task;
 use kit::web::Icon;
 use kit::web::page::Destination;
@@ -38,6 +39,8 @@ pub struct Imports;
 const ADDRESS: &str = "/imports";
 /// Anyone who may call this method may see the pages.
 const SHOW: &str = "stockmesh.office.v1.ImportService/ListImports";
+/// Size of a request: that of an upload.
+const MAX_REQUEST_BYTES: usize = 32 << 20;
 
 impl Capability for Imports {
     fn name(&self) -> &'static str {
@@ -52,17 +55,23 @@ impl Capability for Imports {
         true
     }
 
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("imports", |_: &products::Settings| Ok(())))
+    }
+
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(drafts::Drafts::default());
         Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
-        routes.add_service(ImportServiceServer::new(history::Handlers(desk.into())));
+        let service = ImportServiceServer::new(history::Handlers(desk.into()));
+        routes.add_service(service.max_decoding_message_size(MAX_REQUEST_BYTES));
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
-        vec![drafts::task(desk)]
+        let steps = products::run::STEPS.map(|step| products::run::task(desk, step));
+        steps.into_iter().chain([drafts::task(desk)]).collect()
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

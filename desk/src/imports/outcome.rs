@@ -1,6 +1,7 @@
 //! The result of a preview or a booking, in the same shape for every kind of file.
 
-use stockmesh_tables::{Fault, Matched, csv_field};
+use stockmesh_office_proto::v1::ProductImportPreview;
+use stockmesh_tables::{Fault, Matched, Table, csv_field};
 
 use super::columns::{Column, Mapping, is_about_unmapped};
 
@@ -45,6 +46,10 @@ pub struct Outcome {
     pub problem: String,
     /// The booked change waits for a second person.
     pub awaits_approval: bool,
+    /// Figures of a file of products.
+    pub products: Option<ProductImportPreview>,
+    /// The import of products that carries on; empty: none.
+    pub import_id: String,
 }
 
 impl Outcome {
@@ -104,6 +109,11 @@ impl Outcome {
         for note in matched.table.notes().iter().cloned().chain(matched.warnings.iter().map(Fault::to_string)) {
             self.note(note);
         }
+        self.add_faults(&matched.table, faults);
+    }
+
+    /// Takes a table's bad rows. `faults` are in the order of the file.
+    pub fn add_faults(&mut self, table: &Table, faults: &[Fault]) {
         for of_line in faults.chunk_by(|one, next| one.line == next.line) {
             self.add_line(
                 State::Skipped,
@@ -112,7 +122,7 @@ impl Outcome {
             );
         }
         if !faults.is_empty() {
-            self.skipped_file = matched.table.bad_rows(faults);
+            self.skipped_file = table.bad_rows(faults);
         }
     }
 }

@@ -23,10 +23,10 @@ use stockmesh_types::{Reason, Reject};
 
 use super::drafts::{Draft, Drafts, Plan, Stage};
 use super::kinds::{CURRENCY, DATES, KINDS, Kind, TAX_INCLUDED};
-use super::{ADDRESS, SHOW, history, job, preview, texts as say};
+use super::{ADDRESS, SHOW, history, job, preview, products, texts as say};
 use crate::{prices, sales};
 
-const SAMPLE: &str = "/imports/sample";
+pub const SAMPLE: &str = "/imports/sample";
 const REMOVAL: &str = "/imports/remove";
 const REMOVE: &str = "stockmesh.office.v1.SalesService/RemoveSalesImport";
 /// Imports that the page lists; the method has all.
@@ -41,6 +41,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(ADDRESS, get(show).post(upload))
         .route(preview::ADDRESS, get(preview::show).post(preview::submit))
         .route(preview::SKIPPED, get(preview::skipped))
+        .route(products::pages::ADDRESS, get(products::pages::show).post(products::pages::upload))
         .route(SAMPLE, get(sample))
         .route(REMOVAL, get(confirm_removal).post(remove))
         .with_state(Arc::clone(desk))
@@ -59,9 +60,12 @@ fn status(import: &FileImport) -> Cell {
 }
 
 #[rustfmt::skip]
-fn table(may_remove: bool) -> Table<'static, FileImport> {
+fn table(may_remove: bool, may_follow: bool) -> Table<'static, FileImport> {
     let table = Table::<FileImport>::new()
-        .column(Column::new(say::FILE, "file").sort("file"), |one| Cell::text(&one.name))
+        .column(Column::new(say::FILE, "file").sort("file"), move |one| {
+            let name = Cell::text(&one.name);
+            if may_follow && one.kind == products::KIND { name.link(products::pages::address_of(&one.import_id)) } else { name }
+        })
         .column(Column::new(say::KIND, "type").sort("type"), |one| Cell::text(Kind::of(&one.kind).map_or("", |kind| kind.name)))
         .column(Column::new(say::WHEN, "time").sort("time"), |one| Cell::time(one.time_ms))
         .column(Column::new(say::BY, "by").sort("by"), |one| Cell::text(one.importer.trim_start_matches("user/")))
@@ -76,7 +80,7 @@ fn table(may_remove: bool) -> Table<'static, FileImport> {
     }))
 }
 
-async fn latest(visitor: &Visitor) -> Result<Vec<FileImport>, Reject> {
+pub async fn latest(visitor: &Visitor) -> Result<Vec<FileImport>, Reject> {
     visitor.desk.readers.read(|connection| Ok(history::list(connection, None, LATEST)?)).await
 }
 
@@ -124,7 +128,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
     let locale = &visitor.locale;
     let line = imports.first().map(|last| say::last_import(&last.name, &locale.day(&locale.date(last.time_ms))));
     let may_remove = visitor.client().may(REMOVE) && imports.iter().any(is_removable);
-    let list = LIST.open(visitor, table(may_remove))?.sorted_by("-time")?;
+    let list = LIST.open(visitor, table(may_remove, visitor.client().may(products::SHOW)))?.sorted_by("-time")?;
     let imports = list.matching(imports);
     if list.is_export() {
         return list.export_rows("imports", &imports).await;
@@ -140,7 +144,7 @@ async fn show(visitor: Visitor) -> Reply {
     render(&visitor, &editor).await
 }
 
-async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
+pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
     if upload.file.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NO_FILE).field(FILE.name));
     }

@@ -16,7 +16,7 @@ use super::columns::{Column as FileColumn, Mapping};
 use super::drafts::{Draft, Drafts, Plan, Stage};
 use super::kinds::{CURRENCY, KINDS, Kind, Reader};
 use super::outcome::{Row, State};
-use super::{SHOW, job, texts as say};
+use super::{SHOW, job, products, texts as say};
 
 pub const ADDRESS: &str = "/imports/file";
 pub const SKIPPED: &str = "/imports/skipped";
@@ -60,8 +60,11 @@ fn chosen<'a>(column: &'a FileColumn, form: Option<&'a Form>) -> &'a str {
     form.and_then(|form| form.all(&select_name(column)).last()).unwrap_or(&column.field)
 }
 
-fn columns_card(kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Markup {
-    let fields = kind.fields();
+fn columns_card(visitor: &Visitor, kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Markup {
+    let fields: Vec<(String, String)> = match kind.reader {
+        Reader::Products => products::roles(&visitor.client()),
+        _ => kind.fields().iter().map(|field| (field.name().to_owned(), say::field(field.name()))).collect(),
+    };
     let table = html! {
         div.scroll { table.fold.two.mapping {
             thead { tr { @for label in [say::COLUMN, say::EXAMPLES, say::IMPORT_AS, say::STATUS] { th scope="col" { (label) } } } }
@@ -72,7 +75,7 @@ fn columns_card(kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Mar
                     td.quiet.full { (column.examples) }
                     td { select name=(select_name(column)) aria-label=(say::import_as(&column.heading)) {
                         option value="" { (say::DONT_IMPORT) }
-                        @for field in &fields { option value=(field.name()) selected[field.name() == current] { (say::field(field.name())) } }
+                        @for (name, label) in &fields { option value=(name) selected[name.as_str() == current] { (label) } }
                     } }
                     td { @if current.is_empty() { (badge(Tone::Neutral, say::IGNORED)) } @else { (badge(Tone::Fine, say::MATCHED)) } }
                 }
@@ -82,7 +85,7 @@ fn columns_card(kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Mar
     card(say::COLUMNS, table)
 }
 
-fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item = &'a str>) -> Markup {
+pub fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item = &'a str>) -> Markup {
     let lines: Vec<String> = lines.map(|line| worded(visitor, line)).collect();
     html! { @if !lines.is_empty() { (card(title, html! { ul.rows { @for line in &lines { li { (line) } } } })) } }
 }
@@ -90,6 +93,7 @@ fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item = &'a
 fn rows_card(visitor: &Visitor, draft: &Draft) -> Markup {
     let (outcome, is_booked) = (&draft.outcome, draft.stage == Stage::Booked);
     let label = |state: State| match state {
+        State::New if outcome.products.is_some() => (Tone::Fine, say::TO_IMPORT),
         State::New => (Tone::Fine, if is_booked { say::IMPORTED } else { say::NEW }),
         State::There => (Tone::Neutral, say::THERE),
         State::Skipped => (Tone::Stop, say::SKIPPED),
@@ -124,7 +128,9 @@ fn head(draft: &Draft) -> Head {
 }
 
 fn count(visitor: &Visitor, draft: &Draft, state: State) -> String {
-    say::count(&visitor.locale, draft.outcome.count(state), draft.plan.kind.map_or("row", |kind| kind.unit))
+    // A product has many rows, and each is skipped by itself.
+    let kind = draft.plan.kind.filter(|kind| state != State::Skipped || kind.reader != Reader::Products);
+    say::count(&visitor.locale, draft.outcome.count(state), kind.map_or("row", |kind| kind.unit))
 }
 
 fn busy_page(visitor: &Visitor, draft: &Draft) -> Reply {
@@ -142,7 +148,8 @@ fn result_page(visitor: &Visitor, draft: &Draft) -> Reply {
         a.button href=(super::ADDRESS) { (say::ANOTHER) }
     };
     let summary = if draft.outcome.awaits_approval {
-        notice(Tone::Care, say::AWAITS_APPROVAL)
+        let is_prices = draft.plan.kind.is_some_and(|kind| kind.reader == Reader::Prices);
+        notice(Tone::Care, if is_prices { say::AWAITS_APPROVAL } else { say::ITEMS_AWAIT_APPROVAL })
     } else {
         let tone = if draft.outcome.count(State::Skipped) > 0 { Tone::Care } else { Tone::Fine };
         notice(tone, say::imported(&count(visitor, draft, State::New)))
@@ -167,7 +174,8 @@ fn preview_page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: Option<
         button.unseen name="do" value="preview" tabindex="-1" { (say::UPDATE) }
         (list_card(visitor, say::PROBLEMS, problem.lines().take(MAX_PROBLEMS)))
         (card_with(say::OPTIONS, steps(&say::STEPS, 1), options))
-        @if let Some(kind) = kind.filter(|_| !outcome.columns.is_empty()) { (columns_card(kind, &outcome.columns, form)) }
+        @if let Some(kind) = kind.filter(|_| !outcome.columns.is_empty()) { (columns_card(visitor, kind, &outcome.columns, form)) }
+        @if let Some(preview) = &outcome.products { (products::pages::summary(visitor, preview)) }
         @if outcome.problem.is_empty() { (rows_card(visitor, draft)) }
         div.savebar {
             p { @if outcome.problem.is_empty() {
@@ -187,6 +195,9 @@ pub async fn show(visitor: Visitor) -> Reply {
     let Some(draft) = find(&visitor) else { return gone(&visitor) };
     match draft.stage {
         Stage::Checking | Stage::Booking => busy_page(&visitor, &draft),
+        Stage::Booked if !draft.outcome.import_id.is_empty() => {
+            Ok(redirect(&products::pages::address_of(&draft.outcome.import_id)))
+        }
         Stage::Booked => result_page(&visitor, &draft),
         Stage::Previewed => {
             let kind = draft.plan.kind.map_or("", |kind| kind.code);
@@ -202,6 +213,15 @@ pub async fn show(visitor: Visitor) -> Reply {
 /// The mapping of a form. An unchanged one stays the reader's own, unless the reader failed with it.
 fn mapping_of(kind: &Kind, draft: &Draft, form: &Form) -> Result<Option<Mapping>, Reject> {
     let columns = &draft.outcome.columns;
+    if kind.reader == Reader::Products {
+        // Only corrections are kept, each as a role and a position: the reader guesses the other columns again. A later one wins.
+        let mut mapping = draft.plan.mapping.clone();
+        for column in columns.iter().filter(|column| chosen(column, Some(form)) != column.field) {
+            let role = Some(chosen(column, Some(form))).filter(|role| !role.is_empty()).unwrap_or("ignored");
+            mapping.get_or_insert_default().push((role.to_owned(), column.at.to_string()));
+        }
+        return Ok(mapping);
+    }
     let is_unchanged = columns.iter().all(|column| chosen(column, Some(form)) == column.field);
     if columns.is_empty() || (is_unchanged && draft.outcome.mapping.is_some()) {
         return Ok(draft.plan.mapping.clone());

@@ -55,17 +55,42 @@ fn has_site_column(file: &[u8], sites: &[String]) -> bool {
     sites.iter().any(|site| headings.iter().any(|heading| UNITS.is_qualified_by(heading, site)))
 }
 
+/// Whether a table names products, and has a column for an option or one for each size.
+fn has_variants(opened: &Opened) -> bool {
+    const NAME: &str = "title|name|product name|item name|product|style name|description";
+    const OPTION: &str = "option1 value|size|colour|color|farbe|größe|taille|couleur";
+    has_all(opened, &[NAME, OPTION]) || has_all(opened, &[NAME, "s", "m", "l"])
+}
+
 /// The reader of a table, or the name of a table that can't be imported here.
 fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Reader, &'static str>> {
     // Shopify's products also have prices and stock. Only its inventory has locations, or the country of origin as `COO`.
     if has_all(opened, &["handle|url handle", "title"]) {
         let is_inventory = has_all(opened, &["sku", "location"]) || has_all(opened, &["sku", "coo"]);
-        return Some(Ok(Reader::Migration(if is_inventory { MoveTable::Stock } else { MoveTable::Items })));
+        let products = if has_variants(opened) { Reader::Products } else { Reader::Migration(MoveTable::Items) };
+        return Some(Ok(if is_inventory { Reader::Migration(MoveTable::Stock) } else { products }));
     }
-    if has(opened, ITEM) && has_site_column(file, sites) {
-        return Some(Ok(Reader::Migration(MoveTable::Stock)));
+    let found = if has(opened, ITEM) && has_site_column(file, sites) {
+        Some(Ok(Reader::Migration(MoveTable::Stock)))
+    } else {
+        best_fit(opened)
+    };
+    match found {
+        // Sales and orders have sizes and colours too.
+        None | Some(Ok(Reader::Prices | Reader::Migration(MoveTable::Items | MoveTable::Stock)))
+            if has_variants(opened) =>
+        {
+            Some(Ok(Reader::Products))
+        }
+        _ => found,
     }
-    let ours = KINDS.iter().map(|kind| (score(opened, &kind.fields()), Ok(kind.reader)));
+}
+
+fn best_fit(opened: &Opened) -> Option<Result<Reader, &'static str>> {
+    let ours = KINDS
+        .iter()
+        .filter(|kind| kind.reader != Reader::Products)
+        .map(|kind| (score(opened, &kind.fields()), Ok(kind.reader)));
     let others = elsewhere().map(|(name, fields)| (score(opened, fields), Err(name)));
     // One known heading proves nothing. Of equal scores, prices win, since price lists often name their items; then the first.
     ours.chain(others)

@@ -14,7 +14,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_sheets::prices::Defaults;
 use stockmesh_sheets::{Options, Sheet};
 use stockmesh_tables::{Fault, Opened, Schema};
-use stockmesh_types::{ItemId, MAX_QUANTITY, Reject, RequestId};
+use stockmesh_types::{Currency, ItemId, MAX_QUANTITY, Reject, RequestId};
 
 use super::columns;
 use super::job::Job;
@@ -132,14 +132,20 @@ fn drop_incomplete_orders(job: &Job<'_>, rehearsed: &mut Rehearsed) {
     }
 }
 
-/// Items, customers, opening stock and purchase orders, each as a migration of one table.
-pub async fn migration(job: &Job<'_>, table: MoveTable, outcome: &mut Outcome) -> Result<(), Failure> {
-    let desk = &job.visitor.desk;
-    let mut settings = Settings::new(crate::sales::today(desk), job.currency()?);
+/// The settings of the move that books a kind of table.
+pub fn move_settings(desk: &Desk, table: MoveTable, currency: Currency) -> Settings {
+    let mut settings = Settings::new(crate::sales::today(desk), currency);
     // A move for each kind: a booking resumes the move's unfinished documents, with this person's roles.
     settings.name = format!("import-{}", table.word());
     // None of these tables makes a document of a legal entity, so the choice among several is not needed.
     settings.entity = "any".to_owned();
+    settings
+}
+
+/// Items, customers, opening stock and purchase orders, each as a migration of one table.
+pub async fn migration(job: &Job<'_>, table: MoveTable, outcome: &mut Outcome) -> Result<(), Failure> {
+    let desk = &job.visitor.desk;
+    let mut settings = move_settings(desk, table, job.currency()?);
     settings.dates = job.dates();
     settings.country = job.get(&COUNTRY).to_owned();
     settings.weight_grams = job.get(&WEIGHT).parse().unwrap_or(0);
@@ -172,6 +178,10 @@ pub async fn migration(job: &Job<'_>, table: MoveTable, outcome: &mut Outcome) -
         for document in rehearsed.steps.iter().flat_map(|step| &step.documents) {
             let (state, why) = match outcomes.get(document.document_id.as_str()) {
                 Some(one) if one.state() == MoveState::Done => continue,
+                Some(one) if one.state() == MoveState::Waiting => {
+                    outcome.awaits_approval = true;
+                    continue;
+                }
                 Some(one) if one.state() == MoveState::Refused => (State::Skipped, one.message.clone()),
                 Some(one) => (State::New, say::unfinished(&one.message)),
                 None => (State::Skipped, say::BROKE_OFF.to_owned()),

@@ -39,6 +39,16 @@ fn the_inventory_of_shopify_is_stock_and_its_products_are_items() {
 }
 
 #[test]
+fn a_file_with_variants_is_one_of_products() {
+    assert_eq!(
+        recognised("Handle,Title,Option1 Name,Option1 Value,Variant SKU\nmug,Mug,Size,S,MUG-S\n"),
+        Ok("products")
+    );
+    assert_eq!(recognised("Name,Price,S,M,L\nShirt,29.90,1,2,3\n"), Ok("products"));
+    assert_eq!(recognised("Handle,Title,Option1 Value,SKU,Location,On hand\nmug,Mug,S,MUG-S,Shop,1\n"), Ok("stock"));
+}
+
+#[test]
 fn tables_of_other_importers_are_named_and_not_taken_for_ours() {
     assert!(recognised("currency,rate\nUSD,1.08\n").unwrap_err().contains("exchange rates"));
     assert!(recognised("Card number,Remaining\nGC-1,25.00\n").unwrap_err().contains("gift cards"));

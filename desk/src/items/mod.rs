@@ -17,6 +17,7 @@ mod pictures;
 mod plan;
 mod products;
 mod publish;
+mod range;
 mod submit;
 mod tables;
 #[cfg(test)]
@@ -69,6 +70,8 @@ const MAX_REQUEST_BYTES: usize = 8 * MAX_MESSAGE_BYTES;
 pub struct Settings {
     /// Publishing, and changes of published items, wait for a second person who owns the fields.
     pub governed: bool,
+    /// Publishing ranges new items at all active sites. `None`: only under a launcher.
+    pub range_everywhere: Option<bool>,
 }
 
 /// The owners of fields for whom a caller acts.
@@ -85,7 +88,7 @@ impl Capability for Items {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, range::MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {
@@ -111,7 +114,7 @@ impl Capability for Items {
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
-        vec![publish::task(desk)]
+        vec![publish::task(desk), range::task(desk)]
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<Source<'a>> {

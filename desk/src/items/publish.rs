@@ -23,7 +23,7 @@ use stockmesh_types::{Reason, Reject, RejectKind};
 use tokio::sync::Mutex;
 
 use super::plan::{Plan, plan};
-use super::{changes, history, merge, products};
+use super::{changes, history, merge, products, range};
 use crate::catalog;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -116,6 +116,12 @@ pub(super) struct Batch {
 impl Batch {
     fn unsent(&self) -> Vec<Item> {
         self.entries.iter().flat_map(|entry| entry.unsent.iter().cloned()).collect()
+    }
+
+    /// The items that the coordinator has just created.
+    fn published(&self) -> Vec<String> {
+        let accepted = self.entries.iter().filter(|entry| entry.refusal.is_none()).flat_map(|entry| &entry.accepted);
+        accepted.filter(|item| item.version == 1).map(|item| item.item.clone()).collect()
     }
 }
 
@@ -328,7 +334,12 @@ async fn step(desk: &Desk) -> Result<bool, Reject> {
     let has_items = batch.entries.iter().any(|entry| !entry.unsent.is_empty());
     let _paused = if has_items { Some(catalog::pause(desk).await) } else { None };
     send(desk, &mut batch).await?;
-    desk.writer.run(move |connection| Ok(commit(connection, batch, now_ms())?)).await?;
+    let unranged = if range::is_on(desk) { batch.published() } else { Vec::new() };
+    let write = desk.writer.run(move |connection| {
+        unranged.iter().try_for_each(|item| range::queue(connection, item))?;
+        Ok(commit(connection, batch, now_ms())?)
+    });
+    write.await?;
     Ok(true)
 }
 

@@ -255,6 +255,9 @@ impl Review {
     /// Lets a change go ahead, once all its rows are staged.
     pub fn finish(&self, connection: &Connection, number: i64) -> Result<ProductChange, Stop> {
         let (mut change, by) = (self.summary(), self.credentials.caller.principal());
+        if self.is_governed {
+            change.authors = history::with_key_holders(connection, &self.authors)?;
+        }
         let summary = match change.products - change.refused {
             1 => format!("Change of {}", self.first_name),
             products => format!("Change of {products} products"),

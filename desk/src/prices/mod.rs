@@ -55,7 +55,7 @@ pub(crate) use pages::{currency, describe};
 pub use quote::public_key;
 pub(crate) use quote::quote as quote_prices;
 pub use settings::Settings;
-pub(crate) use tables::markets;
+pub(crate) use tables::{find as find_change, list_of, markets};
 pub(crate) use texts::limit;
 
 pub(crate) struct Prices;

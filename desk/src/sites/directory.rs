@@ -62,7 +62,8 @@ async fn poll(desk: &Desk) -> Result<Pace, Cause> {
     Ok(Pace::Idle)
 }
 
-async fn nodes(desk: &Desk) -> Result<Vec<Node>, Reject> {
+/// All nodes, as the coordinator has them now.
+pub async fn nodes(desk: &Desk) -> Result<Vec<Node>, Reject> {
     let (mut nodes, mut page_token) = (Vec::new(), String::new());
     loop {
         let request = &ListNodesRequest { page_size: 1_000, page_token };
