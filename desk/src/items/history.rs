@@ -88,10 +88,10 @@ pub(super) fn draft_writers(
     Ok(writers)
 }
 
-/// The authors of a change, and the people who may hold the key of a system among them, because they created or changed its account.
+/// The authors of a change, and the people who may hold the key of a system among them, because they created its account or rotated its key.
 pub(super) fn with_key_holders(connection: &Connection, authors: &BTreeSet<String>) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT by FROM action INDEXED BY action_by_subject \
-               WHERE subject = ?1 AND action IN ('account.created', 'account.changed')";
+               WHERE subject = ?1 AND action IN ('account.created', 'key.rotated')";
     let mut all = authors.clone();
     for system in authors.iter().filter_map(|author| author.strip_prefix("system/")) {
         let holders: Vec<String> = connection.all(sql, params![system])?;

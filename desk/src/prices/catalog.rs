@@ -44,6 +44,12 @@ pub async fn unknown(
     items: BTreeSet<&str>,
 ) -> Result<BTreeSet<String>, Reject> {
     let mut left: BTreeSet<String> = items.into_iter().map(str::to_owned).collect();
+    if left.len() > ONE_BY_ONE {
+        // Otherwise each part of a long import would read the whole catalog.
+        let asked = left.clone();
+        let known = desk.readers.read(move |connection| Ok(crate::catalog::names(connection, asked)?)).await?;
+        left.retain(|item| !known.contains_key(item));
+    }
     if left.len() <= ONE_BY_ONE {
         let all: Vec<String> = std::mem::take(&mut left).into_iter().collect();
         for some in all.chunks(TOGETHER) {

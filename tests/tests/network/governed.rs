@@ -50,7 +50,7 @@ fn weighing(weight_grams: i64) -> UpdateItemsRequest {
 }
 
 /// Restarts a replica with more settings, while the other two have a leader.
-async fn restart_with(world: &mut World, replica: u64, settings: &str) {
+pub async fn restart_with(world: &mut World, replica: u64, settings: &str) {
     let name = replica_name(replica);
     let file = world.network.dir().join("config").join(format!("{name}.toml"));
     world.network.stop(&name).await.unwrap();

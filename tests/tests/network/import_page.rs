@@ -9,7 +9,7 @@ const STOCK: &str = "Site,SKU,On hand,Unit cost\ndc-1,MUG-1,40,2.00\ndc-1,NOPE-1
 const STATEMENT: &str = "Date,Amount,Balance,Description\n2020-03-14,-25.00,975.00,Account fee\n";
 
 /// Uploads a file, and returns the address of its page.
-async fn upload(world: &World, cookie: &str, file: &str) -> String {
+pub async fn upload(world: &World, cookie: &str, file: &str) -> String {
     let body =
         format!("--x\r\ncontent-disposition: form-data; name=\"file\"; filename=\"a.csv\"\r\n\r\n{file}\r\n--x--\r\n");
     let answer =
@@ -17,7 +17,7 @@ async fn upload(world: &World, cookie: &str, file: &str) -> String {
     answer.lines().find_map(|line| line.strip_prefix("location: ")).expect(&answer).to_owned()
 }
 
-async fn wait_for(world: &World, cookie: &str, address: &str, text: &str) -> String {
+pub async fn wait_for(world: &World, cookie: &str, address: &str, text: &str) -> String {
     eventually(text, || async {
         let page = ask(world, &format!("GET {address}"), cookie, "").await;
         if page.contains(text) { Ok(page) } else { Err(page) }
@@ -25,7 +25,7 @@ async fn wait_for(world: &World, cookie: &str, address: &str, text: &str) -> Str
     .await
 }
 
-async fn post(world: &World, cookie: &str, address: &str, form: &str) {
+pub async fn post(world: &World, cookie: &str, address: &str, form: &str) {
     let answer = ask(world, &format!("POST {address}"), &format!("{cookie}{FORM}"), form).await;
     assert!(answer.starts_with("HTTP/1.1 303"), "{answer}");
 }
