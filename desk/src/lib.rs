@@ -26,6 +26,7 @@ mod gift_cards;
 mod held_goods;
 mod imports;
 mod invoices;
+mod item_pages;
 pub mod items;
 mod launcher;
 mod mail;
@@ -111,6 +112,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &overview::Overview,
     &data_migration::DataMigration,
     &imports::Imports,
+    &item_pages::ItemPages,
 ];
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use stockmesh_proto::coordinator::v1::{GetPurchaseOrderRequest, GetTransferReque
 use stockmesh_types::Reject;
 use tokio::time::{Instant, timeout_at};
 
-use crate::{catalog, counts};
+use crate::{catalog, counts, items};
 
 /// Maximum purchase orders and transfers that are looked up. Others are named by their number alone.
 const MAX_DELIVERIES: usize = 60;
@@ -202,6 +202,10 @@ impl Names {
     /// The document, order and items of an exception at `node`.
     pub fn references(&self, locale: &Locale, node: &str, topic: &Topic) -> Vec<Reference> {
         let mut all = Vec::from_iter(self.document(locale, node, &topic.document));
+        if let Some(code) = topic.document.strip_prefix("barcode/") {
+            let href = address("/items/barcode", &[("code", code)]);
+            all.push(Reference::new(format!("Items with the barcode {code}"), href, items::SHOW));
+        }
         if let Some(order_id) = topic.customer_order() {
             all.push(Reference::new(format!("Order {order_id}"), format!("/orders/{}", encoded(order_id)), ORDERS));
         }

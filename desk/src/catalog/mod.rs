@@ -65,7 +65,7 @@ impl Capability for Catalog {
     fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
         // Asks no other service: the search at the top must stay quick while the coordinator is down.
         let hits = Box::pin(hits(&visitor.desk, text));
-        visitor.client().may(FIND).then(|| Search { group: GROUP, all: address("/stock", &[("q", text)]), hits })
+        visitor.client().may(FIND).then(|| Search { group: GROUP, all: address("/items", &[("q", text)]), hits })
     }
 }
 
@@ -98,7 +98,7 @@ async fn hits(desk: &Desk, text: &str) -> Result<Vec<Hit>, Reject> {
     let hit = |FoundItem { item, description, .. }| {
         let (title, note) =
             if description.is_empty() { (item.clone(), description) } else { (description, item.clone()) };
-        Hit { title, note, href: address("/stock/item", &[("item", item.as_str())]), key: item }
+        Hit { title, note, href: address("/items/item", &[("item", item.as_str())]), key: item }
     };
     Ok(find(desk, text, MAX_HITS + 1).await?.into_iter().map(hit).collect())
 }

@@ -14,6 +14,7 @@
 mod approval;
 mod catalog;
 mod change;
+mod current;
 pub mod file;
 mod grpc;
 mod holds;
@@ -49,6 +50,7 @@ use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
 pub(crate) use change::change as change_list;
+pub(crate) use current::CurrentPrices;
 pub(crate) use grpc::waiting;
 pub use markdown::count_markdown;
 pub(crate) use pages::{currency, describe};

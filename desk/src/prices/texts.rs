@@ -4,6 +4,7 @@ use kit::texts;
 use kit::web::texts::count;
 use stockmesh_proto::desk::v1::Price;
 
+pub const OPEN_ITEM: &str = "Open the item";
 pub const TITLE: &str = "Prices";
 pub const ALL: &str = "All";
 pub const OFFERS: &str = "Offers";

@@ -22,7 +22,7 @@ use crate::decisions::held_goods;
 use crate::decisions::kinds::REQUEST_COUNT;
 use crate::sales::{report, today};
 use crate::stock::{self, LIST_LEVELS, SET_MINIMUMS};
-use crate::{catalog, prices};
+use crate::{catalog, items, prices};
 
 pub const ADDRESS: &str = "/stock/item";
 /// Incoming lines and movements on this page. Their lists have the rest.
@@ -233,6 +233,7 @@ fn related(visitor: &Visitor, item: &str, site: &str) -> Markup {
     let may = |method: &str| if site.is_empty() { client.may(method) } else { client.may_at(method, site) };
     let at = |path: &str, name: &str| address(path, &[(name, item), ("site", site)]);
     let links = [
+        client.may(items::SHOW).then(|| (address("/items/item", &[("item", item)]), say::OPEN_ITEM)),
         client.may(prices::SHOW).then(|| (address("/prices/item", &[("item", item)]), say::PRICES)),
         may(report::LIST).then(|| (at("/sales", "item"), say::SALES)),
         may(held_goods::LIST).then(|| (at("/held-goods", "item"), say::HELD_GOODS)),

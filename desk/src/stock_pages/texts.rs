@@ -70,6 +70,7 @@ pub const NO_DATE: &str = "No date";
 pub const NO_LINES: &str = "Add at least one item.";
 pub const NUMBER: &str = "Number";
 pub const ON_HAND: &str = "On hand";
+pub const OPEN_ITEM: &str = "Open the item";
 pub const ORDERED: &str = "Ordered";
 pub const OTHER_STATES: &str = "Held and special stock";
 pub const OUT_OF_STOCK: &str = "Out of stock";

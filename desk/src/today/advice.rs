@@ -88,7 +88,7 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::GiftCardUnknown => ("Check the card where it was issued", "Then mark it as resolved."),
         Code::BarcodeShared => (
             "Keep the barcode on one item only",
-            "Tell a merchandiser which item keeps it. The case closes with their correction.",
+            "Open the items with the barcode, and choose the one that keeps it. The case then closes.",
         ),
         Code::InvoiceMismatch
         | Code::DuplicateInvoice

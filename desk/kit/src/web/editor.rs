@@ -124,6 +124,14 @@ impl Entries {
         Cell::markup(self.input(field, Some(texts::of(field.label, &self.key)), described_by))
     }
 
+    /// The refusal of one of a line's inputs, once they are rendered. For lines outside [`Editor::lines_table`], which shows it by itself.
+    #[must_use]
+    pub fn line_error(&self) -> Markup {
+        let is_marked = self.shared.marked.get().is_some_and(|id| id.starts_with(&self.id("")));
+        let reject = self.shared.reject.get().filter(|_| is_marked);
+        html! { @if let Some(reject) = reject { p.body { (self.error_text(&self.id("error"), reject)) } } }
+    }
+
     fn input(&self, field: &Field<'_>, aria_label: Option<String>, described_by: Option<String>) -> Markup {
         let (id, name) = (&self.id(field.name), &self.name(field.name));
         let (value, is_invalid) = (self.raw(field.name), self.error(field).is_some());

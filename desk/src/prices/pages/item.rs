@@ -74,10 +74,14 @@ pub async fn show(visitor: Visitor) -> Reply {
             }
         }
     };
+    let has_page = !name.is_empty() && visitor.client().may(crate::items::SHOW);
     let head = Head::new(item)
         .badges(html! { @if in_force.is_empty() { (badge(Tone::Care, say::NO_PRICE)) } })
         .line(&name)
-        .actions(html! { @if may_change { a.button href=(address(form::ADDRESS, &[("item", item)])) { (say::CHANGE_ONE) } } });
+        .actions(html! {
+            @if has_page { a.button href=(address("/items/item", &[("item", item)])) { (say::OPEN_ITEM) } }
+            @if may_change { a.button href=(address(form::ADDRESS, &[("item", item)])) { (say::CHANGE_ONE) } }
+        });
     Ok(visitor.page(head, main))
 }
 
