@@ -478,7 +478,7 @@ def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Import 1 price")
     checks.that("1 price imported" in browser.text("main"), "the export is read back, and only its edited price changes")
     browser.type("header [type=search]", f"{first.lower()}\n")
-    checks.that(browser.here().endswith(f"/stock/item?item={first}"), "the search opens the only item that fits")
+    checks.that(browser.here().endswith(f"/items/item?item={first}"), "the search opens the only item that fits")
     browser.go(f"{shop.door['address']}prices?q=blu+350")
     checks.that(first in browser.text("tbody") and last not in browser.text("tbody"), "parts of a name filter the prices")
     browser.go(f"{shop.door['address']}prices/item?item={first}")

@@ -21,6 +21,7 @@ from pathlib import Path
 import office_days as days
 from driver import Browser, Checks, ended, listening
 from handheld import Shop
+from office_items import items
 from office_questions import DAYS_BEFORE, questions
 from office_roles import pages, roles
 from office_staff import Office
@@ -29,7 +30,7 @@ SCENARIOS = {
     scenario.__name__: scenario
     for scenario in (
         days.owner, days.service, days.manager, days.planner, days.buyer, days.merchandiser, days.receivables, days.payables,
-        days.operator, days.auditor, questions, roles, pages,
+        days.operator, days.auditor, questions, items, roles, pages,
     )
 }
 NEEDS = {"payables": ("buyer",), "questions": DAYS_BEFORE}

@@ -137,6 +137,7 @@ def manager(office: Office) -> None:
     office.press("Approve count")
     office.sees("the site books it", "Approved", ".head")
     office.search("towel")
+    office.press("Stock and movements")
     office.sees("the store has the counted units", "Leeds 28 ", "tbody tr")
 
     office.go_to("/held-goods")
@@ -168,6 +169,7 @@ def planner(office: Office) -> None:
     office.sees("the old sales are imported", "122 rows imported")
 
     office.search("plate-26")
+    office.press("Stock and movements")
     office.press("Edit minimums")
     office.fill({"minimum-dc-1": "500"})
     office.press("Save minimums")
@@ -191,6 +193,7 @@ def planner(office: Office) -> None:
     office.shop.run("node", "transfer", "receive", "TR-MUGS", "--from", "dc-1", "--line", "1:MUG-BLUE=24")
     office.sees("it has arrived", "TR-MUGS Received", ".head")
     office.search("mug-blue")
+    office.press("Stock and movements")
     office.sees("the store has 24 mugs more", "Leeds 48 ", "tbody tr")
 
 
@@ -211,6 +214,7 @@ def buyer(office: Office) -> None:
     office.go_to("/held-goods")
     office.wait("the site sends them back", lambda: GREY not in office.text("tbody tr"))
     office.search(GREY)
+    office.press("Stock and movements")
     office.sees("the warehouse has the good units only", "Daventry 22 ", "tbody tr")
     office.search("PO-1001")
     office.sees("the purchase order counts all that arrived", "Received 12 of 40")

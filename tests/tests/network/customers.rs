@@ -122,7 +122,7 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     let body: serde_json::Value = serde_json::from_str(json.split("\r\n\r\n").nth(1).unwrap()).expect(&json);
     assert_eq!((&body["order_id"], &body["state"]), (&"CALL-1".into(), &"left".into()));
 
-    for (text, page) in [("call-1", "/orders/CALL-1"), ("mug+test", "/stock/item?item=MUG-1")] {
+    for (text, page) in [("call-1", "/orders/CALL-1"), ("mug+test", "/items/item?item=MUG-1")] {
         let answer = ask(&world, &format!("GET /search?q={text}"), &cookie, "").await;
         assert!(answer.contains(&format!("location: {page}\r\n")), "{text}: {answer}");
     }

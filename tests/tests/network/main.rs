@@ -25,6 +25,7 @@ mod images;
 mod import_page;
 mod imports;
 mod invoices;
+mod item_pages;
 mod kills;
 mod messages;
 mod money_pages;
