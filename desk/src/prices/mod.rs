@@ -15,6 +15,7 @@ mod approval;
 pub(crate) mod bundles;
 mod catalog;
 mod change;
+mod current;
 pub mod file;
 mod grpc;
 mod holds;
@@ -49,6 +50,7 @@ use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
 pub(crate) use change::change as change_list;
+pub(crate) use current::CurrentPrices;
 pub(crate) use grpc::waiting;
 pub(crate) use pages::{currency, describe};
 pub use quote::public_key;

@@ -27,6 +27,7 @@ mod import_page;
 mod imports;
 mod invoices;
 mod item_import;
+mod item_pages;
 mod kills;
 mod messages;
 mod money_pages;
