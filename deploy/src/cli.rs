@@ -1,4 +1,4 @@
-//! The command line: `stockmesh up` and `stockmesh status`.
+//! The command line: `stockmesh up`, `status` and the other verbs.
 
 use std::ffi::OsString;
 use std::net::IpAddr;
@@ -16,6 +16,8 @@ use stockmesh_service::server::shutdown_signal;
 use stockmesh_service::status::explain;
 use stockmesh_service::{Cluster, Dialer, program};
 
+use crate::backup::commands::{self, BackupArgs, RestoreArgs};
+use crate::backup::{nightly, upgrade};
 use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
@@ -38,8 +40,18 @@ struct Cli {
 enum Command {
     /// Start the business, print its web address, and keep it running until Ctrl-C
     Up(UpArgs),
-    /// Show whether the business runs; the exit code is 0 if every service does
-    Status,
+    /// Show whether the business runs; the exit code is 0 if every service does, and backups are in order
+    Status {
+        /// Also hold orders, stock and books against each other
+        #[arg(long)]
+        check: bool,
+    },
+    /// Write everything on this machine to one checked file, whether or not the business runs
+    Backup(BackupArgs),
+    /// Bring a business back from a backup; the exit code is 0 if orders, stock and books then agree
+    Restore(RestoreArgs),
+    /// Back up, and move the business to this program's release
+    Upgrade,
 }
 
 #[derive(Args)]
@@ -75,25 +87,37 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             let program = PathBuf::from("/proc/self/exe");
             runtime.block_on(up(UpOptions { folder, program, listen, name })).map(|()| ExitCode::SUCCESS)
         }
-        Command::Status => runtime.block_on(status(&folder)),
+        Command::Status { check } => {
+            let code = runtime.block_on(status(&folder))?;
+            Ok(if !check || runtime.block_on(commands::check(&folder))? { code } else { ExitCode::FAILURE })
+        }
+        Command::Backup(args) => runtime.block_on(commands::backup(&folder, args)).map(exit_code),
+        Command::Restore(args) => runtime.block_on(commands::restore(&folder, args)).map(exit_code),
+        Command::Upgrade => runtime.block_on(commands::upgrade(&folder)).map(exit_code),
     }
+}
+
+fn exit_code(is_well: bool) -> ExitCode {
+    if is_well { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 async fn up(options: UpOptions) -> anyhow::Result<()> {
     tell(format!("Starting Stockmesh in {} ...", options.folder.root().display()));
+    upgrade::before_up(&options.folder).await?;
     let launcher = Launcher::open(options).await?;
+    upgrade::record(launcher.folder())?;
     let ended = tokio::select! {
         biased;
-        () = shutdown_signal() => Ok(()),
-        failed = serve(&launcher) => failed,
+        () = shutdown_signal() => Ok(None),
+        ended = serve(&launcher) => ended.map(Some),
     };
     tell("Stopping ...");
     launcher.stop().await;
-    ended
+    ended?.map_or(Ok(()), |program| Err(upgrade::become_program(&program, launcher.folder())))
 }
 
-/// Starts everything, prints the address, and returns only if that fails.
-async fn serve(launcher: &Arc<Launcher>) -> anyhow::Result<()> {
+/// Starts everything, prints the address, and takes backups. Returns only for an upgrade, with the new program.
+async fn serve(launcher: &Arc<Launcher>) -> anyhow::Result<PathBuf> {
     if !launcher.start().await? {
         tell("Not every service has started. Stockmesh keeps trying.");
     }
@@ -108,7 +132,7 @@ async fn serve(launcher: &Arc<Launcher>) -> anyhow::Result<()> {
         tell(format!("Browsers and handhelds must trust {}", authority.display()));
     }
     tell("Ctrl-C stops it.");
-    std::future::pending().await
+    Ok(nightly::attend(folder).await)
 }
 
 async fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
@@ -150,6 +174,7 @@ async fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
     if !profile.undone.is_empty() {
         tell(format!("The last change was undone, because {}", profile.undone));
     }
-    let is_well = profile.processes.iter().all(|process| process.state() == ProcessState::Running);
+    let is_backed_up = profile.backups.as_ref().is_none_or(nightly::report);
+    let is_well = is_backed_up && profile.processes.iter().all(|process| process.state() == ProcessState::Running);
     Ok(if is_well && !profile.processes.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

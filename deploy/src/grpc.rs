@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use stockmesh_office_proto::v1::launcher_service_server::{LauncherService, LauncherServiceServer};
 use stockmesh_office_proto::v1::{
-    AddBusinessSiteRequest, AddBusinessSiteResponse, BusinessProfile, BusinessSite, GetBusinessRequest,
-    GetBusinessResponse, UpdateBusinessRequest, UpdateBusinessResponse,
+    AddBusinessSiteRequest, AddBusinessSiteResponse, BeginBackupRequest, BeginBackupResponse, BusinessProfile,
+    BusinessSite, GetBusinessRequest, GetBusinessResponse, UpdateBusinessRequest, UpdateBusinessResponse,
 };
 use stockmesh_service::access::add_descriptors;
 use stockmesh_service::clock::now_ms;
@@ -19,6 +19,7 @@ use tokio::net::TcpListener;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
+use crate::backup::nightly;
 use crate::business::{Placement, free_ports};
 use crate::launcher::{Launcher, fault};
 use crate::{network, tell, wire};
@@ -51,7 +52,8 @@ impl Handlers {
     }
 
     fn profile(&self) -> BusinessProfile {
-        wire::profile(self.launcher.snapshot(), self.launcher.health())
+        let backups = Some(nightly::status(self.launcher.folder()));
+        BusinessProfile { backups, ..wire::profile(self.launcher.snapshot(), self.launcher.health()) }
     }
 
     async fn update(&self, request: UpdateBusinessRequest) -> Result<(), Status> {
@@ -118,6 +120,15 @@ impl LauncherService for Handlers {
         let business = self.launcher.snapshot().business;
         let has_traded = request.check_trading && network::has_traded(&self.launcher, &business).await?;
         Ok(Response::new(GetBusinessResponse { business: Some(self.profile()), has_traded }))
+    }
+
+    async fn begin_backup(
+        &self,
+        request: Request<BeginBackupRequest>,
+    ) -> Result<Response<BeginBackupResponse>, Status> {
+        self.admit(request).map_err(refused)?;
+        nightly::request(self.launcher.folder()).map_err(|error| refused(fault(&error)))?;
+        Ok(Response::new(BeginBackupResponse {}))
     }
 
     async fn update_business(

@@ -143,6 +143,11 @@ fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
     Ok(snapshot)
 }
 
+/// The processes that a business runs on this machine, with their certificates issued.
+pub(crate) fn processes(folder: &Folder, business: Business) -> anyhow::Result<Vec<ProcessSettings>> {
+    Ok(prepare(folder, business)?.processes)
+}
+
 /// Issues the certificates that are missing or end soon.
 fn certify(folder: &Folder, snapshot: &Snapshot) -> anyhow::Result<()> {
     let machine = &snapshot.business.machine;

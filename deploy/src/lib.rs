@@ -13,6 +13,7 @@
 //!
 //! Must not know: stock, orders and books, or the simulator. Only the simulator and the tests import this package.
 
+mod backup;
 pub mod business;
 pub mod certificates;
 pub mod cli;

@@ -8,6 +8,7 @@
 mod alerts;
 mod api;
 mod approvals;
+mod backups;
 mod bookkeeping;
 mod catalog;
 pub mod cli;
@@ -96,6 +97,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &partners::Partners,
     &connections::Connections,
     &retention::Retention,
+    &backups::Backups,
     &alerts::Alerts,
     &invoices::Invoices,
     &order_pages::OrderPages,

@@ -82,8 +82,8 @@ impl Overrides {
         for entry in dir.read_dir().with_context(|| format!("{} can't be read", dir.display()))? {
             let entry = entry?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            // Editors keep hidden files beside the one that is open.
-            if let Some(name) = name.strip_suffix(".toml").filter(|name| !name.starts_with('.')) {
+            // Editors keep hidden files beside the one that is open. `backup.toml` is no service's.
+            if let Some(name) = name.strip_suffix(".toml").filter(|name| !name.starts_with('.') && *name != "backup") {
                 let text = folder::read(&entry.path())?.unwrap_or_default();
                 overrides.add(name, &text).with_context(|| entry.path().display().to_string())?;
             }

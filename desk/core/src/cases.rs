@@ -105,6 +105,8 @@ pub enum Document<'a> {
         /// SKU.
         item: &'a str,
     },
+    /// The backups of the business.
+    Backups,
     /// None, or one without a page.
     Other,
 }
@@ -127,6 +129,7 @@ impl<'a> Document<'a> {
             ("payments", &[_, code, about]) => Self::Payment { code, about },
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
             ("partners" | "deliveries", _) => Self::Connection,
+            ("backups", _) => Self::Backups,
             _ => Self::Other,
         }
     }

@@ -192,6 +192,7 @@ impl Names {
             Document::Payout => Reference::new("Payout differences", "/journal/payouts", PAYOUTS),
             Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
+            Document::Backups => Reference::new("Backups", crate::backups::ADDRESS, crate::backups::SHOW),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
                 return None;

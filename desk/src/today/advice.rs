@@ -14,6 +14,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
         }
         Document::PartnerStock { .. } => ("Check the partner's figure", "Enter it as a count if it is right."),
+        Document::Backups => (
+            "Take a backup",
+            "Remove the cause, then choose Back up now under Backups. The case closes with the next good backup.",
+        ),
         Document::Connection => (
             "Check the connection",
             "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",

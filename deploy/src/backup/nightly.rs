@@ -1,0 +1,146 @@
+//! The launcher's part: it takes backups when they are due or asked for, and reports how they stand.
+//!
+//! Each backup is a process of its own, so it neither blocks the launcher nor delays its stop.
+//! Must not know: the content of a backup.
+
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use stockmesh_office_proto::v1::BackupStatus;
+use stockmesh_service::clock::now_ms;
+use tokio::process::Command;
+
+use super::policy::{HOUR_MS, Outcome, Policy};
+use super::services::{found, hosted, run, text};
+use super::{PROGRAM, remove, shown_time, upgrade};
+use crate::folder::{self, Folder};
+use crate::tell;
+
+/// File that exists from the request for a backup to its end.
+pub(super) const REQUEST: &str = "backup-request";
+const POLL: Duration = Duration::from_secs(2);
+/// Time between looks at the schedule, and before the first.
+const SCHEDULE_MS: i64 = 60_000;
+/// A day of 25 hours, and some retries.
+const OVERDUE_MS: i64 = 30 * HOUR_MS;
+/// A backup that takes longer has hung.
+const TAKEN_WITHIN: Duration = Duration::from_secs(6 * 3_600);
+
+/// Time and cause of a failure that could not be stored: a full disk is the likeliest cause of both.
+static UNSAVED: Mutex<Option<(i64, String)>> = Mutex::new(None);
+
+fn outcome(folder: &Folder) -> Outcome {
+    let stored = Outcome::read(folder);
+    match UNSAVED.lock().unwrap_or_else(PoisonError::into_inner).clone() {
+        Some((failure_ms, failure)) if failure_ms > stored.good_ms => Outcome { failure, failure_ms, ..stored },
+        _ => stored,
+    }
+}
+
+/// Asks the launcher for a backup. Requests merge until it has ended.
+pub(crate) fn request(folder: &Folder) -> anyhow::Result<()> {
+    folder::write(&folder.root().join(REQUEST), "")
+}
+
+/// Takes backups while the services run. Returns only for an upgrade, with the new program.
+pub(crate) async fn attend(folder: &Folder) -> PathBuf {
+    let stored = Outcome::read(folder);
+    let begun = if stored.covered_ms() == 0 { Outcome { since_ms: now_ms(), ..stored }.save(folder) } else { Ok(()) };
+    // That tells a waiting `stockmesh upgrade` that the services have started.
+    if let Err(error) = remove(&folder.root().join(upgrade::REQUEST)).and(begun) {
+        tell(format!("{error:#}"));
+    }
+    let (asked, mut looked_ms) = (folder.root().join(REQUEST), now_ms());
+    loop {
+        tokio::time::sleep(POLL).await;
+        if let Some(program) = upgrade::requested(folder).await {
+            return program;
+        }
+        let is_time = (now_ms() - looked_ms).abs() >= SCHEDULE_MS;
+        if is_time {
+            looked_ms = now_ms();
+        }
+        if asked.exists() || (is_time && is_due(folder, looked_ms)) {
+            // The file only shows that a backup runs. On a full disk the backup's own error says more.
+            let _ = request(folder);
+            back_up(folder).await;
+            if let Err(error) = remove(&asked) {
+                tell(format!("{error:#}"));
+                tokio::time::sleep(Duration::from_secs(3_600)).await;
+            }
+        }
+    }
+}
+
+fn is_due(folder: &Folder, now_ms: i64) -> bool {
+    // With faulty settings the backup fails, and so reports them.
+    let (policy, outcome) = (Policy::read(folder).unwrap_or_default(), outcome(folder));
+    let processes = found(folder).unwrap_or_default();
+    let zone = processes
+        .iter()
+        .find_map(|one| text(one, "pages.time_zone").or(hosted(one, "time_zone").and_then(toml::Value::as_str)));
+    policy.nightly
+        && outcome.covered_ms() < policy.last_due_ms(zone.unwrap_or_default(), now_ms)
+        && now_ms - outcome.failure_ms >= HOUR_MS
+}
+
+async fn back_up(folder: &Folder) {
+    let mut command = Command::new(PROGRAM);
+    command.arg("backup").arg("--data").arg(folder.root());
+    let failure = match tokio::time::timeout(TAKEN_WITHIN, run(&mut command)).await {
+        Ok(Ok(said)) => return said.lines().for_each(tell),
+        Ok(Err(error)) => format!("{error:#}"),
+        Err(_) => "it did not end within six hours".to_owned(),
+    };
+    tell(format!("The backup failed: {failure}"));
+    let outcome = Outcome { failure, failure_ms: now_ms(), ..Outcome::read(folder) };
+    let unsaved = outcome.save(folder).is_err().then_some((outcome.failure_ms, outcome.failure));
+    *UNSAVED.lock().unwrap_or_else(PoisonError::into_inner) = unsaved;
+}
+
+/// State of the backups of a folder.
+pub(crate) fn status(folder: &Folder) -> BackupStatus {
+    let mut outcome = outcome(folder);
+    let policy = Policy::read(folder).unwrap_or_else(|error| {
+        outcome.failure = format!("{error:#}");
+        Policy::default()
+    });
+    let covered_ms = outcome.covered_ms();
+    BackupStatus {
+        nightly: policy.nightly,
+        hour: policy.hour.into(),
+        keep_days: policy.keep_days.into(),
+        folder: policy.dir(folder).display().to_string(),
+        same_disk: policy.is_on_same_disk(folder),
+        encrypted: policy.passphrase_file.is_some(),
+        running: folder.root().join(REQUEST).exists(),
+        good_time_ms: outcome.good_ms,
+        good_file: outcome.file,
+        good_bytes: outcome.bytes,
+        failure: outcome.failure,
+        failure_time_ms: outcome.failure_ms,
+        overdue: policy.nightly && covered_ms > 0 && now_ms() - covered_ms > OVERDUE_MS,
+    }
+}
+
+/// Prints the state of the backups, and returns whether it is well.
+pub(crate) fn report(status: &BackupStatus) -> bool {
+    match status.good_time_ms {
+        0 => tell("No backup has been taken yet."),
+        time_ms => tell(format!("Last good backup: {}, {}", shown_time(time_ms), status.good_file)),
+    }
+    if !status.nightly {
+        tell("Nightly backups are off.");
+    } else if status.same_disk {
+        tell(
+            "Backups are on the business's own disk, so they are no protection against its loss. Set folder in settings/backup.toml.",
+        );
+    }
+    if !status.failure.is_empty() {
+        tell(format!("The last backup failed: {}", status.failure));
+    } else if status.overdue {
+        tell("The nightly backup is overdue.");
+    }
+    status.failure.is_empty() && !status.overdue
+}

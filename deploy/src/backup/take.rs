@@ -1,0 +1,147 @@
+//! Takes a backup: a snapshot of each service, the folder's keys and settings, and all of it in one checked file.
+//!
+//! Must not know: when backups are due, or the origin of the passphrase.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use stockmesh_service::clock::now_ms;
+use tokio::time::Instant;
+
+use super::archive::{self, Archive};
+use super::services::{Services, node_id};
+use super::{KEPT_FOLDERS, RESTORING, SCRATCH, names, nightly, policy, remove, upgrade};
+use crate::folder::{self, Folder, LOCK, make_private};
+use crate::process::ServiceKind;
+use crate::settings::DESK;
+use crate::tell;
+
+/// Snapshot of the whole group, whichever replica gave it.
+pub(super) const GROUP: &str = "coordinator";
+const BACKUP_LOCK: &str = "backup.lock";
+const POSTED_WITHIN: Duration = Duration::from_secs(60);
+/// A larger file at the top of the folder is not the launcher's.
+const MAX_LOOSE_BYTES: u64 = 4 << 20;
+
+/// Waits for another backup of the folder to end, and keeps others out while the result lives.
+pub(super) fn lock(folder: &Folder) -> anyhow::Result<File> {
+    let file = File::create(folder.root().join(BACKUP_LOCK))?;
+    if file.try_lock().is_err() {
+        tell("Waiting for another backup to end ...");
+        file.lock()?;
+    }
+    Ok(file)
+}
+
+/// Writes a backup to a new file, and returns the time that it holds everything up to. The caller holds [`lock`].
+pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&str>) -> anyhow::Result<i64> {
+    let folder = &services.folder;
+    ensure!(!folder.root().join(RESTORING).exists(), "a restore is unfinished: run `stockmesh restore` again");
+    ensure!(!file.exists(), "{} exists, and is never overwritten: give another name", file.display());
+    let (dir, name) = file.parent().zip(file.file_name()).context("give the backup a file name")?;
+    // Before the snapshots: finance prunes its arrivals log when it gives one.
+    let partial = tempfile::Builder::new().prefix(name).suffix(".partial").tempfile_in(dir);
+    let partial = partial.with_context(|| format!("{} can't be written to", dir.display()))?;
+
+    let (time_ms, scratch) = (now_ms(), folder.root().join(SCRATCH));
+    remove(&scratch)?;
+    let packed = gather(services, &scratch).await.and_then(|()| {
+        archive::pack(&scratch, folder.root(), time_ms, partial.as_file(), passphrase)
+            .with_context(|| format!("{} can't be written", file.display()))
+    });
+    packed.and(remove(&scratch))?;
+    Archive::open(partial.path(), || Ok(passphrase.unwrap_or_default().to_owned()))
+        .context("the backup can't be read back")?;
+    // Some file systems offer only a rename that replaces.
+    if let Err(failed) = partial.persist_noclobber(file) {
+        ensure!(!file.exists(), "{} was made meanwhile: give another name", file.display());
+        failed.file.persist(file)?;
+    }
+    File::open(dir)?.sync_all()?;
+    Ok(time_ms)
+}
+
+async fn gather(services: &Services, scratch: &Path) -> anyhow::Result<()> {
+    let folder = &services.folder;
+    let business = folder::read(&folder.state())?;
+    make_private(&scratch.join("snapshots"))?;
+    if let Ok(_alone) = folder.lock() {
+        upgrade::require_same_release(folder)?;
+        // The desk's snapshot needs no running desk, which would send mails and take orders.
+        let needed: Vec<_> = services.processes.iter().filter(|one| one.kind != ServiceKind::Desk).cloned().collect();
+        services.while_running(&needed, snapshots(services, scratch)).await?;
+    } else {
+        snapshots(services, scratch).await?;
+    }
+    copy_files(services, &scratch.join("files"))?;
+    ensure!(folder::read(&folder.state())? == business, "the business's settings changed meanwhile: back up again");
+    Ok(())
+}
+
+/// The coordinator comes first, so that it is never ahead of a node. Finance comes last, as the others refill from it.
+async fn snapshots(services: &Services, scratch: &Path) -> anyhow::Result<()> {
+    let path = |name: &str| scratch.join("snapshots").join(name).display().to_string();
+    if let Some(replica) = services.of(ServiceKind::Coordinator).find(|_| services.is_main()) {
+        let addresses = services.addresses(ServiceKind::Coordinator).join(",");
+        services.verb(replica, &["cluster", "backup", &path(GROUP), "--address", &addresses]).await?;
+    }
+    let mut heads = Vec::new();
+    for node in services.of(ServiceKind::Node) {
+        let (file, id) = (path(&node.name), node_id(node));
+        services.verb(node, &["store", "backup", "--file", &file, "--node", id, "--address", &node.address]).await?;
+        heads.push(services.head(node).await?);
+    }
+    for desk in services.of(ServiceKind::Desk) {
+        let config = services.folder.config(&desk.name).display().to_string();
+        services.verb(desk, &["backup", &path(&desk.name), "--config", &config]).await?;
+    }
+    for finance in services.of(ServiceKind::Finance) {
+        let end = Instant::now() + POSTED_WITHIN;
+        for head in &heads {
+            while !services.is_posted(head).await? {
+                if Instant::now() > end {
+                    tell(format!("The books are behind {}, and are backed up as they are.", head.node));
+                    break;
+                }
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+        }
+        services.verb(finance, &["backup", &path(&finance.name), "--address", &finance.address]).await?;
+    }
+    // The other verbs check their own snapshots. A node's is held against its feed only by a restore.
+    let trial = scratch.join("trial");
+    for node in services.of(ServiceKind::Node) {
+        let (file, dir) = (path(&node.name), trial.display().to_string());
+        services
+            .verb(node, &["store", "restore", "--file", &file, "--node", node_id(node), "--data-dir", &dir])
+            .await?;
+        remove(&trial)?;
+    }
+    Ok(())
+}
+
+/// Copies what no snapshot holds. A node's other side files are copies of the desk's data, which it fetches again.
+fn copy_files(services: &Services, to: &Path) -> anyhow::Result<()> {
+    let root = services.folder.root();
+    let of_this_run = [LOCK, BACKUP_LOCK, policy::OUTCOME, nightly::REQUEST, upgrade::REQUEST, upgrade::LAST_RELEASE];
+    for name in names(root)? {
+        let is_loose = fs::metadata(root.join(&name)).is_ok_and(|file| file.is_file() && file.len() < MAX_LOOSE_BYTES)
+            && !name.ends_with(policy::ENDING)
+            && !of_this_run.contains(&name.as_str());
+        if is_loose || KEPT_FOLDERS.contains(&name.as_str()) {
+            archive::copy(&root.join(&name), &to.join(&name))?;
+        }
+    }
+    for process in &services.processes {
+        let data = services.folder.data(&process.name);
+        for name in names(&data)? {
+            let is_side_file = process.name == DESK && name != "LOCK" && !name.starts_with("desk.sqlite");
+            if is_side_file || name.ends_with(".key") {
+                archive::copy(&data.join(&name), &to.join("data").join(&process.name).join(&name))?;
+            }
+        }
+    }
+    Ok(())
+}

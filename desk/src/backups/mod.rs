@@ -1,0 +1,131 @@
+//! The launcher's backups: their state, a backup on request, and an exception when one fails or is overdue.
+//!
+//! Must not know: how a backup is taken.
+
+mod pages;
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use axum::Router;
+use futures::FutureExt;
+use kit::config::Config;
+use kit::grpc::{Context, Reply, refused, reply};
+use kit::jobs::{Cause, Pace, Task};
+use kit::problems::{Problem, Source};
+use kit::store::audit;
+use kit::web::Icon;
+use kit::web::page::Destination;
+use kit::web::service_client::{ServiceClient, refusal};
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::business_backup_service_server::{BusinessBackupService, BusinessBackupServiceServer};
+use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
+use stockmesh_office_proto::v1::{
+    BackUpNowRequest, BackUpNowResponse, BackupStatus, BeginBackupRequest, GetBackupStatusRequest,
+    GetBackupStatusResponse, GetBusinessRequest,
+};
+use stockmesh_service::ask;
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::{ExceptionCode, Reason, Reject};
+use tonic::Request;
+use tonic::service::RoutesBuilder;
+
+pub struct Backups;
+
+pub const ADDRESS: &str = "/settings/backups";
+pub const SHOW: &str = "stockmesh.office.v1.BusinessBackupService/GetBackupStatus";
+const BACK_UP: &str = "stockmesh.office.v1.BusinessBackupService/BackUpNow";
+const INTERVAL: Duration = Duration::from_secs(60);
+
+/// The launcher's last answer.
+#[derive(Default)]
+struct LastStatus(Mutex<Option<BackupStatus>>);
+
+/// `None`: no launcher runs this desk.
+async fn status(desk: &Desk) -> Result<Option<BackupStatus>, Reject> {
+    let Some(launcher) = crate::launcher::service(desk) else { return Ok(None) };
+    let answer = ask!(launcher, LauncherServiceClient, get_business, GetBusinessRequest::default());
+    let status = answer.map_err(|status| refusal(&status))?.business.and_then(|business| business.backups);
+    desk.get::<LastStatus>().0.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&status);
+    Ok(status)
+}
+
+async fn poll(desk: &Arc<Desk>) -> Result<Pace, Cause> {
+    status(desk).await?;
+    Ok(Pace::Interval)
+}
+
+async fn back_up(client: &ServiceClient) -> Result<(), Reject> {
+    let launcher = crate::launcher::service(&client.desk);
+    let launcher = launcher.ok_or_else(|| Reject::new(Reason::InvalidValue, pages::BY_OPERATOR))?;
+    ask!(launcher, LauncherServiceClient, begin_backup, BeginBackupRequest {}).map_err(|status| refusal(&status))?;
+    let by = client.credentials().caller.principal().clone();
+    client.desk.writer.run(move |connection| Ok(audit::record(connection, &by, "backup.started", "")?)).await
+}
+
+fn problem(status: &BackupStatus) -> Option<Problem> {
+    let text = match (status.failure.as_str(), status.overdue) {
+        ("", false) => return None,
+        ("", true) => "The nightly backup is overdue".to_owned(),
+        (failure, _) => format!("The backup failed: {failure}"),
+    };
+    let since_ms = if status.failure_time_ms > 0 { status.failure_time_ms } else { now_ms() };
+    let code = ExceptionCode::IntegrationFailed.number();
+    Some(Problem { id: "nightly".to_owned(), code, text, since_ms, ..Problem::default() })
+}
+
+struct Handlers(Context);
+
+impl BusinessBackupService for Handlers {
+    async fn get_backup_status(&self, _: Request<GetBackupStatusRequest>) -> Reply<GetBackupStatusResponse> {
+        reply(GetBackupStatusResponse { status: status(&self.0).await.map_err(refused)? })
+    }
+
+    async fn back_up_now(&self, request: Request<BackUpNowRequest>) -> Reply<BackUpNowResponse> {
+        let client = self.0.client(&request)?;
+        back_up(&client).await.map_err(refused)?;
+        reply(BackUpNowResponse {})
+    }
+}
+
+impl Capability for Backups {
+    fn name(&self) -> &'static str {
+        "backups"
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(LastStatus::default());
+        Ok(())
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(BusinessBackupServiceServer::new(Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![Task::periodic("backups", INTERVAL, Arc::clone(desk), |desk| poll(desk).boxed())]
+    }
+
+    /// No source until the launcher has answered, so that an open exception outlasts a restart.
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        let last = desk.get::<LastStatus>().0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let source =
+            |status: BackupStatus| Source::new("backups", SHOW, move |_, _| Ok(problem(&status).into_iter().collect()));
+        last.map(source).into_iter().collect()
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination {
+            path: ADDRESS,
+            title: pages::BACKUPS,
+            icon: Icon::RETENTION,
+            group: "Settings",
+            method: SHOW,
+            rank: 88,
+        }]
+    }
+}
