@@ -229,8 +229,15 @@ fn salvage(folder: &Folder, survivors: &[PathBuf], authority: &str) -> anyhow::R
         for path in survivors.iter().map(|root| root.join("data").join(DESK).join(list)).filter(|path| path.exists()) {
             let content =
                 read(&path).with_context(|| format!("{} can't be read: repair or remove it", path.display()))?;
-            // A line that was cut short was never answered.
-            lines.extend(content.split_inclusive('\n').filter(|line| line.ends_with('\n')).map(str::to_owned));
+            // A line that was cut short was never answered, and a garbled one would keep the desk from starting.
+            let is_whole = |line: &&str| {
+                line.ends_with('\n') && line.split_once(' ').is_some_and(|(time, _)| time.parse::<i64>().is_ok())
+            };
+            let garbled = content.split_inclusive('\n').filter(|line| !is_whole(line)).count();
+            if garbled > 0 {
+                tell(format!("{garbled} damaged lines of {} are not applied.", path.display()));
+            }
+            lines.extend(content.split_inclusive('\n').filter(is_whole).map(str::to_owned));
         }
         if !lines.is_empty() {
             folder::write(&folder.data(DESK).join(list), &lines.into_iter().collect::<String>())?;

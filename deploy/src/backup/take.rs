@@ -125,7 +125,8 @@ async fn snapshots(services: &Services, scratch: &Path) -> anyhow::Result<()> {
 /// Copies what no snapshot holds. A node's other side files are copies of the desk's data, which it fetches again.
 fn copy_files(services: &Services, to: &Path) -> anyhow::Result<()> {
     let root = services.folder.root();
-    let of_this_run = [LOCK, BACKUP_LOCK, policy::OUTCOME, nightly::REQUEST, upgrade::REQUEST, upgrade::LAST_RELEASE];
+    let of_this_run =
+        [LOCK, RESTORING, BACKUP_LOCK, policy::OUTCOME, nightly::REQUEST, upgrade::REQUEST, upgrade::LAST_RELEASE];
     for name in names(root)? {
         let is_loose = fs::metadata(root.join(&name)).is_ok_and(|file| file.is_file() && file.len() < MAX_LOOSE_BYTES)
             && !name.ends_with(policy::ENDING)

@@ -43,8 +43,8 @@ async fn show(visitor: Visitor) -> Reply {
     ]);
     let main = html! {
         @if let Some(problem) = problem(&status) { (notice(Tone::Stop, problem.text)) }
-        @if status.running { (notice(Tone::Caution, html! { "A backup is being taken. " a href=(ADDRESS) { "Look again" } })) }
-        @if status.same_disk { (notice(Tone::Caution, SAME_DISK)) }
+        @if status.running { (notice(Tone::Care, html! { "A backup is being taken. " a href=(ADDRESS) { "Look again" } })) }
+        @if status.same_disk { (notice(Tone::Care, SAME_DISK)) }
         (card("Orders, stock, books, customers and keys", details))
     };
     let line = if status.nightly {
