@@ -24,7 +24,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from threading import Event
 from typing import Any
@@ -60,6 +60,8 @@ class Shop:
     price: str
     name: str = ""
     password: str = ""
+    # Variables of a certificate to use instead of the launcher's.
+    identity: dict[str, str] = field(default_factory=dict)
 
     def run(self, *arguments: str, passphrase: str = PASSPHRASE, succeeds: bool = True) -> str:
         command = [str(self.program), *arguments, "--data", str(self.folder)]
@@ -72,7 +74,7 @@ class Shop:
         """A verb of a service's command line, as the operator."""
         certificates = self.folder / "certificates"
         files = {"CA": "ca", "CERT": "operator", "KEY": "operator-key"}
-        identity = {f"STOCKMESH_TLS_{key}": str(certificates / f"{file}.pem") for key, file in files.items()}
+        identity = self.identity or {f"STOCKMESH_TLS_{key}": str(certificates / f"{file}.pem") for key, file in files.items()}
         port = self.settings(process)["listen"].rpartition(":")[2]
         return run([str(self.program), "service", process.split("-")[0], *arguments, "--address", f"127.0.0.1:{port}"], identity)
 
@@ -320,6 +322,7 @@ def taking_over(program: Path, released: Path, work: Path) -> None:
 
     with shop.up() as said:
         shop.name, shop.password = (re.findall(rf"(?m)^  {word} +(\S+)", said)[0] for word in ("name", "password"))
+        shop.identity = dict(re.findall(r"export (STOCKMESH_TLS_\w+)=(\S+)", said))
         line = {"line": 1, "stock_key": {"item": shop.item}, "quantity": 1, "price": {"sales_minor": 900}}
         terms = {"channel": "web", "currency_code": "GBP", "payment_terms": "prepaid"}
         order = {"order_id": "OLD-1", **terms, "ship_to": {"country_code": "GB", "postal_code": "LS1 1AA"}, "lines": [line]}
