@@ -107,6 +107,8 @@ pub enum Document<'a> {
         /// SKU.
         item: &'a str,
     },
+    /// The backups of the business.
+    Backups,
     /// None, or one without a page.
     Other,
 }
@@ -130,6 +132,7 @@ impl<'a> Document<'a> {
             ("payments", &[_, code, about]) => Self::Payment { code, about },
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
             ("partners" | "deliveries", _) => Self::Connection,
+            ("backups", _) => Self::Backups,
             _ => Self::Other,
         }
     }

@@ -194,6 +194,7 @@ impl Names {
             Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
+            Document::Backups => Reference::new("Backups", crate::backups::ADDRESS, crate::backups::SHOW),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
                 return None;

@@ -17,6 +17,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         Document::Setup => {
             ("Check Set-up", "The case closes once its cause is gone. A restart or an undone change shows for a day.")
         }
+        Document::Backups => (
+            "Take a backup",
+            "Remove the cause, then choose Back up now under Backups. The case closes with the next good backup.",
+        ),
         Document::Connection => (
             "Check the connection",
             "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
