@@ -21,6 +21,7 @@ mod submit;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod thumbnails;
 
 use std::sync::Arc;
 
@@ -48,6 +49,8 @@ pub use products::{
 };
 pub use publish::catch_up;
 pub use submit::submit;
+pub use thumbnails::thumbnail;
+pub(crate) use thumbnails::{store_thumbnail, thumbnail_by_hash, thumbnail_hash};
 
 /// The method whose callers see products.
 pub const SHOW: &str = "stockmesh.office.v1.ProductService/ListProducts";
@@ -85,7 +88,7 @@ impl Capability for Items {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, thumbnails::MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {
