@@ -38,7 +38,7 @@ use tokio::sync::watch;
 use tonic::service::RoutesBuilder;
 
 use crate::shop_orders::tables;
-use port::{Settings, Shop};
+use port::{CatalogSettings, Listing, Settings, Shop, Trouble};
 
 pub use grpc::list;
 
@@ -69,8 +69,23 @@ impl ShopConnection {
         Self { name, settings, shop, credentials, touched: Mutex::default(), online: watch::Sender::new(false) }
     }
 
-    fn channel(&self) -> &str {
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub fn channel(&self) -> &str {
         self.settings.channel(&self.name)
+    }
+
+    /// Sends the shop a product, and has the stock of its variants set.
+    pub async fn put_product(&self, listing: &Listing, settings: &CatalogSettings) -> Result<(), Trouble> {
+        let outcome = self.shop.put_product(listing, settings).await;
+        self.touch(listing.variants.iter().map(|variant| variant.sku.clone()));
+        outcome
+    }
+
+    pub fn catalog(&self) -> Option<&CatalogSettings> {
+        self.settings.catalog.as_ref()
     }
 
     fn touch(&self, items: impl IntoIterator<Item = String>) {
@@ -83,9 +98,9 @@ impl ShopConnection {
 }
 
 /// `[shops.NAME]` of the desk's settings.
-type ShopSettings = BTreeMap<String, Settings>;
+pub type ShopSettings = BTreeMap<String, Settings>;
 /// Configured shops, by name.
-type ShopConnections = BTreeMap<String, Arc<ShopConnection>>;
+pub type ShopConnections = BTreeMap<String, Arc<ShopConnection>>;
 
 /// Unreachable shops, and orders that wait for a person.
 fn problems(connection: &Connection, now_ms: i64) -> Result<Vec<Problem>, StoreError> {

@@ -13,12 +13,15 @@ use axum::response::{IntoResponse, Response};
 use kit::web::request::pairs;
 use serde_json::{Value, json};
 
+use super::fake_products::FakeCatalog;
+
 const NOW: &str = "2026-12-25T08:00:00.000Z";
 
 /// Its state.
 #[derive(Debug, Default)]
 pub struct FakeMedusa {
     pub orders: Vec<Value>,
+    pub catalog: FakeCatalog,
     /// Stocked units, and the part that orders hold, by SKU.
     pub stock: BTreeMap<String, (Option<i64>, i64)>,
     /// An edit that is under way: its note, and the edited lines.
@@ -280,7 +283,7 @@ impl FakeMedusa {
             ("POST", ["orders", id, "fulfillments", rest @ ..]) => self.ship(id, rest, body),
             (method, ["order-edits", rest @ ..]) => self.edit(method, rest, body),
             ("POST", ["payments", id, "refund"]) => self.refund(id, body),
-            _ => panic!("{method} {path:?} {body}"),
+            _ => self.catalog.answer(method, path, query, body),
         };
         if method == "POST" && answer.is_ok() && path.last() == Some(&self.loses) {
             self.loses = "";

@@ -3,9 +3,14 @@
 //! A shop lists changed orders, shows an order with all updates from the network, accepts updates, and lets the desk set its stock levels.
 //! An update may be resent after a crash or a lost answer. So the shop stores each update's name, and [`Shop::order`] shows it.
 
+mod catalog;
 #[cfg(test)]
 pub(super) mod fake;
+#[cfg(test)]
+mod fake_products;
 mod medusa;
+#[cfg(test)]
+mod product_tests;
 #[cfg(test)]
 pub(super) mod tests;
 
@@ -20,6 +25,7 @@ use stockmesh_formats::orders::{Paid, Person, ShopTax};
 use stockmesh_types::{Currency, OrderId, Reason, Reject};
 
 use crate::shop_orders::tables::Changed;
+pub use catalog::{CatalogSettings, ListedVariant, Listing};
 use medusa::Medusa;
 
 /// Maximum length of a shop's name, which is also its channel unless the settings name another.
@@ -142,6 +148,9 @@ pub trait Shop: Send + Sync {
     /// Sets the shop's stock levels. Each level is passed as it was read, with its new number of units.
     async fn put_levels(&self, levels: &[(Level, i64)]) -> Result<(), Trouble>;
 
+    /// Creates or updates a product with its prices. SKUs that the shop has are matched, and nothing is deleted. Safe to repeat.
+    async fn put_product(&self, listing: &Listing, settings: &CatalogSettings) -> Result<(), Trouble>;
+
     /// Whether a reservation was made by the shop, which reserves units while a customer pays.
     fn made(&self, reservation_id: &str) -> bool;
 }
@@ -182,6 +191,9 @@ pub struct Settings {
     /// HTTP proxy for requests to the shop. None: they go directly.
     #[serde(default)]
     pub proxy: Option<Proxy>,
+    /// Sends the shop products and prices. None: it keeps its own.
+    #[serde(default)]
+    pub catalog: Option<CatalogSettings>,
 }
 
 impl Settings {
@@ -201,6 +213,9 @@ impl Settings {
             }
         }
         OrderId::new(&format!("{}1", self.prefix(name))).map_err(|reject| reject.field("prefix"))?;
+        if let Some(catalog) = &self.catalog {
+            Currency::entered(&catalog.currency).map_err(|reject| reject.field("catalog.currency"))?;
+        }
         if !is_secured(&self.url) {
             let message = format!("{:?} is no address with https", self.url);
             return Err(Reject::new(Reason::InvalidValue, message).field("url"));

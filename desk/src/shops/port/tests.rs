@@ -27,7 +27,7 @@ pub fn settings(url: &str) -> Settings {
 }
 
 /// Serves a fake Medusa, and opens the adapter for it. The server stops with the returned sender.
-async fn open() -> (Shared, Medusa, watch::Sender<bool>) {
+pub(super) async fn open() -> (Shared, Medusa, watch::Sender<bool>) {
     let (stop, stopping) = watch::channel(false);
     let (fake, listener) = (Shared::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -40,7 +40,7 @@ pub fn read(order: &Value) -> Placed {
     placed(order).unwrap()
 }
 
-fn with<T>(fake: &Shared, change: impl FnOnce(&mut FakeMedusa) -> T) -> T {
+pub(super) fn with<T>(fake: &Shared, change: impl FnOnce(&mut FakeMedusa) -> T) -> T {
     change(&mut fake.lock().unwrap_or_else(PoisonError::into_inner))
 }
 

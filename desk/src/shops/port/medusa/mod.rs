@@ -6,6 +6,7 @@
 mod objects;
 mod order;
 mod parcels;
+mod products;
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ use stockmesh_service::moment;
 use stockmesh_types::{Currency, Money};
 use tokio::sync::OnceCell;
 
-use super::{Level, Placed, Settings, Shop, State, Trouble};
+use super::{CatalogSettings, Level, Listing, Placed, Settings, Shop, State, Trouble};
 use crate::shop_orders::tables::Changed;
 use objects::{
     Edit, InventoryItem, InventoryItems, ListedOrder, Order, OrderChange, OrderChanges, Orders, StockLocations,
@@ -318,6 +319,10 @@ impl Shop for Medusa {
         }
         let body = json!({ "create": create, "update": update });
         self.post("inventory-items/location-levels/batch", body).await
+    }
+
+    async fn put_product(&self, listing: &Listing, settings: &CatalogSettings) -> Result<(), Trouble> {
+        self.send_product(listing, settings).await
     }
 
     fn made(&self, reservation_id: &str) -> bool {
