@@ -110,10 +110,10 @@ class Wifi:
 class Shop:
     """A shop of real processes, and its command lines."""
 
-    def __init__(self, program: str, folder: Path, environment: dict[str, str] | None = None) -> None:
+    def __init__(self, program: str, folder: Path, environment: dict[str, str] | None = None, options: tuple[str, ...] = ()) -> None:
         self.program, self.folder = program, folder
         self.environment, self.addresses, self.badges, self.door, self.floor = os.environ | (environment or {}), {}, {}, {}, ""
-        self.process = subprocess.Popen([program, "up", "--data", str(folder)], stdout=subprocess.PIPE, text=True, env=self.environment)
+        self.process = subprocess.Popen([program, "up", "--data", str(folder), *options], stdout=subprocess.PIPE, text=True, env=self.environment)
         self.reborn: subprocess.Popen | None = None
         for line in self.process.stdout:
             if match := re.match(r"The floor of store-1 is open: http://(\S+):(\d+)/", line):

@@ -3,6 +3,7 @@
 
     tests/medusa.py --program target/release/stockmesh-sim                  # 64 customers, 400 orders for 100 units, three times
     tests/medusa.py --program target/debug/stockmesh-sim --short            # a few customers, once
+    tests/medusa.py --program target/debug/stockmesh-sim --catalog          # products from a spreadsheet reach the shop, and one is bought
     tests/medusa.py --program target/release/stockmesh-sim --cut 3600       # the link between shop and desk is cut for an hour
 
 It installs Medusa from the npm registry into a folder of its own (--shop keeps it), and runs it on PostgreSQL, whose programs (initdb, pg_ctl) have to be
@@ -28,10 +29,13 @@ import threading
 import time
 import urllib.error
 import urllib.request
+import uuid
 from pathlib import Path
 
 from driver import ended
 from handheld import Shop
+from office_import import PRICE_MINOR, SKU, write_sheet
+from office_staff import Session
 
 MEDUSA = "2.21.2"
 HERE = Path(__file__).resolve().parent
@@ -162,8 +166,8 @@ class Database:
 class Network(Shop):
     """Two sites, finance, a coordinator group and a desk, which can be killed."""
 
-    def __init__(self, program: str, folder: Path) -> None:
-        super().__init__(program, folder)
+    def __init__(self, program: str, folder: Path, is_governed: bool = False) -> None:
+        super().__init__(program, folder, options=("--governed",) if is_governed else ())
         self.pages = self.door["address"].rstrip("/")
         self.desk: subprocess.Popen | None = None
         made = self.run("desk", "account", "add", "web", "--system", "--role", "order-router", "--output", "json")
@@ -493,6 +497,55 @@ def cards(network: Network, shop: Medusa) -> None:
     failed.check_charged(0, "and is refunded when the provider is back")
 
 
+def request_id() -> str:
+    """A UUIDv7."""
+    return str(uuid.UUID(int=int(time.time() * 1_000) << 80 | 7 << 76 | 2 << 62 | random.getrandbits(62)))
+
+
+def catalog(network: Network, shop: Medusa) -> None:
+    """Products from a spreadsheet reach the shop, one is bought at its price, and a changed price follows."""
+    network.kill()
+    with network.config.open("a") as settings:
+        settings.write(f'[shops.web.catalog]\ncurrency = "GBP"\nsales_channel = "{shop.made["channel"]}"\nshipping_profile = "{shop.made["profile"]}"\n')
+    network.start()
+    owner, sheet = Session(network.pages), network.folder / "items.csv"
+    owner.submit("/sign-in", {"name": network.door["name"], "password": network.door["password"]})
+    write_sheet(sheet, sites=("dc-1",))
+    content, job = base64.b64encode(sheet.read_bytes()).decode(), request_id()
+    owner.call("ImportService/ImportProducts", {"request_id": job, "name": sheet.name, "content": content, "options": {"currency_code": "GBP"}})
+    progress = lambda: owner.call("ImportService/GetProductImport", {"import_id": job})["product_import"]
+    check(bool(eventually(lambda: progress()["step"] == "done", 300)), f"the spreadsheet is imported: {progress()}")
+
+    def variants(sku: str) -> list[dict]:
+        return shop.admin("GET", f"product-variants?sku={sku}&fields=id,*prices")[1].get("variants", [])
+
+    pence = lambda: [round(price["amount"] * 100) for variant in variants(SKU) for price in variant["prices"]]
+    status = lambda: next(one for one in owner.call("ChannelService/ListChannels", {})["channels"] if one["kind"] == "shop")
+    is_sent = lambda: pence() == [PRICE_MINOR] and not status()["pending"] and not status()["sending_all"]
+    check(bool(eventually(is_sent, 600)), f"the shop has {SKU} at its price: {pence()} {status()}")
+    refused = [one for one in owner.call("ChannelService/ListChannelProblems", {"shop": "web", "page_size": 1_000})["problems"] if one["refused"]]
+    check(not refused, f"the shop refused nothing: {refused[:3]}")
+    check([one["id"] for one in variants(MUG)] == [shop.made["variants"][MUG]], f"an SKU that the shop had is matched: {variants(MUG)}")
+    check(bool(eventually(lambda: shop.stock(SKU))), f"the new item's stock follows: {shop.stock(SKU)}")
+    if not variants(SKU):
+        return
+
+    shop.made["variants"][SKU] = variants(SKU)[0]["id"]
+    kind, order = shop.buy(SKU, 0)
+    row = lambda: network.orders().get(order, {})
+    check(kind == "sold" and bool(eventually(lambda: row().get("state") == "taken")), f"it is bought, and the order arrives: {kind} {order} {row()}")
+    paid = [item["total"] for item in shop.admin("GET", f"orders/{order}?fields=total,*items")[1].get("order", {}).get("items", [])]
+    check([round(total * 100) for total in paid] == [PRICE_MINOR], f"the customer paid its price: {paid}")
+    number = row().get("order_id", "none")
+    has_work = lambda: any(number in network.at(node, "tasks", "--order", number) for node in ("dc-1", "store-1"))
+    check(bool(eventually(has_work)), f"no price hold keeps it from a site: {network.get(f'/v1/orders/{number}')[1]}")
+
+    lower = PRICE_MINOR - 100
+    price = {"item": SKU, "channel": "web", "currency_code": "GBP", "taxes_inside": True, "steps": [{"from_quantity": 1, "each_minor": lower}]}
+    owner.call("PriceService/ChangePrices", {"request_id": request_id(), "reason": "lower", "prices": [price]})
+    check(bool(eventually(lambda: pence() == [lower])), f"a changed price follows: {pence()}")
+
+
 def ship(network: Network, order: str) -> tuple[str, str]:
     """Labels and ships an order at the site that has its work."""
     def find() -> str | None:
@@ -548,6 +601,7 @@ def main() -> int:
     parser.add_argument("--units", type=int, default=100, help="units that there are")
     parser.add_argument("--cut", type=float, default=60.0, help="seconds for which the link is cut")
     parser.add_argument("--short", action="store_true", help="one small rush, and nothing is killed or cut")
+    parser.add_argument("--catalog", action="store_true", help="instead: the shop gets products and prices, and orders are held to the price list")
     arguments = parser.parse_args()
     # Started processes end with this script.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -556,7 +610,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="stockmesh-medusa-") as name:
         folder, running = Path(name), []
         try:
-            network = Network(str(Path(arguments.program).absolute()), folder / "network")
+            network = Network(str(Path(arguments.program).absolute()), folder / "network", arguments.catalog)
             running.append(network)
             database = Database(folder / "database")
             running.append(database)
@@ -565,12 +619,15 @@ def main() -> int:
             running.append(shop)
             to_shop = Link(f"127.0.0.1:{shop.port}")
             network.connect(to_shop.address, shop.made["secret"])
-            receive(network, shop, ITEMS[0], arguments.units)
-            sold = rush(network, shop, ITEMS[0], arguments.customers, arguments.orders)
-            settled(network, shop, ITEMS[0], sold)
-            news(network, shop, sold)
-            cards(network, shop)
-            if not arguments.short:
+            if arguments.catalog:
+                catalog(network, shop)
+            else:
+                receive(network, shop, ITEMS[0], arguments.units)
+                sold = rush(network, shop, ITEMS[0], arguments.customers, arguments.orders)
+                settled(network, shop, ITEMS[0], sold)
+                news(network, shop, sold)
+                cards(network, shop)
+            if not arguments.short and not arguments.catalog:
                 receive(network, shop, ITEMS[1], arguments.units)
                 sold = rush(network, shop, ITEMS[1], arguments.customers, arguments.orders, kill_the_desk(network))
                 settled(network, shop, ITEMS[1], sold)

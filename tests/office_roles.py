@@ -13,27 +13,27 @@ BOOKS = "sales sites reports payables receivables journal books"
 SELLING = "orders returns customers"
 # Each role's navigation after the overview, in its order.
 NAVIGATION = {
-    "owner": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections messages imports "
+    "owner": f"today {SELLING} {STOCK} counts held-goods prices items/channels {BOOKS} settings/sites settings/people settings/connections messages imports "
     "settings/retention settings/audit",
     "customer-service": f"today {SELLING} {STOCK} prices settings/connections messages imports",
     "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods prices sales sites settings/sites imports",
     "associate@store-1": f"today {SELLING} {STOCK} prices",
     "loss-prevention": f"today returns {STOCK} counts held-goods",
-    "planner": f"today {STOCK} counts held-goods prices sales sites settings/sites imports",
-    "buyer": f"today {STOCK} held-goods prices sales imports",
-    "merchandiser": f"today {STOCK} prices sales messages imports",
+    "planner": f"today {STOCK} counts held-goods prices items/channels sales sites settings/sites imports",
+    "buyer": f"today {STOCK} held-goods prices items/channels sales imports",
+    "merchandiser": f"today {STOCK} prices items/channels sales messages imports",
     "ar-clerk": f"{BOOKS} imports",
     "ap-clerk": f"{BOOKS} settings/connections imports",
-    "controller": f"today returns {STOCK} counts held-goods prices {BOOKS} settings/connections imports settings/retention",
+    "controller": f"today returns {STOCK} counts held-goods prices items/channels {BOOKS} settings/connections imports settings/retention",
     "tax": BOOKS,
-    "operator": f"today {STOCK} settings/sites settings/people settings/connections messages imports settings/retention settings/audit",
-    "auditor": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections imports "
+    "operator": f"today {STOCK} items/channels settings/sites settings/people settings/connections messages imports settings/retention settings/audit",
+    "auditor": f"today {SELLING} {STOCK} counts held-goods prices items/channels {BOOKS} settings/sites settings/people settings/connections imports "
     "settings/retention settings/audit",
 }
 # Whoever sees stock may open these from the overview or the search, without the customers' names.
 WITH_STOCK = ("/orders", "/returns")
 INTERNAL = re.compile(
-    r"\b(?:nodes?|facts?|feeds?|stock keys?|ranged|promise rights|minor units|command line|grpc)\b"
+    r"\b(?:nodes?|facts?|(?<!product )feeds?|stock keys?|ranged|promise rights|minor units|command line|grpc)\b"
     r"|\b(?:dc|store)-1\b|\bk\d+-\d+-\d+\b|\bpo/|(?-i:[A-Z]\w+Service/[A-Z])|stockmesh[-.]\w|`| --[a-z]",
     re.IGNORECASE,
 )

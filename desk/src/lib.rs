@@ -10,6 +10,7 @@ mod api;
 mod approvals;
 mod bookkeeping;
 mod catalog;
+mod channels;
 pub mod cli;
 mod close;
 mod connections;
@@ -87,6 +88,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &payments::Payments,
     &shops::Shops,
     &prices::Prices,
+    &channels::Channels,
     &stock::Stock,
     &stock_pages::StockPages,
     &stock_pages::PurchaseOrderSearch,

@@ -77,6 +77,7 @@ export default async function fill({ container, args }) {
     location: location.id,
     deliveries: Object.fromEntries(deliveries.map(({ id, name }) => [name, id])),
     channel: channel.id,
+    profile: profiles[0].id,
     variants,
   };
   console.log(`FILLED ${JSON.stringify(made)}`);

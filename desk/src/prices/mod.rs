@@ -15,6 +15,7 @@ mod approval;
 mod catalog;
 mod change;
 pub mod file;
+pub(crate) mod followers;
 mod grpc;
 mod holds;
 mod markdown;
@@ -55,7 +56,7 @@ pub(crate) use pages::{currency, describe};
 pub use quote::public_key;
 pub(crate) use quote::quote as quote_prices;
 pub use settings::Settings;
-pub(crate) use tables::markets;
+pub(crate) use tables::{list_of, markets};
 pub(crate) use texts::limit;
 
 pub(crate) struct Prices;

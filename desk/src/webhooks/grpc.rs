@@ -46,9 +46,10 @@ pub struct Endpoints {
 }
 
 fn check_types(types: &[String]) -> Result<(), Reject> {
-    let unknown = types.iter().enumerate().find(|(_, name)| !TYPES.contains(&name.as_str()));
+    let known = [TYPES, &super::products::TYPES[..]].concat();
+    let unknown = types.iter().enumerate().find(|(_, name)| !known.contains(&name.as_str()));
     unknown.map_or(Ok(()), |(at, name)| {
-        let message = format!("{name:?} is no type of event; there is {}", TYPES.join(", "));
+        let message = format!("{name:?} is no type of event; there is {}", known.join(", "));
         Err(Reject::new(Reason::InvalidValue, message).field(format!("types[{at}]")))
     })
 }

@@ -146,6 +146,17 @@ fn last_promise(connection: &Connection, order_id: &str) -> Result<Option<OrderP
 
 /// Adds an event that has no fact, replacing the subject's previous event. Only the latest event counts.
 pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
+    replace_as(connection, type_of(&data), subject, time_ms, data)
+}
+
+/// Like [`replace`], for a type that shares its content with another.
+pub fn replace_as(
+    connection: &Connection,
+    kind: &str,
+    subject: &str,
+    time_ms: i64,
+    data: Data,
+) -> Result<(), StoreError> {
     let sql = "SELECT number, data FROM event WHERE subject = ?1 ORDER BY number DESC LIMIT 1";
     let before: Option<(u64, Event)> =
         connection.optional_with(sql, params![subject], |row| Ok((row.get("number")?, row.message("data")?)))?;
@@ -154,7 +165,7 @@ pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data)
         sequence = before.sequence + 1;
         connection.execute("DELETE FROM event WHERE number = ?1", params![number])?;
     }
-    let (head, kind) = (head(connection)?, type_of(&data));
+    let head = head(connection)?;
     let event = Event {
         id: format!("evt_{}_{}", time_ms, head.number + 1),
         r#type: kind.to_owned(),

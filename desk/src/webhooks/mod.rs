@@ -16,6 +16,7 @@ mod endpoints;
 mod grpc;
 mod items;
 mod log;
+mod products;
 mod send;
 mod sign;
 
@@ -43,6 +44,7 @@ use crate::orders::order_of;
 
 pub use grpc::list;
 pub use log::tell;
+pub use products::{PRICE_CHANGED, PRODUCT_CHANGED, tell_items};
 
 pub struct Webhooks;
 

@@ -8,6 +8,7 @@ mod backfill;
 mod bookkeeping;
 mod business_settings;
 mod call;
+mod channels;
 mod contract;
 mod corrections;
 mod credit;
