@@ -89,6 +89,8 @@ async fn a_published_product_reaches_the_floor_a_feed_and_a_webhook() {
     let hook = json!({ "webhook_id": "catalog", "url": url, "types": ["product.changed", "price.changed"] });
     call(&olga, "WebhookService/CreateWebhook", hook).await;
 
+    // This has the desk adopt the item that the coordinator has just got.
+    call(&mel, "ProductService/GetProduct", json!({ "item": SKU })).await;
     let picture = call(&mel, "ProductService/AddPicture", json!({ "content": PNG })).await;
     let picture = picture["picture_id"].as_str().unwrap();
     let get_picture = format!("GET /public/pictures/{picture}");
