@@ -11,6 +11,7 @@ mod approvals;
 mod backups;
 mod bookkeeping;
 mod catalog;
+mod channels;
 pub mod cli;
 mod close;
 mod connections;
@@ -90,6 +91,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &shop_orders::ShopOrders,
     &payments::Payments,
     &shops::Shops,
+    &channels::Channels,
     &stock::Stock,
     &stock_pages::StockPages,
     &stock_pages::PurchaseOrderSearch,

@@ -22,6 +22,7 @@ mod submit;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod thumbnails;
 
 use std::sync::Arc;
 
@@ -49,6 +50,8 @@ pub use products::{
 };
 pub use publish::catch_up;
 pub use submit::submit;
+pub use thumbnails::thumbnail;
+pub(crate) use thumbnails::{store_thumbnail, thumbnail_by_hash, thumbnail_hash};
 
 /// The method whose callers see products.
 pub const SHOW: &str = "stockmesh.office.v1.ProductService/ListProducts";
@@ -88,7 +91,7 @@ impl Capability for Items {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION, range::MIGRATION]
+        &[tables::MIGRATION, range::MIGRATION, thumbnails::MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {

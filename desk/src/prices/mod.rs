@@ -17,6 +17,7 @@ mod catalog;
 mod change;
 mod current;
 pub mod file;
+pub(crate) mod followers;
 mod grpc;
 mod holds;
 mod pages;

@@ -9,6 +9,7 @@ mod bookkeeping;
 mod bundles;
 mod business_settings;
 mod call;
+mod channels;
 mod contract;
 mod corrections;
 mod credit;
