@@ -10,6 +10,7 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use crate::folder::{self, Folder};
+use crate::join::Fleet;
 use crate::ports;
 
 /// A business. Texts that are not chosen yet are empty.
@@ -40,6 +41,9 @@ pub struct Business {
     pub sites: Vec<Site>,
     /// The launcher's machine.
     pub machine: Machine,
+    /// Machines that joined, and codes for more.
+    #[serde(default)]
+    pub fleet: Fleet,
 }
 
 /// The company, as invoices name it.
@@ -243,6 +247,7 @@ impl Business {
                 desk_port,
                 pages_port,
             },
+            fleet: Fleet::default(),
         }
     }
 
@@ -270,6 +275,7 @@ impl Business {
         let Machine { launcher_port, replica_ports, finance_port, desk_port, pages_port, .. } = &self.machine;
         let mut ports = vec![*launcher_port, *finance_port, *desk_port, *pages_port];
         ports.extend(replica_ports);
+        ports.extend(self.fleet.ports());
         for site in &self.sites {
             if let Placement::Here { port, floor_port } = site.placement {
                 ports.extend([port, floor_port]);

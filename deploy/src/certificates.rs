@@ -15,9 +15,9 @@ use stockmesh_types::{Principal, PrincipalKind, Role, RoleGrant};
 use crate::folder::{make_private, read, write};
 
 /// Lifetime of a certificate: the longest that all browsers accept.
-const DAYS: i64 = 397;
+pub(crate) const DAYS: i64 = 397;
 /// A certificate with less time left is renewed.
-const RENEW_SECONDS: i64 = 90 * 86_400;
+pub(crate) const RENEW_SECONDS: i64 = 90 * 86_400;
 
 /// An authority and the certificates that it signed, in one folder.
 pub struct Certificates {

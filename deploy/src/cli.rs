@@ -1,4 +1,4 @@
-//! The command line: `stockmesh up` and `stockmesh status`.
+//! The command line: `stockmesh up`, `join` and `status`.
 
 use std::ffi::OsString;
 use std::net::IpAddr;
@@ -20,7 +20,7 @@ use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
 use crate::settings::{Overrides, local};
-use crate::tell;
+use crate::{join, tell};
 
 /// Runs a retail business on this machine: stock, orders, tills and books
 #[derive(Parser)]
@@ -38,6 +38,8 @@ struct Cli {
 enum Command {
     /// Start the business, print its web address, and keep it running until Ctrl-C
     Up(UpArgs),
+    /// Run a site or a replica of a business on this machine, by a code from its page Settings, Machines
+    Join(join::JoinArgs),
     /// Show whether the business runs; the exit code is 0 if every service does
     Status,
 }
@@ -69,10 +71,15 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     let folder = Folder::new(&cli.data)?;
     // The system ends a service with the thread that started it, so that must be the main thread.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    // Still this release after its file is replaced, so a restarted service matches the others.
+    let program = PathBuf::from("/proc/self/exe");
     match cli.command {
+        Command::Join(args) => runtime.block_on(join::join(folder, program, args)).map(|()| ExitCode::SUCCESS),
+        Command::Up(_) if join::is_joined(&folder) => {
+            runtime.block_on(join::up(folder, program)).map(|()| ExitCode::SUCCESS)
+        }
+        Command::Status if join::is_joined(&folder) => join::status(&folder),
         Command::Up(UpArgs { listen, name }) => {
-            // Still this release after its file is replaced, so a restarted service matches the others.
-            let program = PathBuf::from("/proc/self/exe");
             runtime.block_on(up(UpOptions { folder, program, listen, name })).map(|()| ExitCode::SUCCESS)
         }
         Command::Status => runtime.block_on(status(&folder)),

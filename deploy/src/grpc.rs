@@ -20,13 +20,15 @@ use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
 use crate::business::{Placement, free_ports};
+use crate::join::{self, Hub};
 use crate::launcher::{Launcher, fault};
 use crate::{network, tell, wire};
 
 /// Serves until the program ends.
-pub(crate) async fn serve(launcher: Arc<Launcher>, options: ServerOptions, listener: TcpListener) {
+pub(crate) async fn serve(launcher: Arc<Launcher>, hub: Arc<Hub>, options: ServerOptions, listener: TcpListener) {
     add_descriptors(stockmesh_office_proto::FILE_DESCRIPTOR_SET);
     let routes = Routes::new(LauncherServiceServer::new(Handlers { launcher, security: options.security.clone() }));
+    let routes = routes.add_service(join::service(hub, options.security.clone()));
     let names = ["stockmesh.office.v1.LauncherService"];
     if let Err(error) = server::serve(options, listener, routes, &names, std::future::pending()).await {
         tell(format!("Settings can't be changed until the next start: {error}"));

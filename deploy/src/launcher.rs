@@ -17,6 +17,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard, oneshot, watch};
 use crate::business::{Business, free_ports};
 use crate::certificates::{self, Certificates, principal};
 use crate::folder::{self, Folder, LOCK, OVERRIDES, OWNER_LINK};
+use crate::join::Hub;
 use crate::settings::{self, DESK, Locked, Overrides, PAGES, ProcessSettings, Surroundings};
 use crate::supervisor::{Health, Supervisor};
 use crate::{grpc, takeover, tell};
@@ -54,6 +55,7 @@ pub struct Snapshot {
     /// Reason for which the last change was undone; empty: it holds.
     pub undone: String,
     processes: Vec<ProcessSettings>,
+    pub(crate) surroundings: Arc<Surroundings>,
 }
 
 /// A business on this machine.
@@ -138,7 +140,8 @@ fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
     let surroundings = Surroundings { folder: folder.clone(), desk_key, overrides: Overrides::read(folder)? };
     let processes = settings::generate(&business, &surroundings);
     let locked = surroundings.overrides.locked();
-    let snapshot = Snapshot { business, locked, changing: false, undone: String::new(), processes };
+    let surroundings = Arc::new(surroundings);
+    let snapshot = Snapshot { business, locked, changing: false, undone: String::new(), processes, surroundings };
     certify(folder, &snapshot)?;
     Ok(snapshot)
 }
@@ -183,7 +186,9 @@ impl Launcher {
                 business
             }
         };
+        let old_host = business.machine.host();
         relocate(&mut business, listen, name)?;
+        business.check_relocation(&old_host)?;
         let snapshot = prepare(&folder, business)?;
         let operator = security(&folder, OPERATOR)?;
         let supervisor = Supervisor::new(folder.clone(), program, operator.clone());
@@ -203,12 +208,13 @@ impl Launcher {
     /// # Errors
     /// The launcher's port is taken, or files can't be written.
     pub async fn start(self: &Arc<Self>) -> anyhow::Result<bool> {
+        let hub = Hub::start(self).await?;
         let mut supervisor = self.supervisor.lock().await;
         let Snapshot { business, processes, .. } = self.snapshot();
         let address: std::net::SocketAddr = settings::local(business.machine.launcher_port).parse()?;
         let options = ServerOptions::new(address, security(&self.folder, LAUNCHER)?);
         let listener = server::bind(address, &options.security).await?;
-        tokio::spawn(grpc::serve(Arc::clone(self), options, listener));
+        tokio::spawn(grpc::serve(Arc::clone(self), hub, options, listener));
         tokio::spawn(Arc::clone(self).renew_certificates());
         supervisor.start_all(&processes).await
     }
@@ -272,6 +278,12 @@ impl Launcher {
 }
 
 impl Change {
+    /// Stores a change that alters no settings of this machine. Nothing restarts, the version stays, and it is never undone.
+    pub(crate) fn record(&self) -> Result<(), Reject> {
+        let next = Snapshot { business: self.business.clone(), ..self.launcher.snapshot() };
+        self.launcher.store(next).map_err(|error| fault(&error))
+    }
+
     /// Has each service whose settings would change check them. Nothing is stored.
     ///
     /// # Errors

@@ -4,6 +4,7 @@
 //!   cli ── up, status                        service: this program as one of the four services
 //!    │
 //!   grpc ── wire, network                    the desk reads and changes the business
+//!    │      join                             further machines, and their side of it
 //!    │
 //!   launcher                                 one change at a time: check, store, restart, undo
 //!    │
@@ -18,6 +19,7 @@ pub mod certificates;
 pub mod cli;
 pub mod folder;
 mod grpc;
+pub mod join;
 pub mod launcher;
 mod log;
 mod network;

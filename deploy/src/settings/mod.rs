@@ -3,6 +3,7 @@
 //! Must not know: whether a process runs.
 
 mod overrides;
+pub(crate) mod remote;
 #[cfg(test)]
 mod tests;
 
@@ -18,6 +19,7 @@ pub use overrides::{Locked, Overrides};
 use crate::business::{Address, Business, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
 use crate::certificates::{paths, principal};
 use crate::folder::Folder;
+use crate::join::fleet::Replica;
 use crate::process::ServiceKind;
 
 /// Name of the desk's process.
@@ -28,7 +30,7 @@ pub const FINANCE: &str = "finance";
 pub const PAGES: &str = "pages";
 /// Id of the desk, and of finance.
 const MAIN: &str = "main";
-const GROUP: u32 = 1;
+pub(crate) const GROUP: u32 = 1;
 
 /// Inputs of [`generate`] that are in files of their own.
 pub struct Surroundings {
@@ -75,10 +77,21 @@ pub fn local(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 
-/// Addresses of the coordinator's replicas.
+/// Addresses of the coordinator's voters, as this machine dials them.
 #[must_use]
 pub fn replicas(business: &Business) -> Vec<String> {
-    business.machine.replica_ports.iter().copied().map(local).collect()
+    let own = business.machine.replica_ports.iter().copied().map(local);
+    own.chain(business.fleet.voters.iter().map(|voter| voter.address.clone())).collect()
+}
+
+fn replica_rows(replicas: &[Replica]) -> Vec<Value> {
+    let row = |replica: &Replica| {
+        let mut row = Table::new();
+        insert(&mut row, "id", replica.id);
+        insert(&mut row, "address", replica.address.as_str());
+        Value::Table(row)
+    };
+    replicas.iter().map(row).collect()
 }
 
 /// The processes of the launcher's machine, in the order in which a change restarts them. The desk is last.
@@ -168,7 +181,10 @@ impl Generator<'_> {
         let (table, secrets) = (Table::new(), BTreeMap::new());
         let mut process =
             ProcessSettings { name: name.to_owned(), kind, address: local(port), principal, table, secrets };
-        process.set("listen", local(port));
+        // Nobody dials this machine's nodes. With one address in `--listen`, the launcher relays from there.
+        let listen = self.business.machine.listen;
+        let is_open = kind != ServiceKind::Node && listen.is_unspecified() && self.business.takes_machines();
+        process.set("listen", if is_open { SocketAddr::new(listen, port).to_string() } else { local(port) });
         process.set("group", GROUP);
         process.set_path("data_dir", &folder.data(name));
         let (cert, key) = paths(&folder.certificates(), name);
@@ -196,14 +212,8 @@ impl Generator<'_> {
         process.set("replica_id", id);
         process.set("finance", vec![MAIN]);
         process.set("desk", vec![MAIN]);
-        let members = (1_u32..).zip(replicas(self.business)).map(|(id, address)| {
-            let mut member = Table::new();
-            insert(&mut member, "id", id);
-            insert(&mut member, "address", address);
-            Value::Table(member)
-        });
-        process.set("replicas", members.collect::<Vec<_>>());
-        if self.business.machine.replica_ports.len() == 1 {
+        process.set("replicas", replica_rows(&self.business.members()));
+        if self.business.machine.replica_ports.len() == 1 && !self.business.fleet.is_replicated {
             // A sole replica has no leader to watch, and slow ticks save idle processor time.
             process.set("tick_ms", 200_u32);
             process.set("election_ticks", 4_u32);

@@ -1,0 +1,308 @@
+//! Runs a joined machine: its process from the stored settings, whether or not the link is up, and a slow poll for news.
+//!
+//! Must not know: the business, beyond the settings that it is sent.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use serde::{Deserialize, Serialize};
+use stockmesh_office_proto::v1::ProcessState;
+use stockmesh_service::server::shutdown_signal;
+use tokio::sync::watch;
+
+use super::channel::{Answer, Assignment, Link, Question, Report, authority};
+use super::fleet::Role;
+use super::{revocations, transfer};
+use crate::certificates::paths;
+use crate::folder::{self, Folder};
+use crate::launcher::security;
+use crate::service::SERVICE_ARGUMENT;
+use crate::settings::remote::{self, MACHINE};
+use crate::settings::{Overrides, PAGES, ProcessSettings};
+use crate::supervisor::{Health, Supervisor};
+use crate::tell;
+
+const POLL: Duration = Duration::from_secs(10);
+/// Pause while the machine waits for its first settings.
+const EAGER_POLL: Duration = Duration::from_secs(1);
+const STATUS: &str = "status.json";
+pub(super) const REVOKED: &str =
+    "this machine was revoked, and runs nothing any more. To use it again, get a new code in Settings, Machines";
+
+/// A joined machine's place in its business. It holds a secret, so it has no `Debug`.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Membership {
+    /// Address of the main machine.
+    pub main: String,
+    pub code_hash: String,
+    pub token: String,
+    pub listen: std::net::IpAddr,
+    /// Ports of gRPC and of the floor pages.
+    pub ports: [u16; 2],
+    pub role: Role,
+    pub floor_url: String,
+    /// The last settings that its service accepted; `None`: it has never started.
+    pub settings: Option<String>,
+    /// The files of a moving site are here, and verified.
+    pub is_copied: bool,
+    pub is_revoked: bool,
+}
+
+impl Membership {
+    pub(super) fn file(folder: &Folder) -> PathBuf {
+        folder.root().join("machine.json")
+    }
+
+    pub(super) fn load(folder: &Folder) -> anyhow::Result<Option<Self>> {
+        let file = Self::file(folder);
+        let membership = folder::read(&file)?.map(|text| serde_json::from_str::<Self>(&text)).transpose();
+        membership.with_context(|| format!("{} is damaged, or from a later release", file.display()))
+    }
+
+    pub(super) fn save(&self, folder: &Folder) -> anyhow::Result<()> {
+        folder::write(&Self::file(folder), &serde_json::to_string_pretty(self)?)
+    }
+
+    /// Asks the main machine a question, and returns the link too, on which files may follow.
+    async fn ask(&self, folder: &Folder, question: &Question) -> anyhow::Result<(Answer, Link)> {
+        let own = authority(folder)?;
+        let mut link = Link::open(&self.main, |ca_pem| ca_pem == own).await?;
+        let answer = link.ask(question).await?;
+        Ok((answer, link))
+    }
+
+    /// Stores certificates and revocations, and returns the assignment; `None`: this machine is revoked.
+    async fn poll(&self, folder: &Folder, report: Report) -> anyhow::Result<Option<Assignment>> {
+        let (token, role, revocations) = (self.token.clone(), self.role.clone(), revocations::text(folder));
+        match self.ask(folder, &Question::Poll { token, role, report, revocations }).await?.0 {
+            Answer::Assignment(assignment) => install(folder, &assignment).map(|()| Some(assignment)),
+            Answer::Revoked => Ok(None),
+            Answer::Files | Answer::Refused(_) => anyhow::bail!("the main machine answered another question"),
+        }
+    }
+}
+
+/// The state of a running machine, for `stockmesh status`.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct State {
+    report: Report,
+    /// The failure of the last poll; empty: none.
+    link_problem: String,
+}
+
+/// Stores the certificates and the revocation list, if they are new. Services read them again by themselves.
+pub(super) fn install(folder: &Folder, assignment: &Assignment) -> anyhow::Result<()> {
+    for (file, pem) in [
+        (paths(&folder.certificates(), MACHINE).0, &assignment.certificate),
+        (paths(&folder.page_certificates(), PAGES).0, &assignment.page_certificate),
+    ] {
+        if folder::read(&file)?.unwrap_or_default() != *pem {
+            folder::write(&file, pem)?;
+        }
+    }
+    revocations::install(folder, &assignment.revocations)
+}
+
+struct Agent {
+    folder: Folder,
+    program: PathBuf,
+    membership: Membership,
+    overrides: Overrides,
+    supervisor: Supervisor,
+    health: watch::Receiver<Health>,
+    /// The failure to follow the last assignment; empty: none.
+    problem: String,
+    state: State,
+}
+
+impl Agent {
+    /// Returns only when the machine is revoked.
+    async fn work(&mut self) -> anyhow::Error {
+        if let Some(settings) = self.membership.settings.clone() {
+            let started = self.start(settings).await;
+            self.note(started);
+        }
+        let mut link_problem = String::new();
+        loop {
+            let report = self.report();
+            self.publish(State { report: report.clone(), link_problem });
+            link_problem = match self.membership.poll(&self.folder, report.clone()).await {
+                Ok(Some(assignment)) => {
+                    let followed = self.follow(assignment).await;
+                    self.note(followed);
+                    String::new()
+                }
+                Ok(None) => {
+                    self.membership.is_revoked = true;
+                    return self.membership.save(&self.folder).err().unwrap_or_else(|| anyhow::anyhow!(REVOKED));
+                }
+                Err(error) => format!("{error:#}"),
+            };
+            self.publish(State { report, link_problem: link_problem.clone() });
+            let is_eager = self.membership.settings.is_none() && self.problem.is_empty();
+            let _ = tokio::time::timeout(if is_eager { EAGER_POLL } else { POLL }, self.health.changed()).await;
+        }
+    }
+
+    fn note(&mut self, outcome: anyhow::Result<()>) {
+        let problem = outcome.err().map(|error| format!("{error:#}")).unwrap_or_default();
+        if !problem.is_empty() && problem != self.problem {
+            tell(&problem);
+        }
+        self.problem = problem;
+    }
+
+    fn report(&mut self) -> Report {
+        let process = self.health.borrow_and_update().values().next().cloned().unwrap_or_default();
+        let problem = if process.state() == ProcessState::Down {
+            format!("{} stopped: {}", process.name, process.failure)
+        } else {
+            self.problem.clone()
+        };
+        Report { is_running: process.state() == ProcessState::Running, problem }
+    }
+
+    fn publish(&mut self, state: State) {
+        if state == self.state {
+            return;
+        }
+        if state.link_problem.is_empty() != self.state.link_problem.is_empty() {
+            match state.link_problem.as_str() {
+                "" => tell("The main machine answers again."),
+                problem => tell(format!("This machine goes on alone: {problem}")),
+            }
+        }
+        if let Err(error) = write_state(&self.folder, &state) {
+            tell(format!("{error:#}"));
+        }
+        self.state = state;
+    }
+
+    fn process(&self, settings: &str) -> anyhow::Result<ProcessSettings> {
+        let Membership { role, listen, ports, .. } = &self.membership;
+        Ok(remote::localise(settings.parse()?, role, &self.folder, *listen, *ports, &self.overrides))
+    }
+
+    async fn check(&self, process: &ProcessSettings) -> anyhow::Result<()> {
+        self.supervisor.objection(process).await?.map_or(Ok(()), |objection| Err(anyhow::Error::msg(objection)))
+    }
+
+    /// Settings that the service refuses are not stored, and the old ones stay in use.
+    async fn start(&mut self, settings: String) -> anyhow::Result<()> {
+        let process = self.process(&settings)?;
+        if self.supervisor.runs(&process) {
+            return Ok(());
+        }
+        self.check(&process).await?;
+        if self.membership.settings.as_ref() != Some(&settings) {
+            let next = Membership { settings: Some(settings), ..self.membership.clone() };
+            next.save(&self.folder)?;
+            self.membership = next;
+        }
+        self.supervisor.run(&process).await?;
+        match self.membership.role {
+            Role::Site(_) => tell(format!("The floor is open: {}/", self.membership.floor_url)),
+            Role::Replica(id) => tell(format!("Replica {id} is running.")),
+        }
+        Ok(())
+    }
+
+    async fn follow(&mut self, assignment: Assignment) -> anyhow::Result<()> {
+        let Some(settings) = assignment.settings else { return Ok(()) };
+        if !assignment.is_moving {
+            return self.start(settings).await;
+        }
+        let token = self.membership.token.clone();
+        if !self.membership.is_copied && self.membership.settings.is_none() {
+            // Before the fetch, which closes the site.
+            let process = self.process(&settings)?;
+            self.check(&process).await?;
+            tell("Fetching the site's data. The site is closed meanwhile ...");
+            let data = self.folder.data(&process.name);
+            let (_, mut link) = self.membership.ask(&self.folder, &Question::Fetch { token: token.clone() }).await?;
+            transfer::receive(&mut link.stream, &data).await.context("the site's data did not arrive")?;
+            self.membership.is_copied = self.verify(&data).await?;
+            self.membership.save(&self.folder)?;
+        }
+        let is_whole = self.membership.is_copied;
+        self.membership.ask(&self.folder, &Question::Arrived { token, is_whole }).await.map(|_| ())
+    }
+
+    async fn verify(&self, data: &Path) -> anyhow::Result<bool> {
+        let site = self.membership.role.site().unwrap_or_default();
+        let output = tokio::process::Command::new(&self.program)
+            .args([SERVICE_ARGUMENT, "node", "store", "verify-files", "--node", site, "--data-dir"])
+            .arg(data)
+            .kill_on_drop(true)
+            .output()
+            .await?;
+        if !output.status.success() {
+            let said = [output.stdout, output.stderr].concat();
+            tell(format!("The copy is faulty, so the site stays where it was: {}", String::from_utf8_lossy(&said)));
+        }
+        Ok(output.status.success())
+    }
+}
+
+fn write_state(folder: &Folder, state: &State) -> anyhow::Result<()> {
+    folder::write(&folder.root().join(STATUS), &serde_json::to_string(state)?)
+}
+
+/// Runs until a signal comes. The caller holds the folder's lock.
+pub(super) async fn run(folder: Folder, program: PathBuf, membership: Membership) -> anyhow::Result<()> {
+    anyhow::ensure!(!membership.is_revoked, REVOKED);
+    let state = State::default();
+    write_state(&folder, &state)?;
+    if let Err(error) = security(&folder, MACHINE) {
+        // It may have expired while the machine was off.
+        let renewed = membership.poll(&folder, Report::default()).await.with_context(|| error.to_string())?;
+        renewed.context(REVOKED)?;
+    }
+    let supervisor = Supervisor::new(folder.clone(), program.clone(), security(&folder, MACHINE)?);
+    let (health, overrides) = (supervisor.health(), Overrides::read(&folder)?);
+    tell(format!("Ctrl-C stops it, and this starts it again: stockmesh up --data {}", folder.root().display()));
+    let mut agent = Agent { folder, program, membership, overrides, supervisor, health, problem: String::new(), state };
+    let ended = tokio::select! {
+        biased;
+        () = shutdown_signal() => Ok(()),
+        error = agent.work() => Err(error),
+    };
+    tell("Stopping ...");
+    agent.supervisor.stop_except(&[]).await;
+    ended
+}
+
+fn joined(folder: &Folder) -> anyhow::Result<Membership> {
+    Membership::load(folder)?.context("this machine has not joined a business")
+}
+
+/// `stockmesh up` in the folder of a joined machine.
+pub(crate) async fn up(folder: Folder, program: PathBuf) -> anyhow::Result<()> {
+    let _lock = folder.lock()?;
+    let membership = joined(&folder)?;
+    run(folder, program, membership).await
+}
+
+/// `stockmesh status` there. A cut link is no failure.
+pub(crate) fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
+    let Membership { main, role, floor_url, is_revoked, .. } = joined(folder)?;
+    anyhow::ensure!(!is_revoked, REVOKED);
+    if folder.lock().is_ok() {
+        tell(format!("Stockmesh is not running. Start it with: stockmesh up --data {}", folder.root().display()));
+        return Ok(ExitCode::FAILURE);
+    }
+    let stored = folder::read(&folder.root().join(STATUS))?.and_then(|text| serde_json::from_str(&text).ok());
+    let State { report, link_problem } = stored.unwrap_or_default();
+    tell(format!("This machine belongs to the business at {main}."));
+    if role.site().is_some() {
+        tell(format!("Floor: {floor_url}/"));
+    }
+    tell(format!("  {:<24} {}", role.process_name(), if report.is_running { "running" } else { "not running" }));
+    for problem in [report.problem, link_problem].iter().filter(|problem| !problem.is_empty()) {
+        tell(problem);
+    }
+    Ok(if report.is_running { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}

@@ -1,0 +1,72 @@
+//! The settings of a process on a joined machine. The main machine generates them, and the joined one puts in its own paths and addresses.
+//!
+//! Must not know: their way from one machine to the other.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+
+use toml::Table;
+
+use super::{Generator, Overrides, PAGES, ProcessSettings, Surroundings, local, replica_rows};
+use crate::business::Business;
+use crate::certificates::paths;
+use crate::folder::Folder;
+use crate::join::fleet::{JoinedMachine, Role};
+use crate::process::ServiceKind;
+
+/// Name of a joined machine's certificate.
+pub(crate) const MACHINE: &str = "machine";
+
+/// `None`: the machine has nothing to run yet.
+pub(crate) fn generate(business: &Business, surroundings: &Surroundings, machine: &JoinedMachine) -> Option<Table> {
+    let generator = Generator { business, surroundings };
+    let mut process = match &machine.role {
+        Role::Site(id) => {
+            let site = business.sites.iter().find(|site| site.id == *id)?;
+            let mut process = generator.node(site, machine.port, machine.floor_port);
+            process.set("coordinator", business.members().into_iter().map(|one| one.address).collect::<Vec<_>>());
+            process.set("finance", vec![business.public_address(business.machine.finance_port)]);
+            process.set("desk", vec![business.public_address(business.machine.desk_port)]);
+            process
+        }
+        Role::Replica(id) => {
+            let seat = machine.seat.as_ref()?;
+            let mut process = generator.coordinator(*id, machine.port);
+            process.set("replicas", replica_rows(&seat.members));
+            process.set("join", true);
+            process.set("incarnation", seat.incarnation);
+            process
+        }
+    };
+    surroundings.overrides.apply(&mut process);
+    Some(process.table)
+}
+
+/// Fits generated settings to the joined machine. Its own files win over those of the main machine.
+pub(crate) fn localise(
+    table: Table,
+    role: &Role,
+    folder: &Folder,
+    listen: IpAddr,
+    [port, floor_port]: [u16; 2],
+    overrides: &Overrides,
+) -> ProcessSettings {
+    let kind = if role.site().is_some() { ServiceKind::Node } else { ServiceKind::Coordinator };
+    let (name, principal, secrets) = (role.process_name(), role.principal(), BTreeMap::new());
+    let mut process = ProcessSettings { name, kind, address: local(port), principal, table, secrets };
+    let (data, (cert, key)) = (folder.data(&process.name), paths(&folder.certificates(), MACHINE));
+    process.set("listen", SocketAddr::new(listen, port).to_string());
+    process.set_path("data_dir", &data);
+    process.set_path("tls.ca", &folder.certificates().join("ca.pem"));
+    process.set_path("tls.cert", &cert);
+    process.set_path("tls.key", &key);
+    if kind == ServiceKind::Node {
+        let dir = if overrides.has_page_certificate { folder.overrides() } else { folder.page_certificates() };
+        let (cert, key) = paths(&dir, PAGES);
+        process.set("floor.listen", SocketAddr::new(listen, floor_port).to_string());
+        process.set_path("floor.cert", &cert);
+        process.set_path("floor.key", &key);
+    }
+    overrides.apply(&mut process);
+    process
+}
