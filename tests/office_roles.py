@@ -14,7 +14,7 @@ SELLING = "orders returns customers"
 # Each role's navigation after the overview, in its order.
 NAVIGATION = {
     "owner": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections messages imports "
-    "settings/retention settings/audit",
+    "settings/retention settings/audit settings/machines",
     "customer-service": f"today {SELLING} {STOCK} prices settings/connections messages imports",
     "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods prices sales sites settings/sites imports",
     "associate@store-1": f"today {SELLING} {STOCK} prices",
@@ -26,9 +26,9 @@ NAVIGATION = {
     "ap-clerk": f"{BOOKS} settings/connections imports",
     "controller": f"today returns {STOCK} counts held-goods prices {BOOKS} settings/connections imports settings/retention",
     "tax": BOOKS,
-    "operator": f"today {STOCK} settings/sites settings/people settings/connections messages imports settings/retention settings/audit",
+    "operator": f"today {STOCK} settings/sites settings/people settings/connections messages imports settings/retention settings/audit settings/machines",
     "auditor": f"today {SELLING} {STOCK} counts held-goods prices {BOOKS} settings/sites settings/people settings/connections imports "
-    "settings/retention settings/audit",
+    "settings/retention settings/audit settings/machines",
 }
 # Whoever sees stock may open these from the overview or the search, without the customers' names.
 WITH_STOCK = ("/orders", "/returns")

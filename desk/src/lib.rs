@@ -27,6 +27,7 @@ mod held_goods;
 mod imports;
 mod invoices;
 mod launcher;
+mod machines;
 mod mail;
 mod messages;
 mod new_order;
@@ -95,6 +96,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &site_service::SiteApi,
     &partners::Partners,
     &connections::Connections,
+    &machines::Machines,
     &retention::Retention,
     &alerts::Alerts,
     &invoices::Invoices,
