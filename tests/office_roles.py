@@ -14,7 +14,7 @@ SELLING = "orders returns customers"
 # Each role's navigation after the overview, in its order.
 NAVIGATION = {
     "owner": f"today {SELLING} {STOCK} counts held-goods items prices items/channels {BOOKS} setup settings/sites settings/people settings/connections messages imports "
-    "settings/retention settings/audit settings/backups",
+    "settings/retention settings/audit settings/machines settings/backups",
     "customer-service": f"today {SELLING} {STOCK} items prices settings/connections messages imports",
     "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods items prices sales sites settings/sites imports",
     "associate@store-1": f"today {SELLING} {STOCK} items prices",
@@ -27,9 +27,9 @@ NAVIGATION = {
     "controller": f"today returns {STOCK} counts held-goods items prices items/channels {BOOKS} setup settings/connections imports settings/retention",
     "tax": BOOKS,
     "operator": f"today {STOCK} items items/channels setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit "
-    "settings/backups",
+    "settings/machines settings/backups",
     "auditor": f"today {SELLING} {STOCK} counts held-goods items prices items/channels {BOOKS} setup settings/sites settings/people settings/connections imports "
-    "settings/retention settings/audit settings/backups",
+    "settings/retention settings/audit settings/machines settings/backups",
 }
 # Whoever sees stock may open these from the overview or the search, without the customers' names.
 WITH_STOCK = ("/orders", "/returns")

@@ -22,7 +22,7 @@ use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
 use crate::settings::{Overrides, local};
-use crate::{sample, tell};
+use crate::{join, sample, tell};
 
 /// Runs a retail business on this machine: stock, orders, tills and books
 #[derive(Parser)]
@@ -54,6 +54,8 @@ enum Command {
     Restore(RestoreArgs),
     /// Back up, and move the business to this program's release
     Upgrade,
+    /// Run a site or a replica of a business on this machine, by a code from its page Settings, Machines
+    Join(join::JoinArgs),
 }
 
 #[derive(Args)]
@@ -91,11 +93,16 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     let folder = Folder::new(&cli.data.unwrap_or_else(|| usual.into()))?;
     // The system ends a service with the thread that started it, so that must be the main thread.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    // Still this release after its file is replaced, so a restarted service matches the others.
+    let program = PathBuf::from("/proc/self/exe");
     match cli.command {
+        Command::Join(args) => runtime.block_on(join::join(folder, program, args)).map(|()| ExitCode::SUCCESS),
+        Command::Up(_) if join::is_joined(&folder) => {
+            runtime.block_on(join::up(folder, program)).map(|()| ExitCode::SUCCESS)
+        }
+        Command::Status { .. } if join::is_joined(&folder) => join::status(&folder),
         Command::Up(UpArgs { listen, name, port, .. }) => {
             sample::prepare(&folder, is_sample)?;
-            // Still this release after its file is replaced, so a restarted service matches the others.
-            let program = PathBuf::from("/proc/self/exe");
             runtime.block_on(up(UpOptions { folder, program, listen, name, port })).map(|()| ExitCode::SUCCESS)
         }
         Command::Completions(shell) => {

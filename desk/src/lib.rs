@@ -31,6 +31,7 @@ mod invoices;
 mod item_pages;
 pub mod items;
 mod launcher;
+mod machines;
 mod mail;
 mod messages;
 mod new_order;
@@ -102,6 +103,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &site_service::SiteApi,
     &partners::Partners,
     &connections::Connections,
+    &machines::Machines,
     &retention::Retention,
     &backups::Backups,
     &alerts::Alerts,
