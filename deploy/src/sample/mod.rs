@@ -63,6 +63,7 @@ struct Shop {
     desk: Cluster,
     /// The desk, called as [`SECOND_PERSON`].
     second_person: Cluster,
+    /// Called as [`SECOND_PERSON`]: a system may not book opening stock.
     nodes: BTreeMap<String, Cluster>,
     today: BusinessDate,
     items: Vec<Item>,
@@ -72,18 +73,19 @@ impl Shop {
     fn connect(launcher: &Launcher) -> anyhow::Result<Self> {
         let (folder, business) = (launcher.folder(), launcher.snapshot().business);
         let client = |addresses| launcher.client(addresses).with_deadline(PATIENCE);
+        let authority = Certificates::open(&folder.certificates(), "Stockmesh services")?;
+        authority.ensure(SECOND_PERSON, &[principal(PrincipalKind::User, SECOND_PERSON)], &[])?;
+        let person = Dialer::new(security(folder, SECOND_PERSON)?);
         let mut nodes = BTreeMap::new();
         for site in &business.sites {
             if let Placement::Here { port, .. } = site.placement {
-                nodes.insert(site.id.clone(), client(vec![local(port)]));
+                nodes.insert(site.id.clone(), Cluster::new(person.clone(), vec![local(port)], PATIENCE));
             }
         }
-        let authority = Certificates::open(&folder.certificates(), "Stockmesh services")?;
-        authority.ensure(SECOND_PERSON, &[principal(PrincipalKind::User, SECOND_PERSON)], &[])?;
         let desk = vec![local(business.machine.desk_port)];
         Ok(Self {
             coordinator: client(replicas(&business)),
-            second_person: Cluster::new(Dialer::new(security(folder, SECOND_PERSON)?), desk.clone(), PATIENCE),
+            second_person: Cluster::new(person, desk.clone(), PATIENCE),
             desk: client(desk),
             nodes,
             today: BusinessDate::parse(&jiff::Timestamp::now().in_tz(TIME_ZONE)?.date().to_string())?,
