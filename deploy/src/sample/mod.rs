@@ -50,8 +50,19 @@ const TIME_ZONE: &str = "Europe/London";
 /// Marker file: the folder holds a sample that nobody could sign in to yet.
 const UNFINISHED: &str = "sample.partial";
 /// Entries of the folder that a set-up makes.
-const GENERATED: [&str; 9] =
-    [sign_in::FILE, "business.json", OWNER_LINK, "data", "config", "secrets", "certificates", "logs", "mails"];
+const GENERATED: [&str; 11] = [
+    sign_in::FILE,
+    "business.json",
+    OWNER_LINK,
+    "data",
+    "config",
+    "secrets",
+    "certificates",
+    "logs",
+    "mails",
+    "programs",
+    "release",
+];
 /// The second owner. Only a person can approve a change, so the set-up has a certificate in this name while it runs.
 const SECOND_PERSON: &str = "sam";
 /// Longest wait for one call or condition. An unoptimised build on a busy machine needs much of it.
