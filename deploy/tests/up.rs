@@ -197,7 +197,6 @@ async fn a_business_begins_in_an_empty_folder_gets_a_site_and_survives_its_servi
 }
 
 #[tokio::test]
-#[ignore = "takes over a minute"]
 async fn an_interrupted_sample_begins_again_and_a_finished_one_is_kept() {
     let dir = tempfile::tempdir().unwrap();
     let sample = || {

@@ -96,11 +96,11 @@ async fn governed_items_change_only_with_the_signature_of_the_desk() {
     let mut world = World::start_with_desk().await;
     let replicas = [1, 2, 3].map(|replica| as_desk(&world, replica));
 
-    // Ungoverned, the desk needs no signature. It also ranges items, and lends neither right to its callers.
+    // Ungoverned, the desk needs no signature. It may also range items, and lends neither right to its callers.
     assert_eq!(create(&replicas[0], &create_items(&[MUG])).await.unwrap(), 1);
     let range = &RangeItemsRequest { request_id: new_request_id(), node: "dc-1".into(), items: vec![MUG.into()] };
     let ranged = |channel| async move { NetworkServiceClient::new(channel).range_items(range.clone()).await };
-    assert_eq!(replicas[0].call(ranged).await.unwrap().ranged, 1);
+    assert_eq!(known_reason(&replicas[0].call(ranged).await.unwrap_err()), Some(Reason::UnknownNode));
     let planner = system_key(&world, "planning", &["planner"]).await;
     assert_eq!(json_of(&world, "PUT /v1/items/MUG-1", &planner, &json!({ "weight_grams": 1 })).await.0, 403);
 
