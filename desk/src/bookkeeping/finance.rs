@@ -2,6 +2,7 @@
 //!
 //! Must not know: any page.
 
+use kit::web::problem::without_command;
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field, Head, Refusal};
 use maud::html;
@@ -89,11 +90,6 @@ fn is_far_ahead(date: &str, today: &str) -> bool {
 pub(super) fn document_id(prefix: &str, request_id: &str) -> String {
     let tail = request_id.get(request_id.len().saturating_sub(RANDOM_TAIL)..).unwrap_or(request_id);
     format!("{prefix}-{}", tail.to_uppercase())
-}
-
-/// A text of finance without its closing advice to run a command.
-pub(super) fn without_command(text: &str) -> &str {
-    text.split_once("`stockmesh-").map_or(text, |(cause, _)| cause.trim_end_matches([':', ';', ' ']))
 }
 
 /// A refusal for a form: without commands, and with its field named from within the request's document.

@@ -4,10 +4,8 @@
 
 use kit::web::Period;
 use kit::web::locale::Locale;
-use kit::web::problem::for_people;
+use kit::web::problem::{for_people, without_command};
 use stockmesh_types::{BusinessDate, Currency};
-
-use super::finance::without_command;
 
 /// Listed one by one, because a SKU may look like a code.
 const CODES: [&str; 15] = [

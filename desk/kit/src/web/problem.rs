@@ -13,7 +13,7 @@ use stockmesh_types::{Reason, Reject};
 use super::page::{Head, bare};
 use super::request::Visitor;
 use super::texts;
-pub use super::wording::for_people;
+pub use super::wording::{for_people, without_command};
 
 /// The result of a page's handler. `?` turns a [`Reject`] into its page.
 pub type Reply = Result<Response, Refusal>;

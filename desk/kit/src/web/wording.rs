@@ -26,7 +26,9 @@ const SYSTEM_ROLES: [&str; 2] = ["order-router", "point-of-sale"];
 pub fn for_people(message: &str) -> String {
     let message = abridged(message);
     let text = lacks_role(&message).unwrap_or_else(|| {
-        let text = in_trade_words(without_command(&message));
+        // Other commands stay, since they may be the only remedy.
+        let lists_values = message.ends_with("has them all");
+        let text = in_trade_words(if lists_values { without_command(&message) } else { &*message });
         // People know each other by name alone, and a name keeps its case.
         text.strip_prefix("user/").map_or_else(|| sentence(&text), str::to_owned)
     });
@@ -62,10 +64,10 @@ fn lacks_role(message: &str) -> Option<String> {
     Some(texts::no_access(name, &needed, &held.join(", ")))
 }
 
-/// Drops a closing hint that only names a command which lists the valid values.
-fn without_command(message: &str) -> &str {
-    let parts = message.rsplit_once(": `stockmesh-").filter(|(_, hint)| hint.ends_with("has them all"));
-    parts.map_or(message, |(cause, _)| cause)
+/// A message without its closing advice to run a command.
+#[must_use]
+pub fn without_command(message: &str) -> &str {
+    message.split_once("`stockmesh-").map_or(message, |(cause, _)| cause.trim_end_matches([':', ';', ' ']))
 }
 
 /// Splits a word from the punctuation after it.
