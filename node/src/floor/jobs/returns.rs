@@ -41,7 +41,7 @@ pub fn of_sale(view: &View<'_>, t: &Texts, sale_id: &OrderId, terms: Terms) -> R
         Some(Document::Sale(sale)) if sale.is_known() && !sale.voided => sale,
         _ => return Err(Reject::new(Reason::UnknownSale, format!("no receipt {sale_id} is known here"))),
     };
-    let mut lines = Vec::new();
+    let mut lines: Vec<Line> = Vec::new();
     for (n, line) in sale.lines.iter().enumerate().filter(|(_, line)| line.returned < line.quantity) {
         let key = convert::stock_key(&line.stock_key, "stock_key")?;
         let left = line.quantity - line.returned;
@@ -53,7 +53,9 @@ pub fn of_sale(view: &View<'_>, t: &Texts, sale_id: &OrderId, terms: Terms) -> R
         });
     }
     // A scan takes the first line that fits, and the node books a return on the dearest.
-    lines.sort_by_key(|line| std::cmp::Reverse(line.price_minor));
+    if lines.iter().enumerate().any(|(at, line)| lines[..at].iter().any(|other| other.key == line.key)) {
+        lines.sort_by_key(|line| std::cmp::Reverse(line.price_minor));
+    }
     Ok(Job {
         url: format!("/return?sale={sale_id}"),
         title: filled(t.receipt_of, &[("id", sale_id)]),

@@ -46,6 +46,7 @@ fn fee_ppm(doing: &Doing<'_>) -> u32 {
 async fn of_receipt(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option<Money>), Reject> {
     let sale_id = OrderId::new(doing.form.get("of")).map_err(|reject| reject.field("of"))?;
     let (good, bad) = (doing.form.lines("line")?, doing.form.lines("bad")?);
+    let has_bundles = !doing.floor.items(doing.person).expansions(sale_id.to_string()).await.is_empty();
     let node = &doing.floor.hosted(&doing.person.node)?.node;
     let sale = node.read(move |view| match view.archive.document(DocumentKind::Sale, &sale_id) {
         Some(Document::Sale(sale)) => Ok(sale),
@@ -68,7 +69,7 @@ async fn of_receipt(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option
                 && other.paid_minor / other.quantity.max(1) > sold.paid_minor / sold.quantity.max(1)
                 && other.returned + coming(at) < other.quantity
         });
-        if good + bad > 0 && is_skipped {
+        if has_bundles && good + bad > 0 && is_skipped {
             let message = "these goods were sold at two prices: take back those at the higher price first";
             return Err(Reject::new(Reason::InvalidValue, message).field("line"));
         }
