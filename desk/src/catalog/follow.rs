@@ -145,8 +145,10 @@ pub fn task(desk: &Arc<Desk>) -> Task {
 }
 
 async fn follow(desk: &Desk) -> Result<Pace, Cause> {
-    desk.get::<Follower>().step(desk).await?;
-    Ok(Pace::Interval)
+    let follower = desk.get::<Follower>();
+    follower.step(desk).await?;
+    let is_current = follower.0.lock().await.is_current();
+    Ok(Pace::idle_unless(!is_current))
 }
 
 /// Stops the copying while the guard lives, so that no older answer is stored over the items that its holder publishes.

@@ -14,6 +14,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 
 use super::carry_out::Done;
+use super::tables;
 use crate::items;
 
 /// Message of a document of items that waits. Nothing else can be booked before it.
@@ -80,6 +81,9 @@ pub async fn submit(
     request_id: &str,
     new: &[Item],
 ) -> Result<Done, Reject> {
-    items::submit(desk, credentials, request(request_id.to_owned(), new)).await?;
+    // Anybody may resume a document, and its author must not become its second person that way.
+    let id = request_id.to_owned();
+    let author = desk.readers.read(move |connection| Ok(tables::author_of(connection, &id)?)).await?;
+    items::submit_with_author(desk, credentials, request(request_id.to_owned(), new), author).await?;
     submitted(desk, request_id).await?.ok_or_else(|| Reject::new(Reason::NoAnswer, "the items are being stored"))
 }

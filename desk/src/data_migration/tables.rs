@@ -143,6 +143,11 @@ fn find(
     connection.optional_with(sql, params![move_id, document_id], |row| unsealed(keys, row))
 }
 
+/// The caller who began the document that has this request id, as `kind/id`.
+pub fn author_of(connection: &Connection, request_id: &str) -> Result<Option<String>, StoreError> {
+    connection.optional("SELECT by FROM move_document WHERE request_id = ?1", params![request_id])
+}
+
 /// Documents in a state, least recently tried first, then earliest first.
 pub fn open(
     connection: &Connection,
@@ -212,7 +217,8 @@ mod tests {
             (MoveRowState::Changed, MoveRowState::New)
         );
         // After a crash the same document keeps its request.
-        let again = begin(connection, &keys, "m", &first, &by).unwrap();
+        let again = begin(connection, &keys, "m", &first, &Principal::parse("user/bob").unwrap()).unwrap();
+        assert_eq!(author_of(connection, &again.request_id).unwrap(), Some(by.to_string()), "and its author");
         assert_eq!((again.request_id.as_str(), again.document), (begun.request_id.as_str(), first));
         let other = document("d-2", vec![row("items/C", b"1"), row("items/B", b"1")]);
         assert!(

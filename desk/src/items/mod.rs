@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Only `publish` writes products, one step at a time. Functions that take a connection check no roles.
-//! Must not know: prices, stock, orders or channels.
+//! Must not know: prices, orders or channels; of stock, only whether an item has any.
 
 mod categories;
 mod changes;
@@ -50,6 +50,7 @@ pub use products::{
 };
 pub use publish::catch_up;
 pub use submit::submit;
+pub(crate) use submit::submit_with_author;
 pub use thumbnails::thumbnail;
 pub(crate) use thumbnails::{store_thumbnail, thumbnail_by_hash, thumbnail_hash};
 

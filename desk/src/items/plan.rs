@@ -85,11 +85,27 @@ fn check_references(connection: &Connection, old: Option<&Variant>, new: &Varian
     Ok(())
 }
 
+/// Units on the shelves were booked with or without lots and serial numbers, and sites would refuse to move them under the other rule.
+fn check_tracking(connection: &Connection, old: &Variant, new: &Variant) -> Result<(), Stop> {
+    let is_switched = |field: &&str| old.values.has(field) != new.values.has(field);
+    let sql = "SELECT 1 FROM stock_level WHERE item = ?1 AND node <> '' AND on_hand <> 0";
+    match ["track_lots", "track_serials"].into_iter().find(is_switched) {
+        Some(field) if connection.exists(sql, params![new.item])? => {
+            let message = format!("{} has stock, so its tracking by lot or serial number can't change", new.item);
+            refuse(Reason::ItemInUse, &new.item, field, message)
+        }
+        _ => Ok(()),
+    }
+}
+
 fn check_variant(connection: &Connection, old: Option<&Variant>, new: &Variant) -> Result<(), Stop> {
     let item = new.item.as_str();
     let sql = "SELECT 1 FROM catalog_item WHERE item = ?1 AND (product_id <> '' OR status = 'active')";
     if old.is_none() && connection.exists(sql, params![item])? {
         return refuse(Reason::ItemExists, item, "item", format!("the SKU {item} belongs to another product"));
+    }
+    if let Some(old) = old.filter(|old| old.is_published()) {
+        check_tracking(connection, old, new)?;
     }
     let known = old.map(products::barcodes).unwrap_or_default();
     for code in products::barcodes(new).difference(&known) {

@@ -124,8 +124,9 @@ fn put_variant(connection: &Connection, product: &Product, place: usize, variant
                SET product_id = ?3, place = ?4, lifecycle = ?5, fields = ?6, \
                name = CASE WHEN catalog_item.status = 'active' THEN catalog_item.name ELSE ?2 END";
     connection.execute(sql, params![item, name, product.id, place, variant.status().word(), fields])?;
-    crate::catalog::index_local(connection, item, &barcodes(variant))?;
-    for code in barcodes(variant) {
+    let codes = barcodes(variant);
+    crate::catalog::index_local(connection, item, &codes)?;
+    for code in codes {
         let sql = "INSERT INTO item_barcode (code, item) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
         connection.execute(sql, params![code, item])?;
     }
@@ -138,12 +139,15 @@ fn put_variant(connection: &Connection, product: &Product, place: usize, variant
 }
 
 fn words(product: &Product) -> Words {
-    let mut words = Words::default().with(&product.id).with(product.name()).with(product.values.get("brand"));
+    // Variants share most of their texts, so each is split into words once.
+    let mut texts = BTreeSet::from([product.id.as_str(), product.name(), product.values.get("brand")]);
+    let mut words = Words::default();
     for variant in &product.variants {
-        words = words.with(&variant.item).with(&product.name_of(variant));
+        texts.extend([variant.item.as_str(), variant.values.get("variant_name")]);
+        texts.extend(variant.values.with_prefix("option.").into_iter().map(|(_, value)| value));
         words = variant.scan_codes().iter().fold(words, |words, scan| words.with_barcode(&scan.code));
     }
-    words
+    texts.into_iter().fold(words, Words::with)
 }
 
 /// Replaces a product, and counts its version up. `before` is the product as it is stored.

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kit::Desk;
-use kit::jobs::{Cause, Pace, Task};
-use kit::store::{Connection, Stop, StoreError, columns, params, to_json};
+use kit::jobs::{Cause, Pace, Task, idle_end_ms};
+use kit::store::{Connection, Stop, StoreError, columns, decode, params, to_json};
 use kit::web::service_client::{is_down, refusal};
 use prost::Message as _;
 use serde::{Deserialize, Serialize};
-use stockmesh_desk_core::items::{MAX_VARIANTS, Product, is_same_item};
+use stockmesh_desk_core::items::{MAX_VARIANTS, Product, awaited_owners, is_same_item};
 use stockmesh_office_proto::v1::{ProductChange, ProductChangeState, ProductEdit, ProductOutcome, ProductOutcomeState};
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::{GetItemRequest, Item, ItemProblem, UpdateItemsRequest};
@@ -23,7 +23,7 @@ use stockmesh_types::{Reason, Reject, RejectKind};
 use tokio::sync::Mutex;
 
 use super::plan::{Plan, plan};
-use super::{changes, history, merge, products, range};
+use super::{Settings, changes, history, merge, products, range};
 use crate::catalog;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -149,7 +149,17 @@ fn in_flight(connection: &Connection) -> Result<Option<Batch>, StoreError> {
 }
 
 /// Plans a product again. It must give the very differences that were previewed and approved.
-fn plan_again(connection: &Connection, edit: &ProductEdit, outcome: &ProductOutcome) -> Result<Prepared, Stop> {
+///
+/// `lacks_approval`: items are governed, and nobody has approved the change, which may date from before that.
+fn plan_again(
+    connection: &Connection,
+    edit: &ProductEdit,
+    outcome: &ProductOutcome,
+    lacks_approval: bool,
+) -> Result<Prepared, Stop> {
+    if lacks_approval && !awaited_owners(&outcome.differences, true, &[]).is_empty() {
+        return Err(Reject::new(Reason::NotAllowed, "this change now needs approval: submit it again").into());
+    }
     let (plan, differences) = plan(connection, edit)?;
     if differences != outcome.differences {
         return Err(Reject::new(Reason::ItemChanged, "the product was changed after this change was submitted").into());
@@ -189,7 +199,7 @@ fn end(
 }
 
 /// The next batch. `None`: nothing is due, or items from outside were merged instead.
-pub(super) fn prepare(connection: &Connection, now_ms: i64) -> Result<Option<Batch>, StoreError> {
+pub(super) fn prepare(connection: &Connection, is_governed: bool, now_ms: i64) -> Result<Option<Batch>, StoreError> {
     if let Some(batch) = in_flight(connection)? {
         return Ok(Some(batch));
     }
@@ -201,13 +211,14 @@ pub(super) fn prepare(connection: &Connection, now_ms: i64) -> Result<Option<Bat
     let sql = "SELECT edit, outcome FROM item_change_row INDEXED BY item_change_row_by_state \
                WHERE number = ?1 AND state = ?2 ORDER BY place LIMIT ?3";
     let pending = i32::from(ProductOutcomeState::Pending);
-    let rows: Vec<(ProductEdit, ProductOutcome)> =
-        connection.all_with(sql, params![number, pending, BATCH], |row| {
-            Ok((row.message("edit")?, row.message("outcome")?))
-        })?;
+    // Still encoded, since products of many variants fill a batch early.
+    let rows: Vec<(Vec<u8>, Vec<u8>)> =
+        connection.all_with(sql, params![number, pending, BATCH], |row| Ok((row.get("edit")?, row.get("outcome")?)))?;
+    let lacks_approval = is_governed && change.deciders.is_empty();
     let (mut entries, mut variants, mut bytes) = (Vec::new(), 0, 0);
     let (mut has_bundle, mut has_uncountable) = (false, false);
     for (edit, outcome) in rows {
+        let (edit, outcome): (ProductEdit, ProductOutcome) = (decode(&edit)?, decode(&outcome)?);
         // Plans of one batch don't see each other, so a bundle and an item that can't be its part go into different ones.
         let sets = |field: &str| outcome.differences.iter().any(|one| one.field == field);
         has_bundle |= sets("parts");
@@ -219,7 +230,7 @@ pub(super) fn prepare(connection: &Connection, now_ms: i64) -> Result<Option<Bat
         if variants >= MAX_VARIANTS || bytes >= BATCH_BYTES {
             break;
         }
-        match plan_again(connection, &edit, &outcome) {
+        match plan_again(connection, &edit, &outcome, lacks_approval) {
             Ok(prepared) => {
                 let plan = to_json(&prepared)?;
                 variants += prepared.plan.after.variants.len();
@@ -328,7 +339,9 @@ async fn step(desk: &Desk) -> Result<bool, Reject> {
     if !desk.readers.read(|connection| Ok(has_work(connection, now_ms())?)).await? {
         return Ok(false);
     }
-    let Some(mut batch) = desk.writer.run(|connection| Ok(prepare(connection, now_ms())?)).await? else {
+    let is_governed = desk.config.get::<Settings>().governed;
+    let Some(mut batch) = desk.writer.run(move |connection| Ok(prepare(connection, is_governed, now_ms())?)).await?
+    else {
         return Ok(true);
     };
     let has_items = batch.entries.iter().any(|entry| !entry.unsent.is_empty());
@@ -349,12 +362,13 @@ pub(super) fn task(desk: &Arc<Desk>) -> Task {
 
 async fn work(desk: &Desk) -> Result<Pace, Cause> {
     let started = Instant::now();
-    let had_work = step(desk).await?;
-    if had_work {
-        // Leaves the writer and the coordinator to orders for half of the time.
-        tokio::time::sleep(started.elapsed().min(INTERVAL)).await;
+    if !step(desk).await? {
+        let is_due_soon = desk.readers.read(|connection| Ok(has_work(connection, idle_end_ms())?)).await?;
+        return Ok(Pace::idle_unless(is_due_soon));
     }
-    Ok(Pace::now_if(had_work))
+    // Leaves the writer and the coordinator to orders for a while. Each of them is free while the other works, too.
+    tokio::time::sleep((started.elapsed() / 4).min(INTERVAL)).await;
+    Ok(Pace::Now)
 }
 
 /// Makes products of the items that were created at the coordinator a moment ago, as far as that is quick.

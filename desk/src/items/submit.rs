@@ -332,8 +332,19 @@ pub async fn submit(
     credentials: &Credentials,
     request: SubmitProductChangeRequest,
 ) -> Result<SubmitProductChangeResponse, Reject> {
+    submit_with_author(desk, credentials, request, None).await
+}
+
+/// Like [`submit`], for edits that somebody else may have written. `author` (`kind/id`) can't approve them either.
+pub(crate) async fn submit_with_author(
+    desk: &Arc<Desk>,
+    credentials: &Credentials,
+    request: SubmitProductChangeRequest,
+    author: Option<String>,
+) -> Result<SubmitProductChangeResponse, Reject> {
     judge(SUBMIT, credentials)?;
     let mut review = Review::new(&request, credentials, desk.config.get::<Settings>().governed, now_ms())?;
+    review.authors.extend(author);
     let digest = digest(&SHA256, &request.encode_to_vec()).as_ref().to_vec();
     if !request.validate_only {
         let (change, digest) = (review.change.clone(), digest.clone());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use futures::FutureExt as _;
-use kit::store::{Connection, Stop, Store};
+use kit::store::{Connection, Stop, Store, params};
 use stockmesh_desk_core::items::{Product, Status};
 use stockmesh_office_proto::v1::{
     Category, CategoryAttribute, FieldEdit, ListProductsRequest, ProductChange, ProductChangeState, ProductEdit,
@@ -117,8 +117,8 @@ impl Office {
 
     fn work(&self, now_ms: i64) {
         // The first step may only merge.
-        prepare(self.connection(), now_ms).unwrap();
-        while let Some(mut batch) = prepare(self.connection(), now_ms).unwrap() {
+        prepare(self.connection(), self.is_governed, now_ms).unwrap();
+        while let Some(mut batch) = prepare(self.connection(), self.is_governed, now_ms).unwrap() {
             send(&self.coordinator, &mut batch).now_or_never().unwrap().unwrap();
             commit(self.connection(), batch, now_ms).unwrap();
         }
@@ -286,6 +286,40 @@ fn a_dated_change_waits_survives_other_edits_and_can_be_withdrawn() {
 }
 
 #[test]
+fn a_dated_change_from_before_governance_is_not_published_without_approval() {
+    let mut office = Office::new(false);
+    let products = vec![single("MUG", "active"), single("IDEA", "draft")];
+    let dated = SubmitProductChangeRequest { from_time_ms: 2 * NOW_MS, ..request(products) };
+    let change = office.submit(ANN, &dated).unwrap();
+    office.is_governed = true;
+    office.work(2 * NOW_MS);
+    office.work(2 * NOW_MS);
+    let done = office.now(&change);
+    assert_eq!((done.applied, done.refused, office.product("IDEA").version), (1, 1, 1));
+    assert!(office.sent().is_empty());
+}
+
+#[test]
+fn tracking_changes_only_while_no_site_has_stock() {
+    let office = Office::new(false);
+    office.change(ANN, vec![single("MUG", "active")]).unwrap();
+    let set_on_hand = |units: i64| {
+        let sql = "INSERT OR REPLACE INTO stock_level \
+                   VALUES ('dc-1', 'MUG', ?1, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, ?1, ?1, 0, 0, 'fine', 0)";
+        office.connection().execute(sql, params![units]).unwrap();
+    };
+    let switch = |field: &str, value: &str| vec![edit("MUG", &[["MUG", field, value]])];
+    assert_eq!(office.change(ANN, switch("track_lots", "true")).unwrap().applied, 1);
+    let overtaken = office.submit(ANN, &request(switch("track_lots", ""))).unwrap();
+    set_on_hand(3);
+    assert_eq!(office.change(ANN, switch("weight_grams", "120")).unwrap().applied, 1);
+    assert_eq!(office.now(&overtaken).refused, 1, "stock has arrived since the request");
+    assert_eq!(refused(office.change(ANN, switch("track_serials", "true"))), Reason::ItemInUse);
+    set_on_hand(0);
+    assert_eq!(office.change(ANN, switch("track_lots", "")).unwrap().applied, 1);
+}
+
+#[test]
 fn a_large_change_resumes_after_a_crash_and_channels_never_hear_of_refused_items() {
     const GOOD: u32 = 300;
     let office = Office::new(false);
@@ -293,7 +327,7 @@ fn a_large_change_resumes_after_a_crash_and_channels_never_hear_of_refused_items
     products.extend((0..GOOD).map(|n| single(&format!("M-{n}"), "active")));
     let change = office.submit(ANN, &request(products)).unwrap();
     office.set_outside("TAKEN", "Theirs", 1);
-    let mut lost = prepare(office.connection(), NOW_MS).unwrap().unwrap();
+    let mut lost = prepare(office.connection(), false, NOW_MS).unwrap().unwrap();
     send(&office.coordinator, &mut lost).now_or_never().unwrap().unwrap();
     assert!(office.told(0).is_empty());
 

@@ -143,7 +143,8 @@ fn in_full(number: &str) -> String {
 
 /// The words of a text as it spells them, in lower case.
 fn runs(text: &str) -> Vec<String> {
-    let lower: String = text.nfkc().flat_map(char::to_lowercase).collect();
+    let lower: String =
+        if text.is_ascii() { text.to_ascii_lowercase() } else { text.nfkc().flat_map(char::to_lowercase).collect() };
     let is_gap = |letter: char| !(letter.is_alphanumeric() || is_combining_mark(letter) || is_apostrophe(letter));
     lower.split(is_gap).filter(|run| !run.is_empty()).map(str::to_owned).collect()
 }
@@ -164,13 +165,18 @@ fn endings(run: &str) -> Vec<&str> {
 
 /// `muller` and `mueller` for `müller`; one spelling for most words.
 fn spellings(run: &str) -> BTreeSet<String> {
-    [0, 1].into_iter().map(|column| normalised(run, column)).filter(|word| !word.is_empty()).collect()
+    let columns = if run.is_ascii() { 0..1 } else { 0..2 };
+    columns.map(|column| normalised(run, column)).filter(|word| !word.is_empty()).collect()
 }
 
 /// Only the letters and digits of a run, by one column of [`SPELLINGS`].
 fn normalised(run: &str, column: usize) -> String {
     let mut word = String::new();
     for letter in run.chars() {
+        if letter.is_ascii_alphanumeric() {
+            word.push(letter);
+            continue;
+        }
         match SPELLINGS.iter().find(|(known, _)| *known == letter) {
             Some((_, spelled)) => word.push_str(spelled[column]),
             None => decompose_canonical(letter, |part| {
