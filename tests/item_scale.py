@@ -5,7 +5,7 @@
 
 It starts the sample shop. An owner imports a file of products in ten variants, with prices and with opening stock of every tenth item, through the
 pages and by plain HTTP. A second file then changes every name and weight. One client places five orders a second throughout, each for one unit.
-Memory is the peak resident size of a process since its start, so the script needs Linux. The data is synthetic.
+Memory is the peak resident size of a process since its start. Processor time includes the orders. Both need Linux. The data is synthetic.
 The run fails if an import has a problem, an order is refused, or the coordinator's items differ from the second file. Slowness fails nothing.
 """
 
@@ -13,6 +13,7 @@ import argparse
 import html
 import json
 import math
+import os
 import re
 import statistics
 import sys
@@ -70,7 +71,7 @@ def wait_for(session: Session, address: str, pattern: str) -> str:
             return page
         if status != 200 or time.monotonic() > end:
             raise Stuck(f"{address} answers {status}, and never says {pattern}: {words(page)[:1500]}")
-        time.sleep(0.5)
+        time.sleep(1)
 
 
 def import_file(session: Session, text: str) -> tuple[float, float]:
@@ -130,6 +131,12 @@ def peak_mb(shop: Shop, kind: str) -> int:
     return max(int(kb) for status in statuses for kb in re.findall(r"VmHWM:\s+(\d+)", status)) // 1024
 
 
+def desk_cpu_seconds(shop: Shop) -> float:
+    """Since its start. Unlike the clock, it hardly depends on the machine's other work."""
+    fields = Path(f"/proc/{shop.services('desk')[0]}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def check_items(session: Session, items: int) -> None:
     expected = {sku: (f"Shirt {product}, {colour}, {size}", 210) for product, colour, size, sku in variants(items)}
     found: dict[str, tuple[str, int]] = {}
@@ -151,9 +158,9 @@ def measure(shop: Shop, items: int) -> None:
     import_file(owner, f"SKU,Product name,Weight (g),Price,Cost,dc-1\n{ORDERED},Ordered item,100,12.00,4.00,100000\n")
     orders = Orders(sign_in(shop))
     orders.start()
-    print("| phase | preview s | import s | desk MB | coordinator MB | orders | p50 ms | p95 ms | slowest ms |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|")
+    print("| phase | preview s | import s | desk CPU s | desk MB | coordinator MB | orders | p50 ms | p95 ms | slowest ms |\n|---|" + "--:|" * 9)
     for phase, text in (("before", ""), (f"{items:,} new items", first_file(items)), (f"{items:,} changed items", second_file(items))):
-        orders.phase = phase
+        orders.phase, cpu_before = phase, desk_cpu_seconds(shop)
         if text:
             seconds = " | ".join(f"{part:.1f}" for part in import_file(owner, text))
         else:
@@ -161,7 +168,8 @@ def measure(shop: Shop, items: int) -> None:
             seconds = " | "
         times = sorted(orders.times.get(phase, [])) or [math.nan]
         latency = f"{statistics.median(times):.0f} | {times[math.ceil(len(times) * 0.95) - 1]:.0f} | {times[-1]:.0f}"
-        print(f"| {phase} | {seconds} | {peak_mb(shop, 'desk')} | {peak_mb(shop, 'coordinator')} | {len(times)} | {latency} |", flush=True)
+        usage = f"{desk_cpu_seconds(shop) - cpu_before:.1f} | {peak_mb(shop, 'desk')} | {peak_mb(shop, 'coordinator')}"
+        print(f"| {phase} | {seconds} | {usage} | {len(times)} | {latency} |", flush=True)
     orders.stopping.set()
     orders.join()
     check_items(owner, items)
