@@ -100,7 +100,6 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Up(_) if join::is_joined(&folder) => {
             runtime.block_on(join::up(folder, program)).map(|()| ExitCode::SUCCESS)
         }
-        Command::Status { .. } if join::is_joined(&folder) => join::status(&folder),
         Command::Up(UpArgs { listen, name, port, .. }) => {
             sample::prepare(&folder, is_sample)?;
             runtime.block_on(up(UpOptions { folder, program, listen, name, port })).map(|()| ExitCode::SUCCESS)
@@ -110,7 +109,8 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             Ok(ExitCode::SUCCESS)
         }
         Command::Status { check } => {
-            let code = runtime.block_on(status(&folder))?;
+            let code =
+                if join::is_joined(&folder) { join::status(&folder) } else { runtime.block_on(status(&folder)) }?;
             Ok(if !check || runtime.block_on(commands::check(&folder))? { code } else { ExitCode::FAILURE })
         }
         Command::Backup(args) => runtime.block_on(commands::backup(&folder, args)).map(exit_code),

@@ -1,4 +1,4 @@
-//! Holds orders, stock and books against each other, for each site of this machine.
+//! Holds orders, stock and books against each other, for each site. A joined machine checks its own site, and may not read the books.
 //!
 //! The three are read one after another, so trade makes them differ for a moment. Only a difference that lasts is reported.
 //! Must not know: backups.
@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use super::services::{Services, has_reached, node_id, refused};
 use crate::business::{Business, Placement, SiteKind};
 use crate::process::ServiceKind;
-use crate::settings::ProcessSettings;
+use crate::settings::{ProcessSettings, remote};
 use crate::tell;
 
 const SETTLED_WITHIN: Duration = Duration::from_secs(60);
@@ -44,12 +44,26 @@ macro_rules! list {
 
 /// Prints the comparison, and returns whether everything agrees.
 pub(super) async fn agree(services: &Services) -> anyhow::Result<bool> {
-    let sites = Business::load(&services.folder).ok().flatten().map(|business| business.sites).unwrap_or_default();
+    let business = Business::load(&services.folder).ok().flatten();
+    let sites = business.as_ref().map_or(&[][..], |business| &business.sites);
     let mut is_agreed = true;
-    tell("Comparing orders, stock and books ...");
-    for node in services.of(ServiceKind::Node) {
+    tell(if services.is_main() {
+        "Comparing orders, stock and books ..."
+    } else {
+        "Comparing orders and stock. For the books, run `stockmesh status --check` on the main machine."
+    });
+    let mut nodes: Vec<ProcessSettings> = services.of(ServiceKind::Node).cloned().collect();
+    for site in sites.iter().filter(|site| matches!(site.placement, Placement::Elsewhere { .. })) {
+        match business.as_ref().and_then(|business| remote::dialled(business, &site.id)) {
+            Some(node) if services.head(&node).await.is_ok() => nodes.push(node),
+            Some(_) => tell(format!("  {}: not compared, because its machine does not answer", site.id)),
+            None => tell(format!("  {}: not compared, because it has no machine", site.id)),
+        }
+    }
+    for node in &nodes {
         let (id, end) = (node_id(node), Instant::now() + SETTLED_WITHIN);
-        let is_in_books = !sites.iter().any(|site| site.id == id && site.kind == SiteKind::DropShipper);
+        let is_in_books =
+            services.is_main() && !sites.iter().any(|site| site.id == id && site.kind == SiteKind::DropShipper);
         let (summary, differences) = loop {
             let (summary, differences) = compare(services, node, is_in_books).await?;
             if differences.is_empty() || Instant::now() > end {
@@ -61,10 +75,8 @@ pub(super) async fn agree(services: &Services) -> anyhow::Result<bool> {
         differences.iter().take(MAX_SHOWN).for_each(|difference| tell(format!("    {difference}")));
         is_agreed &= differences.is_empty();
     }
-    for site in sites.iter().filter(|site| matches!(site.placement, Placement::Elsewhere { .. })) {
-        tell(format!("  {}: not compared; run `stockmesh status --check` on its machine", site.id));
-    }
-    tell(if is_agreed { "Orders, stock and books agree." } else { "Orders, stock and books DIFFER." });
+    let compared = if services.is_main() { "Orders, stock and books" } else { "Orders and stock" };
+    tell(format!("{compared} {}.", if is_agreed { "agree" } else { "DIFFER" }));
     Ok(is_agreed)
 }
 
@@ -76,17 +88,14 @@ async fn compare(
 ) -> anyhow::Result<(String, Vec<String>)> {
     let (id, head, mut differences) = (node_id(node), services.head(node).await?, Vec::new());
     let site = services.client_of(node);
-    let (coordinator, finance) = (services.client(ServiceKind::Coordinator), services.client(ServiceKind::Finance));
+    let coordinator = services.client(ServiceKind::Coordinator);
     let levels = list!(site, NodeServiceClient, list_stock, ListStockRequest, id, levels);
     let cells = list!(coordinator, AvailabilityServiceClient, list_cells, ListCellsRequest, id, cells);
-    let values = list!(finance, LedgerServiceClient, list_stock_values, ListStockValuesRequest, id, values);
-    let trial = ask!(finance, LedgerServiceClient, get_trial_balance, GetTrialBalanceRequest::default());
-    let balances = trial.map_err(refused)?.balances;
 
     if head.recovering {
         differences.push("the site is still recovering".to_owned());
     }
-    if !services.is_posted(&head).await? {
+    if services.is_main() && !services.is_posted(&head).await? {
         differences.push("the books lack some of the site's records".to_owned());
     }
     for desk in services.of(ServiceKind::Desk) {
@@ -98,6 +107,10 @@ async fn compare(
     }
     differences.extend(against_orders(&levels, &cells));
     if is_in_books {
+        let finance = services.client(ServiceKind::Finance);
+        let values = list!(finance, LedgerServiceClient, list_stock_values, ListStockValuesRequest, id, values);
+        let trial = ask!(finance, LedgerServiceClient, get_trial_balance, GetTrialBalanceRequest::default());
+        let balances = trial.map_err(refused)?.balances;
         differences.extend(against_books(&levels, &values));
         let account = format!("Assets:Inventory:{id}");
         let booked = balances.iter().filter(|balance| balance.account.eq_ignore_ascii_case(&account));

@@ -141,5 +141,9 @@ pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {
 
 pub(crate) async fn check(folder: &Folder) -> anyhow::Result<bool> {
     let services = Services::new(folder, found(folder)?)?;
+    if !services.is_main() && services.of(ServiceKind::Node).next().is_none() {
+        tell("This machine runs only a replica: run `stockmesh status --check` on the main machine.");
+        return Ok(true);
+    }
     Ok(folder.lock().is_err() && check::agree(&services).await?)
 }

@@ -137,10 +137,12 @@ pub(crate) fn report(status: &BackupStatus) -> bool {
             "Backups are on the business's own disk, so they are no protection against its loss. Set folder in settings/backup.toml.",
         );
     }
-    if !status.failure.is_empty() {
-        tell(format!("The last backup failed: {}", status.failure));
-    } else if status.overdue {
-        tell("The nightly backup is overdue.");
+    problem(status).map(tell).is_none()
+}
+
+pub(crate) fn problem(status: &BackupStatus) -> Option<String> {
+    if status.failure.is_empty() {
+        return status.overdue.then(|| "The nightly backup is overdue.".to_owned());
     }
-    status.failure.is_empty() && !status.overdue
+    Some(format!("The last backup failed: {}", status.failure))
 }

@@ -20,7 +20,8 @@ use super::{
     KEPT_FOLDERS, RESTORING, SCRATCH, check, names, nightly, recover, remove, shown_time, stamp, take, upgrade,
 };
 use crate::business::Business;
-use crate::folder::{self, Folder, OWNER_LINK, make_private};
+use crate::folder::{self, Folder, OVERRIDES, OWNER_LINK, make_private};
+use crate::join::{is_joined, site_process};
 use crate::process::ServiceKind;
 use crate::settings::{DESK, ProcessSettings, lookup};
 use crate::{launcher, tell};
@@ -37,9 +38,9 @@ pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &Restor
     if folder::read(&marker)?.as_ref() == Some(&placed) {
         tell("Continuing the interrupted restore.");
     } else {
-        let processes = backed_up(&mut archive, folder)?;
-        services::require_free_ports(&processes)?;
         let authority = archive.text("files/certificates/ca.pem")?;
+        let processes = for_this_machine(backed_up(&mut archive, folder)?, folder, &authority)?;
+        services::require_free_ports(&processes)?;
         ensure!(
             args.survivor.as_ref().is_none_or(|path| is_survivor(path, &authority)),
             "--survivor names no folder of this business"
@@ -93,6 +94,27 @@ fn backed_up(archive: &mut Archive, folder: &Folder) -> anyhow::Result<Vec<Proce
     Ok(processes)
 }
 
+/// A site's backup goes only into a folder that has joined for that site, and keeps its certificates: those in the backup may be revoked.
+fn for_this_machine(
+    processes: Vec<ProcessSettings>,
+    folder: &Folder,
+    authority: &str,
+) -> anyhow::Result<Vec<ProcessSettings>> {
+    let [site] = processes.as_slice() else {
+        ensure!(!is_joined(folder), "this is the main machine's backup: give it a folder of its own with --data");
+        return Ok(processes);
+    };
+    let own = site_process(folder)?.filter(|own| own.name == site.name && is_survivor(folder.root(), authority));
+    own.map(|own| vec![own]).with_context(|| {
+        format!(
+            "this is a backup of the site {}, and {} does not run that site. In Settings, Machines, revoke its lost machine and give it a new one. \
+             Join, press Ctrl-C when the floor is open, and restore into that folder",
+            node_id(site),
+            folder.root().display()
+        )
+    })
+}
+
 fn snapshot_name(process: &ProcessSettings) -> &str {
     if process.kind == ServiceKind::Coordinator { take::GROUP } else { &process.name }
 }
@@ -140,7 +162,7 @@ fn confirm(folder: &Folder, time_ms: i64, survivors: &[PathBuf], is_confirmed: b
             list.display()
         ));
     }
-    if lists.is_empty() {
+    if lists.is_empty() && !is_joined(folder) {
         tell(
             "- Customers who were erased since come back, and so do closed accounts and old passwords, unless the desk keeps its list `erased` on another disk. Erase and close them again, or name what is left of the old folder with --survivor.",
         );
@@ -209,9 +231,13 @@ fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
 
 /// Replaces the launcher's files in the folder by the backup's. Backups, logs and mails stay.
 fn install(folder: &Folder, files: &Path) -> anyhow::Result<()> {
-    let (root, new) = (folder.root(), names(files)?);
-    let mut old = new.clone();
-    old.extend(KEPT_FOLDERS.into_iter().chain(["data", "business.json", OWNER_LINK]).map(str::to_owned));
+    let (root, mut new, mut old) = (folder.root(), names(files)?, vec!["data".to_owned()]);
+    if is_joined(folder) {
+        new.retain(|name| name == "data" || (name == OVERRIDES && !folder.overrides().exists()));
+    } else {
+        old.extend(KEPT_FOLDERS.into_iter().chain(["business.json", OWNER_LINK]).map(str::to_owned));
+    }
+    old.extend(new.clone());
     old.sort();
     old.dedup();
     set_aside(root, &old)?;
@@ -254,7 +280,7 @@ fn salvage(folder: &Folder, survivors: &[PathBuf], authority: &str) -> anyhow::R
 
 /// Writes the settings of the processes that the restored machine runs.
 fn configure(folder: &Folder, mut processes: Vec<ProcessSettings>) -> anyhow::Result<Services> {
-    if !crate::join::is_joined(folder) {
+    if !is_joined(folder) {
         let mut business = Business::load(folder)?.context("the backup holds no business")?;
         business.after_restore();
         if TcpListener::bind((business.machine.listen, 0)).is_err() {

@@ -27,6 +27,7 @@ use crate::folder::{self, Folder};
 use crate::launcher::{OPERATOR, security};
 use crate::process::ServiceKind;
 use crate::service::SERVICE_ARGUMENT;
+use crate::settings::remote::MACHINE;
 use crate::settings::{ProcessSettings, local, lookup};
 use crate::supervisor::Supervisor;
 
@@ -108,6 +109,11 @@ pub(super) fn has_reached<'a>(
         })
 }
 
+/// A joined machine has no operator's certificate. Its site's own one counts at that site, and reads no books.
+fn certificate(folder: &Folder) -> &'static str {
+    if crate::join::is_joined(folder) { MACHINE } else { OPERATOR }
+}
+
 /// The processes of a machine, as its operator reaches them.
 pub(super) struct Services {
     pub folder: Folder,
@@ -119,7 +125,7 @@ impl Services {
     pub(super) fn new(folder: &Folder, processes: Vec<ProcessSettings>) -> anyhow::Result<Self> {
         let root = folder.root().display();
         ensure!(!processes.is_empty(), "{root} holds no business: name its folder with --data");
-        let security = security(folder, OPERATOR).context("this machine has no usable operator's certificate")?;
+        let security = security(folder, certificate(folder)).context("this machine has no usable certificate")?;
         Ok(Self { folder: folder.clone(), processes, security })
     }
 
@@ -167,7 +173,7 @@ impl Services {
     /// Runs a verb of a service's command line.
     pub(super) async fn verb(&self, process: &ProcessSettings, arguments: &[&str]) -> anyhow::Result<()> {
         let certificates = self.folder.certificates();
-        let (cert, key) = paths(&certificates, OPERATOR);
+        let (cert, key) = paths(&certificates, certificate(&self.folder));
         let mut command = Command::new(PROGRAM);
         command.args([SERVICE_ARGUMENT, process.kind.word()]).args(arguments).env_remove("STOCKMESH_INSECURE_DEV");
         command.env("STOCKMESH_TLS_CA", certificates.join("ca.pem"));

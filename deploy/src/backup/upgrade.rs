@@ -126,7 +126,7 @@ async fn back_up(folder: &Folder, last: &str) -> anyhow::Result<()> {
 pub(crate) async fn before_up(folder: &Folder) -> anyhow::Result<()> {
     ensure!(!folder.root().join(RESTORING).exists(), "a restore is unfinished: run `stockmesh restore` again");
     let last = last_release(folder)?;
-    if last != RELEASE && std::env::var_os(BACKED_UP).is_none() {
+    if last != RELEASE && std::env::var_os(BACKED_UP).is_none() && !found(folder)?.is_empty() {
         drop(folder.lock().context("to move a running business to this release, use `stockmesh upgrade`")?);
         back_up(folder, &last).await?;
         tell("Once all machines run this release, `stockmesh upgrade` switches its new functions on.");

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use super::channel::{Answer, Assignment, Link, Question, Report, authority};
 use super::fleet::Role;
 use super::{revocations, transfer};
+use crate::backup::{nightly, upgrade};
 use crate::certificates::paths;
 use crate::folder::{self, Folder};
 use crate::launcher::security;
@@ -64,6 +65,10 @@ impl Membership {
 
     pub(super) fn save(&self, folder: &Folder) -> anyhow::Result<()> {
         folder::write(&Self::file(folder), &serde_json::to_string_pretty(self)?)
+    }
+
+    fn process(&self, settings: &str, folder: &Folder, overrides: &Overrides) -> anyhow::Result<ProcessSettings> {
+        Ok(remote::localise(settings.parse()?, &self.role, folder, self.listen, self.ports, overrides))
     }
 
     /// Asks the main machine a question, and returns the link too, on which files may follow.
@@ -119,17 +124,25 @@ struct Agent {
 }
 
 impl Agent {
-    /// Returns only when the machine is revoked.
-    async fn work(&mut self) -> anyhow::Error {
+    /// Returns the new program of an upgrade, and fails when the machine is revoked.
+    async fn work(&mut self) -> anyhow::Result<PathBuf> {
         if let Some(settings) = self.membership.settings.clone() {
             let started = self.start(settings).await;
             self.note(started);
         }
+        let folder = self.folder.clone();
+        tokio::select! {
+            program = nightly::attend(&folder) => Ok(program),
+            error = self.keep_polling() => Err(error),
+        }
+    }
+
+    async fn keep_polling(&mut self) -> anyhow::Error {
         let mut link_problem = String::new();
         loop {
             let report = self.report();
             self.publish(State { report: report.clone(), link_problem });
-            link_problem = match self.membership.poll(&self.folder, report.clone()).await {
+            link_problem = match self.membership.poll(&self.folder, self.with_backups(report.clone())).await {
                 Ok(Some(assignment)) => {
                     let followed = self.follow(assignment).await;
                     self.note(followed);
@@ -165,6 +178,14 @@ impl Agent {
         Report { is_running: process.state() == ProcessState::Running, problem }
     }
 
+    /// Nobody watches this machine, so the office hears of its backups too.
+    fn with_backups(&self, mut report: Report) -> Report {
+        if report.problem.is_empty() {
+            report.problem = nightly::problem(&nightly::status(&self.folder)).unwrap_or_default();
+        }
+        report
+    }
+
     fn publish(&mut self, state: State) {
         if state == self.state {
             return;
@@ -181,18 +202,13 @@ impl Agent {
         self.state = state;
     }
 
-    fn process(&self, settings: &str) -> anyhow::Result<ProcessSettings> {
-        let Membership { role, listen, ports, .. } = &self.membership;
-        Ok(remote::localise(settings.parse()?, role, &self.folder, *listen, *ports, &self.overrides))
-    }
-
     async fn check(&self, process: &ProcessSettings) -> anyhow::Result<()> {
         self.supervisor.objection(process).await?.map_or(Ok(()), |objection| Err(anyhow::Error::msg(objection)))
     }
 
     /// Settings that the service refuses are not stored, and the old ones stay in use.
     async fn start(&mut self, settings: String) -> anyhow::Result<()> {
-        let process = self.process(&settings)?;
+        let process = self.membership.process(&settings, &self.folder, &self.overrides)?;
         if self.supervisor.runs(&process) {
             return Ok(());
         }
@@ -218,7 +234,7 @@ impl Agent {
         let token = self.membership.token.clone();
         if !self.membership.is_copied && self.membership.settings.is_none() {
             // Before the fetch, which closes the site.
-            let process = self.process(&settings)?;
+            let process = self.membership.process(&settings, &self.folder, &self.overrides)?;
             self.check(&process).await?;
             tell("Fetching the site's data. The site is closed meanwhile ...");
             let data = self.folder.data(&process.name);
@@ -251,9 +267,12 @@ fn write_state(folder: &Folder, state: &State) -> anyhow::Result<()> {
     folder::write(&folder.root().join(STATUS), &serde_json::to_string(state)?)
 }
 
-/// Runs until a signal comes. The caller holds the folder's lock.
-pub(super) async fn run(folder: Folder, program: PathBuf, membership: Membership) -> anyhow::Result<()> {
-    anyhow::ensure!(!membership.is_revoked, REVOKED);
+/// `stockmesh up` in the folder of a joined machine.
+pub(crate) async fn up(folder: Folder, program: PathBuf) -> anyhow::Result<()> {
+    let membership = joined(&folder)?;
+    upgrade::before_up(&folder).await?;
+    let _lock = folder.lock()?;
+    upgrade::record(&folder)?;
     let state = State::default();
     write_state(&folder, &state)?;
     if let Err(error) = security(&folder, MACHINE) {
@@ -267,29 +286,30 @@ pub(super) async fn run(folder: Folder, program: PathBuf, membership: Membership
     let mut agent = Agent { folder, program, membership, overrides, supervisor, health, problem: String::new(), state };
     let ended = tokio::select! {
         biased;
-        () = shutdown_signal() => Ok(()),
-        error = agent.work() => Err(error),
+        () = shutdown_signal() => Ok(None),
+        ended = agent.work() => ended.map(Some),
     };
     tell("Stopping ...");
     agent.supervisor.stop_except(&[]).await;
-    ended
+    ended?.map_or(Ok(()), |program| Err(upgrade::become_program(&program, &agent.folder)))
 }
 
 fn joined(folder: &Folder) -> anyhow::Result<Membership> {
-    Membership::load(folder)?.context("this machine has not joined a business")
+    let membership = Membership::load(folder)?.context("this machine has not joined a business")?;
+    anyhow::ensure!(!membership.is_revoked, REVOKED);
+    Ok(membership)
 }
 
-/// `stockmesh up` in the folder of a joined machine.
-pub(crate) async fn up(folder: Folder, program: PathBuf) -> anyhow::Result<()> {
-    let _lock = folder.lock()?;
-    let membership = joined(&folder)?;
-    run(folder, program, membership).await
+/// The process of the site that a folder has joined for and started; `None`: there is none, or the machine is revoked.
+pub(crate) fn site_process(folder: &Folder) -> anyhow::Result<Option<ProcessSettings>> {
+    let membership = Membership::load(folder)?.filter(|one| !one.is_revoked && one.role.site().is_some());
+    let Some(membership @ Membership { settings: Some(settings), .. }) = &membership else { return Ok(None) };
+    membership.process(settings, folder, &Overrides::read(folder)?).map(Some)
 }
 
-/// `stockmesh status` there. A cut link is no failure.
+/// `stockmesh status` on a joined machine. A cut link is no failure.
 pub(crate) fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
-    let Membership { main, role, floor_url, is_revoked, .. } = joined(folder)?;
-    anyhow::ensure!(!is_revoked, REVOKED);
+    let Membership { main, role, floor_url, .. } = joined(folder)?;
     if folder.lock().is_ok() {
         tell(format!("Stockmesh is not running. Start it with: stockmesh up --data {}", folder.root().display()));
         return Ok(ExitCode::FAILURE);
@@ -304,5 +324,6 @@ pub(crate) fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
     for problem in [report.problem, link_problem].iter().filter(|problem| !problem.is_empty()) {
         tell(problem);
     }
-    Ok(if report.is_running { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    let is_backed_up = role.site().is_none() || nightly::report(&nightly::status(folder));
+    Ok(if report.is_running && is_backed_up { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

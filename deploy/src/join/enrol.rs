@@ -134,10 +134,10 @@ async fn enrol(folder: &Folder, args: JoinArgs) -> anyhow::Result<Membership> {
 
 /// Joins a business, and runs this machine's part of it until a signal comes.
 pub(crate) async fn join(folder: Folder, program: PathBuf, args: JoinArgs) -> anyhow::Result<()> {
-    let _lock = folder.lock()?;
-    let membership = enrol(&folder, args).await.context("this machine has not joined")?;
-    membership.save(&folder)?;
+    let lock = folder.lock()?;
+    enrol(&folder, args).await.context("this machine has not joined")?.save(&folder)?;
     // It is missing if the join was complete before.
     let _ = std::fs::remove_file(folder.root().join(ATTEMPT));
-    agent::run(folder, program, membership).await
+    drop(lock);
+    agent::up(folder, program).await
 }

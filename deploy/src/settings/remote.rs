@@ -42,6 +42,18 @@ pub(crate) fn generate(business: &Business, surroundings: &Surroundings, machine
     Some(process.table)
 }
 
+fn process(role: &Role, address: String, table: Table) -> ProcessSettings {
+    let kind = if role.site().is_some() { ServiceKind::Node } else { ServiceKind::Coordinator };
+    let (name, principal, secrets) = (role.process_name(), role.principal(), BTreeMap::new());
+    ProcessSettings { name, kind, address, principal, table, secrets }
+}
+
+/// A site's process as the main machine dials it; `None`: the site has no joined machine.
+pub(crate) fn dialled(business: &Business, site: &str) -> Option<ProcessSettings> {
+    let machine = business.fleet.active().find(|machine| machine.role.site() == Some(site))?;
+    Some(process(&machine.role, machine.address(), Table::new()))
+}
+
 /// Fits generated settings to the joined machine. Its own files win over those of the main machine.
 pub(crate) fn localise(
     table: Table,
@@ -51,16 +63,14 @@ pub(crate) fn localise(
     [port, floor_port]: [u16; 2],
     overrides: &Overrides,
 ) -> ProcessSettings {
-    let kind = if role.site().is_some() { ServiceKind::Node } else { ServiceKind::Coordinator };
-    let (name, principal, secrets) = (role.process_name(), role.principal(), BTreeMap::new());
-    let mut process = ProcessSettings { name, kind, address: local(port), principal, table, secrets };
+    let mut process = process(role, local(port), table);
     let (data, (cert, key)) = (folder.data(&process.name), paths(&folder.certificates(), MACHINE));
     process.set("listen", SocketAddr::new(listen, port).to_string());
     process.set_path("data_dir", &data);
     process.set_path("tls.ca", &folder.certificates().join("ca.pem"));
     process.set_path("tls.cert", &cert);
     process.set_path("tls.key", &key);
-    if kind == ServiceKind::Node {
+    if process.kind == ServiceKind::Node {
         let dir = if overrides.has_page_certificate { folder.overrides() } else { folder.page_certificates() };
         let (cert, key) = paths(&dir, PAGES);
         process.set("floor.listen", SocketAddr::new(listen, floor_port).to_string());
