@@ -109,6 +109,8 @@ pub enum Document<'a> {
     },
     /// The backups of the business.
     Backups,
+    /// A machine that joined the business.
+    Machine,
     /// None, or one without a page.
     Other,
 }
@@ -133,6 +135,7 @@ impl<'a> Document<'a> {
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
             ("partners" | "deliveries", _) => Self::Connection,
             ("backups", _) => Self::Backups,
+            ("machines", _) => Self::Machine,
             _ => Self::Other,
         }
     }

@@ -195,6 +195,7 @@ impl Names {
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
             Document::Backups => Reference::new("Backups", crate::backups::ADDRESS, crate::backups::SHOW),
+            Document::Machine => Reference::new("Machines", crate::machines::ADDRESS, crate::machines::SHOW),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
                 return None;

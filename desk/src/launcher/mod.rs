@@ -49,6 +49,35 @@ pub async fn has_traded(desk: &Desk) -> Result<bool, Reject> {
     Ok(get(desk, true).await?.has_traded)
 }
 
+/// An id from a name, which `is_taken` does not know.
+fn id_of(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let lower = name.to_lowercase().replace(|letter: char| !letter.is_ascii() || letter == '\'', "");
+    let words = lower.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let mut stem = words.collect::<Vec<_>>().join("-");
+    // The carrier's settings keep `default` for themselves.
+    if !stem.starts_with(|letter: char| letter.is_ascii_lowercase()) || stem == "default" {
+        stem.insert_str(0, "site-");
+    }
+    stem.truncate(40);
+    let stem = stem.trim_end_matches('-');
+    let (mut id, mut number) = (stem.to_owned(), 1);
+    while is_taken(&id) {
+        number += 1;
+        id = format!("{stem}-{number}");
+    }
+    id
+}
+
+/// The id for a new site. A site of this name keeps its id, so a repeat adds nothing.
+pub fn site_id(desk: &Desk, business: &BusinessProfile, name: &str) -> String {
+    let name = name.trim();
+    // A site that an interrupted attempt registered has no name yet.
+    id_of(name, |id| match business.sites.iter().find(|known| known.node == id) {
+        Some(known) => known.name != name,
+        None => desk.sites.get(id).is_ok_and(|known| known.name != name && known.name != id),
+    })
+}
+
 /// The table `[launcher]`, which the launcher writes.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -80,5 +109,26 @@ impl Capability for Launcher {
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(Client::default());
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_types::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn every_name_gives_a_valid_id_that_is_free() {
+        for (name, id) in [
+            (" St Mary's  Road", "st-marys-road"),
+            ("Leeds", "leeds-2"),
+            ("5th Avenue", "site-5th-avenue"),
+            ("Αθήνα", "site"),
+            ("Default", "site-default"),
+        ] {
+            assert_eq!(id_of(name, |id| id == "leeds"), id);
+            assert!(NodeId::new(id).is_ok(), "{id}");
+        }
     }
 }

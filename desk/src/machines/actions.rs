@@ -3,7 +3,6 @@
 //! Must not know: the form of a code.
 
 use kit::Desk;
-use kit::keys::hex;
 use kit::store::{Connection, audit, params};
 use kit::web::service_client::{ServiceClient, refusal, soon};
 use stockmesh_office_proto::v1::launcher_machine_service_client::LauncherMachineServiceClient;
@@ -56,13 +55,6 @@ pub(super) async fn list(desk: &Desk) -> Result<ListMachinesResponse, Reject> {
     Ok(soon(manage(desk, None, Vec::new())).await?.overview.unwrap_or_default())
 }
 
-/// `None`: the name does not begin with a Latin letter.
-fn site_id(name: &str) -> Option<String> {
-    let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let id = words.collect::<Vec<_>>().join("-").to_ascii_lowercase();
-    id.starts_with(|c: char| c.is_ascii_lowercase()).then_some(id)
-}
-
 pub(super) async fn issue(
     client: &ServiceClient,
     mut request: IssueJoinCodeRequest,
@@ -78,8 +70,8 @@ pub(super) async fn issue(
             return Err(Reject::new(Reason::InvalidValue, say::NEW_OR_KNOWN).field("new_site"));
         }
         if site.node.is_empty() {
-            let unnamed = || format!("site-{}", hex(&desk.keys.secret(&format!("site id {}", site.name.trim()))[..3]));
-            site.node = site_id(&site.name).unwrap_or_else(unnamed);
+            let business = crate::launcher::business(desk).await?.unwrap_or_default();
+            site.node = crate::launcher::site_id(desk, &business, &site.name);
         }
         request.node.clone_from(&site.node);
     } else if request.purpose() == JoinPurpose::Site && !list(desk).await?.waiting_nodes.contains(&request.node) {
@@ -124,15 +116,4 @@ pub(super) async fn revoke(client: &ServiceClient, machine_id: String) -> Result
     let machine = after.overview.unwrap_or_default().machines.into_iter().find(|one| one.machine_id == machine_id);
     let subject = format!("{machine_id}: {}", machine.unwrap_or_default().host);
     audit_once(&client.desk, by, "machine.revoked", subject).await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::site_id;
-
-    #[test]
-    fn a_new_site_gets_its_id_from_the_latin_words_of_its_name() {
-        assert_eq!(site_id(" St. Ives (2) ").as_deref(), Some("st-ives-2"));
-        assert_eq!((site_id("Αθήνα"), site_id("5th Avenue")), (None, None));
-    }
 }

@@ -5,14 +5,18 @@
 mod actions;
 mod pages;
 mod texts;
+mod watch;
 
 use std::sync::Arc;
 
 use axum::Router;
+use kit::config::Config;
 use kit::grpc::{Context, Reply, refused, reply};
+use kit::jobs::Task;
+use kit::problems::Source;
 use kit::web::Icon;
 use kit::web::page::Destination;
-use kit::{Capability, Desk};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_office_proto::v1::machine_service_server::{MachineService, MachineServiceServer};
 use stockmesh_office_proto::v1::{
     IssueJoinCodeRequest, IssueJoinCodeResponse, ListMachinesRequest, ListMachinesResponse, RevokeMachineRequest,
@@ -23,8 +27,8 @@ use tonic::service::RoutesBuilder;
 
 pub struct Machines;
 
-const ADDRESS: &str = "/settings/machines";
-const SHOW: &str = "stockmesh.office.v1.MachineService/ListMachines";
+pub const ADDRESS: &str = "/settings/machines";
+pub const SHOW: &str = "stockmesh.office.v1.MachineService/ListMachines";
 const ISSUE: &str = "stockmesh.office.v1.MachineService/IssueJoinCode";
 const WITHDRAW: &str = "stockmesh.office.v1.MachineService/WithdrawJoinCode";
 const REVOKE: &str = "stockmesh.office.v1.MachineService/RevokeMachine";
@@ -32,6 +36,19 @@ const REVOKE: &str = "stockmesh.office.v1.MachineService/RevokeMachine";
 impl Capability for Machines {
     fn name(&self) -> &'static str {
         "machines"
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(watch::Findings::default());
+        Ok(())
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        crate::launcher::service(desk).map(|_| watch::task(desk)).into_iter().collect()
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        watch::source(desk).into_iter().collect()
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -23,7 +23,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::{ADDRESS, ISSUE, REVOKE, SHOW, WITHDRAW, actions, texts as say};
 
-const MAIN: &str = "main";
+pub const MAIN: &str = "main";
 const LIST: List = List {
     views: &[("active", "In use", ""), ("revoked", "Revoked", "")],
     filters: &[(Field::search("q", say::FILTER), "")],
@@ -86,7 +86,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .with_state(Arc::clone(desk))
 }
 
-fn runs(locale: &Locale, machine: &BusinessMachine) -> String {
+pub fn runs(locale: &Locale, machine: &BusinessMachine) -> String {
     let office = (machine.machine_id == MAIN).then(|| say::OFFICE.to_owned());
     let replica = (machine.replica_id != 0).then(|| say::replica(machine.replica_id));
     let sites = machine.nodes.iter().map(|id| locale.site(id));

@@ -36,8 +36,8 @@ pub const MOVE_SITE_EFFECT: &str = "The site closes when its new machine joins, 
     their waiting work first: they and the tills then need a new address and a new sign-in.";
 pub const ADD_REPLICA_EFFECT: &str = "A replica is a live copy of all orders and promises. With three, none is lost with one machine, so add two, each with \
     its own code. Orders pause for a moment when the first joins, and the office and the sites restart once when both are ready.";
-pub const GIVE_MACHINE_EFFECT: &str = "A site that has traded before sells nothing on a new machine until an operator has recovered it: see Growing to \
-    more machines, in the manual. A machine that still has the site's folder goes on from there.";
+pub const GIVE_MACHINE_EFFECT: &str = "A site that has traded before sells nothing on a new machine until its backup is restored there, or it is recovered: see \
+    Growing to more machines, in the manual. A machine that still has the site's folder goes on from there.";
 pub const CODE_LIMITS: &str = "The code works once, within an hour.";
 pub const GET_CODE: &str = "Get code";
 pub const NONE_TO_CHOOSE: &str = "No site can be chosen for this at the moment.";
@@ -67,7 +67,7 @@ pub const WHAT_FOLLOWS: &str = "What follows";
 pub const REVOKE_EFFECT: &str = "This can't be undone. All other machines refuse this one within half a minute, or when their link is back. It stops \
     when it next reaches the main machine.";
 pub const REVOKE_SITE: &str = "The site is left without a machine, and sales that it has not sent yet are missing from the books. Give it another machine \
-    here, recover it, and count its stock. If the machine was stolen, change its people's PINs too.";
+    here, restore its backup there, and count its stock. If the machine was stolen, change its people's PINs too.";
 pub const REVOKE_MOVE: &str = "The move is undone, and the site opens on the main machine again, with all its data.";
 pub const REVOKE_REPLICA: &str =
     "Its replica leaves the group, and no order is lost. Add another soon: two replicas stop when either fails.";
@@ -76,6 +76,8 @@ kit::texts! {
     running(running: usize, all: usize) = "{running} of {all} running";
     replica(id: u32) = "Replica {id}";
     waiting(site: &str) = "{site} has no machine, so it is closed.";
+    silent(host: &str, runs: &str) = "No contact with {host}, the machine of {runs}";
+    failing(host: &str, runs: &str, problem: &str) = "{host}, the machine of {runs}, reports: {problem}";
     revoke(host: &str) = "Revoke {host}?";
 }
 

@@ -23,36 +23,11 @@ const PLACE: [Field; 5] = address_fields([
     "site.address.postal_code",
 ]);
 
-/// An id from a name, which `is_taken` does not know.
-fn id_of(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
-    let lower = name.to_lowercase().replace(|letter: char| !letter.is_ascii() || letter == '\'', "");
-    let words = lower.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let mut stem = words.collect::<Vec<_>>().join("-");
-    // The carrier's settings keep `default` for themselves.
-    if !stem.starts_with(|letter: char| letter.is_ascii_lowercase()) || stem == "default" {
-        stem.insert_str(0, "site-");
-    }
-    stem.truncate(40);
-    let stem = stem.trim_end_matches('-');
-    let (mut id, mut number) = (stem.to_owned(), 1);
-    while is_taken(&id) {
-        number += 1;
-        id = format!("{stem}-{number}");
-    }
-    id
-}
-
 pub async fn add(client: &ServiceClient, mut site: BusinessSite) -> Result<BusinessProfile, Reject> {
     change::check_person(client)?;
     let before = change::business(&client.desk).await?;
     if site.node.is_empty() {
-        let name = site.name.trim();
-        // A site of this name keeps its id, so a repeat adds nothing. One that an interrupted attempt registered has no name yet.
-        let is_taken = |id: &str| match before.sites.iter().find(|known| known.node == id) {
-            Some(known) => known.name != name,
-            None => client.desk.sites.get(id).is_ok_and(|known| known.name != name && known.name != id),
-        };
-        site.node = id_of(name, is_taken);
+        site.node = crate::launcher::site_id(&client.desk, &before, &site.name);
     }
     change::detached(register(client.clone(), site, before)).await
 }
@@ -149,25 +124,4 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     }
     let business = change::business(&visitor.desk).await?;
     page(&visitor, &business, &editor)
-}
-
-#[cfg(test)]
-mod tests {
-    use stockmesh_types::NodeId;
-
-    use super::*;
-
-    #[test]
-    fn every_name_gives_a_valid_id_that_is_free() {
-        for (name, id) in [
-            (" St Mary's  Road", "st-marys-road"),
-            ("Leeds", "leeds-2"),
-            ("5th Avenue", "site-5th-avenue"),
-            ("Αθήνα", "site"),
-            ("Default", "site-default"),
-        ] {
-            assert_eq!(id_of(name, |id| id == "leeds"), id);
-            assert!(NodeId::new(id).is_ok(), "{id}");
-        }
-    }
 }

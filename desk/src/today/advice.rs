@@ -21,6 +21,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
             "Take a backup",
             "Remove the cause, then choose Back up now under Backups. The case closes with the next good backup.",
         ),
+        Document::Machine => (
+            "Check the machine",
+            "The case closes when the machine is well again. If it is lost, revoke it under Machines.",
+        ),
         Document::Connection => (
             "Check the connection",
             "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
