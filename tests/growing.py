@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A business grows from one machine to several: a store joins, a site moves, one replica becomes three, and a machine is revoked.
+"""A business grows from one machine to several: a store joins, a site moves, one replica becomes three, a machine is revoked, and a site is restored.
 
 Needs root, `ip` and `curl`. Each machine is a network namespace on a bridge in a namespace of its own, so no traffic leaves them.
 
@@ -12,6 +12,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -105,6 +106,11 @@ class Machine:
     def says(self, words: str) -> None:
         until(f"{self.name} says {words!r}", self.log.read_text, lambda said: words in said)
 
+    def stop(self) -> None:
+        if self.process:
+            self.process.terminate()
+            self.process.wait()
+
     def kill(self) -> None:
         """Kills the launcher, and with it its services."""
         if self.process:
@@ -133,6 +139,11 @@ class Business:
 
     def call(self, kind: str, address: str, method: str, request: dict[str, Any], at: Machine | None = None) -> Any:
         return json.loads(self.service(kind, address, "call", method, "--json", json.dumps(request), "--output", "json", at=at))
+
+    def account(self, name: str) -> str:
+        """The key of a new operator."""
+        made = self.service("desk", self.desk, "account", "add", name, "--system", "--role", "operator", "--output", "json")
+        return str(json.loads(made)["key"])
 
     def manage(self, method: str, **request: object) -> Any:
         return self.call("desk", self.desk, f"MachineService/{method}", request)
@@ -177,8 +188,7 @@ def open_sample(main: Machine) -> tuple[Business, str, str]:
 
 
 def a_store_joins(business: Business, york: Machine, spare: Machine) -> None:
-    made = business.service("desk", business.desk, "account", "add", "growing", "--system", "--role", "operator", "--output", "json")
-    key, page = json.loads(made)["key"], f"{business.pages}/settings/machines"
+    key, page = business.account("growing"), f"{business.pages}/settings/machines"
     form = business.curl(business.main, f"{page}/add/site", key)
     request = re.findall(r'name="request" value="([^"]+)"', form)[-1]
     fields = f"request={request}&name=Growing+York&kind=store&street=1+Sample+Gate&city=York&postal_code=YO1+0ZZ&country=GB&do=save"
@@ -200,6 +210,12 @@ def a_store_joins(business: Business, york: Machine, spare: Machine) -> None:
     business.listed(york)
     check("the page lists the machine", york.ip in business.curl(business.main, page, key), True)
     refused("a used code is refused", lambda: spare.verb(*command), "already used")
+    issued = business.manage("IssueJoinCode", purpose="replica")
+    _, join, address, code = shlex.split(issued["command"])
+    refused("a code that is cut short is refused", lambda: spare.verb(join, address, code[:-1]), "not a whole code")
+    refused("a mistyped code is refused", lambda: spare.verb(join, address, f"{int(code[0], 16) ^ 1:x}{code[1:]}"), "is unknown")
+    business.manage("WithdrawJoinCode", code_id=issued["code"]["code_id"])
+    refused("a withdrawn code is refused", lambda: spare.verb(join, address, code), "was withdrawn")
     brief = business.code(purpose="replica", valid_seconds=1)
     until("a code expires", lambda: business.manage("ListMachines")["codes"], lambda codes: not codes)
     refused("an expired code is refused", lambda: spare.verb(*brief), "has expired")
@@ -322,6 +338,34 @@ def a_machine_is_revoked(business: Business, york: Machine, moved: Machine, spar
     check("it has the site's stock", sum(business.stock("growing-york", address).values()), 498)
 
 
+def a_site_is_restored(business: Business, moved: Machine, site: str) -> None:
+    entry, file = business.listed(moved), str(moved.folder.with_suffix(".backup"))
+    before = business.stock(site, entry["address"])
+    moved.link("down")
+    moved.verb("backup", file)
+    moved.link("up")
+    check("a joined machine checks its site", "Orders and stock agree" in moved.verb("status", "--check"), True)
+    check("a joined machine upgrades", "is running" in moved.verb("upgrade"), True)
+    moved.kill()
+    shutil.rmtree(moved.folder)
+    refused("a site's backup needs a folder that has joined", lambda: moved.verb("restore", file, "--yes"), "does not run that site")
+    business.manage("RevokeMachine", machine_id=entry["machine_id"])
+    moved.start(*business.code(purpose="site", node=site))
+    moved.says("The floor is open")
+    moved.stop()
+    moved.verb("restore", file, "--yes")
+    moved.start("up")
+    check("the restored site has its stock", business.stock(site, business.listed(moved)["address"]), before)
+    said = business.main.verb("status", "--check")
+    check("the main machine holds every site against the books", ("not compared" in said, "books agree" in said), (False, True))
+
+
+def a_silent_machine_is_an_exception(business: Business, silent: Machine) -> None:
+    silent.link("down")
+    today = partial(business.curl, business.main, f"{business.pages}/today", business.account("watching"))
+    until("Today names a silent machine", today, lambda page: f"No contact with {silent.ip}" in page)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", required=True, type=Path, help="the program stockmesh")
@@ -345,6 +389,8 @@ def main() -> int:
             a_site_moves(business, moved, site, address)
             one_replica_becomes_three(business, two, three)
             a_machine_is_revoked(business, york, moved, spare)
+            a_site_is_restored(business, moved, site)
+            a_silent_machine_is_an_exception(business, three)
         except CheckError as error:
             print(f"FAILED  {error}")
             for log in sorted([*root.glob("*.log"), *root.glob("*/logs/*.log")]):
