@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A business grows from one machine to several: a store joins, a site moves, one replica becomes three, a machine is revoked, and a site is restored.
 
-Needs root, `ip` and `curl`. Each machine is a network namespace on a bridge in a namespace of its own, so no traffic leaves them.
+Needs root, `ip`, `curl`, and disk for six copies of the program.
+Each machine is a network namespace on a bridge in a namespace of its own, so no traffic leaves them.
 
     tests/growing.py --program target/debug/stockmesh
 """
@@ -314,6 +315,7 @@ def a_machine_is_revoked(business: Business, york: Machine, moved: Machine, spar
     business.manage("RevokeMachine", machine_id=entry["machine_id"])
     york.says("was revoked")
     refused("it does not start again", lambda: york.verb("up"), "was revoked")
+    refused("nor does an upgrade start it", lambda: york.verb("upgrade"), "was revoked")
 
     def is_refused() -> bool:
         own = {"STOCKMESH_TLS_CERT": str(york.folder / "certificates/machine.pem"), "STOCKMESH_TLS_KEY": str(york.folder / "certificates/machine-key.pem")}

@@ -76,7 +76,8 @@ pub(super) async fn agree(services: &Services) -> anyhow::Result<bool> {
         is_agreed &= differences.is_empty();
     }
     let compared = if services.is_main() { "Orders, stock and books" } else { "Orders and stock" };
-    tell(format!("{compared} {}.", if is_agreed { "agree" } else { "DIFFER" }));
+    let scope = if nodes.len() < sites.len() { " at the sites that were compared" } else { "" };
+    tell(format!("{compared} {}{scope}.", if is_agreed { "agree" } else { "DIFFER" }));
     Ok(is_agreed)
 }
 

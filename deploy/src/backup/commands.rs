@@ -136,6 +136,7 @@ pub(crate) async fn restore(folder: &Folder, args: RestoreArgs) -> anyhow::Resul
 
 pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {
     require_owner(folder)?;
+    crate::join::require_not_revoked(folder)?;
     super::upgrade::upgrade(folder).await.map(|()| true)
 }
 

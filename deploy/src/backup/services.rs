@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use stockmesh_proto::feed::v1::{FeedPosition, FeedRef};
 use stockmesh_proto::finance::v1::GetPostingStatusRequest;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
@@ -22,8 +22,10 @@ use toml::{Table, Value};
 use tonic::Status;
 
 use super::{PROGRAM, names};
+use crate::business::Business;
 use crate::certificates::{paths, principal};
 use crate::folder::{self, Folder};
+use crate::join::is_joined;
 use crate::launcher::{OPERATOR, security};
 use crate::process::ServiceKind;
 use crate::service::SERVICE_ARGUMENT;
@@ -111,7 +113,7 @@ pub(super) fn has_reached<'a>(
 
 /// A joined machine has no operator's certificate. Its site's own one counts at that site, and reads no books.
 fn certificate(folder: &Folder) -> &'static str {
-    if crate::join::is_joined(folder) { MACHINE } else { OPERATOR }
+    if is_joined(folder) { MACHINE } else { OPERATOR }
 }
 
 /// The processes of a machine, as its operator reaches them.
@@ -124,7 +126,15 @@ pub(super) struct Services {
 impl Services {
     pub(super) fn new(folder: &Folder, processes: Vec<ProcessSettings>) -> anyhow::Result<Self> {
         let root = folder.root().display();
+        ensure!(!processes.is_empty() || !is_joined(folder), "nothing has run in {root} yet: see `stockmesh status`");
         ensure!(!processes.is_empty(), "{root} holds no business: name its folder with --data");
+        // Its old copy must not run: the new machine may have taken the files already.
+        if let Ok(Some(business)) = Business::load(folder)
+            && let Some(site) =
+                processes.iter().map(node_id).find(|id| business.fleet.holds(id) && !business.runs_here(id))
+        {
+            bail!("{site} is in the middle of a move: start its new machine, or revoke that in Settings, Machines");
+        }
         let security = security(folder, certificate(folder)).context("this machine has no usable certificate")?;
         Ok(Self { folder: folder.clone(), processes, security })
     }

@@ -295,9 +295,14 @@ pub(crate) async fn up(folder: Folder, program: PathBuf) -> anyhow::Result<()> {
 }
 
 fn joined(folder: &Folder) -> anyhow::Result<Membership> {
-    let membership = Membership::load(folder)?.context("this machine has not joined a business")?;
-    anyhow::ensure!(!membership.is_revoked, REVOKED);
-    Ok(membership)
+    require_not_revoked(folder)?;
+    Membership::load(folder)?.context("this machine has not joined a business")
+}
+
+/// Refuses the folder of a machine that knows itself to be revoked.
+pub(crate) fn require_not_revoked(folder: &Folder) -> anyhow::Result<()> {
+    anyhow::ensure!(Membership::load(folder)?.is_none_or(|membership| !membership.is_revoked), REVOKED);
+    Ok(())
 }
 
 /// The process of the site that a folder has joined for and started; `None`: there is none, or the machine is revoked.

@@ -32,7 +32,7 @@ pub struct Fleet {
     pub(crate) last_replica: u32,
     /// The first replica has, or is about to get, others beside it.
     pub(crate) is_replicated: bool,
-    /// Voters on joined machines, which all services are told of.
+    /// Voters on joined machines, which all services are told of. One that has left stays until the next comes.
     pub(crate) voters: Vec<Replica>,
 }
 

@@ -28,7 +28,7 @@ mod tests;
 mod transfer;
 
 pub(crate) use admin::service;
-pub(crate) use agent::{site_process, status, up};
+pub(crate) use agent::{require_not_revoked, site_process, status, up};
 pub(crate) use enrol::{JoinArgs, join};
 pub use fleet::Fleet;
 pub(crate) use hub::Hub;

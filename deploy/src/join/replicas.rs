@@ -76,7 +76,9 @@ pub(super) fn next_step(business: &Business, members: &[Member], runs: impl Fn(&
     let others: Vec<Replica> = others.filter_map(|voter| as_replica(voter)).collect();
     // The restart of the first replica would pause an even group, so it waits for a learner that is about to vote.
     let is_growing = is_even && !learners.is_empty();
-    if !is_growing && (is_replicated, &others) != (fleet.is_replicated, &fleet.voters) {
+    // A voter that has left is not worth a restart of every service: clients skip its address.
+    let has_new_voter = others.iter().any(|voter| !fleet.voters.contains(voter));
+    if !is_growing && (is_replicated != fleet.is_replicated || has_new_voter) {
         return Step::Publish { is_replicated, voters: others };
     }
     if let Some((id, _)) = fleet.replicas().find(|(_, machine)| machine.seat.is_none()) {

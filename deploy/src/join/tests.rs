@@ -199,7 +199,9 @@ fn one_replica_becomes_three_and_the_second_votes_only_with_the_third() {
         members[at].role = MemberRole::Voter.into();
     }
     let voters = vec![Replica { id: 2, address: "two".into() }, Replica { id: 3, address: "three".into() }];
-    assert_eq!(step(&business, &members), Step::Publish { is_replicated: true, voters });
+    assert_eq!(step(&business, &members), Step::Publish { is_replicated: true, voters: voters.clone() });
+    business.fleet.voters = voters;
+    assert_eq!(step(&business, &members[..2]), Step::Done, "a voter that leaves restarts nothing");
 }
 
 #[test]

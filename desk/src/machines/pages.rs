@@ -108,7 +108,10 @@ fn table(locale: &Locale, may_revoke: bool) -> Table<'_, BusinessMachine> {
         })
         .column(Column::new(say::RUNS, "runs").sort("runs").class("full"), move |machine| {
             let is_learner = machine.replica_id != 0 && !machine.votes && is_revocable(machine);
-            Cell::text(runs(locale, machine)).note(if is_learner { say::NO_VOTE } else { "" })
+            let text = runs(locale, machine);
+            let has_floor = is_revocable(machine) && !machine.floor_url.is_empty();
+            let shown = html! { (text) @if has_floor { " · " a href=(machine.floor_url) { (say::FLOOR) } } };
+            Cell::text(text).shown(shown).note(if is_learner { say::NO_VOTE } else { "" })
         })
         .column(Column::new(say::STATUS, "status").sort("status"), |machine| {
             let (tone, word) = say::state(machine.state());
@@ -119,9 +122,6 @@ fn table(locale: &Locale, may_revoke: bool) -> Table<'_, BusinessMachine> {
         })
         .column(Column::page_only(say::ACTIONS), move |machine| {
             Cell::markup(html! {
-                @if machine.state() == MachineState::Running && !machine.floor_url.is_empty() {
-                    a.button href=(machine.floor_url) { (say::FLOOR) } " "
-                }
                 @if may_revoke && is_revocable(machine) {
                     a.button href={ (ADDRESS) "/revoke/" (machine.machine_id) } { (say::REVOKE) }
                 }
