@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use stockmesh_proto::feed::v1::{FeedPosition, FeedRef};
 use stockmesh_proto::finance::v1::GetPostingStatusRequest;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
@@ -22,11 +22,14 @@ use toml::{Table, Value};
 use tonic::Status;
 
 use super::{PROGRAM, names};
+use crate::business::Business;
 use crate::certificates::{paths, principal};
 use crate::folder::{self, Folder};
+use crate::join::is_joined;
 use crate::launcher::{OPERATOR, security};
 use crate::process::ServiceKind;
 use crate::service::SERVICE_ARGUMENT;
+use crate::settings::remote::MACHINE;
 use crate::settings::{ProcessSettings, local, lookup};
 use crate::supervisor::Supervisor;
 
@@ -108,6 +111,11 @@ pub(super) fn has_reached<'a>(
         })
 }
 
+/// A joined machine has no operator's certificate. Its site's own one counts at that site, and reads no books.
+fn certificate(folder: &Folder) -> &'static str {
+    if is_joined(folder) { MACHINE } else { OPERATOR }
+}
+
 /// The processes of a machine, as its operator reaches them.
 pub(super) struct Services {
     pub folder: Folder,
@@ -118,8 +126,16 @@ pub(super) struct Services {
 impl Services {
     pub(super) fn new(folder: &Folder, processes: Vec<ProcessSettings>) -> anyhow::Result<Self> {
         let root = folder.root().display();
+        ensure!(!processes.is_empty() || !is_joined(folder), "nothing has run in {root} yet: see `stockmesh status`");
         ensure!(!processes.is_empty(), "{root} holds no business: name its folder with --data");
-        let security = security(folder, OPERATOR).context("this machine has no usable operator's certificate")?;
+        // Its old copy must not run: the new machine may have taken the files already.
+        if let Ok(Some(business)) = Business::load(folder)
+            && let Some(site) =
+                processes.iter().map(node_id).find(|id| business.fleet.holds(id) && !business.runs_here(id))
+        {
+            bail!("{site} is in the middle of a move: start its new machine, or revoke that in Settings, Machines");
+        }
+        let security = security(folder, certificate(folder)).context("this machine has no usable certificate")?;
         Ok(Self { folder: folder.clone(), processes, security })
     }
 
@@ -167,7 +183,7 @@ impl Services {
     /// Runs a verb of a service's command line.
     pub(super) async fn verb(&self, process: &ProcessSettings, arguments: &[&str]) -> anyhow::Result<()> {
         let certificates = self.folder.certificates();
-        let (cert, key) = paths(&certificates, OPERATOR);
+        let (cert, key) = paths(&certificates, certificate(&self.folder));
         let mut command = Command::new(PROGRAM);
         command.args([SERVICE_ARGUMENT, process.kind.word()]).args(arguments).env_remove("STOCKMESH_INSECURE_DEV");
         command.env("STOCKMESH_TLS_CA", certificates.join("ca.pem"));

@@ -23,7 +23,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::{ADDRESS, ISSUE, REVOKE, SHOW, WITHDRAW, actions, texts as say};
 
-const MAIN: &str = "main";
+pub const MAIN: &str = "main";
 const LIST: List = List {
     views: &[("active", "In use", ""), ("revoked", "Revoked", "")],
     filters: &[(Field::search("q", say::FILTER), "")],
@@ -86,7 +86,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .with_state(Arc::clone(desk))
 }
 
-fn runs(locale: &Locale, machine: &BusinessMachine) -> String {
+pub fn runs(locale: &Locale, machine: &BusinessMachine) -> String {
     let office = (machine.machine_id == MAIN).then(|| say::OFFICE.to_owned());
     let replica = (machine.replica_id != 0).then(|| say::replica(machine.replica_id));
     let sites = machine.nodes.iter().map(|id| locale.site(id));
@@ -108,7 +108,10 @@ fn table(locale: &Locale, may_revoke: bool) -> Table<'_, BusinessMachine> {
         })
         .column(Column::new(say::RUNS, "runs").sort("runs").class("full"), move |machine| {
             let is_learner = machine.replica_id != 0 && !machine.votes && is_revocable(machine);
-            Cell::text(runs(locale, machine)).note(if is_learner { say::NO_VOTE } else { "" })
+            let text = runs(locale, machine);
+            let has_floor = is_revocable(machine) && !machine.floor_url.is_empty();
+            let shown = html! { (text) @if has_floor { " · " a href=(machine.floor_url) { (say::FLOOR) } } };
+            Cell::text(text).shown(shown).note(if is_learner { say::NO_VOTE } else { "" })
         })
         .column(Column::new(say::STATUS, "status").sort("status"), |machine| {
             let (tone, word) = say::state(machine.state());
@@ -119,9 +122,6 @@ fn table(locale: &Locale, may_revoke: bool) -> Table<'_, BusinessMachine> {
         })
         .column(Column::page_only(say::ACTIONS), move |machine| {
             Cell::markup(html! {
-                @if machine.state() == MachineState::Running && !machine.floor_url.is_empty() {
-                    a.button href=(machine.floor_url) { (say::FLOOR) } " "
-                }
                 @if may_revoke && is_revocable(machine) {
                     a.button href={ (ADDRESS) "/revoke/" (machine.machine_id) } { (say::REVOKE) }
                 }
