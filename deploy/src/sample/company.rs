@@ -1,4 +1,4 @@
-//! The sample's company: its sites, opening hours, tax rates and deliveries.
+//! The sample's company: its sites, opening hours, tax rates, refund limits and deliveries.
 //!
 //! Must not know: items.
 
@@ -12,7 +12,8 @@ use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    self as coordinator, BusinessSettings, SetBusinessSettingsRequest, SetNetworkDataRequest, TaxRateTable,
+    self as coordinator, BusinessSettings, DailyRefundLimitRow, DailyRefundLimitTable, SetBusinessSettingsRequest,
+    SetNetworkDataRequest, TaxRateTable,
 };
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::request::new_request_id;
@@ -89,17 +90,21 @@ pub(super) async fn found(launcher: &Arc<Launcher>) -> anyhow::Result<()> {
 
 pub(super) async fn set_terms(shop: &Shop) -> anyhow::Result<()> {
     let rows = usual_rates::country("GB").context("the UK has no usual tax rates")?.rates();
-    let settings = Some(BusinessSettings { tax_rates: Some(TaxRateTable { rows }), ..Default::default() });
+    let tax_rates = Some(TaxRateTable { rows });
+    let rows = [("associate", 200_000), ("store-manager", 1_000_000), ("customer-service", 2_000_000)]
+        .map(|(role, minor)| DailyRefundLimitRow { role: role.into(), currency_code: CURRENCY.into(), minor });
+    let daily_refund_limits = Some(DailyRefundLimitTable { rows: rows.into() });
+    let settings = Some(BusinessSettings { tax_rates, daily_refund_limits, refund_limits: None });
     let request = SetBusinessSettingsRequest { request_id: new_request_id(), settings, ..Default::default() };
-    call!(shop.coordinator, BusinessSettingsServiceClient, set_business_settings, request)?;
+    call!(shop.sam.coordinator, BusinessSettingsServiceClient, set_business_settings, request)?;
     let data = Some(deliveries(&SITES));
     let request = SetNetworkDataRequest { request_id: new_request_id(), data, ..Default::default() };
-    call!(shop.coordinator, NetworkDataServiceClient, set_network_data, request)?;
+    call!(shop.sam.coordinator, NetworkDataServiceClient, set_network_data, request)?;
     for site in SITES {
         let (opens, closes) = if site == WAREHOUSE { (6, 22) } else { (9, 18) };
         let day = |weekday| OpeningHours { weekday, opens_minute: opens * 60, closes_minute: closes * 60 };
         let request = SetSiteHoursRequest { node: site.into(), hours: (1..=7).map(day).collect(), expected_version: 0 };
-        call!(shop.desk, SiteDirectoryServiceClient, set_site_hours, request)?;
+        call!(shop.owner.desk, SiteDirectoryServiceClient, set_site_hours, request)?;
     }
     Ok(())
 }

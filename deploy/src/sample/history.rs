@@ -94,7 +94,7 @@ pub(super) async fn import(shop: &Shop) -> anyhow::Result<()> {
             options: Some(SalesFileOptions { currency_code: CURRENCY.into(), ..Default::default() }),
             ..Default::default()
         };
-        call!(shop.desk, SalesServiceClient, import_sales, request)?;
+        call!(shop.owner.desk, SalesServiceClient, import_sales, request)?;
     }
     Ok(())
 }

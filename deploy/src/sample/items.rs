@@ -42,7 +42,7 @@ async fn describe(shop: &Shop, items: &[Item]) -> anyhow::Result<ProductEdit> {
     for of_colour in items.chunk_by(|a, b| a.colour == b.colour) {
         let (colour, rgb) = of_colour[0].colour;
         let request = AddPictureRequest { content: pictures::png(style.outline, rgb)? };
-        let picture_id = call!(shop.desk, ProductServiceClient, add_picture, request)?.picture_id;
+        let picture_id = call!(shop.owner.desk, ProductServiceClient, add_picture, request)?.picture_id;
         for item in of_colour {
             let tax_class = if item.is_zero_rated() { "zero" } else { "" };
             let values = [
@@ -77,12 +77,12 @@ async fn submit(desk: &Cluster, reason: &str, products: Vec<ProductEdit>) -> any
 
 /// Submits and approves a change, and waits for its effect.
 async fn apply(shop: &Shop, reason: &str, products: Vec<ProductEdit>) -> anyhow::Result<()> {
-    let change_id = submit(&shop.desk, reason, products).await?;
+    let change_id = submit(&shop.owner.desk, reason, products).await?;
     let request = DecideProductChangeRequest { change_id: change_id.clone(), approve: true };
-    call!(shop.second_person, ProductServiceClient, decide_product_change, request)?;
+    call!(shop.sam.desk, ProductServiceClient, decide_product_change, request)?;
     let request = GetProductChangeRequest { change_id, ..Default::default() };
     let outcomes = eventually(async || {
-        let answer = call!(shop.desk, ProductServiceClient, get_product_change, request)?;
+        let answer = call!(shop.owner.desk, ProductServiceClient, get_product_change, request)?;
         let state = answer.change.unwrap_or_default().state();
         anyhow::ensure!(state == ProductChangeState::Done, "the change {reason:?} is still {state:?}");
         Ok(answer.outcomes)
@@ -99,7 +99,7 @@ pub(super) async fn publish(shop: &Shop) -> anyhow::Result<()> {
         let category =
             Category { category_id: id.into(), parent_id: parent.into(), name: name.into(), ..Default::default() };
         let request = SetCategoryRequest { category: Some(category), remove: false };
-        call!(shop.desk, ProductServiceClient, set_category, request)?;
+        call!(shop.owner.desk, ProductServiceClient, set_category, request)?;
     }
     let mut products = Vec::new();
     for items in shop.items.chunk_by(|a, b| a.style.code == b.style.code) {
@@ -109,7 +109,7 @@ pub(super) async fn publish(shop: &Shop) -> anyhow::Result<()> {
     for site in SITES {
         let items = shop.items.iter().map(|item| item.sku.clone()).collect();
         let request = RangeItemsRequest { request_id: new_request_id(), node: site.into(), items };
-        call!(shop.coordinator, NetworkServiceClient, range_items, request)?;
+        call!(shop.sam.coordinator, NetworkServiceClient, range_items, request)?;
     }
     let bundles = BUNDLES.map(|(sku, name, _, parts)| {
         let mut edits = vec![edit("", "name", name), edit("", "brand", OWN_BRAND), edit("", "category", "accessories")];
@@ -138,5 +138,5 @@ pub(super) async fn set_prices(shop: &Shop) -> anyhow::Result<()> {
 /// Leaves a change for the first owner to approve.
 pub(super) async fn request_change(shop: &Shop) -> anyhow::Result<()> {
     let edits = vec![edit("", "name", "Recycled rain jacket"), edit("", "weight_grams", "470")];
-    submit(&shop.second_person, "The maker has changed the fabric", vec![product("RAIN", edits)]).await.map(drop)
+    submit(&shop.sam.desk, "The maker has changed the fabric", vec![product("RAIN", edits)]).await.map(drop)
 }

@@ -14,6 +14,7 @@ macro_rules! call {
     };
 }
 
+mod books;
 mod catalog;
 mod company;
 mod history;
@@ -37,7 +38,7 @@ pub use company::deliveries;
 
 use self::catalog::Item;
 use self::sign_in::SignIn;
-use crate::business::Placement;
+use crate::business::{Business, Placement, Site};
 use crate::certificates::{Certificates, paths, principal};
 use crate::folder::{self, Folder, LOCK, OVERRIDES, OWNER_LINK};
 use crate::launcher::{Launcher, security};
@@ -63,19 +64,43 @@ const GENERATED: [&str; 11] = [
     "programs",
     "release",
 ];
-/// The second owner. Only a person can approve a change, so the set-up has a certificate in this name while it runs.
-const SECOND_PERSON: &str = "sam";
+/// Two owners, so that each can approve the other's requests. The set-up has certificates in their names while it runs.
+const OWNERS: [&str; 2] = ["owner", "sam"];
 /// Longest wait for one call or condition. An unoptimised build on a busy machine needs much of it.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// The shop's services and items, for the steps of the set-up.
-struct Shop {
+/// The services, called in one name.
+struct Clients {
     coordinator: Cluster,
     desk: Cluster,
-    /// The desk, called as [`SECOND_PERSON`].
-    second_person: Cluster,
-    /// Called as [`SECOND_PERSON`]: a system may not book opening stock.
+    finance: Cluster,
     nodes: BTreeMap<String, Cluster>,
+}
+
+impl Clients {
+    fn new(folder: &Folder, business: &Business, certificate: &str) -> anyhow::Result<Self> {
+        let dialer = Dialer::new(security(folder, certificate)?);
+        let client = |addresses| Cluster::new(dialer.clone(), addresses, PATIENCE);
+        let node = |site: &Site| match site.placement {
+            Placement::Here { port, .. } => Some((site.id.clone(), client(vec![local(port)]))),
+            Placement::Elsewhere { .. } => None,
+        };
+        Ok(Self {
+            coordinator: client(replicas(business)),
+            desk: client(vec![local(business.machine.desk_port)]),
+            finance: client(vec![local(business.machine.finance_port)]),
+            nodes: business.sites.iter().filter_map(node).collect(),
+        })
+    }
+}
+
+/// The shop's services and items, for the steps of the set-up.
+struct Shop {
+    /// The desk, called as a system: its changes of prices need no approval, and it may pay for orders.
+    desk: Cluster,
+    owner: Clients,
+    sam: Clients,
+    entity: String,
     today: BusinessDate,
     items: Vec<Item>,
 }
@@ -83,22 +108,16 @@ struct Shop {
 impl Shop {
     fn connect(launcher: &Launcher) -> anyhow::Result<Self> {
         let (folder, business) = (launcher.folder(), launcher.snapshot().business);
-        let client = |addresses| launcher.client(addresses).with_deadline(PATIENCE);
         let authority = Certificates::open(&folder.certificates(), "Stockmesh services")?;
-        authority.ensure(SECOND_PERSON, &[principal(PrincipalKind::User, SECOND_PERSON)], &[])?;
-        let person = Dialer::new(security(folder, SECOND_PERSON)?);
-        let mut nodes = BTreeMap::new();
-        for site in &business.sites {
-            if let Placement::Here { port, .. } = site.placement {
-                nodes.insert(site.id.clone(), Cluster::new(person.clone(), vec![local(port)], PATIENCE));
-            }
-        }
-        let desk = vec![local(business.machine.desk_port)];
+        let [owner, sam] = OWNERS.map(|name| {
+            authority.ensure(name, &[principal(PrincipalKind::User, name)], &[])?;
+            Clients::new(folder, &business, name)
+        });
         Ok(Self {
-            coordinator: client(replicas(&business)),
-            second_person: Cluster::new(person, desk.clone(), PATIENCE),
-            desk: client(desk),
-            nodes,
+            desk: launcher.client(vec![local(business.machine.desk_port)]).with_deadline(PATIENCE),
+            owner: owner?,
+            sam: sam?,
+            entity: business.legal_entity,
             today: BusinessDate::parse(&jiff::Timestamp::now().in_tz(TIME_ZONE)?.date().to_string())?,
             items: catalog::items(),
         })
@@ -196,11 +215,13 @@ async fn fill(launcher: &Arc<Launcher>) -> anyhow::Result<SignIn> {
     tell("Stock and today's orders ...");
     stock::receive(&shop).await?;
     stock::replenish(&shop).await?;
+    books::enter(&shop).await?;
     trade::take_orders(&shop).await?;
     trade::sell_at_tills(&shop).await?;
-    let (certificate, key) = paths(&folder.certificates(), SECOND_PERSON);
-    fs::remove_file(key)?;
-    fs::remove_file(certificate)?;
+    for (certificate, key) in OWNERS.map(|name| paths(&folder.certificates(), name)) {
+        fs::remove_file(key)?;
+        fs::remove_file(certificate)?;
+    }
     Ok(sign_in)
 }
 

@@ -8,13 +8,11 @@ use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;
 use stockmesh_proto::desk::v1::{CreateAccountRequest, GiveBadgeRequest};
 
 use super::company::SITES;
-use super::{SECOND_PERSON, Shop};
+use super::{OWNERS, Shop};
 use crate::business::{Business, Placement};
 use crate::tell;
 
 pub(super) const FILE: &str = "sample.json";
-/// Two owners, so that each can approve the other's requests.
-const OWNERS: [&str; 2] = ["owner", SECOND_PERSON];
 /// Name, role at every site, and PIN.
 const STAFF: [(&str, &str, &str); 2] = [("alex", "associate", "2718"), ("morgan", "store-manager", "3141")];
 

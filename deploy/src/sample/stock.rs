@@ -14,9 +14,10 @@ use stockmesh_proto::coordinator::v1::{
     CreatePurchaseOrderRequest, CreateTransferRequest, GetAvailabilityRequest, PurchaseOrder, PurchaseOrderLine,
     ReleaseTransferRequest, Transfer, TransferLine,
 };
-use stockmesh_proto::feed::v1::{ReceiptKind, ReceiptLine};
-use stockmesh_proto::node::v1::ReceiveStockRequest;
+use stockmesh_proto::feed::v1::{CountScope, ReceiptKind, ReceiptLine};
+use stockmesh_proto::node::v1::count_service_client::CountServiceClient;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
+use stockmesh_proto::node::v1::{ReceiveStockRequest, RequestCountRequest};
 use stockmesh_service::request::new_request_id;
 
 use super::catalog::{Item, Supply};
@@ -54,6 +55,12 @@ pub(super) async fn receive(shop: &Shop) -> anyhow::Result<()> {
                 ..ReceiptLine::default()
             });
         }
+        if site == WAREHOUSE {
+            let item = shop.items_with(Supply::Low)[0];
+            let (quantity, cost) = (2, Some(pence(2 * item.cost())));
+            let (stock_key, condition) = (Some(stock_key(&item.sku)), Condition::Damaged.into());
+            lines.push(ReceiptLine { stock_key, quantity, condition, cost, ..ReceiptLine::default() });
+        }
         for (number, lines) in (1_u32..).zip(lines.chunks(LINES_PER_RECEIPT)) {
             eventually(async || {
                 let request = ReceiveStockRequest {
@@ -65,7 +72,7 @@ pub(super) async fn receive(shop: &Shop) -> anyhow::Result<()> {
                     lines: lines.to_vec(),
                     ..Default::default()
                 };
-                call!(shop.nodes[site], NodeServiceClient, receive_stock, request)
+                call!(shop.sam.nodes[site], NodeServiceClient, receive_stock, request)
             })
             .await?;
         }
@@ -73,7 +80,7 @@ pub(super) async fn receive(shop: &Shop) -> anyhow::Result<()> {
     let stock_keys = shop.items_with(Supply::Usual).iter().map(|item| stock_key(&item.sku)).collect();
     let request = GetAvailabilityRequest { stock_keys, ..Default::default() };
     eventually(async || {
-        let answer = call!(shop.coordinator, AvailabilityServiceClient, get_availability, request)?;
+        let answer = call!(shop.sam.coordinator, AvailabilityServiceClient, get_availability, request)?;
         let is_everywhere = answer.availability.iter().all(|item| item.nodes.len() == SITES.len());
         anyhow::ensure!(is_everywhere, "the opening stock does not reach the coordinator");
         Ok(())
@@ -81,14 +88,24 @@ pub(super) async fn receive(shop: &Shop) -> anyhow::Result<()> {
     .await
 }
 
-/// Sets minimums for the scarce items, orders more of them, and plans a transfer to each store. The first transfer is released.
+/// Sets minimums for the scarce items, has a store count them, orders more of them, and plans a transfer to each store. The first transfer is released.
 pub(super) async fn replenish(shop: &Shop) -> anyhow::Result<()> {
     let (low, out) = (shop.items_with(Supply::Low), shop.items_with(Supply::Out));
     let minimums = low.iter().chain(&out).flat_map(|item| {
         SITES.map(|site| StockMinimum { item: item.sku.clone(), node: site.into(), quantity: Some(4) })
     });
     let request = SetStockMinimumsRequest { minimums: minimums.collect() };
-    call!(shop.desk, StockLevelServiceClient, set_stock_minimums, request)?;
+    call!(shop.owner.desk, StockLevelServiceClient, set_stock_minimums, request)?;
+
+    let stock_keys = low.iter().take(6).map(|item| stock_key(&item.sku)).collect();
+    let request = RequestCountRequest {
+        node: STORES[1].into(),
+        request_id: new_request_id(),
+        scope: Some(CountScope { stock_keys, ..Default::default() }),
+        reference: "Low stock".into(),
+        open: false,
+    };
+    call!(shop.sam.nodes[STORES[1]], CountServiceClient, request_count, request)?;
 
     for (id, supplier, days, items) in [("PO-1001", "example-mills", 2, &out), ("PO-1002", "sample-garments", 12, &low)]
     {
@@ -109,7 +126,7 @@ pub(super) async fn replenish(shop: &Shop) -> anyhow::Result<()> {
             ..Default::default()
         });
         let request = CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order, ..Default::default() };
-        call!(shop.coordinator, SupplyServiceClient, create_purchase_order, request)?;
+        call!(shop.sam.coordinator, SupplyServiceClient, create_purchase_order, request)?;
     }
 
     for (id, store) in [("TR-1001", STORES[0]), ("TR-1002", STORES[1])] {
@@ -128,9 +145,9 @@ pub(super) async fn replenish(shop: &Shop) -> anyhow::Result<()> {
             ..Default::default()
         });
         let request = CreateTransferRequest { request_id: new_request_id(), transfer };
-        call!(shop.coordinator, TransferServiceClient, create_transfer, request)?;
+        call!(shop.sam.coordinator, TransferServiceClient, create_transfer, request)?;
     }
     let request =
         ReleaseTransferRequest { request_id: new_request_id(), transfer_id: "TR-1001".into(), allow_partial: false };
-    call!(shop.coordinator, TransferServiceClient, release_transfer, request).map(drop)
+    call!(shop.sam.coordinator, TransferServiceClient, release_transfer, request).map(drop)
 }

@@ -4,7 +4,7 @@
 
 use anyhow::Context as _;
 use futures::future::try_join_all;
-use stockmesh_proto::common::v1::{Order, OrderLine, PaymentTerms, Place, ShortagePolicy, Tender};
+use stockmesh_proto::common::v1::{Order, OrderLine, PartyRef, PaymentTerms, Place, ShortagePolicy, Tender};
 use stockmesh_proto::desk::v1::customer_service_client::CustomerServiceClient;
 use stockmesh_proto::desk::v1::payment_service_client::PaymentServiceClient;
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
@@ -21,6 +21,7 @@ use stockmesh_proto::node::v1::{
 };
 use stockmesh_service::request::new_request_id;
 
+use super::books::{TRADE_CUSTOMER, TRADE_NAME};
 use super::catalog::{Item, Supply};
 use super::company::{SITES, STORES, TOWNS, address};
 use super::{CURRENCY, Shop, eventually, pence, stock_key};
@@ -28,6 +29,8 @@ use super::{CURRENCY, Shop, eventually, pence, stock_key};
 const ORDERS: usize = 28;
 /// The first orders have shipped.
 const SHIPPED: usize = 16;
+/// Index of the trade customer's order, which is on account.
+const ON_ACCOUNT: usize = 13;
 /// Index of the order that waits for stock.
 const BACKORDERED: usize = 20;
 /// Index of the order that is held for review.
@@ -37,7 +40,7 @@ const FIRST_NAMES: [&str; 7] = ["Amara", "Ben", "Catrin", "Dev", "Elsie", "Farid
 const SURNAMES: [&str; 3] = ["Okafor", "Hughes", "Lindsay"];
 
 fn order_id(index: usize) -> String {
-    format!("WEB-{}", 1_001 + index)
+    format!("{}-{}", if index == ON_ACCOUNT { "TRADE" } else { "WEB" }, 1_001 + index)
 }
 
 /// One or two items for an order or a sale. The steps are wide, so that baskets differ and no item runs out.
@@ -50,8 +53,11 @@ fn basket(shop: &Shop, index: usize) -> Vec<&Item> {
 /// Quotes, pays and places an order, as a web shop does. The last orders are those of returning customers.
 async fn place(shop: &Shop, index: usize) -> anyhow::Result<()> {
     let items = if index == BACKORDERED { vec![shop.items_with(Supply::Out)[0]] } else { basket(shop, index) };
-    let lines = items.iter().map(|item| QuoteLine { item: item.sku.clone(), quantity: 1 }).collect();
-    let request = QuotePricesRequest { channel: "web".into(), currency_code: CURRENCY.into(), lines };
+    let is_trade = index == ON_ACCOUNT;
+    let (channel, quantity, terms) =
+        if is_trade { ("wholesale", 4, PaymentTerms::OnAccount) } else { ("web", 1, PaymentTerms::Prepaid) };
+    let lines = items.iter().map(|item| QuoteLine { item: item.sku.clone(), quantity }).collect();
+    let request = QuotePricesRequest { channel: channel.into(), currency_code: CURRENCY.into(), lines };
     let quote = call!(shop.desk, PriceServiceClient, quote_prices, request)?;
     let request = AddPaymentRequest {
         payment_id: format!("{}-card", order_id(index)),
@@ -61,13 +67,15 @@ async fn place(shop: &Shop, index: usize) -> anyhow::Result<()> {
         method: "visa".into(),
         ..Default::default()
     };
-    call!(shop.desk, PaymentServiceClient, add_payment, request)?;
+    if !is_trade {
+        call!(shop.desk, PaymentServiceClient, add_payment, request)?;
+    }
 
     let person = index % (FIRST_NAMES.len() * SURNAMES.len());
     let (first_name, surname) = (FIRST_NAMES[person % FIRST_NAMES.len()], SURNAMES[person % SURNAMES.len()]);
     let (town, postal_code, [latitude_e7, longitude_e7]) = TOWNS[person % TOWNS.len()];
     let customer = CustomerDetails {
-        name: format!("{first_name} {surname}"),
+        name: if is_trade { TRADE_NAME.into() } else { format!("{first_name} {surname}") },
         email: format!("{first_name}.{surname}@example.com").to_lowercase(),
         phone: format!("+44 1632 9601{person:02}"),
         address: Some(address(&format!("{} Example Road", person + 1), town, postal_code)),
@@ -81,12 +89,13 @@ async fn place(shop: &Shop, index: usize) -> anyhow::Result<()> {
     });
     let order = Order {
         order_id: order_id(index),
-        channel: "web".into(),
+        channel: channel.into(),
+        customer: is_trade.then(|| PartyRef { id: TRADE_CUSTOMER.into() }),
         ship_to: Some(Place { country_code: "GB".into(), postal_code: postal_code.into(), latitude_e7, longitude_e7 }),
         currency_code: CURRENCY.into(),
         lines: lines.collect(),
         shortage_policy: ShortagePolicy::Backorder.into(),
-        payment_terms: PaymentTerms::Prepaid.into(),
+        payment_terms: terms.into(),
         ..Default::default()
     };
     let request = PlaceOrderForCustomerRequest {
@@ -107,7 +116,7 @@ async fn ship(shop: &Shop, index: usize) -> anyhow::Result<(&'static str, Task)>
         let mut parcels = Vec::new();
         for site in SITES {
             let request = ListTasksRequest { node: site.into(), order_id: order_id.clone(), ..Default::default() };
-            parcels.push((site, call!(shop.nodes[site], NodeServiceClient, list_tasks, request)?.tasks));
+            parcels.push((site, call!(shop.sam.nodes[site], NodeServiceClient, list_tasks, request)?.tasks));
         }
         parcels.retain(|(_, tasks)| !tasks.is_empty());
         let tasks: usize = parcels.iter().map(|(_, tasks)| tasks.len()).sum();
@@ -116,7 +125,7 @@ async fn ship(shop: &Shop, index: usize) -> anyhow::Result<(&'static str, Task)>
     })
     .await?;
     for (site, tasks) in &parcels {
-        let (node, shipment_id) = (&shop.nodes[*site], format!("{order_id}-{site}"));
+        let (node, shipment_id) = (&shop.sam.nodes[*site], format!("{order_id}-{site}"));
         eventually(async || {
             let request = CreateLabelRequest {
                 node: (*site).into(),
@@ -162,7 +171,7 @@ pub(super) async fn take_orders(shop: &Shop) -> anyhow::Result<()> {
             reason: "wrong-size".into(),
             ..Default::default()
         };
-        call!(shop.nodes[site], NodeServiceClient, receive_return, request)?;
+        call!(shop.sam.nodes[site], NodeServiceClient, receive_return, request)?;
         if is_inspected {
             let request = InspectReturnRequest {
                 node: site.into(),
@@ -172,7 +181,7 @@ pub(super) async fn take_orders(shop: &Shop) -> anyhow::Result<()> {
                 disposition: Disposition::Resale.into(),
                 ..Default::default()
             };
-            call!(shop.nodes[site], NodeServiceClient, inspect_return, request)?;
+            call!(shop.sam.nodes[site], NodeServiceClient, inspect_return, request)?;
         }
     }
     Ok(())
@@ -184,7 +193,8 @@ pub(super) async fn sell_at_tills(shop: &Shop) -> anyhow::Result<()> {
             |item: &Item| CounterSaleLine { stock_key: Some(stock_key(&item.sku)), quantity: 1, ..Default::default() };
         let lines = basket(shop, ORDERS + index).into_iter().map(line).collect();
         let request = PriceSaleRequest { node: store.into(), lines };
-        let priced = eventually(async || call!(shop.nodes[store], CounterServiceClient, price_sale, request)).await?;
+        let priced =
+            eventually(async || call!(shop.sam.nodes[store], CounterServiceClient, price_sale, request)).await?;
         let request = SellRequest {
             node: store.into(),
             request_id: new_request_id(),
@@ -195,7 +205,7 @@ pub(super) async fn sell_at_tills(shop: &Shop) -> anyhow::Result<()> {
             recall: true,
             ..Default::default()
         };
-        call!(shop.nodes[store], CounterServiceClient, sell, request)?;
+        call!(shop.sam.nodes[store], CounterServiceClient, sell, request)?;
     }
     Ok(())
 }
