@@ -93,8 +93,10 @@ impl Handlers {
             if (&known.name, known.kind, &known.address) == (&site.name, site.kind, &site.address) {
                 return Ok(());
             }
-            let message = format!("{} already has this id", known.name);
-            return Err(refused(Reject::new(Reason::NodeExists, message).field("site.node")));
+            if known.name != site.name {
+                let message = format!("{} already has this id", known.name);
+                return Err(refused(Reject::new(Reason::NodeExists, message).field("site.node")));
+            }
         }
         let name = site.name.to_lowercase();
         if business.sites.iter().any(|known| known.name.to_lowercase() == name || known.id == name) {

@@ -39,13 +39,24 @@ fn required(field: &str, entered: &str, max: usize, message: &str) -> Result<Str
 }
 
 /// A VAT or account number: a country's letters first, in capitals, without the spaces and dots that people write.
-fn number(field: &str, entered: &str) -> Result<String, Reject> {
+fn number(field: &str, name: &str, entered: &str) -> Result<String, Reject> {
     let number = text(field, entered, 50)?.replace([' ', '.', '-'], "").to_ascii_uppercase();
     let has_country = number.len() > 2 && number.bytes().take(2).all(|letter| letter.is_ascii_uppercase());
     if number.is_empty() || (has_country && number.bytes().all(|letter| letter.is_ascii_alphanumeric())) {
         return Ok(number);
     }
-    Err(invalid(field, "begin with the country's two letters, and use only letters and digits"))
+    Err(invalid(field, format!("begin the {name} with the country's two letters, and use only letters and digits")))
+}
+
+/// Invoices name this account, so a slip of the finger must not pass: the check digits (ISO 13616) catch it.
+fn iban(entered: &str) -> Result<String, Reject> {
+    let iban = number("iban", "IBAN", entered)?;
+    let digits = iban.chars().skip(4).chain(iban.chars().take(4)).filter_map(|letter| letter.to_digit(36));
+    let rest = digits.fold(0, |rest, digit| (rest * if digit < 10 { 10 } else { 100 } + digit) % 97);
+    if iban.is_empty() || (rest == 1 && (15..=34).contains(&iban.len())) {
+        return Ok(iban);
+    }
+    Err(invalid("iban", "this is no valid IBAN: compare it with your bank statement"))
 }
 
 fn address(entered: Option<PostalAddress>) -> Result<Address, Reject> {
@@ -68,8 +79,8 @@ fn address(entered: Option<PostalAddress>) -> Result<Address, Reject> {
 fn company(entered: BusinessCompany) -> Result<Company, Reject> {
     Ok(Company {
         name: required("name", &entered.name, MAX_TEXT, "enter the company's legal name")?,
-        vat_number: number("vat_number", &entered.vat_number)?,
-        iban: number("iban", &entered.iban)?,
+        vat_number: number("vat_number", "VAT number", &entered.vat_number)?,
+        iban: iban(&entered.iban)?,
         address: address(entered.address)?,
     })
 }
@@ -267,6 +278,15 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_iban_with_a_wrong_or_swapped_digit_is_refused() {
+        assert_eq!(iban("de89 3704 0044 0532 0130 00").unwrap(), "DE89370400440532013000");
+        assert!(iban("GB82WEST12345698765432").is_ok() && iban("").is_ok());
+        for wrong in ["DE89370400440532013001", "DE89370400440523013000", "DE1"] {
+            assert_eq!(iban(wrong).unwrap_err().field, "iban");
+        }
+    }
 
     #[test]
     fn a_stored_password_is_kept_only_for_the_same_server() {
