@@ -199,8 +199,29 @@ fn read(part: Part, editor: &Editor) -> Result<UpdateBusinessRequest, Reject> {
     Ok(request)
 }
 
+/// The request with the new country's currency and time zone, where it kept those that the old country had proposed.
+fn moved(before: &BusinessProfile, request: &UpdateBusinessRequest) -> Option<UpdateBusinessRequest> {
+    let usual = |company: Option<&BusinessCompany>| usual_rates::country(&company?.address.as_ref()?.country_code);
+    let (old, new) = (usual(before.company.as_ref())?, usual(request.company.as_ref())?);
+    let mut moved = request.clone();
+    for (entered, stored, old, new) in [
+        (&mut moved.currency_code, &before.currency_code, old.currency_code, new.currency_code),
+        (&mut moved.time_zone, &before.time_zone, old.time_zone, new.time_zone),
+    ] {
+        if entered.as_str() == old && stored.as_str() == old {
+            new.clone_into(entered);
+        }
+    }
+    (moved != *request).then_some(moved)
+}
+
 async fn save(part: Part, visitor: &Visitor, editor: &Editor, is_test: bool) -> Result<BusinessProfile, Reject> {
-    let (client, request) = (visitor.client(), read(part, editor)?);
+    let (client, mut request) = (visitor.client(), read(part, editor)?);
+    if let Some(moved) = moved(&change::business(&visitor.desk).await?, &request)
+        && !launcher::has_traded(&visitor.desk).await?
+    {
+        request = moved;
+    }
     if is_test {
         trials::test(&client, &request, editor.get(&RECIPIENT)).await?;
     }
@@ -226,4 +247,28 @@ async fn submit(part: Part, visitor: Visitor, form: Form) -> Reply {
     let business = change::business(&visitor.desk).await?;
     let editor = pages::refused(editor, reject, business.version);
     page(part, &visitor, &business, &editor).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proposed_currency_follows_the_country_and_a_chosen_one_stays() {
+        let company = |code: &str| {
+            let address = Some(PostalAddress { country_code: code.into(), ..Default::default() });
+            Some(BusinessCompany { address, ..Default::default() })
+        };
+        let after = |country: &str, currency: &str| {
+            let (currency_code, time_zone) = (currency.to_owned(), "Europe/London".to_owned());
+            let before = BusinessProfile { company: company("GB"), currency_code, time_zone, ..Default::default() };
+            let BusinessProfile { currency_code, time_zone, .. } = before.clone();
+            let request =
+                UpdateBusinessRequest { company: company(country), currency_code, time_zone, ..Default::default() };
+            moved(&before, &request).map(|moved| format!("{} {}", moved.currency_code, moved.time_zone))
+        };
+        assert_eq!(after("DE", "GBP").unwrap(), "EUR Europe/Berlin");
+        assert_eq!(after("DE", "USD").unwrap(), "USD Europe/Berlin");
+        assert_eq!(after("GB", "GBP"), None);
+    }
 }

@@ -9,6 +9,7 @@ use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
 use stockmesh_office_proto::v1::{AddBusinessSiteRequest, BusinessProfile, BusinessSite};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_types::Reject;
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::forms::{address_fields, read_address};
 use super::{ADD_SITE, ADDRESS, SHOW, SITES, change, pages, texts as say};
@@ -25,7 +26,9 @@ const PLACE: [Field; 5] = address_fields([
 
 /// An id from a name, which `is_taken` does not know.
 fn id_of(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
-    let lower = name.to_lowercase().replace(|letter: char| !letter.is_ascii() || letter == '\'', "");
+    // Decomposing keeps the letter under an accent.
+    let lower = name.to_lowercase().replace('ß', "ss");
+    let lower: String = lower.nfd().filter(|letter| letter.is_ascii() && *letter != '\'').collect();
     let words = lower.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let mut stem = words.collect::<Vec<_>>().join("-");
     // The carrier's settings keep `default` for themselves.
@@ -96,19 +99,19 @@ pub fn floors(visitor: &Visitor, business: &BusinessProfile) -> Markup {
 
 fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) -> Reply {
     let form = html! {
-        (card(say::NEW_SITE, html! { div.body {
+        div.narrow { (card(say::NEW_SITE, html! { div.body {
             @for field in [NAME, KIND].iter().chain(&PLACE) { (editor.field(field)) }
             p.quiet { (say::RUNS_HERE) " " a href="/settings/machines" { (say::OWN_MACHINE) } }
-        } }))
+        } })) }
         (editor.savebar(say::SITE_EFFECT, say::ADD_SITE))
     };
-    let main = html! { div.narrow.stack {
-        (floors(visitor, business))
+    let main = html! {
+        @if !business.sites.is_empty() { div.narrow { (floors(visitor, business)) } }
         @if business.currency_code.is_empty() || business.time_zone.is_empty() {
             (notice(Tone::Info, html! { (say::COMPANY_FIRST) " " a href={ (ADDRESS) "/company" } { (say::step("company").2) } }))
         } @else if visitor.client().may(ADD_SITE) { (editor.form(SITES, form)) }
         @else { (notice(Tone::Neutral, say::NEEDS_OPERATOR)) }
-    } };
+    };
     let (title, help, _) = say::step("sites");
     let back = html! { a.button href=(ADDRESS) { (say::CONTINUE) } };
     Ok(visitor.page(Head::new(title).line(help).actions(back), main))
@@ -161,6 +164,7 @@ mod tests {
     fn every_name_gives_a_valid_id_that_is_free() {
         for (name, id) in [
             (" St Mary's  Road", "st-marys-road"),
+            ("Köln, Hohe Straße", "koln-hohe-strasse"),
             ("Leeds", "leeds-2"),
             ("5th Avenue", "site-5th-avenue"),
             ("Αθήνα", "site"),

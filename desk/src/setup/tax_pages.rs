@@ -54,8 +54,9 @@ fn offer(visitor: &Visitor, code: &str) -> Markup {
         @if usual.is_some() { button.main name="do" value="usual" { (say::USE_USUAL) } }
         @else { a.button.main href=(address(RATE, &[(COUNTRY.name, code)])) { (say::ADD_RATE) } }
     };
+    let country = visitor.locale.country(code);
     card(
-        &say::no_rate_for(&visitor.locale.country(code)),
+        &if usual.is_some() { say::usual_of(&country) } else { say::no_rate_for(&country) },
         html! {
             @if let Some(rows) = &usual { (table(visitor, false).render(&visitor.locale, rows)) }
             div.body { p { @if usual.is_some() { (say::usual_source(&visitor.locale.day(AS_OF), SOURCE)) } @else { (say::NO_USUAL) } } }
@@ -93,14 +94,18 @@ pub async fn list(visitor: Visitor) -> Reply {
     let main = html! {
         @if let Some(file) = &tables.rates_file { (notice(Tone::Neutral, say::set_in(file))) }
         @if may_edit { @for code in &untaxed { (offer(&visitor, code)) } }
-        (rates)
-        @if may_edit { (shipping_card(&visitor, &tables)) }
+        @if !may_edit || !tables.rates.is_empty() || untaxed.is_empty() {
+            (rates)
+            @if may_edit { (shipping_card(&visitor, &tables)) }
+        }
     };
     let countries: BTreeSet<&str> = tables.rates.iter().map(|row| row.country_code.as_str()).collect();
     let actions = html! {
         (export_menu(&visitor)) @if may_edit { a.button href=(RATE) { (say::ADD_RATE) } } a.button href=(ADDRESS) { (say::CONTINUE) }
     };
-    let line = html! { (say::rates_for(countries.len())) ". " (say::PLACED_KEEP) };
+    let line = html! {
+        @if countries.is_empty() { (say::step("tax").1) } @else { (say::rates_for(countries.len())) ". " (say::PLACED_KEEP) }
+    };
     Ok(visitor.page(Head::new(say::step("tax").0).line(line).actions(actions), main))
 }
 

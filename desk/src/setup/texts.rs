@@ -178,6 +178,7 @@ texts! {
     sites(count: usize) = "{count} {}", if count == 1 { "site" } else { "sites" };
     rates_for(count: usize) = "Rates for {count} {}", if count == 1 { "country" } else { "countries" };
     no_rate_for(country: &str) = "{country} has no tax rate";
+    usual_of(country: &str) = "Usual rates: {country}";
     usual_source(day: &str, source: &str) = "The usual rates are as of {day}, from {source}. Check them against the law.";
     set_in(file: &str) = "Set in {file}. An operator changes it there.";
     events_at(url: &str, path: &str) = "The webhook's address is {url}/{path}/events. Without one, Stockmesh asks the provider from time to time.";
