@@ -24,6 +24,7 @@ from pathlib import Path
 
 from driver import WIDE, Browser, Checks, Refused, ended, listening
 from handheld import ENTER, Hand, until
+from office_import import accept, wait_for
 from office_staff import PASSWORD, Office, Session, Stuck, kind_of
 
 OWNER, PIN, MAIL_PASSWORD = "olive", "4827", "the mail password"
@@ -176,19 +177,17 @@ def sites(office: Owner) -> None:
     office.press("Continue set-up")
 
 
-def import_items(office: Owner, path: Path) -> None:
-    """From the import's first page to its end."""
-    office.browser.ask("POST", f"/element/{office.browser.find('[name=file]')}/value", {"text": str(path)})
-    office.save()
-    office.sees("the preview has the items", "(?s)Stoneware mug.*Tea towel")
-    office.press("Import")
-
-
 def items(office: Owner, folder: Path) -> None:
     path = folder / "items.csv"
     path.write_text(SPREADSHEET)
     office.next_step("Items, prices and stock", "Import spreadsheet")
-    import_items(office, path)
+    office.browser.ask("POST", f"/element/{office.browser.find('main [name=file]')}/value", {"text": str(path)})
+    office.browser.click("main button.main")
+    preview = wait_for(office.browser, "Update preview")
+    office.checks.that("Stoneware mug" in preview and "Tea towel" in preview, "the preview has the items")
+    office.inspect("preview")
+    office.checks.that("Import finished" in accept(office.browser), "the import needs no second person")
+    office.inspect("finished")
     office.go_to("/setup")
 
 
@@ -275,7 +274,8 @@ def order(office: Owner, hand: Hand) -> None:
     def is_picking() -> bool:
         hand.home()
         hand.scan("MUG")
-        return hand.sees("Then", seconds=3)
+        # The scan that finds the order also picks its first mug.
+        return bool(until(lambda: "/pick" in hand.browser.here(), 5))
 
     if not until(is_picking, 90):
         raise Stuck(f"the warehouse gets no work: {hand.see('body')!r}")
