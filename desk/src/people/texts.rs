@@ -135,6 +135,8 @@ pub const PASSWORD_CHANGED: &str = "Password changed";
 pub const NO_PASSWORD: &str = "You sign in through your company's identity provider: change your password there.";
 pub const WELCOME: &str = "Welcome to Stockmesh";
 pub const WELCOME_LINE: &str = "Create your account. As the owner, you can do everything and add your staff.";
+pub const WELCOME_NAME_HINT: &str =
+    "You sign in with it: one word without accents, like anna.lee. It appears in all records, and can't be changed.";
 pub const WELCOME_ENDED: &str = "this link is incomplete or was used: if you have an account, sign in";
 pub const CREATE_AND_SIGN_IN: &str = "Create account and sign in";
 pub const SET_PASSWORD: &str = "Set your password";

@@ -86,8 +86,12 @@ pub async fn get(client: &ServiceClient) -> Result<GetSetupResponse, Reject> {
 
     let Stored { lacks, has_badge, approvers } = desk.readers.read(|connection| Ok(stored(connection)?)).await?;
     let name = business.company.as_ref().map_or("", |company| company.name.as_str());
-    let company = [name, business.currency_code.as_str(), business.time_zone.as_str()];
-    let (has_company, company) = (!company.contains(&""), company.join(" · "));
+    let (currency, zone) = (business.currency_code.as_str(), business.time_zone.as_str());
+    let has_company = ![name, currency, zone].contains(&"");
+    let company = [("company.name", name), ("currency_code", currency), ("time_zone", zone)].map(|(field, stored)| {
+        business.locked.iter().find(|setting| setting.field == field).map_or(stored, |setting| setting.value.as_str())
+    });
+    let company = company.join(" · ");
     let approvals = if desk.config.get::<kit::approvals::Settings>().one_person {
         Ok(say::WORKS_ALONE)
     } else if approvers > 1 || desk.config.get::<Option<people::provider::Settings>>().is_some() {

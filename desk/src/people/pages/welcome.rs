@@ -22,7 +22,7 @@ use crate::launcher;
 use crate::people::accounts::{self, Manager, SignIn, check_no_owner};
 use crate::people::sessions::{self, hash_random};
 
-const NAME: Field = Field::text("name", say::NAME).max_length(64).hint(say::NAME_HINT);
+const NAME: Field = Field::text("name", say::NAME).max_length(64).hint(say::WELCOME_NAME_HINT);
 
 /// Checks a link's token, and returns the file that holds it.
 async fn check_link<'a>(desk: &'a Desk, token: &str) -> Result<&'a Path, Reject> {
