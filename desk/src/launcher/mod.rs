@@ -15,6 +15,7 @@ use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
 use stockmesh_office_proto::v1::{BusinessProfile, GetBusinessRequest, GetBusinessResponse};
 use stockmesh_service::{Cluster, Dialer};
 use stockmesh_types::{Reason, Reject};
+use unicode_normalization::UnicodeNormalization;
 
 /// A change restarts services, and the launcher allows a call 30 seconds.
 const DEADLINE: Duration = Duration::from_secs(35);
@@ -51,7 +52,9 @@ pub async fn has_traded(desk: &Desk) -> Result<bool, Reject> {
 
 /// An id from a name, which `is_taken` does not know.
 fn id_of(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
-    let lower = name.to_lowercase().replace(|letter: char| !letter.is_ascii() || letter == '\'', "");
+    // Decomposing keeps the letter under an accent.
+    let lower = name.to_lowercase().replace('ß', "ss");
+    let lower: String = lower.nfd().filter(|letter| letter.is_ascii() && *letter != '\'').collect();
     let words = lower.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let mut stem = words.collect::<Vec<_>>().join("-");
     // The carrier's settings keep `default` for themselves.
@@ -122,6 +125,7 @@ mod tests {
     fn every_name_gives_a_valid_id_that_is_free() {
         for (name, id) in [
             (" St Mary's  Road", "st-marys-road"),
+            ("Köln, Hohe Straße", "koln-hohe-strasse"),
             ("Leeds", "leeds-2"),
             ("5th Avenue", "site-5th-avenue"),
             ("Αθήνα", "site"),

@@ -71,19 +71,19 @@ pub fn floors(visitor: &Visitor, business: &BusinessProfile) -> Markup {
 
 fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) -> Reply {
     let form = html! {
-        (card(say::NEW_SITE, html! { div.body {
+        div.narrow { (card(say::NEW_SITE, html! { div.body {
             @for field in [NAME, KIND].iter().chain(&PLACE) { (editor.field(field)) }
             p.quiet { (say::RUNS_HERE) " " a href="/settings/machines" { (say::OWN_MACHINE) } }
-        } }))
+        } })) }
         (editor.savebar(say::SITE_EFFECT, say::ADD_SITE))
     };
-    let main = html! { div.narrow.stack {
-        (floors(visitor, business))
+    let main = html! {
+        @if !business.sites.is_empty() { div.narrow { (floors(visitor, business)) } }
         @if business.currency_code.is_empty() || business.time_zone.is_empty() {
             (notice(Tone::Info, html! { (say::COMPANY_FIRST) " " a href={ (ADDRESS) "/company" } { (say::step("company").2) } }))
         } @else if visitor.client().may(ADD_SITE) { (editor.form(SITES, form)) }
         @else { (notice(Tone::Neutral, say::NEEDS_OPERATOR)) }
-    } };
+    };
     let (title, help, _) = say::step("sites");
     let back = html! { a.button href=(ADDRESS) { (say::CONTINUE) } };
     Ok(visitor.page(Head::new(title).line(help).actions(back), main))
