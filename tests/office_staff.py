@@ -152,7 +152,10 @@ class Office:
                 self.browser.type(css, value)
 
     def tick(self, name: str, value: str = "yes") -> None:
-        self.browser.click(f"main [name='{name}'][value='{value}']")
+        css = f"main [name='{name}'][value='{value}']"
+        # WebDriver takes a box behind the form's lower bar for visible.
+        self.browser.run(f"document.querySelector({json.dumps(css)})?.scrollIntoView({{block: 'center'}})")
+        self.browser.click(css)
 
     def add_line(self, words: str, key: str) -> None:
         """Finds an item or an account in a form's picker, and adds it."""

@@ -149,8 +149,10 @@ pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
         return Err(Reject::new(Reason::MissingField, say::NO_FILE).field(FILE.name));
     }
     let name: String = upload.name.chars().filter(|letter| !letter.is_control()).take(MAX_NAME).collect();
+    let is_products = upload.form.get(preview::KIND) == super::products::KIND;
+    let currency = if is_products { prices::usual_currency(visitor).await? } else { prices::currency(visitor).await? };
     let values = BTreeMap::from([
-        (CURRENCY.name, prices::currency(visitor).await?),
+        (CURRENCY.name, currency),
         (DATES.name, "auto".to_owned()),
         (TAX_INCLUDED.name, "yes".to_owned()),
     ]);

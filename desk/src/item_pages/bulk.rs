@@ -11,9 +11,9 @@ use stockmesh_office_proto::v1::{FieldEdit, ProductEdit, SubmitProductChangeRequ
 use stockmesh_types::{Reason, Reject};
 
 use super::list::{self, Filters};
-use super::parts::{category_options, input, products};
+use super::parts::{category_options, input, products, tax_input};
 use super::review::{self, FROM, PREVIEWED, Preview, edit};
-use crate::items;
+use crate::{imports, items};
 
 pub const ADDRESS: &str = "/items/bulk";
 /// Products of one change.
@@ -22,7 +22,7 @@ const KEEP: &str = "Leave as it is";
 /// The entry that clears a field.
 const CLEAR: &str = "-";
 
-const FIELDS: [&str; 7] = ["category", "brand", "tax_class", "customs_code", "origin", "weight_grams", "abc_class"];
+const FIELDS: [&str; 7] = ["category", "tax_class", "brand", "customs_code", "origin", "weight_grams", "abc_class"];
 const STATUSES: [(&str, &str); 5] = [
     ("", KEEP),
     ("active", "Active, which publishes drafts"),
@@ -133,12 +133,14 @@ async fn respond(visitor: &Visitor, editor: &Editor, has_entries: bool, saved: O
         refusal.into_iter().for_each(|reject| editor.refuse(reject));
     }
     let categories = category_options(&[("", KEEP), (CLEAR, "No category")], &filters.categories);
+    let tax_classes = imports::tax_classes(&visitor.client()).await.unwrap_or_default();
     let content = html! {
         (card("New values", html! { div.body {
             p.quiet { "Empty fields stay as they are, and a dash clears a text. Values apply to all variants." }
             div.fields.three {
                 (editor.field(&STATUS)) (editor.field(&Field::choice("category", "Category", &categories)))
-                @for name in &FIELDS[1..] { (input(editor, name, KEEP, "")) }
+                (tax_input(editor, &[("", KEEP), (CLEAR, "Standard")], &tax_classes, ""))
+                @for name in &FIELDS[2..] { (input(editor, name, KEEP, "")) }
             }
             (review::terms(editor))
             div { button.main[preview.is_none()] name="do" value="preview" { "Preview" } }
@@ -146,7 +148,11 @@ async fn respond(visitor: &Visitor, editor: &Editor, has_entries: bool, saved: O
         @if let Some(Preview { change, outcomes, approvers }) = &preview {
             @let changing = change.products - change.refused;
             (card("Preview", html! {
-                p.body { (products(changing)) " will change, " (change.refused) " are refused, and " (change.unchanged) " stay as they are." }
+                p.body {
+                    (products(changing)) " will change."
+                    @if change.refused > 0 { " Refused: " (products(change.refused)) "." }
+                    @if change.unchanged > 0 { " Unchanged: " (products(change.unchanged)) "." }
+                }
                 (review::refusals(locale, outcomes))
                 (review::differences(locale, &filters.categories, outcomes, PREVIEWED))
             }))

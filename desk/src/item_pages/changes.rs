@@ -128,7 +128,7 @@ fn open_card(visitor: &Visitor, change: &ProductChange, may_approve: bool, diffe
     };
     let actions = html! {
         @if !may_approve && owners.iter().any(is_awaited) { span.quiet { "You wrote part of it, so somebody else approves." } }
-        @if visitor.path != ADDRESS { a href=(href) { "See all of it: " (products(change.products)) } }
+        @if visitor.path != ADDRESS { a href=(href) { "See the change" @if change.products > 1 { " of all " (products(change.products)) } } }
         // A part of a change is no basis for deciding all of it.
         @if may_stop && visitor.client().may(items::DECIDE) && (visitor.path == ADDRESS || change.products == 1) {
             (post_form(&href, &[], buttons))
@@ -214,14 +214,16 @@ pub async fn show(visitor: Visitor) -> Reply {
         html! { (card_with("Details", other_view, details)) (card("Before and after", values)) }
     };
     let (tone, text) = state(&change);
-    let head = Head::new(title(&change, outcomes.first()))
-        .badges(badge(tone, text))
-        .line(format!("{} changed, {} refused, {} as they were.", change.applied, change.refused, change.unchanged))
-        .actions(html! {
-            @if change.state() == State::Applying { a.button href=(here(&[])) { "Refresh" } }
-            a.button href=(LIST_ADDRESS) { "All changes" }
-            @if let Some(product) = &product { a.button href=(item::link(&product.id)) { "Open the item" } }
-        });
+    let line = match change.state() {
+        State::Waiting | State::Scheduled => "Nothing has changed yet.".to_owned(),
+        State::Rejected | State::Withdrawn => "Nothing was changed.".to_owned(),
+        _ => format!("{} changed, {} refused, {} as they were.", change.applied, change.refused, change.unchanged),
+    };
+    let head = Head::new(title(&change, outcomes.first())).badges(badge(tone, text)).line(line).actions(html! {
+        @if change.state() == State::Applying { a.button href=(here(&[])) { "Refresh" } }
+        a.button href=(LIST_ADDRESS) { "All changes" }
+        @if let Some(product) = &product { a.button href=(item::link(&product.id)) { "Open the item" } }
+    });
     Ok(visitor.page(head, main))
 }
 

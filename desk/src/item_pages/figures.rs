@@ -7,7 +7,7 @@ use kit::web::locale::percent;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, KeyFigure, Period, Table, card, card_with, figures};
 use maud::{Markup, html};
-use stockmesh_desk_core::items::{Product, Variant};
+use stockmesh_desk_core::items::{Product, Status, Variant};
 use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures};
 use stockmesh_proto::desk::v1::Price;
 use stockmesh_types::Reject;
@@ -43,11 +43,17 @@ fn item_level(connection: &Connection, item: &str, site: &str) -> Result<Level, 
     Ok(connection.optional_with(sql, params![site, item], Level::read)?.unwrap_or_default())
 }
 
+/// The units of an item that bundles can use. Orders refuse a bundle with an ended part.
+fn usable(connection: &Connection, item: &str, site: &str) -> Result<(Status, i64), StoreError> {
+    let status = items::variant(connection, item)?.map_or(Status::Ended, |part| part.status());
+    Ok((status, if status == Status::Ended { 0 } else { item_level(connection, item, site)?.available.max(0) }))
+}
+
 /// A bundle has no stock, and is available as often as its scarcest part allows.
 pub fn level(connection: &Connection, variant: &Variant, site: &str) -> Result<Level, StoreError> {
     let mut bundles = Vec::new();
     for (part, units) in variant.values.quantities("parts") {
-        bundles.push(item_level(connection, part, site)?.available.max(0) / units.max(1));
+        bundles.push(usable(connection, part, site)?.1 / units.max(1));
     }
     match bundles.into_iter().min() {
         Some(available) => Ok(Level { available, ..Level::default() }),
@@ -69,6 +75,7 @@ struct Line {
 struct Part {
     bundle: String,
     item: String,
+    status: Status,
     units: i64,
     available: i64,
 }
@@ -93,8 +100,14 @@ async fn holdings(visitor: &Visitor, variants: Vec<Variant>) -> Result<Holdings,
                 Ok(())
             })?;
             for (item, units) in variant.values.quantities("parts") {
-                let available = item_level(connection, item, ALL_SITES)?.available;
-                found.parts.push(Part { bundle: variant.item.clone(), item: item.to_owned(), units, available });
+                let (status, available) = usable(connection, item, ALL_SITES)?;
+                found.parts.push(Part {
+                    bundle: variant.item.clone(),
+                    item: item.to_owned(),
+                    status,
+                    units,
+                    available,
+                });
             }
             found.bundles.extend(items::bundles_with(connection, &variant.item)?);
             let price = current.as_ref().map_or(Ok(None), |current| current.get(connection, &variant.item, ""))?;
@@ -113,9 +126,9 @@ struct Sales {
     by_item: BTreeMap<String, SalesFigures>,
 }
 
-/// `None`: the visitor may not see sales and costs.
+/// `None`: the visitor may not see sales and costs, or the variants are bundles, whose sales are booked on their parts.
 async fn sales(visitor: &Visitor, variants: &[Variant]) -> Result<Option<Sales>, Reject> {
-    if !visitor.client().may(report::LIST) {
+    if !visitor.client().may(report::LIST) || variants.iter().all(Variant::is_bundle) {
         return Ok(None);
     }
     let period = Period::of(visitor, "30d")?;
@@ -135,12 +148,14 @@ fn key_figures(visitor: &Visitor, lines: &[Line], sales: Option<&Sales>) -> Resu
     lines.iter().for_each(|line| total.add(line.level));
     let stock = [("Available", total.available), ("On hand", total.on_hand), ("Incoming", total.incoming)];
     let mut shown = Vec::from(stock.map(|(label, units)| KeyFigure::new(label, locale.number(units))));
+    if lines.iter().all(|line| line.variant.is_bundle()) {
+        shown.truncate(1);
+    }
     if let Some(Sales { currency, by_item }) = sales {
         let sum = |figure: fn(&SalesFigures) -> i64| by_item.values().map(figure).sum::<i64>();
         let (net, margin) = (sum(|one| one.net_minor), sum(|one| one.margin_minor));
-        let sold = format!("Sold, {}", locale.period(Period::of(visitor, "30d")?));
-        let note = format!("{} net sales", locale.money(net, currency));
-        shown.push(KeyFigure::new(sold, locale.number(sum(|one| one.units_sold))).note(note));
+        let note = format!("{} net, {}", locale.money(net, currency), locale.period(Period::of(visitor, "30d")?));
+        shown.push(KeyFigure::new("Sold", locale.number(sum(|one| one.units_sold))).note(note));
         if net > 0 {
             shown.push(KeyFigure::new("Gross margin", percent(margin, net)).note(locale.money(margin, currency)));
         }
@@ -203,9 +218,10 @@ pub async fn cards(visitor: &Visitor, product: &Product, variants: &[Variant]) -
     let parts_table = Table::<Part>::new()
         .column("Part", |part| Cell::text(&part.item).link(variant_link(&part.item)))
         .column("Bundle", |part| Cell::text(&part.bundle))
+        .column("Status", |part| Cell::markup(status_badge(part.status)))
         .column("Units", |part| Cell::number(part.units))
         .column("Available", |part| Cell::number(part.available))
-        .column("Enough for", |part| Cell::number(part.available.max(0) / part.units.max(1)));
+        .column("Enough for", |part| Cell::number(part.available / part.units.max(1)));
     let basis = html! { @if sales.is_some() { " " small { "Unit cost is the average of the units sold." } } };
     let key_figures = key_figures(visitor, &lines, sales.as_ref())?;
     Ok(html! {

@@ -9,7 +9,7 @@ use kit::web::request::{Visitor, address};
 use kit::web::{Head, Reply, Tone, card, history, menu, notice, period_picker};
 use maud::{Markup, html};
 use stockmesh_desk_core::items::{Owner, Product, Status, Variant, field};
-use stockmesh_office_proto::v1::{Category, ProductHistoryEntry};
+use stockmesh_office_proto::v1::{Category, FieldDifference, ProductHistoryEntry};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
@@ -19,7 +19,9 @@ use crate::sales::report;
 use crate::{catalog, channels, items, prices};
 
 pub const ADDRESS: &str = "/items/item";
-const HISTORY: usize = 30;
+/// Entries of the history that are read, and the changes among them that are shown.
+const HISTORY: usize = 1_000;
+const EVENTS: usize = 12;
 /// Waiting price changes among which the product's are looked for.
 const PRICE_CHANGES: usize = 20;
 
@@ -77,16 +79,36 @@ fn fields_card(locale: &Locale, categories: &[Category], product: &Product, all:
     html! { @if !values.is_empty() { (card(&format!("Kept by {}", owner.word()), content)) } }
 }
 
-fn event(visitor: &Visitor, categories: &[Category], entry: &ProductHistoryEntry) -> (Markup, Markup) {
-    let (locale, one) = (&visitor.locale, entry.difference.clone().unwrap_or_default());
-    let shown = |stored: &str| value(locale, categories, &one.field, &stored.chars().take(2_000).collect::<String>());
-    let what = html! {
-        (label(&one.field)) @if !one.item.is_empty() { " of " (one.item) }
-        @if one.field == "description" { " changed" } @else {
-            ": " @if !one.before.is_empty() { (shown(&one.before)) " → " }
-            b { @if one.after.is_empty() { "none" } @else { (shown(&one.after)) } }
+/// The differences of one field in one change.
+fn changed(locale: &Locale, categories: &[Category], same: &[&FieldDifference]) -> Markup {
+    let first = same[0];
+    let shown = |stored: &str| value(locale, categories, &first.field, &stored.chars().take(2_000).collect::<String>());
+    html! {
+        (label(&first.field))
+        @if same.len() > 1 { " of several variants" } @else if !first.item.is_empty() { " of " (first.item) }
+        @if first.field == "description" || same.iter().any(|one| one.after != first.after) { " changed" } @else {
+            ": "
+            @if !first.before.is_empty() && same.iter().all(|one| one.before == first.before) { (shown(&first.before)) " → " }
+            b { @if first.after.is_empty() { "none" } @else { (shown(&first.after)) } }
         }
-    };
+    }
+}
+
+/// One change, from its entries. The values of drafts and publications are on the change's page.
+fn event(visitor: &Visitor, categories: &[Category], entries: &[ProductHistoryEntry]) -> (Markup, Markup) {
+    let (locale, entry) = (&visitor.locale, &entries[0]);
+    let mut steps = BTreeSet::new();
+    let mut fields: BTreeMap<&str, Vec<&FieldDifference>> = BTreeMap::new();
+    for one in entries.iter().filter_map(|entry| entry.difference.as_ref()) {
+        if one.is_publication || one.is_draft {
+            steps.insert(if one.is_publication { "Published" } else { "Draft saved" });
+        } else {
+            fields.entry(&one.field).or_default().push(one);
+        }
+    }
+    let mut lines: Vec<Markup> = steps.into_iter().map(|step| html! { (step) }).collect();
+    lines.extend(fields.values().map(|same| changed(locale, categories, same)));
+    let what = html! { @for (at, line) in lines.iter().enumerate() { @if at > 0 { br; } (line) } };
     let who = html! {
         @if entry.change_id.is_empty() { "By an import or another system" }
         @else if visitor.client().may(items::SHOW_CHANGES) {
@@ -143,6 +165,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         Ok((items::categories(connection)?, items::history(connection, &stored, HISTORY)?))
     };
     let (categories, events) = visitor.desk.readers.read(read).await?;
+    let past = events.chunk_by(|one, next| one.change_id == next.change_id && one.time_ms == next.time_ms);
+    let past = history(past.take(EVENTS).map(|entries| event(&visitor, &categories, entries)));
     let open_changes = changes::of_product(&visitor, &product.id, &categories).await?;
     let waiting_prices = waiting_prices(&visitor, &product).await?;
     let figures = figures::cards(&visitor, &product, &variants).await?;
@@ -163,9 +187,7 @@ pub async fn show(visitor: Visitor) -> Reply {
             div.stack {
                 @if !pictures.is_empty() || !description.is_empty() { (card("Pictures and description", about)) }
                 @for owner in Owner::ALL { (fields_card(locale, &categories, &product, &variants, owner)) }
-                @if !events.is_empty() {
-                    (card("History", history(events.iter().map(|entry| event(&visitor, &categories, entry)))))
-                }
+                @if !events.is_empty() { (card("History", past)) }
             }
         }
     };

@@ -1,6 +1,6 @@
 //! The list of products, and its export with one row for each variant, which the import reads back.
 
-use kit::store::{Connection, Stop, StoreError, params};
+use kit::store::{Connection, Stop, params};
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Batch, Cell, Column, ExportFormat, Field, Head, List, ListPage, Reply, Selection, Table, export_menu};
@@ -37,8 +37,8 @@ const IN_CATEGORY: &str = "category_id IN (WITH RECURSIVE below(id) AS (SELECT c
     WHERE category_id = ? UNION SELECT child.category_id FROM item_category AS child JOIN below \
     ON child.parent_id = below.id) SELECT id FROM below)";
 const BRANDS: &str = "SELECT DISTINCT brand FROM item_product WHERE brand <> '' ORDER BY brand LIMIT 2000";
-const HEADINGS: &str = "style,name,brand,category,description,status,sku,option1 name,option1 value,option2 name,\
-    option2 value,option3 name,option3 value,barcode,weight_grams,tax_class,customs_code,origin,price,currency";
+const HEADINGS: &str = "style number,name,brand,category,description,status,sku,option1 name,option1 value,\
+    option2 name,option2 value,option3 name,option3 value,barcode,weight_grams,tax_class,customs_code,origin,price,currency";
 
 /// The categories and brands that the list filters by.
 pub struct Filters {
@@ -88,23 +88,23 @@ struct Row {
     prices: Vec<Option<Price>>,
 }
 
-fn read_row(connection: &Connection, product: Product, current: Option<&CurrentPrices>) -> Result<Row, StoreError> {
-    let (mut available, mut prices) = (0, Vec::new());
-    for variant in &product.variants {
-        available += level(connection, variant, ALL_SITES)?.available;
-        prices.push(current.map_or(Ok(None), |current| current.get(connection, &variant.item, ""))?);
-    }
-    Ok(Row { product, available, prices })
-}
-
-async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<Row>, Reject> {
+/// A file has the regular prices, since importing it would make an offer last for good.
+async fn load(visitor: &Visitor, selection: Selection, is_file: bool) -> Result<Batch<Row>, Reject> {
     let current = CurrentPrices::for_visitor(visitor).await?;
     let read = move |connection: &Connection| {
         let (Batch { rows: ids, next_page_token }, mut rows) = (select(connection, selection)?, Vec::new());
         for id in ids {
-            if let Some(product) = items::product(connection, &id)? {
-                rows.push(read_row(connection, product, current.as_ref())?);
+            let Some(product) = items::product(connection, &id)? else { continue };
+            let (mut available, mut prices) = (0, Vec::new());
+            for variant in &product.variants {
+                available += level(connection, variant, ALL_SITES)?.available;
+                prices.push(match &current {
+                    Some(current) if is_file => current.regular(connection, &variant.item)?,
+                    Some(current) => current.get(connection, &variant.item, "")?,
+                    None => None,
+                });
             }
+            rows.push(Row { product, available, prices });
         }
         Ok(Batch { rows, next_page_token })
     };
@@ -137,7 +137,7 @@ fn file_rows(Row { product, prices, .. }: &Row, categories: &[Category]) -> Vec<
 }
 
 async fn load_file(visitor: &Visitor, filters: &Filters, selection: Selection) -> Result<Batch<Vec<Cell>>, Reject> {
-    let Batch { rows, next_page_token } = load(visitor, selection).await?;
+    let Batch { rows, next_page_token } = load(visitor, selection, true).await?;
     Ok(Batch { rows: rows.iter().flat_map(|row| file_rows(row, &filters.categories)).collect(), next_page_token })
 }
 
@@ -194,7 +194,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     }
     let (options, may_edit) = (filters.options(), visitor.client().may(items::SUBMIT));
     let list = open(&visitor, table(&visitor, &filters.categories), &options)?.sorted_by("name")?;
-    let batch = load(&visitor, list.selection()).await?;
+    let batch = load(&visitor, list.selection(), false).await?;
     let stored = visitor.desk.readers.read(|connection| Ok(items::counts(connection)?)).await?;
     let to_approve = if may_edit { changes::to_approve(&visitor).await?.count } else { 0 };
     let count = |of: Status| stored.get(of.word()).and_then(|count| i64::try_from(*count).ok()).unwrap_or(0);

@@ -1,5 +1,7 @@
 //! Parts that several item pages share: names, statuses, pictures, the values of fields, and their inputs.
 
+use std::collections::BTreeSet;
+
 use kit::store::{Connection, Stop};
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
@@ -128,6 +130,21 @@ pub fn input(entries: &Entries, name: &str, blank: &str, hint: &str) -> Markup {
         }
     };
     entries.field(&declared.hint(hint))
+}
+
+/// A choice of the tax classes that have a rate, after `first`. Without known rates, the class is typed.
+pub fn tax_input(entries: &Entries, first: &[(&str, &str)], classes: &BTreeSet<String>, hint: &str) -> Markup {
+    const NAME: &str = "tax_class";
+    if classes.is_empty() {
+        return input(entries, NAME, "", hint);
+    }
+    // A class whose rate is gone must not vanish unseen.
+    let mut named: BTreeSet<&str> = classes.iter().map(String::as_str).collect();
+    named.insert(entries.get(&Field::hidden(NAME)));
+    named.retain(|class| first.iter().all(|(value, _)| value != class));
+    let mut options = first.to_vec();
+    options.extend(named.into_iter().map(|class| (class, class)));
+    entries.field(&Field::choice(NAME, &label(NAME), &options).hint(hint))
 }
 
 /// The tabs between the lists of products, changes and categories.

@@ -60,10 +60,15 @@ pub async fn approvers_of(visitor: &Visitor, field: &str) -> Result<String, Reje
     approvers(visitor, owners.into_iter().map(|owner| owner.word().to_owned()).collect()).await
 }
 
+/// The day on which the form's change takes effect; `None`: at once.
+pub fn later_day(locale: &Locale, entries: &Entries) -> Option<String> {
+    let day = BusinessDate::parse(entries.get(&FROM)).ok().filter(|day| locale.first_moment(*day) > now_ms());
+    day.map(|day| day.to_string())
+}
+
 /// The consequence of saving, and the button's text. `verb` is the text if nothing has to wait.
 pub fn announcement<'a>(locale: &Locale, entries: &Entries, approvers: &str, verb: &'a str) -> (String, &'a str) {
-    let day = BusinessDate::parse(entries.get(&FROM)).ok().filter(|day| locale.first_moment(*day) > now_ms());
-    let when = day.map(|day| format!("on {}", locale.day(&day.to_string())));
+    let when = later_day(locale, entries).map(|day| format!("on {}", locale.day(&day)));
     match (approvers, when) {
         ("", None) => ("Takes effect at once.".to_owned(), verb),
         ("", Some(when)) => (format!("Takes effect {when}."), "Schedule"),
@@ -136,25 +141,34 @@ pub fn finish(visitor: &Visitor, change: &ProductChange, done: &str) -> Response
     visitor.finish(&page, Ok(flash(&visitor.locale, change)))
 }
 
-/// The first `most` values of these products, before and after.
+/// The first `most` rows of these products' values, before and after. A newly published variant has one row for all its values.
 pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[ProductOutcome], most: usize) -> Markup {
-    let mut rows: Vec<(&ProductOutcome, &FieldDifference)> = Vec::new();
+    let mut rows: Vec<(&ProductOutcome, &[FieldDifference])> = Vec::new();
     for outcome in outcomes {
-        rows.extend(outcome.differences.iter().map(|one| (outcome, one)));
+        let groups = outcome
+            .differences
+            .chunk_by(|one, next| one.is_publication && next.is_publication && one.item == next.item);
+        rows.extend(groups.map(|group| (outcome, group)));
     }
     let left = rows.len().saturating_sub(most);
     rows.truncate(most);
     let shown = |one: &FieldDifference, stored: &str| value(locale, categories, &one.field, stored);
-    let table = Table::<(&ProductOutcome, &FieldDifference)>::new()
-        .column("Item", |(outcome, one)| {
-            Cell::text(if outcome.name.is_empty() { &outcome.product_id } else { &outcome.name }).note(&one.item)
+    let table = Table::<(&ProductOutcome, &[FieldDifference])>::new()
+        .column("Item", |(outcome, group)| {
+            Cell::text(if outcome.name.is_empty() { &outcome.product_id } else { &outcome.name }).note(&group[0].item)
         })
-        .column("Field", |(_, one)| Cell::text(label(&one.field)))
-        .column("Before", |(_, one)| {
-            Cell::markup(html! { @if !one.before.is_empty() { del { (shown(one, &one.before)) } } })
+        .column("Field", |(_, group)| {
+            Cell::text(if group[0].is_publication { "All, as it is new".to_owned() } else { label(&group[0].field) })
         })
-        .column("After", |(_, one)| {
-            Cell::markup(html! { @if one.after.is_empty() { "None" } @else { ins { (shown(one, &one.after)) } } })
+        .column("Before", |(_, group)| {
+            Cell::markup(html! { @if !group[0].before.is_empty() { del { (shown(&group[0], &group[0].before)) } } })
+        })
+        .column("After", |(_, group)| {
+            Cell::markup(html! { @for (at, one) in group.iter().enumerate() {
+                @if at > 0 { ", " }
+                @if one.is_publication { (label(&one.field)) " " }
+                @if one.after.is_empty() { "None" } @else { ins { (shown(one, &one.after)) } }
+            } })
         });
     html! {
         @if !rows.is_empty() { (table.render(locale, &rows)) }

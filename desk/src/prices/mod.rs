@@ -51,7 +51,7 @@ use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
 pub(crate) use change::change as change_list;
-pub(crate) use current::CurrentPrices;
+pub(crate) use current::{CurrentPrices, usual_currency};
 pub(crate) use grpc::waiting;
 pub(crate) use pages::{currency, describe};
 pub use quote::public_key;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
+use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::config::DESK_PROCESS;
 
 use crate::access::json_of;
@@ -13,6 +14,7 @@ use crate::world::{World, eventually};
 const FORM: &str = "content-type: application/x-www-form-urlencoded\r\n";
 const PRODUCT: &str = "/items/item?product=HOODIE";
 const EDIT: &str = "/items/edit?product=HOODIE";
+const EXPORT: &str = "/items?q=hoodie&export=csv";
 
 async fn get(world: &World, cookie: &str, path: &str) -> String {
     let answer = ask(world, &format!("GET {path}"), cookie, "").await;
@@ -99,6 +101,20 @@ async fn a_grid_of_variants_is_published_only_by_a_second_person_and_a_stale_for
     assert!(stale.contains("changed this item meanwhile") && stale.contains("value=\"Zip hoodie\""), "{stale}");
     let preview = send(world, mel, EDIT, &stale, &[("do", "preview")]).await;
     assert!(preview.contains("<ins>Zip hoodie</ins>") && !preview.contains("Example Knit"), "{preview}");
+
+    // Neither an offer nor a price for abroad takes the regular price's place in the export.
+    let export = get(world, mel, EXPORT).await;
+    let own = &export.split_once("35.00,").expect(&export).1[..3];
+    for (currency, until) in [(own, "2999-12-31"), ("CHF", "")] {
+        let price = json!({ "item": "HOODIE-NAVY-S", "currency_code": currency, "until_date": until,
+            "taxes_inside": true, "steps": [{ "from_quantity": 1, "each_minor": 3_400 }] });
+        let request = json!({ "request_id": new_request_id(), "prices": [price] });
+        let (status, answer) = json_of(world, "POST /v1/PriceService/ChangePrices", &headers, &request).await;
+        assert_eq!(status, 200, "{answer}");
+    }
+    shows(world, mel, "/items?q=hoodie", &["34.00 – "]).await;
+    let export = get(world, mel, EXPORT).await;
+    assert!(export.matches(",35.00,").count() == 3 && !export.contains("34.00"), "{export}");
 
     let labels = get(world, mel, "/items/labels?key=HOODIE&kind=barcode&paper=a4-21&copies=2&start=1&priced=yes").await;
     assert!(labels.contains("application/pdf") && labels.contains("%PDF"), "{labels}");

@@ -133,16 +133,9 @@ pub fn edits(product: &sheet::Product, known: &Known, weight_grams: i64) -> Vec<
     edits.0
 }
 
-/// A variant's regular price, unless `listed` has it already. Quantity breaks stay. `blank` has the currency, and says whether tax is included.
-pub fn price(variant: &sheet::Variant, listed: Vec<Price>, blank: &Price, today: &str) -> Option<Price> {
-    let first = PriceStep { from_quantity: 1, each_minor: variant.price_minor? };
-    let is_regular = |price: &Price| {
-        price.channel.is_empty()
-            && price.currency_code == blank.currency_code
-            && price.until_date.is_empty()
-            && price.from_date.as_str() <= today
-    };
-    let old = listed.into_iter().filter(is_regular).max_by_key(|price| price.from_date.clone()).unwrap_or_default();
+/// A variant's regular price, unless it is `old`. Quantity breaks stay. `blank` has the currency, and says whether tax is included.
+pub fn price(variant: &sheet::Variant, old: Option<Price>, blank: &Price) -> Option<Price> {
+    let (first, old) = (PriceStep { from_quantity: 1, each_minor: variant.price_minor? }, old.unwrap_or_default());
     let breaks = old.steps.iter().filter(|step| step.from_quantity > 1 && old.taxes_inside == blank.taxes_inside);
     let steps = std::iter::once(first).chain(breaks.copied()).collect();
     let new = Price { item: variant.sku.clone(), steps, tax_ppm: variant.tax_ppm.or(old.tax_ppm), ..blank.clone() };

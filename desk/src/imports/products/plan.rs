@@ -16,14 +16,15 @@ use stockmesh_sheets::items::DEFAULT_WEIGHT_GRAMS;
 use stockmesh_sheets::products::{self as sheet, ProductSheet, Role};
 use stockmesh_sheets::stock::minor_of;
 use stockmesh_tables::{Fault, Opened};
-use stockmesh_types::{Currency, ItemId, Reason, Reject};
+use stockmesh_types::{BusinessDate, Currency, ItemId, Reason, Reject};
 
 use super::edits::{self, Known};
 use super::tables::{NewCategory, Picture, StockRow, Work};
 use super::{pictures, stock, texts as say};
 use crate::imports::columns::{Column, MAX_COLUMNS, shortened};
 use crate::imports::outcome::{Outcome, Row, State};
-use crate::{items, prices};
+use crate::items;
+use crate::prices::{self, CurrentPrices};
 
 pub const CHANGE_PRICES: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
 /// Products of one read. The item master's preview lists every product of a request of this size.
@@ -48,8 +49,9 @@ struct Planner {
     client: ServiceClient,
     options: ProductImportOptions,
     currency: Currency,
-    blank_price: Price,
-    today: String,
+    /// Whether the prices include tax; `None`: neither the file nor the person has said so.
+    taxes_inside: Option<bool>,
+    today: BusinessDate,
     tax_classes: BTreeSet<String>,
     /// Ids of existing and new categories, by their paths in lower case.
     categories: BTreeMap<String, String>,
@@ -201,6 +203,7 @@ impl Planner {
             }
         }
         let may_price = self.client.may(CHANGE_PRICES);
+        let current = CurrentPrices { currency: self.currency, day: self.today };
         for variant in &product.variants {
             let old = known.variants.get(&variant.sku);
             let is_draft = edits::status(product.status, old) == Status::Draft;
@@ -215,10 +218,15 @@ impl Planner {
             if is_draft {
                 continue;
             }
-            let list = prices::list_of(connection, [variant.sku.as_str()])?;
-            let listed = list.of_item(&variant.sku).iter().map(Price::from).collect();
-            match edits::price(variant, listed, &self.blank_price, &self.today) {
+            let listed = current.regular(connection, &variant.sku)?;
+            let taxes_inside = self.taxes_inside.unwrap_or_else(|| listed.as_ref().is_none_or(|one| one.taxes_inside));
+            let blank = Price { currency_code: self.currency.code().to_owned(), taxes_inside, ..Price::default() };
+            match edits::price(variant, listed, &blank) {
                 Some(_) if !may_price => self.remark(say::NOT_YOUR_PRICES),
+                Some(price) if !taxes_inside && self.taxes_inside.is_none() => {
+                    self.remark(say::STILL_WITHOUT_TAX);
+                    entry.prices.push(price);
+                }
                 price => entry.prices.extend(price),
             }
             self.add_stock(connection, variant, &mut entry)?;
@@ -299,22 +307,28 @@ fn read(
     Ok(sheet)
 }
 
+/// The tax classes that have a rate. The standard class is the empty one.
+pub async fn tax_classes(client: &ServiceClient) -> Result<BTreeSet<String>, Reject> {
+    let request = GetBusinessSettingsRequest::default();
+    let found = ask!(client, coordinator, BusinessSettingsServiceClient::get_business_settings, request).await?;
+    let rates = found.settings.and_then(|settings| settings.tax_rates).unwrap_or_default();
+    Ok(rates.rows.into_iter().map(|row| row.tax_class).collect())
+}
+
 async fn planner(
     client: &ServiceClient,
     options: &ProductImportOptions,
     currency: Currency,
 ) -> Result<Planner, Reject> {
-    let request = GetBusinessSettingsRequest::default();
-    let found = ask!(client, coordinator, BusinessSettingsServiceClient::get_business_settings, request).await?;
-    let rates = found.settings.and_then(|settings| settings.tax_rates).unwrap_or_default();
+    let tax_classes = tax_classes(client).await?;
     let categories = client.desk.readers.read(|connection| Ok(items::categories(connection)?)).await?;
     Ok(Planner {
         client: client.clone(),
         options: options.clone(),
         currency,
-        blank_price: Price { currency_code: currency.code().to_owned(), ..Price::default() },
-        today: prices::today(&client.desk).to_string(),
-        tax_classes: rates.rows.into_iter().map(|row| row.tax_class).collect(),
+        taxes_inside: options.prices_exclude_tax.then_some(false),
+        today: prices::today(&client.desk),
+        tax_classes,
         category_ids: categories.iter().map(|category| category.category_id.clone()).collect(),
         categories: categories.into_iter().map(|one| (one.path.to_lowercase(), one.category_id)).collect(),
         new_categories: BTreeMap::new(),
@@ -397,7 +411,7 @@ pub async fn plan(
         read(client, file, options, currency, outcome)?;
     items::catch_up(desk).await;
     let mut planner = Planner { faults, ..planner(client, options, currency).await? };
-    planner.blank_price.taxes_inside = prices_include_tax.unwrap_or(!options.prices_exclude_tax);
+    planner.taxes_inside = prices_include_tax.or(planner.taxes_inside);
     let mut products = products.into_iter();
     while !products.as_slice().is_empty() {
         let chunk: Vec<sheet::Product> = products.by_ref().take(CHUNK).collect();

@@ -56,7 +56,7 @@ fn a_new_price_keeps_quantity_breaks_and_an_equal_one_is_no_change() {
     let listed = Price { from_date: "2026-01-01".into(), steps: vec![step(1, 995), step(10, 850)], ..blank.clone() };
     let of = |minor| {
         let variant = sheet::Variant { price_minor: Some(minor), ..sheet::Variant::default() };
-        price(&variant, vec![listed.clone()], &blank, "2026-06-01").map(|price| price.steps)
+        price(&variant, Some(listed.clone()), &blank).map(|price| price.steps)
     };
     assert_eq!((of(995), of(1_050)), (None, Some(vec![step(1, 1_050), step(10, 850)])));
 }

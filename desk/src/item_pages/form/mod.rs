@@ -21,7 +21,7 @@ use stockmesh_types::{Reason, Reject};
 
 use self::sheet::{Edits, MAX_ROWS, Sheet};
 use super::figures::each_minor;
-use super::review::{self, FROM, Preview, REASON};
+use super::review::{self, Preview, REASON};
 use super::{item, list};
 use crate::items;
 use crate::prices::{self, CurrentPrices};
@@ -94,7 +94,7 @@ async fn update_pictures(visitor: &Visitor, sheet: &mut Sheet, file: Vec<u8>) ->
 
 /// The prices that were changed. Each keeps its quantity breaks and its tax, and a first price takes the tax of the other variants.
 async fn new_prices(visitor: &Visitor, sheet: &Sheet, editor: &Editor) -> Result<Vec<Price>, Reject> {
-    let (current, currency_code) = (current_prices(visitor, sheet).await?, prices::currency(visitor).await?);
+    let (current, currency_code) = (current_prices(visitor, sheet).await?, prices::usual_currency(visitor).await?);
     let mut changed = Vec::new();
     for (at, (row, own)) in sheet.rows.iter().zip(&current).enumerate() {
         if !row.is_made() || !row.is_changed("price") {
@@ -111,7 +111,8 @@ async fn new_prices(visitor: &Visitor, sheet: &Sheet, editor: &Editor) -> Result
         changed.push(Price {
             item: row.get("item").to_owned(),
             currency_code: currency_code.clone(),
-            from_date: editor.text(&FROM)?,
+            // An earlier day would put the price behind the present one.
+            from_date: review::later_day(&visitor.locale, editor).unwrap_or_default(),
             taxes_inside: terms.map_or(sheet.typed.has("taxes_inside"), |terms| terms.taxes_inside),
             tax_ppm: terms.and_then(|terms| terms.tax_ppm),
             steps,
@@ -121,12 +122,13 @@ async fn new_prices(visitor: &Visitor, sheet: &Sheet, editor: &Editor) -> Result
     Ok(changed)
 }
 
-/// Sets the prices, and adds to the flash if they did not take effect.
+/// Sets the prices, and adds their outcome to the flash.
 async fn set_prices(visitor: &Visitor, request: ChangePricesRequest, flash: Flash) -> Flash {
     let rest = match prices::change_list(&visitor.desk, &visitor.credentials, request).await {
         Ok(answer) if answer.change.as_ref().is_some_and(|change| change.state() == PriceChangeState::Waiting) => {
             "The new prices wait for a second person.".to_owned()
         }
+        Ok(_) if flash.rest.is_empty() => return flash.with("The new prices are set."),
         Ok(_) => return flash,
         Err(reject) => format!("The prices were not set: {}.", reject.message),
     };
@@ -213,14 +215,13 @@ async fn save(visitor: &Visitor, sheet: &Sheet, editor: &Editor, id: &str) -> Re
 /// Words a refusal for the form. After a colleague's change the form takes the new version, so that saving again works.
 async fn reword(visitor: &Visitor, sheet: &mut Sheet, reject: Reject) -> Result<Reject, Reject> {
     let reject = review::in_form(reject, sheet.rows.iter().map(|row| row.get("item")));
-    if reject.field != "base_version" {
-        return Ok(reject);
-    } else if sheet.is_new() {
+    let id = sheet.typed.get("style").to_owned();
+    let found = visitor.desk.readers.read(move |connection| Ok(items::product(connection, &id)?)).await?;
+    if sheet.is_new() && found.is_some() {
         let message = format!("the style number {} belongs to another product", sheet.typed.get("style"));
         return Ok(Reject::new(Reason::ItemExists, message).field("style"));
     }
-    let id = sheet.typed.get("style").to_owned();
-    let product = visitor.desk.readers.read(move |connection| super::parts::find(connection, &id, "")).await?;
+    let Some(product) = found.filter(|_| reject.field == "base_version") else { return Ok(reject) };
     sheet.typed.set("version", &product.version.to_string());
     let message = "somebody else changed this item meanwhile. Preview shows what you would replace, and saving again \
                    sets only the fields that you changed";

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stockmesh_desk_core::items::{FIELDS, Format, JOIN, Level, Product, REMOVED, Variant, field};
 use stockmesh_office_proto::v1::FieldEdit;
 use stockmesh_types::{ItemId, Reason, Reject};
+use unicode_normalization::UnicodeNormalization as _;
+use unicode_normalization::char::is_combining_mark;
 
 use crate::item_pages::review::edit;
 
@@ -87,10 +89,12 @@ pub struct Sheet {
     pub rows: Vec<Typed>,
 }
 
-/// Capitals and digits, with a dash between words.
-fn code(text: &str) -> String {
+/// Up to `most` capitals and digits, with a dash between words.
+fn code(text: &str, most: usize) -> String {
+    let text: String = text.nfd().filter(|letter| !is_combining_mark(*letter)).collect();
     let words = text.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    words.collect::<Vec<_>>().join("-").to_ascii_uppercase().chars().take(20).collect()
+    let short: String = words.collect::<Vec<_>>().join("-").to_ascii_uppercase().chars().take(most).collect();
+    short.trim_end_matches('-').to_owned()
 }
 
 fn distinct<'a>(values: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
@@ -221,19 +225,29 @@ impl Sheet {
 
     /// Brings the rows up to date with the entries above them. Returns whether the grid was made anew, which the person must see before saving.
     pub fn refresh(&mut self) -> Result<bool, Reject> {
-        let is_remade = self.listed() != self.typed.get("listed");
+        let mut is_remade = self.listed() != self.typed.get("listed");
         if is_remade {
             self.make_rows(true)?;
             self.typed.set("listed", &self.listed());
         }
         if !self.typed.has("style") {
-            self.typed.set("style", &code(self.typed.get("name")));
+            // A longer one would give SKUs that fit on no label.
+            self.typed.set("style", &code(self.typed.get("name"), 12));
         }
+        let (style, former) = (self.typed.get("style").to_owned(), self.typed.get("style_of_skus"));
+        for row in self.rows.iter_mut().filter(|row| row.is_new() && !former.is_empty() && former != style) {
+            let rest = row.get("item").strip_prefix(former).filter(|rest| rest.is_empty() || rest.starts_with('-'));
+            if let Some(sku) = rest.map(|rest| format!("{style}{rest}")) {
+                row.set("item", &sku);
+                is_remade = true;
+            }
+        }
+        self.typed.set("style_of_skus", &style);
         let (options, typed) = (self.options().into_iter().map(|(_, input)| input).collect::<Vec<_>>(), &self.typed);
         let mut barcodes = typed.get("all_barcodes").split([' ', ',', '\t', '\n']).filter(|one| !one.is_empty());
         for row in self.rows.iter_mut().filter(|row| row.is_made()) {
             if !row.has("item") && typed.has("style") {
-                let values = options.iter().map(|input| code(row.get(input)));
+                let values = options.iter().map(|input| code(row.get(input), 20));
                 let sku = [typed.get("style").to_owned()].into_iter().chain(values).collect::<Vec<_>>().join("-");
                 row.set("item", &sku);
             }
@@ -335,6 +349,16 @@ mod tests {
         sheet.refresh().unwrap();
         let made: Vec<String> = sheet.edits().unwrap().publication.into_iter().map(|one| one.item).collect();
         assert_eq!(made, ["OWN-1", "HOODIE-NAVY-L", "HOODIE-RED-S", "HOODIE-RED-M", "HOODIE-RED-L"]);
+    }
+
+    #[test]
+    fn made_skus_follow_the_style_number_and_typed_ones_stay() {
+        let mut sheet = hoodie();
+        sheet.rows[0].set("item", "OWN-1");
+        sheet.typed.set("style", "H7");
+        assert!(sheet.refresh().unwrap(), "the person sees them before saving");
+        assert_eq!([sheet.rows[0].get("item"), sheet.rows[1].get("item")], ["OWN-1", "H7-NAVY-M"]);
+        assert_eq!(code("Écru cotton hoodie", 12), "ECRU-COTTON");
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! The page of the product form.
 
+use std::collections::BTreeSet;
+
 use kit::store::Connection;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Editor, Entries, Field, Head, Reply, Table, Tone, card, hidden, notice};
 use maud::{Markup, html};
-use stockmesh_desk_core::items::{Owner, Product};
+use stockmesh_desk_core::items::{Format, Owner, Product};
 use stockmesh_office_proto::v1::{Category, CategoryAttribute};
 use stockmesh_types::Reject;
 
@@ -13,7 +15,7 @@ use super::{CHANGE_PRICES, PART, UNITS, similar_ids};
 use crate::item_pages::item;
 use crate::item_pages::parts::{self, category_options, picture_address};
 use crate::item_pages::review::{self, PREVIEWED, Preview};
-use crate::{catalog, items, prices};
+use crate::{catalog, imports, items, prices};
 
 const TITLE: Field = Field::hidden("title");
 const STYLE: Field = Field::text("style", "Style number")
@@ -32,6 +34,7 @@ struct Page<'a> {
     visitor: &'a Visitor,
     sheet: &'a Sheet,
     editor: &'a Editor,
+    tax_classes: BTreeSet<String>,
 }
 
 impl Page<'_> {
@@ -53,7 +56,14 @@ impl Page<'_> {
             "substitutes" => "One SKU a line.",
             _ => "",
         };
-        self.tracked(name, &parts::input(self.editor, name, "None", hint))
+        let input = match name {
+            "tax_class" => {
+                let blank = if hint.is_empty() { "Standard" } else { "Leave as it is" };
+                parts::tax_input(self.editor, &[("", blank)], &self.tax_classes, hint)
+            }
+            _ => parts::input(self.editor, name, "None", hint),
+        };
+        self.tracked(name, &input)
     }
 
     fn choice(&self, name: &str, options: &[(&str, &str)]) -> Markup {
@@ -114,7 +124,7 @@ impl Page<'_> {
     fn options(&self, may_price: bool) -> Markup {
         let editor = self.editor;
         let barcodes = Field::area("all_barcodes", "Barcodes, in the order of the rows", 2).max_length(10_000);
-        html! { div.body {
+        html! { div.body id="grid" {
             div.fields { @for (slot, example) in SLOTS.into_iter().zip(["Such as Navy, Red.", "Such as S, M, L.", ""]) {
                 (editor.field(&Field::text(slot[0], "Option").max_length(40).optional().path("options")))
                 (editor.field(&Field::text(slot[1], "Its values, with commas between").max_length(5_000).optional().hint(example)))
@@ -124,7 +134,7 @@ impl Page<'_> {
                 @if may_price { (editor.field(&Field::money("all_prices", "Price of all rows").optional())) }
                 (editor.field(&barcodes.optional()))
             }
-            div { button name="do" value="update" { "Update the grid" } }
+            div { button name="do" value="update" formaction="#grid" { "Update the grid" } }
         } }
     }
 
@@ -185,13 +195,15 @@ impl Page<'_> {
             typed.get("pictures").lines().enumerate().map(|(at, id)| (id, format!("Picture {}", at + 1))).collect();
         let mut picture_options = vec![("", "Those of the product")];
         picture_options.extend(pictures.iter().map(|(id, name)| (*id, name.as_str())));
+        let mut fields: Vec<_> = shared_fields().collect();
+        fields.sort_by_key(|known| known.format == Format::Flag);
         html! { @for owner in [Owner::Finance, Owner::Logistics, Owner::Merchandising] {
             (card(&format!("Kept by {}", owner.word()), html! { div.body { div.fields.three {
                 @if owner == Owner::Merchandising {
                     @if typed.is_published() { (self.choice("status", &STATUSES)) }
                     @if typed.has("partial") && is_single { (self.input("variant_name")) (self.choice("picture", &picture_options)) }
                 }
-                @for known in shared_fields().filter(|known| known.owner == Some(owner)) { (self.input(known.name)) }
+                @for known in fields.iter().filter(|known| known.owner == Some(owner)) { (self.input(known.name)) }
                 @if owner == Owner::Logistics && is_single { @for name in &packs { (self.input(name)) } }
             } } }))
         } }
@@ -240,7 +252,8 @@ pub async fn render(
     preview: Option<&Preview>,
     refusal: Option<Reject>,
 ) -> Reply {
-    let (page, typed, locale) = (Page { visitor, sheet, editor }, &sheet.typed, &visitor.locale);
+    let tax_classes = imports::tax_classes(&visitor.client()).await.unwrap_or_default();
+    let (page, typed, locale) = (Page { visitor, sheet, editor, tax_classes }, &sheet.typed, &visitor.locale);
     refusal.iter().for_each(|reject| editor.refuse(reject.clone()));
     let seen = || typed.get("similar").split_whitespace().map(str::to_owned).collect::<Vec<_>>();
     let ids = preview.map_or_else(seen, similar_ids);
@@ -253,33 +266,41 @@ pub async fn render(
         Ok((items::categories(connection)?, items::attributes_of(connection, &category)?.unwrap_or_default(), similar))
     };
     let (categories, asked, similar) = visitor.desk.readers.read(read).await?;
+    let skus: Vec<String> = editor.lines().iter().map(|line| line.get(&PART).to_owned()).collect();
+    let names = visitor.desk.readers.read(move |connection| Ok(catalog::names(connection, skus)?)).await?;
     let hits = catalog::pick(&visitor.desk, editor.search_text()).await?;
     let approvers = match preview.filter(|preview| typed.get("do") != "draft" || !preview.approvers.is_empty()) {
         Some(preview) => preview.approvers.clone(),
         None => review::approvers_of(visitor, likely_field(visitor, sheet)).await?,
     };
-    let currency = Some(prices::currency(visitor).await?).filter(|_| visitor.client().may(CHANGE_PRICES));
+    let currency = Some(prices::usual_currency(visitor).await?).filter(|_| visitor.client().may(CHANGE_PRICES));
+    let has_price_limit = visitor.desk.config.get::<prices::Settings>().limit_ppm().is_some();
     let is_partial = typed.has("partial");
     let may_have_parts = typed.has("was-parts") || typed.has("mixed-parts") || !typed.is_published();
     let parts_table = Table::<Entries>::new()
-        .column("Part", |line| Cell::text(line.get(&PART)))
+        .column("Part", |line| Cell::text(line.get(&PART)).note(names.get(line.get(&PART)).map_or("", String::as_str)))
         .column(Column::page_only("Units; empty: 1").class("number short"), |line| line.cell(&UNITS));
     let variants = html! {
         @if is_partial { @for slot in SLOTS { (page.carried(&slot[..2])) } } @else { (page.options(currency.is_some())) }
         (page.grid(currency.as_deref(), refusal.as_ref()))
         @if currency.is_some() { div.body {
             @if !typed.has("has_terms") { (editor.field(&Field::checkbox("taxes_inside", "Prices include tax"))) }
-            p.quiet { "Prices are for all channels, and a large change waits for a second person." }
+            p.quiet {
+                "Prices are for all channels, and don’t wait for the item’s approval."
+                @if has_price_limit { " A large change of price needs a second person." }
+            }
         } }
     };
     let content = html! {
-        (page.carried(&["version", "state", "partial", "listed", "has_terms", "was-options"]))
+        (page.carried(&["version", "state", "partial", "listed", "has_terms", "was-options", "style_of_skus"]))
         (hidden(&[("similar", similar_text.as_str())]))
         @if !sheet.is_new() { (page.carried(&["style"])) }
         (near_duplicates(&similar))
         @if let Some(Preview { outcomes, .. }) = preview {
             (notice(Tone::Info, "Nothing is saved yet. Check the changes, then save at the lower edge."))
             @if !outcomes.is_empty() { (card("Preview", review::differences(locale, &categories, outcomes, PREVIEWED))) }
+        } @else if refusal.is_none() && ["save", "draft", "preview"].contains(&typed.get("do")) {
+            (notice(Tone::Info, "Nothing is saved yet. The grid has new rows or SKUs: check them, then save again."))
         }
         @if is_partial { (page.carried(&["pictures", "was-pictures"])) } @else { (page.product(&categories, asked)) (page.pictures()) }
         (card("Variants", variants))
@@ -294,8 +315,10 @@ pub async fn render(
         // Makes the form one with a file even without the card of pictures, so that it has one encoding.
         @if is_partial { input type="file" name="file" hidden; }
     };
-    let name =
-        if let ([only], true) = (sheet.rows.as_slice(), is_partial) { only.get("item") } else { typed.get("style") };
+    let name = match sheet.rows.as_slice() {
+        [only] if is_partial => only.get("item"),
+        _ => typed.get(if typed.has("was-name") { "was-name" } else { "style" }),
+    };
     let head = if sheet.is_new() { Head::new("New item") } else { Head::new(format!("Edit {name}")) };
     let head = head.line("Publishing needs a name and each variant’s weight. Drafts and pictures need no approval.");
     Ok(visitor.page(head, editor.form(&visitor.query.address_with(&visitor.path, &[]), content)))
