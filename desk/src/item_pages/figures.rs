@@ -8,7 +8,7 @@ use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, KeyFigure, Period, Table, card, card_with, figures};
 use maud::{Markup, html};
 use stockmesh_desk_core::items::{Product, Status, Variant};
-use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures};
+use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures, SalesRow};
 use stockmesh_proto::desk::v1::Price;
 use stockmesh_types::Reject;
 
@@ -16,6 +16,7 @@ use super::item::variant_link;
 use super::parts::{options_of, status_badge, thumb, title};
 use crate::items;
 use crate::prices::{self, CurrentPrices};
+use crate::reports::Combined;
 use crate::sales::report;
 use crate::stock::ALL_SITES;
 
@@ -120,10 +121,10 @@ async fn holdings(visitor: &Visitor, variants: Vec<Variant>) -> Result<Holdings,
     visitor.desk.readers.read(read).await
 }
 
-/// Booked sales of the page's period by SKU, in the books of one legal entity.
+/// Sales of the page's period by SKU, in the books of one legal entity.
 struct Sales {
     currency: String,
-    by_item: BTreeMap<String, SalesFigures>,
+    by_item: BTreeMap<String, SalesRow>,
 }
 
 /// `None`: the visitor may not see sales and costs, or the variants are bundles, whose sales are booked on their parts.
@@ -139,7 +140,7 @@ async fn sales(visitor: &Visitor, variants: &[Variant]) -> Result<Option<Sales>,
     query.only_items = Some(variants.iter().map(|variant| variant.item.clone()).collect());
     let answer = report::list(&visitor.desk, query).await?;
     let currency = answer.total.map(|total| total.currency_code).filter(|code| !code.is_empty());
-    let by_item = answer.rows.into_iter().map(|row| (row.key, row.booked.unwrap_or_default())).collect();
+    let by_item = answer.rows.into_iter().map(|row| (row.key.clone(), row)).collect();
     Ok(Some(Sales { currency: currency.unwrap_or_else(|| visitor.locale.currency().to_owned()), by_item }))
 }
 
@@ -152,12 +153,13 @@ fn key_figures(visitor: &Visitor, lines: &[Line], sales: Option<&Sales>) -> Resu
         shown.truncate(1);
     }
     if let Some(Sales { currency, by_item }) = sales {
-        let sum = |figure: fn(&SalesFigures) -> i64| by_item.values().map(figure).sum::<i64>();
+        let sum = |figure: fn(Combined) -> i64| by_item.values().map(Combined::of).map(figure).sum::<i64>();
         let (net, margin) = (sum(|one| one.net_minor), sum(|one| one.margin_minor));
         let note = format!("{} net, {}", locale.money(net, currency), locale.period(Period::of(visitor, "30d")?));
-        shown.push(KeyFigure::new("Sold", locale.number(sum(|one| one.units_sold))).note(note));
-        if net > 0 {
-            shown.push(KeyFigure::new("Gross margin", percent(margin, net)).note(locale.money(margin, currency)));
+        shown.push(KeyFigure::new("Sold", locale.number(sum(|one| one.units))).note(note));
+        let costed = sum(|one| one.costed_minor);
+        if costed > 0 {
+            shown.push(KeyFigure::new("Gross margin", percent(margin, costed)).note(locale.money(margin, currency)));
         }
     }
     Ok(html! { section.card { h2.unseen { "Stock and sales" } (figures(shown)) } })
@@ -191,10 +193,13 @@ fn variants_table(visitor: &Visitor, product: &Product, lines: &[Line], sales: O
     }
     if let Some(Sales { currency, by_item }) = sales {
         table = table
-            .column("Sold", move |line| Cell::number(by_item.get(&line.variant.item).map_or(0, |sold| sold.units_sold)))
+            .column("Sold", move |line| {
+                Cell::number(by_item.get(&line.variant.item).map_or(0, |row| Combined::of(row).units))
+            })
             .column(Column::page_only("Unit cost").class("number"), move |line| {
                 let kept = |sold: &SalesFigures| sold.units_sold - sold.units_returned;
-                let Some(sold) = by_item.get(&line.variant.item).filter(|sold| kept(sold) > 0) else {
+                let booked = by_item.get(&line.variant.item).and_then(|row| row.booked.as_ref());
+                let Some(sold) = booked.filter(|sold| kept(sold) > 0) else {
                     return Cell::default();
                 };
                 let margin = format!("{} margin", percent(sold.margin_minor, sold.net_minor));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kit::web::locale::Locale;
 use kit::web::problem::for_people;
 use kit::web::texts::{count, names};
-use stockmesh_desk_core::cases::{Case, Cause, OtherWay, Subject};
+use stockmesh_desk_core::cases::{Case, Cause, Document, OtherWay, Subject};
 use stockmesh_office_proto::v1::Approval;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::{NodeStanding, PendingRefund};
@@ -210,6 +210,13 @@ pub fn description(locale: &Locale, subject: &Subject) -> String {
     }
 }
 
+/// Problems that share the code of a failed integration, but not its name.
+const OPERATIONS: [(Document<'static>, &str); 3] = [
+    (Document::Setup, "A service or setting needs attention"),
+    (Document::Backups, "No good backup"),
+    (Document::Machine, "A machine needs attention"),
+];
+
 /// Name of the problem.
 pub fn title(locale: &Locale, case: &Case) -> String {
     let name = match case.cause {
@@ -224,7 +231,10 @@ pub fn title(locale: &Locale, case: &Case) -> String {
             let (offline, has) = (format!("{} is offline", locale.site(&case.node)), case.orders().len());
             return if has == 0 { offline } else { format!("{offline}, and has {} to ship", orders(has)) };
         }
-        Cause::Raised(code) => name(code),
+        Cause::Raised(code) => {
+            let is_about = |document| case.subjects.iter().all(|one| Document::of(&one.topic.document) == document);
+            OPERATIONS.iter().find(|(document, _)| is_about(*document)).map_or(name(code), |(_, name)| *name)
+        }
     };
     let is_of_payment = case.is(ExceptionCode::Overpaid) || case.is(ExceptionCode::PaymentMissing);
     match case.subjects.as_slice() {
@@ -306,6 +316,7 @@ fn effect_of_move(locale: &Locale, way: &OtherWay) -> String {
 
 pub fn offline(offline: usize, nodes: usize) -> String {
     match offline {
+        0 if nodes == 1 => "The site is online".to_owned(),
         0 => format!("All {nodes} sites are online"),
         1 => format!("1 of {nodes} sites is offline"),
         _ => format!("{offline} of {nodes} sites are offline"),

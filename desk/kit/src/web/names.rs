@@ -63,13 +63,14 @@ impl Locale {
         sentence(&self.with_site_names(&role_name(grant)))
     }
 
-    /// Replaces the ids of sites in a sentence of another service. An id that is a plain word, such as `outlet`, counts only after "site" or "at".
+    /// Replaces the ids of sites in a sentence of another service. An id that is a plain word, such as `outlet`, counts only after "site", "at", "from" or "to".
     #[must_use]
     pub fn with_site_names(&self, text: &str) -> String {
         let (mut words, mut before) = (Vec::new(), "");
         for word in text.split(' ') {
             let id = word.trim_end_matches(['.', ',', ':', ';', ')']);
-            let is_id = ["site", "Site", "at"].contains(&before) || !id.bytes().all(|byte| byte.is_ascii_alphabetic());
+            let is_id = ["site", "Site", "at", "from", "to"].contains(&before)
+                || !id.bytes().all(|byte| byte.is_ascii_alphabetic());
             words.push(if is_id { self.site(id) + &word[id.len()..] } else { word.to_owned() });
             before = word;
         }
@@ -101,6 +102,7 @@ mod tests {
         for (text, named) in [
             ("store-1 has 3 units, dc-9 none.", "Leeds has 3 units, dc-9 none."),
             ("the outlet of site outlet: ask at store-1.", "the outlet of site York: ask at Leeds."),
+            ("Promised from outlet", "Promised from York"),
             ("the note \"store-1\" is too short", "the note \"store-1\" is too short"),
         ] {
             assert_eq!(locale().with_site_names(text), named);
