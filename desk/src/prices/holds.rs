@@ -87,13 +87,16 @@ pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Ver
     let Some(mut held) = HeldOrder::of(&orders::facts(connection, order_id)?) else {
         return Ok(Verdict::Leave("the desk does not know what was ordered".to_owned()));
     };
+    // The coordinator counts the parts.
+    let placed_lines = u32::try_from(held.lines.values().map(Vec::len).sum::<usize>()).unwrap_or(u32::MAX);
     // The list has the price of a bundle, not the shares of its parts.
     for bundle in bundles::attempted(connection, order_id)? {
         held.lines.values_mut().for_each(|lines| bundle.fold(lines));
     }
     let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
     let list = tables::list_of(connection, items)?;
-    Ok(held.judge(&list, &|time_ms| day_of(desk, time_ms), desk.config.get::<Settings>().discount_ppm()))
+    let verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), desk.config.get::<Settings>().discount_ppm());
+    Ok(if matches!(verdict, Verdict::Approve(_)) { Verdict::Approve(placed_lines) } else { verdict })
 }
 
 /// Outcome of a verdict.
