@@ -108,6 +108,10 @@ pub fn apply(connection: &Connection, changes: &Changes, now_ms: i64) -> Result<
             connection.insert("channel_picture", columns! { picture_id, product_id: product.id })?;
         }
         product_ids.insert(product.id.clone());
+        // A bundle is on sale only while its parts are.
+        let sql = "SELECT bundled.product_id FROM catalog_item AS own JOIN item_part ON part = own.item \
+                   JOIN catalog_item AS bundled ON bundled.item = bundle WHERE own.product_id = ?1";
+        product_ids.extend(connection.all::<String, _>(sql, params![product.id])?);
     }
     tell_items(connection, PRODUCT_CHANGED, changed, now_ms)?;
     let Cursor { product, price, day, next_day, after_item } = &changes.cursor;

@@ -1,12 +1,14 @@
 //! Describes a published product for a shop or a feed, with the prices of a market and the public addresses of its pictures.
 
 use std::collections::BTreeMap;
+use std::slice::from_ref;
 
 use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::items::{Product, Status, Variant};
 use stockmesh_pricing::Market;
 use stockmesh_types::gtin::is_gtin;
 
+use crate::prices::bundles::not_for_sale;
 use crate::shops::port::{ListedVariant, Listing};
 use crate::{items, prices};
 
@@ -54,12 +56,14 @@ impl<'a> Lister<'a> {
         let product = items::product(self.connection, product_id)?.unwrap_or_default().published();
         let list = prices::list_of(self.connection, product.variants.iter().map(|variant| variant.item.as_str()))?;
         let address = |picture_id: &str| self.url.map(|url| format!("{url}{PICTURES}/{picture_id}"));
-        let listed = |variant: &Variant| {
-            let is_ended = variant.status() == Status::Ended;
+        let listed = |variant: &Variant| -> Result<ListedVariant, StoreError> {
+            // A bundle ends with any of its parts.
+            let is_ended = variant.status() == Status::Ended
+                || (variant.is_bundle() && not_for_sale(self.connection, from_ref(&variant.item))?.is_some());
             // A shop would sell weighed goods by their base unit.
             let is_offered = !is_ended && !variant.values.has("weighed");
             let barcodes = variant.values.get("barcodes");
-            ListedVariant {
+            Ok(ListedVariant {
                 sku: variant.item.clone(),
                 name: Some(product.name_of(variant))
                     .filter(|name| !name.is_empty())
@@ -70,7 +74,7 @@ impl<'a> Lister<'a> {
                 picture: picture_of(&product, variant).and_then(address).unwrap_or_default(),
                 is_ended,
                 price: list.charged(&variant.item, &self.market).filter(|_| is_offered).map(|price| price.into_owned()),
-            }
+            })
         };
         Ok(Listing {
             product_id: product_id.to_owned(),
@@ -80,7 +84,7 @@ impl<'a> Lister<'a> {
             category: self.categories.get(product.values.get("category")).cloned().unwrap_or_default(),
             pictures: pictures(&product).into_iter().filter_map(address).collect(),
             currency: self.market.currency,
-            variants: product.variants.iter().map(listed).collect(),
+            variants: product.variants.iter().map(listed).collect::<Result<_, _>>()?,
         })
     }
 }

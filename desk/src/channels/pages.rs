@@ -64,10 +64,16 @@ fn state(channel: &ChannelStatus) -> (Tone, &'static str) {
     match channel {
         ChannelStatus { off: true, .. } => (Tone::Neutral, "Keeps its own products"),
         ChannelStatus { refused: 1.., .. } => (Tone::Stop, "Refused"),
-        ChannelStatus { unpriced: 0, problem, .. } if !problem.is_empty() => (Tone::Stop, "Not reached"),
+        // The problem of a product that was sent without a price is that price.
+        ChannelStatus { unpriced: 0, problem, .. } | ChannelStatus { pending: 1.., problem, .. }
+            if !problem.is_empty() =>
+        {
+            (Tone::Stop, "Not reached")
+        }
         ChannelStatus { pending: 1.., .. } | ChannelStatus { sending_all: true, .. } => (Tone::Info, "Under way"),
         ChannelStatus { unpriced: 1.., .. } => (Tone::Care, "Prices missing"),
         ChannelStatus { time_ms: 0, .. } => (Tone::Neutral, "Nothing sent yet"),
+        ChannelStatus { current: 0, .. } if channel.kind() == ChannelKind::ProductFeed => (Tone::Care, "Empty"),
         _ => (Tone::Fine, "Up to date"),
     }
 }

@@ -96,6 +96,23 @@ fn a_dated_price_is_sent_when_it_begins_and_when_it_has_ended() {
 }
 
 #[test]
+fn a_bundle_leaves_the_shop_when_a_part_ends() {
+    let ((store, _dir), today) = (open(), "2027-01-01");
+    let connection = store.connection();
+    shops::begin_sweep(connection, SHOP, "", 0).unwrap();
+    put(connection, "SET", "Set", "active");
+    put_price(connection, "SET", 900, today, "");
+    let rows = "UPDATE catalog_item SET fields = json_set(fields, '$.parts', 'MUG=1') WHERE item = 'SET'; \
+                INSERT INTO item_part (bundle, part, place, units) VALUES ('SET', 'MUG', 0, 1);";
+    connection.execute_batch(rows).unwrap();
+    for (status, set) in [("active", "SET 900"), ("ended", "SET 0"), ("active", "SET 900")] {
+        put(connection, "MUG", "Mug", status);
+        catch_up(connection, today);
+        assert_eq!(send(connection, today, 10), ["MUG 0", set]);
+    }
+}
+
+#[test]
 fn a_refusal_blocks_no_other_product_and_is_a_problem_until_it_is_sent_again() {
     let ((store, _dir), today) = (open(), "2027-01-01");
     let connection = store.connection();
