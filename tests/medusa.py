@@ -3,7 +3,7 @@
 
     tests/medusa.py --program target/release/stockmesh-sim                  # 64 customers, 400 orders for 100 units, three times
     tests/medusa.py --program target/debug/stockmesh-sim --short            # a few customers, once
-    tests/medusa.py --program target/debug/stockmesh-sim --catalog          # products from a spreadsheet reach the shop, and one is bought
+    tests/medusa.py --program target/debug/stockmesh-sim --catalog          # a spreadsheet is imported in Chromium; an item and a bundle are bought
     tests/medusa.py --program target/release/stockmesh-sim --cut 3600       # the link between shop and desk is cut for an hour
 
 It installs Medusa from the npm registry into a folder of its own (--shop keeps it), and runs it on PostgreSQL, whose programs (initdb, pg_ctl) have to be
@@ -14,6 +14,7 @@ import argparse
 import base64
 import collections
 import concurrent.futures
+import contextlib
 import json
 import os
 import pwd
@@ -32,9 +33,9 @@ import urllib.request
 import uuid
 from pathlib import Path
 
-from driver import ended
+from driver import Browser, ended, listening
 from handheld import Shop
-from office_import import PRICE_MINOR, SKU, write_sheet
+from office_import import PRICE_MINOR, SKU, import_sheet, write_sheet
 from office_staff import Session
 
 MEDUSA = "2.21.2"
@@ -502,48 +503,108 @@ def request_id() -> str:
     return str(uuid.UUID(int=int(time.time() * 1_000) << 80 | 7 << 76 | 2 << 62 | random.getrandbits(62)))
 
 
+def import_in_browser(network: Network, sheet: Path) -> str:
+    """The owner signs in and imports a file. Returns the last page's text."""
+    with contextlib.ExitStack() as cleanup:
+        driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        cleanup.callback(ended, driver, signal.SIGTERM)
+        browser = Browser(listening(driver), shutil.which("chromium") or "chromium", str(network.folder / "profile"))
+        cleanup.callback(browser.ask, "DELETE", "")
+        browser.go(f"{network.pages}/sign-in")
+        for field in ("name", "password"):
+            browser.type(f"[name={field}]", network.door[field])
+        browser.click("button.main")
+        return " ".join(import_sheet(browser, network.pages, sheet).split())
+
+
+def set_price(owner: Session, item: str, pence: int) -> None:
+    price = {"item": item, "currency_code": "GBP", "taxes_inside": True, "steps": [{"from_quantity": 1, "each_minor": pence}]}
+    owner.call("PriceService/ChangePrices", {"request_id": request_id(), "reason": "test", "prices": [price]})
+
+
+def edit_product(owner: Session, product: str, *edits: tuple[str, str, str]) -> None:
+    """Sets fields, each given as SKU, field and value."""
+    fields = [dict(zip(("item", "field", "value"), edit, strict=True)) for edit in edits]
+    request = {"request_id": request_id(), "reason": "test", "products": [{"product_id": product, "edits": fields}]}
+    answer = owner.call("ProductService/SubmitProductChange", request)
+    check(answer["change"]["applied"] == 1, f"{product} is changed: {answer['change']['state']}")
+
+
+def variants(shop: Medusa, sku: str) -> list[dict]:
+    return shop.admin("GET", f"product-variants?sku={sku}&fields=id,title,product.title,*prices")[1].get("variants", [])
+
+
+def pence(shop: Medusa, sku: str) -> list[int]:
+    return [round(price["amount"] * 100) for variant in variants(shop, sku) for price in variant["prices"]]
+
+
+def buy_at(network: Network, shop: Medusa, sku: str, price: int) -> tuple[str, str]:
+    """Buys a unit of a product that the desk has sent. Returns the order's ids in the shop and in the network."""
+    check(bool(eventually(lambda: shop.stock(sku))), f"the stock of {sku} follows: {shop.stock(sku)}")
+    shop.made["variants"][sku] = variants(shop, sku)[0]["id"]
+    kind, order = shop.buy(sku, 0)
+    row = lambda: network.orders().get(order, {})
+    check(kind == "sold" and bool(eventually(lambda: row().get("state") == "taken")), f"it is bought, and the order arrives: {kind} {order} {row()}")
+    paid = [item["total"] for item in shop.admin("GET", f"orders/{order}?fields=total,*items")[1].get("order", {}).get("items", [])]
+    check([round(total * 100) for total in paid] == [price], f"the customer paid its price: {paid}")
+    number = row().get("order_id", "none")
+    has_work = lambda: any(number in network.at(node, "tasks", "--order", number) for node in ("dc-1", "store-1"))
+    check(bool(eventually(has_work)), f"no price hold keeps it from a site: {network.get(f'/v1/orders/{number}')[1].get('state')}")
+    return order, number
+
+
+def bundle(network: Network, shop: Medusa, owner: Session) -> None:
+    """A bundle reaches the shop with the stock of its scarcest part, is bought, and leaves as its parts."""
+    sku, shirt, price = "SET-1", "TS01-NAV-M", 6_999
+    edit_product(owner, sku, ("", "name", "Harbour set"), (sku, "parts", f"{SKU}=1\n{shirt}=2"), (sku, "status", "active"))
+    set_price(owner, sku, price)
+    check(bool(eventually(lambda: pence(shop, sku) == [price])), f"the shop has the bundle at its price: {pence(shop, sku)}")
+    sets = network.free(shirt) // 2
+    order, number = buy_at(network, shop, sku, price)
+    lines = {line["item"]: line["ordered"] for line in network.get(f"/v1/orders/{number}")[1]["lines"]}
+    check(lines == {SKU: 1, shirt: 2}, f"the order has its parts: {lines}")
+    _, tracking = ship(network, number)
+    parcels = lambda: shop.admin("GET", f"orders/{order}?fields=*fulfillments.labels")[1]["order"]["fulfillments"]
+    labels = lambda: [label["tracking_number"] for parcel in parcels() for label in parcel["labels"]]
+    check(bool(eventually(lambda: labels() == [tracking])), f"the shop shows the bundle as shipped: {labels()}")
+    left = lambda: [shop.stock(sku), shop.stock(shirt)]
+    check(bool(eventually(lambda: left() == [sets - 1, 2 * sets - 2])), f"of {sets} sets, the shop has one less, and two shirts less: {left()}")
+
+
+def changes(shop: Medusa, owner: Session) -> None:
+    """A price, a name, a new size and an ended size follow."""
+    set_price(owner, SKU, PRICE_MINOR - 100)
+    check(bool(eventually(lambda: pence(shop, SKU) == [PRICE_MINOR - 100])), f"a changed price follows: {pence(shop, SKU)}")
+    product, new, old = owner.call("ProductService/GetProduct", {"item": SKU})["product"]["product_id"], "HD01-NAV-XXL", "HD01-NAV-XL"
+    size = [(new, "option.Colour", "Navy"), (new, "option.Size", "XXL"), (new, "status", "active")]
+    edit_product(owner, product, ("", "name", "Quay Hoodie"), (old, "status", "ended"), *size)
+    set_price(owner, new, PRICE_MINOR)
+    titles = lambda: [(variant["product"]["title"], variant["title"]) for variant in variants(shop, new)]
+    check(bool(eventually(lambda: titles() == [("Quay Hoodie", "Navy / XXL")])), f"a new size joins the renamed product: {titles()}")
+    check(bool(eventually(lambda: not pence(shop, old))), f"an ended size loses its price: {pence(shop, old)}")
+
+
 def catalog(network: Network, shop: Medusa) -> None:
-    """Products from a spreadsheet reach the shop, one is bought at its price, and a changed price follows."""
+    """Products from a spreadsheet reach the shop, are bought at their prices, and follow changes."""
     network.kill()
     with network.config.open("a") as settings:
         settings.write(f'[shops.web.catalog]\ncurrency = "GBP"\nsales_channel = "{shop.made["channel"]}"\nshipping_profile = "{shop.made["profile"]}"\n')
     network.start()
-    owner, sheet = Session(network.pages), network.folder / "items.csv"
+    owner = Session(network.pages)
     owner.submit("/sign-in", {"name": network.door["name"], "password": network.door["password"]})
-    write_sheet(sheet, sites=("dc-1",))
-    content, job = base64.b64encode(sheet.read_bytes()).decode(), request_id()
-    owner.call("ImportService/ImportProducts", {"request_id": job, "name": sheet.name, "content": content, "options": {"currency_code": "GBP"}})
-    progress = lambda: owner.call("ImportService/GetProductImport", {"import_id": job})["product_import"]
-    check(bool(eventually(lambda: progress()["step"] == "done", 300)), f"the spreadsheet is imported: {progress()}")
+    text = import_in_browser(network, write_sheet(network.folder / "items.csv", sites=("dc-1",)))
+    check("Import finished" in text and "300 of 300" in text, f"the spreadsheet is imported in a browser: {text}")
 
-    def variants(sku: str) -> list[dict]:
-        return shop.admin("GET", f"product-variants?sku={sku}&fields=id,*prices")[1].get("variants", [])
-
-    pence = lambda: [round(price["amount"] * 100) for variant in variants(SKU) for price in variant["prices"]]
     status = lambda: next(one for one in owner.call("ChannelService/ListChannels", {})["channels"] if one["kind"] == "shop")
-    is_sent = lambda: pence() == [PRICE_MINOR] and not status()["pending"] and not status()["sending_all"]
-    check(bool(eventually(is_sent, 600)), f"the shop has {SKU} at its price: {pence()} {status()}")
+    is_sent = lambda: pence(shop, SKU) == [PRICE_MINOR] and not status()["pending"] and not status()["sending_all"]
+    check(bool(eventually(is_sent, 600)), f"the shop has {SKU} at its price: {pence(shop, SKU)} {status()}")
+    check([one["id"] for one in variants(shop, MUG)] == [shop.made["variants"][MUG]], "an SKU that the shop had is matched")
+    if variants(shop, SKU):
+        buy_at(network, shop, SKU, PRICE_MINOR)
+        bundle(network, shop, owner)
+        changes(shop, owner)
     refused = [one for one in owner.call("ChannelService/ListChannelProblems", {"shop": "web", "page_size": 1_000})["problems"] if one["refused"]]
     check(not refused, f"the shop refused nothing: {refused[:3]}")
-    check([one["id"] for one in variants(MUG)] == [shop.made["variants"][MUG]], f"an SKU that the shop had is matched: {variants(MUG)}")
-    check(bool(eventually(lambda: shop.stock(SKU))), f"the new item's stock follows: {shop.stock(SKU)}")
-    if not variants(SKU):
-        return
-
-    shop.made["variants"][SKU] = variants(SKU)[0]["id"]
-    kind, order = shop.buy(SKU, 0)
-    row = lambda: network.orders().get(order, {})
-    check(kind == "sold" and bool(eventually(lambda: row().get("state") == "taken")), f"it is bought, and the order arrives: {kind} {order} {row()}")
-    paid = [item["total"] for item in shop.admin("GET", f"orders/{order}?fields=total,*items")[1].get("order", {}).get("items", [])]
-    check([round(total * 100) for total in paid] == [PRICE_MINOR], f"the customer paid its price: {paid}")
-    number = row().get("order_id", "none")
-    has_work = lambda: any(number in network.at(node, "tasks", "--order", number) for node in ("dc-1", "store-1"))
-    check(bool(eventually(has_work)), f"no price hold keeps it from a site: {network.get(f'/v1/orders/{number}')[1]}")
-
-    lower = PRICE_MINOR - 100
-    price = {"item": SKU, "channel": "web", "currency_code": "GBP", "taxes_inside": True, "steps": [{"from_quantity": 1, "each_minor": lower}]}
-    owner.call("PriceService/ChangePrices", {"request_id": request_id(), "reason": "lower", "prices": [price]})
-    check(bool(eventually(lambda: pence() == [lower])), f"a changed price follows: {pence()}")
 
 
 def ship(network: Network, order: str) -> tuple[str, str]:
