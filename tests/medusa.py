@@ -535,7 +535,7 @@ def variants(shop: Medusa, sku: str) -> list[dict]:
 
 
 def pence(shop: Medusa, sku: str) -> list[int]:
-    return [round(price["amount"] * 100) for variant in variants(shop, sku) for price in variant["prices"]]
+    return [round(price["amount"] * 100) for variant in variants(shop, sku) for price in variant.get("prices", [])]
 
 
 def buy_at(network: Network, shop: Medusa, sku: str, price: int) -> tuple[str, str]:
