@@ -17,7 +17,7 @@ use stockmesh_service::status::explain;
 use stockmesh_service::{Cluster, Dialer, program};
 
 use crate::backup::commands::{self, BackupArgs, RestoreArgs};
-use crate::backup::{nightly, upgrade};
+use crate::backup::{nightly, require_restored, upgrade};
 use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
@@ -161,11 +161,13 @@ async fn serve(launcher: &Arc<Launcher>) -> anyhow::Result<PathBuf> {
 
 async fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
     let root = folder.root().display();
+    require_restored(folder)?;
     let business = Business::load(folder)?.with_context(|| {
         format!("{root} holds no business: name its folder with --data, or begin with `stockmesh up`")
     })?;
     if folder.lock().is_ok() {
         tell(format!("Stockmesh is not running. Start it with: stockmesh up --data {root}"));
+        nightly::report(&nightly::status(folder));
         return Ok(ExitCode::FAILURE);
     }
     let addresses = vec![local(business.machine.launcher_port)];

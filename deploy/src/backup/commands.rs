@@ -141,5 +141,6 @@ pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {
 
 pub(crate) async fn check(folder: &Folder) -> anyhow::Result<bool> {
     let services = Services::new(folder, found(folder)?)?;
-    Ok(folder.lock().is_err() && check::agree(&services).await?)
+    ensure!(folder.lock().is_err(), "orders, stock and books can be compared only while Stockmesh runs");
+    check::agree(&services).await
 }

@@ -27,7 +27,9 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
+
+use crate::folder::Folder;
 
 /// Release of this program.
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
@@ -39,6 +41,14 @@ const SCRATCH: &str = "scratch";
 const RESTORING: &str = "restoring";
 /// Folders that a backup holds whole.
 const KEPT_FOLDERS: [&str; 4] = ["certificates", "config", "secrets", "settings"];
+
+pub(crate) fn require_restored(folder: &Folder) -> anyhow::Result<()> {
+    ensure!(
+        !folder.root().join(RESTORING).exists(),
+        "a restore is unfinished: if `stockmesh restore` has ended, run it again"
+    );
+    Ok(())
+}
 
 /// A time in UTC, by a `strftime` format.
 fn utc(time_ms: i64, format: &str) -> String {

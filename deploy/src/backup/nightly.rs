@@ -127,7 +127,7 @@ pub(crate) fn status(folder: &Folder) -> BackupStatus {
 /// Prints the state of the backups, and returns whether it is well.
 pub(crate) fn report(status: &BackupStatus) -> bool {
     match status.good_time_ms {
-        0 => tell("No backup has been taken yet."),
+        0 => tell(format!("No backup has been written to {} yet.", status.folder)),
         time_ms => tell(format!("Last good backup: {}, {}", shown_time(time_ms), status.good_file)),
     }
     if !status.nightly {

@@ -35,7 +35,7 @@ pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &Restor
     let (marker, time_ms) = (folder.root().join(RESTORING), archive.manifest.time_ms);
     let placed = format!("The stores are those of the backup of {time_ms}.\n");
     if folder::read(&marker)?.as_ref() == Some(&placed) {
-        tell("Continuing the interrupted restore.");
+        tell("Continuing the interrupted restore, with the answers that it was given.");
     } else {
         let processes = backed_up(&mut archive, folder)?;
         services::require_free_ports(&processes)?;
@@ -47,6 +47,7 @@ pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &Restor
         confirm(folder, time_ms, &survivors(folder, args, &authority)?, args.yes)?;
         let finance = processes.iter().find(|process| process.kind == ServiceKind::Finance);
         let numbers = finance.map(|finance| invoice_numbers(finance, args)).transpose()?.unwrap_or_default();
+        let (file, bytes) = (std::path::absolute(&args.file)?.display().to_string(), fs::metadata(&args.file)?.len());
 
         let scratch = folder.root().join(SCRATCH);
         remove(&scratch)?;
@@ -57,7 +58,6 @@ pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &Restor
         let services = configure(folder, processes)?;
         restore_stores(&services, &scratch.join("snapshots"), &numbers, args.without_arrivals).await?;
         upgrade::record(folder)?;
-        let (file, bytes) = (std::path::absolute(&args.file)?.display().to_string(), fs::metadata(&args.file)?.len());
         Outcome { good_ms: time_ms, file, bytes, ..Outcome::default() }.save(folder)?;
         folder::write(&marker, &placed)?;
         remove(&scratch)?;
@@ -167,13 +167,18 @@ fn invoice_numbers(finance: &ProcessSettings, args: &RestoreArgs) -> anyhow::Res
         !args.without_arrivals && arrivals(finance).is_some_and(|dir| segments(&dir).is_ok_and(|all| !all.is_empty()));
     let issuers = lookup(&finance.table, "accounting.invoicing").and_then(Value::as_table);
     let issuers: Vec<&String> = issuers.into_iter().flat_map(Table::keys).collect();
-    let mut numbers: Vec<String> = args.last_invoice.iter().filter(|given| given.contains('=')).cloned().collect();
+    let answers: Vec<_> = args.last_invoice.iter().map(|given| given.split_once('=').unwrap_or(("", given))).collect();
+    for (entity, _) in &answers {
+        ensure!(
+            entity.is_empty() || issuers.iter().any(|issuer| issuer == entity),
+            "--last-invoice names {entity}, but invoices are issued by {issuers:?}"
+        );
+    }
+    let mut numbers = Vec::new();
     for entity in issuers {
-        if numbers.iter().any(|given| given.starts_with(&format!("{entity}="))) {
-            continue;
-        }
-        let given = match args.last_invoice.iter().find(|given| !given.contains('=')) {
-            Some(given) => given.clone(),
+        let answer_for = |name: &str| answers.iter().rfind(|answer| answer.0 == name);
+        let given = match answer_for(entity).or(answer_for("")) {
+            Some((_, given)) => (*given).to_owned(),
             None if has_log => continue,
             None => {
                 tell(
@@ -192,14 +197,13 @@ fn invoice_numbers(finance: &ProcessSettings, args: &RestoreArgs) -> anyhow::Res
 
 /// Moves these entries of a folder into a new folder inside it.
 fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
-    let present: Vec<&String> = entries.iter().filter(|name| dir.join(name).symlink_metadata().is_ok()).collect();
-    if present.is_empty() {
+    if entries.is_empty() {
         return Ok(());
     }
     let prefix = format!("{SET_ASIDE}{}-", stamp(now_ms()));
     let aside = tempfile::Builder::new().prefix(&prefix).tempdir_in(dir)?.keep();
     fs::set_permissions(&aside, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
-    for name in present {
+    for name in entries {
         fs::rename(dir.join(name), aside.join(name))
             .with_context(|| format!("{name} can't be moved to {}", aside.display()))?;
     }
@@ -210,10 +214,14 @@ fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
 /// Replaces the launcher's files in the folder by the backup's. Backups, logs and mails stay.
 fn install(folder: &Folder, files: &Path) -> anyhow::Result<()> {
     let (root, new) = (folder.root(), names(files)?);
-    let mut old = new.clone();
-    old.extend(KEPT_FOLDERS.into_iter().chain(["data", "business.json", OWNER_LINK]).map(str::to_owned));
-    old.sort();
-    old.dedup();
+    let mut old = names(root)?;
+    // State that the backup lacks goes too: it would mark the folder as joined, or as a sample that may be deleted.
+    old.retain(|name| {
+        new.contains(name)
+            || KEPT_FOLDERS.contains(&name.as_str())
+            || ["data", "ports", OWNER_LINK].contains(&name.as_str())
+            || Path::new(name).extension().is_some_and(|ending| ending == "json" || ending == "partial")
+    });
     set_aside(root, &old)?;
     for name in new {
         fs::rename(files.join(&name), root.join(&name))?;
@@ -318,13 +326,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn erasures_since_the_backup_survive_a_restore_over_the_folder() {
+    fn erasures_survive_a_restore_over_the_folder_and_its_state_does_not() {
         let dir = tempfile::tempdir().unwrap();
         let (folder, files) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("files"));
         let list = folder.data(DESK).join(LISTS[0]);
         folder::write(&list, "1 ann\n2 ben\n3 cu").unwrap();
         folder::write(&files.join("data/desk/erased.txt"), "1 ann\n").unwrap();
+        let stale = ["sample.partial", "machine.json"].map(|name| folder.root().join(name));
+        stale.iter().try_for_each(|file| folder::write(file, "")).unwrap();
         install(&folder, &files).unwrap();
+        assert!(!stale.iter().any(|file| file.exists()));
         let all = survivors(&folder, &RestoreArgs::default(), "").unwrap();
         salvage(&folder, &all, "").unwrap();
         assert_eq!(fs::read_to_string(list).unwrap(), "1 ann\n2 ben\n");

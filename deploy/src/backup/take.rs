@@ -6,16 +6,18 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::server::shutdown_signal;
 use tokio::time::Instant;
 
 use super::archive::{self, Archive};
 use super::services::{Services, node_id};
-use super::{KEPT_FOLDERS, RESTORING, SCRATCH, names, nightly, policy, remove, upgrade};
+use super::{KEPT_FOLDERS, RESTORING, SCRATCH, names, nightly, policy, remove, require_restored, upgrade};
+use crate::business::{Business, Placement};
 use crate::folder::{self, Folder, LOCK, make_private};
 use crate::process::ServiceKind;
-use crate::settings::DESK;
+use crate::settings::{DESK, FINANCE, node_process_name};
 use crate::tell;
 
 /// Snapshot of the whole group, whichever replica gave it.
@@ -38,7 +40,8 @@ pub(super) fn lock(folder: &Folder) -> anyhow::Result<File> {
 /// Writes a backup to a new file, and returns the time that it holds everything up to. The caller holds [`lock`].
 pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&str>) -> anyhow::Result<i64> {
     let folder = &services.folder;
-    ensure!(!folder.root().join(RESTORING).exists(), "a restore is unfinished: run `stockmesh restore` again");
+    require_restored(folder)?;
+    require_all_stores(services)?;
     ensure!(!file.exists(), "{} exists, and is never overwritten: give another name", file.display());
     let (dir, name) = file.parent().zip(file.file_name()).context("give the backup a file name")?;
     // Before the snapshots: finance prunes its arrivals log when it gives one.
@@ -47,7 +50,13 @@ pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&s
 
     let (time_ms, scratch) = (now_ms(), folder.root().join(SCRATCH));
     remove(&scratch)?;
-    let packed = gather(services, &scratch).await.and_then(|()| {
+    // An interruption must not leave the business's keys and customers in `scratch`, or a partial file.
+    let gathered = tokio::select! {
+        biased;
+        () = shutdown_signal() => Err(anyhow!("interrupted: no backup was written")),
+        gathered = gather(services, &scratch) => gathered,
+    };
+    let packed = gathered.and_then(|()| {
         archive::pack(&scratch, folder.root(), time_ms, partial.as_file(), passphrase)
             .with_context(|| format!("{} can't be written", file.display()))
     });
@@ -61,6 +70,21 @@ pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&s
     }
     File::open(dir)?.sync_all()?;
     Ok(time_ms)
+}
+
+/// A backup without one of the stores can't be restored, and would displace good ones.
+fn require_all_stores(services: &Services) -> anyhow::Result<()> {
+    if crate::join::is_joined(&services.folder) {
+        return Ok(());
+    }
+    let business = Business::load(&services.folder)?.context("business.json is missing")?;
+    let here = business.sites.iter().filter(|site| matches!(site.placement, Placement::Here { .. }));
+    for name in here.map(|site| node_process_name(&site.id)).chain([FINANCE, DESK].map(str::to_owned)) {
+        let is_found = services.processes.iter().any(|process| process.name == name);
+        ensure!(is_found, "data/{name} or config/{name}.toml is missing, so no backup would be whole");
+    }
+    ensure!(services.of(ServiceKind::Coordinator).next().is_some(), "the coordinator's data is missing");
+    Ok(())
 }
 
 async fn gather(services: &Services, scratch: &Path) -> anyhow::Result<()> {

@@ -22,7 +22,7 @@ use tonic_health::pb::health_client::HealthClient;
 
 use super::policy::{self, ENDING, Policy};
 use super::services::{Services, found, run};
-use super::{PROGRAM, RELEASE, RESTORING, names, remove};
+use super::{PROGRAM, RELEASE, names, remove, require_restored};
 use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::process::ServiceKind;
@@ -116,7 +116,8 @@ async fn back_up(folder: &Folder, last: &str) -> anyhow::Result<()> {
     // A machine with only a replica has nothing to back up.
     if new.exists() {
         fs::rename(&new, &file)?;
-        tell("To go back, which loses all later work, stop Stockmesh, install the earlier release, and run:");
+        let install = if last == RELEASE { "" } else { " install the earlier release," };
+        tell(format!("To go back, which loses all later work, stop Stockmesh,{install} and run:"));
         tell(format!("  {} restore {} --data {}", program.display(), file.display(), folder.root().display()));
     }
     Ok(())
@@ -124,7 +125,7 @@ async fn back_up(folder: &Folder, last: &str) -> anyhow::Result<()> {
 
 /// Runs before `up` opens a folder: refuses an unfinished restore and a later release's folder, and backs up an earlier one's.
 pub(crate) async fn before_up(folder: &Folder) -> anyhow::Result<()> {
-    ensure!(!folder.root().join(RESTORING).exists(), "a restore is unfinished: run `stockmesh restore` again");
+    require_restored(folder)?;
     let last = last_release(folder)?;
     if last != RELEASE && std::env::var_os(BACKED_UP).is_none() {
         drop(folder.lock().context("to move a running business to this release, use `stockmesh upgrade`")?);
@@ -154,7 +155,7 @@ pub(crate) fn become_program(program: &Path, folder: &Folder) -> anyhow::Error {
 
 /// `stockmesh upgrade`.
 pub(super) async fn upgrade(folder: &Folder) -> anyhow::Result<()> {
-    ensure!(!folder.root().join(RESTORING).exists(), "a restore is unfinished: run `stockmesh restore` again");
+    require_restored(folder)?;
     let (last, mut services) = (last_release(folder)?, Services::new(folder, found(folder)?)?);
     back_up(folder, &last).await?;
     tell(format!("Checking the settings for Stockmesh {RELEASE} ..."));

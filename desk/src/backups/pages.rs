@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::Router;
+use axum::http::HeaderValue;
 use axum::routing::get;
 use kit::Desk;
 use kit::web::flash::Flash;
@@ -36,6 +37,7 @@ async fn show(visitor: Visitor) -> Reply {
     let kept = format!("One a day, for {} days", status.keep_days);
     let details = facts(&[
         ("Last good backup", &taken),
+        ("File", &status.good_file.rsplit('/').next().unwrap_or_default()),
         ("Size", &size),
         ("Folder", &status.folder),
         ("Kept", &kept),
@@ -43,7 +45,7 @@ async fn show(visitor: Visitor) -> Reply {
     ]);
     let main = html! {
         @if let Some(problem) = problem(&status) { (notice(Tone::Stop, problem.text)) }
-        @if status.running { (notice(Tone::Care, html! { "A backup is being taken. " a href=(ADDRESS) { "Look again" } })) }
+        @if status.running { (notice(Tone::Info, html! { "A backup is being taken. " a href=(ADDRESS) { "Refresh" } })) }
         @if status.same_disk { (notice(Tone::Care, SAME_DISK)) }
         (card("Orders, stock, books, customers and keys", details))
     };
@@ -55,7 +57,11 @@ async fn show(visitor: Visitor) -> Reply {
     let button = html! {
         @if visitor.client().may(BACK_UP) && !status.running { (post_form(ADDRESS, &[], html! { button.main { "Back up now" } })) }
     };
-    Ok(visitor.page(Head::new(BACKUPS).line(line).actions(button), main))
+    let mut page = visitor.page(Head::new(BACKUPS).line(line).actions(button), main);
+    if status.running {
+        page.headers_mut().insert("refresh", HeaderValue::from_static("3"));
+    }
+    Ok(page)
 }
 
 async fn start(visitor: Visitor, _: Form) -> Reply {
