@@ -295,6 +295,9 @@ def restoring(program: Path, work: Path) -> None:
         eventually("pages at rest", still_changing)
         expect(len(pages) > 30, f"links reach only {list(pages)}")
     shop.run("backup", str(quiet), "--encrypt")
+    shutil.rmtree(shop.folder / f"data/node-{shop.store}")
+    said = shop.run("backup", succeeds=False)
+    expect("no backup would be whole" in said, said)
     shutil.rmtree(shop.folder)
     shop.folder = work / "elsewhere"
     refuse_bad_restores(shop, quiet)

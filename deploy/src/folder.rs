@@ -4,7 +4,7 @@
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
@@ -29,16 +29,20 @@ impl Folder {
         Ok(Self(path))
     }
 
-    /// Creates the folder if it is missing, and keeps other launchers out while the result lives.
+    /// Creates the folder if it is missing, and keeps other launchers out while the result lives. A new folder that stays empty is removed again.
     ///
     /// # Errors
     /// Another launcher runs there, or the folder can't be written.
     pub fn lock(&self) -> anyhow::Result<DataFolder> {
-        make_private(&self.0).with_context(|| format!("{} can't be made", self.0.display()))?;
-        DataFolder::lock(&self.0, LOCK).map_err(|error| match error {
+        let is_new = !self.0.exists();
+        let lock = DataFolder::lock(&self.0, LOCK).map_err(|error| match error {
             DataFolderError::InUse(path) => anyhow::anyhow!("Stockmesh already runs in {}", path.display()),
             error @ DataFolderError::Io { .. } => error.into(),
-        })
+        })?;
+        if is_new {
+            fs::set_permissions(&self.0, fs::Permissions::from_mode(0o700))?;
+        }
+        Ok(lock)
     }
 
     /// The folder itself.

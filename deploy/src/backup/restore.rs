@@ -132,15 +132,13 @@ fn confirm(folder: &Folder, time_ms: i64, survivors: &[PathBuf], is_confirmed: b
     tell(
         "- Later work is lost, unless the arrivals log or another machine has it. Goods that were sold since may be offered again, and orders that have shipped may ship again: count the stock and check open orders, or give --audit.",
     );
-    let lists: Vec<PathBuf> =
-        survivors.iter().map(|path| path.join("data").join(DESK).join(LISTS[0])).filter(|list| list.exists()).collect();
-    for list in &lists {
-        tell(format!(
-            "- Erasures and revoked access that are listed in or beside {} are applied again.",
-            list.display()
-        ));
+    // A desk that never erased or revoked anything has no list.
+    let has_survived = |desk: &PathBuf| LISTS.iter().chain(&["desk.sqlite"]).any(|file| desk.join(file).exists());
+    let desks: Vec<PathBuf> = survivors.iter().map(|path| path.join("data").join(DESK)).filter(has_survived).collect();
+    for desk in &desks {
+        tell(format!("- Erasures and revoked access that are listed in {} are applied again.", desk.display()));
     }
-    if lists.is_empty() {
+    if desks.is_empty() {
         tell(
             "- Customers who were erased since come back, and so do closed accounts and old passwords, unless the desk keeps its list `erased` on another disk. Erase and close them again, or name what is left of the old folder with --survivor.",
         );

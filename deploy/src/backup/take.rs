@@ -42,11 +42,12 @@ pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&s
     let folder = &services.folder;
     require_restored(folder)?;
     require_all_stores(services)?;
+    ensure!(!file.is_dir(), "{} is a folder: name a new file in it", file.display());
     ensure!(!file.exists(), "{} exists, and is never overwritten: give another name", file.display());
     let (dir, name) = file.parent().zip(file.file_name()).context("give the backup a file name")?;
     // Before the snapshots: finance prunes its arrivals log when it gives one.
     let partial = tempfile::Builder::new().prefix(name).suffix(".partial").tempfile_in(dir);
-    let partial = partial.with_context(|| format!("{} can't be written to", dir.display()))?;
+    let partial = partial.map_err(|error| anyhow!("{} can't be written to: {}", dir.display(), error.kind()))?;
 
     let (time_ms, scratch) = (now_ms(), folder.root().join(SCRATCH));
     remove(&scratch)?;

@@ -37,15 +37,15 @@ async fn show(visitor: Visitor) -> Reply {
     let kept = format!("One a day, for {} days", status.keep_days);
     let details = facts(&[
         ("Last good backup", &taken),
-        ("File", &status.good_file.rsplit('/').next().unwrap_or_default()),
+        ("File", &status.good_file),
         ("Size", &size),
-        ("Folder", &status.folder),
+        ("New backups go to", &status.folder),
         ("Kept", &kept),
         ("Encrypted", &if status.encrypted { "Yes" } else { "No" }),
     ]);
     let main = html! {
-        @if let Some(problem) = problem(&status) { (notice(Tone::Stop, problem.text)) }
         @if status.running { (notice(Tone::Info, html! { "A backup is being taken. " a href=(ADDRESS) { "Refresh" } })) }
+        @else if let Some(problem) = problem(&status) { (notice(Tone::Stop, problem.text)) }
         @if status.same_disk { (notice(Tone::Care, SAME_DISK)) }
         (card("Orders, stock, books, customers and keys", details))
     };
@@ -67,5 +67,5 @@ async fn show(visitor: Visitor) -> Reply {
 async fn start(visitor: Visitor, _: Form) -> Reply {
     visitor.may(BACK_UP)?;
     let outcome = back_up(&visitor.client()).await;
-    Ok(visitor.finish(ADDRESS, outcome.map(|()| Flash::done("The backup has begun. Trading goes on meanwhile."))))
+    Ok(visitor.finish(ADDRESS, outcome.map(|()| Flash::done("Backup started. Trading goes on meanwhile."))))
 }
