@@ -146,5 +146,6 @@ pub(crate) async fn check(folder: &Folder) -> anyhow::Result<bool> {
         tell("This machine runs only a replica: run `stockmesh status --check` on the main machine.");
         return Ok(true);
     }
-    Ok(folder.lock().is_err() && check::agree(&services).await?)
+    ensure!(folder.lock().is_err(), "orders, stock and books can be compared only while Stockmesh runs");
+    check::agree(&services).await
 }
