@@ -576,7 +576,7 @@ def changes(shop: Medusa, owner: Session) -> None:
     set_price(owner, SKU, PRICE_MINOR - 100)
     check(bool(eventually(lambda: pence(shop, SKU) == [PRICE_MINOR - 100])), f"a changed price follows: {pence(shop, SKU)}")
     product, new, old = owner.call("ProductService/GetProduct", {"item": SKU})["product"]["product_id"], "HD01-NAV-XXL", "HD01-NAV-XL"
-    size = [(new, "option.Colour", "Navy"), (new, "option.Size", "XXL"), (new, "status", "active")]
+    size = [(new, "option.Colour", "Navy"), (new, "option.Size", "XXL"), (new, "weight_grams", "500"), (new, "status", "active")]
     edit_product(owner, product, ("", "name", "Quay Hoodie"), (old, "status", "ended"), *size)
     set_price(owner, new, PRICE_MINOR)
     titles = lambda: [(variant["product"]["title"], variant["title"]) for variant in variants(shop, new)]
