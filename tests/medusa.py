@@ -104,6 +104,8 @@ class Link:
             if far is None:
                 near.close()
                 continue
+            # The limit is for connecting: a busy shop may take longer to answer.
+            far.settimeout(None)
             self.open |= {near, far}
             for one, other in ((near, far), (far, near)):
                 threading.Thread(target=self.carry, args=(one, other), daemon=True).start()
