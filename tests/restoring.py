@@ -298,6 +298,9 @@ def restoring(program: Path, work: Path) -> None:
     shutil.rmtree(shop.folder / f"data/node-{shop.store}")
     said = shop.run("backup", succeeds=False)
     expect("no backup would be whole" in said, said)
+    shutil.rmtree(shop.folder / "data/finance")
+    said = shop.run("up", succeeds=False)
+    expect("data/finance is missing" in said, said)
     shutil.rmtree(shop.folder)
     shop.folder = work / "elsewhere"
     refuse_bad_restores(shop, quiet)

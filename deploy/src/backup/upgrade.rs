@@ -20,12 +20,13 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
-use super::policy::{self, ENDING, Policy};
+use super::policy::{self, ENDING, Outcome, Policy};
 use super::services::{Services, found, run};
 use super::{PROGRAM, RELEASE, names, remove, require_restored};
 use crate::business::Business;
 use crate::folder::{self, Folder};
 use crate::process::ServiceKind;
+use crate::settings::{DESK, FINANCE};
 use crate::{launcher, tell};
 
 /// File with the release that last ran the folder.
@@ -123,9 +124,18 @@ async fn back_up(folder: &Folder, last: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Runs before `up` opens a folder: refuses an unfinished restore and a later release's folder, and backs up an earlier one's.
+/// Runs before `up` opens a folder: refuses an unfinished restore, lost stores and a later release's folder, and backs up an earlier one's.
 pub(crate) async fn before_up(folder: &Folder) -> anyhow::Result<()> {
     require_restored(folder)?;
+    // A backup proves that the stores existed. Empty books would issue invoice numbers again.
+    if Outcome::read(folder).good_ms > 0 {
+        for name in [FINANCE, DESK] {
+            ensure!(
+                !folder.config(name).exists() || folder.data(name).exists(),
+                "data/{name} is missing: put it back, or run `stockmesh restore`"
+            );
+        }
+    }
     let last = last_release(folder)?;
     if last != RELEASE && std::env::var_os(BACKED_UP).is_none() {
         drop(folder.lock().context("to move a running business to this release, use `stockmesh upgrade`")?);
