@@ -357,7 +357,7 @@ mod tests {
         let list = folder.data(DESK).join(LISTS[0]);
         folder::write(&list, "1 ann\n2 ben\n3 cu").unwrap();
         folder::write(&files.join("data/desk/erased.txt"), "1 ann\n").unwrap();
-        let stale = ["sample.partial", "machine.json"].map(|name| folder.root().join(name));
+        let stale = ["sample.partial", "sample.json"].map(|name| folder.root().join(name));
         stale.iter().try_for_each(|file| folder::write(file, "")).unwrap();
         install(&folder, &files).unwrap();
         assert!(!stale.iter().any(|file| file.exists()));

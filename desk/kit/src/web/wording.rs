@@ -28,7 +28,7 @@ pub fn for_people(message: &str) -> String {
     let text = lacks_role(&message).unwrap_or_else(|| {
         // Other commands stay, since they may be the only remedy.
         let lists_values = message.ends_with("has them all");
-        let text = in_trade_words(if lists_values { without_command(&message) } else { &*message });
+        let text = in_trade_words(if lists_values { without_command(&message) } else { &message });
         // People know each other by name alone, and a name keeps its case.
         text.strip_prefix("user/").map_or_else(|| sentence(&text), str::to_owned)
     });
