@@ -217,8 +217,7 @@ impl Download {
             }
             Ok((listings, needs))
         };
-        let (listings, needs): (Vec<Listing>, BTreeMap<String, Vec<(String, i64)>>) =
-            self.desk.readers.read(read).await?;
+        let (listings, needs): (Vec<Listing>, BTreeMap<String, Vec<_>>) = self.desk.readers.read(read).await?;
         let skus: BTreeSet<String> = needs.values().flatten().map(|(item, _)| item.clone()).collect();
         let units = self.availability(skus).await?;
         let mut xml = String::new();
