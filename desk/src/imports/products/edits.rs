@@ -14,7 +14,7 @@ const MADE_OPTION: &str = "Variant";
 
 /// The part of the item master that a sheet's product concerns.
 #[derive(Default)]
-pub struct Known {
+pub struct StoredProduct {
     /// The product to edit; without variants if it is new.
     pub product: Product,
     /// The sheet's SKUs that exist, also in other products.
@@ -79,7 +79,7 @@ impl Edits {
 }
 
 /// The edits of a product, without its category and pictures. `weight_grams` is for new variants that have none.
-pub fn edits(product: &sheet::Product, known: &Known, weight_grams: i64) -> Vec<FieldEdit> {
+pub fn edits(product: &sheet::Product, known: &StoredProduct, weight_grams: i64) -> Vec<FieldEdit> {
     let (mut edits, mut options) = (Edits::default(), known.product.options());
     let has_options = !options.is_empty();
     let is_real = |(name, value): &&(String, String), sku: &str| !(has_options && name == MADE_OPTION && value == sku);

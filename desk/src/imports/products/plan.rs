@@ -18,7 +18,7 @@ use stockmesh_sheets::stock::minor_of;
 use stockmesh_tables::{Fault, Opened};
 use stockmesh_types::{BusinessDate, Currency, ItemId, Reason, Reject};
 
-use super::edits::{self, Known};
+use super::edits::{self, StoredProduct};
 use super::tables::{NewCategory, Picture, StockRow, Work};
 use super::{pictures, stock, texts as say};
 use crate::imports::columns::{Column, MAX_COLUMNS, shortened};
@@ -92,8 +92,8 @@ impl Planner {
     }
 
     /// Finds the product by its SKUs, or else by its style. Of several, the largest takes in the others.
-    fn find(&self, connection: &Connection, product: &sheet::Product) -> Result<Known, StoreError> {
-        let (mut known, mut ids) = (Known::default(), BTreeSet::new());
+    fn find(&self, connection: &Connection, product: &sheet::Product) -> Result<StoredProduct, StoreError> {
+        let (mut known, mut ids) = (StoredProduct::default(), BTreeSet::new());
         for variant in &product.variants {
             let Some(id) = items::product_id_of(connection, &variant.sku)? else { continue };
             known.variants.extend(items::variant(connection, &variant.sku)?.map(|old| (variant.sku.clone(), old)));

@@ -72,7 +72,7 @@ pub struct Work {
     pub products: SubmitProductChangeRequest,
     pub prices: ChangePricesRequest,
     pub stock: Vec<StockRow>,
-    /// Those of a product are next to each other.
+    /// A product's pictures are adjacent.
     pub pictures: Vec<Picture>,
 }
 

@@ -6,7 +6,7 @@ use stockmesh_sheets::products as sheet;
 use stockmesh_tables::Opened;
 use stockmesh_types::Currency;
 
-use super::edits::{Known, edits, price};
+use super::edits::{StoredProduct, edits, price};
 
 const HOODIE: &str =
     "Product name,Brand,Size,SKU,Barcode,Weight (g)\nHoodie,North,S,H-S,5012345670010,450\nHoodie,North,M,H-M,,\n";
@@ -27,7 +27,7 @@ fn read(text: &str) -> sheet::Product {
 
 fn imported(before: &Product, text: &str) -> Product {
     let variants = before.variants.iter().map(|variant| (variant.item.clone(), variant.clone())).collect();
-    edit(before, &edits(&read(text), &Known { product: before.clone(), variants }, 500)).unwrap()
+    edit(before, &edits(&read(text), &StoredProduct { product: before.clone(), variants }, 500)).unwrap()
 }
 
 #[test]
