@@ -282,7 +282,8 @@ mod tests {
     #[test]
     fn an_iban_with_a_wrong_or_swapped_digit_is_refused() {
         assert_eq!(iban("de89 3704 0044 0532 0130 00").unwrap(), "DE89370400440532013000");
-        assert!(iban("GB82WEST12345698765432").is_ok() && iban("").is_ok());
+        assert_eq!(iban("GB82WEST12345698765432").unwrap(), "GB82WEST12345698765432");
+        assert_eq!(iban("").unwrap(), "");
         for wrong in ["DE89370400440532013001", "DE89370400440523013000", "DE1"] {
             assert_eq!(iban(wrong).unwrap_err().field, "iban");
         }
