@@ -5,17 +5,20 @@ use std::process::Command;
 
 use crate::tree::{dependencies, files, read, root, rust_files};
 
-const CORES: [&str; 12] = [
+const CORES: [&str; 15] = [
     "proto/types",
     "lib/tables",
     "lib/sheets",
     "lib/formats",
     "lib/pricing",
     "lib/pdf",
+    "lib/bills",
     "proto/json",
     "node/core",
     "coordinator/core",
     "coordinator/planner",
+    "coordinator/forecast",
+    "coordinator/replenishment",
     "desk/core",
     "finance/core",
 ];
@@ -75,6 +78,9 @@ fn nothing_impure_comes_in_through_another_dependency() {
         "stockmesh-node-core",
         "stockmesh-coordinator-core",
         "stockmesh-planner",
+        "stockmesh-forecast",
+        "stockmesh-replenishment",
+        "stockmesh-bills",
         "stockmesh-desk-core",
         "stockmesh-finance-core",
     ];

@@ -1,0 +1,1 @@
+//! Pure forecasts of demand, with their spread.

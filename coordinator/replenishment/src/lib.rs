@@ -1,0 +1,1 @@
+//! Pure rules of replenishment: projected stock, proposals and risks.

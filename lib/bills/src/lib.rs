@@ -1,0 +1,1 @@
+//! Reads suppliers' bills from the text layer of PDF files.

@@ -1,0 +1,1 @@
+//! Business letters as PDF, in any script.
