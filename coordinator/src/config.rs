@@ -100,6 +100,9 @@ pub struct Config {
     /// Whether changes of items need the desk's signature.
     #[serde(default)]
     pub items: crate::governed::GovernedSettings,
+    /// Whether new and amended purchase orders need the desk's signature.
+    #[serde(default)]
+    pub purchases: crate::governed::GovernedSettings,
     /// Days to keep feed entries after finance or a desk has acknowledged them. This bounds the age of a backup that they can be restored from.
     #[serde(default = "default_feed_retention_days")]
     pub feed_retention_days: u32,
@@ -179,9 +182,9 @@ pub enum ConfigProblem {
     /// A key that is none.
     #[error(transparent)]
     Prices(Reject),
-    /// An invalid or missing key for governed items.
+    /// An invalid or missing key for governed items or purchases.
     #[error(transparent)]
-    Items(Reject),
+    Governed(Reject),
 }
 
 impl Config {
@@ -220,8 +223,7 @@ impl Config {
             .and_then(|limits| limits.with_daily(&self.daily_refund_limits))
             .map_err(ConfigProblem::RefundLimits)?;
         ReturnReasons::with(&self.return_reasons).map_err(ConfigProblem::ReturnReasons)?;
-        crate::prices::Prices::new(&self.prices).map_err(ConfigProblem::Prices)?;
-        crate::governed::SignatureCheck::of_items(&self.items).map_err(ConfigProblem::Items)?;
+        crate::governed::DeskSignatures::new(self)?;
         // Ids of desks and finance services are written like those of nodes.
         self.desk.iter().try_for_each(|id| NodeId::new(id).map(|_| ())).map_err(ConfigProblem::Desk)?;
         self.finance.iter().try_for_each(|id| NodeId::new(id).map(|_| ())).map_err(ConfigProblem::Finance)

@@ -9,7 +9,8 @@ use serde::Deserialize;
 use stockmesh_service::governed::{Governed, SignatureError, verify};
 use stockmesh_types::{Reason, Reject};
 
-use crate::prices::desk_keys;
+use crate::config::{Config, ConfigProblem};
+use crate::prices::{Prices, desk_keys};
 
 /// Settings of one kind of governed data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -32,9 +33,30 @@ pub struct SignatureCheck {
     keys: Option<Vec<Vec<u8>>>,
 }
 
+/// The checks of all that the desk signs.
+pub struct DeskSignatures {
+    pub(crate) prices: Prices,
+    pub(crate) items: SignatureCheck,
+    pub(crate) purchases: SignatureCheck,
+}
+
+impl DeskSignatures {
+    pub(crate) fn new(config: &Config) -> Result<Self, ConfigProblem> {
+        Ok(Self {
+            prices: Prices::new(&config.prices).map_err(ConfigProblem::Prices)?,
+            items: SignatureCheck::of_items(&config.items).map_err(ConfigProblem::Governed)?,
+            purchases: SignatureCheck::of_purchases(&config.purchases).map_err(ConfigProblem::Governed)?,
+        })
+    }
+}
+
 impl SignatureCheck {
-    pub(crate) fn of_items(settings: &GovernedSettings) -> Result<Self, Reject> {
+    fn of_items(settings: &GovernedSettings) -> Result<Self, Reject> {
         Self::new("items", "use the desk's item pages, or its item methods", settings)
+    }
+
+    fn of_purchases(settings: &GovernedSettings) -> Result<Self, Reject> {
+        Self::new("purchases", "use the desk's purchase order pages, or its purchase methods", settings)
     }
 
     fn new(section: &'static str, advice: &'static str, settings: &GovernedSettings) -> Result<Self, Reject> {

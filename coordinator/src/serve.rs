@@ -64,8 +64,7 @@ pub async fn run(
         voters.clear();
     }
     let taxes = Taxes::read(&config.taxes)?;
-    let prices = crate::prices::Prices::new(&config.prices).map_err(ConfigProblem::Prices)?;
-    let items = crate::governed::SignatureCheck::of_items(&config.items).map_err(ConfigProblem::Items)?;
+    let signatures = crate::governed::DeskSignatures::new(&config)?;
     let beginning = Beginning { voters, addresses: config.addresses() };
     let (peers, queues) = GrpcPeers::new(config.replica_id);
     let (handle, mut driver_ended) = start_driver(config.clone(), identity, beginning, peers).await?;
@@ -82,7 +81,7 @@ pub async fn run(
     let settings = ReplicaSettings::new(taxes, config.taxes.rates.is_some(), limits);
     let reasons = stockmesh_service::reasons::ReturnReasons::with(&config.return_reasons);
     let reasons = reasons.map_err(ConfigProblem::ReturnReasons)?;
-    let context = grpc::Context::new(handle.clone(), security.clone(), shutdown, settings, reasons, (prices, items));
+    let context = grpc::Context::new(handle.clone(), security.clone(), shutdown, settings, reasons, signatures);
     let context = context.map_err(Fault::Thread)?;
     tokio::spawn(grpc::report_acknowledgements(context.clone()));
     tokio::spawn(grpc::watch_nodes(context.clone()));

@@ -150,7 +150,7 @@ fn line_named(field: &str) -> Option<usize> {
 
 async fn check(asking: &Asking, read: &Read) -> Result<(Vec<Problem>, bool), CliError> {
     let order = Some(read.order.clone());
-    let request = CreatePurchaseOrderRequest { request_id: String::new(), purchase_order: order, validate_only: true };
+    let request = CreatePurchaseOrderRequest { purchase_order: order, validate_only: true, ..Default::default() };
     let response = call!(asking, SupplyServiceClient, create_purchase_order, request)?;
     let exists = response.problems.iter().any(|problem| problem.reason == EXISTS);
     let problems = response.problems.into_iter().map(|problem| Problem {
@@ -164,7 +164,7 @@ async fn check(asking: &Asking, read: &Read) -> Result<(Vec<Problem>, bool), Cli
 
 async fn create(asking: &Asking, order: &PurchaseOrder) -> Result<(), CliError> {
     let purchase_order = Some(order.clone());
-    let request = CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order, validate_only: false };
+    let request = CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order, ..Default::default() };
     call!(asking, SupplyServiceClient, create_purchase_order, request)?;
     Ok(())
 }

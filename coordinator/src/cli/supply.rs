@@ -184,7 +184,7 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
                 ..PurchaseOrder::default()
             };
             let request_id = request.id();
-            let message = CreatePurchaseOrderRequest { request_id, purchase_order: Some(order), validate_only: false };
+            let message = CreatePurchaseOrderRequest { request_id, purchase_order: Some(order), ..Default::default() };
             call!(asking, SupplyServiceClient, create_purchase_order, message)?.purchase_order
         }
         PurchaseCommand::Import { file, dry_run, skip_existing } => {
@@ -198,6 +198,7 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
                 revision,
                 expected_date: expected,
                 lines: purchase_lines(&lines, &currency)?,
+                desk_signature: Vec::new(),
             };
             call!(asking, SupplyServiceClient, amend_purchase_order, message)?.purchase_order
         }

@@ -44,6 +44,7 @@ impl ClusterService for Cluster {
             feature_level: state.feature_level(),
             replicas,
             items_governed: self.item_signatures.is_governed(),
+            purchases_governed: self.purchase_signatures.is_governed(),
             backordered_units: counters.backordered_units,
             open_orders: counters.open_orders,
             orders: counters.orders,

@@ -1,15 +1,17 @@
 //! The steps that every client write takes: authorise the caller, validate the request, route it to the leader, log the command, and answer.
 
 /// `logged!(handlers, request, roles, check, Client::method, kind, answer => response)`: `check` validates the message and returns a `Result<_,
-/// Reject>`. `kind` builds the command from the result. An answer that matches the pattern `answer` becomes `response`.
+/// Reject>`. `kind` builds the command from the result. An answer that matches the pattern `answer` becomes `response`. A governed method adds
+/// `hashed by unsigned`, so that a retry with a fresh signature counts as the same request.
 macro_rules! logged {
     (
         $handlers:expr, $request:expr, $roles:expr, $check:expr, $client:ident :: $method:ident,
-        |$message:ident| $kind:expr, $answer:pat => $response:expr
+        |$message:ident| $kind:expr, $answer:pat => $response:expr $(, hashed by $form:path)?
     ) => {{
         let asked = $handlers.asked(&$request, $roles)?;
         super::logged::logged_by!(
             $handlers, asked, $request, $check, $client::$method, |$message| $kind, $answer => $response
+            $(, hashed by $form)?
         )
     }};
 }
@@ -18,7 +20,7 @@ macro_rules! logged {
 macro_rules! logged_by {
     (
         $handlers:expr, $asked:expr, $request:expr, $check:expr, $client:ident :: $method:ident,
-        |$message:ident| $kind:expr, $answer:pat => $response:expr
+        |$message:ident| $kind:expr, $answer:pat => $response:expr $(, hashed by $form:path)?
     ) => {{
         let asked = $asked;
         let $message = $request.into_inner();
@@ -29,6 +31,7 @@ macro_rules! logged_by {
             let forward = |channel, request| async move { $client::new(channel).$method(request).await };
             return $handlers.forward(&asked, $message, forward).await;
         }
+        $(let $message = $form(&$message);)?
         let command = super::command_of(&asked, &$message.request_id, &$message, $kind);
         match $handlers.submit(command).await? {
             $answer => Ok(tonic::Response::new($response)),

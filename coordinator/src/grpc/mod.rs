@@ -89,7 +89,7 @@ use tonic::{Request, Response, Status};
 
 use crate::business_settings::{ReplicaSettings, SettingsInForce};
 use crate::driver::Handle;
-use crate::governed::SignatureCheck;
+use crate::governed::{DeskSignatures, SignatureCheck};
 use crate::taxes::AmendedTaxes;
 use crate::transport::MAX_RAFT_BYTES;
 
@@ -114,6 +114,8 @@ const ORDER_READERS: &[PrincipalKind] =
 const MASTER_DATA: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System];
 /// Callers that may create, update and range items. The desk publishes approved changes in its own name.
 const ITEM_WRITERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
+/// Callers that may order and move goods. The desk places approved purchase orders and refills in its own name.
+const SUPPLY_WRITERS: &[PrincipalKind] = ITEM_WRITERS;
 /// Callers that may read data that is not personal.
 const READERS: &[PrincipalKind] = &[
     PrincipalKind::User,
@@ -143,6 +145,7 @@ pub struct Context {
     return_reasons: stockmesh_service::reasons::ReturnReasons,
     prices: crate::prices::Prices,
     item_signatures: SignatureCheck,
+    purchase_signatures: SignatureCheck,
     /// Held while a refund is checked and logged, in groups where `apply` does not check it.
     refunds: tokio::sync::Mutex<()>,
 }
@@ -167,7 +170,7 @@ impl Context {
         shutdown: watch::Receiver<bool>,
         settings: ReplicaSettings,
         return_reasons: stockmesh_service::reasons::ReturnReasons,
-        (prices, item_signatures): (crate::prices::Prices, SignatureCheck),
+        DeskSignatures { prices, items, purchases }: DeskSignatures,
     ) -> std::io::Result<Arc<Self>> {
         let channels = Channels::new(Dialer::new(security.clone()));
         let state = handle.state();
@@ -185,7 +188,8 @@ impl Context {
             settings,
             return_reasons,
             prices,
-            item_signatures,
+            item_signatures: items,
+            purchase_signatures: purchases,
             refunds: tokio::sync::Mutex::default(),
         }))
     }

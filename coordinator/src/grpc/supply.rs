@@ -14,11 +14,13 @@ use stockmesh_proto::coordinator::v1::{
 use stockmesh_proto::raft::v1::{
     AmendPurchaseOrder, ClosePurchaseOrder, CreatePurchaseOrder, RecordShipNotice, command,
 };
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::governed::unsigned;
 use stockmesh_service::status::to_status;
 use tonic::{Request, Response, Status};
 
 use super::logged::{filter, logged, next, page_of};
-use super::{MASTER_DATA, READERS, service};
+use super::{READERS, SUPPLY_WRITERS, service};
 
 const LIST: &str = "purchase-orders";
 const CAPACITIES: &str = "capacities";
@@ -31,7 +33,7 @@ impl SupplyService for Supply {
         request: Request<CreatePurchaseOrderRequest>,
     ) -> Result<Response<CreatePurchaseOrderResponse>, Status> {
         if request.get_ref().validate_only {
-            self.asked(&request, MASTER_DATA)?;
+            self.asked(&request, SUPPLY_WRITERS)?;
             let message = request.into_inner();
             let order = convert::required(&message.purchase_order, "purchase_order");
             let order = order.map_err(|reject| to_status(&reject))?;
@@ -45,12 +47,18 @@ impl SupplyService for Supply {
             return Ok(Response::new(CreatePurchaseOrderResponse { purchase_order: message.purchase_order, problems }));
         }
         logged!(
-            self, request, MASTER_DATA, validate::create_purchase_order, SupplyServiceClient::create_purchase_order,
+            self, request, SUPPLY_WRITERS,
+            |message: &CreatePurchaseOrderRequest| {
+                validate::create_purchase_order(message)?;
+                self.purchase_signatures.check(message, now_ms())
+            },
+            SupplyServiceClient::create_purchase_order,
             |message| command::Kind::CreatePurchaseOrder(CreatePurchaseOrder {
                 purchase_order: message.purchase_order.clone(),
             }),
             Answer::PurchaseOrder { order } =>
-                CreatePurchaseOrderResponse { purchase_order: order.record(), problems: Vec::new() }
+                CreatePurchaseOrderResponse { purchase_order: order.record(), problems: Vec::new() },
+            hashed by unsigned
         )
     }
 
@@ -59,14 +67,20 @@ impl SupplyService for Supply {
         request: Request<AmendPurchaseOrderRequest>,
     ) -> Result<Response<AmendPurchaseOrderResponse>, Status> {
         logged!(
-            self, request, MASTER_DATA, validate::amend_purchase_order, SupplyServiceClient::amend_purchase_order,
+            self, request, SUPPLY_WRITERS,
+            |message: &AmendPurchaseOrderRequest| {
+                validate::amend_purchase_order(message)?;
+                self.purchase_signatures.check(message, now_ms())
+            },
+            SupplyServiceClient::amend_purchase_order,
             |message| command::Kind::AmendPurchaseOrder(AmendPurchaseOrder {
                 purchase_order_id: message.purchase_order_id.clone(),
                 revision: message.revision,
                 expected_date: message.expected_date.clone(),
                 lines: message.lines.clone(),
             }),
-            Answer::PurchaseOrder { order } => AmendPurchaseOrderResponse { purchase_order: order.record() }
+            Answer::PurchaseOrder { order } => AmendPurchaseOrderResponse { purchase_order: order.record() },
+            hashed by unsigned
         )
     }
 
@@ -75,7 +89,7 @@ impl SupplyService for Supply {
         request: Request<ClosePurchaseOrderRequest>,
     ) -> Result<Response<ClosePurchaseOrderResponse>, Status> {
         logged!(
-            self, request, MASTER_DATA,
+            self, request, SUPPLY_WRITERS,
             |message: &ClosePurchaseOrderRequest| validate::document_request(&message.request_id),
             SupplyServiceClient::close_purchase_order,
             |message| command::Kind::ClosePurchaseOrder(ClosePurchaseOrder {
@@ -91,7 +105,7 @@ impl SupplyService for Supply {
         request: Request<RecordShipNoticeRequest>,
     ) -> Result<Response<RecordShipNoticeResponse>, Status> {
         logged!(
-            self, request, MASTER_DATA, validate::record_ship_notice, SupplyServiceClient::record_ship_notice,
+            self, request, SUPPLY_WRITERS, validate::record_ship_notice, SupplyServiceClient::record_ship_notice,
             |message| command::Kind::RecordShipNotice(RecordShipNotice {
                 purchase_order_id: message.purchase_order_id.clone(),
                 notice: message.notice.clone(),

@@ -16,7 +16,7 @@ use stockmesh_service::status::to_status;
 use tonic::{Request, Response, Status};
 
 use super::logged::{filter, logged, logged_by, next, page_of};
-use super::{MASTER_DATA, READERS, service};
+use super::{MASTER_DATA, READERS, SUPPLY_WRITERS, service};
 
 const LIST: &str = "transfers";
 
@@ -29,7 +29,7 @@ impl TransferService for Transfers {
     ) -> Result<Response<CreateTransferResponse>, Status> {
         // A role of a site asks for goods that come to that site.
         let destination = request.get_ref().transfer.as_ref().map(|transfer| transfer.destination_node.clone());
-        let asked = self.asked_at(&request, MASTER_DATA, &destination.unwrap_or_default())?;
+        let asked = self.asked_at(&request, SUPPLY_WRITERS, &destination.unwrap_or_default())?;
         logged_by!(
             self, asked, request, validate::create_transfer, TransferServiceClient::create_transfer,
             |message| command::Kind::CreateTransfer(CreateTransfer { transfer: message.transfer.clone() }),
@@ -42,7 +42,7 @@ impl TransferService for Transfers {
         request: Request<ReleaseTransferRequest>,
     ) -> Result<Response<ReleaseTransferResponse>, Status> {
         logged!(
-            self, request, MASTER_DATA,
+            self, request, SUPPLY_WRITERS,
             |message: &ReleaseTransferRequest| validate::document_request(&message.request_id),
             TransferServiceClient::release_transfer,
             |message| command::Kind::ReleaseTransfer(ReleaseTransfer {
@@ -58,7 +58,7 @@ impl TransferService for Transfers {
         request: Request<CancelTransferRequest>,
     ) -> Result<Response<CancelTransferResponse>, Status> {
         logged!(
-            self, request, MASTER_DATA,
+            self, request, SUPPLY_WRITERS,
             |message: &CancelTransferRequest| validate::document_request(&message.request_id),
             TransferServiceClient::cancel_transfer,
             |message| command::Kind::CancelTransfer(CancelTransfer { transfer_id: message.transfer_id.clone() }),

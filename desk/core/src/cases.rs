@@ -201,6 +201,7 @@ pub fn postponement(order: &PurchaseOrder, today: &str, day: &str) -> AmendPurch
         revision: order.revision,
         expected_date: expected_date.to_owned(),
         lines,
+        desk_signature: Vec::new(),
     }
 }
 

@@ -200,7 +200,7 @@ async fn customer(calls: Calls<'_>, customer: Customer) -> Result<Done, Reject> 
 
 async fn purchase_order(calls: Calls<'_>, request_id: String, order: PurchaseOrder) -> Result<Done, Reject> {
     let kept = format!("purchase order {} is there already", order.purchase_order_id);
-    let message = CreatePurchaseOrderRequest { request_id, purchase_order: Some(order), validate_only: false };
+    let message = CreatePurchaseOrderRequest { request_id, purchase_order: Some(order), ..Default::default() };
     let method = "stockmesh.coordinator.v1.SupplyService/CreatePurchaseOrder";
     let created: Option<CreatePurchaseOrderResponse> = calls.find(method, &message, Reason::DocumentIdReused).await?;
     Ok(Done { kept: if created.is_some() { Vec::new() } else { vec![kept] }, ..Done::default() })

@@ -96,8 +96,7 @@ async fn purchase_order(
     order: PurchaseOrder,
 ) -> Result<Vec<MoveOutcome>, Reject> {
     let id = order.purchase_order_id.clone();
-    let message =
-        CreatePurchaseOrderRequest { request_id: String::new(), purchase_order: Some(order), validate_only: true };
+    let message = CreatePurchaseOrderRequest { purchase_order: Some(order), validate_only: true, ..Default::default() };
     let method = "stockmesh.coordinator.v1.SupplyService/CreatePurchaseOrder";
     let checked: CreatePurchaseOrderResponse = calls.ask(method, &message).await?;
     let is = |reason: &str, of: Reason| reason == of.code();

@@ -182,6 +182,8 @@ const RAISED: &[(ExceptionCode, &str)] = &[
     (ExceptionCode::ReturnOverdue, "Return of an exchange is overdue"),
     (ExceptionCode::GiftCardUnknown, "Unknown gift card used"),
     (ExceptionCode::BarcodeShared, "Duplicate barcode"),
+    (ExceptionCode::BankAccountChanged, "Supplier's bank account changed"),
+    (ExceptionCode::SupplierChangedOrder, "Supplier changed an order"),
 ];
 
 /// Name of an exception code.

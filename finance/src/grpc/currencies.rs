@@ -117,7 +117,7 @@ impl CurrencyService for Currencies {
         &self,
         request: Request<ListExchangeRatesRequest>,
     ) -> Result<Response<ListExchangeRatesResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let ListExchangeRatesRequest { page_size: size, page_token, currency_code } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         let wanted = match currency_code.as_str() {

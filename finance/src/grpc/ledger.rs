@@ -15,7 +15,7 @@ use stockmesh_proto::finance::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::status::internal;
-use stockmesh_types::{PrincipalKind, Reason, Reject};
+use stockmesh_types::{Reason, Reject};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
@@ -174,9 +174,7 @@ impl LedgerService for Ledger {
         request: Request<GetDifferencesRequest>,
     ) -> Result<Response<GetDifferencesResponse>, Status> {
         // A desk tells the people who work them off.
-        if !self.readers.caller(&request)?.has_kind(&[PrincipalKind::Desk]) {
-            self.readers.allow(&request)?;
-        }
+        self.readers.allow_with_desk(&request)?;
         let now = now_ms();
         let differences = self.readers.read(move |reader| differences(reader, now)).await?;
         Ok(Response::new(GetDifferencesResponse { differences }))

@@ -293,7 +293,7 @@ impl PayableService for Payables {
     }
 
     async fn get_invoice(&self, request: Request<GetInvoiceRequest>) -> Result<Response<GetInvoiceResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let invoice = self.invoice(&request.into_inner().invoice_id).await?;
         Ok(Response::new(GetInvoiceResponse { invoice }))
     }
@@ -302,7 +302,7 @@ impl PayableService for Payables {
         &self,
         request: Request<ListInvoicesRequest>,
     ) -> Result<Response<ListInvoicesResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let ListInvoicesRequest {
             page_size: size,
             page_token,
@@ -356,7 +356,7 @@ impl PayableService for Payables {
         &self,
         request: Request<GetPayablesAgeingRequest>,
     ) -> Result<Response<GetPayablesAgeingResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let GetPayablesAgeingRequest { entity, as_of_date } = request.into_inner();
         self.desk.readers.check_entity(&entity).await?;
         let as_of = as_of_day(&as_of_date)?;
@@ -365,7 +365,7 @@ impl PayableService for Payables {
     }
 
     async fn list_grni(&self, request: Request<ListGrniRequest>) -> Result<Response<ListGrniResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let ListGrniRequest { page_size: size, page_token, entity, purchase_order } = request.into_inner();
         self.desk.readers.check_entity(&entity).await?;
         let size = page_size(size).map_err(refused)?;
@@ -421,7 +421,7 @@ impl PayableService for Payables {
         &self,
         request: Request<ListPaymentsRequest>,
     ) -> Result<Response<ListPaymentsResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let ListPaymentsRequest { page_size: size, page_token, state, supplier, newest_first } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         let state = match known::<PaymentState>(state)? {

@@ -77,6 +77,11 @@ impl Readers {
         self.caller(request)?.require(&MAY_READ).map_err(|reject| to_status(&reject))
     }
 
+    /// Like [`Self::allow`], for a method that a desk may call on its own.
+    pub(super) fn allow_with_desk<T>(&self, request: &Request<T>) -> Result<(), Status> {
+        if self.caller(request)?.has_kind(&[PrincipalKind::Desk]) { Ok(()) } else { self.allow(request) }
+    }
+
     /// Refuses callers that may not check a customer's credit. Readers of the books and coordinators may.
     pub(super) fn allow_asking<T>(&self, request: &Request<T>) -> Result<(), Status> {
         let may_ask: Vec<_> = MAY_READ.into_iter().chain([PrincipalKind::Coordinator]).collect();

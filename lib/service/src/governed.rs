@@ -7,7 +7,9 @@
 
 use prost::Message;
 use ring::signature::{ED25519, Ed25519KeyPair, UnparsedPublicKey};
-use stockmesh_proto::coordinator::v1::{CreateItemsRequest, UpdateItemsRequest};
+use stockmesh_proto::coordinator::v1::{
+    AmendPurchaseOrderRequest, CreateItemsRequest, CreatePurchaseOrderRequest, UpdateItemsRequest,
+};
 
 /// Lifetime of a signature. Covers one call with its retries, and clocks that differ.
 pub const LIFETIME_MS: i64 = 5 * 60_000;
@@ -42,6 +44,8 @@ macro_rules! governed {
 
 governed!(CreateItemsRequest, "CatalogService/CreateItems");
 governed!(UpdateItemsRequest, "ItemService/UpdateItems");
+governed!(CreatePurchaseOrderRequest, "SupplyService/CreatePurchaseOrder");
+governed!(AmendPurchaseOrderRequest, "SupplyService/AmendPurchaseOrder");
 
 /// Why a request does not count as signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

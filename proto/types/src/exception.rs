@@ -103,6 +103,8 @@ exceptions! {
     33 ReturnOverdue "RETURN_OVERDUE" Warning "customer service" "the receipt of the goods, or a person",
     34 GiftCardUnknown "GIFT_CARD_UNKNOWN" Warning "customer service" "a person, once the card is checked in the system that issued it",
     35 BarcodeShared "BARCODE_SHARED" Warning "buyer" "the removal of the barcode from all items but one",
+    36 BankAccountChanged "BANK_ACCOUNT_CHANGED" Warning "controller" "a person, once the supplier has confirmed the account",
+    37 SupplierChangedOrder "SUPPLIER_CHANGED_ORDER" Warning "buyer" "the buyer's decision: accept or decline",
 }
 
 impl ExceptionCode {

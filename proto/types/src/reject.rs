@@ -443,6 +443,20 @@ reasons! {
     2503 UnknownPrice "UNKNOWN_PRICE" NotFound "The list has no such price.",
     2504 PriceNeedsReason "PRICE_NEEDS_REASON" InvalidArgument "The price is not that of the list: say why.",
     2505 PriceChangeOutdated "PRICE_CHANGE_OUTDATED" FailedPrecondition "A price of the change is over, or no longer in the list: reject the change, and ask for it anew.",
+
+    // Suppliers, purchases and planning at the desk.
+    3700 UnknownSupplier "UNKNOWN_SUPPLIER" NotFound "The desk has no such supplier.",
+    3701 SupplierExists "SUPPLIER_EXISTS" AlreadyExists "Another supplier has this id, VAT number or name.",
+    3702 SupplierNotActive "SUPPLIER_NOT_ACTIVE" FailedPrecondition "The supplier is not approved, or is blocked or merged.",
+    3703 SupplierChangeDecided "SUPPLIER_CHANGE_DECIDED" FailedPrecondition "The change does not wait for a decision.",
+    3704 InvalidBankAccount "INVALID_BANK_ACCOUNT" InvalidArgument "The bank account is missing, or fails its check.",
+    3705 BankAccountChanged "BANK_ACCOUNT_CHANGED" FailedPrecondition "The supplier's bank account changed after the payment was prepared.",
+    3706 PurchaseOrderState "PURCHASE_ORDER_STATE" FailedPrecondition "The purchase order's state does not allow this.",
+    3707 UnknownPaymentRun "UNKNOWN_PAYMENT_RUN" NotFound "The desk has no such payment run.",
+    3708 UnknownDocument "UNKNOWN_DOCUMENT" NotFound "The desk has no such document.",
+    3709 UnreadableDocument "UNREADABLE_DOCUMENT" InvalidArgument "The document can't be read.",
+    3710 UnknownProposal "UNKNOWN_PROPOSAL" NotFound "There is no such open proposal.",
+    3711 ProposalChanged "PROPOSAL_CHANGED" FailedPrecondition "The proposal has changed since it was shown.",
 }
 
 /// A business refusal.

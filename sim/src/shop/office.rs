@@ -66,7 +66,7 @@ async fn order_more(clients: &Clients) -> anyhow::Result<()> {
         ..PurchaseOrder::default()
     };
     let request =
-        &CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order: Some(order), validate_only: false };
+        &CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order: Some(order), ..Default::default() };
     let create =
         |channel| async move { SupplyServiceClient::new(channel).create_purchase_order(request.clone()).await };
     match clients.coordinator().call(create).await {

@@ -121,6 +121,7 @@ impl Group {
             taxes: TaxSettings::default(),
             prices: PriceSettings::default(),
             items: GovernedSettings::default(),
+            purchases: GovernedSettings::default(),
             feed_retention_days: self.feed_retention_days,
             feed_retention_mib: 1_024,
             join: self.joined.contains(&id),
