@@ -21,7 +21,7 @@ pub(super) struct AmendArgs {
     /// Order id
     order_id: String,
     /// Add a line, or more units of a line (may be repeated). The price is in the order's currency, and includes tax if the order's prices do
-    #[arg(long, value_name = "ITEM=QTY@UNIT_PRICE")]
+    #[arg(long, value_name = "ITEM=QTY@PRICE/each")]
     add: Vec<LineArg>,
     /// The desk's signature of the new lines' prices, as `stockmesh-desk price quote` shows it
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
@@ -75,7 +75,7 @@ pub(super) async fn amend(asking: &Asking, args: AmendArgs) -> Result<(), CliErr
         ship_to.as_ref().or(order.ship_to.as_ref()).map(|place| place.country_code.as_str()).unwrap_or_default();
     // Prices are said as the order's were.
     let inside = order.lines.iter().filter_map(|line| line.price.as_ref()).any(|price| price.taxes_inside);
-    let mut add = lines(&args.add, &order.currency_code, country, args.vat_percent, inside)?;
+    let mut add = lines(&args.add, &order.currency_code, country, args.vat_percent, inside, asking.output)?;
     // New numbers go on after the last one, so that a repeat after it was done names the same only with its request id.
     let last = order.lines.iter().map(|line| line.line).max().unwrap_or(0);
     add.iter_mut().for_each(|line| line.line += last);

@@ -12,15 +12,13 @@ pub(super) struct Line {
     pub(super) line: u32,
     pub(super) item: String,
     pub(super) quantity: i64,
-    /// 0 if omitted.
-    pub(super) amount_minor: i64,
+    pub(super) amount: Option<String>,
 }
 
 /// Parses the nth line given on the command line, counted from 0. A line without a number is numbered by its position.
-pub(super) fn line_of(text: &str, n: usize, currency: &str) -> Result<Line, CliError> {
-    let wrong = || {
-        CliError::usage(format!("line {text:?} is not of the form [NUMBER:]ITEM=UNITS[@AMOUNT], like 1:MUG-1=24@48.00"))
-    };
+pub(super) fn line_of(text: &str, n: usize) -> Result<Line, CliError> {
+    let wrong =
+        || CliError::usage(format!("line {text:?} is not of the form [NUMBER:]ITEM=UNITS[@AMOUNT], like 1:MUG-1=24"));
     let (line, rest) = match text.split_once(':') {
         Some((number, rest)) => (number.parse().map_err(|_| wrong())?, rest),
         None => (u32::try_from(n + 1).map_err(|_| wrong())?, text),
@@ -28,11 +26,10 @@ pub(super) fn line_of(text: &str, n: usize, currency: &str) -> Result<Line, CliE
     let (item, rest) = rest.rsplit_once('=').ok_or_else(wrong)?;
     let (units, amount) = rest.split_once('@').map_or((rest, None), |(units, amount)| (units, Some(amount)));
     let quantity = units.parse().map_err(|_| wrong())?;
-    let amount_minor = amount.map_or(Ok(0), |amount| minor(amount, currency))?;
     if item.is_empty() {
         return Err(wrong());
     }
-    Ok(Line { line, item: item.to_owned(), quantity, amount_minor })
+    Ok(Line { line, item: item.to_owned(), quantity, amount: amount.map(str::to_owned) })
 }
 
 /// Converts major units to minor units, exactly.
@@ -81,19 +78,24 @@ mod tests {
 
     #[test]
     fn lines_and_amounts_are_read_exactly() {
-        let line = |line, item: &str, quantity, amount_minor| Line { line, item: item.into(), quantity, amount_minor };
+        let line = |line, item: &str, quantity, amount: Option<&str>| Line {
+            line,
+            item: item.into(),
+            quantity,
+            amount: amount.map(Into::into),
+        };
         let cases = [
-            ("MUG-1=24@48.00", line(3, "MUG-1", 24, 4_800)),
-            ("7:MUG-1=0", line(7, "MUG-1", 0, 0)),
-            ("MUG-1=1@0.5", line(3, "MUG-1", 1, 50)),
+            ("MUG-1=24@48.00", line(3, "MUG-1", 24, Some("48.00"))),
+            ("7:MUG-1=0", line(7, "MUG-1", 0, None)),
+            ("MUG-1=1@0.5/each", line(3, "MUG-1", 1, Some("0.5/each"))),
         ];
         for (text, expected) in cases {
-            assert_eq!(line_of(text, 2, "GBP").unwrap(), expected, "{text}");
+            assert_eq!(line_of(text, 2).unwrap(), expected, "{text}");
         }
         assert_eq!(minor("12", "JPY").unwrap(), 12);
         assert_eq!(minor("1.234", "KWD").unwrap(), 1_234);
-        for wrong in ["MUG-1", "=3", "MUG-1=x", "x:MUG-1=1", "MUG-1=1@1.234", "MUG-1=1@-1", "MUG-1=1@"] {
-            assert!(line_of(wrong, 0, "GBP").is_err(), "{wrong}");
+        for wrong in ["MUG-1", "=3", "MUG-1=x", "x:MUG-1=1"] {
+            assert!(line_of(wrong, 0).is_err(), "{wrong}");
         }
     }
 }

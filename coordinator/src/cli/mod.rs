@@ -63,7 +63,7 @@ use stockmesh_service::{Cluster, Dialer};
   stockmesh-coordinator --insecure-dev item create MUG-1 --description 'Mug, blue' --weight-grams 350
   stockmesh-coordinator --insecure-dev node register dc-1 --kind distribution-center --country GB --entity UK
   stockmesh-coordinator --insecure-dev node range dc-1 MUG-1
-  stockmesh-coordinator --insecure-dev order place --line MUG-1=2@4.95 --country GB --vat-percent 20
+  stockmesh-coordinator --insecure-dev order place --line MUG-1=2@4.95/each --country GB --vat-percent 20
   stockmesh-coordinator --insecure-dev --output json order get ORDER-1
 
 EXIT STATUS: 0 done, 1 refused, 2 wrong usage, 3 nobody answered")]

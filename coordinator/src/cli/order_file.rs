@@ -1,4 +1,4 @@
-//! Orders as people write them: flags (`MUG-1=2@4.95`) and files in JSON or TOML.
+//! Orders as people write them: flags (`MUG-1=2@4.95/each`) and files in JSON or TOML.
 
 use std::path::Path;
 
@@ -7,25 +7,27 @@ use serde::{Deserialize, Deserializer};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::prices;
 use stockmesh_service::files::{self, FileError};
+use stockmesh_service::line_amount::{LineAmounts, Per};
+use stockmesh_service::output::OutputFormat;
 use stockmesh_tables::{CountryCode, Day, Documents, Fault, Faults, typed, whole};
 use stockmesh_types::{Currency, jurisdiction};
 
 use super::CliError;
 use super::charges::ChargeFile;
 
-/// `ITEM=QTY@UNIT_PRICE`.
+/// `ITEM=QTY@PRICE/each`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LineArg {
     item: String,
     quantity: i64,
-    unit_price: String,
+    price: String,
 }
 
 impl std::str::FromStr for LineArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("{text:?} is not of the form ITEM=QTY@UNIT_PRICE, like MUG-1=2@4.95");
+        let wrong = || format!("{text:?} is not of the form ITEM=QTY@PRICE/each, like MUG-1=2@4.95/each");
         // The last `=`: an item has none, but a typing error should show as a wrong item.
         let (item, rest) = text.rsplit_once('=').ok_or_else(wrong)?;
         let (quantity, price) = rest.split_once('@').ok_or_else(wrong)?;
@@ -33,7 +35,7 @@ impl std::str::FromStr for LineArg {
             return Err(wrong());
         }
         let quantity = quantity.parse().map_err(|_| wrong())?;
-        Ok(Self { item: item.to_owned(), quantity, unit_price: price.to_owned() })
+        Ok(Self { item: item.to_owned(), quantity, price: price.to_owned() })
     }
 }
 
@@ -94,14 +96,13 @@ pub(super) fn lines(
     country: &str,
     vat_ppm: Option<u32>,
     taxes_inside: bool,
+    output: OutputFormat,
 ) -> Result<Vec<wire::OrderLine>, CliError> {
     let currency = Currency::entered(currency).map_err(CliError::usage)?;
+    let amounts = LineAmounts { currency, bare: Per::Unit, output };
     let mut lines = Vec::with_capacity(args.len());
-    for (number, LineArg { item, quantity, unit_price }) in (1..).zip(args) {
-        let unit_minor = minor_of(unit_price, currency)?;
-        let sales_minor = unit_minor
-            .checked_mul(*quantity)
-            .ok_or_else(|| CliError::Usage(format!("{quantity} times {unit_price} is beyond what the books hold")))?;
+    for (number, LineArg { item, quantity, price }) in (1..).zip(args) {
+        let sales_minor = amounts.total_minor(item, *quantity, price).map_err(CliError::Usage)?;
         let mut price = wire::LinePrice { sales_minor, taxes_inside, ..wire::LinePrice::default() };
         if let Some(rate_ppm) = vat_ppm {
             prices::set_taxes(&mut price, &[vat_of(country, rate_ppm)]).map_err(CliError::usage)?;
@@ -396,7 +397,7 @@ mod tests {
     #[test]
     fn lines_are_read_and_taxed() {
         let line: LineArg = "MUG-1=3@4.95".parse().unwrap();
-        let lines = lines(&[line], "GBP", "GB", Some(175_000), false).unwrap();
+        let lines = lines(&[line], "GBP", "GB", Some(175_000), false, OutputFormat::Json).unwrap();
         let price = lines[0].price.clone().unwrap();
         assert_eq!((lines[0].quantity, price.sales_minor, price.taxes[0].tax_minor), (3, 1_485, 260));
         for text in ["MUG-1", "MUG-1=3", "=3@1", "MUG-1=x@1", "MUG-1=3@"] {

@@ -10,7 +10,7 @@ use stockmesh_proto::coordinator::v1::{
     PlaceOrderRequest, QuoteOrderRequest,
 };
 use stockmesh_service::moment::{FORMS, parse_ms};
-use stockmesh_service::output::{Table, print};
+use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::drawn_for;
 use stockmesh_service::say;
 use stockmesh_tables::typed;
@@ -84,8 +84,8 @@ pub(super) struct PlaceArgs {
     /// The whole order as JSON or TOML (order_id, ship_to.country_code, currency_code, lines[].item/quantity/sales_minor, …)
     #[arg(long, value_name = "FILE", conflicts_with = "lines", required_unless_present = "lines")]
     file: Option<PathBuf>,
-    /// One line (may be repeated); the unit price without tax, in the currency's main unit
-    #[arg(long = "line", value_name = "ITEM=QTY@UNIT_PRICE")]
+    /// One line (may be repeated); @PRICE/each or @PRICE/total without tax, in major units. A bare PRICE is the unit price
+    #[arg(long = "line", value_name = "ITEM=QTY@PRICE/each")]
     lines: Vec<LineArg>,
     /// Order id: give it again to repeat the order safely; generated if omitted
     #[arg(long, value_name = "ID")]
@@ -194,7 +194,7 @@ pub(super) fn degrees_e7(degrees: f64, limit: f64) -> Result<i32, CliError> {
 }
 
 /// Builds the order from a file or from `--line` options, then applies the other options.
-fn order_of(args: PlaceArgs) -> Result<wire::Order, CliError> {
+fn order_of(args: PlaceArgs, output: OutputFormat) -> Result<wire::Order, CliError> {
     let mut order = match &args.file {
         Some(path) => read(path)?,
         None => {
@@ -204,7 +204,7 @@ fn order_of(args: PlaceArgs) -> Result<wire::Order, CliError> {
                 channel: "web".to_owned(),
                 customer: Some(wire::PartyRef { id: "guest".to_owned() }),
                 ship_to: Some(wire::Place { country_code: "GB".to_owned(), ..wire::Place::default() }),
-                lines: lines(&args.lines, &currency_code, "", None, args.tax_included)?,
+                lines: lines(&args.lines, &currency_code, "", None, args.tax_included, output)?,
                 currency_code,
                 shortage_policy: Shortage::Backorder.wire(),
                 payment_terms: Payment::Prepaid.wire(),
@@ -261,7 +261,7 @@ pub(super) async fn run(asking: &Asking, command: OrderCommand) -> Result<(), Cl
             let reservation_id = args.reservation.clone();
             let holds = args.holds.iter().map(|hold| hold.wire().into()).collect();
             let price_signature = args.price_signature.clone();
-            let (compute_taxes, order) = (args.compute_taxes, Some(order_of(*args)?));
+            let (compute_taxes, order) = (args.compute_taxes, Some(order_of(*args, asking.output)?));
             let request =
                 PlaceOrderRequest { order, incarnation: 0, reservation_id, holds, compute_taxes, price_signature };
             let response = call!(asking, OrderServiceClient, place_order, request)?;
@@ -283,7 +283,7 @@ pub(super) async fn run(asking: &Asking, command: OrderCommand) -> Result<(), Cl
             return Err(CliError::usage(message));
         }
         OrderCommand::Quote(args) => {
-            let (compute_taxes, order) = (args.compute_taxes, Some(order_of(*args)?));
+            let (compute_taxes, order) = (args.compute_taxes, Some(order_of(*args, asking.output)?));
             super::bulk::quote(
                 asking,
                 QuoteOrderRequest { order, compute_taxes, amendment: None, check_placement: false },
@@ -448,7 +448,7 @@ mod tests {
 
     fn order(words: &[&str]) -> wire::Order {
         let asked = Asked::try_parse_from(["place"].iter().chain(words)).unwrap_or_else(|error| panic!("{error}"));
-        order_of(asked.place).unwrap()
+        order_of(asked.place, OutputFormat::Json).unwrap()
     }
 
     #[test]

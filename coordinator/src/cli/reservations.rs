@@ -96,7 +96,7 @@ pub(super) struct CreateArgs {
 impl CreateArgs {
     fn wire(self) -> Result<CreateReservationRequest, CliError> {
         let line = |(n, text): (usize, &String)| {
-            let line = line_of(text, n, "GBP")?;
+            let line = line_of(text, n)?;
             let (number, quantity) = (line.line, line.quantity);
             Ok(ReservationLine { line: number, stock_key: Some(key(&line.item)), quantity, ..Default::default() })
         };

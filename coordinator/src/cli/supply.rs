@@ -8,9 +8,11 @@ use stockmesh_proto::coordinator::v1::{
     PurchaseOrderState, RecordShipNoticeRequest,
 };
 use stockmesh_proto::feed::v1::{NoticePackage, PackageLine, ShipNotice};
+use stockmesh_service::line_amount::{LineAmounts, Per, unit_price};
 use stockmesh_service::output::{Table, print};
+use stockmesh_types::{Currency, Money};
 
-use super::documents::{RequestId, gather, line_of, number, word};
+use super::documents::{Line, RequestId, gather, line_of, number, word};
 use super::json::{stock_key, stock_key_text};
 use super::order_file::key;
 use super::{Asking, CliError, call, purchase_file};
@@ -19,10 +21,10 @@ const STATE: &str = "PURCHASE_ORDER_STATE_";
 
 #[derive(clap::Subcommand, Debug)]
 #[command(after_long_help = "EXAMPLES:
-  stockmesh-coordinator purchase create PO-17 --supplier S-1 --node dc-1 --expected 2026-12-01 --line MUG-1=480@960.00
+  stockmesh-coordinator purchase create PO-17 --supplier S-1 --node dc-1 --expected 2026-12-01 --line MUG-1=480@2.00/each
   stockmesh-coordinator purchase import orders.csv --dry-run
   stockmesh-coordinator purchase amend PO-17 --expected 2026-12-08
-  stockmesh-coordinator purchase amend PO-17 --line 1:MUG-1=240@480.00
+  stockmesh-coordinator purchase amend PO-17 --line 1:MUG-1=240@480.00/total
   stockmesh-coordinator purchase notice PO-17 ASN-9 --expected 2026-12-07 --carrier DPD
   stockmesh-coordinator purchase close PO-17")]
 pub(super) enum PurchaseCommand {
@@ -42,8 +44,8 @@ pub(super) enum PurchaseCommand {
         /// Currency of costs
         #[arg(long, default_value = "GBP")]
         currency: String,
-        /// ITEM=UNITS@COST, with COST for the whole line in major units; a NUMBER: prefix sets the line number
-        #[arg(long = "line", required = true, value_name = "[N:]ITEM=UNITS[@COST]")]
+        /// ITEM=UNITS@COST/each or ITEM=UNITS@COST/total, in major units; a bare COST is the total. A NUMBER: prefix sets the line number
+        #[arg(long = "line", required = true, value_name = "[N:]ITEM=UNITS[@COST/each]")]
         lines: Vec<String>,
         #[command(flatten)]
         request: RequestId,
@@ -67,8 +69,8 @@ pub(super) enum PurchaseCommand {
         /// New expected day of the whole order
         #[arg(long, value_name = "DATE", default_value = "", hide_default_value = true)]
         expected: String,
-        /// Changed or new lines: N:ITEM=UNITS@COST
-        #[arg(long = "line", value_name = "N:ITEM=UNITS[@COST]")]
+        /// Changed or new lines: N:ITEM=UNITS@COST/each or N:ITEM=UNITS@COST/total; a bare COST is the total
+        #[arg(long = "line", value_name = "N:ITEM=UNITS[@COST/each]")]
         lines: Vec<String>,
         /// Refuse if the order changed since this revision; 0: any revision
         #[arg(long, default_value_t = 0, hide_default_value = true)]
@@ -148,19 +150,17 @@ pub(super) enum CapacityCommand {
     },
 }
 
-fn purchase_line(text: &str, n: usize, currency: &str) -> Result<PurchaseOrderLine, CliError> {
-    let line = line_of(text, n, currency)?;
-    Ok(PurchaseOrderLine {
-        line: line.line,
-        stock_key: Some(key(&line.item)),
-        quantity: line.quantity,
-        cost_minor: line.amount_minor,
-        ..PurchaseOrderLine::default()
-    })
-}
-
-fn purchase_lines(texts: &[String], currency: &str) -> Result<Vec<PurchaseOrderLine>, CliError> {
-    texts.iter().enumerate().map(|(n, text)| purchase_line(text, n, currency)).collect()
+fn purchase_lines(asking: &Asking, texts: &[String], currency: &str) -> Result<Vec<PurchaseOrderLine>, CliError> {
+    let line = |(n, text): (usize, &String)| {
+        let Line { line, item, quantity, amount } = line_of(text, n)?;
+        let cost_minor = amount.map_or(Ok(0), |amount| {
+            let currency = Currency::entered(currency).map_err(CliError::usage)?;
+            let amounts = LineAmounts { currency, bare: Per::Line, output: asking.output };
+            amounts.total_minor(&item, quantity, &amount).map_err(CliError::Usage)
+        })?;
+        Ok(PurchaseOrderLine { line, stock_key: Some(key(&item)), quantity, cost_minor, ..Default::default() })
+    };
+    texts.iter().enumerate().map(line).collect()
 }
 
 fn part_of(text: &str) -> Result<PackageLine, CliError> {
@@ -173,7 +173,7 @@ fn part_of(text: &str) -> Result<PackageLine, CliError> {
 pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> Result<(), CliError> {
     let order = match command {
         PurchaseCommand::Create { id, supplier, node, expected, currency, lines, request } => {
-            let lines = purchase_lines(&lines, &currency)?;
+            let lines = purchase_lines(asking, &lines, &currency)?;
             let order = PurchaseOrder {
                 purchase_order_id: id,
                 supplier,
@@ -197,7 +197,7 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
                 purchase_order_id: id,
                 revision,
                 expected_date: expected,
-                lines: purchase_lines(&lines, &currency)?,
+                lines: purchase_lines(asking, &lines, &currency)?,
                 desk_signature: Vec::new(),
             };
             call!(asking, SupplyServiceClient, amend_purchase_order, message)?.purchase_order
@@ -252,9 +252,20 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
         }
     };
     let order = order.unwrap_or_default();
-    let mut table = Table::new(&["line", "item", "units", "received", "claimed", "cost (minor)", "expected"]);
+    let mut table = Table::new(&[
+        "line",
+        "item",
+        "units",
+        "received",
+        "claimed",
+        "cost (minor)",
+        "expected",
+        "unit cost",
+        "line total",
+    ]);
     for line in &order.lines {
         let expected = if line.expected_date.is_empty() { &order.expected_date } else { &line.expected_date };
+        let total = Currency::new(&order.currency_code).ok().map(|currency| Money { currency, minor: line.cost_minor });
         table.push(vec![
             line.line.to_string(),
             line.stock_key.as_ref().map_or_else(String::new, stock_key_text),
@@ -263,6 +274,8 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
             line.claimed.to_string(),
             line.cost_minor.to_string(),
             expected.clone(),
+            total.map_or_else(String::new, |total| unit_price(total, line.quantity)),
+            total.map_or_else(String::new, |total| total.to_string()),
         ]);
     }
     let title = vec![
@@ -271,6 +284,8 @@ pub(super) async fn run_purchase(asking: &Asking, command: PurchaseCommand) -> R
         format!("from {}", order.supplier),
         format!("to {}", order.node),
         format!("revision {}", order.revision),
+        String::new(),
+        String::new(),
         String::new(),
         String::new(),
     ];

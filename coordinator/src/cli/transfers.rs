@@ -101,7 +101,7 @@ pub(super) async fn run(asking: &Asking, command: TransferCommand) -> Result<(),
         TransferCommand::Create { id, from, to, expected, lines, request } => {
             let lines = lines.iter().enumerate().map(|(n, text)| {
                 // Transfers have no amounts; the form is that of other lines.
-                line_of(text, n, "XXX").map(|line| TransferLine {
+                line_of(text, n).map(|line| TransferLine {
                     line: line.line,
                     stock_key: Some(key(&line.item)),
                     quantity: line.quantity,

@@ -27,6 +27,7 @@ pub mod config;
 mod data_folder;
 pub mod files;
 pub mod governed;
+pub mod line_amount;
 pub mod link;
 pub mod logging;
 pub mod metrics;

@@ -32,15 +32,15 @@ pub(crate) struct Target {
 pub(crate) enum ClientVerb {
     /// Book goods in
     ///
-    /// Example: receive --line 85123A=100@255.00 --line 71053=6@20.34:damaged --currency GBP --reference po-7
+    /// Example: receive --line 85123A=100@2.55/each --line 71053=6@20.34/total:damaged --currency GBP --reference po-7
     Receive {
         #[command(flatten)]
         target: Target,
         #[command(flatten)]
         once: Once,
-        /// Goods: ITEM=QTY@COST, with the cost of the whole line. Append :damaged or :quarantined for goods in that condition. An item may be
-        /// ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
-        #[arg(long = "line", value_name = "ITEM=QTY@COST", required = true, value_parser = goods_line)]
+        /// Goods: ITEM=QTY@COST/each or ITEM=QTY@COST/total; a bare COST is the total. Append :damaged or :quarantined for goods in that
+        /// condition. An item may be ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
+        #[arg(long = "line", value_name = "ITEM=QTY@COST/each", required = true, value_parser = goods_line)]
         lines: Vec<TypedLine>,
         /// Currency of the costs
         #[arg(long, value_name = "CODE", value_parser = Currency::new)]
@@ -61,8 +61,8 @@ pub(crate) enum ClientVerb {
     ///
     /// If too few units are retained for the counter, the node first asks for units that no order holds.
     ///
-    /// Examples: sell --item 85123A=2@2.55 --currency GBP --tax GB:20 --tender card
-    ///           sell --line 85123A=2@5.10 --currency GBP
+    /// Examples: sell --item 85123A=2@2.55/each --currency GBP --tax GB:20 --tender card
+    ///           sell --line 85123A=2@5.10/total --currency GBP
     Sell {
         #[command(flatten)]
         target: Target,

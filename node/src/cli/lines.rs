@@ -1,7 +1,7 @@
 //! Lines and stock keys as people type them.
 //!
-//! A stock key is `ITEM[+refurbished][+owner:NAME][+life:CLASS]`, as the node prints it. A line of goods is `KEY=QTY`. An optional `@12.50` gives the
-//! amount for the whole line, in major units of the currency.
+//! A stock key is `ITEM[+refurbished][+owner:NAME][+life:CLASS]`, as the node prints it. A line of goods is `KEY=QTY`. An optional `@2.50/each` or
+//! `@12.50/total` gives its amount, in major units of the currency.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +69,7 @@ pub(crate) struct AllocationLine {
     pub quantity: i64,
 }
 
-fn wrong(message: String) -> Reject {
+pub(super) fn wrong(message: String) -> Reject {
     Reject::new(Reason::InvalidValue, message)
 }
 

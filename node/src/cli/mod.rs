@@ -58,7 +58,7 @@ const EXAMPLES: &str = "\
 Examples:
   stockmesh-node serve --config node.toml
   stockmesh-node serve --insecure-dev --listen 127.0.0.1:7201 --data-dir data --node dc-1 --coordinator 127.0.0.1:7101
-  stockmesh-node --insecure-dev receive --line 85123A=100@255.00 --currency GBP
+  stockmesh-node --insecure-dev receive --line 85123A=100@2.55/each --currency GBP
   stockmesh-node --insecure-dev tasks --open
   stockmesh-node --insecure-dev ship --order o-1 --carrier DHL
   stockmesh-node --insecure-dev stock --output json

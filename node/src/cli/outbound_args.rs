@@ -19,11 +19,11 @@ use super::site::args::UnitArgs;
 /// A counter sale as people type it.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SaleArgs {
-    /// Goods: ITEM=QTY@PRICE, the unit price, tax excluded (may be repeated)
-    #[arg(long = "item", value_name = "ITEM=QTY@UNIT_PRICE", required_unless_present = "lines", value_parser = sold_line)]
+    /// Goods: ITEM=QTY@PRICE/each, tax excluded; a bare PRICE is the unit price (may be repeated)
+    #[arg(long = "item", value_name = "ITEM=QTY@PRICE/each", required_unless_present = "lines", value_parser = sold_line)]
     pub(crate) items: Vec<TypedLine>,
-    /// Goods: ITEM=QTY@PRICE, the price of the whole line, tax excluded (may be repeated)
-    #[arg(long = "line", value_name = "ITEM=QTY@PRICE", value_parser = sold_line)]
+    /// Goods: ITEM=QTY@PRICE/total, tax excluded; a bare PRICE is the total (may be repeated)
+    #[arg(long = "line", value_name = "ITEM=QTY@PRICE/total", value_parser = sold_line)]
     pub(crate) lines: Vec<TypedLine>,
     /// Currency of the prices
     #[arg(long, value_name = "CODE", value_parser = Currency::new)]
@@ -54,7 +54,7 @@ pub(crate) enum CounterVerb {
     ///
     /// Goods without @PRICE get the list price: counter sell --item 85123A=2 --currency GBP
     ///
-    /// Example: counter sell --item 85123A=2@2.55 --currency GBP --recall
+    /// Example: counter sell --item 85123A=2@2.55/each --currency GBP --recall
     Sell {
         #[command(flatten)]
         target: Target,
@@ -71,7 +71,7 @@ pub(crate) enum CounterVerb {
     },
     /// Record a sale that has happened: always booked, whatever the stock says
     ///
-    /// Example: counter record t-77 --time 2026-11-21T12:00:00Z --line 85123A=2@5.10 --currency GBP
+    /// Example: counter record t-77 --time 2026-11-21T12:00:00Z --line 85123A=2@5.10/total --currency GBP
     Record {
         #[command(flatten)]
         target: Target,
@@ -87,7 +87,7 @@ pub(crate) enum CounterVerb {
     },
     /// Void a whole sale; give its lines again
     ///
-    /// Example: counter void t-77 --line 85123A=2@5.10 --currency GBP --reason "wrong customer"
+    /// Example: counter void t-77 --line 85123A=2@5.10/total --currency GBP --reason "wrong customer"
     Void {
         #[command(flatten)]
         target: Target,

@@ -8,6 +8,7 @@ use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::*;
 use stockmesh_proto::prices::set_taxes;
+use stockmesh_service::line_amount::{LineAmounts, Per};
 use stockmesh_service::output::{OutputFormat, print};
 use stockmesh_service::program::{CallFlags, wait};
 use stockmesh_service::{ask, hint, say};
@@ -16,7 +17,7 @@ use stockmesh_types::{Currency, Money};
 use super::Failure;
 use super::args::{ClientVerb, ReturnStep};
 use super::client::{Client, tell_reported};
-use super::lines::{GoodsLine, minor_units, rate_ppm, wire};
+use super::lines::{GoodsLine, rate_ppm, wire, wrong};
 use super::listed;
 use super::named::NamedUnits;
 use super::outbound_args::SaleArgs;
@@ -41,7 +42,9 @@ impl ClientVerb {
                     let mut units = units.clone();
                     line.scan.fill(&mut units);
                     let amount = amount_of(&line, "cost")?;
-                    let minor = minor_units(amount, currency)?;
+                    let amounts = LineAmounts { currency, bare: Per::Line, output: client.output };
+                    let minor =
+                        amounts.total_minor(&line.stock_key.to_string(), line.quantity, amount).map_err(wrong)?;
                     let (quantity, entered) = units.quantity(line.quantity);
                     Ok(feed::ReceiptLine {
                         stock_key: wire(&line.stock_key),
@@ -252,7 +255,7 @@ impl ReturnStep {
 }
 
 fn amount_of<'a>(line: &'a GoodsLine, what: &str) -> Result<&'a str, Failure> {
-    let missing = || Failure::Usage(format!("the {what} of {} is missing: ITEM=QTY@AMOUNT", line.stock_key));
+    let missing = || Failure::Usage(format!("the {what} of {} is missing: ITEM=QTY@AMOUNT/each", line.stock_key));
     line.amount.as_deref().ok_or_else(missing)
 }
 
@@ -284,12 +287,12 @@ pub(super) async fn sale_lines(client: &Client, sale: &SaleArgs) -> Result<Vec<f
     let tax = sale.tax.as_deref().map(|text| Tax::parse(text, sale.sales_tax, sale.tax_included)).transpose()?;
     let mut units = sale.units.clone();
     let (items, lines) = (client.find_lines(sale.items.clone()).await?, client.find_lines(sale.lines.clone()).await?);
-    let priced = items.iter().map(|line| (line, line.quantity)).chain(lines.iter().map(|line| (line, 1)));
-    let line = |(line, times): (&GoodsLine, i64)| {
+    let priced = items.iter().map(|line| (line, Per::Unit)).chain(lines.iter().map(|line| (line, Per::Line)));
+    let line = |(line, bare): (&GoodsLine, Per)| {
         let Some(amount) = &line.amount else { return Ok(listed::without_price(line, &mut units)) };
-        let minor = minor_units(amount, sale.currency)?;
-        let too_much = || Failure::Usage(format!("the price of {} is too high", line.stock_key));
-        sale_line(line, minor.checked_mul(times).ok_or_else(too_much)?, tax.as_ref(), &mut units)
+        let amounts = LineAmounts { currency: sale.currency, bare, output: client.output };
+        let minor = amounts.total_minor(&line.stock_key.to_string(), line.quantity, amount).map_err(wrong)?;
+        sale_line(line, minor, tax.as_ref(), &mut units)
     };
     let lines = priced.map(line).collect::<Result<_, _>>()?;
     units.finish()?;
