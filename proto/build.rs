@@ -66,6 +66,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for message in JSON {
         config.type_attribute(format!(".stockmesh.desk.v1.{message}"), "#[derive(serde::Serialize)]");
     }
+    // Finance's records hold bank accounts as they came.
+    for message in ["BankDetails", "ApprovedBankAccount"] {
+        let stored = "#[derive(serde::Serialize, serde::Deserialize)] #[serde(default)]";
+        config.type_attribute(format!(".stockmesh.feed.v1.{message}"), stored);
+    }
     config.bytes([
         ".stockmesh.feed.v1.FeedEntry.body",
         ".stockmesh.raft.v1.SendRequest.messages",

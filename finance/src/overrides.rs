@@ -10,7 +10,7 @@ use std::str::FromStr;
 use prost::Message as _;
 use stockmesh_finance_core::records::{
     Approval, CreditApproval, JudgedRefund, OfficeRecord, Payout, SuspenseCase, invoice_key, journal_key, payment_key,
-    payout_key, replaced_payout_key, statement_key, suspense_case_key, voucher_key,
+    payment_run_key, payout_key, replaced_payout_key, statement_key, suspense_case_key, voucher_key,
 };
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
@@ -291,6 +291,20 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
             }
             said
         }
+        Document::PaymentRunApproved(fact) => {
+            let Some(OfficeRecord::PaymentRun(run)) = reader.office(&payment_run_key(&fact.run_id))? else {
+                return Ok(None);
+            };
+            Said {
+                kind: OverrideKind::PaymentApproved,
+                subject: format!("payment run {}", fact.run_id),
+                entity: run.entity.to_string(),
+                prepared_by: run.prepared_by,
+                reason: fact.note,
+                amount_minor: run.total_minor,
+                currency_code: run.currency.to_string(),
+            }
+        }
         Document::VoucherApproved(fact) => {
             let mut said = Said {
                 kind: OverrideKind::VoucherApproved,
@@ -383,6 +397,9 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
         | Document::SupplierInvoiceRejected(_)
         | Document::SupplierPaymentPrepared(_)
         | Document::SupplierPaymentRejected(_)
+        | Document::PaymentRunPrepared(_)
+        | Document::PaymentRunRejected(_)
+        | Document::PaymentRunExported(_)
         | Document::PeriodSoftClosed(_)
         | Document::PeriodHardClosed(_)
         | Document::PeriodReopenProposed(_)

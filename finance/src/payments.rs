@@ -64,7 +64,7 @@ pub(crate) async fn follow_payments(
 }
 
 fn subscription(id: &str) -> FollowPaymentsRequest {
-    FollowPaymentsRequest { finance: id.to_owned(), books_gift_cards: true }
+    FollowPaymentsRequest { finance: id.to_owned(), books_gift_cards: true, knows_suppliers: true }
 }
 
 /// Repeats the subscription. The link outlasts an upgrade of the desk, whose earlier release ignored what this service understands.

@@ -14,6 +14,7 @@ use stockmesh_proto::finance::v1::ledger_head_service_server::LedgerHeadServiceS
 use stockmesh_proto::finance::v1::ledger_service_server::LedgerServiceServer;
 use stockmesh_proto::finance::v1::metric_service_server::MetricServiceServer;
 use stockmesh_proto::finance::v1::payable_service_server::PayableServiceServer;
+use stockmesh_proto::finance::v1::payment_run_service_server::PaymentRunServiceServer;
 use stockmesh_proto::finance::v1::receivable_service_server::ReceivableServiceServer;
 use stockmesh_proto::finance::v1::report_service_server::ReportServiceServer;
 use stockmesh_proto::finance::v1::sales_sum_service_server::SalesSumServiceServer;
@@ -35,7 +36,7 @@ use crate::counted::tell_vouchers;
 use crate::credit::judge_held_orders;
 use crate::grpc::{
     Archive, Backups, Billing, Closes, Currencies, Desk, Feeds, Figures, Heads, Journals, Ledger, Metrics, Payables,
-    Readers, Receivables, Reports, Safety, SalesSums, Settlements, Sink, Suspense, Vouchers,
+    PaymentRuns, Readers, Receivables, Reports, Safety, SalesSums, Settlements, Sink, Suspense, Vouchers,
 };
 use crate::handback::follow_coordinator;
 use crate::payments::follow_payments;
@@ -103,6 +104,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     let billing = BillingServiceServer::new(Billing::new(desk.clone(), config.accounting.invoicing.clone()));
     let journals = JournalServiceServer::new(Journals::new(desk.clone()));
     let payables = PayableServiceServer::new(Payables::new(desk.clone()));
+    let payment_runs = PaymentRunServiceServer::new(PaymentRuns::new(desk.clone()));
     let settlements = SettlementServiceServer::new(Settlements::new(desk.clone()));
     let vouchers = VoucherServiceServer::new(Vouchers::new(desk.clone()));
     let currencies = CurrencyServiceServer::new(Currencies::new(desk.clone()));
@@ -115,6 +117,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         .add_service(sales.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(heads.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(journals.max_decoding_message_size(MAX_MESSAGE_BYTES))
+        .add_service(payment_runs.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(payables.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(closes.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(suspense.max_decoding_message_size(MAX_MESSAGE_BYTES))

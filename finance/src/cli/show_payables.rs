@@ -210,6 +210,7 @@ pub(super) fn payments(output: OutputFormat, payments: &[wire::SupplierPayment],
         rows.push(json!({
             "payment_id": document.payment_id, "entity": one.entity, "supplier": one.supplier, "date": document.date,
             "bank": document.bank, "lines": lines, "total_minor": one.total_minor, "currency": one.currency_code,
+            "account": one.account, "run_id": one.run_id,
             "state": state, "prepared_by": one.prepared_by, "prepared": time(one.prepared_time_ms),
             "decided_by": one.decided_by, "decision_note": one.decision_note, "entry_number": one.entry_number,
         }));

@@ -176,7 +176,7 @@ fn payment_state(state: Approval) -> PaymentState {
     }
 }
 
-fn wire_payment(payment: Payment) -> SupplierPayment {
+pub(super) fn wire_payment(payment: Payment) -> SupplierPayment {
     let Payment {
         seq: _,
         payment_id,
@@ -193,6 +193,8 @@ fn wire_payment(payment: Payment) -> SupplierPayment {
         decision,
         entry_number,
         statement_id: _,
+        account,
+        run_id,
     } = payment;
     let lines = lines
         .into_iter()
@@ -210,6 +212,8 @@ fn wire_payment(payment: Payment) -> SupplierPayment {
         decided_by: by,
         decision_note: note,
         entry_number,
+        account,
+        run_id,
     }
 }
 

@@ -452,7 +452,7 @@ reasons! {
     3704 InvalidBankAccount "INVALID_BANK_ACCOUNT" InvalidArgument "The bank account is missing, or fails its check.",
     3705 BankAccountChanged "BANK_ACCOUNT_CHANGED" FailedPrecondition "The supplier's bank account changed after the payment was prepared.",
     3706 PurchaseOrderState "PURCHASE_ORDER_STATE" FailedPrecondition "The purchase order's state does not allow this.",
-    3707 UnknownPaymentRun "UNKNOWN_PAYMENT_RUN" NotFound "The desk has no such payment run.",
+    3707 UnknownPaymentRun "UNKNOWN_PAYMENT_RUN" NotFound "There is no such payment run.",
     3708 UnknownDocument "UNKNOWN_DOCUMENT" NotFound "The desk has no such document.",
     3709 UnreadableDocument "UNREADABLE_DOCUMENT" InvalidArgument "The document can't be read.",
     3710 UnknownProposal "UNKNOWN_PROPOSAL" NotFound "There is no such open proposal.",

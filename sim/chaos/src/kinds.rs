@@ -36,4 +36,5 @@ names! { OF_FINANCE, of_finance, Document:
     CutOffAccrued CustomerTermsProposed CustomerTermsApproved DunningNoticeSent CustomerDetailsSet
     NumbersContinued SuspenseResolutionProposed SuspenseResolutionApproved SuspenseResolutionRejected
     StoredValuesCorrected PayoutWithdrawn CustomerDetailsErased CustomerTermsRejected
+    PaymentRunPrepared PaymentRunApproved PaymentRunRejected PaymentRunExported
 }

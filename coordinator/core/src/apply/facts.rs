@@ -144,7 +144,7 @@ impl Tx<'_> {
             | Fact::CancellationRequested(_)
             | Fact::RightsReturned(_)
             | Fact::SiteDecisionMade(_)
-            | Fact::PaymentMoved(_)
+            | Fact::SupplierRecorded(_) | Fact::PaymentMoved(_)
             | Fact::GrantPolicySet(_)
             | Fact::NodeEpochOpened(_)
             | Fact::NodeRetired(_)

@@ -63,6 +63,7 @@ pub(crate) fn cells_of(fact: &Fact) -> Option<usize> {
         | Fact::CancellationRequested(_)
         | Fact::RightsReturned(_)
         | Fact::SiteDecisionMade(_)
+        | Fact::SupplierRecorded(_)
         | Fact::PaymentMoved(_)
         | Fact::GrantPolicySet(_)
         | Fact::NodeEpochOpened(_)

@@ -280,7 +280,7 @@ pub fn changes(fact: &Fact) -> Vec<Change<'_>> {
         | Fact::DeskFeedBegun(_)
         | Fact::OfficeFact(_)
         | Fact::SiteDecisionMade(_)
-        | Fact::PaymentMoved(_) => Vec::new(),
+        | Fact::SupplierRecorded(_) | Fact::PaymentMoved(_) => Vec::new(),
     };
     changes.into_iter().flatten().collect()
 }

@@ -198,3 +198,12 @@ fn check_epoch(source: &Source, id: &NodeId, node: &Node) -> Result<(), Wait> {
     };
     Err(Wait::person(Stage::Whole, "LATE_FACT_OF_SEALED_EPOCH", message))
 }
+
+/// Refuses a desk's fact from any other feed.
+pub(super) fn check_desk(incoming: &Incoming<'_>) -> Result<(), Reject> {
+    let participant = &incoming.source.feed.participant;
+    if participant.starts_with("desk/") {
+        return Ok(());
+    }
+    Err(Reject::new(Reason::NotAllowed, format!("a desk's fact came from {participant}")))
+}

@@ -27,6 +27,7 @@ mod order_payments;
 mod orders;
 mod other_units;
 mod passages;
+mod payees;
 mod purchases;
 mod receipts;
 mod refunds;
@@ -192,6 +193,7 @@ impl<R: Records> Books<R> {
             Fact::NodeEpochOpened(fact) => epochs::node_epoch_opened(self, incoming, fact, stage),
             Fact::OfficeFact(fact) => office::office_fact(self, incoming, fact, Standing::Taken).map(|_| ()),
             Fact::PeriodMarked(fact) => marks::period_marked(self, incoming, fact),
+            Fact::SupplierRecorded(fact) => payees::supplier_recorded(self, incoming, fact),
             Fact::PaymentMoved(fact) => order_payments::payment_moved(self, incoming, fact),
             // Promises and work: nothing changes hands. The cursor moves on, and that is all.
             Fact::RightsGranted(_)

@@ -22,7 +22,7 @@ use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved, PaymentTender};
 use stockmesh_types::{Currency, LegalEntity, NodeId, OrderId, Reason, Reject, RequestId};
 
 use super::drawers::note_order_cash;
-use super::incoming::{Incoming, fingerprint, is_new_document, registered};
+use super::incoming::{Incoming, check_desk, fingerprint, is_new_document, registered};
 use super::office::payouts::cleared;
 use crate::accounts::{CHARGEBACK_LOSS, DISPUTES, PAYMENT_FEES, Role, chart_line, part};
 use crate::journal::{Posting, Stamp};
@@ -57,10 +57,7 @@ pub(super) fn payment_moved<B: Banking + Documents + Ledger + Nodes + Pools + Sa
     incoming: &Incoming<'_>,
     fact: &PaymentMoved,
 ) -> Posted<(), B> {
-    let participant = &incoming.source.feed.participant;
-    if !participant.starts_with("desk/") {
-        return Err(Reject::new(Reason::NotAllowed, format!("a desk's fact came from {participant}")).into());
-    }
+    check_desk(incoming)?;
     if books.settings().practice < practice::PAYMENTS_AT_DESK {
         return Ok(());
     }

@@ -6,8 +6,8 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 use super::{
     Approval, BankAccount, Bill, BuyerRecord, CardBalances, Close, CloseVersion, ConsignedGoods, CreditApproval,
     Customer, Decision, ExchangeSide, GroupStock, Invoice, InvoiceState, JudgedRefund, OrderBills, OrderCash,
-    OrderPayments, OrderedFrom, Payment, PaymentReference, Payout, PoolLates, PoolNotes, PurchaseLine, Receipt, Slice,
-    Statement, Supplier, SuspenseCase, Trail, Voucher, VoucherRefund, has_open,
+    OrderPayments, OrderedFrom, Payee, Payment, PaymentReference, PaymentRun, Payout, PoolLates, PoolNotes,
+    PurchaseLine, Receipt, Slice, Statement, Supplier, SuspenseCase, Trail, Voucher, VoucherRefund, has_open,
 };
 use crate::currencies::{ExchangeRate, Position};
 use crate::pools::{Program, ReturnsPool};
@@ -91,6 +91,10 @@ pub enum OfficeRecord {
     OrderedFrom(OrderedFrom),
     /// A payment to a supplier.
     Payment(Payment),
+    /// A supplier as the desk reports it.
+    Payee(Payee),
+    /// A payment run.
+    PaymentRun(PaymentRun),
     /// A payout of a provider.
     Payout(Payout),
     /// A bank statement.
@@ -167,6 +171,8 @@ impl OfficeRecord {
             Self::Supplier(_) => "supplier",
             Self::OrderedFrom(_) => "ordered-from",
             Self::Payment(_) => "payment",
+            Self::Payee(_) => "payee",
+            Self::PaymentRun(_) => "payment-run",
             Self::Payout(_) => "payout",
             Self::Statement(_) => "statement",
             Self::BankAccount(_) => "bank-account",
@@ -207,6 +213,8 @@ impl OfficeRecord {
             Self::Journal(journal) => journal.seq,
             Self::Invoice(invoice) => invoice.seq,
             Self::Payment(payment) => payment.seq,
+            // Runs are listed with the latest first.
+            Self::PaymentRun(run) => i64::MAX.unsigned_abs() - run.seq,
             Self::Payout(payout) => payout.seq,
             Self::Statement(statement) => statement.seq,
             Self::Close(close) => close.seq,
@@ -243,6 +251,7 @@ impl OfficeRecord {
             | Self::Slice(_)
             | Self::Supplier(_)
             | Self::OrderedFrom(_)
+            | Self::Payee(_)
             | Self::BankAccount(_) => 0,
         }
     }
@@ -260,6 +269,7 @@ impl OfficeRecord {
                 InvoiceState::Paid | InvoiceState::Rejected => false,
             },
             Self::Payment(payment) => payment.state == Approval::Pending,
+            Self::PaymentRun(run) => run.is_open(),
             Self::Payout(payout) => payout.withdrawal.is_none() && has_open(&payout.exceptions),
             Self::Statement(statement) => has_open(&statement.exceptions),
             Self::Customer(customer) => customer.proposed.is_some(),
@@ -292,6 +302,7 @@ impl OfficeRecord {
             | Self::OrderedFrom(_)
             | Self::BankAccount(_)
             | Self::Close(_)
+            | Self::Payee(_)
             | Self::CloseVersion(_) => false,
         }
     }

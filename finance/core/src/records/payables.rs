@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
+use stockmesh_proto::feed::v1::ApprovedBankAccount;
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, StockKey};
 
 use super::{Approval, CellKey, Decision, IssueId, is_zero};
@@ -446,6 +447,12 @@ pub struct Payment {
     /// Bank statement that shows it; empty: none yet.
     #[serde(default)]
     pub statement_id: String,
+    /// The supplier's approved account when the payment was prepared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<ApprovedBankAccount>,
+    /// Payment run; empty: none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub run_id: String,
 }
 
 /// Record key of a purchase order line's record.

@@ -6,9 +6,9 @@ use super::rows::{read, read_record, write, write_record};
 use super::{Keeper, Read};
 use crate::outcome::Fault;
 use crate::records::{
-    BankAccount, ExchangeSide, OfficeRecord, OrderCash, OrderPayments, Payment, PaymentReference, Payout, Statement,
-    Voucher, bank_account_key, order_cash_key, order_payments_key, payment_key, payment_reference_key, payout_key,
-    replaced_payout_key, statement_key, voucher_key,
+    BankAccount, ExchangeSide, OfficeRecord, OrderCash, OrderPayments, Payment, PaymentReference, PaymentRun, Payout,
+    Statement, Voucher, bank_account_key, order_cash_key, order_payments_key, payment_key, payment_reference_key,
+    payment_run_key, payout_key, replaced_payout_key, statement_key, voucher_key,
 };
 
 pub(crate) trait Banking: Keeper {
@@ -18,6 +18,14 @@ pub(crate) trait Banking: Keeper {
 
     fn put_payment(&mut self, payment: Payment) {
         write(self, payment_key(&payment.payment_id), payment);
+    }
+
+    fn payment_run(&mut self, run_id: &str) -> Read<Option<PaymentRun>, Self> {
+        read(self, &payment_run_key(run_id))
+    }
+
+    fn put_payment_run(&mut self, run: PaymentRun) {
+        write(self, payment_run_key(&run.run_id), run);
     }
 
     /// Payments of an order; `None`: no desk tracks them.

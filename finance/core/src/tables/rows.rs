@@ -13,9 +13,10 @@ use crate::outcome::{Fault, Stop};
 use crate::records::{
     BankAccount, Bill, BuyerRecord, CardBalances, Cell, CellKey, Close, CloseVersion, ConsignedGoods, CreditApproval,
     Customer, ExchangeSide, Follower, GroupStock, HeldGoods, HeldId, Invoice, Issue, IssueId, Journal, JudgedRefund,
-    Meta, Node, OfficeRecord, OrderBills, OrderCash, OrderPayments, OrderedFrom, Passage, PassageId, Payment,
-    PaymentReference, Payout, PoolLates, PoolNotes, PurchaseLine, Receipt, Records, Return, ReturnId, Sale, SaleId,
-    SaleLine, Series, Slice, Statement, Supplier, SuspenseCase, Trail, Transit, TransitId, Voucher, VoucherRefund,
+    Meta, Node, OfficeRecord, OrderBills, OrderCash, OrderPayments, OrderedFrom, Passage, PassageId, Payee, Payment,
+    PaymentReference, PaymentRun, Payout, PoolLates, PoolNotes, PurchaseLine, Receipt, Records, Return, ReturnId, Sale,
+    SaleId, SaleLine, Series, Slice, Statement, Supplier, SuspenseCase, Trail, Transit, TransitId, Voucher,
+    VoucherRefund,
 };
 use crate::settings::Settings;
 
@@ -167,6 +168,8 @@ kinds! {
     Slice(Slice),
     Statement(Statement),
     OrderedFrom(OrderedFrom),
+    Payee(Payee),
+    PaymentRun(PaymentRun),
     Supplier(Supplier),
     SuspenseCase(SuspenseCase),
     Trail(Trail),

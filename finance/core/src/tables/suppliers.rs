@@ -3,8 +3,8 @@
 use super::rows::{read, write};
 use super::{Keeper, Read};
 use crate::records::{
-    Invoice, OrderedFrom, PurchaseLine, Receipt, Supplier, invoice_key, note_waiting, ordered_from_key,
-    purchase_line_key, receipt_slices_key, supplier_key,
+    Invoice, OrderedFrom, Payee, PurchaseLine, Receipt, Supplier, invoice_key, note_waiting, ordered_from_key,
+    payee_key, purchase_line_key, receipt_slices_key, supplier_key,
 };
 
 pub(crate) trait Suppliers: Keeper {
@@ -54,6 +54,20 @@ pub(crate) trait Suppliers: Keeper {
 
     fn put_invoice(&mut self, invoice: Invoice) {
         write(self, invoice_key(&invoice.invoice_id), invoice);
+    }
+
+    /// The record under a name itself, even if the name was merged into another supplier.
+    fn payee_record(&mut self, name: &str) -> Read<Option<Payee>, Self> {
+        read(self, &payee_key(name))
+    }
+
+    /// The supplier that a name stands for.
+    fn payee(&mut self, name: &str) -> Read<Payee, Self> {
+        Payee::resolve(name, |name| self.payee_record(name))
+    }
+
+    fn put_payee(&mut self, payee: Payee) {
+        write(self, payee_key(&payee.supplier), payee);
     }
 
     /// A supplier's last invoices.

@@ -66,8 +66,11 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
         currency: invoice.currency,
         total_minor: invoice.total_minor,
     };
-    let mut supplier = books.supplier(&invoice.supplier)?;
-    if let Some((_, detail)) = supplier.seen.iter().filter_map(|other| seen.like(other)).min() {
+    let (payee, mut alike) = (books.payee(&invoice.supplier)?, Vec::new());
+    for name in payee.names() {
+        alike.extend(books.supplier(name)?.seen.iter().filter_map(|other| seen.like(other)));
+    }
+    if let Some((_, detail)) = alike.into_iter().min() {
         let (reason, amount_minor) = (BlockReason::DuplicateInvoice, invoice.total_minor);
         invoice.blocks.push(Block { reason, amount_minor, detail });
     }
@@ -84,6 +87,7 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
             detail: format!("line {}: {what} is on no purchase order", n + 1),
         });
     }
+    let mut supplier = books.supplier(&invoice.supplier)?;
     if supplier.seen.len() == MAX_SEEN {
         supplier.seen.pop_front();
     }

@@ -17,6 +17,7 @@ mod landed;
 mod matching;
 mod numbers;
 mod ordered_from;
+mod payment_runs;
 mod payments;
 mod payout_withdrawals;
 pub(super) mod payouts;
@@ -78,6 +79,10 @@ pub(super) fn office_fact<R: Records>(
         Document::SupplierPaymentPrepared(document) => payments::payment_prepared(books, &handed, document)?,
         Document::SupplierPaymentApproved(document) => payments::payment_approved(books, &handed, document)?,
         Document::SupplierPaymentRejected(document) => payments::payment_rejected(books, &handed, document)?,
+        Document::PaymentRunPrepared(document) => payment_runs::run_prepared(books, &handed, document)?,
+        Document::PaymentRunApproved(document) => payment_runs::run_approved(books, &handed, document)?,
+        Document::PaymentRunRejected(document) => payment_runs::run_rejected(books, &handed, document)?,
+        Document::PaymentRunExported(document) => payment_runs::run_exported(books, &handed, document)?,
         Document::PeriodSoftClosed(document) => closing::period_soft_closed(books, &handed, document)?,
         Document::CloseItemWaived(document) => closing::close_item_waived(books, &handed, document)?,
         Document::PeriodHardClosed(document) => closing::period_hard_closed(books, &handed, document)?,

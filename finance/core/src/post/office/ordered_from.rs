@@ -30,7 +30,9 @@ pub(super) fn check_supplier<B: Suppliers>(
         return Ok(None);
     }
     let ordered = books.ordered_from(&line.purchase_order)?;
-    let other = ordered.filter(|ordered| !ordered.supplier.is_empty() && ordered.supplier != invoice.supplier);
+    let payee = books.payee(&invoice.supplier)?;
+    let other =
+        ordered.filter(|ordered| !ordered.supplier.is_empty() && !payee.names().any(|name| *name == ordered.supplier));
     Ok(other.map(|OrderedFrom { supplier }| Block {
         reason: BlockReason::OtherSupplier,
         amount_minor: line.net_minor,

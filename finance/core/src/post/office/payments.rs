@@ -3,17 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use stockmesh_proto::feed::v1::{SupplierPaymentApproved, SupplierPaymentPrepared, SupplierPaymentRejected};
-use stockmesh_types::{OrderId, Reason, Reject};
+use stockmesh_proto::feed::v1::{
+    SupplierPaymentApproved, SupplierPaymentLine, SupplierPaymentPrepared, SupplierPaymentRejected,
+};
+use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_approve, note, open_day, reason};
 use super::invoices::known_invoice;
 use crate::accounts::is_part;
 use crate::journal::Posting;
-use crate::outcome::Fault;
 use crate::post::incoming::fingerprint;
-use crate::records::{Approval, Decision, Invoice, InvoiceState, Payment, PaymentLine, payment_key};
+use crate::records::{Approval, Decision, Invoice, InvoiceState, Payee, Payment, PaymentLine, payment_key};
 use crate::rules::SUPPLIER_PAID;
+use crate::settings::Settings;
 use crate::tables::{Banking, Closes, Documents, Ledger, Posted, Suppliers};
 
 const MAX_LINES: usize = 256;
@@ -34,61 +36,107 @@ pub(super) fn payment_prepared<B: Banking + Closes + Documents + Ledger + Suppli
             return Err(Reject::new(Reason::DocumentIdReused, message).field("payment.payment_id").into());
         }
     }
-    if !is_part(&fact.bank) {
-        let message = "the bank is named by the last part of its account: letters, digits and dashes, a capital first";
-        return Err(Reject::new(Reason::InvalidValue, message).field("payment.bank").into());
+    check_bank(&fact.bank).map_err(|reject| reject.within("payment"))?;
+    let dues = read_lines(books, &fact.lines, MAX_LINES, "payment")?;
+    let payee = books.payee(&dues[0].invoice.supplier)?;
+    if let Some(other) = dues.iter().find(|due| !payee.names().any(|name| *name == due.invoice.supplier)) {
+        let message = "a payment pays invoices of one supplier, legal entity and currency";
+        let field = format!("payment.lines[{}].invoice_id", other.position);
+        return Err(Reject::new(Reason::CurrencyMismatch, message).field(field).into());
     }
-    if fact.lines.is_empty() {
-        return Err(Reject::new(Reason::MissingField, "the payment pays nothing").field("payment.lines").into());
+    let date = open_day(books, &fact.date, &dues[0].invoice.entity, &handed.author, "payment.date")?;
+    let payment = draft(handed, payment_id.to_string(), date, &fact.bank, &payee, &dues)
+        .map_err(|reject| reject.field("payment.lines"))?;
+    reserve(books, dues);
+    books.put_document(key, fingerprint(fact));
+    if may_pay_alone(books.settings(), handed, payment.total_minor) {
+        settle_payment(books, payment, handed)?;
+    } else {
+        books.put_payment(payment);
     }
-    if fact.lines.len() > MAX_LINES {
-        let message = format!("{} invoices: a payment pays {MAX_LINES} at most", fact.lines.len());
-        return Err(Reject::new(Reason::TooManyLines, message).field("payment.lines").into());
+    Ok(Offered::Taken)
+}
+
+/// An invoice, and the amount to pay on it.
+pub(super) struct Due {
+    /// Index of its line in the document.
+    pub position: usize,
+    pub invoice: Invoice,
+    pub amount_minor: i64,
+}
+
+pub(super) fn check_bank(bank: &str) -> Result<(), Reject> {
+    if is_part(bank) {
+        return Ok(());
     }
-    let mut invoices: Vec<(Invoice, i64)> = Vec::with_capacity(fact.lines.len());
+    let message = "the bank is named by the last part of its account: letters, digits and dashes, a capital first";
+    Err(Reject::new(Reason::InvalidValue, message).field("bank"))
+}
+
+pub(super) fn may_pay_alone(settings: &Settings, handed: &Handed<'_>, total_minor: i64) -> bool {
+    total_minor <= settings.payables.payment_alone_minor && handed.author.is_person
+}
+
+/// Reads 1 to `max` lines of one legal entity and currency. `document` is "payment" or "run".
+pub(super) fn read_lines<B: Suppliers>(
+    books: &mut B,
+    lines: &[SupplierPaymentLine],
+    max: usize,
+    document: &str,
+) -> Posted<Vec<Due>, B> {
+    let all = format!("{document}.lines");
+    if lines.is_empty() {
+        return Err(Reject::new(Reason::MissingField, format!("the {document} pays nothing")).field(all).into());
+    }
+    if lines.len() > max {
+        let message = format!("{} invoices: a {document} pays {max} at most", lines.len());
+        return Err(Reject::new(Reason::TooManyLines, message).field(all).into());
+    }
+    let mut dues: Vec<Due> = Vec::with_capacity(lines.len());
     let mut known = BTreeSet::new();
-    for (n, line) in fact.lines.iter().enumerate() {
-        let field = |part: &str| format!("payment.lines[{n}].{part}");
+    for (position, line) in lines.iter().enumerate() {
+        let field = |part: &str| format!("{all}[{position}].{part}");
         let invoice = known_invoice(books, &line.invoice_id, &field("invoice_id"))?;
-        if !known.insert(line.invoice_id.clone()) {
+        if !known.insert(&line.invoice_id) {
             let message = format!("invoice {} stands twice", line.invoice_id);
             return Err(Reject::new(Reason::DuplicateLine, message).field(field("invoice_id")).into());
         }
-        if let Some((first, _)) = invoices.first()
-            && (&first.supplier, &first.entity, first.currency)
-                != (&invoice.supplier, &invoice.entity, invoice.currency)
+        if let Some(Due { invoice: first, .. }) = dues.first()
+            && (&first.entity, first.currency) != (&invoice.entity, invoice.currency)
         {
-            let message = "a payment pays invoices of one supplier, legal entity and currency";
+            let message = format!("a {document} pays invoices of one legal entity and currency");
             return Err(Reject::new(Reason::CurrencyMismatch, message).field(field("invoice_id")).into());
         }
         let amount_minor = to_pay(&invoice, line.amount_minor).map_err(|reject| reject.field(field("amount_minor")))?;
-        invoices.push((invoice, amount_minor));
+        dues.push(Due { position, invoice, amount_minor });
     }
-    let Some((first, _)) = invoices.first() else {
-        return Err(Fault::Corrupt("a payment without lines passed".to_owned()).into());
-    };
-    let entity = first.entity.clone();
-    let date = open_day(books, &fact.date, &entity, &handed.author, "payment.date")?;
-    let total_minor: i64 = invoices.iter().map(|(_, amount_minor)| amount_minor).sum();
-    if total_minor <= 0 {
+    Ok(dues)
+}
+
+/// A pending payment, with the supplier's approved account pinned to it.
+pub(super) fn draft(
+    handed: &Handed<'_>,
+    payment_id: String,
+    date: BusinessDate,
+    bank: &str,
+    payee: &Payee,
+    dues: &[Due],
+) -> Result<Payment, Reject> {
+    let total_minor: i64 = dues.iter().map(|due| due.amount_minor).sum();
+    let Some(first) = dues.first().filter(|_| total_minor > 0) else {
         let message = "credit notes are taken off what is paid: name invoices of the supplier beside them";
-        return Err(Reject::new(Reason::InvoiceNotPayable, message).field("payment.lines").into());
-    }
+        return Err(Reject::new(Reason::InvoiceNotPayable, message));
+    };
+    let line = |due: &Due| PaymentLine { invoice_id: due.invoice.invoice_id.clone(), amount_minor: due.amount_minor };
     let payment = Payment {
         seq: handed.seq(),
-        payment_id: payment_id.to_string(),
-        supplier: first.supplier.clone(),
-        entity: first.entity.clone(),
-        currency: first.currency,
+        payment_id,
+        supplier: first.invoice.supplier.clone(),
+        entity: first.invoice.entity.clone(),
+        currency: first.invoice.currency,
         date,
-        bank: fact.bank.clone(),
-        lines: invoices
-            .iter()
-            .map(|(invoice, amount_minor)| PaymentLine {
-                invoice_id: invoice.invoice_id.clone(),
-                amount_minor: *amount_minor,
-            })
-            .collect(),
+        bank: bank.to_owned(),
+        lines: dues.iter().map(line).collect(),
         total_minor,
         state: Approval::Pending,
         prepared_by: handed.author.name.clone(),
@@ -96,19 +144,18 @@ pub(super) fn payment_prepared<B: Banking + Closes + Documents + Ledger + Suppli
         decision: None,
         entry_number: 0,
         statement_id: String::new(),
+        account: payee.account.clone(),
+        run_id: String::new(),
     };
-    for (mut invoice, amount_minor) in invoices {
+    payee.check(&payment)?;
+    Ok(payment)
+}
+
+pub(super) fn reserve<B: Suppliers>(books: &mut B, dues: Vec<Due>) {
+    for Due { mut invoice, amount_minor, .. } in dues {
         invoice.reserved_minor += amount_minor;
         books.put_invoice(invoice);
     }
-    books.put_document(key.clone(), fingerprint(fact));
-    let alone = total_minor <= books.settings().payables.payment_alone_minor && handed.author.is_person;
-    if alone {
-        settle_payment(books, payment, handed)?;
-    } else {
-        books.put_payment(payment);
-    }
-    Ok(Offered::Taken)
 }
 
 pub(super) fn payment_approved<B: Banking + Closes + Ledger + Suppliers>(
@@ -121,7 +168,12 @@ pub(super) fn payment_approved<B: Banking + Closes + Ledger + Suppliers>(
     if let Some(repeated) = decided_alike(&payment, handed, Approval::Posted)? {
         return Ok(repeated);
     }
+    if !payment.run_id.is_empty() {
+        let message = format!("payment {} is part of the run {}: approve the run", payment.payment_id, payment.run_id);
+        return Err(Reject::new(Reason::InvalidValue, message).field("payment_id").into());
+    }
     handed.author.check_second(&payment.prepared_by, &format!("payment {}", payment.payment_id))?;
+    books.payee(&payment.supplier)?.check(&payment).map_err(|reject| reject.field("payment_id"))?;
     let people = (&handed.author, payment.prepared_by.as_str());
     check_may_approve(books, payment.date, &payment.entity, people, "payment_id")?;
     payment.decision = Some(Decision { by: handed.author.name.clone(), time_ms: handed.time_ms(), note });
@@ -134,24 +186,39 @@ pub(super) fn payment_rejected<B: Banking + Suppliers>(
     handed: &Handed<'_>,
     fact: &SupplierPaymentRejected,
 ) -> Posted<Offered, B> {
-    let mut payment = known_payment(books, &fact.payment_id)?;
+    let payment = known_payment(books, &fact.payment_id)?;
     let why = reason(&fact.reason, "reason")?;
     if let Some(repeated) = decided_alike(&payment, handed, Approval::Rejected)? {
         return Ok(repeated);
     }
+    let decision = Decision { by: handed.author.name.clone(), time_ms: handed.time_ms(), note: why };
+    if let Some(mut run) = books.payment_run(&payment.run_id)? {
+        run.take_out(&payment, &decision);
+        books.put_payment_run(run);
+    }
+    cancel_payment(books, payment, decision)?;
+    Ok(Offered::Taken)
+}
+
+/// Rejects a pending payment: reserved amounts are open again.
+pub(super) fn cancel_payment<B: Banking + Suppliers>(
+    books: &mut B,
+    mut payment: Payment,
+    decision: Decision,
+) -> Posted<(), B> {
     for line in &payment.lines {
         let mut invoice = known_invoice(books, &line.invoice_id, "payment_id")?;
         invoice.reserved_minor -= line.amount_minor;
         books.put_invoice(invoice);
     }
     payment.state = Approval::Rejected;
-    payment.decision = Some(Decision { by: handed.author.name.clone(), time_ms: handed.time_ms(), note: why });
+    payment.decision = Some(decision);
     books.put_payment(payment);
-    Ok(Offered::Taken)
+    Ok(())
 }
 
 /// Posts a payment: reserved amounts are paid.
-fn settle_payment<B: Banking + Ledger + Suppliers>(
+pub(super) fn settle_payment<B: Banking + Ledger + Suppliers>(
     books: &mut B,
     mut payment: Payment,
     handed: &Handed<'_>,
