@@ -58,6 +58,7 @@ mod sites;
 pub mod stock;
 mod stock_pages;
 pub mod stories;
+mod suppliers;
 mod today;
 mod webhooks;
 
@@ -75,6 +76,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &counts::Counts,
     &held_goods::HeldGoodsPages,
     &approvals::Approvals,
+    &suppliers::Suppliers,
     &orders::Orders,
     &prices::Prices,
     &api::Api,

@@ -36,5 +36,6 @@ pub mod shipping;
 pub mod shops;
 pub mod stock;
 pub mod story;
+pub mod suppliers;
 pub mod usual_rates;
 pub mod webhooks;
