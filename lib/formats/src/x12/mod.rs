@@ -23,7 +23,7 @@ pub use segment::{Code, is_x12};
 pub use warehouse::{
     ReceivedGoods, ReceivedLine, ReportedStock, ShippedLine, ShippedOrder, StockLine, received, shipped, stock,
 };
-pub use write::{Document, Envelope, Goods, Purpose, ShippingOrder, written};
+pub use write::{Document, Envelope, Goods, Purpose, ShippingOrder, parts, plain, short, written};
 
 pub(crate) use segment::{PIECES, Segment, day, segments};
 

@@ -1,4 +1,4 @@
-//! Writes shipping orders (940) and acknowledgements (997), with their envelopes.
+//! Writes shipping orders (940) and acknowledgements (997), with their envelopes. Other documents are built with [`Document`].
 //!
 //! User-supplied text is reduced to unaccented letters, which warehouse label printers support. Element separators become blanks. Long
 //! texts continue in the next element, if there is one.
@@ -90,7 +90,8 @@ pub struct Goods {
 }
 
 /// Plain text without X12 separators.
-fn plain(text: &str) -> String {
+#[must_use]
+pub fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.nfkd().filter(|letter| !is_combining_mark(*letter)) {
         match letter {
@@ -117,7 +118,8 @@ fn plain(text: &str) -> String {
 }
 
 /// Splits a text into parts of at most `most` in length, between words where possible.
-fn parts(text: &str, most: usize) -> Vec<String> {
+#[must_use]
+pub fn parts(text: &str, most: usize) -> Vec<String> {
     let mut parts: Vec<String> = Vec::new();
     for word in text.split(' ') {
         let letters: Vec<char> = word.chars().collect();
@@ -135,24 +137,29 @@ fn parts(text: &str, most: usize) -> Vec<String> {
     parts
 }
 
-fn short(text: &str, most: usize) -> String {
+/// A text as one element: [`plain`], and cut to `most` characters.
+#[must_use]
+pub fn short(text: &str, most: usize) -> String {
     plain(text).chars().take(most).collect()
 }
 
 impl Document {
-    pub(super) fn new(kind: &'static str) -> Self {
+    /// An empty document of a kind, such as `850`.
+    #[must_use]
+    pub fn new(kind: &'static str) -> Self {
         Self { kind, segments: Vec::new() }
     }
 
-    /// Adds a segment; empty elements at its end are left out.
-    pub(super) fn add(&mut self, elements: &[&str]) {
+    /// Adds a segment; empty elements at its end are left out. Pass users' text through [`short`] first.
+    pub fn add(&mut self, elements: &[&str]) {
         self.segments.push(elements.join("*").trim_end_matches('*').to_owned());
     }
 
-    fn party(&mut self, person: &Person) {
+    /// Adds a name and address in a role, such as `ST` (ship to).
+    pub fn party(&mut self, role: &str, person: &Person) {
         let names = parts(&plain(&person.name), NAME);
         let name = |n: usize| names.get(n).map_or("", String::as_str);
-        self.add(&["N1", "ST", name(0)]);
+        self.add(&["N1", role, name(0)]);
         if names.len() > 1 {
             self.add(&["N2", name(1), name(2)]);
         }
@@ -164,7 +171,9 @@ impl Document {
             [(&person.city, 30), (&person.postal_code, 15), (&person.country, 3)].map(|(text, most)| short(text, most));
         // It is a code of two letters: cut off, New York would be Nebraska.
         let region = Some(plain(&person.region)).filter(|code| code.len() <= 2).unwrap_or_default();
-        self.add(&["N4", &city, &region, &postal_code, &country]);
+        if [&city, &region, &postal_code, &country].iter().any(|part| !part.is_empty()) {
+            self.add(&["N4", &city, &region, &postal_code, &country]);
+        }
         let phone = short(&person.phone, 80);
         if !phone.is_empty() {
             self.add(&["PER", "DC", name(0), "TE", &phone]);
@@ -184,7 +193,7 @@ impl ShippingOrder {
             Purpose::Cancel => "F",
         };
         document.add(&["W05", status, &short(number, ORDER), &short(order, ORDER)]);
-        document.party(to);
+        document.party("ST", to);
         document.add(&["N9", "CO", &short(order, REFERENCE)]);
         for (kind, date) in [("10", ship_date), ("02", delivery_date)] {
             if !date.is_empty() {
@@ -209,7 +218,11 @@ impl ShippingOrder {
 
 /// Kind of the group that a document goes in.
 fn group(kind: &str) -> &'static str {
-    if kind == "940" { "OW" } else { GROUP }
+    match kind {
+        "940" => "OW",
+        "850" => "PO",
+        _ => GROUP,
+    }
 }
 
 /// Documents of one kind as a file.
