@@ -45,6 +45,7 @@ mod payments;
 mod people;
 mod portal_pages;
 pub mod prices;
+pub mod purchases;
 mod reports;
 mod retention;
 mod returns;
@@ -96,6 +97,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &shops::Shops,
     &channels::Channels,
     &stock::Stock,
+    &purchases::Purchases,
     &stock_pages::StockPages,
     &stock_pages::PurchaseOrderSearch,
     &stock_pages::TransferSearch,

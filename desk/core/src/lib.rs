@@ -30,6 +30,7 @@ mod other_units;
 pub mod partners;
 pub mod payments;
 pub mod prices;
+pub mod purchases;
 pub mod returns;
 pub mod sales;
 pub mod shipping;

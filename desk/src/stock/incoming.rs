@@ -3,6 +3,7 @@
 //! Must not know: closed purchase orders.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use kit::Desk;
@@ -14,6 +15,7 @@ use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient
 use stockmesh_proto::coordinator::v1::{ListPurchaseOrdersRequest, PurchaseOrder, PurchaseOrderState};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Quantity};
+use tokio::sync::watch;
 
 use super::coordinator::{DOCUMENTS, fetch_all, pause_after};
 use super::documents::PURCHASE_ORDERS;
@@ -29,6 +31,23 @@ pub struct SampleTime(AtomicI64);
 
 pub fn sampled_ms(desk: &Desk) -> i64 {
     desk.get::<SampleTime>().0.load(Ordering::Relaxed)
+}
+
+/// The latest sample of the open purchase orders.
+pub struct OrderSample(watch::Sender<Arc<Vec<PurchaseOrder>>>, OrderSamples);
+
+impl Default for OrderSample {
+    fn default() -> Self {
+        let (sender, receiver) = watch::channel(Arc::default());
+        Self(sender, receiver)
+    }
+}
+
+/// Receives each sample, so that no other capability needs to take its own.
+pub type OrderSamples = watch::Receiver<Arc<Vec<PurchaseOrder>>>;
+
+pub fn order_samples(desk: &Desk) -> OrderSamples {
+    desk.get::<OrderSample>().1.clone()
 }
 
 /// A purchase order's id, and its open lines.
@@ -51,6 +70,8 @@ pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
         orders.append(&mut found);
     }
     let order_lines: usize = orders.iter().map(|order| order.lines.len()).sum();
+    let orders = Arc::new(orders);
+    desk.get::<OrderSample>().0.send_replace(Arc::clone(&orders));
     let changed = desk.readers.read(move |connection| Ok(changed_orders(connection, &orders)?)).await?;
     write_in_batches(desk, changed, BATCH, put_order).await?;
     let transfer_lines = transfers::sample_open(desk).await?;

@@ -43,6 +43,7 @@ use tonic::service::RoutesBuilder;
 
 pub(crate) use documents::{PURCHASE_ORDERS, TRANSFERS, stored_transfer, supplier_of, transfer_counts};
 pub use grpc::{get_history, list_incoming, list_levels, list_movements, list_transfers};
+pub(crate) use incoming::{OrderSamples, order_samples};
 pub(crate) use levels::get as level;
 pub use levels::{ALL_SITES, counts};
 pub use minimums::set_minimums;
@@ -72,6 +73,7 @@ impl Capability for Stock {
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(incoming::SampleTime::default());
+        resources.insert(incoming::OrderSample::default());
         Ok(())
     }
 

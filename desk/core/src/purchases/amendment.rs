@@ -1,0 +1,157 @@
+//! Amendments of open orders. An amendment holds only what changes, so receipts and new dates that come while it waits are kept.
+//!
+//! Must not know: whether an amendment needs approval.
+
+use stockmesh_office_proto::v1::{AmendPurchaseRequest, Purchase, PurchaseAmendment, PurchaseLine, PurchaseLineEntry};
+use stockmesh_types::{BusinessDate, Principal, Reason, Reject, quantity};
+
+use super::pricing::{Price, Quotes, check_amount, check_line_count, new_line, quote_of};
+use super::states::{require_placed, revise};
+use super::{MAX_NOTE, check_date, check_length, due_date, in_line, line_of};
+
+pub(super) fn unknown_line(number: u32) -> Reject {
+    Reject::new(Reason::UnknownOrderLine, format!("the order has no line {number}")).field("line")
+}
+
+fn check_received(old: &PurchaseLine, quantity: i64) -> Result<(), Reject> {
+    if quantity < old.received {
+        let message = format!("{} of {} have arrived already", old.received, old.item);
+        return Err(Reject::new(Reason::BelowReceived, message).field("quantity"));
+    }
+    Ok(())
+}
+
+fn changed_line(old: &PurchaseLine, entry: &PurchaseLineEntry, quotes: &Quotes) -> Result<PurchaseLine, Reject> {
+    if !entry.item.is_empty() && entry.item != old.item {
+        let message = format!("line {} is for {}: remove it, and add a new line", old.line, old.item);
+        return Err(Reject::new(Reason::InvalidValue, message).field("item"));
+    }
+    let quantity = if entry.quantity == 0 { 0 } else { quantity::positive(entry.quantity, "quantity")? };
+    let scaled = |cost_minor| Price { quantity: old.quantity, cost_minor }.times(quantity);
+    let cost_minor = check_amount(entry.line_cost_minor.unwrap_or(scaled(old.cost_minor)), "line_cost_minor")?;
+    let (list_cost_minor, expected_date) = (old.list_cost_minor.map(scaled), entry.expected_date.clone());
+    let mut line =
+        PurchaseLine { quantity, cost_minor, value_minor: cost_minor, list_cost_minor, expected_date, ..old.clone() };
+    if quantity > old.quantity {
+        quote_of(quotes, &old.item)?.appraise(&mut line);
+    }
+    // A lower price makes no room for more units.
+    line.value_minor = line.value_minor.max(scaled(old.value_minor));
+    Ok(line)
+}
+
+/// An entry's priced line; `None`: it changes nothing. A new line gets `next_number`.
+fn line_change(
+    order: &Purchase,
+    entry: &PurchaseLineEntry,
+    next_number: u32,
+    quotes: &Quotes,
+) -> Result<Option<PurchaseLine>, Reject> {
+    let old = line_of(order, entry.line);
+    let line = match old {
+        Some(old) => changed_line(old, entry, quotes)?,
+        None if entry.line == 0 => new_line(next_number, entry, quotes)?,
+        None => return Err(unknown_line(entry.line)),
+    };
+    if let Some(old) = old {
+        if has_same_amounts(old, &line) && (line.expected_date.is_empty() || line.expected_date == old.expected_date) {
+            return Ok(None);
+        }
+        check_received(old, line.quantity)?;
+    }
+    // A supplier may deliver less than a full pack, so only increases are checked.
+    if old.is_none_or(|old| line.quantity > old.quantity) {
+        quote_of(quotes, &line.item)?.check_quantity(&line.item, line.quantity)?;
+    }
+    Ok(Some(line))
+}
+
+fn has_same_amounts(old: &PurchaseLine, new: &PurchaseLine) -> bool {
+    (old.quantity, old.cost_minor) == (new.quantity, new.cost_minor)
+}
+
+/// Checks and prices a requested change.
+pub fn prepare(
+    order: &Purchase,
+    request: &AmendPurchaseRequest,
+    quotes: &Quotes,
+    today: BusinessDate,
+) -> Result<PurchaseAmendment, Reject> {
+    require_placed(order, "amended")?;
+    check_length(&request.reason, MAX_NOTE, "reason")?;
+    let mut amendment = PurchaseAmendment::default();
+    if request.expected_date != order.expected_date {
+        check_date(&request.expected_date, today)?;
+        amendment.expected_date.clone_from(&request.expected_date);
+    }
+    if let Some(minor) = request.freight_minor.filter(|minor| *minor != order.freight_minor) {
+        amendment.freight_minor = Some(check_amount(minor, "freight_minor")?);
+    }
+    for (at, entry) in request.lines.iter().enumerate() {
+        if entry.line != 0 && request.lines[..at].iter().any(|other| other.line == entry.line) {
+            return Err(in_line(at)(Reject::new(Reason::DuplicateLine, format!("line {} is named twice", entry.line))));
+        }
+        if line_of(order, entry.line).is_none_or(|old| due_date(order, old) != entry.expected_date) {
+            check_date(&entry.expected_date, today).map_err(in_line(at))?;
+        }
+        let last_number = order.lines.iter().chain(&amendment.lines).map(|line| line.line).max().unwrap_or(0);
+        let next_number =
+            last_number.checked_add(1).ok_or_else(|| Reject::new(Reason::TooManyLines, "no line number is left"))?;
+        amendment.lines.extend(line_change(order, entry, next_number, quotes).map_err(in_line(at))?);
+    }
+    if amended(order, &amendment)? == *order {
+        return Err(Reject::new(Reason::MissingField, "the amendment changes nothing").field("lines"));
+    }
+    Ok(PurchaseAmendment { reason: request.reason.clone(), ..amendment })
+}
+
+/// The order with an amendment applied. Fails if more has arrived than the amendment leaves.
+pub fn amended(order: &Purchase, amendment: &PurchaseAmendment) -> Result<Purchase, Reject> {
+    let mut after = order.clone();
+    if !amendment.expected_date.is_empty() {
+        after.expected_date.clone_from(&amendment.expected_date);
+    }
+    after.freight_minor = amendment.freight_minor.unwrap_or(order.freight_minor);
+    for mut line in amendment.lines.iter().cloned() {
+        if let Some(old) = line_of(order, line.line) {
+            check_received(old, line.quantity)?;
+            (line.received, line.claimed) = (old.received, old.claimed);
+            line.first_promised_date.clone_from(&old.first_promised_date);
+            if line.expected_date.is_empty() {
+                line.expected_date.clone_from(&old.expected_date);
+            }
+        }
+        if line.expected_date == after.expected_date {
+            line.expected_date.clear();
+        }
+        after.lines.retain(|old| old.line != line.line);
+        after.lines.extend((line.quantity > 0).then_some(line));
+    }
+    after.lines.sort_by_key(|line| line.line);
+    check_line_count(after.lines.len())?;
+    Ok(after)
+}
+
+/// Whether an amendment changes only dates. Those need no approval, and may pass another amendment that waits.
+#[must_use]
+pub fn is_rescheduling(order: &Purchase, amendment: &PurchaseAmendment) -> bool {
+    let is_same = |line: &PurchaseLine| line_of(order, line.line).is_some_and(|old| has_same_amounts(old, line));
+    amendment.freight_minor.is_none() && amendment.lines.iter().all(is_same)
+}
+
+/// Applies an amendment of dates.
+pub fn reschedule(order: &mut Purchase, amendment: &PurchaseAmendment) -> Result<(), Reject> {
+    *order = amended(order, amendment)?;
+    revise(order);
+    Ok(())
+}
+
+/// Lets an amendment wait beside the order.
+pub fn propose(order: &mut Purchase, amendment: PurchaseAmendment, by: &Principal) -> Result<(), Reject> {
+    if order.amendment.is_some() {
+        let message = "another amendment waits for approval: have it decided, or withdraw it";
+        return Err(Reject::new(Reason::PurchaseOrderState, message).field("purchase_order_id"));
+    }
+    (order.amendment, order.authors) = (Some(amendment), vec![by.to_string()]);
+    Ok(())
+}

@@ -1,0 +1,154 @@
+//! Approval of orders and amendments: at once within the limit, and otherwise by somebody who had no hand in them.
+
+use kit::approvals::{self, Decision, Kind, Rules};
+use kit::store::{Connection, Stop, StoreError, audit, columns, params};
+use stockmesh_desk_core::purchases::amendment::amended;
+use stockmesh_desk_core::purchases::limits::{self as rules, Allowance};
+use stockmesh_desk_core::purchases::{MAX_NOTE, check_length, states, total_minor};
+use stockmesh_office_proto::v1::{DecidePurchaseRequest, Purchase, PurchaseAssessment, PurchaseVerdict, SupplierState};
+use stockmesh_proto::common::v1::Money;
+use stockmesh_types::{Reason, Reject};
+
+use super::history::{self, differences, event, note, verdict_text};
+use super::quotes::supplier_of;
+use super::{Actor, DECIDE, LIST, limits, link};
+use crate::suppliers;
+
+pub const RULES: Rules = Rules {
+    kind: Kind { name: "purchase_order", read: LIST, decide: DECIDE },
+    field: "purchase_order_id",
+    not_pending: Reason::PurchaseOrderState,
+    rejects_alone: true,
+    requested: "purchase.requested",
+    approved: "purchase.approved",
+    rejected: "purchase.rejected",
+};
+
+/// Checks the step from `before` to `after` against the limit. For a new order, `before` is empty.
+pub fn assess(
+    connection: &Connection,
+    actor: &Actor,
+    before: &Purchase,
+    after: &Purchase,
+) -> Result<PurchaseAssessment, StoreError> {
+    let supplier = supplier_of(connection, after)?;
+    let sql = "SELECT minor FROM purchase_commitment \
+               WHERE supplier_id IN (SELECT reference FROM supplier_reference WHERE supplier_id = ?1) AND day >= ?2";
+    let earlier: Vec<i64> = connection.all(sql, params![supplier.supplier_id, actor.today.days()])?;
+    let allowance = Allowance {
+        limits: limits::in_force(connection, actor)?,
+        market_rate: actor.market_rate,
+        earlier_minor: earlier.into_iter().fold(0, i64::saturating_add),
+        is_supplier_approved: supplier.state() == SupplierState::Active,
+    };
+    Ok(rules::assess(before, after, &allowance))
+}
+
+/// Whether the actor counts as the second person for what waits.
+pub fn may_approve(connection: &Connection, actor: &Actor, order: &Purchase) -> Result<bool, StoreError> {
+    Ok(states::is_independent(order, &actor.by) || approvals::approves_alone(connection, &actor.by)?)
+}
+
+fn check_not_blocked(connection: &Connection, order: &Purchase) -> Result<(), Stop> {
+    let supplier = supplier_of(connection, order)?;
+    if supplier.state() == SupplierState::Blocked {
+        return Err(Reject::new(Reason::SupplierNotActive, format!("{} is blocked", supplier.name))
+            .field("supplier_id")
+            .into());
+    }
+    Ok(())
+}
+
+/// Approves a submitted order or a proposed amendment if it is within the limit, and otherwise asks for a second person.
+pub fn seek(connection: &Connection, actor: &Actor, order: &mut Purchase) -> Result<(), Stop> {
+    let id = order.purchase_order_id.clone();
+    let (before, after, entry) = match &order.amendment {
+        Some(amendment) => {
+            let after = amended(order, amendment)?;
+            let entry = event("Amendment submitted", &amendment.reason, differences(&actor.locale, order, &after));
+            (order.clone(), after, entry)
+        }
+        None => (Purchase::default(), order.clone(), event("Submitted", "", Vec::new())),
+    };
+    let assessment = assess(connection, actor, &before, &after)?;
+    let (verdict, why) = (assessment.verdict(), verdict_text(&actor.locale, &after, &assessment));
+    order.assessment = Some(assessment);
+    history::record(connection, actor, &id, entry.clone())?;
+    if verdict == PurchaseVerdict::WithinLimit {
+        audit::record(connection, &actor.by, "purchase.approved_within_limit", &id)?;
+        return commit(connection, actor, order, &why);
+    }
+    check_not_blocked(connection, order)?;
+    order.approval_subject = format!("{id}/{}", order.version);
+    let what = if order.amendment.is_some() { "Amendment of purchase order" } else { "Purchase order" };
+    let request = approvals::Request {
+        subject: order.approval_subject.clone(),
+        summary: format!("{what} {id} to {}", suppliers::name(connection, &order.supplier_id)?),
+        link: link(&id),
+        changes: entry.changes,
+        base_version: order.version,
+        amount: Some(Money { currency_code: order.currency_code.clone(), minor: total_minor(&after) }),
+        reason: entry.note,
+    };
+    approvals::request(connection, &RULES, &request, &actor.by)?;
+    if approvals::approves_alone(connection, &actor.by)? {
+        close_request(connection, actor, order, Decision::Approve)?;
+        commit(connection, actor, order, "The business has one person.")?;
+    }
+    Ok(())
+}
+
+/// Puts what waits into force, and adds its increase to the supplier's day.
+fn commit(connection: &Connection, actor: &Actor, order: &mut Purchase, why: &str) -> Result<(), Stop> {
+    let summary = if order.amendment.is_some() { "Amendment approved" } else { "Approved" };
+    states::approve(order, actor.now_ms)?;
+    let PurchaseAssessment { increase_minor: minor, limit, .. } = order.assessment.clone().unwrap_or_default();
+    let (order_id, currency_code) = (&order.purchase_order_id, limit.unwrap_or_default().currency_code);
+    let row = columns! { order_id, supplier_id: order.supplier_id, day: actor.today.days(), currency_code, minor };
+    connection.insert("purchase_commitment", row)?;
+    Ok(note(connection, actor, order_id, summary, why)?)
+}
+
+/// Takes an order that was never placed out of its supplier's day. No supplier has seen it.
+pub fn release(connection: &Connection, order: &Purchase) -> Result<(), StoreError> {
+    let sql = "UPDATE purchase_commitment SET minor = 0 WHERE supplier_id = ?1 AND order_id = ?2";
+    connection.execute(sql, params![order.supplier_id, order.purchase_order_id])
+}
+
+/// Ends the order's pending approval, if it has one.
+pub fn close_request(
+    connection: &Connection,
+    actor: &Actor,
+    order: &mut Purchase,
+    decision: Decision,
+) -> Result<(), Stop> {
+    let subject = std::mem::take(&mut order.approval_subject);
+    if subject.is_empty() { Ok(()) } else { approvals::decide(connection, &RULES, &subject, decision, &actor.by) }
+}
+
+pub fn decide(
+    connection: &Connection,
+    actor: &Actor,
+    order: &mut Purchase,
+    request: &DecidePurchaseRequest,
+) -> Result<(), Stop> {
+    check_length(&request.reason, MAX_NOTE, "reason")?;
+    if !request.approve {
+        let summary = match (order.amendment.is_some(), states::is_independent(order, &actor.by)) {
+            (true, true) => "Amendment rejected",
+            (true, false) => "Amendment withdrawn",
+            (false, true) => "Rejected",
+            (false, false) => "Withdrawn",
+        };
+        states::reject(order, &actor.by)?;
+        close_request(connection, actor, order, Decision::Reject)?;
+        return Ok(note(connection, actor, &order.purchase_order_id, summary, &request.reason)?);
+    }
+    if !may_approve(connection, actor, order)? {
+        let message = "only a person who has neither written nor submitted this can approve it";
+        return Err(Reject::new(Reason::SamePerson, message).field(RULES.field).into());
+    }
+    check_not_blocked(connection, order)?;
+    close_request(connection, actor, order, Decision::Approve)?;
+    commit(connection, actor, order, &request.reason)
+}
