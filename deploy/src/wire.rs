@@ -38,7 +38,7 @@ fn required(field: &str, entered: &str, max: usize, message: &str) -> Result<Str
     if text.is_empty() { Err(Reject::new(Reason::MissingField, message).field(field)) } else { Ok(text) }
 }
 
-/// A VAT or account number: a country's letters first, in capitals, without the spaces and dots that people write.
+/// A VAT number: a country's letters first, in capitals, without the spaces and dots that people write.
 fn number(field: &str, name: &str, entered: &str) -> Result<String, Reject> {
     let number = text(field, entered, 50)?.replace([' ', '.', '-'], "").to_ascii_uppercase();
     let has_country = number.len() > 2 && number.bytes().take(2).all(|letter| letter.is_ascii_uppercase());
@@ -50,13 +50,7 @@ fn number(field: &str, name: &str, entered: &str) -> Result<String, Reject> {
 
 /// Invoices name this account, so a slip of the finger must not pass: the check digits (ISO 13616) catch it.
 fn iban(entered: &str) -> Result<String, Reject> {
-    let iban = number("iban", "IBAN", entered)?;
-    let digits = iban.chars().skip(4).chain(iban.chars().take(4)).filter_map(|letter| letter.to_digit(36));
-    let rest = digits.fold(0, |rest, digit| (rest * if digit < 10 { 10 } else { 100 } + digit) % 97);
-    if iban.is_empty() || (rest == 1 && (15..=34).contains(&iban.len())) {
-        return Ok(iban);
-    }
-    Err(invalid("iban", "this is no valid IBAN: compare it with your bank statement"))
+    if entered.trim().is_empty() { Ok(String::new()) } else { stockmesh_desk_core::bank_accounts::iban(entered) }
 }
 
 fn address(entered: Option<PostalAddress>) -> Result<Address, Reject> {

@@ -9,6 +9,7 @@ mod alerts;
 mod api;
 mod approvals;
 mod backups;
+mod bank_accounts;
 mod bookkeeping;
 mod catalog;
 mod channels;
@@ -78,6 +79,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &held_goods::HeldGoodsPages,
     &approvals::Approvals,
     &suppliers::Suppliers,
+    &bank_accounts::BankAccounts,
     &orders::Orders,
     &prices::Prices,
     &api::Api,

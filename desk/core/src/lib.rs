@@ -15,6 +15,7 @@ pub mod about;
 pub mod accounts;
 pub mod alerts;
 pub mod api;
+pub mod bank_accounts;
 pub mod bundles;
 pub mod cases;
 pub mod customer_portal;

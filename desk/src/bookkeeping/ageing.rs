@@ -14,6 +14,7 @@ use stockmesh_types::{BusinessDate, Reject};
 
 use super::finance::{admit, read, today};
 use super::lists::{self, CURRENCY, DueRange, ENTITY, SEARCH, Sums, admits, chosen, entity_column, sorted, summed};
+use super::names::SupplierNames;
 use super::{bills, customer, invoices, new_bill, texts as say};
 
 pub(super) const OWED: &str = "stockmesh.finance.v1.PayableService/GetPayablesAgeing";
@@ -54,11 +55,11 @@ struct Debt {
 }
 
 impl Debt {
-    fn of_supplier(one: SupplierBalance) -> Self {
+    fn of_supplier(one: SupplierBalance, names: &SupplierNames) -> Self {
         Self {
             entity: one.entity,
             currency: one.currency_code,
-            name: one.supplier.clone(),
+            name: names.of(&one.supplier).to_owned(),
             id: one.supplier,
             open_minor: one.open_minor,
             by_age: [
@@ -178,7 +179,9 @@ pub(super) async fn payables(visitor: Visitor) -> Reply {
     let client = visitor.client();
     let message = GetPayablesAgeingRequest { entity: chosen(&visitor, &ENTITY), as_of_date: today(&visitor) };
     let found = read!(client, PayableServiceClient::get_payables_ageing, message).await?;
-    let debts = found.suppliers.into_iter().map(Debt::of_supplier).collect();
+    let names =
+        SupplierNames::load(&visitor.desk, found.suppliers.iter().map(|one| one.supplier.clone()).collect()).await?;
+    let debts = found.suppliers.into_iter().map(|one| Debt::of_supplier(one, &names)).collect();
     page(&visitor, Side::Suppliers, debts, new_bill::button(&visitor), html! {}).await
 }
 

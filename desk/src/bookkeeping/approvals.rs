@@ -14,11 +14,13 @@ use stockmesh_types::Reject;
 use super::bills::{self, Bill};
 use super::decisions::{self, MAX_PENDING};
 use super::finance::{gather, read};
-use super::{ageing, customer, journals, payments, payouts, suspense, texts as say};
+use super::names::SupplierNames;
+use super::{ageing, customer, journals, payments, payouts, runs, suspense, texts as say};
 
 const BILLS: Kind = Kind { name: "supplier_bill", read: bills::LIST_METHOD, decide: decisions::BILL.method };
 const PAYMENTS: Kind =
     Kind { name: "supplier_payment", read: payments::LIST_METHOD, decide: decisions::PAYMENT.method };
+const RUNS: Kind = Kind { name: "payment_run", read: runs::READ, decide: runs::APPROVE };
 const JOURNALS: Kind = Kind { name: "journal", read: journals::LIST_METHOD, decide: decisions::JOURNAL.method };
 const VOUCHERS: Kind = Kind {
     name: "voucher",
@@ -39,6 +41,7 @@ pub(super) fn sources(client: &ServiceClient) -> Vec<Source<'_>> {
     vec![
         Source::fetched(&BILLS, of_bills(client)),
         Source::fetched(&PAYMENTS, of_payments(client)),
+        Source::fetched(&RUNS, of_runs(client)),
         Source::fetched(&JOURNALS, of_journals(client)),
         Source::fetched(&VOUCHERS, of_vouchers(client)),
         Source::fetched(&SETTLEMENTS, of_settlements(client)),
@@ -50,8 +53,8 @@ pub(super) fn sources(client: &ServiceClient) -> Vec<Source<'_>> {
 /// Bills and payments that the visitor can approve.
 pub(super) async fn count(visitor: &Visitor) -> Result<Waiting, Reject> {
     let client = visitor.client();
-    let (bills, payments) = tokio::try_join!(of_bills(&client), of_payments(&client))?;
-    let count = bills.iter().chain(&payments).filter(|approval| !approval.is_own).count() as i64;
+    let (bills, payments, runs) = tokio::try_join!(of_bills(&client), of_payments(&client), of_runs(&client))?;
+    let count = bills.iter().chain(&payments).chain(&runs).filter(|approval| !approval.is_own).count() as i64;
     Ok(Waiting { count, late: 0, label: say::TO_APPROVE })
 }
 
@@ -86,13 +89,26 @@ async fn of_bills(client: &ServiceClient) -> ApprovalsResult {
 }
 
 async fn of_payments(client: &ServiceClient) -> ApprovalsResult {
-    let approvals =
-        payments::pending(client).await?.into_iter().map(|payments::Payment { document, record }| Approval {
-            link: payments::link(&document.payment_id),
-            subject: document.payment_id,
-            summary: say::payment_to(&record.supplier),
-            ..requested(client, &record.prepared_by, record.prepared_time_ms, record.total_minor, &record.currency_code)
-        });
+    let pending = payments::pending(client).await?;
+    let names =
+        SupplierNames::load(&client.desk, pending.iter().map(|payment| payment.record.supplier.clone()).collect())
+            .await?;
+    let approvals = pending.into_iter().map(|payments::Payment { document, record }| Approval {
+        link: payments::link(&document.payment_id),
+        subject: document.payment_id,
+        summary: say::payment_to(names.of(&record.supplier)),
+        ..requested(client, &record.prepared_by, record.prepared_time_ms, record.total_minor, &record.currency_code)
+    });
+    Ok(approvals.collect())
+}
+
+async fn of_runs(client: &ServiceClient) -> ApprovalsResult {
+    let approvals = runs::pending(client).await?.into_iter().map(|run| Approval {
+        link: runs::link(&run.run_id),
+        summary: runs::title(&run.run_id),
+        subject: run.run_id,
+        ..requested(client, &run.prepared_by, run.prepared_time_ms, run.total_minor, &run.currency_code)
+    });
     Ok(approvals.collect())
 }
 

@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::finance::today;
-use super::{PAYABLES, RECEIVABLES, bills, invoices, journals, payments, payouts, suspense, texts as say};
+use super::{PAYABLES, RECEIVABLES, bills, invoices, journals, payments, payouts, runs, suspense, texts as say};
 
 pub(super) const SEARCH: Field = Field::search("q", say::SEARCH);
 pub(super) const ENTITY: Field = Field::text("entity", say::ENTITY);
@@ -28,8 +28,12 @@ const SOON_DAYS: i64 = 7;
 
 type Tabs = &'static [(&'static str, &'static str)];
 
-pub(super) const PAYABLE_TABS: Tabs =
-    &[(PAYABLES, say::SUPPLIERS), (bills::ADDRESS, say::BILLS), (payments::ADDRESS, say::PAYMENTS)];
+pub(super) const PAYABLE_TABS: Tabs = &[
+    (PAYABLES, say::SUPPLIERS),
+    (bills::ADDRESS, say::BILLS),
+    (runs::ADDRESS, runs::TITLE),
+    (payments::ADDRESS, say::PAYMENTS),
+];
 pub(super) const RECEIVABLE_TABS: Tabs = &[(RECEIVABLES, say::CUSTOMERS), (invoices::ADDRESS, say::INVOICES)];
 pub(super) const JOURNAL_TABS: Tabs = &[
     ("/journal", say::ENTRIES),

@@ -17,11 +17,13 @@ mod finance;
 mod invoices;
 mod journals;
 mod lists;
+mod names;
 mod new_bill;
 mod new_journal;
 mod pay;
 mod payments;
 mod payouts;
+mod runs;
 mod suspense;
 mod texts;
 mod wording;
@@ -35,6 +37,8 @@ use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
 use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk};
+use stockmesh_office_proto::v1::payment_file_service_server::PaymentFileServiceServer;
+use tonic::service::RoutesBuilder;
 
 pub(crate) use customer_forms::{DETAILS, SET_DETAILS};
 pub(crate) use decisions::{approve, reject};
@@ -51,6 +55,10 @@ impl Capability for Bookkeeping {
         "bookkeeping"
     }
 
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(PaymentFileServiceServer::new(runs::Files(desk.into())));
+    }
+
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new()
             .route(PAYABLES, get(ageing::payables))
@@ -59,6 +67,7 @@ impl Capability for Bookkeeping {
             .route(new_bill::ADDRESS, get(new_bill::show).post(new_bill::submit))
             .route(pay::ADDRESS, get(pay::show).post(pay::submit))
             .route(payments::ADDRESS, get(payments::list))
+            .merge(runs::routes())
             .route(RECEIVABLES, get(ageing::receivables))
             .route(invoices::ADDRESS, get(invoices::list))
             .route(customer::ADDRESS, get(customer::show).post(customer::decide_terms))

@@ -15,9 +15,10 @@ use stockmesh_types::Reject;
 
 use super::bills::{self, SUPPLIER, status_cell};
 use super::decisions::{self, MAX_PENDING, Pending};
-use super::finance::{admit, gather, read};
+use super::finance::{admit, gather};
 use super::lists::{self, ENTITY, OPEN_PAGES, SEARCH, admits, chosen, entry_cell, sorted};
-use super::{bill, texts as say};
+use super::names::SupplierNames;
+use super::{bill, runs, texts as say};
 
 pub(super) const ADDRESS: &str = "/payables/payments";
 pub(super) const LIST_METHOD: &str = "stockmesh.finance.v1.PayableService/ListPayments";
@@ -47,6 +48,7 @@ impl From<SupplierPayment> for Payment {
 impl Payment {
     pub fn status(&self) -> (Tone, &'static str) {
         match self.record.state() {
+            PaymentState::Pending if !self.record.run_id.is_empty() => (Tone::Info, say::IN_RUN),
             PaymentState::Pending | PaymentState::Unspecified => (Tone::Care, say::AWAITING_APPROVAL),
             PaymentState::Posted => (Tone::Fine, say::PAID),
             PaymentState::Rejected => (Tone::Neutral, say::REJECTED),
@@ -58,15 +60,12 @@ pub(super) fn link(id: &str) -> String {
     address(ADDRESS, &[("id", id), ("q", id)])
 }
 
+/// Single payments that wait for approval. Those of a run are approved with their run.
 pub(super) async fn pending(client: &ServiceClient) -> Result<Vec<Payment>, Reject> {
-    let message =
-        ListPaymentsRequest { page_size: MAX_PENDING, state: PaymentState::Pending.into(), ..Default::default() };
-    Ok(read!(client, PayableServiceClient::list_payments, message)
-        .await?
-        .payments
-        .into_iter()
-        .map(Payment::from)
-        .collect())
+    let message = ListPaymentsRequest { state: PaymentState::Pending.into(), ..Default::default() };
+    let found = gather!(client, PayableServiceClient::list_payments, message, payments, OPEN_PAGES).await?;
+    let single = found.rows.into_iter().filter(|payment| payment.run_id.is_empty());
+    Ok(single.take(MAX_PENDING as usize).map(Payment::from).collect())
 }
 
 async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Markup, Reject> {
@@ -76,9 +75,12 @@ async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Markup, Reject
     let open = gather!(client, PayableServiceClient::list_invoices, message, invoices, pages).await?.rows;
     let numbers: BTreeMap<String, String> =
         open.into_iter().filter_map(|bill| bill.invoice).map(|bill| (bill.invoice_id, bill.invoice_number)).collect();
+    let names =
+        SupplierNames::load(&visitor.desk, payments.iter().map(|payment| payment.record.supplier.clone()).collect())
+            .await?;
     let documents = payments.iter().map(|Payment { document, record }| Pending {
         id: &document.payment_id,
-        title: say::payment_from(&record.supplier, &document.bank, &super::full_day(locale, &document.date)),
+        title: say::payment_from(names.of(&record.supplier), &document.bank, &super::full_day(locale, &document.date)),
         amount: locale.money(record.total_minor, &record.currency_code),
         by: &record.prepared_by,
         reason: "",
@@ -86,18 +88,23 @@ async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Markup, Reject
             .column(say::BILL, |line| {
                 Cell::text(numbers.get(&line.invoice_id).unwrap_or(&line.invoice_id)).link(bill::link(&line.invoice_id))
             })
+            .column(say::PAY_TO, |_| runs::account_cell(record))
             .column(say::AMOUNT, |line| Cell::money(line.amount_minor, &record.currency_code))
             .render(locale, &document.lines),
     });
     Ok(decisions::cards(visitor, &decisions::PAYMENT, documents.collect()))
 }
 
-fn table() -> Table<'static, Payment> {
+fn table(names: SupplierNames) -> Table<'static, Payment> {
     Table::<Payment>::new()
-        .column(sorted(say::SUPPLIER, "supplier"), |payment| {
-            Cell::text(&payment.record.supplier).note(&payment.record.entity)
+        .column(sorted(say::SUPPLIER, "supplier"), move |payment| {
+            Cell::text(names.of(&payment.record.supplier)).note(&payment.record.entity)
         })
-        .column(Column::new(say::PAYMENT, "payment"), |payment| Cell::text(&payment.document.payment_id))
+        .column(Column::new(say::PAYMENT, "payment"), |payment| {
+            let cell = Cell::text(&payment.document.payment_id);
+            if payment.record.run_id.is_empty() { cell } else { cell.link(runs::link(&payment.record.run_id)) }
+        })
+        .column(Column::export_only("pay_to"), |payment| runs::account_cell(&payment.record))
         .column(Column::export_only("entity"), |payment| Cell::text(&payment.record.entity))
         .column(sorted(say::DATE, "date"), |payment| Cell::day(&payment.document.date))
         .column(sorted(say::BANK_ACCOUNT, "bank"), |payment| Cell::text(&payment.document.bank))
@@ -115,8 +122,8 @@ fn table() -> Table<'static, Payment> {
 
 pub(super) async fn list(visitor: Visitor) -> Reply {
     admit(&visitor, LIST_METHOD)?;
-    let (client, list) = (visitor.client(), LIST.open(&visitor, table())?);
-    let state = match list.selection().view {
+    let client = visitor.client();
+    let state = match visitor.query.get("view") {
         "pending" => PaymentState::Pending,
         "paid" => PaymentState::Posted,
         "rejected" => PaymentState::Rejected,
@@ -131,6 +138,9 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
     let pages = lists::page_limit(&visitor, chosen(&visitor, &SEARCH).is_empty());
     let mut found = gather!(client, PayableServiceClient::list_payments, message, payments, pages).await?;
     found.rows.retain(|payment| admits(&visitor, &ENTITY, &payment.entity));
+    let names =
+        SupplierNames::load(&visitor.desk, found.rows.iter().map(|payment| payment.supplier.clone()).collect()).await?;
+    let list = LIST.open(&visitor, table(names))?;
     let rows = list.matching(found.rows.into_iter().map(Payment::from).collect());
     if list.is_export() {
         lists::check_whole(found.is_cut)?;

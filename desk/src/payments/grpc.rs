@@ -355,6 +355,10 @@ impl PaymentService for Handlers {
         }
         let sent =
             moves::follow(&self.0, finance.as_str(), request.get_ref().books_gift_cards).await.map_err(refused)?;
+        let (destination, knows_suppliers) = (sent.feed.destination.clone(), request.get_ref().knows_suppliers);
+        self.0
+            .write(move |connection, _| Ok(crate::bank_accounts::subscribe(connection, &destination, knows_suppliers)?))
+            .await?;
         reply(FollowPaymentsResponse { feed: Some((&sent.feed).into()) })
     }
 

@@ -1,0 +1,24 @@
+//! Names for the suppliers that finance knows only by id.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kit::Desk;
+use kit::store::Connection;
+use stockmesh_types::Reject;
+
+use crate::suppliers;
+
+pub(super) struct SupplierNames(BTreeMap<String, String>);
+
+impl SupplierNames {
+    pub async fn load(desk: &Desk, ids: BTreeSet<String>) -> Result<Self, Reject> {
+        let read = move |connection: &Connection| {
+            ids.into_iter().map(|id| Ok((id.clone(), suppliers::name(connection, &id)?))).collect()
+        };
+        desk.readers.read(read).await.map(Self)
+    }
+
+    pub fn of<'a>(&'a self, id: &'a str) -> &'a str {
+        self.0.get(id).map_or(id, String::as_str)
+    }
+}
