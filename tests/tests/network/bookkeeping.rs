@@ -12,27 +12,27 @@ use crate::world::{World, eventually, shipment, web_order};
 const MUG: &str = "MUG-1";
 const CUSTOMER: &str = "?id=c-1&entity=retail&currency=GBP";
 
-struct Person<'a> {
+pub struct Person<'a> {
     world: &'a World,
     cookie: String,
 }
 
 impl<'a> Person<'a> {
-    async fn new(world: &'a World, name: &str, role: &str) -> Self {
+    pub async fn new(world: &'a World, name: &str, role: &str) -> Self {
         Self { world, cookie: sign_in(world, name, role).await }
     }
 
-    async fn get(&self, path: &str) -> String {
+    pub async fn get(&self, path: &str) -> String {
         ask(self.world, &format!("GET {path}"), &self.cookie, "").await
     }
 
-    async fn post(&self, path: &str, body: &str) -> String {
+    pub async fn post(&self, path: &str, body: &str) -> String {
         let headers = format!("{}content-type: application/x-www-form-urlencoded\r\n", self.cookie);
         ask(self.world, &format!("POST {path}"), &headers, body).await
     }
 
     /// Sends a form twice, and returns the page that the first answer leads to.
-    async fn send_twice(&self, path: &str, body: &str) -> String {
+    pub async fn send_twice(&self, path: &str, body: &str) -> String {
         let (first, second) = (self.post(path, body).await, self.post(path, body).await);
         assert!(second.starts_with("HTTP/1.1 30"), "{second}");
         self.get(first.lines().find_map(|line| line.strip_prefix("location: ")).expect(&first)).await
@@ -43,11 +43,17 @@ impl<'a> Person<'a> {
             .await
     }
 
-    /// Finance's balance of an account, debits less credits.
-    async fn balance(&self, account: &str) -> i64 {
+    /// Calls a method as JSON, which must succeed.
+    pub async fn call(&self, method: &str, request: Value) -> Value {
         let headers = format!("{}content-type: application/json\r\n", self.cookie);
-        let answer = ask(self.world, "POST /v1/LedgerService/GetTrialBalance", &headers, "{}").await;
-        let answer: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).expect(&answer);
+        let answer = ask(self.world, &format!("POST /v1/{method}"), &headers, &request.to_string()).await;
+        assert!(answer.starts_with("HTTP/1.1 200"), "{method}: {answer}");
+        serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).expect(&answer)
+    }
+
+    /// Finance's balance of an account, debits less credits.
+    pub async fn balance(&self, account: &str) -> i64 {
+        let answer = self.call("LedgerService/GetTrialBalance", serde_json::json!({})).await;
         let minor = |value: &Value| value.as_i64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0);
         let rows = answer["balances"].as_array().unwrap().iter();
         let rows = rows.filter(|row| row["account"].as_str().unwrap().starts_with(account));
@@ -65,19 +71,19 @@ fn attribute<'a>(tag: &'a str, start: &str) -> Option<&'a str> {
     tag.split_once(start)?.1.split('"').next()
 }
 
-fn value<'a>(page: &'a str, name: &str) -> &'a str {
+pub fn value<'a>(page: &'a str, name: &str) -> &'a str {
     inputs(page).into_iter().find(|(known, _)| *known == name).expect(page).1
 }
 
 /// A page's form as it was filled in, followed by typed values, which count in their place.
-fn filled(page: &str, typed: &str) -> String {
+pub fn filled(page: &str, typed: &str) -> String {
     let fields: Vec<String> =
         inputs(page).iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
     format!("{}&{typed}", fields.join("&"))
 }
 
 #[track_caller]
-fn assert_shows(page: &str, text: &str) {
+pub fn assert_shows(page: &str, text: &str) {
     assert!(page.contains(text), "{text}: {page}");
 }
 

@@ -4,7 +4,7 @@ use rust_decimal::Decimal;
 use stockmesh_proto::feed::v1::BankDetails;
 use stockmesh_proto::finance::v1::{PaymentRun, RunPayment};
 use stockmesh_tables::csv_field;
-use stockmesh_types::{Currency, LogTime, Reject};
+use stockmesh_types::{Currency, LogTime, Reason, Reject};
 
 use super::details::{MAX_HOLDER, MAX_TOWN, checked, clearing, latin, sepa_length};
 
@@ -67,6 +67,14 @@ fn remittance(numbers: &[String]) -> String {
     shown
 }
 
+/// With the currency's own decimal places, which may be fewer than the books keep.
+fn amount(minor: i64, currency: Currency) -> Result<Decimal, Reject> {
+    if minor % currency.step_minor() != 0 {
+        return Err(Reject::new(Reason::InvalidValue, format!("banks pay only whole units of {currency}")));
+    }
+    Ok(Decimal::new(minor / currency.step_minor(), currency.digits()))
+}
+
 fn totals(transfers: &[&Transfer]) -> String {
     let sum: Decimal = transfers.iter().map(|transfer| transfer.amount).sum();
     element("NbOfTxs", &transfers.len().to_string()) + &element("CtrlSum", &sum.to_string())
@@ -96,14 +104,14 @@ impl Batch {
     /// The transfers into the accounts that finance pinned.
     ///
     /// # Errors
-    /// An account or the currency is not valid.
+    /// An account, an amount or the currency is not valid.
     pub fn of(run: &PaymentRun) -> Result<Self, Reject> {
         let currency = Currency::new(&run.currency_code)?;
         let transfer = |one: &RunPayment| {
             let payment = one.payment.clone().unwrap_or_default();
             Ok(Transfer {
                 id: latin(&payment.payment.unwrap_or_default().payment_id, MAX_ID),
-                amount: Decimal::new(payment.total_minor, currency.exponent()),
+                amount: amount(payment.total_minor, currency)?,
                 account: checked(&payment.account.and_then(|account| account.details).unwrap_or_default())?,
                 remittance: remittance(&one.invoice_numbers),
             })

@@ -4,8 +4,6 @@
 
 mod details;
 mod file;
-#[cfg(test)]
-mod tests;
 
 pub use details::{checked, display, iban, is_same, number};
 pub use file::{Batch, PainVersion};

@@ -122,7 +122,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
             (notice(Tone::Care, texts::exported(&run.exported_by, &full_day(locale, &locale.date(run.exported_time_ms)))))
         }
         (card(say::PAYMENTS, payments_table(&visitor, &run, &lines)))
-        div.halves {
+        div.split.even {
             (card(texts::RUN, details))
             @if client.may(APPROVE) { (next_step(&visitor, &run, !problems.is_empty())) }
         }

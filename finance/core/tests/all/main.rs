@@ -30,6 +30,7 @@ mod order_account;
 mod order_payments;
 mod other_units;
 mod payables;
+mod payment_runs;
 mod payout_withdrawals;
 mod properties;
 mod refund_people;

@@ -1,9 +1,8 @@
-//! Tests the checks of accounts, and bank files. `STOCKMESH_PAYMENT_FILES` names a folder that gets the files, for `tests/check_payment_files.py`.
+//! Tests the checks of accounts, and bank files. `STOCKMESH_PAYMENT_FILES_OUT` names a folder that gets the files, for `tests/check_payment_files.py`.
 
+use stockmesh_desk_core::bank_accounts::{Batch, PainVersion, checked, display, is_same};
 use stockmesh_proto::feed::v1::{ApprovedBankAccount, BankDetails, SupplierPaymentPrepared};
 use stockmesh_proto::finance::v1::{PaymentRun, RunPayment, SupplierPayment};
-
-use super::*;
 
 const GERMAN: &str = "DE89370400440532013000";
 const BRITISH: &str = "GB82WEST12345698765432";
@@ -105,7 +104,7 @@ fn only_euros_between_sepa_accounts_are_sepa_transfers() {
             for part in ["<Nm>Muller + Son Lodz</Nm>", "+A/19, and 31 more</Ustrd>", "2026-03-01T13:04:05Z"] {
                 assert!(xml.contains(part), "{part}: {xml}");
             }
-            if let Ok(folder) = std::env::var("STOCKMESH_PAYMENT_FILES") {
+            if let Ok(folder) = std::env::var("STOCKMESH_PAYMENT_FILES_OUT") {
                 std::fs::create_dir_all(&folder).unwrap();
                 std::fs::write(format!("{folder}/{currency}-{version:?}.xml"), xml).unwrap();
             }
