@@ -107,6 +107,8 @@ pub enum Document<'a> {
         /// SKU.
         item: &'a str,
     },
+    /// The bank account of this supplier.
+    BankAccount(&'a str),
     /// The backups of the business.
     Backups,
     /// A machine that joined the business.
@@ -134,6 +136,7 @@ impl<'a> Document<'a> {
             ("payments", &[_, code, about]) => Self::Payment { code, about },
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
             ("partners" | "deliveries", _) => Self::Connection,
+            ("bank_accounts", &[supplier, _]) => Self::BankAccount(supplier),
             ("backups", _) => Self::Backups,
             ("machines", _) => Self::Machine,
             _ => Self::Other,

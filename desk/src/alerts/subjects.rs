@@ -194,6 +194,9 @@ impl Names {
             Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
+            Document::BankAccount(supplier) => {
+                Reference::new("Bank account", crate::bank_accounts::link(supplier), crate::bank_accounts::READ)
+            }
             Document::Backups => Reference::new("Backups", crate::backups::ADDRESS, crate::backups::SHOW),
             Document::Machine => Reference::new("Machines", crate::machines::ADDRESS, crate::machines::SHOW),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),

@@ -25,7 +25,7 @@ use tonic::service::RoutesBuilder;
 pub(crate) use changes::request;
 pub(crate) use feed::subscribe;
 pub(crate) use page::card;
-pub(crate) use tables::{Comparison, approved, compare, in_use, supplier_with_iban};
+pub(crate) use tables::{Comparison, compare, in_use, supplier_with_iban};
 
 pub(crate) const LIST: &str = "/suppliers/bank-accounts";
 const PAGE: &str = "/suppliers/bank-account";

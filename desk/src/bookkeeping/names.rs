@@ -12,9 +12,7 @@ pub(super) struct SupplierNames(BTreeMap<String, String>);
 
 impl SupplierNames {
     pub async fn load(desk: &Desk, ids: BTreeSet<String>) -> Result<Self, Reject> {
-        let read = move |connection: &Connection| {
-            ids.into_iter().map(|id| Ok((id.clone(), suppliers::name(connection, &id)?))).collect()
-        };
+        let read = move |connection: &Connection| Ok(suppliers::names(connection, ids)?);
         desk.readers.read(read).await.map(Self)
     }
 

@@ -101,7 +101,9 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
             "Keep the barcode on one item only",
             "Open the items with the barcode, and choose the one that keeps it. The case then closes.",
         ),
-        Code::BankAccountChanged => ("Call the supplier", "Confirm the account on a number that you had before."),
+        Code::BankAccountChanged => {
+            ("Call the supplier", "Confirm the account on a number that you had before. Then mark it as verified.")
+        }
         Code::SupplierChangedOrder => ("Accept or decline the change", "Do it on the purchase order."),
         Code::InvoiceMismatch
         | Code::DuplicateInvoice
