@@ -23,6 +23,7 @@ from driver import Browser, Checks, ended, listening
 from handheld import Shop
 from office_import import spreadsheet
 from office_items import items
+from office_payments import payment_run
 from office_questions import DAYS_BEFORE, questions
 from office_roles import pages, roles
 from office_staff import Office
@@ -31,7 +32,7 @@ SCENARIOS = {
     scenario.__name__: scenario
     for scenario in (
         days.owner, days.service, days.manager, days.planner, days.buyer, days.merchandiser, days.receivables, days.payables,
-        days.operator, days.auditor, questions, items, roles, pages, spreadsheet,
+        days.operator, days.auditor, questions, items, payment_run, roles, pages, spreadsheet,
     )
 }
 NEEDS = {"payables": ("buyer",), "questions": DAYS_BEFORE}

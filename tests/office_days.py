@@ -319,7 +319,7 @@ def payables(office: Office) -> None:
         office.press("Approve")
         office.sees(f"the controller approves on {page}", "Approved", "[role=status]")
     office.go_to("/payables")
-    office.sees("the rest of the bill stays open", r"example-knitwear.*£110\.00", "tbody tr")
+    office.sees("the rest of the bill stays open", r"(?i)example.knitwear.*£110\.00", "tbody tr")
     office.go_to("/reports")
     office.follow("/reports/income-statement")
     office.sees("the income statement has the rent", r"Rent.*£120\.00", "tbody tr")

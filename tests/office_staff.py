@@ -83,7 +83,7 @@ class Session:
             raise Stuck(f"{path} answers {status}: {page}")
         return page
 
-    def call(self, method: str, request: dict[str, str]) -> Any:
+    def call(self, method: str, request: dict[str, Any]) -> Any:
         status, answer = self.request(f"/v1/{method}", json.dumps(request).encode(), "application/json")
         if status != 200:
             raise Stuck(f"{method} answers {status}: {answer}")

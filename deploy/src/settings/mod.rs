@@ -236,6 +236,9 @@ impl Generator<'_> {
         process.set("coordinator", replicas(self.business));
         process.set("desk", vec![local(machine.desk_port)]);
         process.set_text(&format!("accounting.functional_currencies.{legal_entity}"), currency);
+        if self.business.one_person {
+            process.set("accounting.payables.payment_alone_minor", i64::MAX);
+        }
         if !company.name.is_empty() {
             let address = &company.address;
             let street = address.lines.join(", ");

@@ -11,7 +11,7 @@ use stockmesh_proto::feed::v1::BankDetails;
 use stockmesh_service::access::judge;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{ExceptionCode, Principal, Reason, Reject, RequestId, is_second_person};
+use stockmesh_types::{ExceptionCode, Principal, Reason, Reject, RequestId, is_person, is_second_person};
 
 use super::tables::{self, details};
 use super::{APPROVE, READ, link, texts as say};
@@ -91,6 +91,10 @@ pub(crate) fn request(
 ) -> Outcome {
     let change_id = RequestId::new(request_id).map_err(|reject| reject.field("request_id"))?.to_string();
     let (account, by) = (checked(account).map_err(|reject| reject.within("account"))?, credentials.caller.principal());
+    // Otherwise the holder of a key could approve their own request.
+    if !is_person(by) {
+        return Err(refusal(Reason::NotAllowed, "", say::PEOPLE_ONLY));
+    }
     if let Some(known) = tables::find(connection, &change_id)? {
         let is_repeat = known.supplier_id == supplier_id && details(&known) == account;
         return if is_repeat { Ok(known) } else { Err(refusal(Reason::RequestIdReused, "request_id", say::REUSED)) };

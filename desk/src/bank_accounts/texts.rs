@@ -57,6 +57,7 @@ pub(super) const NOT_PENDING: &str = "this account does not wait for approval";
 pub(super) const NOT_IN_USE: &str = "this account is not in use";
 pub(super) const ANOTHER_PENDING: &str =
     "another account of this supplier waits for approval: approve or reject that one first";
+pub(super) const PEOPLE_ONLY: &str = "a bank account takes two people, so a system's key can't enter one";
 pub(super) const REUSED: &str = "this request came before with another account";
 
 kit::texts! {

@@ -40,6 +40,7 @@ mod order_list;
 mod order_pages;
 mod parcels;
 mod partners;
+mod payment_runs;
 mod payments;
 mod pipes;
 mod plans;
