@@ -4,6 +4,7 @@ mod cases;
 mod network;
 mod properties;
 mod risks;
+mod year;
 
 use stockmesh_forecast::Forecast;
 
