@@ -14,7 +14,7 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_proto::convert::short_text;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{PartyId, Principal, Reason, Reject, RequestId};
+use stockmesh_types::{PartyId, Principal, Reason, Reject, RequestId, is_person};
 
 use super::records::{self, changeable, existing, put, wrong_state};
 use super::{DECIDE, READ, address, offers};
@@ -109,7 +109,11 @@ fn once(
             return Err(Reject::new(Reason::RequestIdReused, "another change has this id").field("request_id").into());
         }
         None => match step()? {
-            Step::Done(id) => id,
+            Step::Done(supplier_id) => {
+                let row = columns! { change_id, supplier_id, is_pending: false, request_hash: hash, record: Vec::<u8>::new() };
+                connection.insert("supplier_request", row)?;
+                supplier_id
+            }
             Step::Propose(change) => submit(connection, actor, SupplierChange { change_id, ..*change }, &hash)?,
         },
     };
@@ -119,6 +123,12 @@ fn once(
 
 /// Records a waiting change, and returns its supplier's id.
 fn submit(connection: &Connection, actor: &Actor, change: SupplierChange, request_hash: &[u8]) -> Result<String, Stop> {
+    // The holder of a system's key could request with it, and approve as a person.
+    if !is_person(&actor.by) {
+        return Err(
+            Reject::new(Reason::NotAllowed, "this change needs two people, so a system can't request it").into()
+        );
+    }
     let Supplier { supplier_id, name, .. } = change.proposed.clone().unwrap_or_default();
     if pending(connection, &supplier_id)?.is_some() {
         let message = "another change of this supplier waits for approval: decide or withdraw it first";
@@ -174,6 +184,11 @@ pub fn create(connection: &Connection, actor: &Actor, request: &CreateSupplierRe
             refuse_similar(connection, &supplier)?;
         }
         audit::record(connection, &actor.by, "supplier.create", &supplier.supplier_id)?;
+        if !is_person(&actor.by) {
+            return Ok(Step::Done(
+                put(connection, Supplier { state: State::Unapproved.into(), ..supplier })?.supplier_id,
+            ));
+        }
         let changes = guarded_differences(&blank, &supplier);
         Ok(Step::propose(ChangeKind::Onboarding, put(connection, supplier)?, changes))
     })
@@ -205,7 +220,8 @@ pub fn update(connection: &Connection, actor: &Actor, request: &UpdateSupplierRe
             let message = "somebody has changed this supplier meanwhile: open it again";
             return Err(Reject::new(Reason::RevisionChanged, message).field("supplier.version").into());
         }
-        let is_onboarding = stored.state() == State::Unapproved && pending(connection, &id)?.is_none();
+        let is_onboarding =
+            is_person(&actor.by) && stored.state() == State::Unapproved && pending(connection, &id)?.is_none();
         let has_new_identity = is_onboarding || wanted.name != stored.name || wanted.vat_number != stored.vat_number;
         if has_new_identity && !request.accept_similar {
             refuse_similar(connection, &wanted)?;

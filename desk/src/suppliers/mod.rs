@@ -51,13 +51,13 @@ CREATE TABLE supplier_reference (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX supplier_reference_by_supplier ON supplier_reference (supplier_id);
 
--- Changes that need a second person.
+-- Requests, with the changes that wait for a second person.
 CREATE TABLE supplier_request (
     change_id TEXT PRIMARY KEY,
     supplier_id TEXT NOT NULL,
     is_pending INTEGER NOT NULL,
     request_hash BLOB NOT NULL,
-    record BLOB NOT NULL               -- stockmesh.office.v1.SupplierChange; empty once it is decided
+    record BLOB NOT NULL               -- stockmesh.office.v1.SupplierChange; empty unless it waits
 ) STRICT;
 CREATE UNIQUE INDEX supplier_request_pending ON supplier_request (supplier_id) WHERE is_pending = 1;
 
