@@ -27,12 +27,13 @@ from office_payments import payment_run
 from office_questions import DAYS_BEFORE, questions
 from office_roles import pages, roles
 from office_staff import Office
+from office_suppliers import suppliers
 
 SCENARIOS = {
     scenario.__name__: scenario
     for scenario in (
         days.owner, days.service, days.manager, days.planner, days.buyer, days.merchandiser, days.receivables, days.payables,
-        days.operator, days.auditor, questions, items, payment_run, roles, pages, spreadsheet,
+        days.operator, days.auditor, questions, items, payment_run, suppliers, roles, pages, spreadsheet,
     )
 }
 NEEDS = {"payables": ("buyer",), "questions": DAYS_BEFORE}

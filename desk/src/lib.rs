@@ -60,6 +60,7 @@ mod sites;
 pub mod stock;
 mod stock_pages;
 pub mod stories;
+mod supplier_pages;
 mod suppliers;
 mod today;
 mod webhooks;
@@ -116,6 +117,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &invoices::Invoices,
     &order_pages::OrderPages,
     &bookkeeping::Bookkeeping,
+    &supplier_pages::SupplierPages,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,
     &reports::Reports,

@@ -23,7 +23,7 @@ use super::columns::{self, Mapping};
 use super::drafts::{Draft, Drafts, Stage};
 use super::kinds::{CURRENCY, DATES, Kind, Reader, SITE_NAMES};
 use super::outcome::{Outcome, State};
-use super::{documents, history, products, recognise, sheets, texts as say};
+use super::{documents, history, products, recognise, sheets, supplier_prices, texts as say};
 
 /// Runs at a time. With the limits of one file, this bounds the desk's memory.
 pub static TURNS: Semaphore = Semaphore::const_new(2);
@@ -106,6 +106,7 @@ impl Job<'_> {
             Reader::Products => Ok(products::read(self, outcome).await?),
             Reader::Prices => sheets::prices(self, outcome).await,
             Reader::Minimums => sheets::minimums(self, outcome).await,
+            Reader::SupplierPrices => supplier_prices::read(self, outcome).await,
             Reader::Sales => sheets::sales(self, outcome).await,
             Reader::Orders | Reader::Statements | Reader::Payouts | Reader::Invoice => {
                 documents::run(self, outcome).await

@@ -4,6 +4,7 @@ use kit::web::Field;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of, ignored_fields};
 use stockmesh_desk_core::sales::history;
+use stockmesh_desk_core::suppliers::price_list;
 use stockmesh_sheets::fields::{ITEM, PRICES, SITE};
 use stockmesh_tables::Field as TableField;
 
@@ -51,6 +52,14 @@ pub const ACCOUNT: Field = Field::text("account", "Expense account")
     .optional()
     .hint("For lines on no purchase order, such as Expenses:Packaging.");
 pub const CLAIM: Field = Field::checkbox("claim", "Credit note for goods sent back");
+pub const LIST_SUPPLIER: Field = Field::text("supplier", "Supplier").hint("Its name or ID.");
+pub const PRICE_BASIS: Field = Field::choice(
+    "basis",
+    "Prices are for",
+    &[("", "As the heading says"), ("pack", "One pack"), ("unit", "One unit")],
+);
+pub const VALID_FROM: Field =
+    Field::date("valid_from", "Valid from").optional().hint("For rows without a date. Empty means now.");
 
 const MINIMUMS: &[TableField] = &[
     ITEM,
@@ -83,6 +92,7 @@ pub enum Reader {
     Products,
     Prices,
     Minimums,
+    SupplierPrices,
     Sales,
     Orders,
     Statements,
@@ -115,7 +125,7 @@ impl PartialEq for Kind {
 }
 
 /// Of two kinds that fit a table equally well, the earlier one is taken.
-pub static KINDS: [Kind; 12] = [
+pub static KINDS: [Kind; 13] = [
     Kind {
         code: products::KIND,
         name: "Products with prices and stock",
@@ -203,6 +213,18 @@ pub static KINDS: [Kind; 12] = [
                  PO-17,acme,{site},2030-06-15,MUG-1,240,2.00\r\nPO-17,acme,{site},2030-06-15,TEA-1,120,3.10\r\n",
     },
     Kind {
+        code: "supplier-prices",
+        name: "Supplier's price list",
+        reader: Reader::SupplierPrices,
+        methods: &[crate::suppliers::offers::SET_ITEMS],
+        options: &[LIST_SUPPLIER, PRICE_BASIS, VALID_FROM, DATES],
+        effect: "Sets a supplier's item numbers, packs and prices. An item with a bad row stays as it is.",
+        unit: "row",
+        list: Some(("/suppliers", crate::suppliers::READ)),
+        sample: "Supplier SKU,Our SKU,Pack size,Pack price,From units\r\n\
+                 A-100,MUG-1,12,24.00,\r\nA-100,MUG-1,12,21.60,240\r\nA-200,TEA-1,6,18.60,\r\n",
+    },
+    Kind {
         code: "sales",
         name: "Sales history",
         reader: Reader::Sales,
@@ -279,6 +301,7 @@ impl Kind {
                 .collect(),
             Reader::Prices => PRICES.to_vec(),
             Reader::Minimums => MINIMUMS.to_vec(),
+            Reader::SupplierPrices => price_list::FIELDS.to_vec(),
             Reader::Sales => history::FIELDS.to_vec(),
             Reader::Statements => BANK_TABLE.to_vec(),
             Reader::Products | Reader::Orders | Reader::Payouts | Reader::Invoice => Vec::new(),

@@ -11,7 +11,7 @@ use kit::web::page::redirect;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::upload::Upload;
 use kit::web::{
-    Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, badge, card, card_with, download, export_menu,
+    Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, badge, card, card_with, download, export_menu, hidden,
     link_row, post_form, row, steps,
 };
 use maud::{Markup, html};
@@ -22,7 +22,7 @@ use stockmesh_tables::csv_field;
 use stockmesh_types::{Reason, Reject};
 
 use super::drafts::{Draft, Drafts, Plan, Stage};
-use super::kinds::{CURRENCY, DATES, KINDS, Kind, TAX_INCLUDED};
+use super::kinds::{CURRENCY, DATES, KINDS, Kind, LIST_SUPPLIER, TAX_INCLUDED};
 use super::{ADDRESS, SHOW, history, job, preview, products, texts as say};
 use crate::{prices, sales};
 
@@ -93,6 +93,7 @@ fn upload_cards(visitor: &Visitor, editor: &Editor) -> Markup {
     let choices = preview::kind_choices(visitor, None);
     let form = html! {
         div.body { (editor.field(&FILE)) (editor.field(&Field::choice(preview::KIND, say::KIND, &choices))) }
+        (hidden(&[(LIST_SUPPLIER.name, visitor.query.get(LIST_SUPPLIER.name))]))
         footer { button.main { (say::PREVIEW) } small { (say::NOTHING_YET) } }
     };
     let mut drafts = preview::drafts(visitor);
@@ -151,11 +152,13 @@ pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
     let name: String = upload.name.chars().filter(|letter| !letter.is_control()).take(MAX_NAME).collect();
     let is_products = upload.form.get(preview::KIND) == super::products::KIND;
     let currency = if is_products { prices::usual_currency(visitor).await? } else { prices::currency(visitor).await? };
-    let values = BTreeMap::from([
+    let mut values = BTreeMap::from([
         (CURRENCY.name, currency),
         (DATES.name, "auto".to_owned()),
         (TAX_INCLUDED.name, "yes".to_owned()),
     ]);
+    let supplier = upload.form.get(LIST_SUPPLIER.name);
+    values.extend((!supplier.is_empty()).then(|| (LIST_SUPPLIER.name, supplier.to_owned())));
     let draft = Draft {
         id: new_request_id(),
         owner: visitor.credentials.caller.principal().clone(),

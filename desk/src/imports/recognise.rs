@@ -3,6 +3,7 @@
 //! Must not know: the file's name, the person's roles.
 
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of};
+use stockmesh_desk_core::suppliers::price_list::TELLING_HEADINGS;
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::{Content, Unread};
 use stockmesh_sheets::fields::{ITEM, RECEIPTS, UNITS};
@@ -87,9 +88,12 @@ fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Rea
 }
 
 fn best_fit(opened: &Opened) -> Option<Result<Reader, &'static str>> {
+    // Our own files may have such headings too, beside our SKUs.
+    let is_from_supplier = has_all(opened, &[TELLING_HEADINGS]) && !has_all(opened, &["sku"]) && !has_variants(opened);
     let ours = KINDS
         .iter()
         .filter(|kind| kind.reader != Reader::Products)
+        .filter(|kind| kind.reader != Reader::SupplierPrices || is_from_supplier)
         .map(|kind| (score(opened, &kind.fields()), Ok(kind.reader)));
     let others = elsewhere().map(|(name, fields)| (score(opened, fields), Err(name)));
     // One known heading proves nothing. Of equal scores, prices win, since price lists often name their items; then the first.

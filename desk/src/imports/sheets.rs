@@ -33,7 +33,7 @@ const MINIMUMS_AT_ONCE: usize = 500;
 /// Pending price changes that a file is compared with.
 const PENDING_CHANGES: usize = 100;
 
-fn open(job: &Job<'_>) -> Result<Opened, Failure> {
+pub fn open(job: &Job<'_>) -> Result<Opened, Failure> {
     Opened::read(job.draft.file.to_vec()).map_err(Failure::usage)
 }
 

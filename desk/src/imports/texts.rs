@@ -125,6 +125,8 @@ pub fn field(name: &str) -> String {
         "net" => "Net sales, without tax".to_owned(),
         "customer" => "Customer number".to_owned(),
         "street2" => "Street, second line".to_owned(),
+        "supplier_sku" => "Supplier's item number".to_owned(),
+        "our_sku" => "Our SKU".to_owned(),
         "abc_class" => "ABC class".to_owned(),
         other => sentence(&other.replace('_', " ")),
     }

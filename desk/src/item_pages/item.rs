@@ -171,6 +171,8 @@ pub async fn show(visitor: Visitor) -> Reply {
     let waiting_prices = waiting_prices(&visitor, &product).await?;
     let figures = figures::cards(&visitor, &product, &variants).await?;
     let channels = channels::card(&visitor, &product.id).await?;
+    let skus = variants.iter().map(|variant| variant.item.clone()).collect();
+    let suppliers = crate::supplier_pages::card_of_items(&visitor, skus).await?;
     let (pictures, description) = (product.values.get("pictures"), product.values.get("description"));
     let about = html! {
         div.body {
@@ -183,7 +185,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let main = html! {
         (open_changes) (waiting_prices)
         div.split {
-            div.stack { (figures) (channels) }
+            div.stack { (figures) (suppliers) (channels) }
             div.stack {
                 @if !pictures.is_empty() || !description.is_empty() { (card("Pictures and description", about)) }
                 @for owner in Owner::ALL { (fields_card(locale, &categories, &product, &variants, owner)) }

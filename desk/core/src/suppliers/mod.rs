@@ -6,6 +6,8 @@
 mod details;
 mod items;
 mod names;
+pub mod performance;
+pub mod price_list;
 mod terms;
 #[cfg(test)]
 mod tests;

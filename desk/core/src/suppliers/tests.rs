@@ -1,8 +1,12 @@
 //! Tests of suppliers' rules. Several cases come from buyers' reports about other systems.
 
-use stockmesh_office_proto::v1::{Supplier, SupplierClosure, SupplierItem, SupplierPrice};
+use stockmesh_office_proto::v1::{PurchaseState, Supplier, SupplierClosure, SupplierItem, SupplierPrice};
+use stockmesh_tables::{Choices, Opened, Schema};
+use stockmesh_types::Currency;
 
+use super::price_list::{Basis, FIELDS, PriceList};
 use super::*;
+use crate::purchases::Delivery;
 
 fn day(text: &str) -> BusinessDate {
     BusinessDate::parse(text).unwrap()
@@ -109,5 +113,72 @@ fn bad_details_are_refused_with_their_field() {
         ("closures[0].last_date", Supplier { closures: vec![backwards], ..knits() }),
     ] {
         assert_eq!(checked(supplier).unwrap_err().field, field);
+    }
+}
+
+/// Ten units, drafted on 1 March, sent on the 8th, and promised for the 15th.
+fn delivery(order: &str, good: i64, received: &str) -> Delivery {
+    let receipt = BusinessDate::parse(received).ok();
+    Delivery {
+        purchase_order_id: order.to_owned(),
+        line: 1,
+        item: "MUG-1".to_owned(),
+        node: "dc-1".to_owned(),
+        state: PurchaseState::Confirmed,
+        created: day("2027-03-01"),
+        sent: day("2027-03-08"),
+        first_promised: day("2027-03-15"),
+        ordered: 10,
+        good,
+        damaged: 0,
+        good_on_time: 0,
+        first_receipt: receipt,
+        last_receipt: receipt,
+        cost_minor: 0,
+        first_cost_minor: 0,
+    }
+}
+
+#[test]
+fn performance_counts_each_line_against_its_first_promise_and_leaves_out_our_own_delay() {
+    let on = |today, lines: &[Delivery]| performance::measure(lines, &[], day("2027-01-01")..=day(today), day(today));
+    let lines = [delivery("A", 30, "2027-03-15"), delivery("A", 0, ""), delivery("A", 0, "")];
+    assert_eq!(on("2027-03-15", &lines).due_lines, 1, "the others may still come today");
+    let one = on("2027-03-31", &lines);
+    assert_eq!((one.due_lines, one.on_time_lines, one.in_full_lines, one.lead_time_tenths), (3, 1, 1, 70));
+
+    let late = Delivery { damaged: 2, ..delivery("B", 8, "2027-03-19") };
+    let short = Delivery { state: PurchaseState::Closed, ..delivery("C", 5, "2027-03-11") };
+    let cancelled = Delivery { state: PurchaseState::Cancelled, ..delivery("D", 0, "") };
+    let all = on("2027-03-31", &[delivery("A", 10, "2027-03-15"), late, short, cancelled]);
+    assert_eq!((all.due_lines, all.on_time_lines, all.in_full_lines), (3, 2, 2));
+    assert_eq!((all.damaged_units, all.received_units), (2, 25));
+    assert_eq!((all.lead_time_tenths, all.lead_time_spread_tenths), (70, 40), "7, 11 and 3 days");
+}
+
+#[test]
+fn a_price_list_is_read_exactly_or_refused_with_the_cause() {
+    let import = |file: &str| -> Result<Vec<i64>, String> {
+        let matched =
+            Schema::new(FIELDS, &Choices::default()).unwrap().read(Opened::read(file.into()).unwrap()).unwrap();
+        let (currency, basis) =
+            (Currency::new("GBP").unwrap(), matched.heading_of("purchase_price").and_then(Basis::named_in));
+        let list = PriceList { currency, basis, valid_from: None, today: day("2026-12-01") };
+        let rows = matched.table.rows(|row| list.read(row)).map_err(|faults| faults.to_string())?;
+        let new = list.apply(&offer(12, vec![price(1, 2_400, "..")]), &rows.iter().collect::<Vec<_>>());
+        Ok(new.map_err(|reject| reject.message)?.prices.iter().map(|price| price.pack_price_minor).collect())
+    };
+    assert_eq!(import("Code,Case price,From qty\nA,9.00,120\nA,10.00,\n"), Ok(vec![1_000, 900]));
+    assert_eq!(import("Preisliste 2027\n\nArtikelnr;VPE;Stückpreis\nA;1000;0,0035\n"), Ok(vec![350]));
+    for (file, cause) in [
+        ("Code,Price\nA,2.00\n", "for a pack or a unit"),
+        ("Code,Unit price\nA,0.8333\n", "would cost 9.9996 GBP"),
+        ("Code,Pack price,Currency\nA,2.00,USD\n", "currency is GBP"),
+        ("Code,Pack price\nA,0\n", "above 0"),
+        ("Code,Pack price\nA,2.00\nA,3.00\n", "same quantity"),
+        ("Code,Pack price,Pack,Break\nA,2.00,6,1\nA,3.00,12,12\n", "differ in the pack size"),
+        ("Code,Pack price,Pack,Valid from\nA,2.00,6,2027-01-01\n", "old pack"),
+    ] {
+        assert!(import(file).is_err_and(|message| message.contains(cause)), "{file}: {:?}", import(file));
     }
 }
