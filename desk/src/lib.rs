@@ -10,6 +10,7 @@ mod api;
 mod approvals;
 mod backups;
 mod bank_accounts;
+mod bill_inbox;
 mod bookkeeping;
 mod catalog;
 mod channels;
@@ -117,6 +118,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &invoices::Invoices,
     &order_pages::OrderPages,
     &bookkeeping::Bookkeeping,
+    &bill_inbox::BillInbox,
     &supplier_pages::SupplierPages,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,

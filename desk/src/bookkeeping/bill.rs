@@ -16,9 +16,19 @@ use super::lists::{OPEN_PAGES, entry_address, entry_cell};
 use super::payments::{self, Payment};
 use super::{finding, full_day, pay, texts as say};
 use crate::catalog::names;
+use crate::suppliers;
 
 pub(super) const ADDRESS: &str = "/payables/bill";
 const METHOD: &str = "stockmesh.finance.v1.PayableService/GetInvoice";
+
+/// A bill from the inbox has the id `PDF-<document>-<attempt>`, which leads back to the document's page.
+pub(crate) const DOCUMENT_PREFIX: &str = "PDF-";
+pub(crate) const DOCUMENT_ADDRESS: &str = "/bill-inbox/document";
+
+fn document_link(bill_id: &str) -> Option<String> {
+    let (document, _) = bill_id.strip_prefix(DOCUMENT_PREFIX)?.split_once('-')?;
+    Some(address(DOCUMENT_ADDRESS, &[("id", document)]))
+}
 
 pub(super) fn link(id: &str) -> String {
     address(ADDRESS, &[("id", id)])
@@ -74,7 +84,7 @@ async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
     html! { @if !rows.is_empty() { (card(say::PAYMENTS, table.render(&visitor.locale, &rows))) } }
 }
 
-fn summary(visitor: &Visitor, bill: &Bill) -> Markup {
+fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
     let (locale, Bill { document, record }) = (&visitor.locale, bill);
     let money = |minor| locale.money(minor, &document.currency_code);
     let sums = [
@@ -88,7 +98,7 @@ fn summary(visitor: &Visitor, bill: &Bill) -> Markup {
     let is_matched = has_goods && record.entry_number != 0 && record.difference_minor == 0;
     let matched = if is_matched { say::MATCHED } else { "" };
     let details = facts(&[
-        (say::SUPPLIER, &html! { a href=(of_supplier) { (document.supplier) } }),
+        (say::SUPPLIER, &html! { a href=(of_supplier) { (supplier) } }),
         (say::ENTITY, &document.entity),
         (say::MATCH, &matched),
         (say::ABOVE_ORDER, &unless_zero(record.difference_minor)),
@@ -114,7 +124,9 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let (document, payments) = (&bill.document, payments(&visitor, &bill).await);
     let items: Vec<String> =
         document.lines.iter().filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
-    let names = visitor.desk.readers.read(move |connection: &Connection| Ok(names(connection, &items)?)).await?;
+    let supplier = document.supplier.clone();
+    let read = move |connection: &Connection| Ok((names(connection, &items)?, suppliers::name(connection, &supplier)?));
+    let (names, supplier) = visitor.desk.readers.read(read).await?;
     let lines = Table::<SupplierInvoiceLine>::new()
         .column(say::ITEM_OR_ACCOUNT, |line| match &line.stock_key {
             Some(key) => Cell::text(&key.item).note(names.get(&key.item).map_or("", String::as_str)),
@@ -128,17 +140,18 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         .render(locale, &document.lines);
     let (tone, status) = bill.status();
     let open = locale.money(bill.owed_minor(), &document.currency_code);
-    let head = Head::new(bill.title())
+    let head = Head::new(bill.title_from(&supplier))
         .badges(badge(tone, status))
         .line(say::dated(&full_day(locale, &document.invoice_date), &full_day(locale, &document.due_date), &open))
         .actions(html! {
+            @if let Some(link) = document_link(&document.invoice_id) { a.button href=(link) { (say::ORIGINAL) } }
             @if bill.record.open_minor > 0 && client.may(pay::METHOD) {
                 a.button.main href=(address(pay::ADDRESS, &[("key", &document.invoice_id)])) { (say::PAY_BILL) }
             }
         });
     let content = html! {
         @if bill.record.state() == InvoiceState::Blocked { (decision(&visitor, &bill)) }
-        div.split { div.stack { (card(say::LINES, lines)) (payments) } div.stack { (summary(&visitor, &bill)) } }
+        div.split { div.stack { (card(say::LINES, lines)) (payments) } div.stack { (summary(&visitor, &bill, &supplier)) } }
     };
     Ok(visitor.page(head, content))
 }

@@ -11,6 +11,7 @@ use stockmesh_types::Reject;
 
 use super::finance::{admit, gather, read, today};
 use super::lists::{self, CURRENCY, DUE_FROM, DUE_TO, DueRange, ENTITY, SEARCH, Sums, chosen, sorted, summed};
+use super::names::SupplierNames;
 use super::{bill, new_bill, pay, texts as say};
 
 pub(super) const ADDRESS: &str = "/payables/bills";
@@ -31,7 +32,7 @@ const LIST: List = List {
 };
 
 /// A supplier's bill or credit note.
-pub(super) struct Bill {
+pub(crate) struct Bill {
     pub document: SupplierInvoiceReceived,
     pub record: SupplierInvoice,
 }
@@ -48,13 +49,29 @@ impl Bill {
         Ok(read!(client, PayableServiceClient::get_invoice, message).await?.invoice.unwrap_or_default().into())
     }
 
+    /// A supplier's latest bills, at most 1,000.
+    pub async fn latest(client: &ServiceClient, supplier: &str, page_size: i32) -> Result<Vec<Self>, Reject> {
+        let message =
+            ListInvoicesRequest { supplier: supplier.to_owned(), page_size, newest_first: true, ..Default::default() };
+        Ok(read!(client, PayableServiceClient::list_invoices, message)
+            .await?
+            .invoices
+            .into_iter()
+            .map(Self::from)
+            .collect())
+    }
+
     pub fn link(&self) -> String {
         bill::link(&self.document.invoice_id)
     }
 
     pub fn title(&self) -> String {
+        self.title_from(&self.document.supplier)
+    }
+
+    pub fn title_from(&self, supplier_name: &str) -> String {
         let kind = if self.document.credit_note { say::CREDIT_NOTE } else { say::BILL };
-        say::document_from(kind, &self.document.invoice_number, &self.document.supplier)
+        say::document_from(kind, &self.document.invoice_number, supplier_name)
     }
 
     /// Negative for a credit note.
@@ -90,13 +107,16 @@ pub(super) fn status_cell((tone, text): (Tone, &str)) -> Cell {
     Cell::text(text).shown(badge(tone, text))
 }
 
-fn table(today: String, has_one_entity: bool) -> Table<'static, Bill> {
+fn table(today: String, names: SupplierNames, has_one_entity: bool) -> Table<'static, Bill> {
     Table::<Bill>::new()
         .column(sorted(say::BILL, "number"), |bill| {
             let kind = if bill.document.credit_note { say::CREDIT_NOTE } else { "" };
             Cell::text(&bill.document.invoice_number).link(bill.link()).note(kind)
         })
-        .column(sorted(say::SUPPLIER, "supplier"), |bill| Cell::text(&bill.document.supplier))
+        .column(sorted(say::SUPPLIER, "supplier"), move |bill| {
+            let id = &bill.document.supplier;
+            Cell::text(id).shown(html! { (names.of(id)) })
+        })
         .column(lists::entity_column(has_one_entity), |bill| Cell::text(&bill.document.entity))
         .column(sorted(say::DATE, "date"), |bill| Cell::day(&bill.document.invoice_date))
         .column(sorted(say::DUE, "due"), move |bill| {
@@ -138,7 +158,9 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
     let sums = |bills: &[Bill]| {
         Sums::of(bills.iter().map(|bill| (&bill.document.entity, &bill.document.currency_code, bill.owed_minor())))
     };
-    let table = table(today(&visitor), sums(&bills).has_one_entity());
+    let names =
+        SupplierNames::load(&visitor.desk, bills.iter().map(|bill| bill.document.supplier.clone()).collect()).await?;
+    let table = table(today(&visitor), names, sums(&bills).has_one_entity());
     let mut list = LIST.open(&visitor, table)?.sorted_by(if is_past { "-date" } else { "due" })?;
     let rows = list.matching(bills);
     if list.is_export() {

@@ -7,6 +7,8 @@
 mod ageing;
 mod approvals;
 mod bill;
+mod bill_entries;
+mod bill_match;
 mod bills;
 mod chart;
 mod customer;
@@ -40,9 +42,14 @@ use kit::{Capability, Desk};
 use stockmesh_office_proto::v1::payment_file_service_server::PaymentFileServiceServer;
 use tonic::service::RoutesBuilder;
 
+pub(crate) use bill::{DOCUMENT_ADDRESS, DOCUMENT_PREFIX};
+pub(crate) use bill_entries::due_by_terms;
+pub(crate) use bill_match::OrderMatch;
+pub(crate) use bills::Bill;
 pub(crate) use customer_forms::{DETAILS, SET_DETAILS};
 pub(crate) use decisions::{approve, reject};
 pub(crate) use finance::plain;
+pub(crate) use new_bill::{ADDRESS as NEW_BILL, BillForm, METHOD as ENTER_BILL};
 pub(crate) use wording::{finding, full_day, with_money};
 
 const PAYABLES: &str = "/payables";

@@ -203,9 +203,19 @@ pub(super) const STATUS: &str = "Status";
 pub(super) const STILL_BLOCKED: &str = "Released, but not posted yet";
 pub(super) const STREET_AND_NUMBER: &str = "Street and number";
 pub(super) const SUPPLIER: &str = "Supplier";
-pub(super) const SUPPLIER_HINT: &str = "Their code, as on purchase orders and earlier bills.";
-pub(super) const SUPPLIER_SPELLING: &str =
-    "A supplier's code has letters, digits and . _ - /, and no spaces: write it like acme-lettings.";
+pub(super) const NO_SUCH_SUPPLIER: &str =
+    "No supplier has this name. Choose a suggestion, or add the supplier under Suppliers.";
+pub(super) const NO_SUPPLIER_TERMS: &str = "Enter the due date: this supplier has no payment terms.";
+pub(super) const DUE_HINT: &str = "Empty: by the supplier's terms.";
+pub(super) const THREE_WAY_MATCH: &str = "Three-way match";
+pub(super) const ITEM: &str = "Item";
+pub(super) const UNITS_ORDERED: &str = "Ordered";
+pub(super) const UNITS_RECEIVED: &str = "Received";
+pub(super) const UNITS_BILLED: &str = "Billed";
+pub(super) const LINE_AGREES: &str = "Agrees";
+pub(super) const NOT_ORDERED: &str = "Not ordered";
+pub(super) const OTHER_CURRENCY: &str = "Other currency";
+pub(super) const ORIGINAL: &str = "Original PDF";
 pub(super) const NO_SUCH_CUSTOMER: &str =
     "No customer has this number. Check it under Customers, or enter this account's billing details first.";
 pub(super) const RECORDED_BEFORE: &str = "This form has recorded a payment already, with other entries. Check the customer's account. For a further payment, open the form from there.";
@@ -258,6 +268,13 @@ kit::texts! {
     in_all(sum: &str) = "In all: {sum}.";
     in_suspense(count: usize) = "{count} {} not be posted", if count == 1 { "event could" } else { "events could" };
     listed(count: usize, open: &str) = "{count} listed. Open: {open}.";
+    not_ready(reason: &str) = "Complete the bill, then press Preview. {reason}";
+    supplier_blocked(name: &str, reason: &str) = "{name} is blocked: {reason}";
+    supplier_not_approved(name: &str) = "{name} is not an approved supplier.";
+    units_missing(units: i64) = "{units} not received";
+    units_unbilled(units: i64) = "{units} not billed yet";
+    above_order(amount: &str) = "{amount} above the order";
+    below_order(amount: &str) = "{amount} below the order";
     nothing_to_bill(order: &str) = "Purchase order {order} has no received goods without a bill.";
     payment_from(supplier: &str, bank: &str, date: &str) = "Payment to {supplier} from {bank} on {date}";
     payment_to(supplier: &str) = "Payment to {supplier}";

@@ -164,6 +164,9 @@ enum Command {
     },
     /// Call any method by its name; without a name, list the methods
     Call(CallArgs),
+    /// Read a bill's PDF from standard input, with limited memory and time; the service runs this for each upload
+    #[command(hide = true)]
+    ReadBill,
     /// Certificates for development
     Certs(CertsArgs),
     /// Print completions for a shell
@@ -190,6 +193,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
             let program = Program::new(Cli::command(), &serve::PACKAGES);
             exit(args.run(&program, &common.call, vec![common.address]), output)
         }
+        Command::ReadBill => exit(crate::bill_inbox::reader_main().map_err(Failure::other), output),
         Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
         Command::Completions(shell) => {
             shell.print(Cli::command());

@@ -1,7 +1,9 @@
 //! Adapters for files in other systems' formats: orders, bank statements, payouts and suppliers' invoices.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use kit::store::Connection;
+use stockmesh_formats::invoices::Invoice;
 use stockmesh_formats::kept::{BankTable, Kept};
 use stockmesh_formats::orders::{Handlings, ShopOrder};
 use stockmesh_formats::{Content, Options, Understood, Unread, read_with_handling};
@@ -11,6 +13,7 @@ use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClie
 use stockmesh_service::program::Failure;
 use stockmesh_service::{Security, ask};
 use stockmesh_tables::Faults;
+use stockmesh_types::{PartyId, Reject};
 
 use super::columns::{self, Mapping};
 use super::job::Job;
@@ -21,8 +24,9 @@ use super::kinds::{
 use super::outcome::{Outcome, State};
 use super::{recognise, texts as say};
 use crate::api::Link;
-use crate::bookkeeping::with_money;
+use crate::bookkeeping::{due_by_terms, with_money};
 use crate::files::import::{self, Fate as OrderFate};
+use crate::suppliers;
 
 fn bank_mapping(job: &Job<'_>) -> Option<Mapping> {
     let fields = job.kind.fields();
@@ -61,7 +65,7 @@ pub async fn run(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     outcome.note(say::read_as(&format));
     let result = match content {
         Content::Orders(all) => orders(job, all, handlings, outcome).await,
-        content => finance(job, &kept, content, &mut notes, outcome).await,
+        content => finance(job, kept, content, &mut notes, outcome).await,
     };
     notes.into_iter().for_each(|note| outcome.note(note));
     result
@@ -116,14 +120,56 @@ fn books(job: &Job<'_>) -> Books {
         .asked_by(job.visitor.credentials.clone(), desk.token_of(by).map(|token| token.to_string()).unwrap_or_default())
 }
 
+/// Completes an electronic invoice from its supplier's record: their code, their item numbers, and the due date by their terms.
+async fn use_supplier_record(
+    job: &Job<'_>,
+    invoice: &mut Invoice,
+    choices: &mut Choices,
+    kept: &mut Kept,
+) -> Result<(), Reject> {
+    let (chosen, seller) = (choices.supplier.clone(), invoice.seller.clone());
+    let numbers: BTreeSet<String> =
+        invoice.lines.iter().map(|line| line.seller_item.clone()).filter(|number| !number.is_empty()).collect();
+    let read = move |connection: &Connection| {
+        let supplier = if chosen.is_empty() {
+            // A namesake with another VAT number is another company.
+            let by_name = suppliers::resolve(connection, &seller.name)?
+                .filter(|named| named.vat_number.is_empty() || seller.tax_id.is_empty());
+            suppliers::by_vat_number(connection, &seller.tax_id)?.or(by_name)
+        } else {
+            suppliers::resolve(connection, &chosen)?
+        };
+        let Some(mut supplier) = supplier else { return Ok(None) };
+        let mut items = BTreeMap::new();
+        for number in numbers {
+            items.extend(
+                suppliers::item_by_number(connection, &supplier.supplier_id, &number)?.map(|item| (number, item)),
+            );
+        }
+        // The bill's id contains the code, so an earlier import is recognised only under its own.
+        if PartyId::new(&chosen).is_ok() && suppliers::references(connection, &supplier.supplier_id)?.contains(&chosen)
+        {
+            supplier.supplier_id = chosen;
+        }
+        Ok(Some((supplier, items)))
+    };
+    if let Some((supplier, mut items)) = job.visitor.desk.readers.read(read).await? {
+        invoice.due = invoice.due.or_else(|| due_by_terms(&supplier, invoice.date));
+        choices.supplier = supplier.supplier_id;
+        items.append(&mut kept.items);
+        kept.items = items;
+    }
+    Ok(())
+}
+
 async fn finance(
     job: &Job<'_>,
-    kept: &Kept,
-    content: Content,
+    mut kept: Kept,
+    mut content: Content,
     notes: &mut Vec<String>,
     outcome: &mut Outcome,
 ) -> Result<(), Failure> {
-    let choices = Choices {
+    let mut choices = Choices {
         entity: entity(job).await,
         bank: job.get(&BANK).to_owned(),
         opening: Some(job.get(&OPENING).to_owned()).filter(|opening| !opening.is_empty()),
@@ -132,8 +178,11 @@ async fn finance(
         claim: job.is_ticked(&CLAIM),
         posting_date: job.get(&POSTING_DATE).to_owned(),
     };
+    if let Content::Invoice(invoice) = &mut content {
+        use_supplier_record(job, invoice, &mut choices, &mut kept).await?;
+    }
     let books = books(job);
-    let mut all = look(&books, &choices, kept, content).await?;
+    let mut all = look(&books, &choices, &kept, content).await?;
     hold_back(&mut all, notes, |id| job.get(&CONFIRMED).lines().any(|confirmed| confirmed.trim() == id));
     for mut found in all {
         if job.is_booking() {

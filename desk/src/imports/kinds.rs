@@ -47,7 +47,8 @@ pub const CONFIRMED: Field = Field::area("confirmed", "Confirmed documents", 2)
     .optional()
     .hint("Numbers of held-back documents that you have checked, one on each line.");
 pub const POSTING_DATE: Field = Field::date("posting_date", "Posting date").optional();
-pub const SUPPLIER: Field = Field::text("supplier", "Supplier").optional().hint("As purchase orders name them.");
+pub const SUPPLIER: Field =
+    Field::text("supplier", "Supplier").optional().hint("Empty: found by the VAT number or name in the file.");
 pub const ACCOUNT: Field = Field::text("account", "Expense account")
     .optional()
     .hint("For lines on no purchase order, such as Expenses:Packaging.");

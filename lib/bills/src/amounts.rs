@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use stockmesh_types::Currency;
 
-use crate::Line;
 use crate::labels::{Label, tokens};
 use crate::layout::{Layout, Phrase, only};
+use crate::{Line, MAX_LINES};
 
 /// Codes that are no common words.
 const CODES: &str =
@@ -22,7 +22,6 @@ const SIGNS: [(&str, &str); 8] = [
 ];
 const MINUS: [char; 3] = ['-', '−', '–'];
 const MAX_DIGITS: usize = 10;
-const MAX_LINES: usize = 200;
 
 /// A printed amount, in hundredths of its currency, which may be unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

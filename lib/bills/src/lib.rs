@@ -29,6 +29,8 @@ pub use parties::{Party, identify};
 pub const MAX_BYTES: usize = 10 << 20;
 /// Maximum pages of a file whose text is read.
 pub const MAX_PAGES: usize = 50;
+/// Maximum lines of a reading.
+pub const MAX_LINES: usize = 200;
 
 /// Why a file gives no reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

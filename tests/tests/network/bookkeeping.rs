@@ -13,8 +13,8 @@ const MUG: &str = "MUG-1";
 const CUSTOMER: &str = "?id=c-1&entity=retail&currency=GBP";
 
 pub struct Person<'a> {
-    world: &'a World,
-    cookie: String,
+    pub world: &'a World,
+    pub cookie: String,
 }
 
 impl<'a> Person<'a> {
