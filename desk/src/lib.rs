@@ -47,6 +47,7 @@ mod payments;
 mod people;
 mod portal_pages;
 pub mod prices;
+mod purchase_documents;
 pub mod purchases;
 mod reports;
 mod retention;
@@ -62,6 +63,7 @@ pub mod stock;
 mod stock_pages;
 pub mod stories;
 mod supplier_pages;
+mod supplier_portal;
 mod suppliers;
 mod today;
 mod webhooks;
@@ -110,6 +112,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &portal_pages::PortalPages,
     &site_service::SiteApi,
     &partners::Partners,
+    &purchase_documents::PurchaseDocuments,
     &connections::Connections,
     &machines::Machines,
     &retention::Retention,
@@ -119,6 +122,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &order_pages::OrderPages,
     &bookkeeping::Bookkeeping,
     &bill_inbox::BillInbox,
+    &supplier_portal::SupplierPortal,
     &supplier_pages::SupplierPages,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,

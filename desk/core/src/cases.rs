@@ -124,7 +124,7 @@ impl<'a> Document<'a> {
         let (kind, id) = document.split_once('/').unwrap_or_default();
         let words: Vec<&str> = id.splitn(3, ' ').collect();
         match (kind, words.as_slice()) {
-            ("po", _) => Self::PurchaseOrder(id),
+            ("po" | "purchase_sending" | "supplier_changes", _) => Self::PurchaseOrder(id),
             ("transfer", _) => Self::Transfer(id),
             ("count", _) => Self::Count(id),
             ("books", _) if id.starts_with("invoice/") => Self::Bill,

@@ -40,7 +40,8 @@ pub(super) async fn download(visitor: Visitor, Path((entity, number)): Path<(Str
     let answer = soon(ask!(client, finance, BillingServiceClient::get_bill, message)).await?;
     let bill = answer.bill.as_ref().ok_or_else(unknown)?;
     let names = soon(item_names(&visitor.desk, &answer.lines)).await?;
-    let file = pdf::render(bill, &answer, &names, &visitor.locale);
+    let letter = pdf::letter(bill, &answer, &names, &visitor.locale);
+    let file = crate::purchase_documents::typeset(move || pdf::render(letter)).await?;
     Ok(attachment(&bill.bill_id, "pdf", "application/pdf", file))
 }
 

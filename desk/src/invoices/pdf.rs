@@ -1,4 +1,4 @@
-//! Lays out an invoice or credit note on A4 pages, with the details that Directive 2006/112/EC, article 226, asks for.
+//! An invoice or credit note as a letter, with the details that Directive 2006/112/EC, article 226, asks for.
 //!
 //! The amounts are finance's. Only unit prices and sums are computed here.
 //! Must not know: where the document comes from.
@@ -6,83 +6,15 @@
 use std::collections::BTreeMap;
 
 use kit::web::locale::Locale;
-use stockmesh_pdf::{Font, Page, Style, document, is_printable};
+use stockmesh_pdf::is_printable;
 use stockmesh_proto::address;
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_proto::finance::v1::{Bill, BillKind, BillLine, GetBillResponse};
 use stockmesh_service::text::sentence;
 use stockmesh_types::Currency;
+use stockmesh_typeset::{Address, Cell, Column, Error, Fonts, Labelled, Letter};
 
 use super::texts as say;
-
-const HEADING: Style = Style { font: Font::HelveticaBold, size: 20.0 };
-const BOLD: Style = Style { font: Font::HelveticaBold, size: 9.0 };
-const BODY: Style = Style { font: Font::Helvetica, size: 9.0 };
-const SMALL: Style = Style { font: Font::Helvetica, size: 7.5 };
-
-// Positions on the page, in points.
-const LEFT: f64 = 50.0;
-const RIGHT: f64 = 545.0;
-const TOP: f64 = 780.0;
-const BOTTOM: f64 = 70.0;
-const FOOTER: f64 = 40.0;
-const LINE: f64 = 12.5;
-/// Left edge of the heading, numbers and dates.
-const MIDDLE: f64 = 325.0;
-const ADDRESS_WIDTH: f64 = 250.0;
-const DESCRIPTION_WIDTH: f64 = 195.0;
-/// The columns of figures, each with its right edge.
-const COLUMNS: [(&str, f64); 5] =
-    [(say::QUANTITY, 295.0), (say::UNIT_PRICE, 365.0), (say::DISCOUNT, 425.0), (say::TAX, 470.0), (say::NET, RIGHT)];
-
-/// Pages that are being filled from the top.
-struct Layout {
-    finished: Vec<Page>,
-    page: Page,
-    /// Baseline of the next line.
-    y: f64,
-    has_unprintable: bool,
-}
-
-impl Layout {
-    fn text(&mut self, style: Style, x: f64, text: &str) {
-        self.has_unprintable |= !is_printable(text);
-        self.page.text(style, x, self.y, text);
-    }
-
-    fn text_ending_at(&mut self, style: Style, x: f64, text: &str) {
-        self.text(style, x - style.width(text), text);
-    }
-
-    /// Writes a text on as many lines as it needs; an empty one takes none.
-    fn paragraph(&mut self, style: Style, x: f64, width: f64, text: &str) {
-        for line in style.wrap(text, width) {
-            self.make_room(1);
-            self.text(style, x, &line);
-            self.y -= LINE;
-        }
-    }
-
-    /// Draws a rule above the next line.
-    fn rule(&mut self) {
-        self.page.fill(LEFT, self.y + LINE / 2.0, RIGHT - LEFT, 0.4);
-        self.y -= LINE / 2.0;
-    }
-
-    /// Begins a new page unless this many lines fit. Returns whether it did.
-    fn make_room(&mut self, lines: usize) -> bool {
-        let is_full = self.y - height(lines) < BOTTOM - LINE;
-        if is_full {
-            self.finished.push(std::mem::take(&mut self.page));
-            self.y = TOP;
-        }
-        is_full
-    }
-}
-
-fn height(lines: usize) -> f64 {
-    f64::from(u32::try_from(lines).unwrap_or(u32::MAX)) * LINE
-}
 
 /// A day with its year: `5 January 2026`.
 fn day(date: &str, locale: &Locale) -> String {
@@ -116,13 +48,6 @@ fn party_lines(parts: [&String; 6]) -> Vec<String> {
     lines
 }
 
-fn party(layout: &mut Layout, name: &str, lines: &[String]) {
-    layout.paragraph(BOLD, LEFT, ADDRESS_WIDTH, name);
-    for line in lines {
-        layout.paragraph(BODY, LEFT, ADDRESS_WIDTH, line);
-    }
-}
-
 struct Invoice<'a> {
     bill: &'a Bill,
     answer: &'a GetBillResponse,
@@ -143,33 +68,28 @@ impl Invoice<'_> {
         self.locale.decimal(&Locale::plain(minor, &self.bill.currency_code))
     }
 
-    /// The seller and the recipient.
-    fn parties(&self, layout: &mut Layout) {
-        if let Some(of) = &self.answer.issuer {
-            let parts = [&of.street, &of.city, &of.postal_code, &of.country_code, &of.vat_id, &of.company_id];
-            let mut lines = party_lines(parts);
-            lines.push(of.email.clone());
-            party(layout, &of.name, &lines);
-        }
-        layout.y -= 2.0 * LINE;
-        layout.paragraph(SMALL, LEFT, ADDRESS_WIDTH, say::BILL_TO);
-        match &self.answer.customer_details {
-            _ if self.bill.is_erased => party(layout, say::ERASED, &[say::NOT_VALID.to_owned()]),
-            None => party(layout, say::NO_DETAILS, &[say::NOT_VALID.to_owned()]),
-            Some(of) => {
-                let parts = [&of.street, &of.city, &of.postal_code, &of.country_code, &of.vat_id, &of.company_id];
-                party(layout, &of.name, &party_lines(parts));
-            }
-        }
+    fn seller(&self) -> Address {
+        let Some(of) = &self.answer.issuer else { return Address::default() };
+        let mut lines =
+            party_lines([&of.street, &of.city, &of.postal_code, &of.country_code, &of.vat_id, &of.company_id]);
+        lines.push(of.email.clone());
+        Address { label: String::new(), name: of.name.clone(), lines }
     }
 
-    /// The heading with the numbers and dates.
-    fn heading(&self, layout: &mut Layout) {
-        const LABEL_WIDTH: f64 = 80.0;
+    fn recipient(&self) -> Address {
+        let (name, lines) = match &self.answer.customer_details {
+            _ if self.bill.is_erased => (say::ERASED, vec![say::NOT_VALID.to_owned()]),
+            None => (say::NO_DETAILS, vec![say::NOT_VALID.to_owned()]),
+            Some(of) => (
+                &*of.name,
+                party_lines([&of.street, &of.city, &of.postal_code, &of.country_code, &of.vat_id, &of.company_id]),
+            ),
+        };
+        Address { label: say::BILL_TO.to_owned(), name: name.to_owned(), lines }
+    }
+
+    fn facts(&self) -> Vec<Labelled> {
         let Self { bill, answer, locale, .. } = *self;
-        layout.y -= LINE / 2.0;
-        layout.text(HEADING, MIDDLE, say::kind(bill));
-        layout.y -= 2.0 * LINE;
         let reference = answer.customer_details.as_ref().map(|details| details.reference.clone());
         let facts = [
             (say::NUMBER, bill.bill_id.clone()),
@@ -179,10 +99,7 @@ impl Invoice<'_> {
             (say::ORDER, bill.order_id.clone()),
             (say::REFERENCE, reference.unwrap_or_default()),
         ];
-        for (label, value) in facts.iter().filter(|(_, value)| !value.trim().is_empty()) {
-            layout.text(BODY, MIDDLE, label);
-            layout.paragraph(BOLD, MIDDLE + LABEL_WIDTH, RIGHT - MIDDLE - LABEL_WIDTH, value);
-        }
+        facts.map(|(label, value)| Labelled::new(label, value)).into()
     }
 
     /// A line's description, and the item's number if that is not the description.
@@ -194,44 +111,20 @@ impl Invoice<'_> {
         }
     }
 
-    fn lines(&self, layout: &mut Layout) {
-        for (n, line) in self.answer.lines.iter().enumerate() {
-            let (description, item) = self.describe(line);
-            let mut rows: Vec<_> =
-                BODY.wrap(&description, DESCRIPTION_WIDTH).into_iter().map(|row| (BODY, row)).collect();
-            rows.extend(SMALL.wrap(item, DESCRIPTION_WIDTH).into_iter().map(|row| (SMALL, row)));
-            let rates: Vec<String> = line.taxes.iter().map(|tax| say::rate(tax.rate_ppm)).collect();
-            let count = rows.len().max(rates.len()).max(1);
-            // The first line stays with the headings.
-            if layout.make_room(count + if n == 0 { 2 } else { 0 }) || n == 0 {
-                column_headings(layout);
-            }
-            let figures = [
-                self.locale.number(line.quantity),
-                self.locale.decimal(&unit_price(line, &self.bill.currency_code)),
-                if line.discount_minor == 0 { String::new() } else { self.figure(line.discount_minor) },
-                String::new(),
-                self.figure(line.sales_minor - line.discount_minor),
-            ];
-            for (figure, (_, edge)) in figures.iter().zip(COLUMNS) {
-                layout.text_ending_at(BODY, edge, figure);
-            }
-            let [.., (_, tax_edge), _] = COLUMNS;
-            for row in 0..count {
-                if let Some((style, text)) = rows.get(row) {
-                    layout.text(*style, LEFT, text);
-                }
-                if let Some(rate) = rates.get(row) {
-                    layout.text_ending_at(BODY, tax_edge, rate);
-                }
-                layout.y -= LINE;
-            }
-            layout.y -= LINE / 4.0;
-        }
+    fn row(&self, line: &BillLine) -> Vec<Cell> {
+        let (text, item) = self.describe(line);
+        let figures = [
+            self.locale.number(line.quantity),
+            self.locale.decimal(&unit_price(line, &self.bill.currency_code)),
+            if line.discount_minor == 0 { String::new() } else { self.figure(line.discount_minor) },
+            line.taxes.iter().map(|tax| say::rate(tax.rate_ppm)).collect::<Vec<_>>().join("\n"),
+            self.figure(line.sales_minor - line.discount_minor),
+        ];
+        [Cell { text, note: item.to_owned() }].into_iter().chain(figures.map(Cell::from)).collect()
     }
 
     /// The net total, each tax with the amount that it is levied on, and the amount due.
-    fn totals(&self, layout: &mut Layout) {
+    fn totals(&self) -> Vec<Labelled> {
         let (mut net_minor, mut untaxed_minor, mut coupons_minor) = (0, 0, 0);
         let mut taxes: BTreeMap<(&str, u32, String), (i64, i64)> = BTreeMap::new();
         for line in &self.answer.lines {
@@ -246,31 +139,24 @@ impl Invoice<'_> {
                 *levied += tax.tax_minor;
             }
         }
-        let mut rows = vec![(BODY, say::NET_TOTAL.to_owned(), net_minor)];
+        let mut rows = vec![(say::NET_TOTAL.to_owned(), net_minor)];
         for ((_, _, name), (base, levied)) in taxes {
-            rows.push((BODY, say::tax_on(&name, &self.money(base)), levied));
+            rows.push((say::tax_on(&name, &self.money(base)), levied));
         }
         if untaxed_minor != 0 {
-            rows.push((BODY, say::no_tax_on(&self.money(untaxed_minor)), 0));
+            rows.push((say::no_tax_on(&self.money(untaxed_minor)), 0));
         }
         if coupons_minor != 0 {
-            rows.push((BODY, say::TOTAL.to_owned(), net_minor + self.bill.tax_minor));
-            rows.push((BODY, say::COUPONS.to_owned(), -coupons_minor));
+            rows.push((say::TOTAL.to_owned(), net_minor + self.bill.tax_minor));
+            rows.push((say::COUPONS.to_owned(), -coupons_minor));
         }
         let last = if self.is_credit() { say::AMOUNT_CREDITED } else { say::AMOUNT_DUE };
-        rows.push((BOLD, last.to_owned(), self.bill.owed_minor));
-        layout.make_room(rows.len() + 1);
-        layout.rule();
-        for (style, label, minor) in rows {
-            layout.make_room(1);
-            layout.text_ending_at(style, RIGHT - 95.0, &label);
-            layout.text_ending_at(style, RIGHT, &self.money(minor));
-            layout.y -= LINE;
-        }
+        rows.push((last.to_owned(), self.bill.owed_minor));
+        rows.into_iter().map(|(label, minor)| Labelled::new(label, self.money(minor))).collect()
     }
 
     /// The reason for no VAT, and how the amount is settled.
-    fn notes(&self, layout: &mut Layout) {
+    fn notes(&self) -> String {
         let Self { bill, answer, locale, .. } = *self;
         let mut notes = vec![say::untaxed(answer.untaxed()).to_owned()];
         if self.is_credit() {
@@ -280,52 +166,44 @@ impl Invoice<'_> {
             notes.push(say::pay(&day(&bill.due_date, locale), &bill.bill_id));
             notes.extend(answer.issuer.iter().filter(|of| !of.iban.is_empty()).map(|of| say::iban(&of.iban)));
         }
-        layout.y -= LINE;
-        for note in notes {
-            layout.paragraph(BODY, LEFT, RIGHT - LEFT, &note);
-        }
-        if layout.has_unprintable {
-            layout.paragraph(SMALL, LEFT, RIGHT - LEFT, say::UNPRINTABLE);
-        }
+        notes.join("\n")
     }
 }
 
-fn column_headings(layout: &mut Layout) {
-    layout.text(BOLD, LEFT, say::DESCRIPTION);
-    for (heading, edge) in COLUMNS {
-        layout.text_ending_at(BOLD, edge, heading);
-    }
-    layout.y -= LINE;
-    layout.rule();
-}
-
-/// The PDF file of `bill`, which is the document in `answer`. `names` has the names of its items.
-pub(super) fn render(
+/// The letter of `bill`, which is the document in `answer`. `names` has the names of its items.
+pub(super) fn letter(
     bill: &Bill,
     answer: &GetBillResponse,
     names: &BTreeMap<String, String>,
     locale: &Locale,
-) -> Vec<u8> {
+) -> Letter {
     let invoice = Invoice { bill, answer, names, locale };
-    let mut layout = Layout { finished: Vec::new(), page: Page::default(), y: TOP, has_unprintable: false };
-    invoice.heading(&mut layout);
-    let below_heading = std::mem::replace(&mut layout.y, TOP);
-    invoice.parties(&mut layout);
-    if layout.finished.is_empty() {
-        layout.y = layout.y.min(below_heading);
+    let figures = [say::QUANTITY, say::UNIT_PRICE, say::DISCOUNT, say::TAX, say::NET].map(Column::Figure);
+    Letter {
+        title: say::kind(bill).to_owned(),
+        sender: invoice.seller(),
+        facts: invoice.facts(),
+        addresses: vec![invoice.recipient()],
+        columns: [Column::Wide(say::DESCRIPTION)].into_iter().chain(figures).collect(),
+        rows: answer.lines.iter().map(|line| invoice.row(line)).collect(),
+        totals: invoice.totals(),
+        notes: vec![Labelled::new("", invoice.notes())],
+        footer: format!("{}. {}", say::title(bill), say::amounts_in(&bill.currency_code)),
+        ..Letter::default()
     }
-    layout.y -= 2.0 * LINE;
-    invoice.lines(&mut layout);
-    invoice.totals(&mut layout);
-    invoice.notes(&mut layout);
+}
 
-    let Layout { finished: mut pages, page, .. } = layout;
-    pages.push(page);
-    let (count, footer) = (pages.len(), format!("{}. {}", say::title(bill), say::amounts_in(&bill.currency_code)));
-    for (n, page) in pages.iter_mut().enumerate() {
-        let number = say::page(n + 1, count);
-        page.text(SMALL, LEFT, FOOTER, &footer);
-        page.text(SMALL, RIGHT - SMALL.width(&number), FOOTER, &number);
+/// The PDF file. Fonts are embedded only if the text needs them. An issued invoice can't be reworded, so it is printed even if a font is missing.
+pub(super) fn render(mut letter: Letter) -> Result<Vec<u8>, Error> {
+    let is_standard = |one: char| one <= 'ÿ' || matches!(one, '€' | '−');
+    if !letter.texts_mut().all(|text| text.chars().all(is_standard)) {
+        match letter.pdf(Fonts::system()) {
+            Err(Error::NoFont { character, .. }) => letter.notes.push(Labelled::new("", say::unprintable(character))),
+            written => return written,
+        }
+        for text in letter.texts_mut() {
+            *text = text.replace(|one: char| one != '\n' && !is_printable(one.encode_utf8(&mut [0; 4])), "?");
+        }
     }
-    document(&pages)
+    letter.pdf(&Fonts::standard())
 }

@@ -6,7 +6,7 @@ use kit::web::locale::Locale;
 use stockmesh_proto::feed::v1::{CustomerDetails, UntaxedReason};
 use stockmesh_proto::finance::v1::{Bill, BillIssuer, BillKind, BillLine, BillTax, GetBillResponse};
 
-use super::pdf::{render, unit_price};
+use super::pdf::{letter, render, unit_price};
 
 fn line(item: &str, quantity: i64, sales_minor: i64, discount_minor: i64, rate_ppm: u32) -> BillLine {
     let taxable_minor = sales_minor - discount_minor;
@@ -58,7 +58,7 @@ fn invoice(lines: Vec<BillLine>) -> GetBillResponse {
 /// The texts of the PDF in the order in which they were written, each between bars.
 fn printed(answer: &GetBillResponse) -> String {
     let names = BTreeMap::from([("MUG-1".to_owned(), "Stoneware mug".to_owned())]);
-    let file = render(answer.bill.as_ref().unwrap(), answer, &names, &Locale::default());
+    let file = render(letter(answer.bill.as_ref().unwrap(), answer, &names, &Locale::default())).unwrap();
     let file: String = file.into_iter().map(char::from).collect();
     let texts = file.lines().filter_map(|line| line.split_once(" Td (")?.1.strip_suffix(") Tj ET"));
     format!("|{}|", texts.filter(|text| !text.is_empty()).collect::<Vec<_>>().join("|").replace('\\', ""))
@@ -80,7 +80,7 @@ fn an_invoice_names_its_parties_dates_and_lines_and_sums_its_tax_by_rate() {
         "|Order|TRADE-1002|Your reference|Dept. 7|",
         "|Retail Ltd|1 High Street|Leeds|LS1 1AA|GB|VAT number GB123456789|",
         "|Bill to|Café Müller & Sons|2 Low Road|York|YO1 7HH|GB|VAT number GB987654321|",
-        "|3|10.00|5.00|25.00|Stoneware mug|20%|MUG-1|2|40.00|80.00|SEAT-1|5%|1|5.00|5.00|Delivery|20%|",
+        "|Stoneware mug|3|10.00|5.00|20%|25.00|MUG-1|SEAT-1|2|40.00|5%|80.00|Delivery|1|5.00|20%|5.00|",
         "|Total excluding tax|£110.00|VAT 5% (GB) on £80.00|£4.00|VAT 20% (GB) on £30.00|£6.00|Total|£120.00|",
         "|Paid by manufacturers' coupons|-£1.00|Amount due|£119.00|",
         "|Please pay by 4 February 2026, quoting UK-17.|IBAN GB33BUKB20201555555555|",
@@ -94,7 +94,7 @@ fn a_long_invoice_has_every_line_once_and_numbers_its_pages() {
     let text = printed(&invoice((0..120).map(|n| line(&format!("ITEM-{n}"), 1, 100, 0, 200_000)).collect()));
     assert!((0..120).all(|n| text.matches(&format!("|ITEM-{n}|")).count() == 1), "{text}");
     assert_has(&text, &["|Page 1 of 4|", "|Page 4 of 4|", "|Amount due|£144.00|"]);
-    assert_eq!((text.matches("|Invoice UK-17. ").count(), text.matches("|Description|").count()), (4, 3));
+    assert_eq!((text.matches("|Invoice UK-17. ").count(), text.matches("|Description|").count()), (4, 4));
 }
 
 #[test]
@@ -112,8 +112,8 @@ fn a_credit_note_names_its_invoices_and_its_reason_for_no_tax() {
 #[test]
 fn a_document_says_when_its_recipient_is_missing_erased_or_unprintable() {
     let mut answer = invoice(vec![line("MUG-1", 1, 100, 0, 0)]);
-    answer.customer_details.as_mut().unwrap().name = "ООО Łódź".into();
-    assert_has(&printed(&answer), &["|??? Lódz|", "can't print"]);
+    answer.customer_details.as_mut().unwrap().name = "\u{50000} Łódź".into();
+    assert_has(&printed(&answer), &["|? Lódz|", "U+50000", "can't print"]);
     answer.customer_details = None;
     assert_has(&printed(&answer), &["|Billing details are missing|", "not a valid tax document"]);
     answer.bill.as_mut().unwrap().is_erased = true;

@@ -10,8 +10,6 @@ pub const NO_SUCH_DOCUMENT: &str = "there is no such invoice or credit note";
 pub const NO_DETAILS: &str = "Billing details are missing";
 pub const ERASED: &str = "Recipient erased";
 pub const NOT_VALID: &str = "This is not a valid tax document without its recipient.";
-pub const UNPRINTABLE: &str =
-    "Characters that this copy can't print appear as \"?\". The electronic invoice has the full names and addresses.";
 
 pub const BILL_TO: &str = "Bill to";
 pub const NUMBER: &str = "Number";
@@ -44,7 +42,8 @@ kit::texts! {
     pay(due: &str, number: &str) = "Please pay by {due}, quoting {number}.";
     corrects(invoices: &str) = "This credit note corrects invoice {invoices}.";
     iban(iban: &str) = "IBAN {iban}";
-    page(page: usize, pages: usize) = "Page {page} of {pages}";
+    unprintable(first: char) = "No font was found for U+{:04X}. Characters that this copy can't print appear as \"?\". \
+        The electronic invoice has the full names and addresses.", u32::from(first);
 }
 
 pub fn kind(bill: &Bill) -> &'static str {

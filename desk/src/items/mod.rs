@@ -52,7 +52,7 @@ pub use publish::catch_up;
 pub use submit::submit;
 pub(crate) use submit::submit_with_author;
 pub use thumbnails::thumbnail;
-pub(crate) use thumbnails::{store_thumbnail, thumbnail_by_hash, thumbnail_hash};
+pub(crate) use thumbnails::{shrink, store_thumbnail, thumbnail_by_hash, thumbnail_hash};
 
 /// The method whose callers see products.
 pub const SHOW: &str = "stockmesh.office.v1.ProductService/ListProducts";

@@ -24,7 +24,8 @@ const QUALITY: u8 = 80;
 const MAX_SIDE: u32 = 10_000;
 const MAX_DECODED_BYTES: u64 = 128 << 20;
 
-fn shrink(content: &[u8]) -> ImageResult<Vec<u8>> {
+/// A picture as a JPEG of at most `side` pixels a side.
+pub(crate) fn shrink(content: &[u8], side: u32) -> ImageResult<Vec<u8>> {
     let mut limits = Limits::default();
     (limits.max_image_width, limits.max_image_height) = (Some(MAX_SIDE), Some(MAX_SIDE));
     limits.max_alloc = Some(MAX_DECODED_BYTES);
@@ -35,8 +36,8 @@ fn shrink(content: &[u8]) -> ImageResult<Vec<u8>> {
     limits.reserve(decoder.total_bytes())?;
     let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
     let mut picture = DynamicImage::from_decoder(decoder)?;
-    if picture.width().max(picture.height()) > SIDE {
-        picture = picture.thumbnail(SIDE, SIDE);
+    if picture.width().max(picture.height()) > side {
+        picture = picture.thumbnail(side, side);
     }
     picture.apply_orientation(orientation);
     let small = picture.into_rgba8();
@@ -57,7 +58,7 @@ pub fn thumbnail(connection: &Connection, picture_id: &str) -> Result<Option<Vec
     if let Some(stored) = connection.optional::<Vec<u8>, _>(sql, params![picture_id])? {
         return Ok(Some(stored).filter(|stored| !stored.is_empty()));
     }
-    Ok(super::picture(connection, picture_id)?.and_then(|picture| shrink(&picture.content).ok()))
+    Ok(super::picture(connection, picture_id)?.and_then(|picture| shrink(&picture.content, SIDE).ok()))
 }
 
 /// Stores the outcome of [`thumbnail`].
@@ -93,7 +94,7 @@ mod tests {
     }
 
     fn shrunk(content: &[u8]) -> RgbImage {
-        image::load_from_memory_with_format(&shrink(content).unwrap(), ImageFormat::Jpeg).unwrap().into_rgb8()
+        image::load_from_memory_with_format(&shrink(content, SIDE).unwrap(), ImageFormat::Jpeg).unwrap().into_rgb8()
     }
 
     #[test]
@@ -110,7 +111,7 @@ mod tests {
 
     #[test]
     fn a_damaged_or_huge_picture_has_no_thumbnail() {
-        assert!(shrink(b"\x89PNG\r\n\x1a\nand no more").is_err());
-        assert!(shrink(&encoded(RgbImage::new(MAX_SIDE + 1, 1), ImageFormat::Png)).is_err());
+        assert!(shrink(b"\x89PNG\r\n\x1a\nand no more", SIDE).is_err());
+        assert!(shrink(&encoded(RgbImage::new(MAX_SIDE + 1, 1), ImageFormat::Png), SIDE).is_err());
     }
 }

@@ -14,7 +14,7 @@ use kit::config::{Config, Section};
 use kit::problems::{Problem, Source};
 use kit::{Capability, Desk, StartError, TypeMap};
 
-pub use outlet::{Draft, Mail, Outcome, Session};
+pub use outlet::{Attachment, Draft, Mail, Outcome, Session};
 pub use settings::Settings;
 
 pub struct OutgoingMail;

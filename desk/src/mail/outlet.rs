@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use kit::Desk;
-use lettre::message::header::{HeaderName, HeaderValue};
+use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Message, MultiPart};
 use lettre::transport::smtp::Error as SmtpError;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -73,6 +73,13 @@ pub struct Draft<'a> {
     pub id: String,
     /// When it was written, milliseconds since 1970-01-01T00:00:00Z.
     pub written_ms: i64,
+}
+
+/// A file in a mail.
+pub struct Attachment {
+    pub name: String,
+    pub media_type: &'static str,
+    pub content: Vec<u8>,
 }
 
 /// Fate of a mail.
@@ -288,6 +295,11 @@ impl Mail {
     /// # Errors
     /// `INVALID_VALUE`: the address is invalid.
     pub fn form(&self, draft: &Draft<'_>) -> Result<Message, Reject> {
+        self.form_with(draft, "", None)
+    }
+
+    /// Like [`Self::form`], with a file. A valid `reply_to` replaces that of the settings.
+    pub fn form_with(&self, draft: &Draft<'_>, reply_to: &str, file: Option<Attachment>) -> Result<Message, Reject> {
         let no_address = |_| Reject::new(Reason::InvalidValue, "this is no address that mails go to").field("address");
         let address = draft.address.trim().parse::<lettre::Address>().map_err(no_address)?;
         let name: String = draft.name.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
@@ -304,10 +316,15 @@ impl Mail {
                 HeaderName::new_from_ascii_str("Auto-Submitted"),
                 "auto-generated".to_owned(),
             ));
-        if let Some(reply_to) = &self.reply_to {
-            builder = builder.reply_to(reply_to.clone());
+        if let Some(reply_to) = reply_to.parse().ok().or_else(|| self.reply_to.clone()) {
+            builder = builder.reply_to(reply_to);
         }
-        let parts = MultiPart::alternative_plain_html(draft.plain.clone(), draft.html.clone());
+        let mut parts = MultiPart::alternative_plain_html(draft.plain.clone(), draft.html.clone());
+        if let Some(Attachment { name, media_type, content }) = file {
+            let media_type = ContentType::parse(media_type).unwrap_or(ContentType::TEXT_PLAIN);
+            let file = lettre::message::Attachment::new(name).body(content, media_type);
+            parts = MultiPart::mixed().multipart(parts).singlepart(file);
+        }
         builder.multipart(parts).map_err(|error| Reject::new(Reason::InvalidValue, format!("this is no mail: {error}")))
     }
 

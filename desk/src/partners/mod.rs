@@ -21,6 +21,7 @@ mod problems;
 mod send;
 mod settings;
 mod site;
+pub mod suppliers;
 mod tables;
 mod warehouse;
 mod watch;
@@ -47,7 +48,8 @@ use settings::{Settings, Warehouse};
 use tables::files::File;
 
 pub use grpc::list;
-pub use settings::PartnerSettings;
+pub use settings::{OrderFormat, PartnerSettings};
+pub use tables::draw_control;
 
 /// Partners' exceptions are shown to anyone who may call this method.
 const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";

@@ -31,7 +31,7 @@ pub type Settling = BTreeMap<String, BTreeSet<String>>;
 
 impl Partner {
     /// Day and time of writing: `20260131`, `1534`.
-    fn written_at(&self, now_ms: i64) -> (String, String) {
+    pub fn written_at(&self, now_ms: i64) -> (String, String) {
         (self.locale.date(now_ms).replace('-', ""), self.locale.clock_24(now_ms).replace(':', ""))
     }
 

@@ -97,9 +97,30 @@ pub struct Settings {
     /// The partner's warehouse, represented by a node.
     #[serde(default)]
     pub warehouse: Option<Warehouse>,
+    /// Id of the supplier whose purchase orders go to `out`.
+    #[serde(default)]
+    pub supplier: Option<String>,
+    /// Format of those orders.
+    #[serde(default)]
+    pub purchase_orders: Option<OrderFormat>,
     /// Machine that has the folders. None: this one.
     #[serde(default)]
     pub sftp: Option<Sftp>,
+}
+
+/// File format of purchase orders.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(tag = "format", rename_all = "lowercase", deny_unknown_fields)]
+pub enum OrderFormat {
+    Csv {},
+    Ubl {},
+    /// With both parties' names in X12, such as `ZZ:EXAMPLESHOP`.
+    X12 {
+        us: String,
+        them: String,
+        #[serde(default)]
+        test: bool,
+    },
 }
 
 /// A machine with folders, reached by SFTP.
@@ -224,7 +245,17 @@ impl Settings {
         if self.out.as_ref().is_some_and(|out| out.trim_end_matches('/') == self.folder.trim_end_matches('/')) {
             return Err(wrong("out", "files to them need another folder than files from them"));
         }
-        if self.kinds.is_empty() {
+        if self.supplier.is_some() != self.purchase_orders.is_some() {
+            return Err(wrong("supplier", "name both the supplier and the format of its purchase_orders, or neither"));
+        }
+        if self.purchase_orders.is_some() && self.out.is_none() {
+            return Err(wrong("out", "a supplier gets purchase orders: name the folder for them"));
+        }
+        if let Some(OrderFormat::X12 { us, them, .. }) = &self.purchase_orders {
+            Address::parse(us).map_err(|why| wrong("purchase_orders.us", why))?;
+            Address::parse(them).map_err(|why| wrong("purchase_orders.them", why))?;
+        }
+        if self.kinds.is_empty() && self.purchase_orders.is_none() {
             return Err(wrong(
                 "kinds",
                 "say what they may bring: orders, payouts, statements, invoices, shipments, receipts, stock",
@@ -285,13 +316,16 @@ impl Settings {
 /// # Errors
 /// The field at fault.
 pub fn check(partners: &PartnerSettings) -> Result<(), Reject> {
-    let mut nodes = BTreeSet::new();
+    let (mut nodes, mut suppliers) = (BTreeSet::new(), BTreeSet::new());
     for (name, settings) in partners {
         let within = |reject: Reject| reject.within(name);
         NodeId::new(name).map_err(within)?;
         settings.check().map_err(within)?;
         if let Some(id) = &settings.principal {
             NodeId::new(id).map_err(|reject| within(reject.field("principal")))?;
+        }
+        if settings.supplier.as_ref().is_some_and(|supplier| !suppliers.insert(supplier)) {
+            return Err(within(wrong("supplier", "another partner gets this supplier's orders")));
         }
         if let Some(warehouse) = &settings.warehouse
             && !nodes.insert(&warehouse.node)

@@ -245,6 +245,9 @@ impl Partner {
             Ok(None) => return documents::book(self, file, bytes, false).await,
             Err(fault) => return Ok(Booked::new(State::Refused, "X12", fault.to_string())),
         };
+        if let Some(booked) = super::suppliers::acknowledged(self, &all) {
+            return Ok(booked);
+        }
         let booked = if has_orders_alone(&all) {
             let is_test = all.iter().any(|of| of.is_test);
             if is_test && !file.is_asked() {

@@ -29,6 +29,9 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
             "Check the connection",
             "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
         ),
+        Document::PurchaseOrder(_) if code == ExceptionCode::IntegrationFailed => {
+            ("Send the order again", "Or send it yourself, and mark it as sent on the purchase order.")
+        }
         Document::Transfer(_) if code == ExceptionCode::LateReceipt => {
             ("Ask the carrier", "A planner can change the expected date. The case closes when the goods arrive.")
         }
@@ -104,7 +107,7 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::BankAccountChanged => {
             ("Call the supplier", "Confirm the account on a number that you had before. Then mark it as verified.")
         }
-        Code::SupplierChangedOrder => ("Accept or decline the change", "Do it on the purchase order."),
+        Code::SupplierChangedOrder => ("Accept or decline the change", "The order stands as it is until you accept."),
         Code::InvoiceMismatch
         | Code::DuplicateInvoice
         | Code::SettlementDifference

@@ -134,7 +134,9 @@ fn short(connection: &Connection) -> Result<(Vec<Short>, bool), StoreError> {
 
 /// A problem as an exception. It has no number, because the coordinator does not know it.
 fn exception(source: &str, Problem { id, code, node, order_id, text, since_ms }: Problem) -> Exception {
-    let owner = ExceptionCode::from_number(code).map(ExceptionCode::owner_role).unwrap_or_default().to_owned();
+    let usual = ExceptionCode::from_number(code).map(ExceptionCode::owner_role).unwrap_or_default();
+    // A buyer can send the order another way, whatever the cause.
+    let owner = if source == crate::purchase_documents::PROBLEMS { "buyer" } else { usual }.to_owned();
     let topic = Topic::of_problem(source, &id, &order_id);
     Exception { code, node, owner, subject: Subject { order_id, topic, text, since_ms, ..Subject::default() } }
 }

@@ -5,8 +5,8 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::soon;
 use kit::web::{Editor, Field, Head, Reply, Tone, card, facts, notice, post_form};
 use maud::{Markup, html};
-use stockmesh_desk_core::cases::{Exception, Subject};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_desk_core::cases::{Document, Exception, Subject};
+use stockmesh_types::{ExceptionCode, Reason, Reject};
 
 use super::board::exceptions;
 use super::{SHOW, acts, at_site, late, remedies, texts as say};
@@ -46,6 +46,13 @@ async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Resu
     let (client, subject, here) = (visitor.client(), &exception.subject, address_of(&exception.subject));
     if !subject.node_exception.is_empty() {
         return at_site::ways(visitor, exception, editor, &here).await;
+    }
+    if let Document::PurchaseOrder(id) = Document::of(&subject.topic.document)
+        && exception.is(ExceptionCode::SupplierChangedOrder)
+    {
+        let id = id.to_owned();
+        let order = visitor.desk.readers.read(move |connection| crate::purchases::get(connection, &id)).await?;
+        return crate::supplier_portal::card(visitor, &order).await;
     }
     if subject.exception == 0 {
         let offered = remedies::offered(&client, exception);

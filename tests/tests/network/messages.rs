@@ -43,7 +43,7 @@ pub async fn mail(world: &World, subject: &str) -> String {
 }
 
 /// The text between `before` and `after`.
-fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
+pub fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
     let rest = text.split_once(before).unwrap_or_else(|| panic!("{before} is not in {text}")).1;
     rest.split(after).next().unwrap().trim()
 }

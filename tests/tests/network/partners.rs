@@ -40,7 +40,7 @@ fn files(folder: &Path) -> Vec<(String, String)> {
 }
 
 /// An X12 document in its envelopes; `stamp`: day and time of writing.
-fn interchange(control: u32, (group, kind): (&str, &str), stamp: (&str, &str), body: &[&str]) -> String {
+pub fn interchange(control: u32, (group, kind): (&str, &str), stamp: (&str, &str), body: &[&str]) -> String {
     let (date, time) = stamp;
     let (lines, count) = (body.join("~\n"), body.len() + 2);
     format!(
