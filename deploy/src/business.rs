@@ -92,6 +92,9 @@ pub struct Guards {
     pub items: bool,
     /// The price list is binding.
     pub prices: bool,
+    /// Purchase orders are placed only through the desk. Off in a business that was created without it.
+    #[serde(default)]
+    pub purchases: bool,
     /// Gift cards that the desk did not issue are refused.
     pub gift_cards: bool,
 }
@@ -233,7 +236,7 @@ impl Business {
             currency: String::new(),
             time_zone: String::new(),
             one_person: false,
-            guards: Guards { items: true, prices: true, gift_cards: true },
+            guards: Guards { items: true, prices: true, purchases: true, gift_cards: true },
             mail: Mail::default(),
             payments: Provider::default(),
             carrier: Provider::default(),

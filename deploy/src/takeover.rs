@@ -84,6 +84,7 @@ pub(crate) fn of_simulator(folder: &Folder) -> anyhow::Result<Option<Business>> 
     business.guards = Guards {
         items: coordinator.is_on("items.governed"),
         prices: coordinator.is_on("prices.governed"),
+        purchases: coordinator.is_on("purchases.governed"),
         gift_cards: desk.is_on("gift_cards.refuse_unknown"),
     };
     business.mail.sender = desk.text("mail.from");

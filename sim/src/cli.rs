@@ -89,7 +89,7 @@ struct UpArgs {
     /// Hold orders for review if their prices differ from the price list
     #[arg(long)]
     governed: bool,
-    /// As --governed, and items change only through the desk, as in a business of `stockmesh up`
+    /// As --governed, and items and purchase orders change only through the desk, as in a business of `stockmesh up`
     #[arg(long)]
     governed_all: bool,
 }

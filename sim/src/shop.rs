@@ -87,7 +87,7 @@ fn told(status: Status) -> anyhow::Error {
 }
 
 /// Runs the shop in a folder until a signal. With `governed`, orders whose prices differ from the price list wait for a person. With
-/// `governed_items` as well, items change only through the desk.
+/// `governed_items` as well, items and purchase orders change only through the desk.
 ///
 /// # Errors
 /// A process that does not start, or a call that is refused.
@@ -189,6 +189,15 @@ fn print_addresses(network: &Network) {
     for (name, _, address, _) in &addresses {
         println!("  {address:<18}{name}");
     }
+}
+
+/// The shop's first data has no second person, so it is signed with the desk's key file.
+fn sign_if_governed(dir: &Path, request: &mut impl kit::governed::Governed) -> anyhow::Result<()> {
+    if dir.join(GOVERNED_ITEMS).exists() {
+        let keys = kit::keys::Keys::open(&dir.join("data").join(DESK_PROCESS).join("customers.key"))?;
+        kit::governed::sign_with(&keys, request);
+    }
+    Ok(())
 }
 
 /// The floor of the store, with its printers.
@@ -300,10 +309,7 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
     });
     let mut request =
         coordinator::CreateItemsRequest { request_id: new_request_id(), items: items.collect(), ..Default::default() };
-    if network.dir().join(GOVERNED_ITEMS).exists() {
-        let keys = kit::keys::Keys::open(&network.dir().join("data").join(DESK_PROCESS).join("customers.key"))?;
-        kit::governed::sign_with(&keys, &mut request);
-    }
+    sign_if_governed(network.dir(), &mut request)?;
     clients.create_items(request).await.map_err(told)?;
     for spec in &network.layout().nodes {
         let node = Some(spec.registration(&network.layout().legal_entity));
@@ -327,7 +333,7 @@ async fn set_up(network: &Network) -> anyhow::Result<()> {
     // Two stay at the counter, and an earlier start may have sold three.
     until_promised(clients, item, units.iter().sum::<i64>() - 5).await?;
     set_prices(clients).await?;
-    office::set_up(clients).await?;
+    office::set_up(network.dir(), clients).await?;
     println!("taking the first orders ...");
     for sale in &SALES {
         let request = &order(sale);

@@ -219,7 +219,9 @@ impl Generator<'_> {
             process.set("election_ticks", 4_u32);
         }
         let guards = self.business.guards;
-        for (table, is_governed) in [("items", guards.items), ("prices", guards.prices)] {
+        for (table, is_governed) in
+            [("items", guards.items), ("prices", guards.prices), ("purchases", guards.purchases)]
+        {
             if is_governed {
                 process.set(&format!("{table}.governed"), true);
                 process.set(&format!("{table}.desk_keys"), vec![self.surroundings.desk_key.as_str()]);
@@ -315,6 +317,7 @@ impl Generator<'_> {
             ("approvals.one_person", *one_person),
             ("items.governed", guards.items),
             ("prices.governed", guards.prices),
+            ("purchases.governed", guards.purchases),
             ("gift_cards.refuse_unknown", guards.gift_cards),
         ] {
             if is_on {

@@ -52,6 +52,7 @@ fn sites_of_this_machine_get_a_process_and_stores_a_till() {
     assert_eq!(value(&all, "node-akron", "floor.counter.tax_jurisdiction"), Some("US-OH".into()));
     assert_eq!(value(&all, "node-depot", "floor.counter"), None);
     assert_eq!(value(&all, "coordinator-1", "items.governed"), Some(true.into()));
+    assert_eq!(value(&all, "coordinator-1", "purchases.governed"), Some(true.into()));
     assert_eq!(value(&all, "coordinator-1", "taxes"), None);
 }
 

@@ -29,7 +29,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::calls::Calls;
 use super::{governed, stock};
-use crate::gift_cards;
+use crate::{gift_cards, purchases};
 
 /// Items that are looked up at a time.
 const TOGETHER: usize = 16;
@@ -198,12 +198,30 @@ async fn customer(calls: Calls<'_>, customer: Customer) -> Result<Done, Reject> 
     Ok(Done::default())
 }
 
-async fn purchase_order(calls: Calls<'_>, request_id: String, order: PurchaseOrder) -> Result<Done, Reject> {
-    let kept = format!("purchase order {} is there already", order.purchase_order_id);
-    let message = CreatePurchaseOrderRequest { request_id, purchase_order: Some(order), ..Default::default() };
+async fn purchase_order(
+    desk: &Desk,
+    calls: Calls<'_>,
+    request_id: String,
+    order: PurchaseOrder,
+) -> Result<Done, Reject> {
+    let kept = vec![format!("purchase order {} is there already", order.purchase_order_id)];
+    let is_governed = desk.config.get::<purchases::Settings>().governed;
+    // Where purchases are governed, this call only proves that the caller may order.
+    let message = CreatePurchaseOrderRequest {
+        request_id,
+        purchase_order: Some(order.clone()),
+        validate_only: is_governed,
+        ..Default::default()
+    };
     let method = "stockmesh.coordinator.v1.SupplyService/CreatePurchaseOrder";
-    let created: Option<CreatePurchaseOrderResponse> = calls.find(method, &message, Reason::DocumentIdReused).await?;
-    Ok(Done { kept: if created.is_some() { Vec::new() } else { vec![kept] }, ..Done::default() })
+    let outcome = match calls.ask::<CreatePurchaseOrderResponse>(method, &message).await {
+        Ok(_) if is_governed => governed::submit_purchase(desk, calls.credentials, &message.request_id, order).await,
+        created => created.map(|_| Done::default()),
+    };
+    match outcome {
+        Err(reject) if reject.reason == Reason::DocumentIdReused => Ok(Done { kept, ..Done::default() }),
+        outcome => outcome,
+    }
 }
 
 async fn order(calls: Calls<'_>, order: PlaceOrderForCustomerRequest) -> Result<Done, Reject> {
@@ -287,7 +305,7 @@ pub async fn carry_out(
         Content::Prices(of) => prices(calls, request_id, of.prices).await,
         Content::Customer(of) => customer(calls, of).await,
         Content::Stock(of) => stock::send(desk, calls.credentials, &request_id, of).await,
-        Content::PurchaseOrder(of) => purchase_order(calls, request_id, of).await,
+        Content::PurchaseOrder(of) => purchase_order(desk, calls, request_id, of).await,
         Content::Order(of) => order(calls, of).await,
         Content::Journal(of) => journal(calls, request_id, of).await,
         Content::Invoice(of) => invoice(calls, request_id, of).await,

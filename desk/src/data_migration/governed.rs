@@ -1,4 +1,4 @@
-//! Turns a migration's new items into a change of the item master, for a desk whose items are governed.
+//! Submits a migration's new items and purchase orders for approval, on a desk where they are governed.
 
 use std::sync::Arc;
 
@@ -6,16 +6,17 @@ use kit::Desk;
 use kit::store::Stop;
 use stockmesh_desk_core::items::Product;
 use stockmesh_office_proto::v1::{
-    FieldEdit, ProductChange, ProductChangeState, ProductEdit, ProductOutcomeState, SubmitProductChangeRequest,
+    FieldEdit, ProductChange, ProductChangeState, ProductEdit, ProductOutcomeState, PurchaseState,
+    SubmitProductChangeRequest,
 };
-use stockmesh_proto::coordinator::v1::Item;
+use stockmesh_proto::coordinator::v1::{Item, PurchaseOrder};
 use stockmesh_proto::desk::v1::MoveState;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 
 use super::carry_out::Done;
 use super::tables;
-use crate::items;
+use crate::{items, purchases};
 
 /// Message of a document of items that waits. Nothing else can be booked before it.
 pub const ITEMS_WAIT: &str = "new items wait for a second person: book the files again once they are approved";
@@ -75,15 +76,38 @@ pub async fn submitted(desk: &Desk, request_id: &str) -> Result<Option<Done>, Re
     read.await
 }
 
+/// Anybody may resume a document, and its author must not become its second person that way.
+async fn author_of(desk: &Desk, request_id: &str) -> Result<Option<String>, Reject> {
+    let id = request_id.to_owned();
+    desk.readers.read(move |connection| Ok(tables::author_of(connection, &id)?)).await
+}
+
 pub async fn submit(
     desk: &Arc<Desk>,
     credentials: &Credentials,
     request_id: &str,
     new: &[Item],
 ) -> Result<Done, Reject> {
-    // Anybody may resume a document, and its author must not become its second person that way.
-    let id = request_id.to_owned();
-    let author = desk.readers.read(move |connection| Ok(tables::author_of(connection, &id)?)).await?;
+    let author = author_of(desk, request_id).await?;
     items::submit_with_author(desk, credentials, request(request_id.to_owned(), new), author).await?;
     submitted(desk, request_id).await?.ok_or_else(|| Reject::new(Reason::NoAnswer, "the items are being stored"))
+}
+
+pub async fn submit_purchase(
+    desk: &Desk,
+    credentials: &Credentials,
+    request_id: &str,
+    order: PurchaseOrder,
+) -> Result<Done, Reject> {
+    let actor = purchases::Actor::new(desk, credentials.caller.principal());
+    let order = purchases::import(desk, actor, request_id, order, author_of(desk, request_id).await?).await?;
+    match order.state() {
+        _ if order.is_placed => Ok(Done::default()),
+        PurchaseState::Cancelled => Err(Reject::new(Reason::StepTaken, "the purchase order was cancelled")),
+        PurchaseState::Waiting => Ok(Done::waiting("the purchase order waits for a second person")),
+        PurchaseState::Draft | PurchaseState::Rejected => {
+            Ok(Done::waiting("the purchase order was not accepted: correct or cancel it under Purchase orders"))
+        }
+        _ => Ok(Done { state: MoveState::Begun, message: "the order is being placed".to_owned(), ..Done::default() }),
+    }
 }

@@ -189,7 +189,7 @@ texts! {
     restarted(service: &str, times: u32, why: &str) = "{service} failed and was restarted (failures: {times}): {why}";
     was_undone(why: &str) = "A change of the set-up was undone, because {why}";
     not_alone(names: &str) = "\"{ALONE}\" is on, although several people can approve: {names}. Turn it off.";
-    ungoverned(replica: u64) = "Coordinator {replica} takes changes of items without approval. Turn on governed items in its settings file.";
+    ungoverned(replica: u64, kinds: &str) = "Coordinator {replica} takes changes of {kinds} without approval. Turn on governed {kinds} in its settings file.";
 }
 
 /// A process, for the start of a sentence.

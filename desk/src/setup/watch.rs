@@ -19,7 +19,7 @@ use stockmesh_types::Backoff;
 use tonic::transport::Channel;
 
 use super::texts as say;
-use crate::{items, launcher, people};
+use crate::{items, launcher, people, purchases};
 
 /// Time for which a restart or an undone change stays a problem.
 const SHOWN_MS: i64 = 24 * 3_600_000;
@@ -54,7 +54,7 @@ pub fn tasks(desk: &Arc<Desk>) -> Vec<Task> {
         let interval = Duration::from_secs(10);
         tasks.push(Task::periodic("launcher", interval, Arc::clone(desk), |desk| Box::pin(ask_launcher(desk))));
     }
-    if desk.config.get::<items::Settings>().governed {
+    if desk.config.get::<items::Settings>().governed || desk.config.get::<purchases::Settings>().governed {
         let interval = Duration::from_secs(60);
         let task = Task::periodic("governed replicas", interval, Arc::clone(desk), |desk| Box::pin(ask_replicas(desk)));
         tasks.push(task.backoff(Backoff::doubling(2_000, 60_000)));
@@ -104,7 +104,7 @@ async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
     Ok(Pace::idle_unless(business.changing))
 }
 
-/// Each replica has its own setting, and takes unsigned changes of items while it leads.
+/// Each replica has its own setting, and takes unsigned changes while it leads.
 async fn ask_replicas(desk: &Desk) -> Result<Pace, Cause> {
     let status = |channel: Channel| async move {
         ClusterServiceClient::new(channel).get_cluster_status(GetClusterStatusRequest {}).await
@@ -114,9 +114,17 @@ async fn ask_replicas(desk: &Desk) -> Result<Pace, Cause> {
     for replica in replicas {
         let id = format!("ungoverned {}", replica.replica_id);
         let client = Cluster::new(Dialer::new(desk.security.clone()), vec![replica.address], REPLICA_TIMEOUT);
-        let answer = client.call(status).await;
-        if answer.map_or(known.iter().any(|problem| problem.id == id), |answer| !answer.items_governed) {
-            found.push(Problem::delivery(id, say::ungoverned(replica.replica_id), now_ms()));
+        let Ok(answer) = client.call(status).await else {
+            found.extend(known.iter().find(|problem| problem.id == id).cloned());
+            continue;
+        };
+        let gaps = [
+            (desk.config.get::<items::Settings>().governed && !answer.items_governed).then_some("items"),
+            (desk.config.get::<purchases::Settings>().governed && !answer.purchases_governed).then_some("purchases"),
+        ];
+        let gaps = gaps.into_iter().flatten().collect::<Vec<_>>().join(" and ");
+        if !gaps.is_empty() {
+            found.push(Problem::delivery(id, say::ungoverned(replica.replica_id, &gaps), now_ms()));
         }
     }
     desk.get::<Findings>().replace("replicas", found);

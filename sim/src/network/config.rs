@@ -25,7 +25,7 @@ pub const GUARDED: &str = "money-guarded";
 /// Marker file, like [`GUARDED`]: finance issues invoices.
 pub const INVOICING: &str = "invoicing";
 
-/// Marker file: where prices are governed, items are too.
+/// Marker file: where prices are governed, items and purchases are too.
 pub const GOVERNED_ITEMS: &str = "governed-items";
 
 /// File in a network's folder: if it exists, the replicas tax orders by it.

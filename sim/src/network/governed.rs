@@ -20,7 +20,8 @@ pub(super) fn govern(dir: &Path, processes: &[Planned]) -> Result<(), NetworkErr
     let key = key.map_err(|reject| io(std::io::Error::other(reject.to_string())))?;
     let table = |name: &str| format!("\n[{name}]\ngoverned = true\ndesk_keys = [\"{key}\"]\n");
     let switch = |name: &str| format!("\n[{name}]\ngoverned = true\n");
-    let names: &[&str] = if dir.join(GOVERNED_ITEMS).exists() { &["prices", "items"] } else { &["prices"] };
+    let names: &[&str] =
+        if dir.join(GOVERNED_ITEMS).exists() { &["prices", "items", "purchases"] } else { &["prices"] };
     for planned in processes {
         let settings: String = match planned.kind {
             ServiceKind::Desk => names.iter().copied().map(switch).collect(),

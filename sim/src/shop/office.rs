@@ -1,5 +1,7 @@
 //! The sample shop's data for the back office: its sites' names and hours, a minimum, and an open purchase order.
 
+use std::path::Path;
+
 use stockmesh_office_proto::v1::site_directory_service_client::SiteDirectoryServiceClient;
 use stockmesh_office_proto::v1::stock_level_service_client::StockLevelServiceClient;
 use stockmesh_office_proto::v1::{
@@ -13,7 +15,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::LogTime;
 use tonic::Code;
 
-use super::{key, told};
+use super::{key, sign_if_governed, told};
 use crate::network::Clients;
 
 /// Node, town, street, postal code, and the hours of opening and closing.
@@ -25,7 +27,7 @@ const SITES: [(&str, &str, &str, &str, [u32; 2]); 2] = [
 const LOW: &str = "HOODIE-GREY-M";
 const WEEK_MS: i64 = 7 * 86_400_000;
 
-pub(super) async fn set_up(clients: &Clients) -> anyhow::Result<()> {
+pub(super) async fn set_up(dir: &Path, clients: &Clients) -> anyhow::Result<()> {
     for (node, town, street, postal_code, [opens, closes]) in SITES {
         let address = PostalAddress {
             lines: vec![street.into()],
@@ -50,10 +52,10 @@ pub(super) async fn set_up(clients: &Clients) -> anyhow::Result<()> {
     let request = &SetStockMinimumsRequest { minimums: vec![minimum] };
     let set = |channel| async move { StockLevelServiceClient::new(channel).set_stock_minimums(request.clone()).await };
     clients.desk().call(set).await.map_err(told)?;
-    order_more(clients).await
+    order_more(dir, clients).await
 }
 
-async fn order_more(clients: &Clients) -> anyhow::Result<()> {
+async fn order_more(dir: &Path, clients: &Clients) -> anyhow::Result<()> {
     let line =
         PurchaseOrderLine { line: 1, stock_key: key(LOW), quantity: 40, cost_minor: 40 * 1_750, ..Default::default() };
     let order = PurchaseOrder {
@@ -65,8 +67,10 @@ async fn order_more(clients: &Clients) -> anyhow::Result<()> {
         lines: vec![line],
         ..PurchaseOrder::default()
     };
-    let request =
-        &CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order: Some(order), ..Default::default() };
+    let mut request =
+        CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order: Some(order), ..Default::default() };
+    sign_if_governed(dir, &mut request)?;
+    let request = &request;
     let create =
         |channel| async move { SupplyServiceClient::new(channel).create_purchase_order(request.clone()).await };
     match clients.coordinator().call(create).await {
