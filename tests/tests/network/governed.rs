@@ -60,6 +60,19 @@ pub async fn restart_with(world: &mut World, replica: u64, settings: &str) {
     world.network.restart(&name).await.unwrap();
 }
 
+/// Turns on `[table] governed` at all replicas and the desk. `more` continues the desk's table.
+pub async fn govern(world: &mut World, table: &str, more: &str) {
+    let printed = Desk::of(world).office(&["price", "key"]).await;
+    let switch = format!("[{table}]\ngoverned = true\n");
+    for replica in 1..=3 {
+        restart_with(world, replica, &format!("{switch}desk_keys = [{}]\n", printed["public_key"])).await;
+    }
+    let file = world.network.dir().join("config").join(format!("{DESK_PROCESS}.toml"));
+    world.network.stop(DESK_PROCESS).await.unwrap();
+    std::fs::write(&file, format!("{}\n{switch}{more}", std::fs::read_to_string(&file).unwrap())).unwrap();
+    world.network.restart(DESK_PROCESS).await.unwrap();
+}
+
 /// Tries the command lines, the JSON API and moving in, with the role that may change ungoverned items.
 async fn merchandisers_are_refused(world: &World) {
     let mia = Desk::of(world).joined_by(PrincipalKind::User, "mia", "merchandiser");

@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 
 use crate::access::json_of;
 use crate::desk::Desk;
-use crate::governed::restart_with;
+use crate::governed::govern;
 use crate::import_page::{post, upload, wait_for};
 use crate::signed_in::sign_in;
 use crate::world::{World, eventually};
@@ -31,19 +31,6 @@ async fn picture_server() -> u16 {
         }
     });
     port
-}
-
-async fn govern(world: &mut World) {
-    let printed = Desk::of(world).office(&["price", "key"]).await;
-    let settings = format!("[items]\ngoverned = true\ndesk_keys = [{}]\n", printed["public_key"]);
-    for replica in 1..=3 {
-        restart_with(world, replica, &settings).await;
-    }
-    let file = world.network.dir().join("config").join(format!("{DESK_PROCESS}.toml"));
-    let settings = "[items]\ngoverned = true\nrange_everywhere = true\n[imports]\nprivate_hosts = [\"127.0.0.1\"]\n";
-    world.network.stop(DESK_PROCESS).await.unwrap();
-    std::fs::write(&file, format!("{}\n{settings}", std::fs::read_to_string(&file).unwrap())).unwrap();
-    world.network.restart(DESK_PROCESS).await.unwrap();
 }
 
 async fn call(world: &World, caller: &str, request: &str, body: Value) -> (u16, Value) {
@@ -89,7 +76,7 @@ async fn accept(world: &World, cookie: &str, sheet: &str) -> String {
 async fn governed_items_need_a_second_person_by_every_way_in() {
     let mut world = World::start_with_desk().await;
     world.master_data(&["MUG-1"]).await;
-    govern(&mut world).await;
+    govern(&mut world, "items", "range_everywhere = true\n[imports]\nprivate_hosts = [\"127.0.0.1\"]\n").await;
     let (olive, mel) = (sign_in(&world, "olive", "owner").await, sign_in(&world, "mel", "merchandiser").await);
     wait_for(&world, &olive, "/settings/sites", "dc-1").await;
 

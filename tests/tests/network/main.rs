@@ -8,6 +8,7 @@ mod backfill;
 mod bookkeeping;
 mod bundles;
 mod business_settings;
+mod buying_alone;
 mod call;
 mod channels;
 mod contract;
