@@ -48,6 +48,7 @@ mod people;
 mod portal_pages;
 pub mod prices;
 mod purchase_documents;
+mod purchase_pages;
 pub mod purchases;
 mod reports;
 mod retention;
@@ -105,7 +106,6 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &stock::Stock,
     &purchases::Purchases,
     &stock_pages::StockPages,
-    &stock_pages::PurchaseOrderSearch,
     &stock_pages::TransferSearch,
     &exchanges::Exchanges,
     &messages::Messages,
@@ -123,6 +123,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &bookkeeping::Bookkeeping,
     &bill_inbox::BillInbox,
     &supplier_portal::SupplierPortal,
+    &purchase_pages::PurchasePages,
     &supplier_pages::SupplierPages,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,

@@ -7,9 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::common::v1::{HoldReason, StockKey};
-use stockmesh_proto::coordinator::v1::{
-    AmendPurchaseOrderRequest, ExplainOrderResponse, NetworkException, OrderStatus, PurchaseOrder, PurchaseOrderLine,
-};
+use stockmesh_proto::coordinator::v1::{ExplainOrderResponse, NetworkException, OrderStatus};
 use stockmesh_types::{ExceptionCode, Reason, Reject, Severity};
 
 /// Cause of a case.
@@ -182,29 +180,6 @@ impl Exception {
     #[must_use]
     pub fn is(&self, code: ExceptionCode) -> bool {
         self.code == code.number()
-    }
-}
-
-/// Moves the overdue goods of a purchase order to a new day. Goods that are not due yet keep theirs. Days are ISO 8601.
-#[must_use]
-pub fn postponement(order: &PurchaseOrder, today: &str, day: &str) -> AmendPurchaseOrderRequest {
-    let is_over = |date: &str| !date.is_empty() && date < today;
-    let overdue = order.lines.iter().filter(|line| line.received < line.quantity && is_over(&line.expected_date));
-    let moved = |line: &PurchaseOrderLine| PurchaseOrderLine {
-        expected_date: day.to_owned(),
-        received: 0,
-        claimed: 0,
-        ..line.clone()
-    };
-    let lines: Vec<PurchaseOrderLine> = overdue.map(moved).collect();
-    let expected_date = if lines.is_empty() || is_over(&order.expected_date) { day } else { "" };
-    AmendPurchaseOrderRequest {
-        request_id: String::new(),
-        purchase_order_id: order.purchase_order_id.clone(),
-        revision: order.revision,
-        expected_date: expected_date.to_owned(),
-        lines,
-        desk_signature: Vec::new(),
     }
 }
 
@@ -483,23 +458,6 @@ mod tests {
             (Topic::of_problem("deliveries", "shop stock 7", ""), Document::Connection),
         ] {
             assert_eq!((Document::of(&topic.document), topic.customer_order()), (expected, None));
-        }
-    }
-
-    #[test]
-    fn a_new_date_moves_only_overdue_goods() {
-        let line = |line, received, date: &str| PurchaseOrderLine {
-            line,
-            quantity: 2,
-            received,
-            expected_date: date.into(),
-            ..Default::default()
-        };
-        let lines = vec![line(1, 0, ""), line(2, 1, "2027-01-02"), line(3, 2, "2027-01-02"), line(4, 0, "2027-02-01")];
-        for (date, expected) in [("2027-01-04", "2027-01-09"), ("2027-01-20", "")] {
-            let order = PurchaseOrder { expected_date: date.into(), lines: lines.clone(), ..Default::default() };
-            let moved = postponement(&order, "2027-01-05", "2027-01-09");
-            assert_eq!((moved.expected_date.as_str(), moved.lines), (expected, vec![line(2, 0, "2027-01-09")]));
         }
     }
 

@@ -176,7 +176,7 @@ impl Names {
         Some(match Document::of(document) {
             Document::PurchaseOrder(id) => {
                 let supplier = delivery.map(|of| format!(" from {}", of.source)).unwrap_or_default();
-                let href = address("/incoming/purchase-order", &[("id", id)]);
+                let href = crate::purchases::link(id);
                 Reference::new(format!("Purchase order {id}{supplier}"), href, PURCHASE_ORDER)
             }
             Document::Transfer(id) => {
@@ -242,7 +242,7 @@ mod tests {
         let found = names.references(&Locale::default(), "dc-1", &Topic::new("inbound", "po/PO-1", None));
         let texts: Vec<&str> = found.iter().map(|reference| reference.text.as_str()).collect();
         assert_eq!(texts, ["Purchase order PO-1 from Potters", "Blue mug (MUG)", "B", "C", "and 2 more"]);
-        assert_eq!(found[0].href, "/incoming/purchase-order?id=PO-1");
+        assert_eq!(found[0].href, "/purchase-orders/order?id=PO-1");
     }
 
     #[test]

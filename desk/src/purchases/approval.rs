@@ -7,7 +7,7 @@ use stockmesh_desk_core::purchases::limits::{self as rules, Allowance};
 use stockmesh_desk_core::purchases::{MAX_NOTE, check_length, states, total_minor};
 use stockmesh_office_proto::v1::{DecidePurchaseRequest, Purchase, PurchaseAssessment, PurchaseVerdict, SupplierState};
 use stockmesh_proto::common::v1::Money;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Reason, Reject, is_person};
 
 use super::history::{self, differences, event, note, verdict_text};
 use super::quotes::supplier_of;
@@ -44,9 +44,10 @@ pub fn assess(
     Ok(rules::assess(before, after, &allowance))
 }
 
-/// Whether the actor counts as the second person for what waits.
+/// Whether the actor can approve what waits, given the role.
 pub fn may_approve(connection: &Connection, actor: &Actor, order: &Purchase) -> Result<bool, StoreError> {
-    Ok(states::is_independent(order, &actor.by) || approvals::approves_alone(connection, &actor.by)?)
+    let is_first = states::needs_two_approvals(order) && is_person(&actor.by);
+    Ok(is_first || states::is_independent(order, &actor.by) || approvals::approves_alone(connection, &actor.by)?)
 }
 
 fn check_not_blocked(connection: &Connection, order: &Purchase) -> Result<(), Stop> {
@@ -149,6 +150,11 @@ pub fn decide(
         return Err(Reject::new(Reason::SamePerson, message).field(RULES.field).into());
     }
     check_not_blocked(connection, order)?;
+    if states::needs_two_approvals(order) && !approvals::approves_alone(connection, &actor.by)? {
+        states::add_author(order, &actor.by);
+        audit::record(connection, &actor.by, "purchase.approved_first", &order.approval_subject)?;
+        return Ok(note(connection, actor, &order.purchase_order_id, "First of two approvals", &request.reason)?);
+    }
     close_request(connection, actor, order, Decision::Approve)?;
     commit(connection, actor, order, &request.reason)
 }

@@ -71,6 +71,12 @@ impl Attempt {
     }
 }
 
+/// Whether a command with this request id has taken effect.
+pub async fn was_carried_out(desk: &Desk, request_id: String) -> Result<bool, Reject> {
+    let sql = "SELECT 1 FROM purchase_request WHERE request_id = ?1";
+    desk.readers.read(move |connection| Ok(connection.exists(sql, params![request_id])?)).await
+}
+
 /// Asks the coordinator whether it would take these lines, unless it is down, and gives the actor finance's rate.
 async fn check(desk: &Desk, actor: Actor, order: Result<Purchase, Reject>) -> Result<Actor, Reject> {
     let order = order?;

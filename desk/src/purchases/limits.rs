@@ -16,7 +16,7 @@ use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert::required;
 use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
 use stockmesh_proto::finance::v1::{KnownExchangeRate, ListExchangeRatesRequest};
-use stockmesh_types::{Currency, Reason, Reject, RequestId};
+use stockmesh_types::{Currency, Reason, Reject, RequestId, is_person};
 
 use super::Actor;
 
@@ -87,6 +87,13 @@ pub fn change(
     request: &ChangePurchaseLimitsRequest,
     may_decide: bool,
 ) -> Result<bool, Stop> {
+    if !is_person(&actor.by) {
+        return Err(Reject::new(
+            Reason::NotAllowed,
+            "only a person can request limits: anybody may hold a system's key",
+        )
+        .into());
+    }
     let change_id = RequestId::new(&request.request_id).map_err(|reject| reject.field("request_id"))?.to_string();
     let (limits, now) = (required(&request.limits, "limits")?, read(connection, actor)?);
     let body = limits.encode_to_vec();

@@ -85,12 +85,6 @@ pub fn incoming(
     Ok(ListIncomingStockResponse { lines, next_page_token, as_of_time_ms: 0, total_lines, total_quantity })
 }
 
-/// The supplier of a purchase order with units still to arrive.
-pub fn supplier_of(connection: &Connection, purchase_order_id: &str) -> Result<Option<String>, StoreError> {
-    let sql = "SELECT origin FROM stock_incoming WHERE kind = ?1 AND document = ?2 LIMIT 1";
-    connection.optional(sql, params![PURCHASE_ORDER, purchase_order_id])
-}
-
 /// The desk's copy of a transfer.
 pub fn stored_transfer(connection: &Connection, transfer_id: &str) -> Result<Option<Transfer>, StoreError> {
     let sql = "SELECT body FROM stock_transfer WHERE transfer_id = ?1";

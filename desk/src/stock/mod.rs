@@ -41,7 +41,7 @@ use stockmesh_office_proto::v1::stock_level_service_server::StockLevelServiceSer
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
 
-pub(crate) use documents::{PURCHASE_ORDERS, TRANSFERS, stored_transfer, supplier_of, transfer_counts};
+pub(crate) use documents::{TRANSFERS, stored_transfer, transfer_counts};
 pub use grpc::{get_history, list_incoming, list_levels, list_movements, list_transfers};
 pub(crate) use incoming::{OrderSamples, order_samples};
 pub(crate) use levels::get as level;

@@ -9,7 +9,8 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::parts::{SITE, due_cell, is_past, item_cell, page_size};
-use super::{LIST_INCOMING, item, levels, purchase_order, texts as say, transfer};
+use super::{LIST_INCOMING, item, levels, texts as say, transfer};
+use crate::purchases;
 use crate::sales::today;
 use crate::stock::list_incoming;
 
@@ -46,7 +47,7 @@ pub fn table(visitor: &Visitor, has_item: bool) -> Table<'_, IncomingStock> {
             if line.kind == TRANSFER {
                 number.link(transfer::link(&line.document)).note(say::TRANSFER)
             } else {
-                number.link(purchase_order::link(&line.document)).note(say::PURCHASE_ORDER)
+                number.link(purchases::link(&line.document)).note(say::PURCHASE_ORDER)
             }
         })
         .column(Column::export_only("kind"), |line| Cell::text(&line.kind))

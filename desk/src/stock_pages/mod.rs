@@ -9,7 +9,6 @@ mod minimums;
 mod movements;
 mod new_transfer;
 mod parts;
-mod purchase_order;
 mod search;
 mod texts;
 mod transfer;
@@ -25,8 +24,8 @@ use kit::web::{Counting, Icon, Waiting};
 use kit::{Capability, Desk};
 use stockmesh_types::Reject;
 
-pub use self::parts::coming_date;
-pub use self::search::{PurchaseOrderSearch, TransferSearch};
+pub use self::parts::{ItemFacts, coming_date, due_cell, item_cell};
+pub use self::search::TransferSearch;
 use self::texts as say;
 pub use self::transfer::{Act as TransferAct, carry_out as change_transfer, link as transfer_link};
 use crate::sales::today;
@@ -65,7 +64,6 @@ impl Capability for StockPages {
             .route(movements::ADDRESS, get(movements::show))
             .route(minimums::ADDRESS, get(minimums::show).post(minimums::submit))
             .route(incoming::ADDRESS, get(incoming::show))
-            .route(purchase_order::ADDRESS, get(purchase_order::show))
             .route(transfers::ADDRESS, get(transfers::show).post(transfers::submit))
             .route(transfer::ADDRESS, get(transfer::show).post(transfer::submit))
             .route(new_transfer::ADDRESS, get(new_transfer::show).post(new_transfer::submit))

@@ -2,16 +2,16 @@
 
 use kit::store::Connection;
 use kit::web::request::{Visitor, address, encoded};
-use kit::web::{Batch, Cell, Column, Head, List, MAX_HITS, Reply, Selection, Table, card_with, export_menu, more};
+use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, card_with, export_menu, more};
 use maud::{Markup, html};
 use stockmesh_desk_core::stock::{PURCHASE_ORDER, TRANSFER};
 use stockmesh_office_proto::v1::{ListStockMovementsRequest, StockMovement};
 use stockmesh_types::Reject;
 
 use super::parts::{SITE, page_size, variant};
-use super::{item, purchase_order, texts as say, transfer};
-use crate::counts;
+use super::{item, texts as say, transfer};
 use crate::stock::{self, LIST_MOVEMENTS};
+use crate::{counts, purchases};
 
 pub const ADDRESS: &str = "/stock/movements";
 const GET_ORDER: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
@@ -94,10 +94,7 @@ async fn load(
                 }
                 // A site may book goods in under a reference that is no document of ours.
                 TRANSFER => stock::stored_transfer(connection, id)?.map(|_| transfer::link(id)),
-                PURCHASE_ORDER => {
-                    let found = stock::PURCHASE_ORDERS.find(connection, id, MAX_HITS)?;
-                    found.iter().any(|(key, _)| key == id).then(|| purchase_order::link(id))
-                }
+                PURCHASE_ORDER => purchases::find(connection, id)?.map(|_| purchases::link(id)),
                 _ => None,
             };
             rows.push(MovementRow { movement, href });

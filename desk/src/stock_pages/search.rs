@@ -1,4 +1,4 @@
-//! Purchase orders and transfers in the search at the top. A capability has one group of hits, so each kind is a capability.
+//! Transfers in the search at the top.
 //!
 //! Must not know: other services, because the search must stay quick while they are down.
 
@@ -8,34 +8,8 @@ use kit::web::request::{Visitor, address};
 use kit::web::{Hit, MAX_HITS, Search};
 use stockmesh_types::Reject;
 
-use super::{LIST_INCOMING, LIST_TRANSFERS, incoming, purchase_order, texts as say, transfer, transfers};
+use super::{LIST_TRANSFERS, texts as say, transfer, transfers};
 use crate::stock;
-
-pub struct PurchaseOrderSearch;
-
-impl Capability for PurchaseOrderSearch {
-    fn name(&self) -> &'static str {
-        "purchase_order_search"
-    }
-
-    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
-        let all = address(incoming::ADDRESS, &[("view", "purchase-orders"), ("q", text)]);
-        let hits = Box::pin(purchase_order_hits(visitor, text.to_owned()));
-        visitor.client().may(LIST_INCOMING).then(|| Search { group: say::PURCHASE_ORDERS, all, hits })
-    }
-}
-
-async fn purchase_order_hits(visitor: &Visitor, text: String) -> Result<Vec<Hit>, Reject> {
-    let read = move |connection: &Connection| {
-        let mut hits = Vec::new();
-        for (key, _) in stock::PURCHASE_ORDERS.find(connection, &text, MAX_HITS + 1)? {
-            let note = stock::supplier_of(connection, &key)?.unwrap_or_else(|| say::NOT_EXPECTED.to_owned());
-            hits.push(Hit { title: key.clone(), note, href: purchase_order::link(&key), key });
-        }
-        Ok(hits)
-    };
-    visitor.desk.readers.read(read).await
-}
 
 pub struct TransferSearch;
 

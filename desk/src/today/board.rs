@@ -238,7 +238,10 @@ fn is_theirs(client: &ServiceClient, case: &Case, way: &Way, is_allowed: bool) -
         let at = grant.node.as_ref().is_none_or(|node| case.node.is_empty() || node.as_str() == case.node);
         Some(grant.role) == owner && at
     });
-    of_role || late::may_postpone_transfer(client, case) || (is_allowed && !matches!(way, Way::Settle | Way::Wait(_)))
+    of_role
+        || late::may_postpone_transfer(client, case)
+        || late::may_mend_purchase(client, case)
+        || (is_allowed && !matches!(way, Way::Settle | Way::Wait(_)))
 }
 
 /// Makes a silent site's orders the subjects of its case, since the orders are waiting, not the site.

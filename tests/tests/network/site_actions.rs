@@ -144,7 +144,7 @@ async fn a_surplus_on_today_names_its_supplier_and_pages_decide_it_and_a_count()
     .await;
 
     let today = page_with(world, buyer, "/today", "Purchase order PO-17 from S-1").await;
-    assert!(today.contains("/incoming/purchase-order?id=PO-17") && today.contains("/stock/item?item=MUG-1"), "{today}");
+    assert!(today.contains("/purchase-orders/order?id=PO-17") && today.contains("/stock/item?item=MUG-1"), "{today}");
     let held = page_with(world, buyer, "/held-goods", "/held-goods/decide").await;
     let decide = &format!("/held-goods/decide{}", after(&held, "/held-goods/decide"));
     let accept = |quantity: i64| format!("request={}&held=6&action=accept&quantity={quantity}", new_request_id());

@@ -90,9 +90,9 @@ async fn restock_by_pages(world: &World, manager: &str) {
     for (address, shown, left_out) in [
         ("/transfers?view=ready", "id=T-2", "id=T-1"),
         ("/incoming?q=pott", "id=PO-1", "id=T-2"),
-        ("/incoming/purchase-order?id=PO-1", "Received 0 of 24", "Partially received"),
+        ("/purchase-orders/order?id=PO-1", "Received 0 of 24", "Partially received"),
         ("/stock/movements?item=MUG-1&export=csv", "Sold in store", "<html"),
-        ("/search?q=po-1", "location: /incoming/purchase-order?id=PO-1", "Nothing found"),
+        ("/search?q=po-1", "location: /purchase-orders/order?id=PO-1", "Nothing found"),
     ] {
         let answer = page(world, &planner, address).await;
         assert!(answer.contains(shown) && !answer.contains(left_out), "{address}: {answer}");

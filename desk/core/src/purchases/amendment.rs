@@ -155,3 +155,20 @@ pub fn propose(order: &mut Purchase, amendment: PurchaseAmendment, by: &Principa
     (order.amendment, order.authors) = (Some(amendment), vec![by.to_string()]);
     Ok(())
 }
+
+/// The request that moves everything overdue to `day`.
+#[must_use]
+pub fn postponement(order: &Purchase, today: &str, day: &str) -> AmendPurchaseRequest {
+    let is_over = |date: &str| !date.is_empty() && date < today;
+    let overdue = order.lines.iter().filter(|line| line.received < line.quantity && is_over(&line.expected_date));
+    let moved = |&PurchaseLine { line, quantity, .. }| PurchaseLineEntry {
+        line,
+        quantity,
+        expected_date: day.to_owned(),
+        ..Default::default()
+    };
+    let lines: Vec<PurchaseLineEntry> = overdue.map(moved).collect();
+    let expected_date = if lines.is_empty() || is_over(&order.expected_date) { day } else { "" }.to_owned();
+    let (purchase_order_id, version) = (order.purchase_order_id.clone(), order.version);
+    AmendPurchaseRequest { purchase_order_id, version, expected_date, lines, ..Default::default() }
+}

@@ -3,7 +3,7 @@
 //! Must not know: prices, limits, or the coordinator.
 
 use stockmesh_office_proto::v1::{ConfirmPurchaseRequest, Purchase, PurchaseState};
-use stockmesh_types::{BusinessDate, LogTime, Principal, Reason, Reject, is_second_person};
+use stockmesh_types::{BusinessDate, LogTime, Principal, Reason, Reject, is_person, is_second_person};
 
 use super::amendment::{amended, unknown_line};
 use super::{
@@ -52,9 +52,14 @@ pub fn is_independent(order: &Purchase, by: &Principal) -> bool {
 /// Notes that `by` had a hand in the order, and so can't approve it.
 pub fn add_author(order: &mut Purchase, by: &Principal) {
     let author = by.to_string();
-    if !order.authors.contains(&author) {
-        order.authors.push(author);
-    }
+    order.authors.retain(|other| *other != author);
+    order.authors.push(author);
+}
+
+/// Whether a system submitted what waits. Anybody may hold its key, so the first person to approve only takes the submitter's place.
+#[must_use]
+pub fn needs_two_approvals(order: &Purchase) -> bool {
+    !order.authors.last().and_then(|author| Principal::parse(author)).is_some_and(|author| is_person(&author))
 }
 
 /// Begins an edit. A rejected order becomes a draft again, and keeps its authors.
