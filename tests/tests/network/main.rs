@@ -48,6 +48,7 @@ mod plans;
 mod policy;
 mod previews;
 mod prices;
+mod purchases;
 mod recipients;
 mod refund_gate;
 mod refund_people;
