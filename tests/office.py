@@ -24,6 +24,7 @@ from handheld import Shop
 from office_import import spreadsheet
 from office_items import items
 from office_payments import payment_run
+from office_purchases import purchases
 from office_questions import DAYS_BEFORE, questions
 from office_roles import pages, roles
 from office_staff import Office
@@ -33,10 +34,10 @@ SCENARIOS = {
     scenario.__name__: scenario
     for scenario in (
         days.owner, days.service, days.manager, days.planner, days.buyer, days.merchandiser, days.receivables, days.payables,
-        days.operator, days.auditor, questions, items, payment_run, suppliers, roles, pages, spreadsheet,
+        days.operator, days.auditor, questions, items, payment_run, suppliers, purchases, roles, pages, spreadsheet,
     )
 }
-NEEDS = {"payables": ("buyer",), "questions": DAYS_BEFORE}
+NEEDS = {"purchases": ("suppliers",), "payables": ("buyer",), "questions": DAYS_BEFORE}
 
 
 def main() -> int:

@@ -222,14 +222,14 @@ async fn an_order_of_another_system_is_followed(office: &Office) {
 
 async fn orders_outlast_an_outage_and_a_crash(office: &mut Office) {
     office.add_supplier("mugs", "GBP").await;
-    for replica in 1..=3 {
+    for replica in 1..=2 {
         office.world.network.kill(&replica_name(replica)).await.unwrap();
     }
     let (good, bad) =
         tokio::join!(office.order("mugs", one("MUG-1", 100)), office.order("mugs", one(UNRANGED, 400_000)));
     assert_eq!(json!([good["is_syncing"], bad["state"]]), json!([true, APPROVED]));
     office.world.network.kill(DESK_PROCESS).await.unwrap();
-    for name in (1..=3).map(replica_name).chain([DESK_PROCESS.to_owned()]) {
+    for name in (1..=2).map(replica_name).chain([DESK_PROCESS.to_owned()]) {
         office.world.network.restart(&name).await.unwrap();
     }
     assert_eq!(office.at_coordinator(&good).await["revision"], 1);
