@@ -67,6 +67,7 @@ mod site_actions;
 mod site_names;
 mod stock;
 mod store_day;
+mod supplier_portal;
 mod till_files;
 mod upgrades;
 mod walk;
