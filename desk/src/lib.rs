@@ -23,6 +23,7 @@ mod customer_portal;
 pub mod customers;
 mod data_migration;
 mod decisions;
+mod demand;
 mod exchanges;
 mod figures;
 mod files;
@@ -45,6 +46,7 @@ mod overview;
 mod partners;
 mod payments;
 mod people;
+mod planning;
 mod portal_pages;
 pub mod prices;
 mod purchase_documents;
@@ -125,6 +127,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &supplier_portal::SupplierPortal,
     &purchase_pages::PurchasePages,
     &supplier_pages::SupplierPages,
+    &demand::Demand,
+    &planning::Planning,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,
     &reports::Reports,

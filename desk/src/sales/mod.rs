@@ -48,6 +48,11 @@ pub fn today(desk: &Desk) -> BusinessDate {
     BusinessDate::parse(&Locale::new(&desk.config).date(time_ms)).unwrap_or_else(|_| LogTime(time_ms).date())
 }
 
+/// Whether the sums have the whole journal and all imported history.
+pub fn is_complete(connection: &Connection) -> Result<bool, StoreError> {
+    Ok(State::load(connection)?.is_filled && upkeep::is_history_settled(connection)?)
+}
+
 impl Capability for Sales {
     fn name(&self) -> &'static str {
         "sales"

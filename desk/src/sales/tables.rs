@@ -97,6 +97,12 @@ CREATE TABLE sales_history (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX sales_history_by_counting ON sales_history (is_counted, node, period);
 CREATE INDEX sales_history_by_import ON sales_history (import_number);
+", "
+-- With the figures, so that a plan reads an item's history in one run of pages.
+DROP INDEX sales_sum_by_item;
+CREATE INDEX sales_sum_by_item ON sales_sum (item, period, node, channel, entity, currency, units_sold, units_returned, sales_minor,
+    deductions_minor, returns_minor, cost_minor, imported_units_sold, imported_units_returned, imported_sales_minor, imported_cost_minor)
+    WHERE level = 0;
 "];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -7,8 +7,8 @@ use kit::jobs::{Cause, Pace};
 use kit::store::{Connection, StoreError, from_row, params};
 use stockmesh_types::Quantity;
 
-use super::levels;
 use super::tables::write_in_batches;
+use super::{levels, supply};
 
 /// Items in one transaction.
 const BATCH: usize = 200;
@@ -35,5 +35,6 @@ pub fn changed(connection: &Connection) -> Result<Vec<BackorderedItem>, StoreErr
 }
 
 pub fn put(connection: &Connection, row: &BackorderedItem) -> Result<(), StoreError> {
+    supply::mark_changed(connection, &row.item)?;
     levels::set_backordered(connection, &row.item, row.units)
 }

@@ -12,7 +12,7 @@ use stockmesh_service::access::{Site, judge};
 use stockmesh_types::{ItemId, MAX_QUANTITY, NodeId, Principal, Quantity, Reason, Reject};
 
 use super::coordinator::fetch;
-use super::{SET_MINIMUMS, levels, sites};
+use super::{SET_MINIMUMS, levels, sites, supply};
 
 /// Minimums in one request.
 const MAX_MINIMUMS: usize = 1_000;
@@ -120,6 +120,7 @@ pub fn put(connection: &Connection, by: &Principal, minimums: &[StockMinimum]) -
             connection.execute("DELETE FROM stock_minimum WHERE item = ?1 AND node = ?2", params![item, node])?;
         }
         levels::update(connection, item, node, |level| level.minimum = *quantity)?;
+        supply::mark_changed(connection, item)?;
         let subject = format!("{item} at {node}: {} to {}", shown(before), shown(*quantity));
         audit::record(connection, by, "minimum.changed", &subject)?;
         changed += 1;

@@ -24,6 +24,7 @@ mod minimums;
 mod rates;
 mod reserved;
 mod sites;
+mod supply;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -47,6 +48,8 @@ pub(crate) use incoming::{OrderSamples, order_samples};
 pub(crate) use levels::get as level;
 pub use levels::{ALL_SITES, counts};
 pub use minimums::set_minimums;
+pub(crate) use supply::{OpenTransfer, mark_changed, open_transfers};
+pub(crate) use tables::write_in_batches;
 pub use transfers::refresh_transfer;
 
 /// Method that opens stock levels.
@@ -68,7 +71,7 @@ impl Capability for Stock {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, supply::MIGRATION]
     }
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {

@@ -19,6 +19,7 @@ use stockmesh_types::{BusinessDate, Reason, Reject};
 use super::coordinator::{DOCUMENTS, fetch, fetch_all};
 use super::documents::TRANSFERS;
 use super::incoming::{self, BATCH};
+use super::supply;
 use super::tables::{UNKNOWN, cursor, set_cursor, write_in_batches};
 
 const CURSOR: &str = "transfers";
@@ -90,7 +91,8 @@ fn changed(
     transfers: Vec<Transfer>,
     fetched_ms: i64,
 ) -> Result<Vec<FetchedTransfer>, StoreError> {
-    let sql = "SELECT 1 FROM stock_transfer WHERE transfer_id = ?1 AND body = ?2";
+    let sql = "SELECT 1 FROM stock_transfer WHERE transfer_id = ?1 AND body = ?2 \
+               AND EXISTS (SELECT 1 FROM stock_transfer_item WHERE transfer_id = ?1)";
     let mut changed = Vec::new();
     for transfer in transfers {
         if !connection.exists(sql, params![transfer.transfer_id, transfer.encode_to_vec()])? {
@@ -115,6 +117,7 @@ pub fn put(connection: &Connection, FetchedTransfer(transfer, fetched_ms): &Fetc
     let (created_ms, body) = (transfer.created_time_ms, transfer.encode_to_vec());
     let row = columns! { transfer_id, state, source_node, destination_node, due_day, created_ms, fetched_ms, body };
     connection.upsert("stock_transfer", &["transfer_id"], row)?;
+    supply::put_transfer(connection, transfer, due_day)?;
     TRANSFERS.put(connection, transfer_id, &Words::default().with(transfer_id))?;
     incoming::replace(connection, TRANSFER, transfer_id, &transfer_lines(transfer))
 }
@@ -122,6 +125,8 @@ pub fn put(connection: &Connection, FetchedTransfer(transfer, fetched_ms): &Fetc
 /// Removes a transfer that the coordinator does not know: a restore has lost it. A closed one is only too old for the coordinator, and stays.
 pub fn drop_if_open(connection: &Connection, transfer_id: &str) -> Result<(), StoreError> {
     let sql = "DELETE FROM stock_transfer WHERE transfer_id = ?1 AND state BETWEEN 1 AND 4";
-    connection.execute(sql, params![transfer_id])?;
+    if connection.execute_count(sql, params![transfer_id])? > 0 {
+        supply::remove_transfer(connection, transfer_id)?;
+    }
     incoming::replace(connection, TRANSFER, transfer_id, &[])
 }
