@@ -23,6 +23,7 @@ from driver import Browser, Checks, ended, listening
 from handheld import Shop
 from office_import import spreadsheet
 from office_items import items
+from office_planning import planning
 from office_payments import payment_run
 from office_purchases import purchases
 from office_questions import DAYS_BEFORE, questions
@@ -34,7 +35,7 @@ SCENARIOS = {
     scenario.__name__: scenario
     for scenario in (
         days.owner, days.service, days.manager, days.planner, days.buyer, days.merchandiser, days.receivables, days.payables,
-        days.operator, days.auditor, questions, items, payment_run, suppliers, purchases, roles, pages, spreadsheet,
+        days.operator, days.auditor, questions, items, payment_run, suppliers, purchases, planning, roles, pages, spreadsheet,
     )
 }
 NEEDS = {"purchases": ("suppliers",), "payables": ("buyer",), "questions": DAYS_BEFORE}

@@ -47,6 +47,7 @@ mod partners;
 mod payments;
 mod people;
 mod planning;
+mod planning_pages;
 mod portal_pages;
 pub mod prices;
 mod purchase_documents;
@@ -129,6 +130,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &supplier_pages::SupplierPages,
     &demand::Demand,
     &planning::Planning,
+    &planning_pages::PlanningPages,
     &customer_pages::CustomerPages,
     &new_order::NewOrder,
     &reports::Reports,

@@ -25,6 +25,7 @@ use crate::stock::{self, LIST_LEVELS, SET_MINIMUMS};
 use crate::{catalog, items, prices};
 
 pub const ADDRESS: &str = "/stock/item";
+const GET_PLAN: &str = "stockmesh.office.v1.PlanningService/GetItemPlan";
 /// Incoming lines and movements on this page. Their lists have the rest.
 const SHOWN: i32 = 10;
 /// Longest chart.
@@ -236,6 +237,7 @@ fn related(visitor: &Visitor, item: &str, site: &str) -> Markup {
         client.may(items::SHOW).then(|| (address("/items/item", &[("item", item)]), say::OPEN_ITEM)),
         client.may(prices::SHOW).then(|| (address("/prices/item", &[("item", item)]), say::PRICES)),
         may(report::LIST).then(|| (at("/sales", "item"), say::SALES)),
+        client.may(GET_PLAN).then(|| (at("/planning/item", "item"), say::FORECAST)),
         may(held_goods::LIST).then(|| (at("/held-goods", "item"), say::HELD_GOODS)),
         client.may(new_transfer::CREATE).then(|| (at(new_transfer::ADDRESS, "key"), say::NEW_TRANSFER)),
         may(REQUEST_COUNT).then(|| (at(NEW_COUNT, "key"), say::NEW_COUNT)),

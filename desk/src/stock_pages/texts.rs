@@ -37,6 +37,7 @@ pub const EDIT_MINIMUMS: &str = "Edit minimums";
 pub const EXPECTED: &str = "Expected";
 pub const EXPECTED_ON: &str = "Expected on";
 pub const FILTER_TRANSFERS: &str = "Filter by number";
+pub const FORECAST: &str = "Forecast";
 pub const FROM: &str = "From";
 pub const HELD_GOODS: &str = "Held goods";
 pub const INCOMING: &str = "Incoming";

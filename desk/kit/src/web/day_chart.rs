@@ -1,4 +1,4 @@
-//! The large chart of a figure by day: this year solid, last year dashed, from zero.
+//! The large chart of a figure by day: this year solid, last year dashed, from zero. By week, a forecast may follow as a band.
 //!
 //! Lines stretch with the card, and labels are placed in percent, so that text keeps its size. Must not know: the figure's meaning.
 
@@ -75,6 +75,17 @@ pub struct DayChart<'a> {
     pub last_year: &'a [Option<i64>],
 }
 
+/// A coming week's forecast.
+#[derive(Clone, Copy, Debug)]
+pub struct Expected {
+    /// Lower end of the likely range.
+    pub low: i64,
+    /// The mean, in thousandths.
+    pub mean_thousandths: i64,
+    /// Upper end of the likely range.
+    pub high: i64,
+}
+
 /// Round values of the vertical axis, which enclose zero and all values. There are at least two.
 fn ticks(values: &[i64], one: i128) -> Vec<i128> {
     let (low, high) = values
@@ -119,10 +130,35 @@ impl DayChart<'_> {
 
     /// The legend and the plot.
     pub fn render(&self, locale: &Locale) -> Markup {
-        let days = self.values.len();
-        let mine: Vec<(usize, i64)> = (0..days).filter_map(|at| Some((at, self.values[at]?))).collect();
+        self.plot(locale, None)
+    }
+
+    /// Takes the values as weeks, and continues them with a forecast.
+    pub fn render_weeks(&self, locale: &Locale, forecast: &[Expected]) -> Markup {
+        self.plot(locale, Some(forecast))
+    }
+
+    fn week_tooltip(&self, locale: &Locale, at: usize, forecast: &[Expected]) -> String {
+        let exact = |value| self.unit.exact(locale, value);
+        let value = match at.checked_sub(self.values.len()).and_then(|ahead| forecast.get(ahead)) {
+            Some(week) => texts::likely(&exact(Some(week.low)), &exact(Some(week.high))),
+            None => exact(self.values.get(at).copied().flatten()),
+        };
+        texts::week_of(&locale.short_day(self.day(7 * at)), &value)
+    }
+
+    fn plot(&self, locale: &Locale, weekly: Option<&[Expected]>) -> Markup {
+        let (past, forecast) = (self.values.len(), weekly.unwrap_or_default());
+        let (days, step) = (past + forecast.len(), if weekly.is_some() { 7 } else { 1 });
+        let ahead = || (past..days).zip(forecast);
+        let highs = ahead().map(|(at, week)| (at, week.high.max((week.mean_thousandths + 999) / 1000)));
+        let band: Vec<(usize, i64)> = highs.chain(ahead().rev().map(|(at, week)| (at, week.low))).collect();
+        let tooltip =
+            |at| weekly.map_or_else(|| self.tooltip(locale, at), |weeks| self.week_tooltip(locale, at, weeks));
+        let mine: Vec<(usize, i64)> = (0..past).filter_map(|at| Some((at, self.values[at]?))).collect();
         let others: Vec<(usize, i64)> = (0..days).filter_map(|at| Some((at, self.before(at)?))).collect();
-        let ticks = ticks(&mine.iter().chain(&others).map(|point| point.1).collect::<Vec<_>>(), self.unit.one());
+        let ticks =
+            ticks(&mine.iter().chain(&others).chain(&band).map(|point| point.1).collect::<Vec<_>>(), self.unit.one());
         let (low, high) = (ticks[0] as f64, ticks[ticks.len() - 1] as f64);
         let y = |value: i128| HEIGHT * (high - value as f64) / (high - low);
         let gap = 100.0 / (days.max(2) - 1) as f64;
@@ -132,6 +168,13 @@ impl DayChart<'_> {
             let pairs: Vec<String> =
                 points.iter().map(|&(at, value)| format!("{:.2} {:.1}", x(at), y(value.into()))).collect();
             format!("M{}", pairs.join("L"))
+        };
+        let mean = |(at, week): (usize, &Expected)| {
+            format!("{:.2} {:.1}", x(at), y(0) + (y(1) - y(0)) * week.mean_thousandths as f64 / 1000.0)
+        };
+        let summary = match weekly {
+            Some(_) => format!("{}. {}. {}.", self.name, tooltip(past.saturating_sub(1)), tooltip(past)),
+            None => self.summary(locale, &mine),
         };
         let quarters = days.saturating_sub(1).min(4);
         let labelled = (0..=quarters).map(|n| (n, n * days.saturating_sub(1) / quarters.max(1)));
@@ -149,16 +192,21 @@ impl DayChart<'_> {
             p.legend {
                 (key("mine", if others.is_empty() { self.name } else { texts::THIS_YEAR }))
                 @if !others.is_empty() { (key("others", texts::LAST_YEAR)) }
+                @if !band.is_empty() { (key("mine expected", texts::FORECAST)) }
                 span.wide-only { (self.basis) }
                 @if !self.href.is_empty() { " " a.more.last href=(self.href) { (texts::VIEW_REPORT) } }
             }
-            div.plot { svg.chart height=(pixels(HEIGHT)) role="img" aria-label=(self.summary(locale, &mine)) {
+            div.plot { svg.chart height=(pixels(HEIGHT)) role="img" aria-label=(summary) {
                 @for tick in ticks.iter().copied() {
                     line class=(if tick == 0 { "axis" } else { "grid" }) x2="100%" y1=(pixels(y(tick) + 0.5)) y2=(pixels(y(tick) + 0.5)) {}
                     text x="-10" y=(pixels(y(tick) + 4.0)) text-anchor="end" { (self.unit.short(locale, tick)) }
                 }
                 svg viewBox=(format!("0 0 100 {HEIGHT}")) preserveAspectRatio="none" {
                     @if others.len() > 1 { path.others d=(line(&others)) {} }
+                    @if !band.is_empty() {
+                        path.band d={ (line(&band)) "z" } {}
+                        path.mine.expected d={ "M" (ahead().map(mean).collect::<Vec<_>>().join("L")) } {}
+                    }
                     @if mine.len() > 1 {
                         path.area d=(format!("{}V{:.1}H{:.2}z", line(&mine), y(0), x(mine[0].0))) {}
                         path.mine d=(line(&mine)) {}
@@ -167,13 +215,13 @@ impl DayChart<'_> {
                 @if let Some((at, value)) = mine.last().copied() { circle.dot cx=(share(x(at))) cy=(pixels(y(value.into()))) r="5" {} }
                 @for (n, at) in labelled {
                     text class=[(n % 2 == 1 && n < quarters).then_some("wide-only")] x=(share(x(at))) y=(pixels(HEIGHT + 20.0)) text-anchor=(anchor(n)) {
-                        (locale.short_day(self.day(at)))
+                        (locale.short_day(self.day(step * at)))
                     }
                 }
                 @for at in 0..days {
                     @let left = (x(at) - gap / 2.0).max(0.0);
                     rect.hit x=(share(left)) width=(share((x(at) + gap / 2.0).min(100.0) - left)) height=(pixels(HEIGHT)) {
-                        title { (self.tooltip(locale, at)) }
+                        title { (tooltip(at)) }
                     }
                 }
             } }

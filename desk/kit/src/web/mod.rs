@@ -46,7 +46,7 @@ pub use self::components::{
     Change, Tone, action, amounts, badge, card, card_with, facts, hidden, history, link_row, menu, more, notice,
     post_form, row, site_menu, steps, tabs,
 };
-pub use self::day_chart::{ChartUnit, DayChart};
+pub use self::day_chart::{ChartUnit, DayChart, Expected};
 pub use self::editor::{Editor, Entries};
 pub use self::export::{ExportFormat, attachment, download, export_menu};
 pub use self::field::Field;

@@ -104,7 +104,8 @@ impl Visitor {
         self.shell(&title, &main)
     }
 
-    pub(super) fn destinations(&self) -> impl Iterator<Item = &'static Destination> {
+    /// The entries of the navigation that the visitor may open.
+    pub fn destinations(&self) -> impl Iterator<Item = &'static Destination> {
         self.desk
             .destinations
             .iter()

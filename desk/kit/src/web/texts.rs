@@ -81,6 +81,7 @@ pub(super) const ALL_TIME: &str = "All time";
 pub(super) const DATES: &str = "Other dates";
 pub(super) const FROM: &str = "From";
 pub(super) const TO: &str = "To";
+pub(super) const FORECAST: &str = "Forecast";
 pub(super) const THIS_YEAR: &str = "This year";
 pub(super) const LAST_YEAR: &str = "Last year";
 pub(super) const VIEW_REPORT: &str = "View report";
@@ -130,6 +131,8 @@ texts! {
     per_day(name: &str, period: &str) = "{name} per day, {period}.";
     highest(day: &str, value: &str) = "Highest on {day} at {value}.";
     above_last_year(above: usize, days: usize) = "Above last year on {above} of {days} days.";
+    likely(low: &str, high: &str) = "likely {low} to {high}";
+    week_of(day: &str, value: &str) = "Week of {day}: {value}";
     and_last_year(text: &str, before: &str) = "{text}, last year {before}";
     not_a_date(label: &str) = "{label} must be a date, written like 2026-12-31";
 }
