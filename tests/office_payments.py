@@ -37,7 +37,7 @@ def approve_account(office: Office) -> None:
     office.open("/payables/runs/new")
     office.sees("a supplier without an account is left out", "Aire Valley Lettings No approved bank account", "tbody tr")
     office.follow(ACCOUNT)
-    office.fill({"country_code": "GB", "bank_code": "12-34-56", "account_number": "98765432"})
+    office.fill({"country_code": "United Kingdom", "bank_code": "12-34-56", "account_number": "98765432"})
     office.inspect("with its form")
     office.save()
     office.become("cora")

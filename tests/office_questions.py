@@ -40,7 +40,7 @@ def questions(office: Office) -> None:
         ("what is on order", ["nav a[href='/incoming']"], row, f"{GREY}.*PO-1001.*Daventry.* 28 "),
         ("which orders are late", ["main a[href*='/orders?view=late']"], ".tabs [aria-current]", "^Late 0$"),
         ("who owes me", ["nav a[href='/receivables']"], row, f"Model Cafe Ltd.*{pounds(owed)}"),
-        ("what do I owe", ["nav a[href='/payables']"], row, f"example-knitwear.*{pounds(owing)}"),
+        ("what do I owe", ["nav a[href='/payables']"], row, f"(?i)example.knitwear.*{pounds(owing)}"),
         ("best sellers", ["nav a[href='/sales']", "main a[href*='by=item']"], row, "^.*KETTLE-STEEL.*\n.*MUG-BLUE"),
         ("margin by channel", ["main a[href*='by=channel']"], row, f"Phone.*{pounds(int(phone['margin_minor']))}"),
         ("what is my stock worth", ["main a[href^='/reports/stock-value']"], "tfoot tr", pounds(balance(office, "Assets:Inventory:"))),

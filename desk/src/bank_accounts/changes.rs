@@ -128,6 +128,10 @@ pub(crate) fn request(
 }
 
 pub(super) fn approve(connection: &Connection, change_id: &str, by: &Principal) -> Outcome {
+    let is_repeat = |known: &BankAccountChange| known.state() == State::Approved && known.decided_by == by.to_string();
+    if let Some(known) = tables::find(connection, change_id)?.filter(is_repeat) {
+        return Ok(known);
+    }
     let change = in_state(connection, change_id, State::Pending)?;
     approvals::decide(connection, &RULES, change_id, Decision::Approve, by)?;
     unmerged_supplier(connection, &change.supplier_id)?;

@@ -48,6 +48,6 @@ pub(crate) fn read(editor: &Editor) -> Result<BankDetails, Reject> {
 }
 
 pub(crate) fn render(editor: &Editor) -> Markup {
-    let group = |fields: &[Field<'_>]| html! { div.fields { @for field in fields { (editor.field(field)) } } };
+    let group = |fields: &[Field<'_>]| html! { div.fields.three { @for field in fields { (editor.field(field)) } } };
     html! { div.body.stack { (group(&FIELDS[..NATIONAL])) p.quiet { (say::WITHOUT_IBAN) } (group(&FIELDS[NATIONAL..])) } }
 }

@@ -81,8 +81,7 @@ pub const NOT_PROPOSED: &str = "Enter this yourself: there is no proposal for yo
 pub const FIXED: &str = "Fixed: prices, orders or the books use it.";
 
 pub const ALONE: &str = "I work alone";
-pub const ALONE_HINT: &str =
-    "You approve your own changes of items and prices, waivers and risky returns. The audit log records each.";
+pub const ALONE_HINT: &str = "You approve your own changes of items, prices and suppliers, purchases, payments, waivers and risky returns. Each is recorded.";
 pub const ALONE_RULES: &str = "This needs a business in which nobody else can approve, or could in the last 7 days. Associates may work for you. \
     Turn it off before you add a manager, buyer or other approver under People. Journals and differences in counts still need a second person.";
 pub const HAS_PROVIDER: &str = "People sign in by your identity provider, so others may be able to approve.";

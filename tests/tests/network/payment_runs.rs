@@ -112,7 +112,8 @@ async fn an_account_raises_an_exception_until_it_is_verified(office: &Office<'_>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_pays_only_approved_accounts_and_only_once() {
-    let world = World::start().await;
+    let world = World::start_with_desk().await;
+    world.master_data(&["MUG-1"]).await;
     let office = Office {
         clerk: Person::new(&world, "ann", "ap-clerk").await,
         controller: Person::new(&world, "bob", "controller").await,

@@ -79,7 +79,7 @@ fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Markup
 fn next_step(visitor: &Visitor, run: &PaymentRun, has_problems: bool) -> Markup {
     let editor = Editor::new(&visitor.locale).with(&FORMAT, "v9");
     let form = |does: &str, content: Markup| post_form(&link(&run.run_id), &[("do", does)], content);
-    let download = |button: Markup| form("download", html! { div.row.chooser { (editor.field(&FORMAT)) (button) } });
+    let download = |button: Markup| form("download", html! { div.stack { (editor.field(&FORMAT)) div { (button) } } });
     let total = visitor.locale.money(run.total_minor, &run.currency_code);
     let step = match run.state() {
         PaymentRunState::Rejected | PaymentRunState::Unspecified => return html! {},

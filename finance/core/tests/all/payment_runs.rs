@@ -89,7 +89,7 @@ impl Office {
         reason
     }
 
-    fn pinned(&self, id: &str) -> Option<BankDetails> {
+    fn pinned(&mut self, id: &str) -> Option<BankDetails> {
         let OfficeRecord::Payment(Payment { account, .. }) = &self.ledger.books.records().office[&payment_key(id)]
         else {
             panic!("{id}")
