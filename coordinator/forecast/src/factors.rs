@@ -11,7 +11,7 @@ use crate::season::Seasons;
 use crate::series::{Calendar, Grain, Period, Pool, Series};
 
 /// Older history is ignored: five years.
-const MAX_WEEKS: i64 = 261;
+pub(crate) const MAX_WEEKS: i64 = 261;
 /// Share of a price change that customers get used to in a week: half of it in a quarter.
 const PRICE_ADAPTATION: f64 = 0.05;
 const BROAD_POOLS: [Pool; 3] = [Pool::All, Pool::Category, Pool::Site];
@@ -68,12 +68,12 @@ impl Factors {
         let mut factors =
             Self { grain, end: first.days(), weekdays, holidays, elasticity, cut_persistence: 1.0, seasons };
         factors.end = factors.period_start(today.days());
+        factors.fit_holidays(calendar, sample);
         if grain == Grain::Day {
             let evidence: Vec<_> = sample.iter().map(|series| factors.weekday_evidence(series)).collect();
             factors.weekdays =
                 std::array::from_fn(|day| Effect::fit(&BROAD_POOLS, sample, evidence.iter().map(|days| days[day])));
         }
-        factors.fit_holidays(calendar, sample);
         factors.fit_seasons(sample);
         if sample.iter().any(|series| series.prices.len() > 1) {
             // Promotions and peaks often coincide, so each is estimated net of the other.
@@ -93,10 +93,11 @@ impl Factors {
         let days = series.before(self.end, self.grain);
         // The first day often is the first sale, which would favour its weekday.
         let weeks = days.get(1..).unwrap_or_default().rchunks_exact(7).take(52);
-        for week in weeks.filter(|week| week.iter().all(|day| day.in_stock)) {
-            let mean = week.iter().map(|day| f64::from(day.units)).sum::<f64>() / 7.0;
-            for (day, period) in (series.day_of(days.len(), self.grain)..).zip(week) {
-                evidence[day.rem_euclid(7) as usize].add(1.0, f64::from(period.units), mean);
+        let holidays = self.of_days(series, series.first.days(), days.len());
+        for (week, factors) in weeks.zip(holidays.rchunks(7)).filter(|(week, _)| week.iter().all(|day| day.in_stock)) {
+            let mean = week.iter().map(|day| f64::from(day.units)).sum::<f64>() / factors.iter().sum::<f64>();
+            for ((day, period), factor) in (series.day_of(days.len(), self.grain)..).zip(week).zip(factors) {
+                evidence[day.rem_euclid(7) as usize].add(1.0, f64::from(period.units), mean * factor);
             }
         }
         evidence
@@ -190,13 +191,17 @@ impl Factors {
     pub fn of_prices(&self, series: &Series, today: i64) -> Vec<f64> {
         let (elasticity, days) = (self.elasticity(series), HORIZON_DAYS as usize);
         let past = 7 * weeks_between(series.first.days(), today).max(1);
-        let Some(mut cuts) = cuts(series, today - past as i64, past + days) else { return vec![1.0; days] };
+        let Some(cuts) = cuts(series, today - past as i64, past + days) else { return vec![1.0; days] };
         if series.prices.last().is_some_and(|price| price.from.days() < today) {
-            let mut cut = cuts[past - 1];
-            for week in cuts[past..].chunks_mut(7) {
-                cut *= self.cut_persistence;
-                week.fill(cut);
-            }
+            let year: Vec<f64> = cuts[..past].iter().rev().step_by(7).take(52).copied().collect();
+            // Promotions add more than the weeks between them lack, and will come again.
+            let mean = year.iter().map(|cut| price_factor(elasticity, *cut)).sum::<f64>() / year.len() as f64;
+            let lift = mean / price_factor(elasticity, year.iter().sum::<f64>() / year.len() as f64);
+            let week = |ahead: i32| {
+                let left = self.cut_persistence.powi(ahead);
+                [price_factor(elasticity, left * year[0]) * (lift + left * left * (1.0 - lift)); 7]
+            };
+            return (1..).flat_map(week).take(days).collect();
         }
         let runs = cuts[past..].chunk_by(|left, right| left == right);
         runs.flat_map(|run| std::iter::repeat_n(price_factor(elasticity, run[0]), run.len())).collect()

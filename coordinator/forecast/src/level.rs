@@ -3,7 +3,6 @@
 //! The weights are learned for each class and horizon, by forecasting from each of the past weeks.
 
 use std::array::from_fn;
-use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -11,13 +10,17 @@ use serde::{Deserialize, Serialize};
 use crate::factors::Week;
 use crate::math::{Regression, dot, ratio};
 use crate::series::{Pool, Series};
-use crate::smoother::{CLASSES, SPEEDS, Smoother, YOUNG_WEEKS};
+use crate::smoother::{CLASSES, SETTLED, SPEEDS, Smoother, YOUNG_WEEKS};
 
 /// Past weeks from which forecasts are tried.
 pub(crate) const ORIGINS: usize = 104;
 /// For each week ahead, its set of weights. Later weeks use the last.
 const HORIZON_OF: [usize; 8] = [0, 1, 2, 2, 3, 3, 3, 3];
 const HORIZONS: usize = 4;
+/// Prior standard deviation of a weight.
+const WEIGHT_DEVIATION: f64 = 0.1;
+/// Errors beyond this many standard deviations are outliers.
+const OUTLIER: f64 = 3.0;
 const POOLS: [Pool; 3] = [Pool::All, Pool::Site, Pool::Item];
 /// The fastest speeds, which are followed for groups too.
 const GROUP_SPEEDS: usize = 3;
@@ -91,7 +94,7 @@ impl Momentum {
 fn features(state: &Smoother, courses: [Option<Course>; POOLS.len()]) -> [f64; FEATURES] {
     let own = state.levels.iter().map(|level| level - state.base);
     let youth = 1.0 / (1.0 + state.age);
-    let other = [state.outliers(), if state.class() < 2 { state.base } else { 0.0 }, youth * state.base];
+    let other = [state.outliers(), if state.class() < SETTLED { state.base } else { 0.0 }, youth * state.base];
     // Ten sales' worth of no change keep small groups quiet.
     let relative = |course: Course| course.excess.map(|excess| state.base * f64::from(excess / (course.base + 10.0)));
     let mut all = own.chain(other).chain(courses.into_iter().flat_map(|course| relative(course.unwrap_or_default())));
@@ -112,17 +115,32 @@ pub(crate) struct Origin {
 
 /// Weights of the features, by class and horizon.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Weights([[[f64; FEATURES]; HORIZONS]; CLASSES]);
+pub(crate) struct Weights {
+    classes: [[[f64; FEATURES]; HORIZONS]; CLASSES],
+    /// Relative correction of each class.
+    lifts: [f64; CLASSES],
+}
 
 impl Weights {
+    pub fn fit(histories: &[&[Origin]]) -> Self {
+        let weights = Self::default().refined(histories).refined(histories);
+        // Discounting outliers makes forecasts too low, and sums of many series would show it.
+        let mut lifts = [Regression::EMPTY; CLASSES];
+        for pair in histories.iter().flat_map(|history| history.windows(2)).filter(|pair| pair[0].class >= SETTLED) {
+            let expected = weights.level(&pair[0], 0) * pair[1].exposure;
+            lifts[pair[0].class].add(&[1.0], ratio(pair[1].units, expected) - 1.0, expected);
+        }
+        Self { lifts: lifts.map(|lift| lift.solve([0.0], 0.05)[0]), ..weights }
+    }
+
     /// One round of reweighted least squares. Errors count in units, as costs do, and outliers less than squared (Huber).
-    pub fn refined(&self, histories: impl Iterator<Item = impl Borrow<[Origin]>>) -> Self {
+    fn refined(&self, histories: &[&[Origin]]) -> Self {
         let mut classes = vec![[Regression::EMPTY; HORIZONS]; CLASSES];
         let mut pooled = [Regression::EMPTY; HORIZONS];
         for history in histories {
-            let history = history.borrow();
             for (at, origin) in history.iter().enumerate() {
                 let Smoother { base, .. } = origin.state;
+                let recency = 1.0 - 0.75 * (history.len() - at) as f64 / ORIGINS as f64;
                 let deviation = (origin.state.dispersion() * base.max(origin.state.levels[4]).max(0.1)).sqrt();
                 for (ahead, week) in history[at + 1..].iter().take(HORIZON_OF.len()).enumerate() {
                     // Weeks that share their weights take turns.
@@ -132,22 +150,27 @@ impl Weights {
                     }
                     let level = ratio(week.units, week.exposure);
                     let error = (level - self.level(origin, ahead)).abs() * week.exposure.sqrt();
-                    let weight = week.exposure / deviation.max(error / 3.0);
+                    let weight = recency * week.exposure / deviation.max(error / OUTLIER);
                     classes[origin.class][horizon].add(&origin.features, level - base, weight);
-                    if origin.class >= 2 {
+                    if origin.class >= SETTLED {
                         pooled[horizon].add(&origin.features, level - base, weight);
                     }
                 }
             }
         }
-        let pooled = pooled.map(|regression| regression.solve([0.0; FEATURES], 0.05));
-        Self(from_fn(|class| from_fn(|horizon| classes[class][horizon].solve(pooled[horizon], 0.05))))
+        let pooled = pooled.map(|regression| regression.solve([0.0; FEATURES], WEIGHT_DEVIATION));
+        Self {
+            lifts: self.lifts,
+            classes: from_fn(|class| {
+                from_fn(|horizon| classes[class][horizon].solve(pooled[horizon], WEIGHT_DEVIATION))
+            }),
+        }
     }
 
     /// Units in an ordinary week, `ahead` weeks after the next.
     pub fn level(&self, origin: &Origin, ahead: usize) -> f64 {
-        let weights = &self.0[origin.class][HORIZON_OF.get(ahead).copied().unwrap_or(HORIZONS - 1)];
+        let weights = &self.classes[origin.class][HORIZON_OF.get(ahead).copied().unwrap_or(HORIZONS - 1)];
         let base = origin.state.base;
-        (base + dot(weights, &origin.features)).clamp(0.05 * base, 5.0 * base)
+        (base + dot(weights, &origin.features)).clamp(0.05 * base, 5.0 * base) * (1.0 + self.lifts[origin.class])
     }
 }

@@ -22,6 +22,9 @@ mod season;
 mod series;
 mod smoother;
 mod spread;
+#[cfg(test)]
+mod tests;
+pub mod trial;
 
 pub use demand::Demand;
 pub use forecast::{Basis, Forecast, HORIZON_DAYS, PastError, Pattern};

@@ -56,9 +56,7 @@ impl Model {
         (0..count).for_each(|at| model.add(load(at).borrow()));
         let loaded: Vec<S> = sample(count, TRIAL_SAMPLE).map(&load).collect();
         let histories: Vec<History<'_>> = loaded.iter().map(|series| model.history(series.borrow())).collect();
-        for _ in 0..2 {
-            model.weights = model.weights.refined(histories.iter().map(|history| history.origins.as_slice()));
-        }
+        model.weights = Weights::fit(&Vec::from_iter(histories.iter().map(|history| history.origins.as_slice())));
         model.spreads = Spreads::fit(&histories, &model.weights);
         model.momentum.truncate(ERROR_WEEKS + 1);
         model

@@ -19,6 +19,8 @@ const DIMENSIONS: usize = 120;
 const LOADINGS: usize = 20;
 /// Most review periods for which a surplus unit is charged.
 const SURPLUS_PERIODS: f64 = 8.0;
+/// Orders further ahead hardly feel a leftover of this period.
+const MAX_BLIND_ORDERS: f64 = 4.0;
 /// Longer lead times and review periods are cut to ten years.
 const MAX_DAYS: u32 = 3_650;
 
@@ -97,7 +99,7 @@ pub fn order(forecast: &Forecast, position: &Position<'_>, target: Target) -> Or
         Target::Costs { lost_sale, holding_per_week } => {
             let critical = ratio(lost_sale, lost_sale + holding_per_week * f64::from(review) / 7.0);
             let next = || scenarios.cover(&[0; OUTCOMES], lead + review..lead + 2 * review, 0.0);
-            cover.cheapest(critical, (f64::from(lead) / f64::from(review)).min(1.0), next)
+            cover.cheapest(critical, (f64::from(lead) / f64::from(review)).min(MAX_BLIND_ORDERS), next)
         }
     };
     let at_arrival = expected(stock.iter().copied()) + cover.first_arrival as f64;
@@ -241,30 +243,34 @@ impl Cover {
     }
 
     /// The newsvendor's quantity is an upper bound: it assumes that the next order makes up for any leftover.
-    fn cheapest(&self, critical: f64, blindness: f64, next: impl FnOnce() -> Self) -> i64 {
+    fn cheapest(&self, critical: f64, blind_orders: f64, next: impl FnOnce() -> Self) -> i64 {
         let most = quantile(&self.needs, critical);
         if most <= 0 {
             return most;
         }
         // Searching by the distance from `most` visits the same stock levels again once the order is placed, so it is not topped up.
         let (next, span) = (next(), most - quantile(&self.needs, 0.0));
-        most - least(0..span, |cut| self.gain(most - cut - 1, &next, critical, blindness) > 0.0)
+        most - least(0..span, |cut| self.gain(most - cut - 1, &next, critical, blind_orders) > 0.0)
     }
 
     /// The gain from one unit more than `units`, where a lost sale costs `critical`, and a period in stock the rest to 1.
     ///
     /// If it is left over, the unit is worth less than a fresh one in two ways. The next order may be zero already, as at the end of a
-    /// season. And that order is placed before the share `blindness` of this period is known, so the unit adds to stock when that is high.
-    fn gain(&self, units: i64, next: &Self, critical: f64, blindness: f64) -> f64 {
+    /// season. And `blind_orders` more are placed before this period's sales are known, so the unit adds to stock just when that is high.
+    fn gain(&self, units: i64, next: &Self, critical: f64, blind_orders: f64) -> f64 {
         let left = self.needs.iter().zip(&self.balances).map(|(need, balance)| balance + units.max(*need));
         let later: Vec<i64> = next.needs.iter().zip(left).map(|(need, left)| need - left).collect();
         let next_order = quantile(&later, critical).max(0);
-        let pairs = || self.needs.iter().zip(&later).map(|(need, later)| (*need <= units, *later > next_order));
-        let unsold = expected(pairs().map(|(unsold, _)| i64::from(unsold)));
-        let wanted = expected(pairs().map(|(_, wanted)| i64::from(wanted)));
-        let both = expected(pairs().map(|(unsold, wanted)| i64::from(unsold && wanted)));
-        let surplus =
-            if next_order == 0 { (1.0 - critical - wanted).max(0.0) / wanted.max(1.0 / SURPLUS_PERIODS) } else { 0.0 };
-        critical - unsold - unsold * surplus + blindness * (both - unsold * wanted)
+        let unsold = expected(self.needs.iter().map(|need| i64::from(*need <= units)));
+        let chances = |order: i64| {
+            let both = self.needs.iter().zip(&later).map(|(need, later)| i64::from(*need <= units && *later > order));
+            [expected(later.iter().map(|later| i64::from(*later > order))), expected(both)]
+        };
+        // Next orders are whole units, which hit the critical ratio only on average.
+        let (up, down) = (chances(next_order), chances((next_order - 1).max(0)));
+        let share = ratio(1.0 - critical - up[0], down[0] - up[0]);
+        let [wanted, both] = [0, 1].map(|at| up[at] + share * (down[at] - up[at]));
+        let surplus = (1.0 - critical - wanted).max(0.0) / wanted.max(1.0 / SURPLUS_PERIODS);
+        critical - unsold - unsold * surplus + blind_orders * (both - unsold * wanted)
     }
 }

@@ -16,6 +16,8 @@ const WEEKS_A_YEAR: f64 = 365.25 / 7.0;
 const YEAR: usize = 52;
 /// Half-widths in weeks of the triangular kernels: for a sharp peak, a month, a quarter.
 const WIDTHS: [f64; 3] = [1.0, 3.0, 8.0];
+/// Prior standard deviation of a kernel's weight.
+const WEIGHT_DEVIATION: f64 = 0.2;
 /// Weights of the kernels until two years can be compared.
 const PRIOR: [f64; 3] = [0.3, 0.3, 0.2];
 
@@ -60,7 +62,7 @@ impl Seasons {
         let mut pooled = Regression::EMPTY;
         groups.values().for_each(|group| group.compare_years(&group.signals(), &mut pooled));
         let prior = PRIOR.map(|weight| if pool == Pool::Item { weight / 4.0 } else { weight });
-        let weights = pooled.solve(prior, 0.2);
+        let weights = pooled.solve(prior, WEIGHT_DEVIATION);
         Layer { pool, groups: groups.into_iter().map(|(key, group)| (key, group.factors(weights))).collect() }
     }
 }
@@ -160,7 +162,7 @@ impl Group {
     fn factors(&self, pooled: [f64; 3]) -> Vec<f32> {
         let (signals, mut own) = (self.signals(), Regression::EMPTY);
         self.compare_years(&signals, &mut own);
-        let weights = own.solve(pooled, 0.1);
+        let weights = own.solve(pooled, WEIGHT_DEVIATION);
         let total: f64 = weights.iter().sum();
         let scale = if total > 0.0 { 1.0 / total.max(1.0) } else { 0.0 };
         signals.iter().map(|signal| (1.0 + scale * dot(signal, &weights)).max(0.05) as f32).collect()

@@ -10,6 +10,8 @@ const DECAYS: [f64; SPEEDS] = [0.1, 0.67, 0.875, 0.95, 0.98];
 const PRIOR: [f64; SPEEDS] = [0.0, 0.2, 0.3, 0.3, 0.2];
 /// Number of classes that [`Smoother::class`] tells apart.
 pub(crate) const CLASSES: usize = 7;
+/// The first class of series that are neither young nor have stopped selling.
+pub(crate) const SETTLED: usize = 2;
 /// A series is young for this many observed weeks.
 pub(crate) const YOUNG_WEEKS: f64 = 6.0;
 
@@ -119,6 +121,6 @@ impl Smoother {
             return 1;
         }
         let (dispersion, volume) = (self.dispersion(), self.volume());
-        2 + [0.15, 0.45, 1.35, 4.0].iter().filter(|squared_cv| dispersion > *squared_cv * volume).count()
+        SETTLED + [0.15, 0.45, 1.35, 4.0].iter().filter(|squared_cv| dispersion > *squared_cv * volume).count()
     }
 }

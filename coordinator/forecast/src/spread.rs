@@ -10,6 +10,8 @@ use crate::level::{Origin, Weights};
 use crate::math::{Regression, dot, ratio, scattered};
 use crate::smoother::{CLASSES, Smoother};
 
+/// Weeks with sales after which a series' own dispersion counts as much as the usual one.
+const PRIOR_SALES: f64 = 10.0;
 /// Lengths in weeks of the windows that have a shape of their own.
 const WINDOWS: [usize; 3] = [1, 2, 4];
 
@@ -94,7 +96,7 @@ impl Spreads {
     pub fn of(&self, state: &Smoother, level: f64, lot: u32) -> Spread {
         let volume = if state.age < 1.0 { level } else { state.volume() };
         let sales = (state.age - 1.0).clamp(0.0, 30.0) * state.selling();
-        let trust = sales / (sales + 4.0);
+        let trust = sales / (sales + PRIOR_SALES);
         let usual = dot(&self.usual, &traits(volume, lot)).max(0.0);
         let mut dispersion = (trust * state.dispersion().ln() + (1.0 - trust) * usual).exp();
         // The level of a like may be off by half.
@@ -144,7 +146,7 @@ impl Spreads {
                     };
                     let z =
                         Law::new(trial.mean, trial.variance, history.lot).score(trial.units, scattered(scores.len()));
-                    scores.push(Score { z: z as f32, weight: trial.variance.powf(0.25) as f32 });
+                    scores.push(Score { z: z as f32, weight: trial.variance.sqrt() as f32 });
                 }
             }
         }
