@@ -14,6 +14,7 @@ mod parcels;
 mod partners;
 mod payments;
 mod people;
+mod plan;
 mod prices;
 mod shops;
 mod status;
@@ -109,6 +110,9 @@ enum Command {
     /// The price list: prices by item, channel, currency and days
     #[command(subcommand)]
     Price(prices::PriceCommand),
+    /// Forecasts and orders from your own files
+    #[command(subcommand)]
+    Plan(plan::PlanCommand),
     /// People and systems that sign in, and the log of their actions
     #[command(subcommand)]
     Account(people::AccountCommand),
@@ -199,6 +203,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
             shell.print(Cli::command());
             ExitCode::SUCCESS
         }
+        Command::Plan(command) => exit(plan::run(command, output), output),
         Command::Status => exit(client::run(client::Verb::Status, &common), output),
         Command::TakeOver { hand_over } => exit(status::take_over(&common, hand_over), output),
         Command::Order(command) => exit(client::run(client::Verb::Order(command), &common), output),

@@ -44,6 +44,7 @@ mod partners;
 mod payment_runs;
 mod payments;
 mod pipes;
+mod plan_try;
 mod planning;
 mod plans;
 mod policy;
