@@ -70,6 +70,7 @@ mod site_names;
 mod stock;
 mod store_day;
 mod supplier_portal;
+mod suppliers;
 mod till_files;
 mod upgrades;
 mod walk;
