@@ -22,6 +22,7 @@ mod items;
 mod pictures;
 mod sign_in;
 mod stock;
+mod suppliers;
 mod trade;
 
 use std::collections::BTreeMap;
@@ -215,6 +216,8 @@ async fn fill(launcher: &Arc<Launcher>) -> anyhow::Result<SignIn> {
     tell("Stock and today's orders ...");
     stock::receive(&shop).await?;
     stock::replenish(&shop).await?;
+    suppliers::onboard(&shop).await?;
+    suppliers::order(&shop).await?;
     books::enter(&shop).await?;
     trade::take_orders(&shop).await?;
     trade::sell_at_tills(&shop).await?;

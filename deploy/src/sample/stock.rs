@@ -1,4 +1,4 @@
-//! The sample's opening stock, and the purchase orders and transfers that replenish it.
+//! The sample's opening stock, and the transfers that replenish it.
 //!
 //! Must not know: customers.
 
@@ -8,11 +8,9 @@ use stockmesh_office_proto::v1::stock_level_service_client::StockLevelServiceCli
 use stockmesh_office_proto::v1::{SetStockMinimumsRequest, StockMinimum};
 use stockmesh_proto::common::v1::Condition;
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
-use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    CreatePurchaseOrderRequest, CreateTransferRequest, GetAvailabilityRequest, PurchaseOrder, PurchaseOrderLine,
-    ReleaseTransferRequest, Transfer, TransferLine,
+    CreateTransferRequest, GetAvailabilityRequest, ReleaseTransferRequest, Transfer, TransferLine,
 };
 use stockmesh_proto::feed::v1::{CountScope, ReceiptKind, ReceiptLine};
 use stockmesh_proto::node::v1::count_service_client::CountServiceClient;
@@ -22,7 +20,7 @@ use stockmesh_service::request::new_request_id;
 
 use super::catalog::{Item, Supply};
 use super::company::{SITES, STORES, WAREHOUSE};
-use super::{CURRENCY, SEED, Shop, eventually, pence, stock_key};
+use super::{SEED, Shop, eventually, pence, stock_key};
 
 const LINES_PER_RECEIPT: usize = 100;
 
@@ -88,7 +86,7 @@ pub(super) async fn receive(shop: &Shop) -> anyhow::Result<()> {
     .await
 }
 
-/// Sets minimums for the scarce items, has a store count them, orders more of them, and plans a transfer to each store. The first transfer is released.
+/// Sets minimums for the scarce items, has a store count them, and plans a transfer to each store. The first transfer is released.
 pub(super) async fn replenish(shop: &Shop) -> anyhow::Result<()> {
     let (low, out) = (shop.items_with(Supply::Low), shop.items_with(Supply::Out));
     let minimums = low.iter().chain(&out).flat_map(|item| {
@@ -106,28 +104,6 @@ pub(super) async fn replenish(shop: &Shop) -> anyhow::Result<()> {
         open: false,
     };
     call!(shop.sam.nodes[STORES[1]], CountServiceClient, request_count, request)?;
-
-    for (id, supplier, days, items) in [("PO-1001", "example-mills", 2, &out), ("PO-1002", "sample-garments", 12, &low)]
-    {
-        let lines = (1..).zip(items.iter().take(5)).map(|(line, item)| PurchaseOrderLine {
-            line,
-            stock_key: Some(stock_key(&item.sku)),
-            quantity: 24,
-            cost_minor: 24 * item.cost(),
-            ..Default::default()
-        });
-        let purchase_order = Some(PurchaseOrder {
-            purchase_order_id: id.into(),
-            supplier: supplier.into(),
-            node: WAREHOUSE.into(),
-            currency_code: CURRENCY.into(),
-            expected_date: shop.in_days(days),
-            lines: lines.collect(),
-            ..Default::default()
-        });
-        let request = CreatePurchaseOrderRequest { request_id: new_request_id(), purchase_order, ..Default::default() };
-        call!(shop.sam.coordinator, SupplyServiceClient, create_purchase_order, request)?;
-    }
 
     for (id, store) in [("TR-1001", STORES[0]), ("TR-1002", STORES[1])] {
         let lines = (1..).zip(low.iter().take(3)).map(|(line, item)| TransferLine {
