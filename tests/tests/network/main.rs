@@ -5,6 +5,7 @@
 mod access;
 mod approvals;
 mod backfill;
+mod bill_inbox;
 mod bookkeeping;
 mod bundles;
 mod business_settings;
