@@ -14,7 +14,7 @@ use stockmesh_types::{Reason, Reject};
 use super::proposal::Terms;
 use super::{reader, tables, texts as say};
 use crate::bookkeeping::DOCUMENT_PREFIX;
-use crate::{bank_accounts, launcher, purchases, suppliers};
+use crate::{bank_accounts, launcher, purchase_documents, purchases, suppliers};
 
 pub const MAX_DOCUMENT_BYTES: usize = stockmesh_bills::MAX_BYTES;
 /// Files from a supplier's page that may wait for one order.
@@ -36,6 +36,7 @@ pub struct NewDocument {
 
 /// Our own companies, by the letterheads and the business settings.
 pub(super) async fn ourselves(desk: &Desk) -> Result<Vec<Party>, Reject> {
+    let letterheads = desk.readers.read(|connection| Ok(purchase_documents::letterheads(connection)?)).await?;
     let company = launcher::business(desk).await.ok().flatten().and_then(|business| business.company);
     let company = company.map(|one| Party {
         name: one.name,
@@ -43,7 +44,11 @@ pub(super) async fn ourselves(desk: &Desk) -> Result<Vec<Party>, Reject> {
         bank_account: one.iban,
         ..Party::default()
     });
-    Ok(company.into_iter().collect())
+    Ok(letterheads
+        .into_iter()
+        .map(|one| Party { name: one.name, vat_number: one.vat_number, ..Party::default() })
+        .chain(company)
+        .collect())
 }
 
 /// The supplier that the text names.
