@@ -13,9 +13,9 @@ use crate::world::{World, create_items, eventually};
 const ITEMS: [&str; 3] = ["LAMP-1", "MUG-1", "RUG-1"];
 /// An item that no site stocks.
 const UNRANGED: &str = "VASE-1";
-const APPROVED: &str = "PURCHASE_STATE_APPROVED";
-const WAITING: &str = "PURCHASE_STATE_WAITING";
-const DRAFT: &str = "PURCHASE_STATE_DRAFT";
+const APPROVED: &str = "approved";
+const WAITING: &str = "waiting";
+const DRAFT: &str = "draft";
 
 /// A network, and the cookies of two buyers and a controller.
 struct Office {
@@ -162,10 +162,10 @@ async fn a_day_adds_up_over_cancelled_orders_and_merged_names(office: &Office) {
     let first = office.order("carpets", one("RUG-1", 300_000)).await;
     assert_eq!(first["state"], APPROVED);
     office.step(&office.bea, "ClosePurchase", about(&office.settled(&first).await, json!({}))).await;
-    assert_eq!(office.at_coordinator(&first).await["state"], "PURCHASE_ORDER_STATE_CANCELLED");
+    assert_eq!(office.at_coordinator(&first).await["state"], "cancelled");
     office.approve_supplier("MergeSuppliers", json!({ "supplier_id": "carpets", "into_supplier_id": "rugs" })).await;
     let second = office.order("rugs", one("RUG-1", 300_000)).await;
-    assert_eq!(second["assessment"]["verdict"], "PURCHASE_VERDICT_ABOVE_DAILY_LIMIT");
+    assert_eq!(second["assessment"]["verdict"], "above_daily_limit");
     for (supplier, item, reason) in [("nobody", "RUG-1", "UNKNOWN_SUPPLIER"), ("rugs", UNRANGED, "NOT_RANGED")] {
         office
             .refuses(
@@ -214,10 +214,10 @@ async fn an_order_of_another_system_is_followed(office: &Office) {
     office.refuses(bea, "AmendPurchase", change(order, 1), "BELOW_RECEIVED").await;
     let cut = &office.step(bea, "AmendPurchase", change(order, 8)).await;
     let raised = office.step(bea, "AmendPurchase", change(cut, 11)).await;
-    assert_eq!(raised["assessment"]["verdict"], "PURCHASE_VERDICT_SUPPLIER_NOT_APPROVED");
+    assert_eq!(raised["assessment"]["verdict"], "supplier_not_approved");
     office.step(bea, "ClosePurchase", about(&raised, json!({}))).await;
     let closed = office.at_coordinator(order).await;
-    assert_eq!(json!([closed["state"], closed["lines"][1]["quantity"]]), json!(["PURCHASE_ORDER_STATE_CLOSED", 8]));
+    assert_eq!(json!([closed["state"], closed["lines"][1]["quantity"]]), json!(["closed", 8]));
 }
 
 async fn orders_outlast_an_outage_and_a_crash(office: &mut Office) {

@@ -173,6 +173,10 @@ pub fn confirm(
     for (at, given) in request.lines.iter().enumerate() {
         let line = order.lines.iter_mut().find(|line| line.line == given.line);
         let line = line.ok_or_else(|| unknown_line(given.line)).map_err(in_line(at))?;
+        // The coordinator refuses any change of a line that has more than it ordered.
+        if line.received >= line.quantity {
+            continue;
+        }
         if given.expected_date != due_date(&before, line) {
             check_date(&given.expected_date, today).map_err(in_line(at))?;
         }
