@@ -19,7 +19,7 @@ use stockmesh_office_proto::v1::supplier_service_server::SupplierServiceServer;
 use tonic::service::RoutesBuilder;
 
 pub use adoption::read_bills;
-pub use offers::{item_by_number, offer, offers, offers_of};
+pub use offers::{item_by_number, offer, offers};
 pub use records::{
     INDEX, active, adopt, all, by_vat_number, changed_since, choices, existing, get, name, names, references, resolve,
     revision,

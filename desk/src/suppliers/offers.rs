@@ -35,7 +35,7 @@ pub fn offers(connection: &Connection, item: &str) -> Result<Vec<SupplierItem>, 
 }
 
 /// All offers of a supplier, by SKU.
-pub fn offers_of(connection: &Connection, supplier_id: &str) -> Result<Vec<SupplierItem>, StoreError> {
+fn offers_of(connection: &Connection, supplier_id: &str) -> Result<Vec<SupplierItem>, StoreError> {
     select(connection, "SELECT offer FROM supplier_item WHERE supplier_id = ?1 ORDER BY item", params![supplier_id])
 }
 

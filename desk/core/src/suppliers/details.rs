@@ -128,7 +128,7 @@ fn labelled(supplier: &Supplier) -> [(&'static str, String); 16] {
     let minimum = Currency::new(&supplier.currency_code).ok().filter(|_| supplier.minimum_order_minor > 0);
     let minimum = minimum.map(|currency| Money { currency, minor: supplier.minimum_order_minor }.to_string());
     let closures = supplier.closures.iter().map(|closure| format!("{} to {}", closure.first_date, closure.last_date));
-    let days = |days: u32| if supplier.currency_code.is_empty() { String::new() } else { format!("{days} days") };
+    let payment = (!supplier.currency_code.is_empty()).then(|| format!("{} days", supplier.payment_days));
     [
         ("Name", supplier.name.clone()),
         ("VAT number", supplier.vat_number.clone()),
@@ -136,11 +136,11 @@ fn labelled(supplier: &Supplier) -> [(&'static str, String); 16] {
         ("Phone", supplier.phone.clone()),
         ("E-mail for orders", supplier.order_email.clone()),
         ("Currency", supplier.currency_code.clone()),
-        ("Payment terms", days(supplier.payment_days)),
+        ("Payment terms", payment.unwrap_or_default()),
         ("Minimum order", minimum.unwrap_or_default()),
         ("Our account number", supplier.account_number.clone()),
         ("Delivery terms", supplier.delivery_terms.clone()),
-        ("Lead time", days(supplier.lead_time_days)),
+        ("Lead time", format!("{} working days", supplier.lead_time_days)),
         ("Working days", weekday_names(&supplier.working_days)),
         ("Order days", weekday_names(&supplier.order_days)),
         ("Closures", closures.collect::<Vec<_>>().join(", ")),

@@ -68,6 +68,11 @@ pub fn with_new_prices(old: &[SupplierPrice], new: &[SupplierPrice], today: Busi
         if let Some(eve) = eve.as_ref().filter(|eve| price.last_date.is_empty() || price.last_date > **eve) {
             price.last_date.clone_from(eve);
         }
+        // A price that begins on the same day as an offer waits until that ends.
+        let offer = new.iter().find(|other| key(other) == key(price));
+        if let Some(end) = offer.and_then(|offer| BusinessDate::parse(&offer.last_date).ok()) {
+            price.first_date = BusinessDate::from_days(end.days() + 1).to_string();
+        }
         let has_days = price.last_date.is_empty() || (price.last_date >= today && price.last_date >= price.first_date);
         has_days && new.iter().all(|other| key(other) != key(price))
     });

@@ -52,6 +52,8 @@ fn a_new_price_list_ends_old_breaks_and_a_special_offer_does_not() {
     let raised = with_new_prices(&old, &next_year, today);
     assert_eq!((at(&raised, "2026-12-31", 100), at(&raised, "2027-01-01", 100)), (Some(900), Some(1_100)));
     assert_eq!(with_new_prices(&raised, &next_year, today), raised);
+    let launch = with_new_prices(&raised, &[price(1, 800, "2027-01-01..2027-01-07")], today);
+    assert_eq!((at(&launch, "2027-01-07", 1), at(&launch, "2027-01-08", 1)), (Some(800), Some(1_100)));
     let special = with_new_prices(&old, &[price(1, 950, "..2026-12-10")], today);
     assert_eq!((at(&special, "2026-12-10", 1), at(&special, "2026-12-11", 1)), (Some(950), Some(1_000)));
     assert_eq!(with_new_prices(&old, &[price(1, 990, "..")], today), [price(1, 990, "..")]);
@@ -98,6 +100,13 @@ fn a_vat_number_with_a_mistyped_digit_is_refused() {
     assert_eq!(vat_number(" gb 123 4567-82", "").unwrap(), "GB123456782");
     assert!(vat_number("GB12345678", "GB").unwrap_err().message.contains("GB999999999"));
     assert_eq!(vat_number("DEL850101AB1", "MX").unwrap(), "DEL850101AB1");
+}
+
+#[test]
+fn the_approver_is_shown_only_guarded_details() {
+    let shown: Vec<String> =
+        guarded_differences(&Supplier::default(), &knits()).into_iter().map(|one| one.field).collect();
+    assert_eq!(shown, ["Name", "Currency", "Payment terms"]);
 }
 
 #[test]
