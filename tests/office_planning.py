@@ -1,5 +1,6 @@
 """A planner goes from old sales to draft orders and transfers, by the planning pages: for office.py."""
 
+import base64
 import datetime
 import json
 import math
@@ -22,28 +23,30 @@ def call(office: Office, name: str, method: str, request: dict[str, Any]) -> Any
     return json.loads(answer)
 
 
+def request_id(office: Office) -> str:
+    return str(re.findall(r'name="request" value="([^"]+)"', office.session("bea").request("/planning")[1])[0])
+
+
 def history(today: datetime.date) -> str:
     """Forty weeks of sales. Ten days ago, Leeds sold 900 plates at once."""
-    chance, rows = random.Random(1), ["Date,Site,Channel,SKU,Quantity,Net sales,Cost"]
+    chance, rows = random.Random(1), ["Date,Site,Channel,SKU,Quantity,Net sales,Cost,Currency"]
     for back in range(1, 281):
         for site in ("Leeds", "Daventry"):
             for item, rate in RATES.items():
                 units = round(rate * (1 + math.sin(back / 30) / 4) * chance.uniform(0.4, 1.6))
                 units += 900 * ((back, site, item) == (10, "Leeds", "PLATE-26"))
-                rows.append(f"{today - datetime.timedelta(back)},{site},phone,{item},{units},{units * 8}.00,{units * 3}.00")
+                rows.append(f"{today - datetime.timedelta(back)},{site},phone,{item},{units},{units * 8}.00,{units * 3}.00,GBP")
     return "\n".join(rows) + "\n"
 
 
 def prepare(office: Office) -> None:
     supplier = {"supplier_id": SUPPLIER, "name": "Stoke Homeware", "currency_code": "GBP", "lead_time_days": 10}
-    request_id = re.findall(r'name="request" value="([^"]+)"', office.session("bea").request("/planning")[1])[0]
-    created = call(office, "bea", "SupplierService/CreateSupplier", {"request_id": request_id, "supplier": supplier})
+    created = call(office, "bea", "SupplierService/CreateSupplier", {"request_id": request_id(office), "supplier": supplier})
     call(office, "cora", "SupplierService/DecideSupplierChange", {"change_id": created["change_id"], "approve": True})
     items = [{"item": item, "pack_units": 12, "is_preferred": True, "prices": [{"from_units": 1, "pack_price_minor": 3600}]} for item in RATES]
     call(office, "bea", "SupplierService/SetSupplierItems", {"supplier_id": SUPPLIER, "items": items})
-    office.upload("forty-weeks.csv", history(day(office, 0)))
-    office.save()
-    office.sees("the old sales are imported", "rows imported")
+    file = base64.b64encode(history(day(office, 0)).encode()).decode()
+    call(office, "pete", "SalesService/ImportSales", {"request_id": request_id(office), "name": "history.csv", "file": file})
 
 
 def settle(office: Office) -> None:

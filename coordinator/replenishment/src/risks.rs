@@ -4,6 +4,8 @@
 
 use std::cmp::Reverse;
 
+use stockmesh_forecast::Pattern;
+
 use crate::network::Network;
 use crate::outlook::{MAX_DAYS, Shortage, units_before, whole};
 use crate::{Action, Note, Proposal, Risk, RiskKind, Rule, Source, SupplyKind};
@@ -210,6 +212,10 @@ impl Finder<'_> {
 
     fn overstock(&mut self, at: usize) -> Option<Risk> {
         let (network, node) = (self.network, &self.network.nodes[at]);
+        // A new item has not had the time to sell.
+        if node.throughput().basis.pattern == Pattern::New {
+            return None;
+        }
         // Less than one pack too many could not have been avoided.
         let smallest = node.offer.map_or(network.item.transfer_pack_units, |offer| offer.prices.round_up(1));
         let units = Some(self.balances[at]).filter(|units| *units >= smallest.max(1))?;

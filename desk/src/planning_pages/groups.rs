@@ -13,7 +13,7 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_types::Reject;
 
-use super::{SITE, proposals, sections, texts as say};
+use super::{SITE, proposals, sections, texts as say, value};
 use crate::planning::{self, CHANGE, READ};
 use crate::sales::today;
 use crate::suppliers;
@@ -70,10 +70,11 @@ pub async fn show(visitor: Visitor) -> Reply {
         .column(Column::new(say::DUE_TODAY, "due").total(), |group| Cell::number(group.urgent))
         .column(Column::new(say::LOOK_FIRST, "review").total(), |group| Cell::number(group.to_review))
         .column(Column::new(say::COST, "cost").sort("cost").total(), |group| {
-            Cell::money(group.value_minor, locale.currency())
+            Cell::money(group.value_minor, locale.currency()).shown(html! { (value(locale, group.value_minor)) })
         });
     let list = LIST.open(&visitor, table)?;
     let is_empty = groups.is_empty();
+    let can_buy = groups.iter().any(|group| group.kind() == ProposalKind::Purchase && !group.source.is_empty());
     let actions = html! {
         @if client.may(CHANGE) { (post_form(ADDRESS, &[], html! { button { (say::PLAN_NOW) } })) }
         @if !is_empty { a.button.main href=(address(proposals::ADDRESS, &[("site", site)])) { (say::REVIEW_ALL) } }
@@ -82,7 +83,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         (sections(&visitor))
         @if !status.trouble.is_empty() { (notice(Tone::Care, locale.with_site_names(&sentence(&status.trouble)))) }
         (list.card_of_rows(&list.matching(groups), html! {})?)
-        @if is_empty && site.is_empty() { (first_steps(&visitor)) }
+        @if !can_buy && site.is_empty() { (first_steps(&visitor)) }
     };
     Ok(visitor.page(Head::new(say::PLANNING).line(status_line(locale, &status)).actions(actions), content))
 }

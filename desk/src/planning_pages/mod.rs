@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
+use kit::web::locale::Locale;
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Field, Icon, tabs};
@@ -78,6 +79,11 @@ fn edit_button(href: Option<String>, subject: &str) -> Cell {
     Cell::markup(
         html! { @if let Some(href) = href { a.button href=(href) { (say::EDIT) span.unseen { " " (subject) } } } },
     )
+}
+
+/// An amount in the company's currency, in which 0 means that the item has no known cost.
+fn value(locale: &Locale, minor: i64) -> String {
+    if minor == 0 { "–".to_owned() } else { locale.money(minor, locale.currency()) }
 }
 
 /// A number for an optional field, in which 0 is empty.

@@ -11,7 +11,7 @@ use stockmesh_office_proto::v1::{
 use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
 
 use super::groups::{self, Sources, order_by};
-use super::{accepted, item, texts as say};
+use super::{accepted, item, texts as say, value};
 use crate::planning::{self, CHANGE, READ, RELEASE_TRANSFER};
 
 pub const ADDRESS: &str = "/planning/proposals";
@@ -169,9 +169,7 @@ impl Sheet<'_> {
             Some(first) => {
                 locale.money(costs().map(|cost| cost.minor).fold(0, i64::saturating_add), &first.currency_code)
             }
-            None => {
-                locale.money(lines.iter().map(|line| line.value_minor).fold(0, i64::saturating_add), locale.currency())
-            }
+            None => value(locale, lines.iter().map(|line| line.value_minor).fold(0, i64::saturating_add)),
         }
     }
 

@@ -42,6 +42,8 @@ fn overstock_is_postponed_moved_or_marked_down() {
     assert_eq!(found(&item).action, transfer("dc", "north", 60));
     item.sites[0].incoming.push(purchase(50, 9));
     assert_eq!(found(&item).action, Action::Postpone("PO-1".into()));
+    item.sites[0].forecast.basis.pattern = stockmesh_forecast::Pattern::New;
+    assert_eq!(risk(&item, RiskKind::Overstock, "dc"), None, "a new item");
 }
 
 #[test]
