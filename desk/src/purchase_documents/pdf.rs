@@ -33,6 +33,10 @@ fn letter(Document { content: order, letterhead, .. }: &Document, locale: &Local
     let (is_later, has_freight) = (order.revision > 1, order.freight_minor > 0);
     let mut sender = address("", &order.buyer, locale);
     sender.lines.push(say::named("Company number", &letterhead.company_number));
+    let site = Address {
+        name: format!("{}\n{}", order.buyer.name, order.site.name),
+        ..address(say::DELIVER_TO, &order.site, locale)
+    };
     let figures = [say::DELIVERY, say::UNITS, say::UNIT_PRICE, say::AMOUNT].map(Column::Figure);
     Letter {
         title: say::kind(order.purpose).to_owned(),
@@ -48,7 +52,7 @@ fn letter(Document { content: order, letterhead, .. }: &Document, locale: &Local
             Labelled::new("Payment terms", only(order.payment_days > 0, format!("Net {} days", order.payment_days))),
             Labelled::new("Delivery terms", &order.delivery_terms),
         ],
-        addresses: vec![address("Supplier", &order.supplier, locale), address(say::DELIVER_TO, &order.site, locale)],
+        addresses: vec![address("Supplier", &order.supplier, locale), site],
         columns: [Column::Figure("Line"), Column::Wide(say::ITEM)].into_iter().chain(figures).collect(),
         rows: order.lines.iter().map(|line| row(line, &order.currency_code, locale)).collect(),
         totals: vec![

@@ -29,7 +29,7 @@ pub const MARK_SENT: &str = "Mark as sent";
 pub const MARKED: &str = "Marked as sent";
 pub const QUEUED: &str = "The order is being sent";
 pub const BY_HAND: &str = "by hand";
-pub const NOT_SENT: &str = "Not sent from here yet.";
+pub const NOT_SENT: &str = "Not sent yet.";
 pub const TELL_SUPPLIER: &str = "The order has changed since you sent it. The supplier has not been told.";
 pub const NO_LETTERHEAD: &str = "Add a letterhead, so that the order shows your address and VAT number.";
 pub const NO_STREET: &str = "The delivery address has no street yet. It is entered under Sites.";
@@ -66,7 +66,7 @@ texts! {
     attached(title: &str, request: &str) = "{title} is attached. {request}";
     sent(revision: u32, route: &str) = "{} {route}", if revision > 1 { format!("Revision {revision} sent") } else { "Sent".to_owned() };
     sending(route: &str) = "Being sent {route}.";
-    goes(route: &str) = "It goes {route}. Revisions and a cancellation follow by themselves.";
+    goes(route: &str) = "The order goes {route}. Later changes are sent automatically.";
     send_yourself(why: &str) = "{}. Send the PDF and the supplier's link yourself.", sentence(why);
     not_sent(why: &str) = "Not sent to the supplier: {why}";
     retried(why: &str) = "{why}. The desk keeps trying";

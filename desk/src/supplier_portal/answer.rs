@@ -93,6 +93,10 @@ fn entered_changes(portal: &Portal, editor: &Editor) -> Result<Vec<LineChange>, 
 async fn record(portal: &Portal, editor: &Editor, form: &Form) -> Result<(), Reject> {
     let changes = if form.get("do") == "confirm" { Ok(Vec::new()) } else { entered_changes(portal, editor) };
     let (request_id, reference, comment) = (form.request()?, editor.text(&REFERENCE)?, editor.text(&COMMENT)?);
+    // It is printed on the order, and a character without a font would stop every later PDF.
+    if !reference.is_ascii() {
+        return Err(editor.blame(&REFERENCE, Reject::new(Reason::InvalidValue, say::PLAIN_REFERENCE)));
+    }
     let (order_id, actor, version) = (portal.document.content.number.clone(), portal.actor(), form.number("version"));
     let store = move |connection: &Connection| {
         if responses::is_repeat(&responses::of_order(connection, &order_id)?, &request_id)? {

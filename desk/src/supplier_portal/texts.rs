@@ -43,6 +43,7 @@ pub const ENDED: &str = "this order is cancelled";
 pub const TOO_LARGE: &str = "the file is larger than 10 MiB, or the upload broke off";
 pub const NO_FILE: &str = "choose a PDF file on this page";
 pub const DATE_OUT_OF_RANGE: &str = "enter a date from today to two years ahead";
+pub const PLAIN_REFERENCE: &str = "write your order number with the letters A to Z, digits and punctuation";
 pub const NOTHING_SHIPPED: &str = "enter the units of at least one item";
 pub const NOTICE_REFUSED: &str = "this order takes no further shipment: please contact the buyer";
 pub const DECIDED: &str = "this request has already been decided, or the supplier has replaced it";

@@ -197,7 +197,7 @@ async fn by_mail(buyer: &Person<'_>, controller: &Person<'_>, supplier: &Person<
     has(&mail(world, &format!("Revised purchase order {id} from Retail Ltd")).await, &["Do not deliver twice"]);
     has(&supplier.get(&link).await, &["5,000 × £4.00", "(was 100)"]);
     a_shipment_and_an_invoice_arrive(buyer, supplier, &id, &link).await;
-    controller.sees("/payables/inbox", "INV-9.pdf").await;
+    controller.sees("/bill-inbox", "INV-9.pdf").await;
 
     buyer.post(SENDING, &format!("id={id}&do=revoke")).await;
     has(&supplier.get(&format!("{link}/file")).await, &["HTTP/1.1 404"]);
