@@ -64,7 +64,10 @@ impl Topic {
     /// The item, also where only the document names it; empty: none.
     #[must_use]
     pub fn item(&self) -> &str {
-        if let Document::PartnerStock { item, .. } = Document::of(&self.document) { item } else { &self.item }
+        match Document::of(&self.document) {
+            Document::PartnerStock { item, .. } | Document::Plan(item) => item,
+            _ => &self.item,
+        }
     }
 }
 
@@ -107,6 +110,8 @@ pub enum Document<'a> {
     },
     /// The bank account of this supplier.
     BankAccount(&'a str),
+    /// The plan of this item.
+    Plan(&'a str),
     /// The backups of the business.
     Backups,
     /// A machine that joined the business.
@@ -135,6 +140,7 @@ impl<'a> Document<'a> {
             ("partners", &[partner, "stock", item]) => Self::PartnerStock { partner, item },
             ("partners" | "deliveries", _) => Self::Connection,
             ("bank_accounts", &[supplier, _]) => Self::BankAccount(supplier),
+            ("planning", _) => Self::Plan(id.split_once(' ').map_or(id, |(_site, item)| item)),
             ("backups", _) => Self::Backups,
             ("machines", _) => Self::Machine,
             _ => Self::Other,

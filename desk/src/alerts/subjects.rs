@@ -30,6 +30,7 @@ const ORDERS: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 const PURCHASE_ORDER: &str = "stockmesh.coordinator.v1.SupplyService/GetPurchaseOrder";
 const TRANSFER: &str = "stockmesh.coordinator.v1.TransferService/GetTransfer";
 const STOCK: &str = "stockmesh.office.v1.StockLevelService/ListStockLevels";
+const PLAN: &str = "stockmesh.office.v1.PlanningService/GetItemPlan";
 const SITE: &str = "stockmesh.office.v1.SiteDirectoryService/GetSite";
 const BILLS: &str = "stockmesh.finance.v1.BillingService/ListBills";
 const PAYOUTS: &str = "stockmesh.finance.v1.SettlementService/ListPayouts";
@@ -196,6 +197,9 @@ impl Names {
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
             Document::BankAccount(supplier) => {
                 Reference::new("Bank account", crate::bank_accounts::link(supplier), crate::bank_accounts::READ)
+            }
+            Document::Plan(item) => {
+                Reference::new("Forecast", address("/planning/item", &[("item", item), ("site", node)]), PLAN)
             }
             Document::Backups => Reference::new("Backups", crate::backups::ADDRESS, crate::backups::SHOW),
             Document::Machine => Reference::new("Machines", crate::machines::ADDRESS, crate::machines::SHOW),

@@ -71,7 +71,7 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::UnderReceipt => ("Ask the supplier", "Mark it as resolved once they credit or deliver the rest."),
         Code::LateReceipt => ("Ask the supplier", "Change the expected date, or close the rest."),
         Code::TransferShort => ("Find the goods, or claim from the carrier", "Then mark it as resolved."),
-        Code::StockoutRisk => ("Transfer or order more", "The item's page shows the stock of every site."),
+        Code::StockoutRisk => ("Transfer or order more", "The forecast's page shows what is proposed."),
         Code::OverduePickup => ("Remind the customer", "Or cancel the order on its page."),
         Code::ReturnFraudSuspected | Code::RefundExceeded => {
             ("Check the sale and the refund", "Then mark it as resolved.")
