@@ -314,6 +314,9 @@ pub fn decide(connection: &Connection, by: &Principal, change_id: &str, decision
         Decision::Reject => return Ok(stored),
         Decision::Approve | Decision::ApproveVersion(_) => {
             log(connection, by, "supplier.apply", &stored.supplier_id, &change.changes)?;
+            if change.kind() == ChangeKind::Merge {
+                log(connection, by, "supplier.apply", &proposed.merged_into, &change.changes)?;
+            }
             apply(connection, change.kind(), stored, proposed)?
         }
     };

@@ -22,12 +22,12 @@ pub const FIELDS: &[Field] = &[
     Field::text("our_sku", "your sku|your ref|your code|your item number|customer sku").or_else("sku"),
     Field::text("barcode", "ean|gtin|upc|ean code|ean13"),
     Field::number("pack_size", "pack|pack qty|case size|case qty|units per case|units per pack|outer|vpe|colisage"),
-    Field::number("purchase_price", "")
-        .or_else(
-            "pack price|case price|price per pack|price per case|trade price|wholesale price|net price|unit price|\
-             unit cost|price each|price per unit|cost price|cost|price|ek|stückpreis|preis|prix unitaire|prix",
-        )
-        .required(),
+    Field::number(
+        "purchase_price",
+        "pack price|case price|price per pack|price per case|trade price|wholesale price|net price|unit price|\
+         unit cost|price each|price per unit|cost price|cost|price|ek|stückpreis|preis|prix unitaire|prix",
+    )
+    .required(),
     CURRENCY,
     Field::number("from_units", "from quantity|from qty|break|break quantity|qty break|ab menge|staffel"),
     Field::number("minimum_units", "moq|minimum|minimum quantity|min order qty|mindestmenge"),

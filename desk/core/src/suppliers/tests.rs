@@ -1,6 +1,8 @@
 //! Tests of suppliers' rules. Several cases come from buyers' reports about other systems.
 
 use stockmesh_office_proto::v1::{PurchaseState, Supplier, SupplierClosure, SupplierItem, SupplierPrice};
+use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived};
+use stockmesh_proto::finance::v1::{InvoiceBlock, InvoiceState, SupplierInvoice};
 use stockmesh_tables::{Choices, Opened, Schema};
 use stockmesh_types::Currency;
 
@@ -163,6 +165,25 @@ fn performance_counts_each_line_against_its_first_promise_and_leaves_out_our_own
     assert_eq!((all.due_lines, all.on_time_lines, all.in_full_lines), (3, 2, 2));
     assert_eq!((all.damaged_units, all.received_units), (2, 25));
     assert_eq!((all.lead_time_tenths, all.lead_time_spread_tenths), (70, 40), "7, 11 and 3 days");
+}
+
+#[test]
+fn a_bill_counts_once_it_can_be_judged() {
+    let line = SupplierInvoiceLine { purchase_order: "PO-1".to_owned(), ..Default::default() };
+    let invoice = Some(SupplierInvoiceReceived { lines: vec![line], ..Default::default() });
+    let clean = SupplierInvoice { invoice, state: InvoiceState::Payable.into(), ..Default::default() };
+    let blocked = |reason: &str| SupplierInvoice {
+        state: InvoiceState::Blocked.into(),
+        blocks: vec![InvoiceBlock { reason: reason.to_owned(), ..Default::default() }],
+        ..clean.clone()
+    };
+    let mut counts = performance::BillCounts::default();
+    for bill in [clean.clone(), blocked("NOT_RECEIVED"), blocked("PRICE_DIFFERENCE"), blocked("DUPLICATE_INVOICE")] {
+        counts.count(&bill);
+    }
+    let today = day("2027-03-31");
+    let result = performance::measure(&[], &[counts], today..=today, today);
+    assert_eq!((result.bills, result.right_price_bills, result.clean_bills), (3, 2, 1));
 }
 
 #[test]
