@@ -46,16 +46,16 @@ impl<'a> LineFields<'a> {
 
 fn page(portal: &Portal, editor: &Editor) -> Response {
     let order = html! { div.body { div.fields { (editor.field(&ALL_DATE)) (editor.field(&REFERENCE)) } (editor.field(&COMMENT)) } };
-    let lines = html! { div.body { @for fields in portal.open_lines().map(LineFields::new) {
-        fieldset {
+    let lines = html! { @for fields in portal.open_lines().map(LineFields::new) {
+        div.card { div.body { fieldset {
             legend { b { bdi { (fields.line.name) } } br; small { (paper::item_numbers(fields.line)) br; (say::ordered(fields.line)) } }
             div.fields { (editor.field(&fields.units())) (editor.field(&fields.date())) }
-        }
-    } } };
+        } } }
+    } };
     let fields = html! {
         (hidden(&[("version", &portal.document.order.version.to_string())]))
         (card(say::WHOLE_ORDER, order))
-        (card(say::ITEMS, lines))
+        (lines)
         p.quiet { (say::ANSWER_EFFECT) }
         div { button.main { (say::SEND_ANSWER) } }
     };

@@ -32,7 +32,8 @@ const ORDERS: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Customer orders that one view asks the coordinator about.
 const MAX_ORDERS: usize = 100;
 const AT_ONCE: usize = 8;
-const MESSAGE: Field = Field::text("message", "Message to the supplier").optional().max_length(500);
+/// Not a one-line field, where Enter would press Decline.
+const MESSAGE: Field = Field::area("message", "Message to the supplier", 2).optional().max_length(500);
 
 /// Units of a customer order that wait for the purchase order.
 struct Affected {
@@ -137,14 +138,12 @@ pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Markup, Reject>
         differences: html! {
             @if !changes.is_empty() {
                 (differences(visitor, order, &changes, &names))
-                (customers.unwrap_or_else(|_| html! { div.body { (notice(Tone::Care, say::EFFECT_UNKNOWN)) } }))
+                (customers.unwrap_or_else(|reject| html! { div.body { (notice(Tone::Care, say::effect_unknown(&reject.message))) } }))
             }
             @if may_decide { div.body { (Editor::new(&visitor.locale).field(&MESSAGE)) } }
         },
         reason: &response.comment,
         actions: html! { @if may_decide {
-            // Enter in the message would press the first button.
-            button hidden disabled {}
             button name="do" value="decline" { (say::DECLINE) }
             button.main name="do" value="accept" { (say::ACCEPT) }
         } @else { (say::BUYER_DECIDES) } },

@@ -24,7 +24,7 @@ pub const WAITS: &str = "The buyer has your request. Until they accept it, the o
 pub const REPLACED: &str = "A later answer replaces this request.";
 pub const CHANGE: &str = "Change dates or quantities";
 pub const WHOLE_ORDER: &str = "Whole order";
-pub const UNITS_IN_ALL: &str = "Units in all";
+pub const UNITS_IN_ALL: &str = "Total units";
 pub const DELIVERY_DATE: &str = "Delivery date";
 pub const ANSWER_EFFECT: &str =
     "The buyer accepts or declines changes. Without a change or message, this confirms the order.";
@@ -53,7 +53,6 @@ pub const MESSAGE_TITLE: &str = "The supplier confirms with a message";
 pub const CUSTOMER_ORDER: &str = "Customer order";
 pub const EFFECT: &str = "Effect";
 pub const NOBODY_AFFECTED: &str = "No customer order is delayed by this.";
-pub const EFFECT_UNKNOWN: &str = "The effect on customer orders is not available.";
 pub const ACCEPT: &str = "Accept changes";
 pub const DECLINE: &str = "Decline";
 pub const BUYER_DECIDES: &str = "A buyer decides.";
@@ -88,6 +87,7 @@ texts! {
     ordered(line: &DocumentLine) = "Ordered: {} for {}{}", units(line.quantity), day(&line.date), received(line);
     shipped(number: &str, count: i64, arrival: &str, carrier: &str) = "Shipment {number} announced: {}, arriving {}{}", units(count), day(arrival), named(" by", carrier);
     affects(count: usize) = "This affects {count} customer {}", if count == 1 { "order" } else { "orders" };
+    effect_unknown(why: &str) = "The effect on customer orders is not available: {why}. Reload to try again.";
     more_wait(count: i64) = "Customer orders that are not listed wait for {}.", units(count);
 }
 
