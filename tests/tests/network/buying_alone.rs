@@ -188,10 +188,14 @@ impl Office<'_> {
                 self.until_loaded(&path).await;
             }
             Way::MoveIn => {
-                let folder = self.world.network.dir().join(new_request_id());
-                std::fs::create_dir(&folder).unwrap();
+                let folder = self.world.network.dir().join("old-system");
+                std::fs::create_dir_all(&folder).unwrap();
                 std::fs::write(folder.join("purchase-orders.csv"), order_file(supplier, lamps)).unwrap();
-                self.terminal.try_office(&["move-in", folder.to_str().unwrap(), "--currency", "GBP", "--book"]).await;
+                let said = self
+                    .terminal
+                    .try_office(&["move-in", folder.to_str().unwrap(), "--currency", "GBP", "--book"])
+                    .await;
+                assert!(!said.answer.is_null(), "{said:?}");
             }
             Way::Json | Way::Key | Way::Grpc => {
                 let lines = [json!({"item": LAMP, "quantity": lamps.units, "line_cost_minor": lamps.minor()})];
