@@ -348,7 +348,7 @@ async fn one_person_neither_exceeds_the_limit_nor_redirects_a_payment() {
     let mut world = World::start_with_desk().await;
     world.master_data(&[LAMP]).await;
     govern(&mut world, "purchases", "").await;
-    let roles = ["buyer", "planner", "merchandiser", "ap-clerk", "controller", "operator"];
+    let roles = ["buyer", "planner", "merchandiser", "ap-clerk", "controller", "operator", "customer-service"];
     let office = Office {
         world: &world,
         owner: Person::new(&world, "olive", "owner").await,
