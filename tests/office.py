@@ -38,7 +38,7 @@ SCENARIOS = {
         days.operator, days.auditor, questions, items, payment_run, suppliers, purchases, planning, roles, pages, spreadsheet,
     )
 }
-NEEDS = {"purchases": ("suppliers",), "payables": ("buyer",), "questions": DAYS_BEFORE}
+NEEDS = {"payables": ("buyer",), "questions": DAYS_BEFORE}
 
 
 def main() -> int:

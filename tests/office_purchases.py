@@ -1,10 +1,22 @@
-"""A buyer orders from the supplier of office_suppliers.py, and a controller approves: for office.py."""
+"""A buyer orders above the limit, amends and closes short, and a controller approves: for office.py."""
+
+from typing import Any
 
 from office_days import GREY, day
 from office_staff import Office
-from office_suppliers import NAME
 
+NAME = "Calder Yarns"
 QUANTITY, COST = "lines[0].quantity", "lines[0].cost"
+
+
+def add_supplier(office: Office) -> None:
+    def call(name: str, method: str, request: dict[str, Any]) -> Any:
+        return office.session(name).call(f"SupplierService/{method}", request)
+
+    supplier = {"supplier_id": "calder", "name": NAME, "currency_code": "GBP", "payment_days": 30, "lead_time_days": 8, "minimum_order_minor": 100_000}
+    call("cora", "DecideSupplierChange", {"change_id": call("bea", "CreateSupplier", {"supplier": supplier})["change_id"], "approve": True})
+    prices = [{"from_units": 1, "pack_price_minor": 10_800}, {"from_units": 60, "pack_price_minor": 9_900}]
+    call("bea", "SetSupplierItems", {"supplier_id": "calder", "items": [{"item": GREY, "supplier_sku": "CY-1", "pack_units": 6, "prices": prices}]})
 
 
 def approve(office: Office, link: str, what: str, pattern: str) -> None:
@@ -15,8 +27,6 @@ def approve(office: Office, link: str, what: str, pattern: str) -> None:
     office.follow(link)
     office.sees(f"the controller sees the {what}", pattern)
     office.inspect(what)
-    if what == "amendment":
-        office.picture("purchase-approval")
     office.press("Approve")
     office.become("bea")
     office.open(page.removeprefix(office.base))
@@ -27,7 +37,7 @@ def write(office: Office) -> str:
     office.go_to("/purchase-orders")
     office.press("New purchase order")
     office.fill({"supplier_id": NAME, "node": "Daventry", "freight": "20"})
-    office.add_line("PW-1", GREY)
+    office.add_line("CY-1", GREY)
     office.fill({QUANTITY: "40"})
     office.press("Submit")
     office.sees("a broken pack is refused", "packs of 6: enter 36 or 42")
@@ -47,6 +57,7 @@ def write(office: Office) -> str:
 
 
 def purchases(office: Office) -> None:
+    add_supplier(office)
     office.become("bea")
     office.go_to("/purchase-orders")
     office.press("Approval limit")

@@ -61,7 +61,7 @@ pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Markup 
         div.row {
             @if is_second {
                 // Enter presses a form's first button, and must decide nothing.
-                button hidden disabled {}
+                span hidden { button disabled {} }
                 span { input name=(REASON.name) maxlength="200" aria-label=(say::REASON) placeholder=(say::REASON); }
             }
             button name="do" value="reject" { @if is_second { (say::REJECT) } @else { (say::WITHDRAW) } }
