@@ -31,10 +31,10 @@ def history(today: datetime.date) -> str:
     """Forty weeks of sales. Ten days ago, Leeds sold 900 plates at once."""
     chance, rows = random.Random(1), ["Date,Site,Channel,SKU,Quantity,Net sales,Cost,Currency"]
     for back in range(1, 281):
-        for site in ("Leeds", "Daventry"):
+        for site in ("store-1", "dc-1"):
             for item, rate in RATES.items():
                 units = round(rate * (1 + math.sin(back / 30) / 4) * chance.uniform(0.4, 1.6))
-                units += 900 * ((back, site, item) == (10, "Leeds", "PLATE-26"))
+                units += 900 * ((back, site, item) == (10, "store-1", "PLATE-26"))
                 rows.append(f"{today - datetime.timedelta(back)},{site},phone,{item},{units},{units * 8}.00,{units * 3}.00,GBP")
     return "\n".join(rows) + "\n"
 
@@ -64,6 +64,7 @@ def settings(office: Office) -> None:
     office.checks.that("not a date and a name" in office.text(".error"), "a holiday without a date is marked")
     office.fill({"holidays": f"{day(office, 60)} Spring fair"})
     office.save()
+    office.browser.run("scrollTo(0, document.body.scrollHeight)")
     office.press("Edit Leeds")
     office.fill({"warehouse": "Daventry", "transfer_days": "1"})
     office.inspect()

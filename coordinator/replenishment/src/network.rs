@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::cell::OnceCell;
 
-use stockmesh_forecast::{Arrival, Forecast, Target};
+use stockmesh_forecast::{Arrival, Forecast, Pattern, Target};
 
 use crate::buying::{Bounds, choose};
 use crate::need::{Window, by_forecast, by_min_max};
@@ -248,7 +248,8 @@ impl<'a> Network<'a> {
             // Short-dated goods would only expire elsewhere. They are reported as a risk.
             let is_short_dated = node.site.lots.iter().any(|lot| days_until(self.settings.today, lot.last_day) < days);
             let sells = node.is_stocked() || !node.stores.is_empty();
-            if is_short_dated || (sells && node.throughput().mean(0..days) > node.site.on_hand as f64) {
+            let is_new = node.throughput().basis.pattern == Pattern::New;
+            if is_short_dated || (sells && (is_new || node.throughput().mean(0..days) > node.site.on_hand as f64)) {
                 return i64::MAX;
             }
             let stores = node.stores.iter().map(|store| &self.nodes[*store]);

@@ -91,7 +91,7 @@ impl Risk {
     pub fn describe(&self, wording: &impl Wording) -> String {
         let (units, date) = (self.units, wording.date(self.day));
         match self.kind {
-            RiskKind::Stockout => format!("Out of stock from {date}, {units} short."),
+            RiskKind::Stockout => format!("Out of stock from {date}: short by {units}."),
             RiskKind::Overstock => format!("{units} more than needed until {date}."),
             RiskKind::Expiry => format!("{units} will be unsold and expired, from {date}."),
             RiskKind::Markdown => format!("The season ends, and {units} will be left on {date}."),

@@ -70,7 +70,7 @@ pub fn overrides(visitor: &Visitor, here: &str, overrides: &[ForecastOverride]) 
     let table = Table::<ForecastOverride>::new()
         .column(say::DAYS, |row| {
             Cell::text(say::route(&locale.day(&row.first_date), &locale.day(&row.last_date)))
-                .note(say::said_by(&row.reason, &row.author))
+                .note(say::said_by(&row.reason, row.author.trim_start_matches("user/")))
         })
         .column(say::COMPUTED, |row| Cell::number(row.computed_quantity))
         .column(say::OVERRIDE, |row| Cell::number(row.quantity))
