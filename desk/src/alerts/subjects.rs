@@ -16,7 +16,7 @@ use stockmesh_proto::coordinator::v1::{GetPurchaseOrderRequest, GetTransferReque
 use stockmesh_types::Reject;
 use tokio::time::{Instant, timeout_at};
 
-use crate::{catalog, counts, items};
+use crate::{catalog, counts, items, suppliers};
 
 /// Maximum purchase orders and transfers that are looked up. Others are named by their number alone.
 const MAX_DELIVERIES: usize = 60;
@@ -114,7 +114,10 @@ async fn delivery(client: &ServiceClient, document: &str) -> Option<Delivery> {
             let order = purchase_order(client, id).await.ok()?;
             let due = order.lines.into_iter().filter(|line| line.received < line.quantity);
             let items = due.filter_map(|line| Some(line.stock_key?.item)).collect();
-            Some(Delivery { source: order.supplier, destination: order.node, items })
+            let supplier = order.supplier;
+            let source =
+                client.desk.readers.read(move |connection| Ok(suppliers::name(connection, &supplier)?)).await.ok()?;
+            Some(Delivery { source, destination: order.node, items })
         }
         Document::Transfer(id) if client.may(TRANSFER) => {
             let message = GetTransferRequest { transfer_id: id.to_owned() };
