@@ -58,7 +58,7 @@ async fn follow_bills(desk: &Desk) -> Result<Pace, Cause> {
         Ok(())
     };
     desk.writer.run(store).await?;
-    Ok(Pace::now_if(has_more))
+    Ok(Pace::now_or_idle(has_more))
 }
 
 async fn follow_products(desk: &Desk) -> Result<Pace, Cause> {
