@@ -92,8 +92,11 @@ fn plan(
 
 pub async fn read(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let (desk, text) = (&job.visitor.desk, job.get(&LIST_SUPPLIER).to_owned());
-    let supplier =
-        desk.readers.read(move |connection| Ok(suppliers::resolve(connection, &text)?)).await?.unwrap_or_default();
+    let supplier = desk
+        .readers
+        .read(move |connection| Ok(suppliers::resolve_entered(connection, &text)?))
+        .await?
+        .unwrap_or_default();
     let currency = Currency::new(&supplier.currency_code).map_err(|_| Failure::usage(NO_SUPPLIER))?;
     let schema =
         Schema::new(FIELDS, &job.choices()).map_err(Failure::usage)?.in_currency(&["purchase_price"], currency);

@@ -106,7 +106,7 @@ pub fn import(
         let message = format!("purchase order {} exists already", given.purchase_order_id);
         return Err(Reject::new(Reason::DocumentIdReused, message).field("purchase_order_id").into());
     }
-    let supplier_id = match suppliers::resolve(connection, &given.supplier)? {
+    let supplier_id = match suppliers::resolve_entered(connection, &given.supplier)? {
         Some(supplier) => supplier.supplier_id,
         None => suppliers::adopt(connection, &given.supplier)?,
     };

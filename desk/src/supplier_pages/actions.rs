@@ -94,7 +94,7 @@ fn run(connection: &Connection, actor: &Actor, form: &Form) -> Result<Flash, Sto
         }
         "merge" => {
             let text = form.get(INTO.name).trim();
-            let found = suppliers::resolve(connection, text)?;
+            let found = suppliers::resolve_entered(connection, text)?;
             let into_supplier_id = found.map_or_else(|| text.to_owned(), |survivor| survivor.supplier_id);
             let request = MergeSuppliersRequest { request_id, supplier_id, into_supplier_id };
             Ok(flash(&changes::merge(connection, actor, &request)?))

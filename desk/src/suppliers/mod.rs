@@ -22,7 +22,7 @@ pub use adoption::read_bills;
 pub use offers::{item_by_number, offer, offers};
 pub use records::{
     INDEX, active, adopt, all, by_vat_number, changed_since, choices, existing, get, name, names, references, resolve,
-    revision,
+    resolve_entered, revision,
 };
 
 pub const READ: &str = "stockmesh.office.v1.SupplierService/GetSupplier";

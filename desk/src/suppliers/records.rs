@@ -72,13 +72,29 @@ pub fn resolve(connection: &Connection, text: &str) -> Result<Option<Supplier>, 
     if let Some(id) = id_of(connection, text)? {
         return get(connection, &id);
     }
+    by_name(connection, text)
+}
+
+fn by_name(connection: &Connection, text: &str) -> Result<Option<Supplier>, StoreError> {
     let sql = "SELECT id FROM supplier WHERE name_key = ?1 AND name_key <> ''";
     only(connection, connection.all(sql, params![name_key(text)])?)
 }
 
-/// Like [`resolve`], and refuses a supplier that takes no orders.
+/// Like [`resolve`], for a text that a person enters: an approved supplier's name means it, even if an order or bill has made that text an
+/// unapproved record. Stored references go through [`resolve`], because only a merge moves them.
+pub fn resolve_entered(connection: &Connection, text: &str) -> Result<Option<Supplier>, StoreError> {
+    let found = resolve(connection, text)?;
+    let Some(unapproved) = found.as_ref().filter(|one| one.state() == SupplierState::Unapproved) else {
+        return Ok(found);
+    };
+    let is_its_id = unapproved.supplier_id == text;
+    let namesake = by_name(connection, text)?.filter(|one| one.was_approved && (!is_its_id || one.name == text));
+    Ok(namesake.or(found))
+}
+
+/// Like [`resolve_entered`], and refuses a supplier that takes no orders.
 pub fn active(connection: &Connection, text: &str) -> Result<Supplier, Stop> {
-    match resolve(connection, text)? {
+    match resolve_entered(connection, text)? {
         Some(supplier) if supplier.state() == SupplierState::Active => Ok(supplier),
         Some(supplier) => Err(wrong_state(&supplier).field("supplier").into()),
         None => Err(unknown(text).field("supplier").into()),

@@ -126,6 +126,9 @@ async fn merges(bea: &Person<'_>, cora: &Person<'_>) {
         if found.len() == 2 { Ok(found) } else { Err(format!("{found:?}")) }
     })
     .await;
+    let draft = json!({ "supplier_id": "Northern Knits", "node": "dc-1", "lines": [{ "item": "MUG-1", "quantity": 40, "line_cost_minor": 400 }] });
+    let saved = bea.call("PurchaseService/SavePurchase", json!({ "draft": draft })).await;
+    assert_eq!(saved["purchase"]["supplier_id"], KNITS, "the old order's text does not hide the approved supplier");
     for id in duplicates.iter().map(|duplicate| &duplicate["supplier_id"]) {
         let backwards = json!({ "supplier_id": KNITS, "into_supplier_id": id });
         bea.is_refused("MergeSuppliers", backwards, "SUPPLIER_NOT_ACTIVE").await;
