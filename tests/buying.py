@@ -197,6 +197,11 @@ class Buying:
             hand.end()
         self.expect("on hand", Inventory=NET, Grni=-NET)
 
+    def shows_document(self) -> bool:
+        """Scripts can't look into the PDF viewer, but a picture of text is far larger than a blank one."""
+        clip = self.browser.run("const { x, y, width } = document.querySelector('iframe').getBoundingClientRect(); return { x, y: y + 80, width }")
+        return len(self.office.devtools("Page.captureScreenshot", {"clip": clip | {"height": 400, "scale": 1}})["data"]) > 15_000
+
     def match_bill(self) -> None:
         office, file = self.office, self.office.shop.folder / "NL-2041.pdf"
         bill = BILL.format(supplier=SUPPLIER, vat_number=VAT_NUMBER, date=day(office, 0), order=self.order, iban=IBAN)
@@ -213,8 +218,9 @@ class Buying:
         office.sees("both lines agree with order and delivery", "would be posted at once.*Agrees.*Agrees")
         self.checks.that(not self.browser.all(".notice.care, .notice.stop"), "nothing is flagged")
         self.expect("on hand", Inventory=NET, Grni=-NET)
-        self.look("bill-review")
+        self.checks.that(until(self.shows_document, 60), "the PDF is shown beside the bill")
         office.picture("bill-inbox")
+        self.look("bill-review")
         office.save()
         office.sees("the bill is entered without typing", f"Bill NL-2041 from {SUPPLIER}.*Original PDF")
         self.look("bill")

@@ -118,6 +118,6 @@ impl OrderMatch {
             })
             .column(say::UNITS_BILLED, |line| Cell::number(line.quantity).note(locale.money(line.net_minor, currency)))
             .column(say::MATCH, |line| Cell::markup(self.verdict(locale, line, currency)));
-        html! { @if !goods.is_empty() && !self.order.lines.is_empty() { (card(say::THREE_WAY_MATCH, table.render(locale, &goods))) } }
+        html! { @if !goods.is_empty() && !self.order.lines.is_empty() { (card(&say::three_way_match(&self.order.purchase_order_id), table.render(locale, &goods))) } }
     }
 }

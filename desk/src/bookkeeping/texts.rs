@@ -207,7 +207,6 @@ pub(super) const NO_SUCH_SUPPLIER: &str =
     "No supplier has this name. Choose a suggestion, or add the supplier under Suppliers.";
 pub(super) const NO_SUPPLIER_TERMS: &str = "Enter the due date: this supplier has no payment terms.";
 pub(super) const DUE_HINT: &str = "Empty: by the supplier's terms.";
-pub(super) const THREE_WAY_MATCH: &str = "Three-way match";
 pub(super) const ITEM: &str = "Item";
 pub(super) const UNITS_ORDERED: &str = "Ordered";
 pub(super) const UNITS_RECEIVED: &str = "Received";
@@ -271,6 +270,7 @@ kit::texts! {
     not_ready(reason: &str) = "Complete the bill, then press Preview. {reason}";
     supplier_blocked(name: &str, reason: &str) = "{name} is blocked: {reason}";
     supplier_not_approved(name: &str) = "{name} is not an approved supplier.";
+    three_way_match(order: &str) = "Three-way match with {order}";
     units_missing(units: i64) = "{units} not received";
     units_unbilled(units: i64) = "{units} not billed yet";
     above_order(amount: &str) = "{amount} above the order";

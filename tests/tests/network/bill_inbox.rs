@@ -64,8 +64,9 @@ async fn onboard(clerk: &Person<'_>, controller: &Person<'_>, id: &str, name: &s
 async fn unreadable_files_say_why(clerk: &Person<'_>) {
     assert_shows(&upload(clerk, "item,price").await, "not a PDF");
     assert_shows(&upload(clerk, &pdf("Invoice")[..200]).await, "damaged or incomplete");
-    // Each filter unpacks to 64 times the size.
-    let bomb = pdf_of(&format!("/Filter[/ASCIIHexDecode{}]", "/RunLengthDecode".repeat(5)), "8181>");
+    // Each filter unpacks to 64 times the size. The bytes after the first two end each layer.
+    let bomb =
+        pdf_of(&format!("/Filter[/ASCIIHexDecode{}]", "/RunLengthDecode".repeat(5)), "8181 06040200 8080808080>");
     assert_shows(&upload(clerk, &bomb).await, "too complex to read");
     assert_shows(&clerk.get("/bill-inbox").await, "No documents to review");
 

@@ -34,7 +34,7 @@ impl Icon {
     pub const PLANNING: Self = Self("M2.5 14.5l4.7-5 3.3 3 7-7M13 5.5h4.5V10");
     pub const PURCHASE_ORDERS: Self = Self("M4.5 2.5h7.3l3.7 3.7v11.3h-11zM7.5 10h5M7.5 13.5h5");
     pub const REPORTS: Self = Self("M3 3v14h14M7.3 13.5V10M11.3 13.5V5.5M15.3 13.5V8");
-    pub const INBOX: Self = Self("M2.5 11l2.5-7h10l2.5 7v5h-15zM2.5 11h4.5l1 2h4l1-2h4.5");
+    pub const INBOX: Self = Self("M4.5 2.5h11v15l-2.75-1.5-2.75 1.5-2.75-1.5-2.75 1.5zM7.5 7h5M7.5 11h5");
     pub const PAYABLES: Self = Self("M2.5 10a7.5 7.5 0 1 0 15 0a7.5 7.5 0 1 0 -15 0M7.3 12.7l5.4-5.4M8.3 7.3h4.4v4.4");
     pub const RECEIVABLES: Self = Self("M2.5 10a7.5 7.5 0 1 0 15 0a7.5 7.5 0 1 0 -15 0M12.7 7.3l-5.4 5.4M7.3 8.3v4.4h4.4");
     pub const PEOPLE: Self = Self("M2.5 4h15v12h-15zM5.8 8.6a1.5 1.5 0 1 0 3 0a1.5 1.5 0 1 0 -3 0M4.8 13.3c.6-2 4.4-2 5 0M12.5 8.3H15M12.5 11.5H15");
