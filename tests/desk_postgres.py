@@ -29,7 +29,7 @@ RULES = [
     (r"\?(\d+)", r"$\1"),
     # Hints for SQLite's planner: an index, and the order of a join.
     (r"\s+INDEXED BY \w+", ""),
-    (r"CROSS JOIN(?= \w+ (ON|USING)\b)", "JOIN"),
+    (r"CROSS JOIN(?= \w+( AS \w+)? (ON|USING)\b)", "JOIN"),
     # A list in one parameter.
     (r"json_each\((\$\d+)\)", r"json_array_elements_text(\1::text::json)"),
 ]
