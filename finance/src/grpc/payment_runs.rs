@@ -134,16 +134,16 @@ impl PaymentRunService for PaymentRuns {
         Ok(Response::new(wire::RejectPaymentRunResponse { run: self.run(&run_id).await? }))
     }
 
-    async fn export_payment_run(
+    async fn post_payment_run(
         &self,
-        request: Request<wire::ExportPaymentRunRequest>,
-    ) -> Reply<wire::ExportPaymentRunResponse> {
+        request: Request<wire::PostPaymentRunRequest>,
+    ) -> Reply<wire::PostPaymentRunResponse> {
         let author = self.desk.author(&request, &request.get_ref().person)?;
-        let wire::ExportPaymentRunRequest { request_id, run_id, person: _ } = request.into_inner();
+        let wire::PostPaymentRunRequest { request_id, run_id, person: _ } = request.into_inner();
         let document = PaymentRunExported { run_id: run_id.clone() };
         self.desk.hand_in(request_id.clone(), author, Document::PaymentRunExported(document)).await?;
         let repeat = !self.record(&run_id).await?.export.request_id.eq_ignore_ascii_case(&request_id);
-        Ok(Response::new(wire::ExportPaymentRunResponse { run: self.run(&run_id).await?, repeat }))
+        Ok(Response::new(wire::PostPaymentRunResponse { run: self.run(&run_id).await?, repeat }))
     }
 
     async fn get_payment_run(

@@ -5,7 +5,7 @@ use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::bank_accounts::{Batch, PainVersion};
 use stockmesh_office_proto::v1::payment_file_service_server::PaymentFileService;
 use stockmesh_office_proto::v1::{DownloadPaymentFileRequest, DownloadPaymentFileResponse, PaymentFileFormat};
-use stockmesh_proto::finance::v1::ExportPaymentRunRequest;
+use stockmesh_proto::finance::v1::PostPaymentRunRequest;
 use stockmesh_proto::finance::v1::payment_run_service_client::PaymentRunServiceClient;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
@@ -36,8 +36,8 @@ pub(super) async fn download(
         }
     }
     // A new request id each time: only one download is ever the first.
-    let message = ExportPaymentRunRequest { request_id: new_request_id(), run_id: run.run_id, person: client.person() };
-    let exported = ask!(client, finance, PaymentRunServiceClient::export_payment_run, message).await?;
+    let message = PostPaymentRunRequest { request_id: new_request_id(), run_id: run.run_id, person: client.person() };
+    let exported = ask!(client, finance, PaymentRunServiceClient::post_payment_run, message).await?;
     let (batch, repeat) = (Batch::of(&exported.run.unwrap_or_default())?, exported.repeat);
     let (content, extension) = version.map_or_else(|| (batch.csv(), "csv"), |version| (batch.pain(version), "xml"));
     let file_name = format!("{run_id}{}.{extension}", if repeat { "-repeat" } else { "" });
