@@ -84,10 +84,13 @@ fn report_backlog(connection: &Connection, desk: &str) -> Result<Option<Sent>, S
         let sql = "SELECT fact FROM payee_report WHERE supplier_id = ?1 AND destination = ?2";
         let last = connection.optional_with(sql, params![supplier_id, destination], |row| row.message("fact"))?;
         let last: SupplierRecorded = last.unwrap_or_default();
-        let mut report = report(connection, &supplier, last.version)?;
+        let mut report = report(connection, &supplier, &last)?;
         // A merged supplier is among the names of the one that remains.
         if report != last && supplier.state() != SupplierState::Merged {
             report.version = time_ms.max(last.version + 1);
+            if last.blocked && !report.blocked {
+                report.unblocked_version = report.version;
+            }
             let (business_date, fact) =
                 (LogTime(time_ms).date().to_string(), Some(Fact::SupplierRecorded(report.clone())));
             let body = EntryBody { time_ms, business_date, fact, ..EntryBody::default() };
@@ -100,7 +103,11 @@ fn report_backlog(connection: &Connection, desk: &str) -> Result<Option<Sent>, S
     Ok(sent)
 }
 
-fn report(connection: &Connection, supplier: &Supplier, version: i64) -> Result<SupplierRecorded, StoreError> {
+fn report(
+    connection: &Connection,
+    supplier: &Supplier,
+    last: &SupplierRecorded,
+) -> Result<SupplierRecorded, StoreError> {
     let id = &supplier.supplier_id;
     let account = tables::in_use(connection, id)?.map(|change| ApprovedBankAccount {
         details: change.account,
@@ -110,7 +117,8 @@ fn report(connection: &Connection, supplier: &Supplier, version: i64) -> Result<
     });
     Ok(SupplierRecorded {
         supplier: id.clone(),
-        version,
+        version: last.version,
+        unblocked_version: last.unblocked_version,
         name: supplier.name.clone(),
         merged_names: suppliers::references(connection, id)?.into_iter().filter(|name| name != id).collect(),
         blocked: supplier.state() == SupplierState::Blocked,

@@ -14,7 +14,7 @@ pub(super) fn supplier_recorded<B: Suppliers>(
     fact: &SupplierRecorded,
 ) -> Posted<(), B> {
     check_desk(incoming)?;
-    let SupplierRecorded { supplier, version, name, merged_names, blocked, account } = fact.clone();
+    let SupplierRecorded { supplier, version, name, merged_names, blocked, account, unblocked_version } = fact.clone();
     let known = books.payee_record(&supplier)?.unwrap_or_default();
     // A restored desk sends its feed again.
     if version <= known.version {
@@ -24,6 +24,8 @@ pub(super) fn supplier_recorded<B: Suppliers>(
     let account = account.filter(|account| {
         known.account.as_ref() == Some(account) || account.approved_time_ms > known.last_approved_time_ms
     });
+    // Or it may have lost a block, which only two people can lift.
+    let blocked = blocked || (known.blocked && unblocked_version <= known.version);
     for merged in merged_names.iter().filter(|merged| **merged != supplier) {
         let before = books.payee_record(merged)?.unwrap_or_else(|| Payee::unknown(merged));
         books.put_payee(Payee {

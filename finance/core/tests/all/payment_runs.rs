@@ -199,6 +199,16 @@ fn a_restored_desk_brings_no_replaced_account_back() {
 }
 
 #[test]
+fn a_restored_desk_lifts_no_block() {
+    let (mut office, knits) = (Office::new(), supplier("knits", 1, "KNITS"));
+    office.report(SupplierRecorded { version: 2, blocked: true, ..knits.clone() });
+    office.report(SupplierRecorded { version: 3, ..knits.clone() });
+    assert_eq!(office.refusal("ann", run("R", &["K"])), Reason::SupplierNotActive);
+    office.report(SupplierRecorded { version: 4, unblocked_version: 4, ..knits });
+    office.take("ann", run("R", &["K"]));
+}
+
+#[test]
 fn merged_names_are_one_supplier() {
     let mut office = Office::new();
     let placed = PurchaseOrderPlaced { purchase_order_id: "PO-1".into(), supplier: "Northern Knits".into() };
