@@ -118,6 +118,7 @@ impl OrderMatch {
             })
             .column(say::UNITS_BILLED, |line| Cell::number(line.quantity).note(locale.money(line.net_minor, currency)))
             .column(say::MATCH, |line| Cell::markup(self.verdict(locale, line, currency)));
-        html! { @if !goods.is_empty() && !self.order.lines.is_empty() { (card(&say::three_way_match(&self.order.purchase_order_id), table.render(locale, &goods))) } }
+        let title = say::three_way_match(&self.order.purchase_order_id);
+        html! { @if !goods.is_empty() && !self.order.lines.is_empty() { (card(&title, table.render(locale, &goods))) } }
     }
 }
