@@ -195,10 +195,7 @@ async fn a_pdf_becomes_one_matched_bill() {
     let account = json!({"request_id": new_request_id(), "supplier_id": "acme", "account": {"holder": "Acme Pottery", "iban": IBAN}});
     let requested = clerk.call("BankAccountService/RequestBankAccount", account).await;
     controller
-        .call(
-            "BankAccountService/ApproveBankAccount",
-            json!({"change_id": requested["change"]["change_id"], "note": "Phoned"}),
-        )
+        .call("BankAccountService/ApproveBankAccount", json!({"change_id": requested["change"]["change_id"]}))
         .await;
     let line = json!({"line": 1, "stock_key": {"item": "MUG-1"}, "quantity": 50, "cost_minor": 12_500});
     let due = value(&clerk.get("/payables/new").await, "date").to_owned();
