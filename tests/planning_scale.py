@@ -44,7 +44,7 @@ def set_up(shop: Shop, items: int) -> Person:
     owner.call("PlanningService/SetPlanSettings", settings={"sites": [{"node": site, "warehouse": SITES[at // 5 * 5]} for at, site in enumerate(SITES)]})
     for first in range(0, items, ITEMS_PER_SUPPLIER):
         costs = {sku(n): 250 + n % 97 * 25 for n in range(first, first + ITEMS_PER_SUPPLIER)}
-        owner.call("ItemService/CreateItems", items=[{"item": item, "description": f"Article {item}", "weight_grams": 300} for item in costs])
+        owner.call("CatalogService/CreateItems", items=[{"item": item, "description": f"Article {item}", "weight_grams": 300} for item in costs])
         # This has the desk fetch the new items.
         owner.call("PlanningService/GetItemPlan", item=max(costs))
         owner.add_supplier(controller, f"supplier-{first}", 5 + first % 7, 6, costs)
