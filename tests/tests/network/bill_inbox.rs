@@ -122,7 +122,7 @@ async fn an_odd_bill_is_flagged(clerk: &Person<'_>, controller: &Person<'_>) {
         "Possible duplicate",
         "deduction of £5.00",
         "£37.50 above the order",
-        "5 not received",
+        ">5 not received",
         "be blocked",
     ] {
         assert_shows(&page, flag);
