@@ -41,6 +41,24 @@ fn sample(count: usize, limit: usize) -> impl Iterator<Item = usize> {
 impl Model {
     /// Learns from `count` series. It loads two bounded samples, and all series twice in ascending order, one at a time.
     pub fn fit<S: Borrow<Series>>(calendar: &Calendar, count: usize, load: impl Fn(usize) -> S) -> Self {
+        let mut model = Self::untried(calendar, count, &load);
+        let loaded: Vec<S> = sample(count, TRIAL_SAMPLE).map(&load).collect();
+        let histories: Vec<History<'_>> = loaded.iter().map(|series| model.history(series.borrow())).collect();
+        model.weights = Weights::fit(&Vec::from_iter(histories.iter().map(|history| history.origins.as_slice())));
+        model.spreads = Spreads::fit(&histories, &model.weights);
+        model.momentum.truncate(ERROR_WEEKS + 1);
+        model
+    }
+
+    /// Learns the factors of other series, and keeps this model's weights and spreads, whose trials take most of a small fit.
+    #[must_use]
+    pub fn refit<S: Borrow<Series>>(&self, calendar: &Calendar, count: usize, load: impl Fn(usize) -> S) -> Self {
+        let mut model = Self::untried(calendar, count, load);
+        model.momentum.truncate(ERROR_WEEKS + 1);
+        Self { weights: self.weights.clone(), spreads: self.spreads.clone(), ..model }
+    }
+
+    fn untried<S: Borrow<Series>>(calendar: &Calendar, count: usize, load: impl Fn(usize) -> S) -> Self {
         let mut factors = {
             let loaded: Vec<S> = sample(count, FACTOR_SAMPLE).map(&load).collect();
             Factors::fit(calendar, &loaded.iter().map(Borrow::borrow).collect::<Vec<_>>())
@@ -54,11 +72,6 @@ impl Model {
         let (momentum, likes, weights, spreads) = Default::default();
         let mut model = Self { factors, momentum, likes, weights, spreads };
         (0..count).for_each(|at| model.add(load(at).borrow()));
-        let loaded: Vec<S> = sample(count, TRIAL_SAMPLE).map(&load).collect();
-        let histories: Vec<History<'_>> = loaded.iter().map(|series| model.history(series.borrow())).collect();
-        model.weights = Weights::fit(&Vec::from_iter(histories.iter().map(|history| history.origins.as_slice())));
-        model.spreads = Spreads::fit(&histories, &model.weights);
-        model.momentum.truncate(ERROR_WEEKS + 1);
         model
     }
 

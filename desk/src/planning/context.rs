@@ -20,6 +20,8 @@ use crate::{purchases, sales, sites, suppliers};
 
 /// Age of the oldest delivery from which lead times are learned.
 const LEARNING_DAYS: i64 = 365;
+/// Neighbouring batches share the weights and spreads that the first of them has learned.
+const BATCHES_PER_TRIAL: usize = 10;
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -85,19 +87,25 @@ impl PlanContext {
         BusinessDate::from_days(self.window.today)
     }
 
-    fn fit(&self, items: &[ItemDemand]) -> Arc<Model> {
+    fn fit(&self, items: &[ItemDemand], neighbour: Option<Arc<Model>>) -> Arc<Model> {
         let holidays = self.settings.holidays.iter().filter_map(|holiday| {
             Some(Holiday { date: BusinessDate::parse(&holiday.date).ok()?, name: holiday.name.clone() })
         });
         let calendar = Calendar { grain: Grain::Day, today: self.today(), holidays: holidays.collect() };
         let series: Vec<&Series> = items.iter().flat_map(|item| item.series.values()).collect();
-        Arc::new(Model::fit(&calendar, series.len(), |index| series[index]))
+        Arc::new(match neighbour {
+            Some(model) => model.refit(&calendar, series.len(), |index| series[index]),
+            None => Model::fit(&calendar, series.len(), |index| series[index]),
+        })
     }
 
     /// Fits and keeps the model of a batch, whose items are sorted by category and SKU.
     pub fn learn(&self, batch: &[ItemDemand]) {
         let Some((first, last)) = batch.first().map(model_key).zip(batch.last().map(model_key)) else { return };
-        let model = self.fit(batch);
+        let mut earlier: Vec<Arc<Model>> =
+            lock(&self.models).range(..first.clone()).map(|(_, model)| Arc::clone(model)).collect();
+        let neighbour = if earlier.len().is_multiple_of(BATCHES_PER_TRIAL) { None } else { earlier.pop() };
+        let model = self.fit(batch, neighbour);
         let mut models = lock(&self.models);
         models.retain(|key, _| *key < first || *key > last);
         models.insert(first, model);
@@ -107,7 +115,7 @@ impl PlanContext {
     pub fn model(&self, item: &ItemDemand) -> Arc<Model> {
         let models = lock(&self.models);
         let nearest = models.range(..=model_key(item)).next_back().or(models.first_key_value());
-        nearest.map_or_else(|| self.fit(std::slice::from_ref(item)), |(_, model)| Arc::clone(model))
+        nearest.map_or_else(|| self.fit(std::slice::from_ref(item), None), |(_, model)| Arc::clone(model))
     }
 
     pub fn forget_suppliers(&self) {
