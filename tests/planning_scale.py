@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Measures planning at 10,000 items in 50 sites: a full plan, the plan after one receipt, and accepting 500 purchases.
 
-    tests/planning_scale.py target/release/stockmesh-sim [--items 10000]
+    tests/planning_scale.py target/release/stockmesh-sim [--items 10000] [--days 728]
 
 It starts the sample shop, adds sites, items and suppliers by the API, stops it, and writes sales and stock into the desk's tables by SQL. The desk
 plans everything when it starts again. Meanwhile, and again afterwards, somebody opens a page and places an order about once a second.
 Processor time and memory are those of the desk's whole process. The run fails if a call is refused or nothing is proposed, but not for being slow.
 
-The data is synthetic. Every item is at all 50 sites, of which ten are warehouses, with two years of history. A site sells one item in a hundred every
+The data is synthetic. Every item is at all 50 sites, of which ten are warehouses. A site sells one item in a hundred every
 second day, and the slowest every 100 days. Only two sites run, and the coordinator and finance know nothing of the generated stock.
 """
 
@@ -31,7 +31,6 @@ from office_rows import FIRST_ITEM, SITES, UNKNOWN, insert, iso, numbers, sku
 from office_scale import p95, running
 from planning_shop import DC, Person, sale_line, until
 
-DAYS = 728
 ITEMS_PER_SUPPLIER = 200
 PAGES = ["/planning", "/orders", "/stock", "/planning/risks"]
 BEST_SELLER = sku(0)
@@ -54,21 +53,21 @@ def set_up(shop: Shop, items: int) -> Person:
     return owner
 
 
-def fill(database: Path, items: int) -> int:
+def fill(database: Path, items: int, days: int) -> int:
     """Each series sells once in each span of days, on a scattered day. Returns the number of those sales."""
     today = int(time.time()) // 86_400
     with closing(sqlite3.connect(database)) as db:
         db.executescript("""PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000;
             CREATE TEMP TABLE site (node TEXT PRIMARY KEY, at INTEGER) WITHOUT ROWID; CREATE TEMP TABLE past (age INTEGER PRIMARY KEY, period TEXT)""")
         insert(db, "site", "at, node", enumerate(SITES))
-        insert(db, "past", "age, period", ((age, iso(today - 1 - age)) for age in range(DAYS)))
+        insert(db, "past", "age, period", ((age, iso(today - 1 - age)) for age in range(days)))
         (index,) = db.execute("SELECT sql FROM sqlite_schema WHERE name = 'sales_sum_by_item'").fetchone()
         db.executescript(f"""
             CREATE TEMP TABLE series AS {numbers(items)}
                 SELECT 'SKU-' || ({FIRST_ITEM} + n) AS item, node, 2 + n % 100 AS span, 500 + n % 97 * 50 AS price, n * 50 + at + 1 AS seed,
-                    (n * 7 + at * 13) % 17 * iif(at % 5, 1, 3) AS units FROM numbers CROSS JOIN site;
+                    sign(n) * (n * 7 + at * 13) % 17 * iif(at % 5, 1, 3) AS units FROM numbers CROSS JOIN site;
             CREATE TEMP VIEW sale AS SELECT item, node, price, past.age, past.period, 1 + (seed + turn.age) % 5 / 3 AS sold
-                FROM series CROSS JOIN past turn ON turn.age <= {DAYS} / span
+                FROM series CROSS JOIN past turn ON turn.age <= {days} / span
                 CROSS JOIN past ON past.age = turn.age * span + seed * (turn.age + 7) * (turn.age + 48271) % 65521 % span;
             DROP INDEX sales_sum_by_item;
             INSERT INTO sales_sum SELECT 0, period, node, 'store', item, 'retail', 'GBP', sold * price, 0, 0, 0, sold, 0, 0, 0, -sold * price / 2,
@@ -129,7 +128,7 @@ def measure(shop: Shop, owner: Person) -> None:
     groups = owner.call("PlanningService/ListProposalGroups")["groups"]
     print(f"  {sum(group['proposals'] for group in groups):,} proposals in the first {len(groups):,} groups")
     if not proposed():
-        sys.exit("the best seller is sold out at the warehouse, and not proposed")
+        sys.exit("the best seller is sold out everywhere, and not proposed")
     with traffic(owner), measured("one receipt, until its proposal is gone", desk):
         shop.run("node", "receive", "--line", f"{BEST_SELLER}=5000@2.50/each", "--currency", "GBP", node=DC)
         until("the proposal is gone", lambda: not proposed())
@@ -146,6 +145,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", help="stockmesh-sim")
     parser.add_argument("--items", type=int, default=10_000)
+    parser.add_argument("--days", type=int, default=728, help="days of history")
     arguments = parser.parse_args()
     if arguments.items <= 0 or arguments.items % ITEMS_PER_SUPPLIER:
         parser.error(f"--items must be a multiple of {ITEMS_PER_SUPPLIER}")
@@ -154,8 +154,8 @@ def main() -> None:
         folder = Path(temporary, "shop")
         with running(program, folder) as shop:
             owner = set_up(shop, arguments.items)
-        sales = fill(folder / "data" / "desk" / "desk.sqlite", arguments.items)
-        print(f"{arguments.items:,} items at {len(SITES)} sites, {sales:,} days with sales", flush=True)
+        sales = fill(folder / "data" / "desk" / "desk.sqlite", arguments.items, arguments.days)
+        print(f"{arguments.items:,} items at {len(SITES)} sites, {arguments.days} days of history, {sales:,} daily sales", flush=True)
         with running(program, folder) as shop:
             measure(shop, owner)
 
