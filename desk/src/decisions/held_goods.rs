@@ -4,15 +4,17 @@
 
 use std::collections::BTreeMap;
 
+use kit::Desk;
 use kit::grpc::cut_page;
 use kit::store::{Connection, Stop, StoreError, columns, params, to_json};
 use prost::Message;
 use stockmesh_office_proto::v1::{ListHeldGoodsRequest, ListHeldGoodsResponse, SiteHeldGoods};
 use stockmesh_proto::common::v1::Condition;
 use stockmesh_proto::desk::v1::HeldGoods;
+use stockmesh_proto::feed::v1::{ReceiptDecision, ReceivingDecision};
 use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_service::principal::Credentials;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Principal, Reason, Reject};
 
 use super::kinds::{MOVE_STOCK, RESOLVE_RECEIVING, Subject};
 use super::{LEVEL, check_reports, may, visible_sites};
@@ -20,6 +22,25 @@ use super::{LEVEL, check_reports, may, visible_sites};
 pub const LIST: &str = "stockmesh.office.v1.SiteActionService/ListHeldGoods";
 /// Kind of the page tokens.
 const PAGES: &str = "held-goods";
+
+/// Decides whether somebody may accept this many units in receiving. Purchasing provides it as a resource, because keeping a surplus spends money.
+pub type AcceptanceCheck = fn(&Connection, &Desk, &Principal, &HeldGoods, i64) -> Result<(), Stop>;
+
+pub(super) fn check_acceptance(
+    connection: &Connection,
+    desk: &Desk,
+    by: &Principal,
+    node: &str,
+    receiving: &ReceivingDecision,
+) -> Result<(), Stop> {
+    let sql = "SELECT details FROM site_held_goods WHERE node = ?1 AND subject = ?2";
+    let subject = Subject::Exception(&receiving.exception_id).to_string();
+    let goods: Option<HeldGoods> =
+        connection.optional_with(sql, params![node, subject], |row| row.message("details"))?;
+    let Some(goods) = goods.filter(|_| receiving.decision() == ReceiptDecision::Accept) else { return Ok(()) };
+    let check = *desk.get::<AcceptanceCheck>();
+    check(connection, desk, by, &goods, receiving.quantity)
+}
 
 /// Replaces a node's held goods. Writes only the rows that differ, because most reports change one row or none.
 pub(super) fn replace(connection: &Connection, node: &str, reported: &[HeldGoods]) -> Result<(), StoreError> {

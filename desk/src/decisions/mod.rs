@@ -7,7 +7,7 @@
 //! ```
 //!
 //! The node checks each decision against its own access table, using the person's name and roles. The desk merely refuses early the decisions that
-//! the node would refuse anyway.
+//! the node would refuse anyway, and a surplus above the approval limit.
 //! Must not know: how nodes carry decisions out.
 
 pub mod approvals;
@@ -164,7 +164,7 @@ pub fn sent(locale: &Locale, node: &str) -> Flash {
 /// # Errors
 /// Refusals by the node's access table; bad input; [`Reason::UnknownNode`] for a node that never reported here; [`Reason::UnknownFact`] for one
 /// that needs an upgrade; [`Reason::RequestIdReused`].
-pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideRequest) -> Result<Decision, Reject> {
+pub async fn decide(desk: &Arc<Desk>, credentials: &Credentials, request: DecideRequest) -> Result<Decision, Reject> {
     let DecideRequest { node, decision_id, decision } = request;
     let node = NodeId::new(&node).map_err(|reject| reject.field("node"))?;
     let decision_id = RequestId::new(&decision_id).map_err(|reject| reject.field("decision_id"))?.to_string();
@@ -195,7 +195,7 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
     };
     let roles: Vec<String> = credentials.roles.iter().map(ToString::to_string).collect();
     let token = desk.token_of(&principal).map(|token| token.to_string()).unwrap_or_default();
-    let id = desk.config.id.clone();
+    let (id, shared) = (desk.config.id.clone(), Arc::clone(desk));
     let work = move |connection: &Connection| {
         if let Some(known) = tables::decision(connection, &made.decision_id, time_ms)? {
             if (&known.node, &known.decision, &known.by) == (&made.node, &made.decision, &made.by) {
@@ -203,6 +203,9 @@ pub async fn decide(desk: &Desk, credentials: &Credentials, request: DecideReque
             }
             let message = format!("decision {} was another one", made.decision_id);
             return Err(Reject::new(Reason::RequestIdReused, message).field("decision_id").into());
+        }
+        if let About::Receiving(receiving) = &about {
+            held_goods::check_acceptance(connection, &shared, &principal, &made.node, receiving)?;
         }
         let decision = Some(SiteDecision { about: Some(for_node(connection, &made.node, about)?) });
         let until_time_ms = time_ms + LASTS_MS;

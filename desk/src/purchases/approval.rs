@@ -1,5 +1,6 @@
 //! Approval of orders and amendments: at once within the limit, and otherwise by somebody who had no hand in them.
 
+use kit::Desk;
 use kit::approvals::{self, Decision, Kind, Rules};
 use kit::store::{Connection, Stop, StoreError, audit, columns, params};
 use stockmesh_desk_core::purchases::amendment::amended;
@@ -7,11 +8,12 @@ use stockmesh_desk_core::purchases::limits::{self as rules, Allowance};
 use stockmesh_desk_core::purchases::{MAX_NOTE, check_length, states, total_minor};
 use stockmesh_office_proto::v1::{DecidePurchaseRequest, Purchase, PurchaseAssessment, PurchaseVerdict, SupplierState};
 use stockmesh_proto::common::v1::Money;
-use stockmesh_types::{Reason, Reject, is_person};
+use stockmesh_proto::desk::v1::HeldGoods;
+use stockmesh_types::{Principal, Reason, Reject, is_person};
 
 use super::history::{self, differences, event, note, verdict_text};
 use super::quotes::supplier_of;
-use super::{Actor, DECIDE, LIST, limits, link};
+use super::{Actor, DECIDE, LIST, find, limits, link};
 use crate::suppliers;
 
 pub const RULES: Rules = Rules {
@@ -103,11 +105,47 @@ pub fn seek(connection: &Connection, actor: &Actor, order: &mut Purchase) -> Res
 fn commit(connection: &Connection, actor: &Actor, order: &mut Purchase, why: &str) -> Result<(), Stop> {
     let summary = if order.amendment.is_some() { "Amendment approved" } else { "Approved" };
     states::approve(order, actor.now_ms)?;
-    let PurchaseAssessment { increase_minor: minor, limit, .. } = order.assessment.clone().unwrap_or_default();
+    add_to_day(connection, actor, order, order.assessment.clone().unwrap_or_default())?;
+    Ok(note(connection, actor, &order.purchase_order_id, summary, why)?)
+}
+
+fn add_to_day(
+    connection: &Connection,
+    actor: &Actor,
+    order: &Purchase,
+    assessment: PurchaseAssessment,
+) -> Result<(), StoreError> {
+    let PurchaseAssessment { increase_minor: minor, limit, .. } = assessment;
     let (order_id, currency_code) = (&order.purchase_order_id, limit.unwrap_or_default().currency_code);
     let row = columns! { order_id, supplier_id: order.supplier_id, day: actor.today.days(), currency_code, minor };
-    connection.insert("purchase_commitment", row)?;
-    Ok(note(connection, actor, order_id, summary, why)?)
+    connection.insert("purchase_commitment", row)
+}
+
+/// Counts an accepted surplus as an increase of its order. Above the limit, the order's authors can't accept it.
+pub fn accept_surplus(
+    connection: &Connection,
+    desk: &Desk,
+    by: &Principal,
+    goods: &HeldGoods,
+    units: i64,
+) -> Result<(), Stop> {
+    let order = find(connection, goods.inbound_id.strip_prefix("po/").unwrap_or_default())?;
+    let Some(mut order) = order.filter(|order| !order.is_external) else { return Ok(()) };
+    let Some(after) = rules::with_surplus(&order, goods, units) else { return Ok(()) };
+    let actor = Actor::new(desk, by);
+    let assessment = assess(connection, &actor, &order, &after)?;
+    // An amendment replaces the authors.
+    order.authors.push(order.created_by.clone());
+    let is_second = states::is_independent(&order, by) || approvals::approves_alone(connection, by)?;
+    if assessment.verdict() != PurchaseVerdict::WithinLimit && !is_second {
+        let why = verdict_text(&actor.locale, &after, &assessment);
+        let message = format!(
+            "this surplus increases the order, so a person who did not write it must accept it. {}",
+            why.trim_end_matches('.')
+        );
+        return Err(Reject::new(Reason::SamePerson, message).into());
+    }
+    Ok(add_to_day(connection, &actor, &order, assessment)?)
 }
 
 /// Takes an order that was never placed out of its supplier's day. No supplier has seen it.

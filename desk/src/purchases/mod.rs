@@ -21,13 +21,13 @@ mod tables;
 
 use std::sync::Arc;
 
-use kit::config::Section;
+use kit::config::{Config, Section};
 use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError, backfills};
 use kit::web::locale::Locale;
 use kit::web::request::address;
 use kit::web::service_client::ServiceClient;
-use kit::{Capability, Desk, approvals, problems};
+use kit::{Capability, Desk, StartError, TypeMap, approvals, problems};
 use serde::Deserialize;
 use stockmesh_desk_core::purchases::limits::Rate;
 use stockmesh_office_proto::v1::purchase_service_server::PurchaseServiceServer;
@@ -42,6 +42,7 @@ pub use self::history::{differences, note, verdict_text};
 pub use self::receipts::{deliveries, open_supply_of, receipts};
 pub use self::steps::{amend, confirm, create_draft, mark_sent};
 pub use self::tables::{INDEX, find, get, of_supplier};
+use crate::decisions::held_goods::AcceptanceCheck;
 use crate::sales::today;
 
 /// Method that reads an order.
@@ -131,6 +132,12 @@ impl Capability for Purchases {
 
     fn settings(&self) -> Option<Section> {
         Some(Section::new(NAME, |_: &Settings| Ok(())))
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        let check: AcceptanceCheck = approval::accept_surplus;
+        resources.insert(check);
+        Ok(())
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {

@@ -9,6 +9,7 @@ use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
 use stockmesh_office_proto::v1::{Purchase, PurchaseAssessment, PurchaseLimits, PurchaseLine, PurchaseVerdict};
 use stockmesh_proto::convert::required;
+use stockmesh_proto::desk::v1::HeldGoods;
 use stockmesh_proto::finance::v1::KnownExchangeRate;
 use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
 
@@ -93,6 +94,19 @@ fn increase_minor(before: &Purchase, after: &Purchase) -> i64 {
         (line.value_minor - covered).max(0)
     };
     after.lines.iter().map(of_line).fold((after.freight_minor - before.freight_minor).max(0), i64::saturating_add)
+}
+
+/// The order as if it included these units of held goods; `None`: they are no surplus of its lines.
+#[must_use]
+pub fn with_surplus(order: &Purchase, goods: &HeldGoods, units: i64) -> Option<Purchase> {
+    let mut after = order.clone();
+    let line = after.lines.iter_mut().find(|line| line.line == goods.inbound_line)?;
+    let surplus = if goods.arrived_damaged { units.min(line.received - line.quantity) } else { units };
+    let quantity = line.quantity.saturating_add(surplus);
+    line.cost_minor = Price { quantity: line.quantity, cost_minor: line.cost_minor }.times(quantity);
+    line.value_minor = Price { quantity: line.quantity, cost_minor: line.value_minor }.times(quantity);
+    line.quantity = quantity;
+    (surplus > 0).then_some(after)
 }
 
 /// Checks the step from `before` to `after` against the limit. For a new order, `before` is empty.

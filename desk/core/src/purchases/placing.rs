@@ -97,6 +97,10 @@ fn is_called_off(order: &Purchase) -> bool {
     matches!(order.state(), PurchaseState::Closed | PurchaseState::Cancelled)
 }
 
+fn is_given_up(order: &Purchase) -> bool {
+    is_called_off(order) && order.lines.iter().any(|line| line.received < line.quantity)
+}
+
 /// The next call; `None`: the coordinator needs none.
 #[must_use]
 pub fn next_call(order: &Purchase, placed: Option<&PurchaseOrder>) -> Option<Call> {
@@ -187,6 +191,7 @@ pub fn follow(order: &mut Purchase, placed: &PurchaseOrder) {
     if order.is_syncing {
         return;
     }
+    let (was_open, was_given_up) = (is_open(order), is_given_up(order));
     order.closed_time_ms = placed.closed_time_ms;
     order.set_state(match placed.state() {
         PurchaseOrderState::Open | PurchaseOrderState::PartiallyReceived | PurchaseOrderState::Unspecified => {
@@ -196,6 +201,9 @@ pub fn follow(order: &mut Purchase, placed: &PurchaseOrder) {
         PurchaseOrderState::Closed => PurchaseState::Closed,
         PurchaseOrderState::Cancelled => PurchaseState::Cancelled,
     });
+    // A site can close an order short too. Unless the supplier hears of it, they deliver the rest.
+    let is_revised = (was_open && is_given_up(order)) || (was_given_up && is_open(order));
+    order.revision += u32::from(order.sent_time_ms > 0 && is_revised);
 }
 
 /// Settles an order that the coordinator lacks and won't get. A new one becomes a draft again, so that its buyer can mend it.

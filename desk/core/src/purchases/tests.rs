@@ -7,12 +7,13 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::coordinator::v1::{PurchaseOrder, PurchaseOrderState};
+use stockmesh_proto::desk::v1::HeldGoods;
 use stockmesh_proto::feed::v1::ExchangeRate;
 use stockmesh_proto::finance::v1::KnownExchangeRate;
 use stockmesh_replenishment::{PriceBreak, Prices};
 use stockmesh_types::{Currency, Money, Principal};
 
-use super::limits::{Allowance, assess};
+use super::limits::{Allowance, assess, with_surplus};
 use super::placing::{Call, follow, next_call, to_place};
 use super::pricing::{Price, Quote, Quotes};
 use super::*;
@@ -292,5 +293,29 @@ fn a_new_date_moves_only_overdue_goods() {
         let order = Purchase { expected_date: date.into(), lines: lines.to_vec(), ..Default::default() };
         let moved = amendment::postponement(&order, "2027-01-05", "2027-01-09");
         assert_eq!((moved.expected_date.as_str(), moved.lines), (expected, vec![second.clone()]));
+    }
+}
+
+#[test]
+fn a_surplus_counts_towards_the_limit() {
+    let (order, _) = placed(&[entry("LAMP", 2, None)]);
+    let verdict = |units: i64, arrived_damaged: bool, earlier_minor: i64| {
+        let goods = HeldGoods { inbound_line: 1, arrived_damaged, ..HeldGoods::default() };
+        with_surplus(&order, &goods, units).map(|after| assess(&order, &after, &allowance(earlier_minor)).verdict())
+    };
+    assert_eq!(verdict(1, false, 0), Some(WithinLimit));
+    assert_eq!(verdict(198, false, 0), Some(AboveLimit));
+    assert_eq!(verdict(1, false, 499_000), Some(AboveDailyLimit));
+    assert_eq!(verdict(1, true, 499_000), None, "the damaged unit was ordered");
+}
+
+#[test]
+fn a_sent_order_that_its_site_closes_short_gets_one_revision() {
+    let (mut order, mut remote) = placed(&[entry("LAMP", 10, None)]);
+    (order.sent_time_ms, remote.closed_time_ms, remote.lines[0].received) = (NOW_MS, NOW_MS, 4);
+    remote.set_state(PurchaseOrderState::Closed);
+    for _ in 0..2 {
+        follow(&mut order, &remote);
+        assert_eq!((order.state(), order.revision), (PurchaseState::Closed, 2));
     }
 }
