@@ -163,9 +163,14 @@ fn accept(connection: &Connection, actor: &Actor, order: &Purchase, response: &S
     let entry = |change: &LineChange| {
         Some(PurchaseLineEntry { line: change.line, quantity: change.quantity?, ..Default::default() })
     };
+    let lines: Vec<PurchaseLineDate> = changes.iter().filter_map(date).collect();
+    // The site sees the order's date, so that moves if all lines do.
+    let common = lines.first().map(|line| line.expected_date.clone()).unwrap_or_default();
+    let is_whole = lines.iter().filter(|line| line.expected_date == common).count() == order.lines.len();
     let confirmation = ConfirmPurchaseRequest {
         purchase_order_id: order.purchase_order_id.clone(),
-        lines: changes.iter().filter_map(date).collect(),
+        expected_date: if is_whole { common } else { String::new() },
+        lines,
         supplier_reference: response.reference.clone(),
         ..Default::default()
     };
