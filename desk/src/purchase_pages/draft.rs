@@ -115,7 +115,11 @@ async fn render(visitor: &Visitor, editor: &Editor, sheet: &Sheet) -> Reply {
     })
     .await;
     let approved = visitor.desk.readers.read(|connection| Ok(suppliers::choices(connection)?)).await?;
-    let options: Vec<(&str, &str)> = approved.iter().map(|(id, name)| (id.as_str(), name.as_str())).collect();
+    let mut options: Vec<(&str, &str)> = approved.iter().map(|(id, name)| (id.as_str(), name.as_str())).collect();
+    // The first of several suppliers must not be taken unseen.
+    if options.len() > 1 && options.iter().all(|(id, _)| *id != editor.get(&SUPPLIER)) {
+        options.insert(0, ("", say::CHOOSE));
+    }
     let sites = visitor.open_sites(SAVE);
     let fields = [Field::choice(SUPPLIER.name, SUPPLIER.label, &options), SITE.among(&sites), EXPECTED];
     // Lines first, so that the refusal of a line's date does not mark the order's.

@@ -255,8 +255,11 @@ impl Sheet {
 
     pub fn totals_card(&self, editor: &Editor, preview: Option<&Preview>) -> Markup {
         let goods_minor = editor.lines().iter().filter_map(|line| self.amount_minor(line)).fold(0, i64::saturating_add);
+        let is_unread = |line: &Entries| !line.get(&QUANTITY).is_empty() && self.amount_minor(line).is_none();
+        let is_incomplete = editor.lines().iter().any(is_unread) || self.freight_minor(editor).is_err();
         let content = html! {
             (totals(&self.locale, goods_minor, self.freight_minor(editor).unwrap_or(0), self.currency()))
+            @if is_incomplete { div.body { (notice(Tone::Care, say::TOTAL_INCOMPLETE)) } }
             @if let Some(Preview { needs_approval, why }) = preview {
                 @let (tone, title) = if *needs_approval { (Tone::Care, say::NEEDS_APPROVAL) } else { (Tone::Fine, say::NEEDS_NO_APPROVAL) };
                 div.body { (notice(tone, html! { b { (title) } br; (why) })) }
