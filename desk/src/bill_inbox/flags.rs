@@ -157,9 +157,9 @@ impl Check {
         if reading.tax.is_none_or(|tax| tax.0 != 0) && reading.tax_rate_ppm.is_none() {
             flags.push(flag(Tone::Info, say::NO_RATE));
         }
-        if let Some(order) =
-            reading.purchase_order.as_ref().filter(|order| !order.eq_ignore_ascii_case(&document.purchase_order_id))
-        {
+        let id = &document.purchase_order_id;
+        let is_matched = |order: &str| order.eq_ignore_ascii_case(id) || id.strip_prefix("PO-") == Some(order);
+        if let Some(order) = reading.purchase_order.as_ref().filter(|order| !is_matched(order.as_str())) {
             let matched = address(DOCUMENT_ADDRESS, &[("id", &document.document_id), ("order", order)]);
             flags.push(flag(Tone::Info, html! { (say::other_order(order)) " " a href=(matched) { (say::MATCH_IT) } }));
         }

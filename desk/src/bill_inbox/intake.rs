@@ -84,7 +84,10 @@ fn order(
     let (text, mut orders) =
         (Terms::of(&reading.text), purchases::of_supplier(connection, supplier_id, 0, MAX_ORDERS)?);
     orders.retain(|order| {
-        order.purchase_order_id.contains(char::is_alphabetic) && text.contains(&Terms::of(&order.purchase_order_id))
+        let id = &order.purchase_order_id;
+        // Suppliers often quote the number without its prefix.
+        id.strip_prefix("PO-").is_some_and(|number| reading.purchase_order.as_deref() == Some(number))
+            || (id.contains(char::is_alphabetic) && text.contains(&Terms::of(id)))
     });
     Ok(orders.pop().filter(|_| orders.is_empty()))
 }

@@ -3,16 +3,17 @@
 
 use std::collections::BTreeMap;
 
+use kit::store::{Connection, Stop};
 use kit::web::request::Visitor;
 use stockmesh_bills::{Date, Kind, Reading};
-use stockmesh_office_proto::v1::BillDocument;
+use stockmesh_office_proto::v1::{BillDocument, Purchase};
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{SupplierInvoiceLine as BillLine, SupplierInvoiceReceived, SupplierInvoiceTax};
 use stockmesh_proto::finance::v1::InvoiceState;
 use stockmesh_types::{Reject, share};
 
 use crate::bookkeeping::{Bill, OrderMatch};
-use crate::{catalog, sites};
+use crate::{catalog, sites, suppliers};
 
 const FREIGHT: &str = "Expenses:Freight";
 /// Earlier bills that are searched for the supplier's usual account.
@@ -133,12 +134,30 @@ async fn last_bill(visitor: &Visitor, supplier: &str) -> Result<SupplierInvoiceR
     Ok(bills.into_iter().find(is_posted).map(|bill| bill.document).unwrap_or_default())
 }
 
+/// Adds the supplier's item numbers that were entered after the order was written.
+fn with_item_numbers(connection: &Connection, mut order: Purchase) -> Result<Purchase, Stop> {
+    for line in order.lines.iter_mut().filter(|line| line.supplier_item.is_empty()) {
+        line.supplier_item =
+            suppliers::offer(connection, &order.supplier_id, &line.item)?.unwrap_or_default().supplier_sku;
+    }
+    Ok(order)
+}
+
+/// Whether the proposed goods miss the document's net amount. Their match then says nothing about the document.
+pub fn differs(proposed: &SupplierInvoiceReceived, reading: &Reading) -> bool {
+    let net = reading.net.and_then(|net| net.minor(&proposed.currency_code));
+    proposed.lines.iter().any(|line| line.stock_key.is_some())
+        && net.is_some_and(|net| net != net_minor(&proposed.lines))
+}
+
 pub async fn propose(
     visitor: &Visitor,
     document: &BillDocument,
     reading: &Reading,
 ) -> Result<SupplierInvoiceReceived, Reject> {
-    let matched = OrderMatch::load(visitor, &document.purchase_order_id).await?;
+    let mut matched = OrderMatch::load(visitor, &document.purchase_order_id).await?;
+    let order = std::mem::take(&mut matched.order);
+    matched.order = visitor.desk.readers.read(move |connection| with_item_numbers(connection, order)).await?;
     let last = last_bill(visitor, &document.supplier_id).await?;
     let items: Vec<String> = matched.order.lines.iter().map(|line| line.item.clone()).collect();
     let names = visitor.desk.readers.read(move |connection| Ok(catalog::names(connection, &items)?)).await?;

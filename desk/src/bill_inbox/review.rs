@@ -173,8 +173,10 @@ pub async fn show(visitor: Visitor) -> Reply {
     }
     let proposed = proposal::propose(&visitor, &review.document, &review.extraction.reading).await?;
     let (order, is_credit_note) = (&review.document.purchase_order_id, proposed.credit_note);
+    let differs = proposal::differs(&proposed, &review.extraction.reading);
     let form = BillForm::new(&visitor, proposed).await?;
     let mut flags = review.flags(form.supplier.clone()).await?;
+    flags.extend(differs.then(|| flag(Tone::Care, say::LINES_DIFFER)));
     flags.extend((form.order() != order && !is_credit_note).then(|| flag(Tone::Care, say::nothing_to_bill(order))));
     review.form_page(&form, &flags).await
 }

@@ -25,6 +25,7 @@ pub const FILE: &str = "Bill or credit note";
 pub const FILE_HINT: &str = "A PDF of up to 10 MB, with one bill in it.";
 pub const INBOX: &str = "Bill inbox";
 pub const INBOX_LINE: &str = "PDFs that you or your suppliers upload. Nothing is posted until you enter the bill.";
+pub const LINES_DIFFER: &str = "The lines below differ from the document: not all its rows were recognised. Correct them before you trust the match.";
 pub const MATCH_IT: &str = "Match it";
 pub const NOT_CHECKED: &str = "Check the warnings, then tick the box.";
 pub const NOT_DEDUCTED: &str = "The total is proposed without it: make sure that this part is not paid twice.";

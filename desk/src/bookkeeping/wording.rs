@@ -62,6 +62,9 @@ fn reworded(locale: &Locale, words: &[&str], currency: &str) -> Option<(String, 
         // The kit rewords an amount that names its own currency.
         [_, "minor", "units", "of", code, ..] if is_currency(punctuated(code).0) => None,
         [minor, "minor", units, ..] => Some((money(minor, currency)? + punctuated(units).1, 3)),
+        [ordered, "by", "the", "order;", allowed, "may", ..] => {
+            Some((format!("{} by the order; {}", money(ordered, currency)?, money(allowed, currency)?), 5))
+        }
         ["which", minor, "are", open, ..] if punctuated(open).0 == "open" => {
             Some((format!("which {} is", money(minor, currency)?), 3))
         }
@@ -123,6 +126,11 @@ mod tests {
                 "bill B: DUPLICATE_INVOICE 120000 (same number: 120000 and 500 EUR minor units, 0 days apart)",
                 "",
                 "Bill B: duplicate invoice (same number: €1,200.00 and €5.00, 0 days apart).",
+            ),
+            (
+                "for 60 units, 120000 by the order; 2400 may differ",
+                "GBP",
+                "For 60 units, £1,200.00 by the order; £24.00 may differ.",
             ),
             ("MUG_BLUE has 1250 minor units of EUR", "GBP", "MUG_BLUE has €12.50."),
         ] {
