@@ -16,8 +16,8 @@ use stockmesh_proto::feed::v1::AllocationAccepted;
 use stockmesh_types::{AllocationId, Quantity, Reason, Reject, StockKey};
 
 use super::coordinator::fetch;
-use super::levels;
 use super::tables::stock_key;
+use super::{levels, supply};
 
 /// Allocations that one step asks about.
 const BATCH: usize = 50;
@@ -86,6 +86,10 @@ pub fn advance(
     let Some(allocation) = stored else { return Ok(None) };
     let progress = allocation.progress.merged(reported);
     let (before, after) = (allocation.progress.open(allocation.quantity), progress.open(allocation.quantity));
+    // A cancellation frees stock without a movement, so planning would not notice it.
+    if progress.cancelled > allocation.progress.cancelled {
+        supply::mark_changed(connection, allocation.key.item.as_str())?;
+    }
     if after == 0 {
         connection.execute("DELETE FROM stock_allocation WHERE node = ?1 AND id = ?2", params![node, id])?;
     } else {

@@ -173,6 +173,17 @@ impl Tables {
 }
 
 #[test]
+fn a_cancelled_allocation_has_its_item_planned_again() {
+    let tables = Tables::new();
+    let is_marked = || tables.0.exists("SELECT 1 FROM stock_item_change WHERE item = 'MUG'", params![]).unwrap();
+    tables.apply("dc", 1, accepted(0, "transfer/T-1", 5));
+    assert!(!is_marked());
+    let answer = feed::CancellationAnswered { allocation: allocation(0), cancelled_total: 5, ..Default::default() };
+    tables.apply("dc", 1, Fact::CancellationAnswered(answer));
+    assert!(is_marked());
+}
+
+#[test]
 fn a_substitute_leaves_its_own_stock_and_frees_the_ordered_item() {
     let tables = Tables::new();
     tables.apply("dc", 1, receipt(key("MUG"), 10));
