@@ -42,9 +42,10 @@ pub(crate) fn by_forecast(outlook: &Outlook<'_>, window: Window, target: Target,
     let units = Some(order_units(outlook, window, target).max(floor)).filter(|units| *units > 0)?;
     let later = units_before(&outlook.incoming, end) - units_before(&outlook.incoming, arrival + 1);
     let too_late = ((outlook.lost(end) - missed).min(units) - expected).clamp(0, later);
+    let buffer = units - expected - too_late;
     let wanted = [
         (Term::Forecast, demand + returns),
-        (Term::Safety, units - expected - too_late),
+        (if buffer == minimum { Term::Minimum } else { Term::Safety }, buffer),
         (Term::StoreShelves, outlook.store_shelves),
     ];
     Some(arithmetic(

@@ -4,7 +4,7 @@ use crate::buying::Quantity;
 use crate::fair_share::{Claim, share};
 use crate::network::{Need, Network};
 use crate::outlook::{Outlook, whole};
-use crate::{Item, Note, Offer, Plan, Prices, Proposal, Settings, Source, SupplyKind, Term, risks};
+use crate::{Day, Item, Note, Offer, Plan, Prices, Proposal, Settings, Source, SupplyKind, Term, next_weekday, risks};
 
 /// A supplier's minimum order may add this many days of demand to a line.
 const TOP_UP_DAYS: u32 = 28;
@@ -189,12 +189,19 @@ impl<'a> Planner<'a> {
             prices,
             value_minor: units.saturating_mul(network.item.cost_minor),
             arrives: network.date(request.arrival),
-            order_by: network.date(self.slack_days(request, offer)),
+            order_by: self.order_by(request, offer),
             runs_out: shortage.map(|shortage| network.date(shortage.day)),
             at_risk_minor: network.sales_minor(saved.min(units)),
             arithmetic: arithmetic.clone(),
             notes: request.quantity.note.clone().into_iter().chain(self.supply_notes(request)).collect(),
         }
+    }
+
+    /// The last day to order: today, or a weekday on which the supplier works.
+    fn order_by(&self, request: &Request<'a>, offer: Option<&Offer>) -> Day {
+        let (today, last) = (self.network.settings.today, self.network.date(self.slack_days(request, offer)));
+        let is_open = |day: &Day| offer.is_none_or(|offer| next_weekday(offer.calendar.weekdays, *day) == *day);
+        (today..=last).rfind(is_open).unwrap_or(today)
     }
 
     /// How long the order can wait, and still arrive before safety stock is used.
@@ -203,7 +210,7 @@ impl<'a> Planner<'a> {
         if bounds.fill.is_some() {
             return 0;
         }
-        let floor = arithmetic.units(Term::Safety).max(0) + outlook.store_shelves;
+        let floor = arithmetic.units(Term::Safety).max(0) + arithmetic.units(Term::Minimum) + outlook.store_shelves;
         let needed = first_day_below(outlook, floor, request.arrival, arithmetic.days);
         let arrival = |days| offer.map_or(request.arrival + days, |offer| offer.arrival(self.network.settings, days));
         (1..self.network.nodes[request.at].review_days())

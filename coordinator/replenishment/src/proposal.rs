@@ -108,6 +108,8 @@ pub enum Term {
     Maximum,
     /// The buffer for the spread of demand and lead time.
     Safety,
+    /// The site's stock minimum, where it takes the place of a smaller buffer.
+    Minimum,
     /// What a warehouse's stores should still hold at the end.
     StoreShelves,
     /// Owed to customers and other sites.

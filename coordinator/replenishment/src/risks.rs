@@ -221,7 +221,9 @@ impl Finder<'_> {
         let units = Some(self.balances[at]).filter(|units| *units >= smallest.max(1))?;
         let days = network.settings.overstock_days.min(MAX_DAYS);
         let period = |day| node.throughput().mean(day..day + PERIOD_DAYS);
-        let kind = if period(0) > period(days) * SEASON_FACTOR { RiskKind::Markdown } else { RiskKind::Overstock };
+        // An item that hardly sells now has no season to end.
+        let kind =
+            if period(0) > (period(days) * SEASON_FACTOR).max(1.0) { RiskKind::Markdown } else { RiskKind::Overstock };
         let purchases =
             node.site.incoming.iter().filter(|supply| supply.kind == SupplyKind::Purchase && supply.units > 0);
         let could_use = |to: usize| {

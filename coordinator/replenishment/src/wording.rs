@@ -32,6 +32,7 @@ impl fmt::Display for Arithmetic {
                 Term::Maximum => "maximum",
                 Term::Safety if *units < 0 => "unlikely to sell",
                 Term::Safety => "safety",
+                Term::Minimum => "minimum",
                 Term::StoreShelves => "to keep in stores",
                 Term::Committed => "committed",
                 Term::Expiring => "expiring",

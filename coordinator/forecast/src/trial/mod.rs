@@ -76,9 +76,17 @@ struct Line {
 struct Notes {
     texts: Vec<String>,
     counts: BTreeMap<&'static str, usize>,
+    /// The first series that a note applies to.
+    examples: BTreeMap<&'static str, String>,
 }
 
 impl Notes {
+    fn count_series(&mut self, what: &'static str, series: Option<&Series>) {
+        let Some(Series { item, site, .. }) = series else { return };
+        self.count(what, 1);
+        self.examples.entry(what).or_insert_with(|| format!(" (first: {item} at {site})"));
+    }
+
     fn count(&mut self, what: &'static str, count: usize) {
         if count > 0 {
             *self.counts.entry(what).or_default() += count;
@@ -196,15 +204,18 @@ impl Trial {
         let mut plan =
             Plan { orders: "site,item,units\n".into(), forecasts, series: self.lines.len(), ..Plan::default() };
         for Line { series, is_active, on_hand, incoming } in self.lines.values() {
-            notes.count("series without any sale, for which nothing is ordered", usize::from(!is_active));
-            notes.count("series without a row of stock, taken as 0", usize::from(on_hand.is_none()));
+            notes.count_series("series without any sale, for which nothing is ordered", (!is_active).then_some(series));
+            notes.count_series("series without a row of stock, taken as 0", on_hand.is_none().then_some(series));
             let forecast = if *is_active { model.forecast(series, today) } else { Forecast::exact(0.0) };
             let units = policy.order(&forecast, on_hand.unwrap_or_default(), incoming);
             let key = format!("{},{}", csv_field(&series.site), csv_field(&series.item));
             plan.orders += &format!("{key},{units}\n");
             plan.units += units;
             let spike = series.spikes(grain).pop().filter(|spike| today.days() - spike.date.days() <= 91);
-            notes.count("series that may have had a one-off order in the last 13 weeks", usize::from(spike.is_some()));
+            notes.count_series(
+                "series that may have had a one-off order in the last 13 weeks",
+                spike.is_some().then_some(series),
+            );
             let spike = spike.map(|spike| spike.date.to_string()).unwrap_or_default();
             let error = forecast.basis.error.map(|error| format!("{:.2}", error.wape)).unwrap_or_default();
             let pattern = if *is_active { forecast.basis.pattern.name() } else { "no sales" };
@@ -217,7 +228,9 @@ impl Trial {
                 plan.forecasts += &format!("{key},{date},{mean:.3},{quantiles},{pattern},{error},{spike}\n");
             }
         }
-        notes.texts.extend(notes.counts.iter().map(|(what, count)| format!("{what}: {count}")));
+        for (what, count) in &notes.counts {
+            notes.texts.push(format!("{what}: {count}{}", notes.examples.get(what).map_or("", String::as_str)));
+        }
         Plan { notes: notes.texts, ..plan }
     }
 }

@@ -109,5 +109,13 @@ fn between_reviews_only_an_urgent_need_is_proposed() {
 #[test]
 fn a_minimum_is_the_least_safety_stock() {
     let item = item([Site { minimum_units: 5, ..site("dc", 2.0, 20) }]);
-    assert_eq!(only(&item).arithmetic.to_string(), "22 forecast for 11 days + 5 safety − 20 on hand = 7");
+    assert_eq!(only(&item).arithmetic.to_string(), "22 forecast for 11 days + 5 minimum − 20 on hand = 7");
+}
+
+#[test]
+fn an_order_is_not_left_for_the_weekend() {
+    let mut item = item([site("dc", 2.0, 0)]);
+    item.offers[0].calendar.weekdays = 0b001_1111;
+    let friday = Settings { today: TODAY + 4, ..SETTINGS };
+    assert_eq!(plan(&item, &friday).proposals[0].order_by, friday.today);
 }

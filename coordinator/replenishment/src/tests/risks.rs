@@ -83,3 +83,9 @@ fn a_margin_falls_only_between_known_costs() {
         |before, recent| falling_margin("mug", TODAY, costing(before), costing(recent)).map(|risk| risk.amount_minor);
     assert_eq!([lost(40_000, 52_000), lost(40_000, 43_000), lost(0, 52_000)], [Some(12_000), None, None]);
 }
+
+#[test]
+fn an_item_that_hardly_sells_is_overstock_in_any_season() {
+    let item = item([Site { forecast: changing(0.02, 0.005), ..site("dc", 0.0, 24) }]);
+    assert!(risk(&item, RiskKind::Overstock, "dc").is_some());
+}
