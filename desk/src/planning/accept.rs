@@ -64,6 +64,17 @@ impl Acceptor {
                 response.skipped.push(SkippedProposal { proposal_id, item, node, reason: reason.to_owned() });
                 continue;
             }
+            // A transfer is released in part, so a mistyped quantity would empty its source.
+            let (kind, source) = source_of(&stored.proposal);
+            if kind != ProposalKind::Purchase && quantity > stored.proposal.units {
+                let item = &stored.proposal.item;
+                let sites = supply::load(connection, item, self.today)?;
+                let free = sites.get(source).map_or(0, |site| (site.level.available - site.outgoing).max(0));
+                if quantity > free {
+                    let message = format!("the sending site has only {free} of {item} available");
+                    return Err(invalid(&format!("proposals[{index}].quantity"), message).into());
+                }
+            }
             connection.execute("DELETE FROM planning_proposal WHERE id = ?1", params![proposal_id])?;
             accepted.push(Proposal { units: quantity, ..stored.proposal });
         }
@@ -259,6 +270,26 @@ pub async fn dismiss_proposals(
             return Err(Reject::new(Reason::UnknownProposal, message).field("proposal_ids").into());
         }
         Ok(DismissProposalsResponse { dismissed })
+    };
+    client.desk.writer.run(write).await
+}
+
+pub fn has_dismissed(connection: &Connection) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM planning_hold WHERE refusal IS NULL", params![])
+}
+
+/// Ends the dismissal of an item at a site. With an empty item, it ends all dismissals.
+pub async fn restore_proposals(client: &ServiceClient, item: String, node: String) -> Result<(), Reject> {
+    let by = authorise(client, CHANGE)?;
+    let write = move |connection: &Connection| {
+        let sql =
+            "DELETE FROM planning_hold WHERE refusal IS NULL AND (?1 = '' OR (item = ?1 AND node = ?2)) RETURNING item";
+        let items: Vec<String> = connection.all(sql, params![item, node])?;
+        for restored in &items {
+            stock::mark_changed(connection, restored)?;
+            audit::record(connection, &by, "proposal.restored", restored)?;
+        }
+        Ok(())
     };
     client.desk.writer.run(write).await
 }

@@ -40,7 +40,7 @@ use stockmesh_service::access::judge;
 use stockmesh_types::{Principal, Reject};
 use tonic::service::RoutesBuilder;
 
-pub use accept::{accept_proposals, acceptance, dismiss_proposals};
+pub use accept::{accept_proposals, acceptance, dismiss_proposals, has_dismissed, restore_proposals};
 pub use item_view::{decide_large_order, get_item_plan, override_forecast, remove_forecast_override};
 pub use lists::{list_plan_risks, list_proposal_groups, list_proposals};
 pub use rules::{get_plan_settings, list_plan_rules, set_plan_rules, set_plan_settings};

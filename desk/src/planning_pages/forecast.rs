@@ -36,6 +36,10 @@ pub async fn act(visitor: &Visitor, form: &Form) -> Result<Flash, Reject> {
             planning::remove_forecast_override(&client, request).await?;
             Ok(Flash::done(say::OVERRIDE_REMOVED))
         }
+        "restore" if !item.is_empty() => {
+            planning::restore_proposals(&client, item, node).await?;
+            Ok(Flash::done(say::RESTORED))
+        }
         decision @ ("one-off" | "keep") => {
             let (date, is_one_off) = (form.get("date").to_owned(), decision == "one-off");
             planning::decide_large_order(&client, DecideLargeOrderRequest { item, node, date, is_one_off }).await?;

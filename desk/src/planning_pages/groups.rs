@@ -56,6 +56,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let groups =
         planning::list_proposal_groups(&client, ListProposalGroupsRequest { node: site.to_owned() }).await?.groups;
     let sources = Sources::read(&visitor, groups.iter().map(|group| group.source.clone()).collect()).await?;
+    let has_dismissed = visitor.desk.readers.read(|connection| Ok(planning::has_dismissed(connection)?)).await?;
     let table = Table::<ProposalGroup>::new()
         .column(Column::new(say::FROM, "source").sort("source"), |group| {
             Cell::text(sources.name(group.kind(), &group.source))
@@ -76,6 +77,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let is_empty = groups.is_empty();
     let can_buy = groups.iter().any(|group| group.kind() == ProposalKind::Purchase && !group.source.is_empty());
     let actions = html! {
+        @if has_dismissed && client.may(CHANGE) { (post_form(ADDRESS, &[("do", "restore")], html! { button { (say::RESTORE_ALL) } })) }
         @if client.may(CHANGE) { (post_form(ADDRESS, &[], html! { button { (say::PLAN_NOW) } })) }
         @if !is_empty { a.button.main href=(address(proposals::ADDRESS, &[("site", site)])) { (say::REVIEW_ALL) } }
     };
@@ -104,8 +106,12 @@ fn first_steps(visitor: &Visitor) -> Markup {
     card(say::WHAT_PLANNING_NEEDS, html! { ul.rows.roomy { @for step in steps { (step) } } })
 }
 
-pub async fn plan_now(visitor: Visitor, _: Form) -> Reply {
+pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     visitor.may(CHANGE)?;
+    if form.get("do") == "restore" {
+        let outcome = planning::restore_proposals(&visitor.client(), String::new(), String::new()).await;
+        return Ok(visitor.finish(ADDRESS, outcome.map(|()| Flash::done(say::RESTORED))));
+    }
     let outcome = planning::run_plan(&visitor.client(), RunPlanRequest {}).await;
     Ok(visitor.finish(ADDRESS, outcome.map(|_| Flash::done(say::PLAN_STARTED))))
 }

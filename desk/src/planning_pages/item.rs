@@ -4,7 +4,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{
     Cell, ChartUnit, DayChart, Editor, Expected, Head, KeyFigure, Reply, Tone, badge, card, card_with, facts, figures,
-    menu, more, row,
+    menu, more, post_form, row,
 };
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{GetItemPlanRequest, GetItemPlanResponse};
@@ -98,7 +98,7 @@ fn key_figures(locale: &Locale, plan: &GetItemPlanResponse) -> Markup {
     };
     figures([
         KeyFigure::new(say::NEXT_WEEK, locale.decimal(&format!("{mean:.*}", usize::from(mean < 10.0))))
-            .note(say::likely(week.low, week.high)),
+            .note(if week.low == week.high { say::likely_exactly(week.low) } else { say::likely(week.low, week.high) }),
         error,
         KeyFigure::new(say::AVAILABLE, locale.number(plan.available)),
         KeyFigure::new(say::INCOMING, locale.number(plan.incoming)).note(say::WITH_DRAFTS),
@@ -137,7 +137,14 @@ async fn proposal_card(visitor: &Visitor, plan: &GetItemPlanResponse) -> Result<
         let until = &plan.dismissed_until_date;
         let text =
             if until.is_empty() { say::NO_PROPOSAL.to_owned() } else { say::dismissed_until(&locale.day(until)) };
-        return Ok(card(say::PROPOSAL, html! { p.body.quiet { (text) } }));
+        let here = link(visitor.query.get("item"), &plan.node);
+        let content = html! {
+            p.body.quiet { (text) }
+            @if !until.is_empty() && visitor.client().may(CHANGE) {
+                footer { (post_form(&here, &[("do", "restore")], html! { button { (say::RESTORE) } })) }
+            }
+        };
+        return Ok(card(say::PROPOSAL, content));
     };
     let source =
         Sources::read(visitor, [proposal.source.clone()].into()).await?.name(proposal.kind(), &proposal.source);

@@ -47,7 +47,7 @@ impl Capability for PlanningPages {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new()
-            .route(groups::ADDRESS, get(groups::show).post(groups::plan_now))
+            .route(groups::ADDRESS, get(groups::show).post(groups::submit))
             .route(proposals::ADDRESS, get(proposals::show).post(proposals::submit))
             .route(accepted::ADDRESS, get(accepted::show))
             .route(item::ADDRESS, get(item::show).post(item::submit))

@@ -62,9 +62,19 @@ async fn act(visitor: &Visitor, form: &Form) -> Result<(String, Flash), Reject> 
     }
     let request_id = form.request()?;
     let next = address(accepted::ADDRESS, &[("id", &request_id)]);
+    let request = AcceptProposalsRequest { request_id, proposals: proposals.clone() };
     let answer =
-        planning::accept_proposals(&visitor.client(), AcceptProposalsRequest { request_id, proposals }).await?;
+        planning::accept_proposals(&visitor.client(), request).await.map_err(|reject| blame_row(reject, &proposals))?;
     Ok((next, Flash::done(say::accepted(answer.accepted))))
+}
+
+/// Points a refused quantity at its input, which may be one of hundreds.
+fn blame_row(reject: Reject, choices: &[ProposalChoice]) -> Reject {
+    let at = (0..choices.len()).find(|index| reject.field == format!("proposals[{index}].quantity"));
+    match at {
+        Some(index) => reject.field(quantity_name(choices[index].proposal_id)),
+        None => reject,
+    }
 }
 
 fn quantity_name(proposal_id: u64) -> String {

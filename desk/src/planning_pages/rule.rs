@@ -83,6 +83,11 @@ fn read(editor: &Editor, mut rule: PlanRule) -> Result<PlanRule, Reject> {
     let invalid = |field: &Field<'_>, message: &str| editor.blame(field, Reject::new(Reason::InvalidValue, message));
     rule.set_method(StockingMethod::from_str_name(&editor.text(&METHOD)?).unwrap_or_default());
     match rule.method() {
+        StockingMethod::Service | StockingMethod::Costs
+            if [MINIMUM, MAXIMUM].iter().any(|field| !editor.get(field).is_empty()) =>
+        {
+            return Err(invalid(&METHOD, say::NO_METHOD));
+        }
         StockingMethod::Service => {
             let percent = editor.text(&SERVICE)?.trim_end_matches(['%', ' ']).replace(',', ".").parse::<f64>().ok();
             let percent = percent.filter(|percent| (50.0..=99.9).contains(percent));

@@ -87,6 +87,10 @@ fn read(editor: &Editor, currency: &str, sites: Vec<SitePlanSettings>) -> Result
             parts.ok_or_else(|| editor.blame(&HOLIDAYS, Reject::new(Reason::InvalidDate, say::not_a_holiday(line))))?;
         Ok(PlanHoliday { date: date.to_owned(), name: name.trim().to_owned() })
     };
+    // Stored, 0 means no limit, which is the opposite of what was typed.
+    if !editor.get(&BUDGET).is_empty() && money(&BUDGET)? == 0 {
+        return Err(editor.blame(&BUDGET, Reject::new(Reason::InvalidValue, say::ZERO_BUDGET)));
+    }
     let holidays = editor.text(&HOLIDAYS)?;
     Ok(PlanSettings {
         review_days: editor.number(&REVIEW)? as u32,

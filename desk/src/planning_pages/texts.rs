@@ -125,6 +125,9 @@ pub const REFILLED_FROM: &str = "Refilled from";
 pub const REMOVE: &str = "Remove";
 pub const RESELLABLE: &str = "Returned fit for sale";
 pub const RESET: &str = "Reset to default";
+pub const RESTORE: &str = "Restore";
+pub const RESTORED: &str = "Restored. Proposals return within seconds";
+pub const RESTORE_ALL: &str = "Restore dismissed";
 pub const RESULT: &str = "Result";
 pub const REVIEW: &str = "Review";
 pub const REVIEW_ALL: &str = "Review all";
@@ -175,6 +178,7 @@ pub const WEEKS: &str = "Sold and forecast";
 pub const WHAT_PLANNING_NEEDS: &str = "What planning needs";
 pub const WHAT_TO_DO: &str = "What to do";
 pub const WITH_DRAFTS: &str = "Drafts included";
+pub const ZERO_BUDGET: &str = "a budget must be above 0: leave it empty to have none";
 
 /// Each with the page that does it, and its reason.
 pub const FIRST_STEPS: [(&str, &str, &str); 3] = [
@@ -238,6 +242,7 @@ texts! {
     item_at(item: &str, site: &str) = "{item} at {site}";
     item_for(item: &str, site: &str) = "{item} for {site}";
     likely(low: i64, high: i64) = "Likely {low} to {high}";
+    likely_exactly(units: i64) = "Likely {units}";
     limits_in(currency: &str) = "Limits, in {currency}";
     min_max(min: i64, max: i64) = "Minimum {min}, maximum {max}";
     not_a_holiday(line: &str) = "“{line:.80}” is not a date and a name, such as 2027-11-26 Black Friday";

@@ -216,6 +216,8 @@ async fn a_transfer_is_made_once_despite_a_crash(office: &mut Office) {
     office.target("MUG", STORE, 12).await;
     let refill = office.proposal("MUG", STORE, 12).await;
     assert_eq!(office.call(BUYER, ACCEPT, &choosing(&[&refill])).await.0, 403);
+    let too_many = json!({ "proposal_id": refill["proposal_id"], "quantity": 41 });
+    assert_eq!(office.call(PLANNER, ACCEPT, &choosing(&[&too_many])).await.1["reason"], "INVALID_VALUE");
     let accepted = office.done(PLANNER, ACCEPT, choosing(&[&refill])).await;
     office.world.network.kill(DESK_PROCESS).await.unwrap();
     office.world.network.restart(DESK_PROCESS).await.unwrap();
