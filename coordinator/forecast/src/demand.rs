@@ -172,12 +172,6 @@ impl Demand {
         self.0[rank(p)]
     }
 
-    /// The probability that demand exceeds `units`.
-    #[must_use]
-    pub fn chance_above(&self, units: i64) -> f64 {
-        expected(self.0.iter().map(|demand| i64::from(*demand > units)))
-    }
-
     /// Expected demand beyond `units`.
     #[must_use]
     pub fn shortage(&self, units: i64) -> f64 {

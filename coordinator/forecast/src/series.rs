@@ -142,9 +142,10 @@ impl Series {
 
 /// The largest quantity of which nine in ten recent sales are multiples, such as a case.
 pub(crate) fn lot_size(periods: &[Period]) -> u32 {
-    let sales = periods.iter().rev().filter(|period| period.in_stock && period.units > 0);
-    let mut sales: Vec<u32> = sales.map(|period| period.units).take(20).collect();
-    if sales.len() < MIN_SALES {
+    let recent = periods.iter().rev().filter(|period| period.in_stock).map(|period| period.units);
+    let mut sales: Vec<u32> = recent.clone().filter(|units| *units > 0).take(20).collect();
+    // The same quantity in every period is steady demand. As a lot, its least possible error would be the whole quantity.
+    if sales.len() < MIN_SALES || recent.take(sales.len()).all(|units| units == sales[0]) {
         return 1;
     }
     sales.sort_unstable();

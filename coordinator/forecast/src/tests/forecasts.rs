@@ -134,6 +134,15 @@ fn demand_in_cases_is_forecast_in_cases() {
     assert_eq!([0.3, 0.8].map(|p| demand.quantile(p)), [0, 12]);
 }
 
+#[test]
+fn steady_demand_is_not_taken_for_one_case_a_week() {
+    let all = [series(0, [70; 50])];
+    let demand = fit(&all, Grain::Week, 350).forecast(&all[0], date(350)).demand(0..7);
+    for p in [0.05, 0.95] {
+        assert_near(demand.quantile(p) as f64, 70.0, 0.25);
+    }
+}
+
 proptest! {
     #[test]
     fn any_history_gives_a_finite_forecast(
