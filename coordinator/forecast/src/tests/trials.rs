@@ -39,6 +39,13 @@ fn the_form_of_a_file_and_later_sales_change_nothing() {
 }
 
 #[test]
+fn a_row_with_a_mistyped_year_does_not_extend_the_history() {
+    let forecasts = |text: &str| read(text, 91).plan(&MEDIAN, 7).forecasts;
+    let clean = sales(&[7; 10]);
+    assert_eq!(forecasts(&format!("{clean}A,x,{},7\n", date(14_000))), forecasts(&clean));
+}
+
+#[test]
 fn a_row_without_units_announces_a_new_item() {
     let plan = read(&format!("{}A,new,{},\n", sales(&[7; 10]), date(70)), 70).plan(&MEDIAN, 7);
     assert!(plan.forecasts.contains("A,new,1970-03-12,7.000,"), "{}", plan.forecasts);

@@ -56,7 +56,9 @@ impl Trial {
         let Reader { series, days, holidays, mut notes } = reader;
         let grain = grain(&days)?;
         let step = grain.days();
-        let after = days.keys().next_back().map_or(0, |last| last + step);
+        // A row with a mistyped year must not turn the unknown days before today into days without sales.
+        let horizon = today.map_or(i64::MAX, |today| today.days() + 366);
+        let after = days.range(..horizon).next_back().map_or(0, |(last, _)| last + step);
         let today = today.unwrap_or(BusinessDate::from_days(after));
         if days.range(today.days() - 366..=today.days() - step).next().is_none() {
             return Err(Fault::file(format!("it has no sales in the year before {today}: check --today")).into());

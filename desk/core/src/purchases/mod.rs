@@ -30,6 +30,8 @@ pub const MAX_LINES: usize = 256;
 pub const MAX_NOTE: usize = 1_000;
 /// Maximum characters of a supplier's reference.
 pub const MAX_REFERENCE: usize = 64;
+/// A delivery later than this has a mistyped year.
+const MAX_DAYS_AHEAD: i64 = 3 * 366;
 
 /// Cost of the lines and freight, without tax.
 #[must_use]
@@ -106,13 +108,18 @@ pub fn check_length(text: &str, max: usize, field: &str) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Refuses a delivery date that is malformed or past. An empty one passes.
+/// Refuses a delivery date that is malformed, past or far ahead. An empty one passes.
 fn check_date(date: &str, today: BusinessDate) -> Result<(), Reject> {
-    if !date.is_empty() && BusinessDate::parse(date).map_err(|reject| reject.field("expected_date"))? < today {
-        let message = format!("the delivery date {date} is in the past");
-        return Err(Reject::new(Reason::InvalidDate, message).field("expected_date"));
+    if date.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    let day = BusinessDate::parse(date).map_err(|reject| reject.field("expected_date"))?;
+    let fault = match day.days() - today.days() {
+        ..0 => "is in the past",
+        0..=MAX_DAYS_AHEAD => return Ok(()),
+        _ => "is more than three years ahead",
+    };
+    Err(Reject::new(Reason::InvalidDate, format!("the delivery date {date} {fault}")).field("expected_date"))
 }
 
 /// Makes a refusal name the line at this position.

@@ -319,3 +319,11 @@ fn a_sent_order_that_its_site_closes_short_gets_one_revision() {
         assert_eq!((order.state(), order.revision), (PurchaseState::Closed, 2));
     }
 }
+
+#[test]
+fn a_delivery_date_with_a_mistyped_year_is_refused() {
+    let check = |date| super::check_date(date, BusinessDate::parse("2027-01-04").unwrap());
+    assert_eq!(["", "2027-01-04", "2030-01-04"].map(check), [Ok(()), Ok(()), Ok(())]);
+    assert!(check("2026-01-11").unwrap_err().message.contains("in the past"));
+    assert!(check("2072-01-11").unwrap_err().message.contains("three years ahead"));
+}
