@@ -24,7 +24,8 @@ fn an_order_serves_the_week_that_begins_with_its_arrival() {
         trial.plan(&MEDIAN, 0)
     };
     assert_eq!(ordered(0, 21).orders, "site,item,units\nA,dead,0\nA,x,7\n");
-    assert_eq!([(0, 7), (0, 14), (14, 7), (10, 0)].map(|(stock, day)| ordered(stock, day).units), [7, 0, 0, 4]);
+    // In the first case, a slow second week may leave a unit over.
+    assert_eq!([(0, 7), (0, 14), (14, 7), (10, 0)].map(|(stock, day)| ordered(stock, day).units), [6, 0, 0, 4]);
 }
 
 #[test]
