@@ -28,9 +28,9 @@ def request_id(office: Office) -> str:
 
 
 def history(today: datetime.date) -> str:
-    """Forty weeks of sales. Ten days ago, Leeds sold 900 plates at once."""
+    """57 weeks of sales, which fill the gap in the file of the planner's day. Ten days ago, Leeds sold 900 plates at once."""
     chance, rows = random.Random(1), ["Date,Site,Channel,SKU,Quantity,Net sales,Cost,Currency"]
-    for back in range(1, 281):
+    for back in range(1, 400):
         for site in ("store-1", "dc-1"):
             for item, rate in RATES.items():
                 units = round(rate * (1 + math.sin(back / 30) / 4) * chance.uniform(0.4, 1.6))
