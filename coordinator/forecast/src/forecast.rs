@@ -50,7 +50,7 @@ pub struct PastError {
     pub weeks: u32,
 }
 
-/// What a forecast rests on, for people.
+/// The basis of a forecast, for people.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Basis {
     /// Units a day, before factors.
@@ -76,7 +76,7 @@ pub struct Basis {
 pub struct Forecast {
     pub(crate) days: Vec<f64>,
     pub(crate) spread: Spread,
-    /// What it rests on.
+    /// Level, factors and past error.
     pub basis: Basis,
 }
 

@@ -24,7 +24,7 @@ const MAX_BLIND_ORDERS: f64 = 4.0;
 /// Longer lead times and review periods are cut to ten years.
 const MAX_DAYS: u32 = 3_650;
 
-/// What an order aims at, in the period that it serves.
+/// The target of an order in the period that it serves.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Target {
     /// The probability of no stockout.

@@ -32,7 +32,7 @@ impl Fading {
     }
 }
 
-/// What is known of a series after some week. Levels are units in an ordinary week.
+/// The state of a series after some week. Levels are units in an ordinary week.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Smoother {
     sums: [Fading; SPEEDS],

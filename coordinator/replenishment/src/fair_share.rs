@@ -1,6 +1,6 @@
 //! Shares a short warehouse's stock, so that all sites run out at about the same time.
 
-/// What a site asks for.
+/// A site's need.
 pub(crate) struct Claim {
     pub packs: i64,
     /// Its stock and incoming goods. Negative if it owes units.

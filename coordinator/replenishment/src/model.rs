@@ -6,7 +6,7 @@ use stockmesh_forecast::Forecast;
 
 use crate::{Calendar, Day, LeadTime, Prices, Rule};
 
-/// What holds for all items.
+/// Settings for all items.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Settings {
     /// The first day of every forecast.
@@ -32,7 +32,7 @@ pub struct Item {
     pub shelf_life_days: Option<u32>,
     /// Transfers move multiples of this. 0 counts as 1.
     pub transfer_pack_units: i64,
-    /// Who sells it.
+    /// Its suppliers' offers.
     pub offers: Vec<Offer>,
     /// The sites that hold or sell it, and their warehouses, in a stable order.
     pub sites: Vec<Site>,

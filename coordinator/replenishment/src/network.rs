@@ -99,7 +99,7 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// What a store should hold on `day`, halfway between two refills.
+    /// A store's target stock on `day`, halfway between two refills.
     fn shelf(&self, day: u32) -> i64 {
         if matches!(self.site.rule, Rule::MinMax { .. } | Rule::NotStocked) {
             return self.level();
@@ -271,7 +271,7 @@ impl<'a> Network<'a> {
         self.settings.today + i64::from(days)
     }
 
-    /// What units sell for, or cost if that is more.
+    /// The sales value of units, or their cost if that is more.
     pub fn sales_minor(&self, units: i64) -> i64 {
         units.saturating_mul(self.item.price_minor.max(self.item.cost_minor))
     }

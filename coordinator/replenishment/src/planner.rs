@@ -41,7 +41,7 @@ struct Planner<'a> {
     proposals: Vec<Option<Proposal>>,
 }
 
-/// What a site would order, before it has a source.
+/// A site's order, before it has a source.
 struct Request<'a> {
     at: usize,
     arrival: u32,

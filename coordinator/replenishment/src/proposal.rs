@@ -110,7 +110,7 @@ pub enum Term {
     Safety,
     /// The site's stock minimum, where it takes the place of a smaller buffer.
     Minimum,
-    /// What a warehouse's stores should still hold at the end.
+    /// Stock that a warehouse's stores should still hold at the end.
     StoreShelves,
     /// Owed to customers and other sites.
     Committed,
@@ -198,7 +198,7 @@ impl Limit {
 /// Money that will be lost unless somebody acts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Risk {
-    /// What goes wrong.
+    /// The risk.
     pub kind: RiskKind,
     /// Empty for a silent site.
     pub item: String,
@@ -210,7 +210,7 @@ pub struct Risk {
     pub units: i64,
     /// The expected loss; see [`RiskKind`].
     pub amount_minor: i64,
-    /// What still helps.
+    /// The remaining remedy.
     pub action: Action,
 }
 
@@ -259,7 +259,7 @@ impl RiskKind {
     }
 }
 
-/// What avoids or lessens a risk.
+/// An action that avoids or lessens a risk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
     /// Accept the site's proposal by this day.

@@ -88,7 +88,7 @@ impl Proposal {
 }
 
 impl Risk {
-    /// What goes wrong, without the item and the site.
+    /// The risk, without the item and the site.
     pub fn describe(&self, wording: &impl Wording) -> String {
         let (units, date) = (self.units, wording.date(self.day));
         match self.kind {

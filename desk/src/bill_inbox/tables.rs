@@ -81,7 +81,7 @@ pub fn of_supplier(connection: &Connection, supplier_id: &str) -> Result<Vec<Bil
     )
 }
 
-/// What a supplier may see of a file that they uploaded.
+/// A supplier's view of a file that they uploaded.
 pub struct Upload {
     pub file_name: String,
     pub received_ms: i64,

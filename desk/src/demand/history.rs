@@ -19,7 +19,7 @@ const PRICE_SCALE: i64 = 100;
 /// Smaller changes of the day's mean price come from rounding and single discounts.
 const PRICE_STEP_PERCENT: i64 = 5;
 
-/// What the histories of all items share.
+/// Context that the histories of all items share.
 pub struct Window {
     pub today: i64,
     pub locale: Locale,

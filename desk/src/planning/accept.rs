@@ -34,7 +34,7 @@ const OUTDATED: &str = "Stock or orders have changed. It is being planned again.
 const NO_SUPPLIER: &str = "The item has no active supplier.";
 const PLANNERS_ONLY: &str = "Only a planner can accept a transfer.";
 
-/// Who accepts, and when.
+/// The accepting caller and the time.
 struct Acceptor {
     by: Principal,
     actor: Actor,

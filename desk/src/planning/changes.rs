@@ -9,7 +9,7 @@ use kit::store::{Connection, StoreError, backfills, from_row, params};
 
 use crate::{purchases, sales, suppliers};
 
-/// What concerns all items. A change starts a full plan.
+/// Inputs of all items. A change starts a full plan.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Scope {
     today: i64,

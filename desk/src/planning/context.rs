@@ -1,4 +1,4 @@
-//! What the plans of all items share on one day: settings, sites, suppliers' terms, and the fitted models.
+//! Context that the plans of all items share on one day: settings, sites, suppliers' terms, and the fitted models.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -33,7 +33,7 @@ const WRITTEN_ROWS: usize = 250;
 const SALES_DELAY: Duration = Duration::from_secs(30);
 const SALES_SHARE: u32 = 20;
 
-/// What the task tells the methods.
+/// The task's state, for the methods.
 #[derive(Clone, Default)]
 struct Progress {
     context: Option<Arc<PlanContext>>,

@@ -22,7 +22,7 @@ pub struct SiteSupply {
     pub incoming: Vec<Supply>,
 }
 
-/// What a proposal counted on.
+/// The supply that a proposal counted on.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Position {
     pub on_hand: Quantity,

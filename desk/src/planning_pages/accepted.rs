@@ -1,4 +1,4 @@
-//! What accepted proposals became: links to the draft orders and transfers, and the proposals that were left out.
+//! The result of accepting proposals: links to the draft orders and transfers, and the proposals that were left out.
 
 use kit::web::page::sentence;
 use kit::web::request::Visitor;

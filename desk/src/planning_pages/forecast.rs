@@ -1,4 +1,4 @@
-//! What people tell the forecast of an item at a site: overrides, and which large orders were one-offs.
+//! People's corrections to the forecast of an item at a site: overrides, and which large orders were one-offs.
 
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};

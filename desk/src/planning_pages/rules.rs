@@ -13,13 +13,13 @@ pub const ADDRESS: &str = "/planning/rules";
 
 const LIST: List = List { views: &[], filters: &[], empty: say::NO_RULES };
 
-/// What a rule applies to.
+/// The scope of a rule.
 pub fn scope(locale: &Locale, rule: &PlanRule) -> String {
     let subject = if rule.item.is_empty() { say::segment(&rule.segment) } else { &rule.item };
     say::item_at(subject, &if rule.node.is_empty() { say::ALL_SITES.to_owned() } else { locale.site(&rule.node) })
 }
 
-/// What a rule sets.
+/// The values of a rule.
 pub fn summary(rule: &PlanRule) -> String {
     let method = match rule.method() {
         StockingMethod::Unspecified => None,

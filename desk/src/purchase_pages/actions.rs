@@ -41,7 +41,7 @@ pub fn head_buttons(visitor: &Visitor, order: &Purchase) -> Markup {
     }
 }
 
-/// What waits for approval, and why. `is_second`: the visitor had no hand in it.
+/// The pending approval and its reason. `is_second`: the visitor had no hand in it.
 pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Markup {
     let Some(assessment) = order.assessment.as_ref().filter(|_| !order.approval_subject.is_empty()) else {
         return html! {};

@@ -66,7 +66,7 @@ fn is_overridden(line: &Entries) -> bool {
     !line.get(&COST).is_empty() && line.get(&COST) != line.get(&FILLED_IN)
 }
 
-/// What submitting the form would lead to.
+/// The expected result of submitting the form.
 pub struct Preview {
     pub needs_approval: bool,
     why: String,

@@ -82,7 +82,7 @@ impl Default for Settings {
     }
 }
 
-/// Who acts and when, with the settings that a transaction needs.
+/// The caller and the time, with the settings that a transaction needs.
 #[derive(Clone)]
 pub struct Actor {
     by: Principal,

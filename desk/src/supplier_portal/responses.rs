@@ -1,4 +1,4 @@
-//! What suppliers have sent from their pages. At most one response of an order waits for the buyer: a new answer replaces it.
+//! Suppliers' responses from their pages. At most one response of an order waits for the buyer: a new answer replaces it.
 
 use kit::problems::Problem;
 use kit::store::{Connection, Stop, StoreError, columns, from_row, params, to_json};

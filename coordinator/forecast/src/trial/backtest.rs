@@ -21,7 +21,7 @@ pub enum Rule {
     Cover(f64),
 }
 
-/// What a rule achieved over all series.
+/// A rule's results over all series.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Outcome {
     /// The rule.

@@ -29,7 +29,7 @@ pub struct Policy {
     pub lead_spread_days: u32,
     /// Days between orders.
     pub review_days: u32,
-    /// What orders aim at.
+    /// The target of all orders.
     pub target: Target,
 }
 
@@ -131,7 +131,7 @@ pub struct Plan {
     pub series: usize,
     /// Sum of the orders.
     pub units: i64,
-    /// What was assumed or left out.
+    /// Assumptions and omissions.
     pub notes: Vec<String>,
 }
 

@@ -1,4 +1,4 @@
-//! What holds for every plan, on random networks.
+//! Properties of every plan, on random networks.
 
 use proptest::collection::vec;
 use proptest::option::weighted;

@@ -17,7 +17,7 @@ use stockmesh_types::{Currency, Reason, Reject};
 
 use crate::purchases::{due_date, unit_cost};
 
-/// What a document asks of the supplier.
+/// A document's request to the supplier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Purpose {
     /// Nothing: the order is not approved and placed.
@@ -78,7 +78,7 @@ pub struct DocumentLine {
 /// One revision of a purchase order. Amounts exclude tax.
 #[derive(Clone, Debug, Default)]
 pub struct OrderDocument {
-    /// What it asks for.
+    /// Its purpose.
     pub purpose: Purpose,
     /// The order's number.
     pub number: String,
