@@ -37,7 +37,7 @@ impl Payee {
     /// The supplier that a name stands for. A merge counts only while both records state it, because a restored desk may have lost it.
     ///
     /// # Errors
-    /// Those of `read`, which reads the record under a name.
+    /// The errors of `read`, which reads the record under a name.
     pub fn resolve<E>(name: &str, mut read: impl FnMut(&str) -> Result<Option<Self>, E>) -> Result<Self, E> {
         let own = read(name)?.unwrap_or_else(|| Self::unknown(name));
         let Some(survivor) = &own.merged_into else { return Ok(own) };
