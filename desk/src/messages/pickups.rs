@@ -2,8 +2,12 @@
 //! page show the code. The site fetches the code's hash together with the order's recipient, not through a feed.
 
 use kit::keys::Keys;
+use kit::store::{Connection, StoreError};
 use stockmesh_proto::common::v1::PickupCode;
-use stockmesh_types::pickup_code_hash;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_types::pickup_code::{digest, stretch};
+
+use crate::orders;
 
 /// Bytes of the salt.
 const SALT: usize = 16;
@@ -17,9 +21,26 @@ pub fn code(keys: &Keys, order_id: &str, node: &str) -> String {
 
 /// The hashed code, which the site checks against.
 pub fn hashed(keys: &Keys, order_id: &str, node: &str) -> PickupCode {
+    let PickupCode { salt, hash } = unstretched(keys, order_id, node);
+    PickupCode { hash: stretch(&salt, &hash), salt }
+}
+
+/// The first round of [`hashed`], which is slow on purpose.
+pub fn unstretched(keys: &Keys, order_id: &str, node: &str) -> PickupCode {
     let salt = keys.secret(&format!("pickup salt {node} {order_id}"))[..SALT].to_vec();
-    let hash = pickup_code_hash(&salt, &code(keys, order_id, node));
+    let hash = digest(&salt, &code(keys, order_id, node));
     PickupCode { salt, hash }
+}
+
+/// Whether the customer chose to pick up an order.
+pub fn is_chosen(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
+    Ok(orders::facts(connection, order_id)?.into_iter().any(|told| match told.body.fact {
+        Some(Fact::OrderPlaced(placed)) => {
+            placed.order.and_then(|order| order.delivery).is_some_and(|delivery| !delivery.pickup_node.is_empty())
+        }
+        Some(Fact::OrderPromised(promised)) => promised.parts.iter().any(|part| part.service == "pickup"),
+        _ => false,
+    }))
 }
 
 #[cfg(test)]
@@ -36,6 +57,6 @@ mod tests {
         let differ = [code(&keys, "O-2", "store-1"), code(&keys, "O-1", "store-2"), code(&others, "O-1", "store-1")];
         assert!(differ.iter().filter(|other| **other == first).count() < 2, "{first} {differ:?}");
         let PickupCode { salt, hash } = hashed(&keys, "O-1", "store-1");
-        assert_eq!(hash, pickup_code_hash(&salt, &first));
+        assert_eq!(hash, stockmesh_types::pickup_code_hash(&salt, &first));
     }
 }

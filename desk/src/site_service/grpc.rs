@@ -33,6 +33,7 @@ fn recipient(
     (keys, mail): (&Keys, Option<&Mail>),
     order_id: &str,
     node: &str,
+    node_stretches: bool,
 ) -> Result<Option<OrderRecipient>, StoreError> {
     if !concerns(connection, order_id, node)? {
         return Ok(None);
@@ -44,10 +45,12 @@ fn recipient(
     let erased = known.is_none() && customers::was_erased(connection, &customer_id)?;
     // E-mail address and phone number stay here.
     let known = known.unwrap_or_default();
-    let pickup_code = is_told.then(|| pickups::hashed(keys, order_id, node));
+    let is_deferred = is_told && node_stretches && !pickups::is_chosen(connection, order_id)?;
+    let pickup_code = (is_told && !is_deferred).then(|| pickups::hashed(keys, order_id, node));
+    let unstretched_code = is_deferred.then(|| pickups::unstretched(keys, order_id, node));
     let order_id = order_id.to_owned();
     let (name, address) = (known.name, known.address);
-    Ok(Some(OrderRecipient { order_id, customer_id, erased, name, address, pickup_code }))
+    Ok(Some(OrderRecipient { order_id, customer_id, erased, name, address, pickup_code, unstretched_code }))
 }
 
 fn answer(
@@ -57,7 +60,8 @@ fn answer(
     request: &FetchRecipientsRequest,
 ) -> Result<FetchRecipientsResponse, StoreError> {
     let with = (&desk.keys, Mail::of(desk));
-    let found = request.order_ids.iter().map(|order_id| recipient(connection, with, order_id, node));
+    let found =
+        request.order_ids.iter().map(|order_id| recipient(connection, with, order_id, node, request.stretches_codes));
     let recipients = found.filter_map(Result::transpose).collect::<Result<_, _>>()?;
     let Changes { customers, start_over, position } = customers::changes(connection, &request.position, AT_ONCE)?;
     let mut changed_customers = Vec::new();

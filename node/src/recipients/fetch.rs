@@ -91,7 +91,8 @@ impl Fetching {
         }
         progress.asked = Some(Instant::now());
         let (node, full) = (self.id.to_string(), due.len() == AT_ONCE);
-        let request = &FetchRecipientsRequest { node, order_ids: due.clone(), position: position.clone() };
+        let request =
+            &FetchRecipientsRequest { node, order_ids: due.clone(), position: position.clone(), stretches_codes: true };
         let fetch = |channel| async move {
             let mut client = SiteServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
             client.fetch_recipients(request.clone()).await

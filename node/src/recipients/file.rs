@@ -14,6 +14,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::common::v1::PickupCode;
 use stockmesh_proto::desk::v1::{FetchRecipientsResponse, OrderRecipient};
 use stockmesh_types::OrderId;
+use stockmesh_types::pickup_code::stretch;
 
 use super::{Known, RecipientsError, kept_labels};
 use crate::side_file::{self, Kind};
@@ -134,8 +135,9 @@ impl File {
         }
         let mut forgets = false;
         for recipient in recipients {
-            let OrderRecipient { order_id, customer_id, erased, name, address, pickup_code } = recipient;
-            let known = !name.is_empty() || address.is_some() || pickup_code.is_some();
+            let OrderRecipient { order_id, customer_id, erased, name, address, pickup_code, unstretched_code } =
+                recipient;
+            let known = !name.is_empty() || address.is_some() || pickup_code.is_some() || unstretched_code.is_some();
             forgets |= *erased;
             if *erased {
                 kept_labels::forget_of(&transaction, order_id)?;
@@ -173,7 +175,9 @@ impl File {
 
     /// The hash of an order's pickup code.
     pub fn pickup_code(&self, order: &str) -> Outcome<Option<PickupCode>> {
-        Ok(self.answer(order)?.flatten().and_then(|recipient| recipient.pickup_code))
+        let Some(recipient) = self.answer(order)?.flatten() else { return Ok(None) };
+        let stretched = |PickupCode { salt, hash }| PickupCode { hash: stretch(&salt, &hash), salt };
+        Ok(recipient.pickup_code.or_else(|| recipient.unstretched_code.map(stretched)))
     }
 
     /// Ids of orders after `after` that had units left to ship at the last check.

@@ -157,9 +157,10 @@ async fn the_code_of_a_mail_opens_a_pickup_while_the_desk_is_down() {
     world.master_data(&[MUG]).await;
     world.receive("store-1", MUG, 20, 250).await;
     world.wait_until_available(MUG, 14).await;
-    for (order_id, email) in [("MSG-2", "ben@customer.example"), ("MSG-3", "")] {
+    // The last is to be shipped, and its customer comes to the store instead.
+    for (order_id, email) in [("MSG-2", "ben@customer.example"), ("MSG-3", ""), ("MSG-4", "cy@customer.example")] {
         let fetched = DeliveryTerms { pickup_node: "store-1".into(), ..DeliveryTerms::default() };
-        let order = Order { delivery: Some(fetched), ..web_order(order_id, &[(MUG, 1)]) };
+        let order = Order { delivery: (order_id != "MSG-4").then_some(fetched), ..web_order(order_id, &[(MUG, 1)]) };
         place(&world, order, email).await;
         let (_, task) = world.work_of(order_id, 1).await.remove(0);
         let request = &PickItemsRequest {
@@ -180,8 +181,14 @@ async fn the_code_of_a_mail_opens_a_pickup_while_the_desk_is_down() {
     let ready = mail(&world, "Your order MSG-2 is ready for you").await;
     let code = between(&ready, "Your code: ", "\r\n");
     assert!(code.len() == 6 && code.bytes().all(|digit| digit.is_ascii_digit()), "{ready}");
+    let unplanned = eventually("the store has a code for the order to be shipped", || async {
+        stage(&world, "MSG-4").await.map_err(|status| status.to_string())
+    })
+    .await;
+    let told = mail(&world, "Your order MSG-4 is ready for you").await;
 
     world.network.kill(config::DESK_PROCESS).await.unwrap();
+    hand_over(&world, &unplanned, between(&told, "Your code: ", "\r\n")).await.expect("the node stretched the code");
     let wrong = if code == "000000" { "000001" } else { "000000" };
     let refused = hand_over(&world, &pickup, wrong).await.unwrap_err();
     assert_eq!(reason_of(&refused).as_deref(), Some("WRONG_PICKUP_CODE"), "{refused}");

@@ -204,7 +204,7 @@ async fn a_site_is_told_of_its_own_orders_only() {
     let ask = |node: &str| FetchRecipientsRequest {
         node: node.into(),
         order_ids: vec!["OWN-1".into()],
-        position: String::new(),
+        ..Default::default()
     };
     let request = &ask("dc-1");
     let fetch = |channel| async move { SiteServiceClient::new(channel).fetch_recipients(request.clone()).await };
