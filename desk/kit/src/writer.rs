@@ -15,7 +15,7 @@ use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::jobs::take_enqueued;
-use crate::store::{Connection, Purpose, Stop, Store, StoreError, outlast_outage};
+use crate::store::{Checkpoints, Connection, FILE_NAME, Location, Purpose, Stop, Store, StoreError, outlast_outage};
 
 /// Queue length. When the queue is full, callers wait before submitting more work.
 const QUEUE: usize = 64;
@@ -187,7 +187,10 @@ fn write(
     committed: &mut impl FnMut(bool, bool),
 ) -> Result<(), StoreError> {
     let connection = store.connection();
-    let most = if connection.is_shared() { MAX_SHARED_BATCH } else { MAX_BATCH };
+    let (most, mut checkpoints) = match store.location() {
+        Location::File(dir) => (MAX_BATCH, Some(Checkpoints::new(connection, dir.join(FILE_NAME))?)),
+        Location::Postgres(_) => (MAX_SHARED_BATCH, None),
+    };
     while let Some(first) = waiting.blocking_recv() {
         let begun = outlast_outage(first.submitted, || store.begin(Purpose::Write));
         let batch = std::iter::once(first).chain(std::iter::from_fn(|| waiting.try_recv().ok())).take(most);
@@ -216,6 +219,9 @@ fn write(
                 committed(true, true);
                 refuse(replies.into_iter(), &refusal);
             }
+        }
+        if let Some(checkpoints) = &mut checkpoints {
+            checkpoints.advance(connection);
         }
     }
     Ok(())

@@ -6,6 +6,7 @@
 
 pub mod audit;
 pub(crate) mod backfill;
+mod checkpoints;
 mod connection;
 mod facts;
 pub mod lists;
@@ -33,6 +34,7 @@ use crate::{Capabilities, standby};
 
 pub use crate::{columns, from_row, params};
 pub use backfill::{BackfillProgress, backfills};
+pub(crate) use checkpoints::Checkpoints;
 pub use connection::{Columns, Connection, Params};
 pub use facts::{ALL, Arrived, add_feed, cursor, cursors, facts_after, last_fact_ms, open_feeds, take_entries, trust};
 pub use local::{LocalError, backup, rebuild, restore};
@@ -114,7 +116,9 @@ impl StoreError {
             Self::UnfitValue(_) => Ok(Reject::new(Reason::InvalidValue, self.to_string())),
             Self::Unavailable(_) => {
                 tracing::warn!(error = %self, "work is refused until the database is back");
-                Ok(Reject::new(Reason::NoAnswer, "the desk's database does not answer: repeat it with the same id"))
+                let message =
+                    "the desk's database does not answer. Reload the page in a moment, or repeat the same request";
+                Ok(Reject::new(Reason::NoAnswer, message))
             }
             // Stopping would let one repeated request end every desk of the database.
             Self::Statement(_) => {
