@@ -54,7 +54,6 @@ async fn stories_have_the_same_bytes_however_often_the_desk_is_killed() {
     let differs = ours.iter().zip(&theirs).find(|(ours, theirs)| ours != theirs);
     assert_eq!((differs, ours.len()), (None, theirs.len()));
 
-    let (code, text) = machine.offline(&["rebuild"]);
-    assert_eq!(code, Some(0), "{text}");
+    machine.rebuild();
     assert_eq!(stories(&location_of(&machine.data()).reader().unwrap()), ours);
 }

@@ -69,6 +69,19 @@ impl Machine {
         (output.status.code(), text)
     }
 
+    /// Rebuilds a killed desk. On PostgreSQL it counts as running until its heartbeat expires.
+    pub fn rebuild(&self) {
+        let end = Instant::now() + PATIENCE;
+        loop {
+            let (code, said) = self.offline(&["rebuild"]);
+            if code == Some(0) {
+                return;
+            }
+            assert!(said.contains("stop all desks") && Instant::now() < end, "{said}");
+            std::thread::sleep(Duration::from_millis(500));
+        }
+    }
+
     /// Starts the folder's desk or copy, and waits until it announces itself.
     pub fn start(&self) -> Desk {
         let mut child = self

@@ -9,8 +9,8 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::new_file::NewFile;
 
 use super::local::{self, io};
-use super::relocation::{check_desk, connect, exclusive, export, import};
-use super::{FILE_NAME, LocalError, Purpose, columns, lock, params};
+use super::relocation::{change_in_file, check_desk, connect, exclusive, export, import};
+use super::{Connection, FILE_NAME, LocalError, Purpose, columns, lock, params};
 use crate::config::Config;
 use crate::keys::{hex, random};
 
@@ -32,29 +32,41 @@ pub fn backup(config: &Config, file: &Path) -> Result<u64, LocalError> {
 /// # Errors
 /// See [`LocalError`].
 pub fn restore(config: &Config, file: &Path) -> Result<(), LocalError> {
-    let (_lock, database) = (lock(&config.data_dir)?, connect(config)?);
+    let database = connect(config)?;
     // A copy takes the new name and any new migrations.
-    let scratch = config.data_dir.join("restoring");
-    let clear = || if scratch.exists() { fs::remove_dir_all(&scratch).map_err(io(&scratch)) } else { Ok(()) };
-    clear()?;
-    let restored = local::restore(file, &scratch).and_then(|()| {
+    with_scratch(config, |scratch| {
+        local::restore(file, scratch)?;
         let transaction = database.transaction()?;
         import(&scratch.join(FILE_NAME), &transaction, config)?;
         Ok(transaction.commit()?)
-    });
-    restored.and(clear())
+    })
+}
+
+/// Runs `work` with an empty folder, and removes it afterwards.
+fn with_scratch<T>(config: &Config, work: impl FnOnce(&Path) -> Result<T, LocalError>) -> Result<T, LocalError> {
+    let (_lock, scratch) = (lock(&config.data_dir)?, config.data_dir.join("scratch"));
+    let clear = || if scratch.exists() { fs::remove_dir_all(&scratch).map_err(io(&scratch)) } else { Ok(()) };
+    clear()?;
+    fs::create_dir(&scratch).map_err(io(&scratch))?;
+    let result = work(&scratch);
+    clear().and(result)
 }
 
 /// As [`local::rebuild`]. No desk may be running.
+///
+/// The facts are replayed in a file. PostgreSQL keeps every version of a row until the commit, so n changes of one total would cost n² there.
 ///
 /// # Errors
 /// See [`LocalError`].
 pub fn rebuild(config: &Config) -> Result<u64, LocalError> {
     let database = connect(config)?;
     let transaction = exclusive(&database, config)?;
-    let facts = local::replay(&transaction, config.capabilities)?;
-    transaction.commit()?;
-    Ok(facts)
+    with_scratch(config, |scratch| {
+        let replay = |file: &Connection| local::replay(file, config.capabilities);
+        let facts = change_in_file(&transaction, &scratch.join(FILE_NAME), config, replay)?;
+        transaction.commit()?;
+        Ok(facts)
+    })
 }
 
 /// Records that commits after `complete_ms` may be lost. The desk's [life](crate::standby::life) changes, as after a restore and a take-over.

@@ -56,6 +56,10 @@ pub(super) fn copy(source: &Connection, target: &Connection) -> Result<Vec<Table
     let tables = tables(file, database)?;
     let suspensions = suspensions(target)?;
     suspensions.iter().try_for_each(|one| target.execute_batch(&one.suspend))?;
+    if target.is_shared() {
+        // `COPY … FREEZE` needs a table that this transaction created or truncated.
+        target.execute_batch(&format!("TRUNCATE {}", table_names(target)?.join(", ")))?;
+    }
     let mut digests = Vec::new();
     for table in &tables {
         digests.push(match target.postgres() {
@@ -161,7 +165,6 @@ impl Table {
 
     fn copy_in(&self, file: &Connection, session: &Session) -> Result<TableDigest, StoreError> {
         let Self { name, columns } = self;
-        session.execute_batch(&format!("DELETE FROM {name}"))?;
         let sql = format!("COPY {name} ({}) FROM STDIN (FORMAT binary, FREEZE)", columns.join(", "));
         let mut sink = pin!(session.wait(session.client().copy_in::<_, Bytes>(&sql))?);
         let mut chunk = BytesMut::from(COPY_HEADER);

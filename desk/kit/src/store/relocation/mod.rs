@@ -138,6 +138,21 @@ pub(super) fn export(database: &Connection, path: &Path, config: &Config) -> Res
     Ok(digests)
 }
 
+/// Copies a database into a new file, changes it there and copies it back, within the caller's transaction.
+pub(super) fn change_in_file<T>(
+    database: &Connection,
+    path: &Path,
+    config: &Config,
+    change: impl FnOnce(&Connection) -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    let file = open_whole(path, config)?;
+    let draft = file.transaction()?;
+    copy::copy(database, &draft)?;
+    let output = change(&draft)?;
+    copy::copy(&draft, database)?;
+    Ok(output)
+}
+
 /// Moves the desk of the data folder into the settings' database. Returns the verified tables (none if an interrupted run has verified them),
 /// and the retired file.
 ///

@@ -102,6 +102,23 @@ fn a_failed_move_leaves_no_trace_and_an_interrupted_one_is_finished() {
 }
 
 #[test]
+fn a_change_in_a_file_returns_whole_or_not_at_all() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(config) = desk_in_file(dir.path()) else { return };
+    move_to_postgres(&config).unwrap();
+    let database = connect(&config).unwrap();
+    for (name, commits, expected) in [("lost", false, i64::MIN), ("kept", true, 5)] {
+        let transaction = database.transaction().unwrap();
+        let change = |file: &Connection| file.execute_batch("UPDATE toy SET minor = 5");
+        change_in_file(&transaction, &dir.path().join(name), &config, change).unwrap();
+        if commits { transaction.commit() } else { transaction.roll_back() }.unwrap();
+        assert_eq!(database.all::<i64, _>("SELECT minor FROM toy", params![]).unwrap(), [expected]);
+    }
+    shared::rebuild(&config).unwrap();
+    assert_eq!(use_key(&Store::of(&config).unwrap()), 3);
+}
+
+#[test]
 fn a_changed_value_fails_the_verification() {
     let dir = tempfile::tempdir().unwrap();
     let Some(config) = desk_in_file(dir.path()) else { return };
