@@ -1,18 +1,18 @@
 //! Writes and sends messages, in the background.
 //!
-//! The outcome of a mail is stored before the next mail is sent on the same connection. After a crash in between, one mail for each
-//! connection may go twice, under the same Message-ID.
+//! The next mail does not wait until the outcome of the last is stored. After a crash, the mails sent since the last commit go twice, under the
+//! same Message-ID: at most those of one turn.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::OptionFuture;
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task, idle_end_ms};
 use kit::store::Connection;
 use stockmesh_desk_core::webhooks::RETRY;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Reject, RejectKind};
+use tokio::task::JoinSet;
 
 use super::backorders::Round;
 use super::tables::{self, LATE, MessageRow, NOBODY, REFUSED, SENT};
@@ -74,19 +74,29 @@ async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Resu
     Ok(Pace::idle_unless(desk.readers.read(has_scheduled).await?))
 }
 
-/// Sends messages one after the other.
+/// Sends messages one after the other, and waits until their outcomes are stored.
 async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow]) -> Result<(), Reject> {
+    let mut writes = JoinSet::new();
+    let sent = deliver(stories, mail, rows, &mut writes).await;
+    writes.join_all().await.into_iter().chain([sent]).collect()
+}
+
+async fn deliver(
+    stories: &Stories,
+    mail: &Mail,
+    rows: &[MessageRow],
+    writes: &mut JoinSet<Result<(), Reject>>,
+) -> Result<(), Reject> {
     let mut open: Option<Session> = None;
-    let mut prepared = None;
-    for (at, row) in rows.iter().enumerate() {
+    for row in rows {
         if *stories.desk.stopping.borrow() {
             break;
         }
-        let message = match prepared.take() {
-            Some(message) => message,
-            None => formed(stories, mail, row).await,
-        };
-        let Some(message) = message? else { continue };
+        let Some(message) = formed(stories, mail, row).await? else { continue };
+        // A desk that has lost its lease or its database must not send more.
+        while let Some(Ok(stored)) = writes.try_join_next() {
+            stored?;
+        }
         let mut session = match open.take() {
             Some(session) => session,
             None => match mail.connect().await {
@@ -101,11 +111,8 @@ async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow]) -> Result<(),
         mail.note(outcome.outage(), now_ms());
         let is_outage = outcome.outage().is_some();
         let is_taken = outcome == Outcome::Taken;
-        // The next mail is written while this outcome is stored.
-        let next = OptionFuture::from(rows.get(at + 1).map(|next| formed(stories, mail, next)));
-        let (stored, next) = tokio::join!(keep(&stories.desk, row, after(row, outcome, now_ms())), next);
-        stored?;
-        prepared = next;
+        let (desk, before, tried) = (Arc::clone(&stories.desk), row.clone(), after(row, outcome, now_ms()));
+        writes.spawn(async move { keep(&desk, &before, tried).await });
         if is_taken {
             open = Some(session);
         } else {
@@ -172,7 +179,7 @@ async fn formed(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<Opti
             }
         }
         Ok(None) => (NOBODY, String::new()),
-        Err(reject) if reject.reason == Reason::ShuttingDown => return Err(reject),
+        Err(reject) if reject.reason.kind() == RejectKind::Unavailable => return Err(reject),
         Err(reject) => (REFUSED, reject.message),
     };
     keep(&stories.desk, row, ended(row, state, trouble, now_ms)).await?;

@@ -102,8 +102,7 @@ async fn customers_hear_of_each_thing_once() {
     desk = machine.start();
     until(&desk, &["ann ordered sent", "ann refunded sent", first[1], first[2], first[3]]).await;
     desk.kill();
-    let (code, said) = machine.offline(&["rebuild"]);
-    assert_eq!(code, Some(0), "{said}");
+    machine.rebuild();
     desk = machine.start();
     network.settled(&desk).await;
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -128,6 +127,38 @@ async fn customers_hear_of_each_thing_once() {
     refund(&network, "mia");
     until(&desk, &["ann ordered sent", "ann refunded sent", first[1], first[2], "mia refunded sent", first[3]]).await;
     assert_eq!((count(&server, "mia", "Money for mia"), count(&server, "mia", "Your order mia")), (1, 0));
+}
+
+/// Runs only on PostgreSQL.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_mail_waits_while_the_database_fails() {
+    if kit::testing::server().is_none() {
+        return;
+    }
+    let (dir, network) = (tempfile::tempdir().unwrap(), Network::start().await);
+    let machine = Machine::on_either_store(&dir.path().join("desk"), &network.address);
+    let settings = machine.dir.join("desk.toml");
+    let mail = format!("[mail]\nfrom = \"desk@shop.example\"\nfolder = {:?}\n", dir.path().join("mails"));
+    std::fs::write(&settings, std::fs::read_to_string(&settings).unwrap() + &mail).unwrap();
+    let desk = machine.start();
+    let database = kit::testing::location_of(&machine.data()).reader().unwrap();
+    let wait_for_row = |sql: &str| {
+        let end = Instant::now() + PATIENCE;
+        while !database.exists(sql, &[]).unwrap() {
+            assert!(Instant::now() < end, "{sql}: {:?}", states(&desk));
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    };
+    desk.json(&["customer", "set", "ann", "--name", "ann", "--email", "ann@customer.example"]);
+    wait_for_row("SELECT 1 FROM message_head");
+
+    // Writing a mail reads this table, and queueing it does not.
+    database.execute_batch("ALTER TABLE bundle_expansion RENAME TO away").unwrap();
+    order(&network, "ann");
+    until(&desk, &["ann ordered waiting"]).await;
+    wait_for_row("SELECT 1 FROM pg_stat_database WHERE datname = current_database() AND xact_rollback > 5");
+    database.execute_batch("ALTER TABLE away RENAME TO bundle_expansion").unwrap();
+    until(&desk, &["ann ordered sent"]).await;
 }
 
 fn raise(network: &Network, number: u64, code: ExceptionCode) {
