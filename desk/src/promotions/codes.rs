@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use kit::keys::random;
-use kit::store::{Connection, Stop, StoreError, audit, columns, from_row, params};
+use kit::store::{Connection, Stop, StoreError, audit, columns, from_row, params, to_json};
 use prost::Message as _;
 use stockmesh_desk_core::promotions::{check_codes, invalid, random_code, wrong_state};
 use stockmesh_office_proto::v1::{AddDiscountCodesRequest, PromotionState};
@@ -83,21 +83,20 @@ pub fn add(connection: &Connection, by: &Principal, request: &AddDiscountCodesRe
     }
     let sql = "SELECT coalesce(max(batch), 0) + 1 FROM promotion_batch WHERE promotion_id = ?1";
     let batch: i64 = connection.one(sql, params![promotion_id])?;
-    let sql =
-        "INSERT INTO promotion_code (code, promotion_id, batch, uses) VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO NOTHING";
-    let insert = |code: &str| connection.execute_count(sql, params![code, promotion_id, batch, uses]);
     if request.count == 0 {
         free(connection, &text, uses)?;
-        insert(&text)?;
+        connection.insert("promotion_code", columns! { code: text, promotion_id, batch, uses })?;
     }
+    // One statement: all other changes wait meanwhile. `WHERE` tells SQLite that `ON` begins no join.
+    let sql = "INSERT INTO promotion_code (code, promotion_id, batch, uses) \
+               SELECT value, ?2, ?3, CAST(?4 AS BIGINT) FROM json_each(?1) WHERE true ON CONFLICT DO NOTHING";
     let mut missing = request.count as usize;
     while missing > 0 {
         // Sorted, so that each page of the table is written once.
         let drawn: Result<BTreeSet<_>, _> =
             (0..missing).map(|_| random().map(|bytes| random_code(&text, bytes))).collect();
-        for code in drawn.map_err(|error| Reject::new(Reason::ShuttingDown, error.to_string()))? {
-            missing -= insert(&code)?;
-        }
+        let drawn = drawn.map_err(|error| Reject::new(Reason::ShuttingDown, error.to_string()))?;
+        missing -= connection.execute_count(sql, params![to_json(&drawn)?, promotion_id, batch, uses])?;
     }
     connection.insert("promotion_batch", columns! { promotion_id, batch, request_id, codes, request: bytes })?;
     if uses.is_none() {
