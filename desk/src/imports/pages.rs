@@ -61,6 +61,11 @@ fn status(import: &FileImport) -> Cell {
     }
 }
 
+/// Most imports count their rows at the end. Until then, a zero would claim that nothing has changed.
+fn count(import: &FileImport, rows: Cell) -> Cell {
+    if import.is_finished || import.imported > 0 { rows } else { Cell::text("") }
+}
+
 #[rustfmt::skip]
 fn table(may_remove: bool, may_follow: bool) -> Table<'static, FileImport> {
     let table = Table::<FileImport>::new()
@@ -71,8 +76,8 @@ fn table(may_remove: bool, may_follow: bool) -> Table<'static, FileImport> {
         .column(Column::new(say::KIND, "type").sort("type"), |one| Cell::text(Kind::of(&one.kind).map_or("", |kind| kind.name)))
         .column(Column::new(say::WHEN, "time").sort("time"), |one| Cell::time(one.time_ms))
         .column(Column::new(say::BY, "by").sort("by"), |one| Cell::text(one.importer.trim_start_matches("user/")))
-        .column(Column::new(say::IMPORTED, "imported").sort("imported"), |one| Cell::number(one.imported))
-        .column(Column::new(say::SKIPPED, "skipped"), |one| if one.kind == "sales" { Cell::text("") } else { Cell::number(one.skipped) })
+        .column(Column::new(say::IMPORTED, "imported").sort("imported"), |one| count(one, Cell::number(one.imported)))
+        .column(Column::new(say::SKIPPED, "skipped"), |one| if one.kind == "sales" { Cell::text("") } else { count(one, Cell::number(one.skipped)) })
         .column(Column::new(say::STATUS, "status"), status);
     if !may_remove {
         return table;

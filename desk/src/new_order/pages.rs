@@ -138,11 +138,17 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     }
     let markets = Markets::load(&visitor).await?;
     let draft = Draft::load(&visitor, editor, markets).await?;
-    let quote = Quote::of(&draft).await;
+    let mut quote = Quote::of(&draft).await;
     if draft.editor.is_saved() {
         match place_shown(&draft, &quote, submission).await {
             Ok(order_id) => return Ok(to_placed(&visitor, &order_id, Flash::done(say::PLACED))),
-            Err(reject) => draft.editor.refuse(reject),
+            Err(reject) => {
+                // Another order may have taken a code's last use since this quote.
+                if reject.reason == Reason::RevisionChanged {
+                    quote = Quote::of(&draft).await;
+                }
+                draft.editor.refuse(reject);
+            }
         }
     }
     form_page(&draft, &quote).await

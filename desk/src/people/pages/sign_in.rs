@@ -13,7 +13,7 @@ use kit::web::problem::nothing_there;
 use kit::web::request::{Form, From, SESSION, cookie, encoded, query, token};
 use kit::web::{Tone, hidden, notice};
 use maud::{Markup, html};
-use stockmesh_types::Reject;
+use stockmesh_types::{Reason, Reject};
 
 use crate::people::provider::{Begun, DONE, FLOW_S, Provider};
 use crate::people::sessions::{SESSION_MS, sign_in, sign_in_vouched, sign_out};
@@ -67,7 +67,9 @@ fn form(provider: Option<&Provider>, Shown { wrong, name, then }: &Shown<'_>) ->
 }
 
 fn refused(desk: &Desk, shown: &Shown<'_>) -> Response {
-    (StatusCode::FORBIDDEN, bare("Sign in", form(Provider::of(desk), shown))).into_response()
+    let is_outage = shown.wrong.is_some_and(|wrong| matches!(wrong.reason, Reason::NoAnswer | Reason::ShuttingDown));
+    let status = if is_outage { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::FORBIDDEN };
+    (status, bare("Sign in", form(Provider::of(desk), shown))).into_response()
 }
 
 /// Validates the redirect target: a path on this desk, never another host. Browsers strip tabs and line breaks from a URL.
