@@ -38,6 +38,7 @@ async fn files_are_booked_after_their_preview_with_the_uploaders_roles_and_only_
     let planner = sign_in(&world, "paul", "planner").await;
     let import_stock = "kind=stock&currency=GBP&dates=auto&do=import";
 
+    world.wait_until_reported("dc-1").await;
     let refused = upload(&world, &planner, STOCK).await;
     wait_for(&world, &planner, &refused, "import opening stock").await;
     post(&world, &planner, &refused, import_stock).await;

@@ -91,6 +91,7 @@ async fn each_request_may_reach_another_desk() {
     assert!(page.contains("id=\"secret\"") && page.contains("<b>Account added"), "{page}");
     assert!(!ask(&world, &next, &owner, "").await.contains("id=\"secret\""), "a key is shown once");
 
+    world.wait_until_reported("store-1").await;
     let stock = upload(&world, &owner, "Site,SKU,On hand,Unit cost\nstore-1,MUG-1,40,2.00\ndc-1,NOPE-1,5,1.00\n").await;
     wait_for(&world, &owner, &stock, "1 row will be skipped").await;
     let import = || post(&world, &owner, &stock, "kind=stock&currency=GBP&dates=auto&do=import");

@@ -98,6 +98,15 @@ impl World {
         self.register(items).await;
     }
 
+    /// Waits until a site follows the desk's feed, which its first report begins. After a slow start of the desk, that report comes seconds later.
+    pub async fn wait_until_reported(&self, node: &str) {
+        let feed = &format!("desk/main -> node/{node} ");
+        eventually("the site reports to the desk", || async {
+            self.log_lines(&["INFO"]).iter().find(|line| line.contains(feed)).map(drop).ok_or_else(|| feed.clone())
+        })
+        .await;
+    }
+
     /// Registers both nodes, ranges every item at both, and waits until they have heard of the items.
     pub async fn register(&self, items: &[&str]) {
         for node in &self.network.layout().nodes {
