@@ -111,6 +111,9 @@ class Network:
         """Reads the desk's store into the file cache."""
         for path in self.server.data.glob("base/*/*") if self.server else [self.file]:
             with path.open("rb", buffering=0) as file:
+                # In single pages, as the store's own reads leave them. Read-ahead makes large folios, which slow down each later write.
+                for advice in (os.POSIX_FADV_DONTNEED, os.POSIX_FADV_RANDOM):
+                    os.posix_fadvise(file.fileno(), 0, 0, advice)
                 while file.read(2**20):
                     pass
 
