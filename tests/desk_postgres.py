@@ -18,7 +18,7 @@ import postgres
 
 ROOT = Path(__file__).resolve().parent.parent
 DIALECT = ROOT / "desk/kit/src/store/postgres/dialect.rs"
-OF_ONE_STORE = re.compile(r"desk/kit/src/(store/(postgres|relocation|sqlite|transaction|views)|fleet/session)")
+OF_ONE_STORE = re.compile(r"desk/kit/src/(store/(checkpoints|postgres|relocation|sqlite|transaction|views)|fleet/session)")
 # Statements about SQLite's file itself, with their purpose.
 EXCEPTIONS = {
     "VACUUM INTO ?1": "backup",
