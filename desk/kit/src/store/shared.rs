@@ -44,7 +44,7 @@ pub fn restore(config: &Config, file: &Path) -> Result<(), LocalError> {
 
 /// Runs `work` with an empty folder, and removes it afterwards.
 fn with_scratch<T>(config: &Config, work: impl FnOnce(&Path) -> Result<T, LocalError>) -> Result<T, LocalError> {
-    let (_lock, scratch) = (lock(&config.data_dir)?, config.data_dir.join("scratch"));
+    let (_lock, scratch) = (lock(&config.data_dir)?, config.data_dir.join("desk-copy.partial"));
     let clear = || if scratch.exists() { fs::remove_dir_all(&scratch).map_err(io(&scratch)) } else { Ok(()) };
     clear()?;
     fs::create_dir(&scratch).map_err(io(&scratch))?;
