@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs a command with a temporary PostgreSQL server, whose URL is in STOCKMESH_TEST_DATABASE.
 
-    tests/postgres.py cargo test -p stockmesh-desk
+    tests/postgres.py cargo test -p 'stockmesh-desk*'
 
 Tests and `stockmesh-sim` then give each desk a database of its own there. Other scripts import `Server` and `temporary`.
 The server listens on loopback, and asks for no password.

@@ -1,161 +1,103 @@
 //! The desk: the service through which office staff and other systems use the network.
 //!
-//! Each feature is a capability: one folder, plus two lines in this file. The package [`kit`] gives each capability a database file for its tables,
-//! the network's facts, settings, connections to other services, gRPC, pages and JSON.
+//! ```text
+//!   kit ──▶ base ──▶ catalog ──┬─▶ orders ─┬─┬─▶ books ───┬─▶ this package
+//!                              └─▶ supply ─┘ └─▶ connect ─┘
+//! ```
 //!
-//! Read [`kit::Capability`] first, then the folders in the order of [`CAPABILITIES`].
+//! Each part of the business is a package, with a folder for each subject. This package has what joins them: Today, the overview, alerts, set-up,
+//! imports, the service for sites, and the command line. Read [`kit::Capability`] first.
 
 mod alerts;
-mod api;
-mod approvals;
-mod backups;
-mod bank_accounts;
-mod bill_inbox;
-mod bookkeeping;
-mod budgets;
-mod catalog;
-mod channels;
 pub mod cli;
-mod close;
-mod connections;
-mod counter;
-mod counts;
-mod customer_pages;
-mod customer_portal;
-pub mod customers;
 mod data_migration;
-mod decisions;
-mod demand;
-mod exchanges;
-mod figures;
-mod files;
-mod gift_cards;
-mod held_goods;
 mod imports;
-mod invoices;
-mod item_pages;
-pub mod items;
-mod launcher;
-mod machines;
-mod mail;
-mod messages;
-mod new_order;
-mod order_list;
-mod order_pages;
-pub mod orders;
-mod outbox;
 mod overview;
-mod partners;
-mod payments;
-mod people;
-mod planning;
-mod planning_pages;
-mod portal_pages;
-pub mod prices;
-mod promotion_pages;
-mod promotion_service;
-mod promotions;
-mod purchase_documents;
-mod purchase_pages;
-pub mod purchases;
-mod reporting;
-mod reports;
-mod retention;
-mod returns;
-mod sales;
 mod setup;
-mod shipping;
-mod shop_orders;
-mod shop_setup;
-mod shops;
 mod site_service;
-mod sites;
-pub mod stock;
-mod stock_pages;
-pub mod stories;
-mod supplier_pages;
-mod supplier_portal;
-mod suppliers;
 mod today;
-mod webhooks;
 
-/// Every capability. A folder may import only the folders before it, and `cli` may import all; `tests/src/boundaries.rs` checks that.
+pub use desk_catalog::prices;
+
+/// Every capability. Within a package, each may import only those before it; `tests/src/capabilities.rs` checks that.
 ///
 /// Migrations and facts are applied in this order too, so the tables that a capability reads are up to date.
 pub const CAPABILITIES: kit::Capabilities = &[
-    &launcher::Launcher,
-    &people::People,
-    &outbox::Outbox,
-    &decisions::Decisions,
-    &sites::Sites,
-    &catalog::Catalog,
-    &items::Items,
-    &counts::Counts,
-    &held_goods::HeldGoodsPages,
-    &approvals::Approvals,
-    &suppliers::Suppliers,
-    &bank_accounts::BankAccounts,
-    &orders::Orders,
-    &promotions::Promotions,
-    &budgets::Budgets,
-    &prices::Prices,
-    &api::Api,
-    &webhooks::Webhooks,
-    &shipping::Shipping,
-    &customers::Customers,
-    &stories::OrderStories,
-    &order_list::OrderList,
-    &files::Files,
-    &sales::Sales,
-    &gift_cards::GiftCards,
-    &mail::OutgoingMail,
-    &customer_portal::CustomerPortal,
-    &returns::Returns,
-    &shop_orders::ShopOrders,
-    &payments::Payments,
-    &shops::Shops,
-    &channels::Channels,
-    &shop_setup::ShopSetup,
-    &stock::Stock,
-    &purchases::Purchases,
-    &stock_pages::StockPages,
-    &stock_pages::TransferSearch,
-    &exchanges::Exchanges,
-    &messages::Messages,
-    &portal_pages::PortalPages,
+    &desk_base::launcher::Launcher,
+    &desk_base::people::People,
+    &desk_base::outbox::Outbox,
+    &desk_base::decisions::Decisions,
+    &desk_base::sites::Sites,
+    &desk_catalog::items::catalog::Catalog,
+    &desk_catalog::items::Items,
+    &desk_supply::counts::Counts,
+    &desk_supply::stock::held_goods::HeldGoodsPages,
+    &desk_base::approvals::Approvals,
+    &desk_supply::suppliers::Suppliers,
+    &desk_supply::suppliers::bank_accounts::BankAccounts,
+    &desk_base::order_facts::OrderFacts,
+    &desk_catalog::promotions::Promotions,
+    &desk_catalog::promotions::budgets::Budgets,
+    &desk_catalog::prices::Prices,
+    &desk_connect::api::Api,
+    &desk_base::webhooks::Webhooks,
+    &desk_orders::shipping::Shipping,
+    &desk_orders::customers::Customers,
+    &desk_orders::orders::Orders,
+    &desk_orders::customers::grpc::CustomerMethods,
+    &desk_orders::orders::history::OrderStories,
+    &desk_orders::orders::list::OrderList,
+    &desk_orders::orders::import::Files,
+    &desk_base::sales::Sales,
+    &desk_orders::gift_cards::GiftCards,
+    &desk_base::mail::OutgoingMail,
+    &desk_orders::customer_portal::CustomerPortal,
+    &desk_orders::returns::Returns,
+    &desk_orders::orders::shop_sync::ShopOrders,
+    &desk_orders::payments::Payments,
+    &desk_connect::shops::Shops,
+    &desk_connect::channels::Channels,
+    &desk_connect::shops::setup::ShopSetup,
+    &desk_supply::stock::Stock,
+    &desk_supply::purchases::Purchases,
+    &desk_supply::stock::pages::StockPages,
+    &desk_supply::stock::pages::TransferSearch,
+    &desk_orders::exchanges::Exchanges,
+    &desk_orders::messages::Messages,
+    &desk_orders::customer_portal::pages::PortalPages,
     &site_service::SiteApi,
-    &partners::Partners,
-    &purchase_documents::PurchaseDocuments,
-    &connections::Connections,
-    &machines::Machines,
-    &retention::Retention,
-    &backups::Backups,
+    &desk_connect::partners::Partners,
+    &desk_supply::purchases::documents::PurchaseDocuments,
+    &desk_connect::connections::Connections,
+    &desk_base::machines::Machines,
+    &desk_orders::retention::Retention,
+    &desk_base::backups::Backups,
     &alerts::Alerts,
-    &invoices::Invoices,
-    &order_pages::OrderPages,
-    &bookkeeping::Bookkeeping,
-    &bill_inbox::BillInbox,
-    &supplier_portal::SupplierPortal,
-    &purchase_pages::PurchasePages,
-    &supplier_pages::SupplierPages,
-    &demand::Demand,
-    &planning::Planning,
-    &planning_pages::PlanningPages,
-    &promotion_service::PromotionMethods,
-    &promotion_pages::PromotionPages,
-    &customer_pages::CustomerPages,
-    &new_order::NewOrder,
-    &counter::Counter,
-    &reporting::Reporting,
-    &reports::Reports,
-    &close::Close,
-    &figures::Figures,
+    &desk_books::invoices::Invoices,
+    &desk_orders::orders::pages::OrderPages,
+    &desk_books::bookkeeping::Bookkeeping,
+    &desk_books::bill_inbox::BillInbox,
+    &desk_supply::purchases::supplier_portal::SupplierPortal,
+    &desk_supply::purchases::pages::PurchasePages,
+    &desk_supply::suppliers::pages::SupplierPages,
+    &desk_supply::planning::demand::Demand,
+    &desk_supply::planning::Planning,
+    &desk_supply::planning::pages::PlanningPages,
+    &desk_catalog::promotions::service::PromotionMethods,
+    &desk_catalog::promotions::pages::PromotionPages,
+    &desk_orders::customers::pages::CustomerPages,
+    &desk_orders::orders::entry::NewOrder,
+    &desk_orders::counter::Counter,
+    &desk_connect::sql_views::Reporting,
+    &desk_books::reports::Reports,
+    &desk_books::close::Close,
+    &desk_books::site_performance::Figures,
     &today::Today,
     &setup::Setup,
     &overview::Overview,
     &data_migration::DataMigration,
     &imports::Imports,
-    &item_pages::ItemPages,
+    &desk_catalog::items::pages::ItemPages,
 ];
 
 #[cfg(test)]

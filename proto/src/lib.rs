@@ -18,6 +18,8 @@
 //! [`convert`] turns wire values into those of `stockmesh-types`, and names the field of any invalid value. [`entry`] makes and checks feed entries.
 //! [`address`] formats postal addresses for paper, [`prices`] adds taxes to prices and charges, and [`tax_rates`] finds their rates.
 
+#![warn(missing_docs)]
+
 pub mod address;
 mod cash;
 pub mod convert;

@@ -10,7 +10,7 @@ export const MAX_COST = 1000;
 export const MAX_PAGE = 250;
 
 const here = fileURLToPath(new URL(".", import.meta.url));
-export const CONNECTOR = resolve(process.argv[3] ?? join(here, "../../desk/src/shops/port/shopify"));
+export const CONNECTOR = resolve(process.argv[3] ?? join(here, "../../desk/connect/src/shops/port/shopify"));
 export const VERSION = readFileSync(join(CONNECTOR, "client.rs"), "utf8").match(/const VERSION: &str = "(.+)"/)[1];
 
 const tools = resolve(process.argv[2] ?? join(here, "../../target/shopify"));

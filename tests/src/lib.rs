@@ -5,5 +5,9 @@
 #[cfg(test)]
 mod boundaries;
 #[cfg(test)]
+mod capabilities;
+#[cfg(test)]
+mod dependencies;
+#[cfg(test)]
 mod tidiness;
 pub mod tree;

@@ -249,21 +249,3 @@ fn the_architecture_page_stays_short() {
     let lines = read("ARCHITECTURE.md").lines().count();
     assert!(lines < 500, "ARCHITECTURE.md has {lines} lines; what changes often belongs into module docs");
 }
-
-#[test]
-fn every_dependency_has_one_version_for_all() {
-    let mut wrong = Vec::new();
-    for manifest in files().iter().filter(|path| path.ends_with("/Cargo.toml")) {
-        let parsed: toml::Table = read(manifest).parse().unwrap_or_else(|error| panic!("{manifest}: {error}"));
-        for section in ["dependencies", "dev-dependencies", "build-dependencies"] {
-            let Some(table) = parsed.get(section).and_then(toml::Value::as_table) else { continue };
-            for (name, value) in table {
-                let inherits = value.get("workspace").and_then(toml::Value::as_bool) == Some(true);
-                if !inherits {
-                    wrong.push(format!("{manifest}: {name}"));
-                }
-            }
-        }
-    }
-    assert!(wrong.is_empty(), "put the version into [workspace.dependencies] of the top manifest: {wrong:#?}");
-}

@@ -55,3 +55,16 @@ pub fn dependencies(manifest: &str) -> Vec<String> {
     let renamed = |key: &str| top.get("workspace")?.get("dependencies")?.get(key)?.get("package")?.as_str();
     table.into_iter().flat_map(toml::Table::keys).map(|key| renamed(key).unwrap_or(key).to_owned()).collect()
 }
+
+/// Output of `cargo tree` with these arguments, a package on each line.
+///
+/// # Panics
+/// When cargo fails.
+#[must_use]
+pub fn cargo_tree(arguments: &[&str]) -> String {
+    let mut cargo = Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()));
+    cargo.args(["tree", "--locked", "--prefix", "none"]).args(arguments).current_dir(root());
+    let output = cargo.output().expect("cargo runs");
+    assert!(output.status.success(), "cargo tree: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}

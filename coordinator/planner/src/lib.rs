@@ -16,6 +16,8 @@
 //!
 //! Must not know: clocks, files, randomness, the coordinator's state. The same input gives the same plan everywhere.
 
+#![warn(missing_docs)]
+
 pub mod bids;
 pub mod curve;
 pub mod demand;

@@ -21,7 +21,7 @@ use crate::store::{Arrived, Connection, StoreError};
 use crate::web::page::Destination;
 use crate::web::request::Visitor;
 use crate::web::service_client::ServiceClient;
-use crate::web::{Counting, KnownSite, Search};
+use crate::web::{Counting, Filling, KnownSite, Search, Slot};
 use crate::{Desk, TypeMap, approvals, problems};
 
 /// The capabilities of a desk. The kit calls them in this order, so each stands after those that it uses.
@@ -151,6 +151,11 @@ pub trait Capability: Send + Sync {
 
     /// Its part of the one search; `None`: it has none, or not for this visitor.
     fn search<'a>(&self, _visitor: &'a Visitor, _text: &'a str) -> Option<Search<'a>> {
+        None
+    }
+
+    /// Its content for a slot on another capability's page; `None`: it has none for this slot. It checks the visitor's roles itself.
+    fn fill<'a>(&self, _visitor: &'a Visitor, _slot: &'a Slot) -> Option<Filling<'a>> {
         None
     }
 

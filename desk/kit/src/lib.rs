@@ -24,6 +24,7 @@ pub mod jobs;
 pub mod keys;
 pub mod problems;
 pub mod readers;
+pub mod rpc;
 pub mod serve;
 pub mod standby;
 pub mod status;

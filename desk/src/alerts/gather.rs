@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use desk_base::order_facts::order_of;
+use desk_base::webhooks;
 use kit::Desk;
 use kit::problems::{Problem, Source, sources};
 use kit::store::{Connection, StoreError, facts_after};
@@ -21,8 +23,6 @@ use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::{ExceptionCode, Reject};
 
 use super::tables::{self, Open};
-use crate::orders::order_of;
-use crate::webhooks;
 
 /// Facts that are read at a time.
 const FACTS: usize = 1_000;
@@ -230,10 +230,10 @@ mod tests {
         );
         let file = history.open();
         let connection = file.transaction().unwrap();
-        from_sources(&connection, &crate::payments::problems::sources()).unwrap();
+        from_sources(&connection, &desk_orders::payments::problems::sources()).unwrap();
         let change = "UPDATE payment_problem SET order_id = 'z-new' WHERE order_id = 'o-1'";
         connection.execute(change, params![]).unwrap();
-        from_sources(&connection, &crate::payments::problems::sources()).unwrap();
+        from_sources(&connection, &desk_orders::payments::problems::sources()).unwrap();
         let known = tables::open_of(&connection, "payments").unwrap();
         assert_eq!((known.len(), known[1_199].raised.order_id.as_str()), (1_200, "z-new"));
     }

@@ -1,5 +1,6 @@
 //! gRPC methods for open exceptions and their recipients.
 
+use desk_base::mail::Mail;
 use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
 use kit::problems::{Source, sources};
 use kit::store::audit;
@@ -15,7 +16,6 @@ use stockmesh_types::{ExceptionCode, NodeId, Reason, Reject};
 use tonic::Request;
 
 use super::tables::{self, ExceptionFilter, Open};
-use crate::mail::Mail;
 
 /// Maximum number of alerts.
 const MOST: usize = 200;

@@ -5,18 +5,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use desk_catalog::items::{self, catalog};
+use desk_supply::{counts, purchases, suppliers};
 use futures::StreamExt as _;
 use kit::web::locale::Locale;
 use kit::web::request::{address, encoded};
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::{Document, Topic};
-use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
-use stockmesh_proto::coordinator::v1::{GetPurchaseOrderRequest, GetTransferRequest, PurchaseOrder, TransferLine};
+use stockmesh_proto::coordinator::v1::{GetTransferRequest, TransferLine};
 use stockmesh_types::Reject;
 use tokio::time::{Instant, timeout_at};
-
-use crate::{catalog, counts, items, suppliers};
 
 /// Maximum purchase orders and transfers that are looked up. Others are named by their number alone.
 const MAX_DELIVERIES: usize = 60;
@@ -102,16 +101,10 @@ struct Delivery {
     items: Vec<String>,
 }
 
-pub async fn purchase_order(client: &ServiceClient, id: &str) -> Result<PurchaseOrder, Reject> {
-    let message = GetPurchaseOrderRequest { purchase_order_id: id.to_owned() };
-    let found = ask!(client, coordinator, SupplyServiceClient::get_purchase_order, message).await?;
-    Ok(found.purchase_order.unwrap_or_default())
-}
-
 async fn delivery(client: &ServiceClient, document: &str) -> Option<Delivery> {
     match Document::of(document) {
         Document::PurchaseOrder(id) if client.may(PURCHASE_ORDER) => {
-            let order = purchase_order(client, id).await.ok()?;
+            let order = purchases::placed(client, id).await.ok()?;
             let due = order.lines.into_iter().filter(|line| line.received < line.quantity);
             let items = due.filter_map(|line| Some(line.stock_key?.item)).collect();
             let supplier = order.supplier;
@@ -180,7 +173,7 @@ impl Names {
         Some(match Document::of(document) {
             Document::PurchaseOrder(id) => {
                 let supplier = delivery.map(|of| format!(" from {}", of.source)).unwrap_or_default();
-                let href = crate::purchases::link(id);
+                let href = purchases::link(id);
                 Reference::new(format!("Purchase order {id}{supplier}"), href, PURCHASE_ORDER)
             }
             Document::Transfer(id) => {
@@ -198,14 +191,16 @@ impl Names {
             Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
-            Document::BankAccount(supplier) => {
-                Reference::new("Bank account", crate::bank_accounts::link(supplier), crate::bank_accounts::READ)
-            }
+            Document::BankAccount(supplier) => Reference::new(
+                "Bank account",
+                desk_supply::suppliers::bank_accounts::link(supplier),
+                desk_supply::suppliers::bank_accounts::READ,
+            ),
             Document::Plan(item) => {
                 Reference::new("Forecast", address("/planning/item", &[("item", item), ("site", node)]), PLAN)
             }
-            Document::Backups => Reference::new("Backups", crate::backups::ADDRESS, crate::backups::SHOW),
-            Document::Machine => Reference::new("Machines", crate::machines::ADDRESS, crate::machines::SHOW),
+            Document::Backups => Reference::new("Backups", desk_base::backups::ADDRESS, desk_base::backups::SHOW),
+            Document::Machine => Reference::new("Machines", desk_base::machines::ADDRESS, desk_base::machines::SHOW),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {
                 return None;

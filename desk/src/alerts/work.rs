@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use desk_base::mail::{Draft, Mail, html};
 use kit::Desk;
 use kit::approvals::{Query, list};
 use kit::jobs::{Cause, Pace, Task};
@@ -23,7 +24,6 @@ use stockmesh_types::{Principal, PrincipalKind, Reject, Role, RoleGrant};
 use super::gather::gather;
 use super::subjects::{Names, plainly};
 use super::tables::{self, AlertRow, ExceptionFilter};
-use crate::mail::{Draft, Mail, html};
 
 /// Interval for gathering and mailing exceptions, so that exceptions with one cause arrive together.
 const INTERVAL: Duration = Duration::from_secs(60);

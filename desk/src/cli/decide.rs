@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use desk_base::decisions::texts::summary;
 use serde_json::{Value, json};
 use stockmesh_proto::convert::{money_text, principal_text};
 use stockmesh_proto::desk::v1::decision_service_client::DecisionServiceClient;
@@ -15,7 +16,6 @@ use stockmesh_service::request::Once;
 use stockmesh_service::{Cluster, ask, hint, moment};
 
 use super::client::Failure;
-use crate::decisions::texts::summary;
 
 /// How long to wait for an outcome. A node whose link is up answers within a few seconds.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use desk_orders::orders::import::run::{self, Fate, Row};
+use kit::rpc::Link;
 use serde_json::{Value, json};
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::orders::ShopOrder;
@@ -13,8 +15,6 @@ use stockmesh_tables::{DateOrder, Faults, typed};
 use stockmesh_types::Currency;
 
 use super::client::Failure;
-use crate::api::Link;
-use crate::files::import::{self, Fate, Row};
 
 const HELP: &str = "The file is known by its content: orders of Shopify (Orders, Export, CSV), as they are or saved again by a spreadsheet, and
 purchase orders of retailers (X12 850).
@@ -141,8 +141,8 @@ pub(super) async fn call(cluster: &Cluster, args: ImportArgs, output: OutputForm
     let Content::Orders(orders) = read.content else {
         return Err(wrong(&format!("it is a {}: `stockmesh-finance import` takes it", read.format)));
     };
-    let mut rows = import::rows(orders, handlings, &args.channel);
-    import::run(&Link::Remote(cluster.clone()), &mut rows, args.book).await?;
+    let mut rows = run::rows(orders, handlings, &args.channel);
+    run::run(&Link::Remote(cluster.clone()), &mut rows, args.book).await?;
     show(output, &read.format, &read.notes, &rows);
     let problems = rows.iter().filter(|row| matches!(row.fate, Fate::Wrong(_))).count();
     if args.book && problems > 0 {

@@ -31,7 +31,7 @@ use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::program::{self, CallFlags, Completions, Failure, Replaced, ServeFlags, exit};
 
-use crate::{CAPABILITIES, api};
+use crate::CAPABILITIES;
 
 /// Stockmesh desk: customers, stories of orders, pages for people in offices
 #[derive(Parser, Debug)]
@@ -216,11 +216,11 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Move { to, config } => exit(local::relocate(to, &config, output), output),
         Command::Restored { as_of, config } => exit(local::restored(as_of, &config, output), output),
         Command::Call(args) => {
-            api::add_office_methods();
+            desk_base::contract::add_office_methods();
             let program = Program::new(Cli::command(), &serve::PACKAGES);
             exit(args.run(&program, &common.call, vec![common.address]), output)
         }
-        Command::ReadBill => exit(crate::bill_inbox::reader_main().map_err(Failure::other), output),
+        Command::ReadBill => exit(desk_books::bill_inbox::reader_main().map_err(Failure::other), output),
         Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
         Command::Completions(shell) => {
             shell.print(Cli::command());

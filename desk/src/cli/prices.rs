@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use desk_catalog::prices::MAX_CHANGE_BYTES;
+use desk_catalog::prices::file::{self, HELP};
 use serde_json::{Value, json};
 use stockmesh_pricing::Scope;
 use stockmesh_proto::convert::money_text;
@@ -23,8 +25,6 @@ use stockmesh_types::Currency;
 use tonic::transport::Channel;
 
 use super::client::Failure;
-use crate::prices::MAX_CHANGE_BYTES;
-use crate::prices::file::{self, HELP};
 
 const IMPORT: &str = "EXAMPLE:
   stockmesh-desk price import list.xlsx --currency GBP                          # shows what would change

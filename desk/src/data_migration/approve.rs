@@ -23,7 +23,7 @@ pub async fn approve(calls: Calls<'_>, request_id: &str, content: Content) -> Re
     match content {
         Content::Items(_) => {
             let message = DecideProductChangeRequest { change_id: request_id.to_owned(), approve: true };
-            calls.ask::<DecideProductChangeResponse>(crate::items::DECIDE, &message).await.map(drop)
+            calls.ask::<DecideProductChangeResponse>(desk_catalog::items::DECIDE, &message).await.map(drop)
         }
         Content::Prices(_) => {
             let message = DecidePriceChangeRequest { change_id: request_id.to_owned(), approve: true };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use kit::rpc::Link;
 use stockmesh_desk_core::data_migration::Step;
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::{
@@ -11,7 +12,6 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::program::Failure;
 
 use super::governed::ITEMS_WAIT;
-use crate::api::Link;
 
 /// Documents per request.
 const AT_ONCE: usize = 25;

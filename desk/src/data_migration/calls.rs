@@ -2,13 +2,12 @@
 //!
 //! Must not know: the meaning of a call.
 
+use kit::rpc::Services;
 use kit::web::service_client::refusal;
 use prost::Message;
 use stockmesh_proto::coordinator::v1::{ListNodesRequest, ListNodesResponse, Node};
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
-
-use crate::api::Services;
 
 /// A person's client for all services.
 #[derive(Clone, Copy)]

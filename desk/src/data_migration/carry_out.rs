@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use desk_orders::gift_cards;
+use desk_supply::purchases;
 use futures::future::join_all;
 use kit::Desk;
 use stockmesh_proto::coordinator::v1::{
@@ -29,7 +31,6 @@ use stockmesh_types::{Reason, Reject};
 
 use super::calls::Calls;
 use super::{governed, stock};
-use crate::{gift_cards, purchases};
 
 /// Items that are looked up at a time.
 const TOGETHER: usize = 16;

@@ -5,6 +5,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use desk_base::decisions;
+use desk_catalog::prices;
+use desk_orders::orders;
 use kit::Desk;
 use kit::web::service_client::{is_down, refusal};
 use stockmesh_desk_core::prices::Wanted;
@@ -24,7 +27,6 @@ use stockmesh_types::{Reason, Reject};
 use super::calls::Calls;
 use super::carry_out::{differing, known_customer, known_items, new_prices};
 use super::opened::OtherImports;
-use crate::{customers, decisions, prices};
 
 /// Refusals about records that earlier documents create.
 const BROUGHT: [Reason; 2] = [Reason::UnknownItem, Reason::NotRanged];
@@ -134,7 +136,7 @@ async fn order(
     if known.is_some() {
         return Ok(kept(document, vec![told]));
     }
-    let checked = customers::check_placement(desk, calls.credentials, request).await;
+    let checked = orders::check_placement(desk, calls.credentials, request).await;
     finding(document, checked.map_err(|status| refusal(&status)))
 }
 

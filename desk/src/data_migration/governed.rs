@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use desk_catalog::items;
+use desk_supply::purchases;
 use kit::Desk;
 use kit::store::Stop;
 use stockmesh_desk_core::items::Product;
@@ -16,7 +18,6 @@ use stockmesh_types::{Reason, Reject};
 
 use super::carry_out::Done;
 use super::tables;
-use crate::{items, purchases};
 
 /// Message of a document of items that waits. Nothing else can be booked before it.
 pub const ITEMS_WAIT: &str = "new items wait for a second person: book the files again once they are approved";

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use futures::future::join_all;
 use kit::Desk;
 use kit::grpc::{Context, Reply, refused, reply};
+use kit::rpc::Services;
 use kit::store::Connection;
 use stockmesh_proto::desk::v1::move_document::Content;
 use stockmesh_proto::desk::v1::move_in_service_server::MoveInService;
@@ -29,7 +30,6 @@ use super::carry_out::{Done, carry_out};
 use super::opened::OtherImports;
 use super::tables::{self, DocumentRow};
 use super::{approve, check};
-use crate::api::Services;
 
 /// Maximum documents that one request submits, and maximum begun documents that it resumes.
 const MOST_DOCUMENTS: usize = 200;

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use desk_catalog::items::catalog;
+use desk_orders::orders::import::AT_ONCE;
 use futures::{StreamExt, stream};
+use kit::rpc::Link;
 use stockmesh_desk_core::data_migration::{
     Finding, Known, Matter, Missing, Piece, Place, Report, Settings, Source, Step, check, documents, missing, pieces,
     read, totals,
@@ -15,10 +18,6 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::program::Failure;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::Reason;
-
-use crate::api::Link;
-use crate::catalog;
-use crate::files::AT_ONCE;
 
 /// End of a finding about a record that exists already.
 pub const KEPT: &str = ", and stays as it is";

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use desk_base::decisions::{decide, decision};
 use kit::Desk;
 use stockmesh_proto::desk::v1::{DecideRequest, Decision, DecisionState, MoveState, MoveStock};
 use stockmesh_proto::feed::v1::SiteDecision;
@@ -13,7 +14,6 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::carry_out::Done;
-use crate::decisions::{decide, decision};
 
 /// Sends a receipt to its site, or returns its outcome there.
 ///

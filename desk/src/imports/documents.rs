@@ -2,6 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use desk_books::bookkeeping::{due_by_terms, with_money};
+use desk_orders::orders::import::run::{self, Fate as OrderFate};
+use desk_supply::suppliers;
+use kit::rpc::Link;
 use kit::store::Connection;
 use stockmesh_formats::invoices::Invoice;
 use stockmesh_formats::kept::{BankTable, Kept};
@@ -23,10 +27,6 @@ use super::kinds::{
 };
 use super::outcome::{Outcome, State};
 use super::{recognise, texts as say};
-use crate::api::Link;
-use crate::bookkeeping::{due_by_terms, with_money};
-use crate::files::import::{self, Fate as OrderFate};
-use crate::suppliers;
 
 fn bank_mapping(job: &Job<'_>) -> Option<Mapping> {
     let fields = job.kind.fields();
@@ -78,9 +78,9 @@ async fn orders(
     outcome: &mut Outcome,
 ) -> Result<(), Failure> {
     let channel = job.get(&CHANNEL).to_lowercase();
-    let mut rows = import::rows(all, handlings, if channel.is_empty() { "web" } else { &channel });
+    let mut rows = run::rows(all, handlings, if channel.is_empty() { "web" } else { &channel });
     let link = Link::local(&job.visitor.desk, job.visitor.credentials.clone());
-    let result = import::run(&link, &mut rows, job.is_booking()).await;
+    let result = run::run(&link, &mut rows, job.is_booking()).await;
     for row in rows {
         let (state, why) = match row.fate {
             OrderFate::New if result.is_err() => continue,

@@ -1,5 +1,6 @@
 //! The kinds of files that the page books: their rights, fields, options and samples.
 
+use desk_supply::stock::SET_MINIMUMS;
 use kit::web::Field;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of, ignored_fields};
@@ -9,7 +10,6 @@ use stockmesh_sheets::fields::{ITEM, PRICES, SITE};
 use stockmesh_tables::Field as TableField;
 
 use super::products;
-use crate::stock::SET_MINIMUMS;
 
 pub const CURRENCY: Field = Field::text("currency", "Currency").max_length(3).hint("For amounts that name none.");
 pub const DATES: Field = Field::choice(
@@ -159,7 +159,7 @@ pub static KINDS: [Kind; 13] = [
         options: &[REASON, CURRENCY, CHANNEL, DATES, TAX_INCLUDED, MAKE_SKUS],
         effect: "Sets prices. An item with a bad row keeps all its prices.",
         unit: "price",
-        list: Some(("/prices", crate::prices::SHOW)),
+        list: Some(("/prices", desk_catalog::prices::SHOW)),
         sample: "SKU,Price,From quantity\r\nMUG-1,9.95,\r\nMUG-1,8.50,10\r\nTEA-1,6.50,\r\n",
     },
     Kind {
@@ -175,7 +175,7 @@ pub static KINDS: [Kind; 13] = [
         options: &[CURRENCY, DATES, SITE_NAMES],
         effect: "Adds these units to the stock on hand, and their value to the books. It is not a count.",
         unit: "row",
-        list: Some(("/stock", crate::stock::LIST_LEVELS)),
+        list: Some(("/stock", desk_supply::stock::LIST_LEVELS)),
         sample: "Site,SKU,On hand,Unit cost\r\n{site},MUG-1,120,2.00\r\n{site},TEA-1,48,3.10\r\n",
     },
     Kind {
@@ -186,7 +186,7 @@ pub static KINDS: [Kind; 13] = [
         options: &[SITE_NAMES],
         effect: "Sets the minimum of each item at each site. Other minimums stay as they are.",
         unit: "row",
-        list: Some(("/stock", crate::stock::LIST_LEVELS)),
+        list: Some(("/stock", desk_supply::stock::LIST_LEVELS)),
         sample: "Site,SKU,Minimum\r\n{site},MUG-1,24\r\n{site},TEA-1,12\r\n",
     },
     Kind {
@@ -217,11 +217,11 @@ pub static KINDS: [Kind; 13] = [
         code: "supplier-prices",
         name: "Supplier's price list",
         reader: Reader::SupplierPrices,
-        methods: &[crate::suppliers::offers::SET_ITEMS],
+        methods: &[desk_supply::suppliers::offers::SET_ITEMS],
         options: &[LIST_SUPPLIER, PRICE_BASIS, VALID_FROM, DATES],
         effect: "Sets a supplier's item numbers, packs and prices. An item with a bad row stays as it is.",
         unit: "row",
-        list: Some(("/suppliers", crate::suppliers::READ)),
+        list: Some(("/suppliers", desk_supply::suppliers::READ)),
         sample: "Supplier SKU,Our SKU,Pack size,Pack price,From units\r\n\
                  A-100,MUG-1,12,24.00,\r\nA-100,MUG-1,12,21.60,240\r\nA-200,TEA-1,6,18.60,\r\n",
     },
@@ -233,7 +233,7 @@ pub static KINDS: [Kind; 13] = [
         options: &[CURRENCY, DEFAULT_SITE, CHANNEL, DATES, SITE_NAMES],
         effect: "Adds an old system's sales to reports. It posts nothing to the books, and can be removed again.",
         unit: "row",
-        list: Some(("/sales", crate::sales::report::LIST)),
+        list: Some(("/sales", desk_base::sales::report::LIST)),
         sample: "Date,Site,Channel,SKU,Quantity,Net sales,Cost\r\n\
                  2024-03-14,{site},store,MUG-1,3,24.88,6.00\r\n2024-03-15,{site},web,TEA-1,1,6.50,3.10\r\n",
     },
@@ -256,7 +256,7 @@ pub static KINDS: [Kind; 13] = [
         options: &[ENTITY, BANK, CURRENCY, DATES, OPENING, CONFIRMED],
         effect: "Books statements from CAMT.053, MT940, OFX or a bank's table. A booked statement can't be withdrawn.",
         unit: "statement",
-        list: Some(("/books?check=BANK", crate::close::SHOW)),
+        list: Some(("/books?check=BANK", desk_books::close::SHOW)),
         sample: "Date,Amount,Balance,Description\r\n2026-03-14,-25.00,975.00,Account fee\r\n2026-03-16,120.00,1095.00,Invoice 118\r\n",
     },
     Kind {

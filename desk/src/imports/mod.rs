@@ -35,8 +35,6 @@ use kit::{Capability, Desk};
 use stockmesh_office_proto::v1::import_service_server::ImportServiceServer;
 use tonic::service::RoutesBuilder;
 
-pub(crate) use self::products::tax_classes;
-
 pub struct Imports;
 
 const ADDRESS: &str = "/imports";

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 use bytes::Bytes;
+use desk_base::sales;
+use desk_catalog::prices;
 use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::page::redirect;
@@ -26,7 +28,6 @@ use super::drafts::{self, Draft, FILES, Plan, Stage};
 use super::kinds::{CURRENCY, DATES, KINDS, Kind, LIST_SUPPLIER, TAX_INCLUDED};
 use super::outcome::Outcome;
 use super::{ADDRESS, SHOW, history, job, preview, products, texts as say};
-use crate::{prices, sales};
 
 pub const SAMPLE: &str = "/imports/sample";
 const REMOVAL: &str = "/imports/remove";

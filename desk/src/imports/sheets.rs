@@ -3,7 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use desk_base::sales::imports::{self as sales_imports, Booking};
+use desk_books::bookkeeping::full_day;
+use desk_catalog::items::catalog;
+use desk_catalog::prices;
+use desk_orders::customers;
+use desk_supply::stock;
 use kit::Desk;
+use kit::rpc::Link;
 use kit::store::params;
 use stockmesh_desk_core::data_migration::{Finding, Kind as MoveTable, Matter, Place, Settings, Source};
 use stockmesh_desk_core::sales::history::{self, normalized};
@@ -21,12 +28,8 @@ use super::job::Job;
 use super::kinds::{CHANNEL, COUNTRY, DEFAULT_SITE, MAKE_SKUS, REASON, TAX_INCLUDED, WEIGHT};
 use super::outcome::{Outcome, State};
 use super::texts as say;
-use crate::api::Link;
-use crate::bookkeeping::full_day;
 use crate::data_migration::book::book;
 use crate::data_migration::rehearse::{KEPT, Rehearsed, rehearse};
-use crate::sales::imports::{self as sales_imports, Booking};
-use crate::{catalog, customers, prices, stock};
 
 /// Minimums in one transaction.
 const MINIMUMS_AT_ONCE: usize = 500;
@@ -134,7 +137,7 @@ fn drop_incomplete_orders(job: &Job<'_>, rehearsed: &mut Rehearsed) {
 
 /// The settings of the move that books a kind of table.
 pub fn move_settings(desk: &Desk, table: MoveTable, currency: Currency) -> Settings {
-    let mut settings = Settings::new(crate::sales::today(desk), currency);
+    let mut settings = Settings::new(desk_base::sales::today(desk), currency);
     // A move for each kind: a booking resumes the move's unfinished documents, with this person's roles.
     settings.name = format!("import-{}", table.word());
     // None of these tables makes a document of a legal entity, so the choice among several is not needed.

@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use desk_base::sales;
+use desk_catalog::items::catalog;
+use desk_supply::suppliers::offers::{self, MAX_ITEMS, summary};
+use desk_supply::suppliers::{self};
 use kit::store::{Connection, Stop, StoreError, params};
 use stockmesh_desk_core::suppliers::price_list::{Basis, FIELDS, PriceList, PriceRow};
 use stockmesh_office_proto::v1::{SetSupplierItemsRequest, Supplier, SupplierItem};
@@ -14,8 +18,6 @@ use stockmesh_types::{BusinessDate, Currency};
 use super::job::Job;
 use super::kinds::{LIST_SUPPLIER, PRICE_BASIS, VALID_FROM};
 use super::outcome::{Outcome, State};
-use crate::suppliers::offers::{self, MAX_ITEMS, summary};
-use crate::{catalog, sales, suppliers};
 
 const NO_SUPPLIER: &str = "enter the name or ID of a supplier with a currency under “Supplier”";
 
@@ -107,7 +109,7 @@ pub async fn read(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let (list, supplier_id) =
         (PriceList { currency, basis, valid_from, today: sales::today(desk) }, supplier.supplier_id.clone());
     outcome.note(format!("Prices are for {}, in {} without VAT", supplier.name, supplier.currency_code));
-    crate::items::catch_up(desk).await;
+    desk_catalog::items::catch_up(desk).await;
     let (sheet, updates) = desk.readers.read(move |connection| plan(connection, &supplier, list, matched)).await?;
     outcome.add_table(&sheet.matched, &sheet.faults);
     for batch in updates.chunks(MAX_ITEMS) {

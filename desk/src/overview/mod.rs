@@ -14,6 +14,9 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::routing::get;
+use desk_base::sales::report::LIST as LIST_SALES;
+use desk_books::reports::{GET_STOCK_VALUE, SalesScope};
+use desk_supply::stock::{LIST_LEVELS, LIST_MOVEMENTS};
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
@@ -24,9 +27,6 @@ use stockmesh_office_proto::v1::OrderListView;
 use stockmesh_types::{Reason, Reject};
 
 use self::texts as say;
-use crate::reports::{GET_STOCK_VALUE, SalesScope};
-use crate::sales::report::LIST as LIST_SALES;
-use crate::stock::{LIST_LEVELS, LIST_MOVEMENTS};
 
 const ADDRESS: &str = "/overview";
 /// Its callers are the roles of staff, each of which has some card.

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use desk_base::sales::today;
+use desk_books::reports::{STOCK_VALUE, stock_values};
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ask;
@@ -12,8 +14,6 @@ use stockmesh_proto::finance::v1::{DueAmount, DueTotals, GetAmountsDueRequest};
 use stockmesh_types::Reject;
 
 use super::{ROWS, in_time, texts as say};
-use crate::reports::{STOCK_VALUE, stock_values};
-use crate::sales::today;
 
 pub const GET_DUE: &str = "stockmesh.finance.v1.ReportService/GetAmountsDue";
 

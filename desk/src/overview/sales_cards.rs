@@ -1,5 +1,8 @@
 //! The cards of sales: against last year, margin by channel, and best sellers. All show the same legal entity and currency.
 
+use desk_base::sales::Combined;
+use desk_base::sales::report::NONE;
+use desk_books::reports::{SalesScope, SalesSummary, item_name, item_names};
 use kit::web::locale::percent;
 use kit::web::request::Visitor;
 use kit::web::{card_with, link_row, meter, more};
@@ -8,8 +11,6 @@ use stockmesh_office_proto::v1::SalesBy;
 use stockmesh_types::Reject;
 
 use super::{ROWS, or_missing, texts as say};
-use crate::reports::{Combined, SalesScope, SalesSummary, item_name, item_names};
-use crate::sales::report::NONE;
 
 /// The summary and the three cards. Without a scope they are empty.
 pub async fn load(visitor: &Visitor, scope: Option<SalesScope>) -> (Option<SalesSummary>, [Markup; 3]) {

@@ -1,5 +1,9 @@
 //! The cards of work that waits: late orders, orders to ship, low stock, incoming goods and approvals. They show the present, whatever the period.
 
+use desk_base::sales;
+use desk_books::reports::{GET_ORDER, item_name};
+use desk_orders::orders;
+use desk_supply::stock;
 use kit::approvals::{Listing, Query};
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Tone, badge, card_with, link_row, more, row};
@@ -12,8 +16,7 @@ use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::Reject;
 
 use super::{ROWS, in_time, texts as say};
-use crate::reports::{GET_ORDER, item_name};
-use crate::{order_list, sales, stock, today};
+use crate::today;
 
 pub const LIST_ORDERS: &str = "stockmesh.office.v1.OrderListService/ListOrders";
 pub const LIST_INCOMING: &str = "stockmesh.office.v1.StockLevelService/ListIncomingStock";
@@ -47,8 +50,8 @@ pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &
     let (client, is_late) = (visitor.client(), view == OrderListView::Late);
     let (node, sort) = (site.to_owned(), "due".to_owned());
     let request = ListOrdersRequest { view: view.into(), node, sort, page_size: PAGE_SIZE, ..Default::default() };
-    let found = order_list::methods::list(&client, request).await?;
-    let totals = order_list::methods::view_totals(&visitor.desk, site.to_owned()).await?;
+    let found = orders::list::methods::list(&client, request).await?;
+    let totals = orders::list::methods::view_totals(&visitor.desk, site.to_owned()).await?;
     let total = totals.views.into_iter().find(|total| total.view() == view).unwrap_or_default();
     let (name, empty, basis) = if is_late {
         ("late", say::NONE_LATE, say::LATE_BASIS)

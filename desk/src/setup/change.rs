@@ -5,6 +5,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use desk_base::{launcher, people};
 use kit::Desk;
 use kit::store::{Connection, audit};
 use kit::web::service_client::{ServiceClient, is_down, refusal};
@@ -15,7 +16,6 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject, is_person};
 
 use super::{ADD_SITE, SET_RATES, rates, texts as say};
-use crate::{launcher, people};
 
 /// Stands for an empty provider's name, in forms and in the audit log.
 pub const NONE: &str = "none";

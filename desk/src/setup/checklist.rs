@@ -4,6 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use desk_base::{launcher, mail, people};
+use desk_orders::payments::provider;
+use desk_orders::shipping::carrier;
 use kit::Desk;
 use kit::store::{Connection, StoreError, params};
 use kit::web::service_client::ServiceClient;
@@ -12,9 +15,6 @@ use stockmesh_types::Reject;
 
 use super::rates::Tables;
 use super::texts as say;
-use crate::payments::provider;
-use crate::shipping::carrier;
-use crate::{launcher, mail, people};
 
 /// The parts of a business's state that the desk's own tables know.
 struct Stored {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
+use desk_base::launcher;
 use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
@@ -21,7 +22,6 @@ use stockmesh_types::{Reason, Reject};
 use super::change::{self, NONE, Part};
 use super::pages::{self, VERSION, read_only};
 use super::{ADDRESS, CHANGE, SHOW, texts as say, trials};
-use crate::launcher;
 
 const fn secret(name: &'static str, label: &'static str) -> Field<'static> {
     Field::password(name, label).optional().max_length(1_000).autocomplete("new-password").hint(say::SECRET_HINT)

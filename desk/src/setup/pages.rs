@@ -4,6 +4,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use desk_base::launcher;
+use desk_catalog::items;
 use kit::web::flash::Flash;
 use kit::web::page::bare;
 use kit::web::request::{Visitor, address};
@@ -14,7 +16,6 @@ use stockmesh_office_proto::v1::{BusinessProfile, GetSetupResponse, SetupStep};
 use stockmesh_types::{Reason, Reject};
 
 use super::{ADDRESS, CHANGE, SHOW, SITES, WAIT, change, checklist, sites, texts as say, watch};
-use crate::{items, launcher};
 
 /// Version of the settings that a form showed.
 pub const VERSION: Field = Field::hidden("version");

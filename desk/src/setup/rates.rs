@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use desk_base::launcher;
 use kit::web::locale::Locale;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_proto::common::v1::TaxRegime;
@@ -17,7 +18,6 @@ use stockmesh_types::{Reason, Reject};
 
 use super::change::{Difference, record};
 use super::texts as say;
-use crate::launcher;
 
 /// Roles that have limits, each with its usual daily limit in hundredths of a pound, a euro or a dollar.
 pub const ROLES: [(&str, i64); 5] = [
@@ -59,7 +59,7 @@ pub fn rate_key(row: &TaxRateRow) -> String {
 
 pub fn rate_text(row: &TaxRateRow) -> String {
     let tax = if row.regime() == TaxRegime::SalesTax { say::SALES_TAX } else { say::VAT };
-    format!("{} {tax}", crate::reports::tax_rate(row.rate_ppm))
+    format!("{} {tax}", desk_books::reports::tax_rate(row.rate_ppm))
 }
 
 fn differences(before: &BTreeMap<String, String>, after: &BTreeMap<String, String>) -> Vec<Difference> {

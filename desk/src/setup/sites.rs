@@ -27,7 +27,7 @@ pub async fn add(client: &ServiceClient, mut site: BusinessSite) -> Result<Busin
     change::check_person(client)?;
     let before = change::business(&client.desk).await?;
     if site.node.is_empty() {
-        site.node = crate::launcher::site_id(&client.desk, &before, &site.name);
+        site.node = desk_base::launcher::site_id(&client.desk, &before, &site.name);
     }
     change::detached(register(client.clone(), site, before)).await
 }

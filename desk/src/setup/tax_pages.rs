@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use desk_base::launcher;
+use desk_books::reports::tax_rate;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, card, export_menu, notice, post_form};
@@ -15,8 +17,6 @@ use stockmesh_types::{Reason, Reject};
 use super::pages::{self, VERSION};
 use super::rates::{Tables, rate_key, rate_text};
 use super::{ADDRESS, RATE, SET_RATES, SHOW, TAX, checklist, texts as say};
-use crate::launcher;
-use crate::reports::tax_rate;
 
 const LIST: List = List { views: &[], filters: &[(Field::search("q", say::FILTER), "")], empty: say::NO_RATES };
 /// Stands for all countries of the EU.

@@ -5,6 +5,9 @@
 use std::path::Path;
 
 use axum::http::{Method, StatusCode};
+use desk_base::mail::{self, Mail};
+use desk_orders::payments::provider;
+use desk_orders::shipping::carrier;
 use kit::Desk;
 use kit::http::{Client, Proxy, json};
 use kit::web::service_client::ServiceClient;
@@ -16,9 +19,6 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::{change, texts as say};
-use crate::mail::{self, Mail};
-use crate::payments::provider;
-use crate::shipping::carrier;
 
 fn invalid(field: &str, message: impl Into<String>) -> Reject {
     Reject::new(Reason::InvalidValue, message).field(field)

@@ -6,6 +6,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use desk_base::{launcher, people};
+use desk_catalog::items;
+use desk_supply::purchases;
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
 use kit::problems::Problem;
@@ -19,7 +22,6 @@ use stockmesh_types::Backoff;
 use tonic::transport::Channel;
 
 use super::texts as say;
-use crate::{items, launcher, people, purchases};
 
 /// Time for which a restart or an undone change stays a problem.
 const SHOWN_MS: i64 = 24 * 3_600_000;

@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use desk_catalog::items;
+use desk_supply::purchases::{Actor, unordered};
+use desk_supply::suppliers;
 use kit::Desk;
 use kit::grpc::{Reply, refused, reply};
 use kit::store::{Connection, Stop, params};
@@ -21,8 +24,6 @@ use stockmesh_types::{Principal, Reason, Reject, RequestId};
 use tonic::Request;
 
 use super::grpc::Handlers;
-use crate::purchases::{Actor, unordered};
-use crate::{items, suppliers};
 
 /// A finding without its subject.
 #[derive(Clone)]

@@ -1,5 +1,12 @@
 //! The service for nodes. Each node fetches the recipients of its orders and the badges of its people, and reports its pending matters.
 
+use desk_base::mail::Mail;
+use desk_base::people::badges;
+use desk_base::sites::{concerns, heard_from};
+use desk_base::{decisions, order_facts};
+use desk_orders::customers::{self, Changes};
+use desk_orders::messages::{pickups, tells_codes};
+use desk_orders::shipping::carrier::Gateway;
 use kit::Desk;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::keys::Keys;
@@ -14,13 +21,6 @@ use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
 use tonic::Request;
 
 use super::labels::label;
-use crate::customers::{self, Changes};
-use crate::mail::Mail;
-use crate::messages::{pickups, tells_codes};
-use crate::people::badges;
-use crate::shipping::carrier::Gateway;
-use crate::sites::{concerns, heard_from};
-use crate::{decisions, orders};
 
 /// Maximum orders per request, and changes per response.
 const AT_ONCE: usize = 500;
@@ -38,7 +38,9 @@ fn recipient(
     if !concerns(connection, order_id, node)? {
         return Ok(None);
     }
-    let Some((customer_id, channel)) = orders::customer_and_channel(connection, order_id)? else { return Ok(None) };
+    let Some((customer_id, channel)) = order_facts::customer_and_channel(connection, order_id)? else {
+        return Ok(None);
+    };
     let tells = |mail| tells_codes(connection, keys, mail, &channel, &customer_id);
     let is_told = mail.map_or(Ok(false), tells)?;
     let known = customers::recipient(connection, keys, order_id, &customer_id)?;
@@ -66,7 +68,7 @@ fn answer(
     let Changes { customers, start_over, position } = customers::changes(connection, &request.position, AT_ONCE)?;
     let mut changed_customers = Vec::new();
     for customer in customers {
-        if orders::any_of_customer(connection, &customer, |order_id| concerns(connection, order_id, node))? {
+        if order_facts::any_of_customer(connection, &customer, |order_id| concerns(connection, order_id, node))? {
             changed_customers.push(customer);
         }
     }

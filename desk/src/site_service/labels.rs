@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use desk_base::order_facts;
+use desk_orders::customers;
+use desk_orders::shipping::carrier::Gateway;
+use desk_orders::shipping::{Question, answer, days_left};
 use kit::Desk;
 use kit::store::Connection;
 use kit::web::locale::Locale;
 use stockmesh_proto::desk::v1::{RequestLabelRequest, RequestLabelResponse};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
-
-use crate::shipping::carrier::Gateway;
-use crate::shipping::{Question, answer, days_left};
-use crate::{customers, orders};
 
 /// A parcel's label, for its node. The order must concern that node.
 ///
@@ -25,9 +25,9 @@ pub async fn label(desk: &Arc<Desk>, request: RequestLabelRequest) -> Result<Req
     let question = Question::read(request)?;
     let (order_id, reading) = (question.order_id.to_string(), Arc::clone(desk));
     let read = move |connection: &Connection| {
-        let Some(customer) = orders::customer_of(connection, &order_id)? else { return Ok(None) };
+        let Some(customer) = order_facts::customer_of(connection, &order_id)? else { return Ok(None) };
         let to = customers::recipient(connection, &reading.keys, &order_id, &customer)?;
-        Ok(Some((to, orders::facts(connection, &order_id)?)))
+        Ok(Some((to, order_facts::facts(connection, &order_id)?)))
     };
     let Some((to, facts)) = desk.readers.read(read).await? else { return Ok(RequestLabelResponse::default()) };
     // Carriers need an address. The node prints what it knows.

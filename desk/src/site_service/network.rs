@@ -3,6 +3,8 @@
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 
+use desk_base::people::badges;
+use desk_base::sites;
 use kit::grpc::{Reply, refused, reply};
 use kit::web::service_client::refusal;
 use prost::Message;
@@ -20,8 +22,6 @@ use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, RoleGrant};
 use tonic::Request;
 
 use super::grpc::Handlers;
-use crate::people::badges;
-use crate::sites;
 
 fn address(site: SiteProfile) -> SiteAddress {
     let details = site.details.unwrap_or_default();

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use desk_catalog::prices;
+use desk_catalog::promotions::{self, Live};
 use kit::keys::hex;
 use kit::store::{Connection, StoreError, params};
 use kit::{Desk, standby};
@@ -13,9 +15,6 @@ use stockmesh_proto::desk::v1::{PromotedItem, PromotionCatalog, SitePromotion};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Currency;
 use tokio::sync::Mutex;
-
-use crate::prices;
-use crate::promotions::{self, Live};
 
 /// Prior prices change with the clock. Every time zone's day begins on a quarter of an hour.
 const REBUILD_MS: i64 = 15 * 60_000;

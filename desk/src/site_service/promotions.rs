@@ -1,5 +1,8 @@
 //! Promotions for tills: their catalog, the loans of their budgets, and the uses that only the desk can count.
 
+use desk_catalog::promotions;
+use desk_catalog::promotions::budgets::sites;
+use desk_orders::customers;
 use kit::grpc::{Reply, refused, reply};
 use stockmesh_pricing::Scope;
 use stockmesh_pricing::budgets::{Account, Quota};
@@ -14,8 +17,6 @@ use tonic::Request;
 
 use super::grpc::Handlers;
 use super::promotion_catalog::Catalogs;
-use crate::budgets::sites;
-use crate::{customers, promotions};
 
 /// Entries of any list in a request.
 const MAX_ENTRIES: usize = 500;

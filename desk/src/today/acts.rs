@@ -1,6 +1,7 @@
 //! Carries out the action that a person chose for a case on the Today page. A case groups held orders or exceptions, and each of them gets one call.
 //! Each call has an id, so a form that is sent twice takes effect once.
 
+use desk_orders::payments::pay_back;
 use futures::StreamExt as _;
 use kit::web::flash::{Flash, Undo};
 use kit::web::request::Form;
@@ -22,7 +23,6 @@ use stockmesh_types::{Reason, Reject, Role};
 
 use super::board::{Open, held};
 use super::texts as say;
-use crate::payments::pay_back;
 
 /// Maximum subjects per form.
 pub const MOST: usize = 200;

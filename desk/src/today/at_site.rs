@@ -1,5 +1,8 @@
 //! Ways out of an exception that a site raised. Each is a decision, which the site checks and carries out.
 
+use desk_base::decisions::approvals::{approval, matters};
+use desk_base::decisions::kinds::{MAX_NOTE, REQUEST_COUNT, RESOLVE_EXCEPTION, REVIEW_COUNT, Subject};
+use desk_base::decisions::{self, held_goods, statuses};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ServiceClient;
@@ -14,9 +17,6 @@ use stockmesh_service::access::check_owner;
 use stockmesh_types::{ExceptionCode, Reject, Role};
 
 use super::texts as say;
-use crate::decisions::approvals::{approval, matters};
-use crate::decisions::kinds::{MAX_NOTE, REQUEST_COUNT, RESOLVE_EXCEPTION, REVIEW_COUNT, Subject};
-use crate::decisions::{self, held_goods, statuses};
 
 const RESOLUTION: Field = Field::text("resolution", say::RESOLUTION).max_length(MAX_NOTE).hint(say::NO_NAMES);
 const SERIALS: Field = Field::area("serials", say::SERIALS, 4).optional().max_length(20_000).hint(say::SERIALS_HINT);
@@ -61,10 +61,10 @@ fn related(visitor: &Visitor, exception: &Exception) -> Markup {
     let is_doubted = exception.is(ExceptionCode::ShortPick) || exception.is(ExceptionCode::UnitsUnidentified);
     html! {
         @if is_held && visitor.client().may_at(held_goods::LIST, node) {
-            p { a.button href=(address(crate::held_goods::ADDRESS, &[("site", node), ("item", item)])) { (say::HELD_GOODS) } }
+            p { a.button href=(address(desk_supply::stock::held_goods::ADDRESS, &[("site", node), ("item", item)])) { (say::HELD_GOODS) } }
         }
         @if is_doubted && decisions::may(&visitor.credentials, REQUEST_COUNT, node) {
-            p { a.button href=(address(crate::counts::pages::NEW, &[("site", node), ("key", item)])) { (say::REQUEST_COUNT) } }
+            p { a.button href=(address(desk_supply::counts::pages::NEW, &[("site", node), ("key", item)])) { (say::REQUEST_COUNT) } }
         }
     }
 }
@@ -92,7 +92,7 @@ pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, her
                 }))
             }
         }
-        @else if holds_units { p { a.button.main href=(crate::held_goods::decide_address(node, &subject)) { (say::ACCEPT_OR_REFUSE) } } }
+        @else if holds_units { p { a.button.main href=(desk_supply::stock::held_goods::decide_address(node, &subject)) { (say::ACCEPT_OR_REFUSE) } } }
         @else if let Some(problem) = &site_problem { p.quiet { (visitor.locale.with_site_names(problem)) } }
         @else if exception.is(ExceptionCode::CountVariance) || !may_resolve(visitor, exception) { p.quiet { (say::FOR_OWNER) } }
         @else {

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use desk_base::order_facts::order_of;
+use desk_orders::orders::history::story_of;
+use desk_orders::orders::import::conversion::waits_for_day;
 use futures::StreamExt as _;
 use kit::approvals::{Listing, Query, list};
 use kit::problems::{Problem, sources};
@@ -30,9 +33,6 @@ use super::due::{Departure, departures, orders_at};
 use super::resolutions::{Way, propose};
 use super::{late, transfers};
 use crate::alerts::subjects::Names;
-use crate::files::order::waits_for_day;
-use crate::orders::order_of;
-use crate::stories::story_of;
 
 /// Maximum orders examined per silent site.
 const OF_SITE: usize = 40;
@@ -136,7 +136,7 @@ fn short(connection: &Connection) -> Result<(Vec<Short>, bool), StoreError> {
 fn exception(source: &str, Problem { id, code, node, order_id, text, since_ms }: Problem) -> Exception {
     let usual = ExceptionCode::from_number(code).map(ExceptionCode::owner_role).unwrap_or_default();
     // A buyer can send the order another way, whatever the cause.
-    let owner = if source == crate::purchase_documents::PROBLEMS { "buyer" } else { usual }.to_owned();
+    let owner = if source == desk_supply::purchases::documents::PROBLEMS { "buyer" } else { usual }.to_owned();
     let topic = Topic::of_problem(source, &id, &order_id);
     Exception { code, node, owner, subject: Subject { order_id, topic, text, since_ms, ..Subject::default() } }
 }
@@ -287,7 +287,7 @@ pub async fn waiting(visitor: &Visitor) -> Result<Waiting, Reject> {
 /// The coordinator refuses, or does not answer. Figures that finance does not supply are left out.
 pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     let network = soon(async { tokio::try_join!(held(client), exceptions(client), sites(client)) });
-    let (network, approvals, profiles) = tokio::join!(network, approvals(client), crate::sites::list(&client.desk));
+    let (network, approvals, profiles) = tokio::join!(network, approvals(client), desk_base::sites::list(&client.desk));
     let (held, (raised, has_more), nodes) = network?;
     let unreachable = raised.iter().filter(|one| one.is(ExceptionCode::NodeUnreachable));
     let mut silent: Vec<Silent> = unreachable

@@ -51,8 +51,8 @@ async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Resu
         && exception.is(ExceptionCode::SupplierChangedOrder)
     {
         let id = id.to_owned();
-        let order = visitor.desk.readers.read(move |connection| crate::purchases::get(connection, &id)).await?;
-        return crate::supplier_portal::card(visitor, &order).await;
+        let order = visitor.desk.readers.read(move |connection| desk_supply::purchases::get(connection, &id)).await?;
+        return desk_supply::purchases::supplier_portal::card(visitor, &order).await;
     }
     if subject.exception == 0 {
         let offered = remedies::offered(&client, exception);

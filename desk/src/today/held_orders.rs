@@ -5,6 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use desk_catalog::items::catalog;
+use desk_orders::customers::pages::{credit, texts as customer_texts};
+use desk_orders::orders::pages::texts::{EACH, item_name};
+use desk_orders::orders::texts::{ITEM, QUANTITY, title};
 use kit::store::Connection;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::soon;
@@ -17,10 +21,6 @@ use stockmesh_proto::prices::order_total_minor;
 use stockmesh_types::{Charge, Reject};
 
 use super::{resolutions, texts as say};
-use crate::catalog;
-use crate::customer_pages::{credit, texts as customer_texts};
-use crate::order_pages::texts::{EACH, item_name};
-use crate::orders::texts::{ITEM, QUANTITY, title};
 
 const RECEIVABLES: &str = "stockmesh.finance.v1.ReceivableService/ListOpenReceivables";
 /// Most orders that are shown.

@@ -1,5 +1,7 @@
 //! Ways out of a late delivery: a new expected date, or closing the rest of a purchase order.
 
+use desk_supply::purchases::{AMEND, Actor, commands};
+use desk_supply::stock::pages::{TransferAct, change_transfer, coming_date};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
@@ -13,8 +15,6 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ExceptionCode, LogTime, Reason, Reject};
 
 use super::texts as say;
-use crate::purchases::{AMEND, Actor, commands};
-use crate::stock_pages::{TransferAct, change_transfer, coming_date};
 
 const CHANGE_TRANSFER: &str = "stockmesh.coordinator.v1.TransferService/ChangeTransferDate";
 

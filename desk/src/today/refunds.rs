@@ -1,5 +1,7 @@
 //! The page of a refund that awaits approval at the coordinator.
 
+use desk_orders::orders::texts::refund_of;
+use desk_orders::orders::waiting_refunds;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, encoded};
 use kit::web::service_client::{ask, soon};
@@ -11,8 +13,6 @@ use stockmesh_proto::coordinator::v1::{ApproveRefundRequest, RejectRefundRequest
 use stockmesh_types::{Reason, Reject};
 
 use super::texts as say;
-use crate::orders::texts::refund_of;
-use crate::orders::waiting_refunds;
 
 pub const ADDRESS: &str = "/today/refund";
 
@@ -26,7 +26,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
     let is_own = by.and_then(principal).is_some_and(|by| !client.is_second_to(&by));
     let order = html! {
-        @if client.may(crate::order_pages::FIND) { a href={ "/orders/" (encoded(&refund.order_id)) } { (refund.order_id) } }
+        @if client.may(desk_orders::orders::pages::FIND) { a href={ "/orders/" (encoded(&refund.order_id)) } { (refund.order_id) } }
         @else { (refund.order_id) }
     };
     let before = html! { @if refund.refunded_before_minor > 0 { (money(refund.refunded_before_minor)) } };

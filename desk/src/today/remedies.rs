@@ -1,5 +1,6 @@
 //! Ways out of the desk's own problems that need a person's word: payments, parcels and partners' stock. Each calls the desk's method for it.
 
+use kit::rpc::Services;
 use kit::web::flash::Flash;
 use kit::web::service_client::{ServiceClient, refusal};
 use prost::Message;
@@ -12,7 +13,6 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_types::{ExceptionCode, Reason, Reject};
 
 use super::texts as say;
-use crate::api::Services;
 
 const LIST_PARCELS: &str = "stockmesh.desk.v1.ParcelService/ListParcels";
 

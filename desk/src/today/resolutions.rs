@@ -68,7 +68,7 @@ impl Way {
             Self::Release(_) => client.may(LIFT),
             Self::Move(_) => client.may(MOVE),
             Self::Cancel => client.may(CANCEL),
-            Self::PayBack => client.may(crate::payments::PAY_BACK),
+            Self::PayBack => client.may(desk_orders::payments::PAY_BACK),
             Self::Settle | Self::Wait(_) => may_close(client, &case.node, &case.owner),
             Self::Look => false,
         }

@@ -1,6 +1,9 @@
 //! Matters that wait for a second person at a site: till refunds, counts and reported losses. The site checks and carries out each decision, even if
 //! its link is cut when the decision is made.
 
+use desk_base::decisions::approvals::{PAGE, approval, kind_of, matters};
+use desk_base::decisions::kinds::Subject;
+use desk_base::decisions::{self, statuses};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
@@ -16,9 +19,6 @@ use stockmesh_types::{Reason, Reject};
 use super::exception_page::links;
 use super::{SHOW, texts as say};
 use crate::alerts::subjects::{Names, Reference};
-use crate::decisions::approvals::{PAGE, approval, kind_of, matters};
-use crate::decisions::kinds::Subject;
-use crate::decisions::{self, statuses};
 
 /// Address of the page.
 pub const ADDRESS: &str = PAGE;

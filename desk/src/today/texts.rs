@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use desk_orders::orders::pages::with_money;
+use desk_orders::orders::texts::units as units_of;
 use kit::web::locale::Locale;
 use kit::web::problem::for_people;
 use kit::web::texts::{count, names};
@@ -17,8 +19,6 @@ pub use super::advice::advice;
 use super::board::Open;
 use super::resolutions::Way;
 use crate::alerts::subjects::plainly;
-use crate::order_pages::with_money;
-use crate::orders::texts::units as units_of;
 
 pub const COORDINATOR: &str = "The coordinator";
 pub const ORDER_TOTAL: &str = "As ordered, with charges and tax";

@@ -1,5 +1,6 @@
 //! Lists requested transfers, for a planner to release or reject. Releasing a transfer allocates its stock, and sends the work to the source node.
 
+use desk_supply::stock::pages::{TransferAct, change_transfer, transfer_link};
 use kit::approvals::Kind;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ServiceClient, ask, soon};
@@ -15,7 +16,6 @@ use stockmesh_types::Reject;
 
 use super::acts::{MOST, run};
 use super::{SHOW, texts as say};
-use crate::stock_pages::{TransferAct, change_transfer, transfer_link};
 
 /// Address of the page.
 pub const ADDRESS: &str = "/today/transfers";
@@ -75,7 +75,11 @@ pub async fn show(visitor: Visitor) -> Reply {
         return Ok(visitor.page(Head::new(say::GONE), html! { p { a href="/today" { (say::BACK) } } }));
     }
     let items: Vec<String> = drafts.iter().flat_map(goods).map(|(_, item)| item.to_owned()).collect();
-    let names = visitor.desk.readers.read(move |connection| Ok(crate::catalog::names(connection, items)?)).await?;
+    let names = visitor
+        .desk
+        .readers
+        .read(move |connection| Ok(desk_catalog::items::catalog::names(connection, items)?))
+        .await?;
     let table = Table::<Transfer>::new()
         .column(say::TRANSFER, |draft| {
             Cell::tick(

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use desk_orders::orders::history::story_of;
 use kit::store::Connection;
-use stockmesh_desk::stories::story_of;
 use stockmesh_desk_core::story::Words;
 use stockmesh_proto::common::v1::{AllocationId, ExceptionCode, LinePrice, Order, OrderLine, PartyRef, StockKey};
 use stockmesh_proto::feed::v1::entry_body::Fact;

@@ -4,9 +4,9 @@
 mod backups;
 mod copies;
 mod facts;
-#[path = "../../src/mail/fake.rs"]
+#[path = "../../base/src/mail/fake.rs"]
 mod fake_mail;
-#[path = "../../src/payments/provider/fake.rs"]
+#[path = "../../orders/src/payments/provider/fake.rs"]
 mod fake_stripe;
 mod killed;
 mod messages;

@@ -5,10 +5,10 @@
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
+use desk_orders::customers::put;
 use kit::keys::Keys;
 use kit::store::{FILE_NAME, Store, take_entries};
 use stockmesh_desk::CAPABILITIES;
-use stockmesh_desk::customers::put;
 use stockmesh_office_proto::v1::order_list_service_client::OrderListServiceClient;
 use stockmesh_office_proto::v1::{GetOrderViewTotalsRequest, ListOrdersRequest, OrderListView};
 use stockmesh_proto::desk::v1::order_story_service_client::OrderStoryServiceClient;

@@ -3,8 +3,8 @@
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use desk_base::order_facts::facts;
 use kit::testing::location_of;
-use stockmesh_desk::orders::facts;
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_types::FeedId;
 

@@ -8,6 +8,8 @@
 //!
 //! Must not know: the books, purchase orders, the file system.
 
+#![warn(missing_docs)]
+
 mod amounts;
 mod dates;
 mod header;

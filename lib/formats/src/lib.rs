@@ -15,6 +15,8 @@
 //!
 //! Must not know: the file system (callers pass in bytes), services, the books, people's decisions about a document.
 
+#![warn(missing_docs)]
+
 mod amount;
 pub mod banks;
 mod decode;

@@ -10,6 +10,8 @@
 //!
 //! Must not know: where a file comes from, the rules of formats, posting rules.
 
+#![warn(missing_docs)]
+
 mod duplicate_statements;
 mod invoices;
 pub mod parts;

@@ -4,6 +4,8 @@
 //!
 //! Must not know: the content and layout of documents, other than [`labels`].
 
+#![warn(missing_docs)]
+
 pub mod barcode;
 pub mod labels;
 mod widths;

@@ -8,6 +8,8 @@
 //!
 //! Reading order: [`price`], [`scope`], [`list`], [`basket`], [`bundle`], [`promotions`], [`compare`], [`prior`], [`signature`].
 
+#![warn(missing_docs)]
+
 pub mod basket;
 pub mod budgets;
 pub mod bundle;

@@ -16,6 +16,8 @@
 //!
 //! Reading order: [`tls`], [`principal`], [`access`], [`status`], [`traffic`], [`server`], [`client`], [`link`], then the small ones.
 
+#![warn(missing_docs)]
+
 pub mod access;
 mod allocator;
 mod batching;

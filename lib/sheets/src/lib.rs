@@ -9,6 +9,8 @@
 //!
 //! Must not know: the file system, services, what the network holds.
 
+#![warn(missing_docs)]
+
 pub mod fields;
 pub mod items;
 pub mod prices;

@@ -15,6 +15,8 @@
 //!
 //! Must not know: the meaning of rows, the file system, services.
 
+#![warn(missing_docs)]
+
 pub mod again;
 mod allowance;
 mod archive;

@@ -7,6 +7,8 @@
 //!
 //! Must not know: the meaning of a letter, or how its numbers and dates are formatted.
 
+#![warn(missing_docs)]
+
 mod fonts;
 mod layout;
 #[cfg(test)]

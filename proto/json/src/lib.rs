@@ -5,6 +5,8 @@
 //!
 //! Must not know: callers, connections.
 
+#![warn(missing_docs)]
+
 mod describe;
 mod message;
 mod read;

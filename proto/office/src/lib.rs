@@ -5,6 +5,8 @@
 //!
 //! Must not know: messages that another service reads. They belong to `stockmesh-proto`.
 
+#![warn(missing_docs)]
+
 // Generated services name it as `crate::rpc`.
 #[cfg(feature = "grpc")]
 use stockmesh_proto::rpc;

@@ -9,6 +9,8 @@
 //!
 //! Reading order: [`ids`], [`stock_key`], [`gtin`], [`quantity`], [`currency`], [`money`], [`country`], [`split`], [`account`], [`time`], [`chain`], [`principal`], [`person`], [`role`], [`pickup_code`], [`reject`], [`exception`], [`limits`], [`text`].
 
+#![warn(missing_docs)]
+
 pub mod account;
 mod backoff;
 pub mod chain;

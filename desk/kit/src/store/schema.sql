@@ -1,5 +1,5 @@
 -- The file of one Stockmesh desk. This part belongs to the frame; each capability makes tables of its own, in its folder.
--- Personal data is encrypted: see desk/src/customers/.
+-- Personal data is encrypted: see desk/orders/src/customers/.
 
 -- The owner of this file. One row.
 CREATE TABLE meta (

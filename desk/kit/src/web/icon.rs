@@ -1,7 +1,5 @@
 //! Line icons on a grid of 20 by 20. They are decoration: a word or a label always stands beside them.
 
-#![allow(missing_docs, reason = "the names say it all")]
-
 use maud::{Markup, Render, html};
 
 /// An icon, as the data of an SVG path.

@@ -10,6 +10,7 @@ mod show;
 
 use std::path::{Path, PathBuf};
 
+use kit::rpc::Link;
 use stockmesh_desk_core::data_migration::{FILE_NAME, Settings, Source, Step};
 use stockmesh_proto::desk::v1::ApproveMoveDocumentsRequest;
 use stockmesh_proto::desk::v1::move_in_service_client::MoveInServiceClient;
@@ -19,7 +20,6 @@ use stockmesh_service::{Cluster, ask, hint, say, table_import};
 use stockmesh_types::{Currency, LogTime};
 
 use super::client::Failure;
-use crate::api::Link;
 use crate::data_migration::book;
 use crate::data_migration::rehearse::{self, Rehearsed};
 

@@ -33,7 +33,6 @@ use stockmesh_types::{Reason, Reject, RequestId};
 use tokio::runtime::Handle;
 
 pub use self::pictures::Settings;
-pub use self::plan::tax_classes;
 use super::job::{Job, TURNS};
 use super::kinds::{DEFAULT_SITE, NO_COST, OTHER_COLUMNS, REASON, REPLACE_SKUS, TAX_INCLUDED, WEIGHT};
 use super::outcome::{Outcome, State};

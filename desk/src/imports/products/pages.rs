@@ -1,6 +1,7 @@
 //! The page `/items/import`: the upload, and the progress of an accepted import. Mapping and preview are those of all imports.
 
 use axum::http::HeaderValue;
+use desk_catalog::{items, prices};
 use kit::web::page::redirect;
 use kit::web::request::{Visitor, address};
 use kit::web::upload::Upload;
@@ -13,7 +14,6 @@ use stockmesh_office_proto::v1::{ProductImport, ProductImportPreview, ProductImp
 use super::{IMPORT, KIND, SHOW, tables, texts as say};
 use crate::imports::pages::{SAMPLE, keep, latest};
 use crate::imports::{job, preview, texts as common};
-use crate::{items, prices};
 
 pub const ADDRESS: &str = "/items/import";
 const FILE: Field = Field::upload("file", common::FILE, "").hint(say::FILE_HINT);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::http::{Request, header};
+use desk_catalog::items;
 use futures::future::join_all;
 use kit::Desk;
 use kit::http::{Client, FetchError, Proxy, Reach};
@@ -20,7 +21,6 @@ use stockmesh_types::{Reason, Reject};
 use super::run::Run;
 use super::tables::{self, Picture};
 use super::texts as say;
-use crate::items;
 
 /// Pictures of one product, as the item master allows.
 const MAX_PICTURES: usize = 20;

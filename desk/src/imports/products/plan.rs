@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use desk_catalog::items;
+use desk_catalog::prices::{self, CurrentPrices};
 use kit::store::{Connection, Stop, StoreError, params};
-use kit::web::service_client::{ServiceClient, ask};
+use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::items::{Format, Owner, Product, Status, field, name_key};
 use stockmesh_office_proto::v1::{
     FieldEdit, OpeningStockTotal, ProductEdit, ProductImportColumn, ProductImportOptions, ProductImportPreview,
     ProductOutcome, SubmitProductChangeRequest,
 };
-use stockmesh_proto::coordinator::v1::GetBusinessSettingsRequest;
-use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
 use stockmesh_proto::desk::v1::Price;
 use stockmesh_sheets::items::DEFAULT_WEIGHT_GRAMS;
 use stockmesh_sheets::products::{self as sheet, ProductSheet, Role};
@@ -23,8 +23,6 @@ use super::tables::{NewCategory, Picture, StockRow, Work};
 use super::{pictures, stock, texts as say};
 use crate::imports::columns::{Column, MAX_COLUMNS, shortened};
 use crate::imports::outcome::{Outcome, Row, State};
-use crate::items;
-use crate::prices::{self, CurrentPrices};
 
 pub const CHANGE_PRICES: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
 /// Products of one read. The item master's preview lists every product of a request of this size.
@@ -307,20 +305,12 @@ fn read(
     Ok(sheet)
 }
 
-/// The tax classes that have a rate. The standard class is the empty one.
-pub async fn tax_classes(client: &ServiceClient) -> Result<BTreeSet<String>, Reject> {
-    let request = GetBusinessSettingsRequest::default();
-    let found = ask!(client, coordinator, BusinessSettingsServiceClient::get_business_settings, request).await?;
-    let rates = found.settings.and_then(|settings| settings.tax_rates).unwrap_or_default();
-    Ok(rates.rows.into_iter().map(|row| row.tax_class).collect())
-}
-
 async fn planner(
     client: &ServiceClient,
     options: &ProductImportOptions,
     currency: Currency,
 ) -> Result<Planner, Reject> {
-    let tax_classes = tax_classes(client).await?;
+    let tax_classes = items::tax_classes(client).await?;
     let categories = client.desk.readers.read(|connection| Ok(items::categories(connection)?)).await?;
     Ok(Planner {
         client: client.clone(),

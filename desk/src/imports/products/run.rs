@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use desk_base::people;
+use desk_catalog::{items, prices};
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, Stop, StoreError, decode};
@@ -19,7 +21,6 @@ use stockmesh_types::Reject;
 
 use super::tables::{self, MAX_PROBLEMS, NewCategory};
 use super::{PRICES_AT_ONCE, pictures, stock, texts as say};
-use crate::{items, people, prices};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 pub const STEPS: [Step; 4] = [Step::Products, Step::Prices, Step::Stock, Step::Pictures];

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use kit::rpc::Link;
 use kit::web::locale::Locale;
 use kit::web::service_client::{ServiceClient, refusal};
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, Matter, Source, Step};
@@ -17,7 +18,6 @@ use tokio::runtime::Handle;
 use super::run::{Run, is_published};
 use super::tables::{self, StockRow};
 use super::texts as say;
-use crate::api::Link;
 use crate::data_migration::book::book as book_steps;
 use crate::data_migration::rehearse::rehearse;
 use crate::imports::kinds::Kind;

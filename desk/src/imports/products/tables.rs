@@ -1,5 +1,6 @@
 //! Accepted imports of products: their progress, and the work that is left until they end.
 
+use desk_base::people;
 use kit::store::{Connection, Stop, StoreError, audit, columns, params};
 use prost::Message as _;
 use ring::digest::{Context, SHA256};
@@ -11,7 +12,6 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 
 use crate::imports::history;
-use crate::people;
 
 pub const MIGRATION: &str = "
 CREATE TABLE product_import (

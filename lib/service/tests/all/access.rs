@@ -1,4 +1,4 @@
-//! Tests that roles decide who may call a method. The rules for all rows are tested in `desk/src/api/access_tests.rs`: only the desk has them all.
+//! Tests that roles decide who may call a method. The rules for all rows are tested in `desk/connect/src/api/access_tests.rs`: only the desk has them all.
 
 use std::sync::Arc;
 

@@ -14,7 +14,6 @@ macro_rules! area {
     ) => {
         /// The area's texts in one language.
         #[derive(Debug, PartialEq, Eq)]
-        #[allow(missing_docs, reason = "each text stands beside its name")]
         pub struct Area {
             $(pub $page: &'static str,)*
             $(pub $script: &'static str,)*

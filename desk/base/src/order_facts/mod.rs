@@ -1,0 +1,148 @@
+//! The facts of each order, which prices, demand and webhooks read as well as orders.
+//!
+//! Must not know: other capabilities.
+
+mod search;
+mod tables;
+
+use std::sync::Arc;
+
+use kit::jobs::Task;
+use kit::store::{Arrived, Connection, StoreError, columns, params};
+use kit::{Capability, Desk};
+use stockmesh_desk_core::about::{Of, about};
+use stockmesh_proto::desk::v1::GetDeskStatusResponse;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{EntryBody, OrderPlaced};
+use stockmesh_service::metrics::Figure;
+
+pub use search::{INDEX, index_batch};
+pub use tables::{
+    any_of_customer, check_known, customer_and_channel, customer_of, facts, is_open, of_customer, placed_between,
+    unknown,
+};
+
+pub struct OrderFacts;
+
+const MIGRATIONS: &[&str] = &["
+-- Orders that were placed.
+CREATE TABLE placed_order (
+    order_id TEXT PRIMARY KEY,
+    placed_ms INTEGER NOT NULL,
+    channel TEXT NOT NULL,
+    customer TEXT NOT NULL             -- reference; empty: none
+) STRICT, WITHOUT ROWID;
+CREATE INDEX placed_order_by_time ON placed_order (placed_ms, order_id);
+CREATE INDEX placed_order_by_customer ON placed_order (customer, placed_ms);
+
+-- Facts of each order.
+CREATE TABLE order_fact (
+    order_id TEXT NOT NULL,
+    fact INTEGER NOT NULL,
+    PRIMARY KEY (order_id, fact)
+) STRICT, WITHOUT ROWID;
+
+-- Documents that belong to an order: allocations, returns, pickups, exceptions.
+CREATE TABLE order_document (
+    document TEXT PRIMARY KEY,
+    order_id TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- Tracking numbers, without blanks and in capitals.
+CREATE TABLE order_tracking (
+    tracking TEXT NOT NULL,
+    order_id TEXT NOT NULL,
+    PRIMARY KEY (tracking, order_id)
+) STRICT, WITHOUT ROWID;
+", "
+-- Number of rows of placed_order. Metrics ask for it often, and SQLite would read every row.
+CREATE TABLE placed_count (orders INTEGER NOT NULL) STRICT;
+INSERT INTO placed_count SELECT count(*) FROM placed_order;
+CREATE TRIGGER placed_once BEFORE INSERT ON placed_order WHEN NOT EXISTS (SELECT 1 FROM placed_order WHERE order_id = new.order_id)
+BEGIN UPDATE placed_count SET orders = orders + 1; END;
+"];
+
+/// Normalises a tracking number.
+pub fn tracking(text: &str) -> String {
+    text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
+}
+
+/// The order that an incoming fact belongs to; `None`: no order.
+pub fn order_of(connection: &Connection, of: Of) -> Result<Option<String>, StoreError> {
+    match of {
+        Of::Order(order_id) => Ok(Some(order_id)),
+        Of::Document(document) => {
+            connection.optional("SELECT order_id FROM order_document WHERE document = ?1", params![document])
+        }
+    }
+}
+
+impl Capability for OrderFacts {
+    fn name(&self) -> &'static str {
+        "orders"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
+    }
+
+    fn uses(&self, participant: &str, fact: &Fact) -> bool {
+        about(participant, fact).is_some()
+    }
+
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        let Some(about) = about(arrived.participant, arrived.fact) else { return Ok(()) };
+        // None: it belongs to a transfer, or to a sale at a till.
+        let Some(order_id) = order_of(connection, about.of)? else { return Ok(()) };
+        if let Some(document) = about.begins {
+            connection.upsert("order_document", &["document"], columns! { document, order_id })?;
+        }
+        if about.tells {
+            connection
+                .execute("INSERT INTO order_fact (order_id, fact) VALUES (?1, ?2)", params![order_id, arrived.id])?;
+        }
+        match arrived.fact {
+            Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: false }) => {
+                let customer = order.customer.as_ref().map(|customer| customer.id.as_str()).unwrap_or_default();
+                let row = columns! { order_id, placed_ms: order.placed_time_ms, channel: order.channel, customer };
+                connection.upsert("placed_order", &["order_id"], row)?;
+                search::index(connection, &order_id)?;
+            }
+            Fact::ShipmentDispatched(shipment) if !shipment.tracking.is_empty() => {
+                let sql = "INSERT INTO order_tracking (tracking, order_id) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+                connection.execute(sql, params![tracking(&shipment.tracking), order_id])?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn has_applied(&self, connection: &Connection, participant: &str, body: &EntryBody) -> Result<bool, StoreError> {
+        let Some(about) = body.fact.as_ref().and_then(|fact| about(participant, fact)) else { return Ok(false) };
+        let Some(order_id) = order_of(connection, about.of)? else { return Ok(false) };
+        // A resent entry differs only in `carried_seq`.
+        let is_same = |taken: EntryBody| EntryBody { carried_seq: body.carried_seq, ..taken } == *body;
+        Ok(facts(connection, &order_id)?.into_iter().any(|told| told.participant == participant && is_same(told.body)))
+    }
+
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        let sql = "DELETE FROM placed_order; DELETE FROM order_fact; DELETE FROM order_document; \
+                   DELETE FROM order_tracking; UPDATE placed_count SET orders = 0;";
+        connection.execute_batch(sql)?;
+        INDEX.clear(connection)
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![INDEX.backfill(desk, index_batch)]
+    }
+
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Orders that the desk knows";
+        Ok(vec![Figure::new("stockmesh_desk_orders", help, tables::count(connection)?)])
+    }
+
+    fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
+        status.orders = tables::count(connection)?;
+        Ok(())
+    }
+}

@@ -1,0 +1,115 @@
+//! Queries on orders and their facts.
+
+use std::collections::BTreeMap;
+
+use kit::store::{Connection, Stop, StoreError, from_row, params};
+use stockmesh_desk_core::story::{Told, Words, story};
+use stockmesh_types::{OrderId, Reason, Reject};
+
+from_row! { |row| Told { participant, epoch, seq, body: row.message("body")? } }
+
+/// Facts of an order, in the order of arrival.
+pub fn facts(connection: &Connection, order_id: &str) -> Result<Vec<Told>, StoreError> {
+    let sql = "SELECT participant, epoch, fact.seq AS seq, body FROM order_fact JOIN fact ON fact.id = order_fact.fact \
+               JOIN feed ON feed.id = fact.feed WHERE order_id = ?1 ORDER BY fact.id";
+    connection.all(sql, params![order_id])
+}
+
+/// Reference of the customer of an order, empty where it names none; `None`: no such order is known.
+pub fn customer_of(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
+    connection.optional("SELECT customer FROM placed_order WHERE order_id = ?1", params![order_id])
+}
+
+/// The refusal for an order unknown to the desk.
+#[must_use]
+pub fn unknown(order_id: &OrderId) -> Reject {
+    Reject::new(Reason::UnknownOrder, format!("no order {order_id} is known here")).field("order_id")
+}
+
+/// Refuses an order unknown to the desk. Used when a list has no rows for an order. An empty id means all orders.
+///
+/// # Errors
+/// [`Reason::UnknownOrder`], [`Reason::InvalidId`].
+pub fn check_known(connection: &Connection, order_id: &str) -> Result<(), Stop> {
+    if order_id.is_empty() {
+        return Ok(());
+    }
+    let order_id = OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?;
+    let known = customer_of(connection, order_id.as_str())?;
+    Ok(known.map(drop).ok_or_else(|| unknown(&order_id))?)
+}
+
+/// An order's customer reference and sales channel.
+pub fn customer_and_channel(connection: &Connection, order_id: &str) -> Result<Option<(String, String)>, StoreError> {
+    let sql = "SELECT customer, channel FROM placed_order WHERE order_id = ?1";
+    connection.optional_with(sql, params![order_id], |row| Ok((row.get("customer")?, row.get("channel")?)))
+}
+
+/// Whether any order of this customer satisfies a predicate. The latest order is checked first.
+pub fn any_of_customer(
+    connection: &Connection,
+    customer: &str,
+    is_wanted: impl Fn(&str) -> Result<bool, StoreError>,
+) -> Result<bool, StoreError> {
+    let sql = "SELECT order_id FROM placed_order WHERE customer = ?1 ORDER BY placed_ms DESC";
+    let mut is_found = false;
+    connection.each_while(sql, params![customer], &mut |row| {
+        is_found = is_wanted(&row.get::<String>("order_id")?)?;
+        Ok(!is_found)
+    })?;
+    Ok(is_found)
+}
+
+/// Orders that name a customer by this reference.
+pub fn of_customer(connection: &Connection, customer: &str) -> Result<Vec<String>, StoreError> {
+    connection.all("SELECT order_id FROM placed_order WHERE customer = ?1", params![customer])
+}
+
+/// Whether some units of an order are neither shipped nor cancelled; `None`: no fact says that it was placed.
+pub fn is_open(connection: &Connection, order_id: &str) -> Result<Option<bool>, StoreError> {
+    let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
+    let story = story(facts(connection, order_id)?, &words);
+    Ok(story.map(|story| story.lines.iter().any(|line| line.left + line.cancelled < line.ordered)))
+}
+
+/// Orders placed in a time range that name a customer, each with its customer.
+pub fn placed_between(connection: &Connection, from_ms: i64, to_ms: i64) -> Result<Vec<(String, String)>, StoreError> {
+    let sql = "SELECT order_id, customer FROM placed_order WHERE placed_ms BETWEEN ?1 AND ?2 AND customer != '' \
+               ORDER BY placed_ms, order_id";
+    connection.all_with(sql, params![from_ms, to_ms], |row| Ok((row.get("order_id")?, row.get("customer")?)))
+}
+
+/// Number of stored orders.
+pub fn count(connection: &Connection) -> Result<u64, StoreError> {
+    connection.one("SELECT orders FROM placed_count", params![])
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::Capability;
+    use kit::store::columns;
+    use kit::testing::{History, ROWS};
+
+    use super::super::{MIGRATIONS, OrderFacts};
+    use super::*;
+
+    #[test]
+    fn orders_are_counted_once_and_without_reading_them() {
+        let history = History::of(
+            &[],
+            &format!(
+                "{}
+             INSERT INTO placed_order SELECT 'o-' || n, n, 'web', '' FROM series;
+             {}
+             INSERT INTO placed_order VALUES ('o-1', 2, 'web', ''), ('new', 2, 'web', '') ON CONFLICT DO NOTHING;",
+                MIGRATIONS[0],
+                MIGRATIONS[1..].concat()
+            ),
+        );
+        let again = columns! { order_id: "o-2", placed_ms: 2, channel: "web", customer: "" };
+        history.open().upsert("placed_order", &["order_id"], again).unwrap();
+        assert_eq!(history.little(count), ROWS + 1);
+        OrderFacts.reset(&history.open()).unwrap();
+        assert_eq!(history.little(count), 0);
+    }
+}

@@ -1,0 +1,376 @@
+//! The log of events: each event's fact, its subject, and when the desk received it.
+
+use kit::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
+use prost::Message;
+use stockmesh_desk_core::webhooks::{TellsPromise, data_of, name_items, type_of};
+use stockmesh_proto::desk::v1::Event;
+use stockmesh_proto::desk::v1::event::Data;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{EntryBody, OrderPromised};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::moment;
+use stockmesh_types::FeedId;
+
+/// Tables of the log.
+pub const MIGRATION: &str = "
+-- Events, in the order in which the desk heard of them.
+CREATE TABLE event (
+    number INTEGER PRIMARY KEY,
+    fact INTEGER,                      -- row of the table fact; null: data has the event
+    type TEXT NOT NULL,
+    subject TEXT NOT NULL,             -- an order's id; anything else has a blank in it
+    heard_ms INTEGER NOT NULL,         -- never runs backwards
+    data BLOB                          -- stockmesh.desk.v1.Event
+) STRICT;
+CREATE INDEX event_of ON event (subject, number);
+
+-- The last event, and the last fact that was looked at. One row.
+CREATE TABLE event_head (
+    id INTEGER PRIMARY KEY CHECK (id = 1),
+    number INTEGER NOT NULL,
+    heard_ms INTEGER NOT NULL,
+    fact INTEGER NOT NULL
+) STRICT;
+INSERT INTO event_head (id, number, heard_ms, fact) VALUES (1, 0, 0, 0);
+";
+
+/// Most events that one read examines.
+pub const EXAMINED: u64 = 20_000;
+
+/// The end of the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Head {
+    pub number: u64,
+    pub heard_ms: i64,
+    fact: i64,
+}
+
+/// A log position, as other systems store it. After a restore its number may mean another event, but its time still identifies the later events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Cursor {
+    pub heard_ms: i64,
+    pub number: u64,
+}
+
+impl Cursor {
+    pub fn parse(text: &str) -> Option<Self> {
+        let (heard_ms, number) = text.split_once('-')?;
+        Some(Self { heard_ms: heard_ms.parse().ok()?, number: number.parse().ok()? })
+    }
+
+    /// The position just before all events received from this moment on.
+    pub fn since(time_ms: i64) -> Self {
+        Self { heard_ms: time_ms.saturating_sub(1), number: u64::MAX }
+    }
+}
+
+impl std::fmt::Display for Cursor {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}-{}", self.heard_ms, self.number)
+    }
+}
+
+/// An event as it stands in the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    pub number: u64,
+    pub subject: String,
+    pub kind: String,
+    heard_ms: i64,
+    fact: Option<i64>,
+    data: Option<Vec<u8>>,
+}
+
+from_row! { Head { number, heard_ms, fact } }
+from_row! { Cursor { heard_ms, number } }
+from_row! { |row| Entry { number, subject, kind: row.get("type")?, heard_ms, fact, data } }
+
+pub fn head(connection: &Connection) -> Result<Head, StoreError> {
+    connection.one("SELECT * FROM event_head", params![])
+}
+
+/// Adds an event.
+fn add(
+    connection: &Connection,
+    head: Head,
+    kind: &str,
+    subject: &str,
+    content: (Option<i64>, Option<Vec<u8>>),
+) -> Result<(), StoreError> {
+    let (number, heard_ms) = (head.number + 1, now_ms().max(head.heard_ms));
+    let (fact, data) = content;
+    let sql = "INSERT INTO event (number, fact, type, subject, heard_ms, data) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
+    connection.execute(sql, params![number, fact, kind, subject, heard_ms, data])?;
+    let sql = "UPDATE event_head SET number = ?1, heard_ms = ?2, fact = ?3";
+    connection.execute(sql, params![number, heard_ms, fact.unwrap_or(head.fact)])
+}
+
+/// Adds a fact's event, if it yields one. `order_id`: the fact's order.
+pub fn add_fact(connection: &Connection, arrived: &Arrived<'_>, order_id: Option<String>) -> Result<(), StoreError> {
+    let head = head(connection)?;
+    if arrived.id <= head.fact {
+        return Ok(());
+    }
+    let subject = match (order_id, arrived.fact) {
+        (Some(order_id), _) => order_id,
+        (None, Fact::ExceptionRaised(raised)) => format!("{} {}", arrived.participant, raised.exception_id),
+        (None, Fact::ExceptionResolved(resolved)) => format!("{} {}", arrived.participant, resolved.exception_id),
+        // Of a sale at a till.
+        (None, _) => return Ok(()),
+    };
+    let promise = match arrived.fact {
+        Fact::OrderPromised(now) => TellsPromise::of(last_promise(connection, &subject)?.as_ref(), now),
+        _ => TellsPromise::Nothing,
+    };
+    match data_of(arrived.participant, arrived.fact, order_of(&subject), promise) {
+        Some(data) => add(connection, head, type_of(&data), &subject, (Some(arrived.id), None)),
+        None => Ok(()),
+    }
+}
+
+/// The order that a subject names; empty: the subject is not an order.
+fn order_of(subject: &str) -> &str {
+    if subject.contains(' ') { "" } else { subject }
+}
+
+/// An order's last promise that yielded an event.
+fn last_promise(connection: &Connection, order_id: &str) -> Result<Option<OrderPromised>, StoreError> {
+    let sql = "SELECT body FROM event JOIN fact ON fact.id = event.fact \
+               WHERE subject = ?1 AND type IN ('order.promised', 'order.promise_changed') ORDER BY number DESC LIMIT 1";
+    let body = connection.optional_with(sql, params![order_id], |row| row.message::<EntryBody>("body"))?;
+    Ok(match body.and_then(|body| body.fact) {
+        Some(Fact::OrderPromised(promised)) => Some(promised),
+        _ => None,
+    })
+}
+
+/// Adds an event that has no fact, replacing the subject's previous event. Only the latest event counts.
+pub fn replace(connection: &Connection, subject: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
+    replace_as(connection, type_of(&data), subject, time_ms, data)
+}
+
+/// Like [`replace`], for a type that shares its content with another.
+pub fn replace_as(
+    connection: &Connection,
+    kind: &str,
+    subject: &str,
+    time_ms: i64,
+    data: Data,
+) -> Result<(), StoreError> {
+    let sql = "SELECT number, data FROM event WHERE subject = ?1 ORDER BY number DESC LIMIT 1";
+    let before: Option<(u64, Event)> =
+        connection.optional_with(sql, params![subject], |row| Ok((row.get("number")?, row.message("data")?)))?;
+    let mut sequence = 1;
+    if let Some((number, before)) = before {
+        sequence = before.sequence + 1;
+        connection.execute("DELETE FROM event WHERE number = ?1", params![number])?;
+    }
+    let head = head(connection)?;
+    let event = Event {
+        id: format!("evt_{}_{}", time_ms, head.number + 1),
+        r#type: kind.to_owned(),
+        timestamp: moment::text(time_ms),
+        sequence,
+        cursor: String::new(),
+        data: Some(data),
+    };
+    add(connection, head, kind, subject, (None, Some(event.encode_to_vec())))
+}
+
+/// Adds an event that has no fact. `subject`: its order; any other subject contains a blank. `id`: the same each time the event is reported.
+pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
+    let (head, kind) = (head(connection)?, type_of(&data));
+    let event = Event {
+        id: id.to_owned(),
+        r#type: kind.to_owned(),
+        timestamp: moment::text(time_ms),
+        data: Some(data),
+        ..Event::default()
+    };
+    add(connection, head, kind, subject, (None, Some(event.encode_to_vec())))
+}
+
+/// An event's sequence number within its subject, counting only events of these types.
+fn sequence(connection: &Connection, entry: &Entry, types: &[String]) -> Result<u64, StoreError> {
+    let sql = "SELECT count(*) FROM event WHERE subject = ?1 AND number <= ?2 \
+               AND (?3 = '[]' OR type IN (SELECT value FROM json_each(?3)))";
+    connection.one(sql, params![entry.subject, entry.number, to_json(&types)?])
+}
+
+/// The last number that [`after`] examines. A rare type must not make one read walk the whole log.
+pub fn horizon(number: u64, subject: Option<&str>) -> u64 {
+    if subject.is_some() { u64::MAX } else { number.saturating_add(EXAMINED) }
+}
+
+/// Events after a number, up to its [`horizon`]: of these types (none: all), and of one subject where it is named.
+///
+/// A `channel` leaves out the orders of other sales channels. An event that arrives before its order passes: skipping it would lose it for good.
+pub fn after(
+    connection: &Connection,
+    number: u64,
+    types: &[String],
+    channel: &str,
+    subject: Option<&str>,
+    size: usize,
+) -> Result<Vec<Entry>, StoreError> {
+    let of = if subject.is_some() { "subject = ?4 AND" } else { "" };
+    let in_channel = if channel.is_empty() {
+        ""
+    } else {
+        "AND NOT EXISTS (SELECT 1 FROM placed_order WHERE order_id = event.subject AND channel <> ?5)"
+    };
+    let sql = format!(
+        "SELECT * FROM event WHERE {of} number > ?1 AND number <= ?6 {in_channel} \
+         AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) ORDER BY number LIMIT ?3"
+    );
+    connection.all(&sql, params![number, to_json(&types)?, size, subject, channel, horizon(number, subject)])
+}
+
+/// One event; `None`: a later event of its subject replaced it.
+pub fn find(connection: &Connection, number: u64) -> Result<Option<Entry>, StoreError> {
+    connection.optional("SELECT * FROM event WHERE number = ?1", params![number])
+}
+
+/// The cursor of an event, even if the event no longer exists.
+pub fn cursor_at(connection: &Connection, number: u64) -> Result<Cursor, StoreError> {
+    let sql = "SELECT heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1";
+    let heard_ms = connection.optional(sql, params![number])?;
+    Ok(Cursor { heard_ms: heard_ms.unwrap_or(0), number })
+}
+
+/// Number of the last event that the holder of this cursor has seen.
+pub fn position(connection: &Connection, cursor: Cursor) -> Result<u64, StoreError> {
+    let sql = "SELECT number, heard_ms FROM event WHERE number <= ?1 ORDER BY number DESC LIMIT 1";
+    // Events up to `known` are known, and those from `unknown` on are not. Times grow with numbers.
+    let (mut known, mut unknown) = (0, head(connection)?.number + 1);
+    while unknown - known > 1 {
+        let middle = known + (unknown - known) / 2;
+        match connection.optional::<Cursor, _>(sql, params![middle])? {
+            Some(found) if found > cursor => unknown = found.number.max(known + 1),
+            _ => known = middle,
+        }
+    }
+    Ok(known)
+}
+
+/// Derives an event's id from its fact's feed position, which a restored desk finds again. A coordinator has a feed for each destination.
+fn event_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> String {
+    let feed = [participant, destination].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("_");
+    format!("evt_{}_{epoch}_{seq}", feed.replace('/', "-"))
+}
+
+/// The event as sent to a subscriber of these types.
+pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result<Event, StoreError> {
+    let cursor = Cursor { heard_ms: entry.heard_ms, number: entry.number }.to_string();
+    if let Some(data) = &entry.data {
+        let event: Event = decode(data)?;
+        // Of an item only the latest event is kept, with its number.
+        let sequence = if event.sequence == 0 { sequence(connection, entry, types)? } else { event.sequence };
+        return Ok(Event { cursor, sequence, ..event });
+    }
+    let sql = "SELECT participant, destination, epoch, fact.seq AS seq, body FROM fact \
+               JOIN feed ON feed.id = fact.feed WHERE fact.id = ?1";
+    let read = |row: &Row<'_>| Ok((row.read()?, row.get("seq")?, row.message::<EntryBody>("body")?));
+    let (FeedId { participant, destination, epoch }, seq, body) =
+        connection.optional_with(sql, params![entry.fact], read)?.ok_or_else(|| damaged("an event has no fact"))?;
+    let promise = if entry.kind == "order.promised" { TellsPromise::First } else { TellsPromise::Change };
+    let order_id = order_of(&entry.subject);
+    let mut data = body.fact.as_ref().and_then(|fact| data_of(&participant, fact, order_id, promise));
+    if let Some(Data::OrderPromised(promised) | Data::OrderPromiseChanged(promised)) = &mut data {
+        name_items(promised, &crate::order_facts::facts(connection, order_id)?);
+    }
+    Ok(Event {
+        id: event_id(&participant, &destination, epoch, seq),
+        r#type: entry.kind.clone(),
+        timestamp: moment::text(body.time_ms),
+        sequence: sequence(connection, entry, types)?,
+        cursor,
+        data,
+    })
+}
+
+/// Events that wait after a number, counted up to a limit.
+pub fn waiting(connection: &Connection, number: u64, types: &[String], limit: usize) -> Result<u32, StoreError> {
+    let sql = "SELECT count(*) FROM (SELECT 1 FROM event WHERE number > ?1 \
+               AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) LIMIT ?3) AS counted";
+    connection.one(sql, params![number, to_json(&types)?, limit])
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::CAPABILITIES;
+    use kit::store::{Store, take_entries};
+    use stockmesh_proto::common::v1::{Order, OrderHold, OrderLine, StockKey};
+    use stockmesh_proto::entry::Head as FeedHead;
+    use stockmesh_proto::feed::v1::{OrderHeld, OrderPlaced, PromisedPart, PromisedUnits, WaitingUnits};
+
+    use super::*;
+
+    fn facts() -> [Fact; 4] {
+        let order_id = "W-1".to_owned();
+        let line = |line, item: &str| OrderLine {
+            line,
+            stock_key: Some(StockKey { item: item.to_owned(), ..StockKey::default() }),
+            quantity: 1,
+            ..OrderLine::default()
+        };
+        let lines = vec![line(1, "MUG"), line(2, "TEA")];
+        let order = Some(Order { order_id: order_id.clone(), channel: "web".to_owned(), lines, ..Order::default() });
+        let units = vec![PromisedUnits { line: 1, quantity: 1, ..PromisedUnits::default() }];
+        let parts = vec![PromisedPart { node: "dc-1".to_owned(), units, ..PromisedPart::default() }];
+        let waits = vec![WaitingUnits { line: 2, quantity: 1 }];
+        let promised = OrderPromised { order_id: order_id.clone(), parts, waits };
+        let hold = Some(OrderHold { reason: 2, ..OrderHold::default() });
+        [
+            Fact::OrderPlaced(OrderPlaced { order, adds: false }),
+            Fact::OrderPromised(promised.clone()),
+            Fact::OrderPromised(promised),
+            Fact::OrderHeld(OrderHeld { order_id, hold }),
+        ]
+    }
+
+    #[test]
+    fn no_two_events_share_an_id() {
+        let to = |destination| event_id("coordinator/1", destination, 1, 2);
+        assert_ne!(to("desk/main"), to("finance/main"));
+        assert_eq!(event_id("node/dc-1", "", 1, 4_711), "evt_node-dc-1_1_4711");
+    }
+
+    #[test]
+    fn facts_stand_in_the_log_as_the_events_that_others_get() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let feed = FeedId { participant: "coordinator/1".to_owned(), destination: "desk/main".to_owned(), epoch: 1 };
+        let mut head = FeedHead::START;
+        let body = |fact| EntryBody { time_ms: 1_795_368_600_000, fact: Some(fact), ..EntryBody::default() };
+        let entries: Vec<_> = facts().into_iter().map(|fact| head.append(&feed, &body(fact))).collect();
+        let connection = store.connection();
+        take_entries(connection, CAPABILITIES, &feed, &entries).map_err(|stop| format!("{stop:?}")).unwrap();
+
+        let told = |types: &[&str]| -> Vec<Event> {
+            let types: Vec<_> = types.iter().map(|name| (*name).to_owned()).collect();
+            let entries = after(connection, 0, &types, "", Some("W-1"), 10).unwrap();
+            entries.iter().map(|entry| event(connection, entry, &types).unwrap()).collect()
+        };
+        let all = told(&[]);
+        let types: Vec<_> = all.iter().map(|event| event.r#type.as_str()).collect();
+        assert_eq!(types, ["order.placed", "order.promised", "order.held"], "a promise that is the same is no event");
+        assert_eq!((all[2].id.as_str(), all[2].sequence), ("evt_coordinator-1_desk-main_1_4", 3));
+        assert_eq!(all[2].timestamp, "2026-11-22T17:30:00Z");
+        let Some(Data::OrderPromised(promised)) = &all[1].data else { panic!("{all:?}") };
+        assert_eq!([&promised.parcels[0].units[0].item, &promised.waiting[0].item], ["MUG", "TEA"]);
+        let Some(Data::OrderHeld(held)) = &all[2].data else { panic!("{all:?}") };
+        assert_eq!([held.order_id.as_str(), &held.reason], ["W-1", "fraud"]);
+        assert_eq!(told(&["order.placed", "order.held"])[1].sequence, 2, "sequences count what a receiver gets");
+
+        for (known, event) in (1..).zip(&all) {
+            let cursor = Cursor::parse(&event.cursor).unwrap();
+            assert_eq!(position(connection, cursor).unwrap(), known);
+            // Of a desk that was restored since: it heard of everything later than that.
+            let before = Cursor { heard_ms: cursor.heard_ms - 60_000, number: 99 };
+            assert_eq!(position(connection, before).unwrap(), 0);
+        }
+        assert_eq!(waiting(connection, 1, &[], 10).unwrap(), 2);
+        assert_eq!(["web", "trade"].map(|channel| after(connection, 0, &[], channel, None, 10).unwrap().len()), [3, 0]);
+    }
+}

@@ -1,0 +1,157 @@
+//! The page of a supplier's bill: its blocks, lines, payments and entries.
+
+use desk_catalog::items::catalog::names;
+use desk_supply::suppliers;
+use kit::store::Connection;
+use kit::web::request::{Visitor, address};
+use kit::web::{Cell, Head, Reply, Table, Tone, amounts, badge, card, facts, notice};
+use maud::{Markup, html};
+use stockmesh_proto::feed::v1::SupplierInvoiceLine;
+use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
+use stockmesh_proto::finance::v1::{InvoiceBlock, InvoiceState, ListPaymentsRequest};
+
+use super::bills::{self, Bill, status_cell};
+use super::chart::in_words;
+use super::decisions::{self, Pending};
+use super::finance::{admit, gather};
+use super::lists::{OPEN_PAGES, entry_address, entry_cell};
+use super::payments::{self, Payment};
+use super::{finding, full_day, pay, texts as say};
+
+pub(super) const ADDRESS: &str = "/payables/bill";
+const METHOD: &str = "stockmesh.finance.v1.PayableService/GetInvoice";
+
+/// A bill from the inbox has the id `PDF-<document>-<attempt>`, which leads back to the document's page.
+pub(crate) const DOCUMENT_PREFIX: &str = "PDF-";
+pub(crate) const DOCUMENT_ADDRESS: &str = "/bill-inbox/document";
+
+fn document_link(bill_id: &str) -> Option<String> {
+    let (document, _) = bill_id.strip_prefix(DOCUMENT_PREFIX)?.split_once('-')?;
+    Some(address(DOCUMENT_ADDRESS, &[("id", document)]))
+}
+
+pub(super) fn link(id: &str) -> String {
+    address(ADDRESS, &[("id", id)])
+}
+
+/// The differences between a bill and the goods received.
+pub(super) fn blocks(visitor: &Visitor, bill: &Bill) -> Markup {
+    Table::<InvoiceBlock>::new()
+        .column(say::DIFFERENCE, |block| {
+            Cell::text(finding(&visitor.locale, &block.detail, &bill.document.currency_code))
+        })
+        .column(say::AMOUNT, |block| Cell::money(block.amount_minor, &bill.document.currency_code))
+        .render(&visitor.locale, &bill.record.blocks)
+}
+
+fn decision(visitor: &Visitor, bill: &Bill) -> Markup {
+    let pending = Pending {
+        id: &bill.document.invoice_id,
+        title: bill.status().1.to_owned(),
+        amount: visitor.locale.money(bill.total_minor(), &bill.document.currency_code),
+        by: &bill.record.received_by,
+        reason: "",
+        details: blocks(visitor, bill),
+    };
+    decisions::card(
+        visitor,
+        if bill.is_releasable() { &decisions::BILL } else { &decisions::EARLY_BILL },
+        pending,
+        false,
+    )
+}
+
+async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
+    let (client, id) = (visitor.client(), &bill.document.invoice_id);
+    let message =
+        ListPaymentsRequest { supplier: bill.document.supplier.clone(), newest_first: true, ..Default::default() };
+    let Ok(found) = gather!(client, PayableServiceClient::list_payments, message, payments, OPEN_PAGES).await else {
+        return notice(Tone::Care, say::PAYMENTS_MISSING);
+    };
+    let part = |payment: Payment| {
+        let minor = payment.document.lines.iter().find(|line| line.invoice_id == *id)?.amount_minor;
+        Some((payment, minor))
+    };
+    let rows: Vec<(Payment, i64)> = found.rows.into_iter().map(Payment::from).filter_map(part).collect();
+    let table = Table::<(Payment, i64)>::new()
+        .column(say::PAYMENT, |(payment, _)| {
+            Cell::text(&payment.document.payment_id).link(payments::link(&payment.document.payment_id))
+        })
+        .column(say::DATE, |(payment, _)| Cell::day(&payment.document.date))
+        .column(say::STATUS, |(payment, _)| status_cell(payment.status()))
+        .column(say::ENTRY, |(payment, _)| entry_cell(payment.record.entry_number))
+        .column(say::AMOUNT, |(_, minor)| Cell::money(*minor, &bill.document.currency_code));
+    html! { @if !rows.is_empty() { (card(say::PAYMENTS, table.render(&visitor.locale, &rows))) } }
+}
+
+fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
+    let (locale, Bill { document, record }) = (&visitor.locale, bill);
+    let money = |minor| locale.money(minor, &document.currency_code);
+    let sums = [
+        (say::NET, money(document.lines.iter().map(|line| line.net_minor).sum())),
+        (say::TAX, money(document.taxes.iter().map(|tax| tax.tax_minor).sum())),
+        (say::TOTAL, money(document.total_minor)),
+    ];
+    let unless_zero = |minor| if minor == 0 { String::new() } else { money(minor) };
+    let of_supplier = address(bills::ADDRESS, &[("view", "all"), ("name", &document.supplier)]);
+    let has_goods = document.lines.iter().any(|line| !line.purchase_order.is_empty());
+    let is_matched = has_goods && record.entry_number != 0 && record.difference_minor == 0;
+    let matched = if is_matched { say::MATCHED } else { "" };
+    let details = facts(&[
+        (say::SUPPLIER, &html! { a href=(of_supplier) { (supplier) } }),
+        (say::ENTITY, &document.entity),
+        (say::MATCH, &matched),
+        (say::ABOVE_ORDER, &unless_zero(record.difference_minor)),
+        (say::PAID, &unless_zero(record.paid_minor)),
+        (say::PAYMENT_AWAITS_APPROVAL, &unless_zero(record.reserved_minor)),
+        (say::ENTERED_BY, &html! { (record.received_by) ", " (locale.time(record.received_time_ms)) }),
+        (
+            say::DECIDED_BY,
+            &html! { @if !record.decided_by.is_empty() { (record.decided_by) ": " (record.decision_note) } },
+        ),
+        (
+            say::ENTRY,
+            &html! { @if record.entry_number != 0 { a href=(entry_address(record.entry_number)) { (record.entry_number) } } },
+        ),
+    ]);
+    html! { (card(say::AMOUNTS, amounts(&sums))) (card(say::DETAILS, details)) }
+}
+
+pub(super) async fn show(visitor: Visitor) -> Reply {
+    admit(&visitor, METHOD)?;
+    let (client, locale) = (visitor.client(), &visitor.locale);
+    let bill = Bill::load(&client, visitor.query.get("id")).await?;
+    let (document, payments) = (&bill.document, payments(&visitor, &bill).await);
+    let items: Vec<String> =
+        document.lines.iter().filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
+    let supplier = document.supplier.clone();
+    let read = move |connection: &Connection| Ok((names(connection, &items)?, suppliers::name(connection, &supplier)?));
+    let (names, supplier) = visitor.desk.readers.read(read).await?;
+    let lines = Table::<SupplierInvoiceLine>::new()
+        .column(say::ITEM_OR_ACCOUNT, |line| match &line.stock_key {
+            Some(key) => Cell::text(&key.item).note(names.get(&key.item).map_or("", String::as_str)),
+            None if line.landed_cost.is_some() => Cell::text(say::LANDED_COST),
+            None if line.supplier_claim => Cell::text(say::GOODS_SENT_BACK),
+            None => Cell::text(in_words(locale, &line.account)),
+        })
+        .column(say::PURCHASE_ORDER, |line| Cell::text(&line.purchase_order))
+        .column(say::QUANTITY, |line| if line.quantity == 0 { Cell::default() } else { Cell::number(line.quantity) })
+        .column(say::NET, |line| Cell::money(line.net_minor, &document.currency_code))
+        .render(locale, &document.lines);
+    let (tone, status) = bill.status();
+    let open = locale.money(bill.owed_minor(), &document.currency_code);
+    let head = Head::new(bill.title_from(&supplier))
+        .badges(badge(tone, status))
+        .line(say::dated(&full_day(locale, &document.invoice_date), &full_day(locale, &document.due_date), &open))
+        .actions(html! {
+            @if let Some(link) = document_link(&document.invoice_id) { a.button href=(link) { (say::ORIGINAL) } }
+            @if bill.record.open_minor > 0 && client.may(pay::METHOD) {
+                a.button.main href=(address(pay::ADDRESS, &[("key", &document.invoice_id)])) { (say::PAY_BILL) }
+            }
+        });
+    let content = html! {
+        @if bill.record.state() == InvoiceState::Blocked { (decision(&visitor, &bill)) }
+        div.split { div.stack { (card(say::LINES, lines)) (payments) } div.stack { (summary(&visitor, &bill, &supplier)) } }
+    };
+    Ok(visitor.page(head, content))
+}

@@ -1,0 +1,222 @@
+//! The fields of the form for a supplier's bill: how a proposed bill fills them, and how they are read back.
+
+use std::collections::BTreeMap;
+
+use kit::web::locale::Locale;
+use kit::web::request::Visitor;
+use kit::web::{Editor, Entries, Field};
+use stockmesh_office_proto::v1::Supplier;
+use stockmesh_proto::common::v1::StockKey;
+use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax};
+use stockmesh_types::{BusinessDate, PartyId, Reason, Reject};
+
+use super::chart::{CURRENCY, ENTITY, read_currency};
+use super::finance::read_date;
+use super::pay::{typed, with_line};
+use super::texts as say;
+
+const MILLION: i128 = 1_000_000;
+
+pub(super) const ORDER: Field = Field::text("purchase_order", say::PURCHASE_ORDER);
+pub(super) const SUPPLIER: Field = Field::text("supplier", say::SUPPLIER).datalist("suppliers");
+pub(super) const NUMBER: Field = Field::text("number", say::BILL_NUMBER).max_length(40).path("invoice_number");
+pub(super) const DATE: Field = Field::date("date", say::BILL_DATE).path("invoice_date");
+pub(super) const DUE: Field = Field::date("due", say::DUE_DATE).optional().hint(say::DUE_HINT).path("due_date");
+pub(super) const POSTED: Field =
+    Field::date("posted", say::POSTING_DATE).optional().hint(say::POSTED_HINT).path("posting_date");
+pub(super) const RATE: Field = Field::text("rate", say::RATE).optional().hint(say::RATE_HINT);
+pub(super) const AUTHORITY: Field =
+    Field::text("authority", say::TAX_AUTHORITY).optional().hint(say::AUTHORITY_HINT).path("taxes");
+pub(super) const TOTAL: Field = Field::money("total", say::BILL_TOTAL).hint(say::TOTAL_HINT).path("total_minor");
+pub(super) const CREDIT: Field = Field::checkbox("credit", say::IS_CREDIT).path("credit_note");
+
+/// The amount of an expense whose account has yet to be picked.
+pub(super) const FIRST_NET: Field = Field::hidden("first_net");
+
+/// An item, or an account. Only accounts have a colon.
+pub(super) const KEY: Field = Field::hidden("key");
+pub(super) const ORDER_LINE: Field = Field::hidden("order_line");
+pub(super) const GRADE: Field = Field::hidden("grade");
+pub(super) const OWNER: Field = Field::hidden("owner");
+pub(super) const CLASS: Field = Field::hidden("class");
+pub(super) const QUANTITY: Field = Field::number("quantity", say::QUANTITY, 1, i64::MAX);
+pub(super) const NET: Field = Field::money("net", say::NET).path("net_minor");
+pub(super) const LINE_RATE: Field = Field::text("line_rate", say::RATE).optional();
+
+pub(super) fn is_expense(line: &Entries) -> bool {
+    line.get(&KEY).contains(':')
+}
+
+/// Reads a percentage from 0 to 100 as parts per million.
+fn parse_rate(text: &str) -> Option<u32> {
+    let text = text.trim_end_matches(['%', ' ']);
+    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let ppm: u32 = format!("{whole}{fraction:0<4}").parse().ok()?;
+    (!whole.is_empty() && fraction.len() <= 4 && ppm <= 1_000_000).then_some(ppm)
+}
+
+fn read_rate(entries: &Entries, field: &Field<'_>) -> Result<Option<u32>, Reject> {
+    let wrong = || entries.blame(field, Reject::new(Reason::InvalidValue, say::NO_RATE));
+    Some(entries.get(field)).filter(|text| !text.is_empty()).map(|text| parse_rate(text).ok_or_else(wrong)).transpose()
+}
+
+/// The taxes of lines, each given by its net amount and rate. Suppliers may round line by line, so the largest tax takes up to a minor unit for each
+/// of its lines, to reach the bill's total. The error is the total that the lines come to.
+fn taxes(lines: &[(i64, Option<u32>)], total_minor: i64, jurisdiction: &str) -> Result<Vec<SupplierInvoiceTax>, i64> {
+    let mut bases: BTreeMap<u32, (i64, i64)> = BTreeMap::new();
+    for (net_minor, rate) in lines.iter().filter_map(|(net_minor, rate)| Some((*net_minor, (*rate)?))) {
+        let (taxable_minor, count) = bases.entry(rate).or_default();
+        (*taxable_minor, *count) = (taxable_minor.saturating_add(net_minor), *count + 1);
+    }
+    let tax = |(&rate_ppm, &(taxable_minor, _)): (&u32, &(i64, i64))| {
+        let tax_minor = ((i128::from(taxable_minor) * i128::from(rate_ppm) + MILLION / 2) / MILLION) as i64;
+        SupplierInvoiceTax {
+            jurisdiction: jurisdiction.to_owned(),
+            rate_ppm,
+            taxable_minor,
+            tax_minor,
+            irrecoverable: false,
+        }
+    };
+    let mut taxes: Vec<SupplierInvoiceTax> = bases.iter().map(tax).collect();
+    let sum = lines.iter().map(|line| line.0).chain(taxes.iter().map(|tax| tax.tax_minor)).fold(0, i64::saturating_add);
+    let rounding = total_minor - sum;
+    match taxes.iter_mut().filter(|tax| tax.tax_minor > 0).max_by_key(|tax| tax.tax_minor) {
+        _ if rounding == 0 => {}
+        Some(tax) if rounding.abs() <= bases[&tax.rate_ppm].1 => tax.tax_minor += rounding,
+        _ => return Err(sum),
+    }
+    Ok(taxes)
+}
+
+pub(super) fn read_line(editor: &Editor, line: &Entries, currency: &str) -> Result<SupplierInvoiceLine, Reject> {
+    let (key, net_minor) = (line.text(&KEY)?, line.money(&NET, currency)?);
+    if is_expense(line) {
+        return Ok(SupplierInvoiceLine { account: key, net_minor, ..Default::default() });
+    }
+    let grade = line.get(&GRADE).parse().unwrap_or_default();
+    Ok(SupplierInvoiceLine {
+        purchase_order: editor.text(&ORDER)?,
+        order_line: line.get(&ORDER_LINE).parse().unwrap_or_default(),
+        stock_key: Some(StockKey { item: key, grade, owner: line.text(&OWNER)?, shelf_life_class: line.text(&CLASS)? }),
+        quantity: line.number(&QUANTITY)?,
+        net_minor,
+        ..Default::default()
+    })
+}
+
+/// The due date by a supplier's terms. A record that was made from a name in old data has no terms.
+pub fn due_by_terms(supplier: &Supplier, date: BusinessDate) -> Option<BusinessDate> {
+    (!supplier.currency_code.is_empty())
+        .then(|| BusinessDate::from_days(date.days() + i64::from(supplier.payment_days)))
+}
+
+/// The bill without its id. `supplier` is the record that the form names.
+pub(super) fn read_bill(
+    visitor: &Visitor,
+    editor: &Editor,
+    supplier: Option<&Supplier>,
+) -> Result<SupplierInvoiceReceived, Reject> {
+    let mut bill = SupplierInvoiceReceived {
+        supplier: supplier.map_or_else(|| editor.text(&SUPPLIER), |supplier| Ok(supplier.supplier_id.clone()))?,
+        invoice_number: editor.text(&NUMBER)?,
+        invoice_date: read_date(visitor, editor, &DATE)?,
+        due_date: editor.text(&DUE)?,
+        posting_date: read_date(visitor, editor, &POSTED)?,
+        entity: editor.text(&ENTITY)?,
+        currency_code: read_currency(editor)?,
+        credit_note: editor.is_ticked(&CREDIT),
+        ..Default::default()
+    };
+    if PartyId::new(&bill.supplier).is_err() {
+        return Err(editor.blame(&SUPPLIER, Reject::new(Reason::UnknownSupplier, say::NO_SUCH_SUPPLIER)));
+    }
+    if bill.due_date.is_empty() {
+        let date = BusinessDate::parse(&bill.invoice_date)?;
+        let due = supplier.and_then(|supplier| due_by_terms(supplier, date));
+        bill.due_date = due
+            .ok_or_else(|| editor.blame(&DUE, Reject::new(Reason::MissingField, say::NO_SUPPLIER_TERMS)))?
+            .to_string();
+    }
+    if bill.due_date < bill.invoice_date {
+        return Err(editor.blame(&DUE, Reject::new(Reason::InvalidValue, say::DUE_TOO_EARLY)));
+    }
+    let (usual_rate, mut rated) = (read_rate(editor, &RATE)?, Vec::new());
+    for entries in editor.lines() {
+        let line = read_line(editor, entries, &bill.currency_code)?;
+        rated.push((line.net_minor, read_rate(entries, &LINE_RATE)?.or(usual_rate)));
+        bill.lines.push(line);
+    }
+    if bill.lines.is_empty() {
+        return Err(Reject::new(Reason::MissingField, say::NO_BILL_LINES));
+    }
+    let authority = editor.text(&AUTHORITY)?.to_uppercase();
+    if authority.is_empty() && rated.iter().any(|(_, rate)| rate.is_some()) {
+        return Err(editor.blame(&AUTHORITY, Reject::new(Reason::MissingField, say::NO_AUTHORITY)));
+    }
+    bill.total_minor = editor.money(&TOTAL, &bill.currency_code)?;
+    bill.taxes = taxes(&rated, bill.total_minor, &authority).map_err(|sum| {
+        let message = say::adds_up_to(&visitor.locale.money(sum, &bill.currency_code));
+        editor.blame(&TOTAL, Reject::new(Reason::InvalidValue, message))
+    })?;
+    Ok(bill)
+}
+
+/// Fills the form. Zero amounts stay empty, and the first tax gives the rate of all lines.
+pub(super) fn filled(locale: &Locale, bill: SupplierInvoiceReceived) -> Editor {
+    let money = |minor| if minor == 0 { String::new() } else { typed(locale, minor, &bill.currency_code) };
+    let mut editor = Editor::new(locale);
+    for (at, line) in bill.lines.into_iter().enumerate() {
+        if line.stock_key.is_none() && line.account.is_empty() {
+            editor = editor.with(&FIRST_NET, money(line.net_minor));
+            continue;
+        }
+        if !line.purchase_order.is_empty() {
+            editor = editor.with(&ORDER, line.purchase_order);
+        }
+        let key = line.stock_key.unwrap_or(StockKey { item: line.account, ..StockKey::default() });
+        for (field, value) in [
+            (KEY, key.item),
+            (ORDER_LINE, line.order_line.to_string()),
+            (GRADE, key.grade.to_string()),
+            (OWNER, key.owner),
+            (CLASS, key.shelf_life_class),
+            (QUANTITY, line.quantity.to_string()),
+            (NET, money(line.net_minor)),
+        ] {
+            editor = with_line(editor, at, &field, value);
+        }
+    }
+    let tax = bill.taxes.into_iter().next().unwrap_or_default();
+    let rate = format!("{}.{:04}", tax.rate_ppm / 10_000, tax.rate_ppm % 10_000);
+    editor
+        .with(&SUPPLIER, bill.supplier)
+        .with(&NUMBER, bill.invoice_number)
+        .with(&DATE, bill.invoice_date)
+        .with(&DUE, bill.due_date)
+        .with(&ENTITY, bill.entity)
+        .with(&CURRENCY, &bill.currency_code)
+        .with(&CREDIT, if bill.credit_note { "yes" } else { "" })
+        .with(&RATE, if tax.rate_ppm == 0 { "" } else { rate.trim_end_matches('0').trim_end_matches('.') })
+        .with(&AUTHORITY, tax.jurisdiction)
+        .with(&TOTAL, money(bill.total_minor))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_is_a_percentage_with_up_to_four_places() {
+        assert_eq!(["20", "7,7 %", "0", "8.875"].map(parse_rate), [200_000, 77_000, 0, 88_750].map(Some));
+        assert_eq!(["101", "-5", "%", "0.00001", "x"].map(parse_rate), [None; 5]);
+    }
+
+    #[test]
+    fn only_the_rounding_of_tax_may_part_a_total_from_its_lines() {
+        let lines = [(103, Some(200_000)), (103, Some(200_000)), (500, None)];
+        let tax = |total| taxes(&lines, total, "GB").map(|taxes| (taxes[0].taxable_minor, taxes[0].tax_minor));
+        assert_eq!([747, 748, 750].map(tax), [Ok((206, 41)), Ok((206, 42)), Err(747)]);
+        assert_eq!(taxes(&[(500, None)], 501, ""), Err(500));
+    }
+}

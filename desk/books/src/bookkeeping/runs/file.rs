@@ -1,0 +1,57 @@
+//! Hands out the bank file of a run.
+
+use kit::grpc::{Context, Reply, refused, reply};
+use kit::web::service_client::{ServiceClient, ask};
+use stockmesh_desk_core::bank_accounts::{Batch, PainVersion};
+use stockmesh_office_proto::v1::payment_file_service_server::PaymentFileService;
+use stockmesh_office_proto::v1::{DownloadPaymentFileRequest, DownloadPaymentFileResponse, PaymentFileFormat};
+use stockmesh_proto::finance::v1::PostPaymentRunRequest;
+use stockmesh_proto::finance::v1::payment_run_service_client::PaymentRunServiceClient;
+use stockmesh_service::request::new_request_id;
+use stockmesh_types::{Reason, Reject};
+use tonic::Request;
+
+use super::payees::{is_open, load_run};
+use super::texts;
+
+pub(super) async fn download(
+    client: &ServiceClient,
+    run_id: &str,
+    format: PaymentFileFormat,
+) -> Result<DownloadPaymentFileResponse, Reject> {
+    let version = match format {
+        PaymentFileFormat::PainV9 => Some(PainVersion::V9),
+        PaymentFileFormat::PainV3 => Some(PainVersion::V3),
+        PaymentFileFormat::Csv => None,
+        PaymentFileFormat::Unspecified => {
+            return Err(Reject::new(Reason::UnspecifiedEnum, texts::NO_FORMAT).field("format"));
+        }
+    };
+    // The export posts the payments, so every refusal must come before it.
+    let (run, payees) = load_run(client, run_id).await?;
+    if is_open(&run) {
+        Batch::of(&run)?;
+        for payment in run.payments.iter().flat_map(|one| &one.payment) {
+            payees[&payment.supplier].check(payment)?;
+        }
+    }
+    // A new request id each time: only one download is ever the first.
+    let message = PostPaymentRunRequest { request_id: new_request_id(), run_id: run.run_id, person: client.person() };
+    let exported = ask!(client, finance, PaymentRunServiceClient::post_payment_run, message).await?;
+    let (batch, repeat) = (Batch::of(&exported.run.unwrap_or_default())?, exported.repeat);
+    let (content, extension) = version.map_or_else(|| (batch.csv(), "csv"), |version| (batch.pain(version), "xml"));
+    let file_name = format!("{run_id}{}.{extension}", if repeat { "-repeat" } else { "" });
+    Ok(DownloadPaymentFileResponse { file_name, content, repeat })
+}
+
+pub struct Files(pub Context);
+
+impl PaymentFileService for Files {
+    async fn download_payment_file(
+        &self,
+        request: Request<DownloadPaymentFileRequest>,
+    ) -> Reply<DownloadPaymentFileResponse> {
+        let (client, wanted) = (self.0.client(&request)?, request.into_inner());
+        reply(download(&client, &wanted.run_id, wanted.format()).await.map_err(refused)?)
+    }
+}

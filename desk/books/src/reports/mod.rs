@@ -1,0 +1,98 @@
+//! Reports: sales by day, channel, site and item; the statements, taxes and stock value of the books; and the journal that their figures lead to.
+//!
+//! Each page shows a method of finance or of `sales` in the viewer's name, and stores nothing.
+//! Must not know: posting rules, the overview.
+
+mod accounts;
+mod choices;
+mod entry;
+mod journal;
+mod months;
+mod sales_list;
+mod sales_scope;
+mod sales_summary;
+mod statements;
+mod stock_value;
+mod tax;
+mod texts;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use desk_base::sales::report::LIST;
+use kit::web::page::Destination;
+use kit::web::request::{Visitor, address};
+use kit::web::{Head, Icon, Reply, card, link_row};
+use kit::{Capability, Desk};
+use maud::html;
+use stockmesh_types::Reject;
+
+pub(crate) use self::accounts::account_name;
+pub(crate) use self::journal::description as entry_description;
+pub use self::sales_scope::SalesScope;
+pub use self::sales_summary::SalesSummary;
+pub use self::stock_value::{ADDRESS as STOCK_VALUE, SHOW as GET_STOCK_VALUE, values as stock_values};
+use self::texts as say;
+pub use self::texts::rate as tax_rate;
+
+/// Method that opens an order's page.
+pub const GET_ORDER: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
+const INDEX: &str = "/reports";
+
+pub struct Reports;
+
+impl Capability for Reports {
+    fn name(&self) -> &'static str {
+        "reports"
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        Router::new()
+            .route(sales_list::ADDRESS, get(sales_list::show))
+            .route(INDEX, get(index))
+            .route(statements::INCOME, get(statements::income))
+            .route(statements::BALANCE, get(statements::balance))
+            .route(tax::ADDRESS, get(tax::show))
+            .route(STOCK_VALUE, get(stock_value::show))
+            .route(journal::ADDRESS, get(journal::show))
+            .with_state(Arc::clone(desk))
+    }
+
+    #[rustfmt::skip]
+    fn destinations(&self) -> &'static [Destination] {
+        &[
+            Destination { path: sales_list::ADDRESS, title: say::SALES, icon: Icon::SALES, group: "Reports", method: LIST, rank: 50 },
+            Destination { path: INDEX, title: say::REPORTS, icon: Icon::REPORTS, group: "Finance", method: statements::GET_INCOME, rank: 60 },
+            Destination { path: journal::ADDRESS, title: say::JOURNAL, icon: Icon::JOURNAL, group: "Finance", method: journal::SHOW, rank: 63 },
+        ]
+    }
+}
+
+async fn index(visitor: Visitor) -> Reply {
+    visitor.may(statements::GET_INCOME)?;
+    let main = html! {
+        div.thirds.packed {
+            @for (title, reports) in say::INDEX {
+                (card(title, html! { ul.rows { @for (href, name, note) in reports { (link_row(href, name, note, Icon::RIGHT)) } } }))
+            }
+        }
+    };
+    Ok(visitor.page(Head::new(say::REPORTS).line(say::REPORTS_LINE), main))
+}
+
+/// Names of items by SKU, as far as the catalog has the items.
+pub async fn item_names(desk: &Desk, items: Vec<String>) -> Result<BTreeMap<String, String>, Reject> {
+    desk.readers.read(move |connection| Ok(desk_catalog::items::catalog::names(connection, items)?)).await
+}
+
+/// An item's name, or its SKU if it has none.
+pub fn item_name<'a>(name: Option<&'a String>, item: &'a str) -> &'a str {
+    name.map(String::as_str).filter(|name| !name.is_empty()).unwrap_or(item)
+}
+
+/// The address of an item's page, if the visitor may open it.
+pub(crate) fn item_address(visitor: &Visitor, item: &str) -> Option<String> {
+    visitor.client().may(desk_supply::stock::LIST_LEVELS).then(|| address("/stock/item", &[("item", item)]))
+}

@@ -1,0 +1,248 @@
+//! The list of sales by day, channel, site or item. Imported history has columns of its own, so the others equal the books.
+
+use std::collections::BTreeMap;
+
+use desk_base::sales::Combined;
+use desk_base::sales::report::{self, LIST as SHOW, NONE, Query};
+use kit::web::locale::percent;
+use kit::web::request::Visitor;
+use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs};
+use maud::html;
+use stockmesh_desk_core::sales::days_after;
+use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures, SalesRow, SalesSort};
+use stockmesh_types::{BusinessDate, Reason, Reject};
+
+use super::choices::{Options, channel_name, site_name};
+use super::sales_scope::{ALL_ROWS, SalesScope};
+use super::{SalesSummary, item_address, item_name, item_names, journal, texts as say};
+
+pub const ADDRESS: &str = "/sales";
+
+const LIST: List = List { views: &[], filters: &[(Field::text("item", say::SKU), "")], empty: say::NO_SALES };
+/// Each with its value of `by`, its tab and its column.
+const DIMENSIONS: [(SalesBy, &str, &str, &str); 4] = [
+    (SalesBy::Day, "day", say::BY_DAY, say::DAY),
+    (SalesBy::Channel, "channel", say::BY_CHANNEL, say::CHANNEL),
+    (SalesBy::Node, "site", say::BY_SITE, say::SITE),
+    (SalesBy::Item, "item", say::BY_ITEM, say::ITEM),
+];
+
+#[derive(Default)]
+struct Line {
+    row: SalesRow,
+    /// `None`: not an item of the catalog.
+    item_name: Option<String>,
+    last_year_minor: i64,
+}
+
+impl Line {
+    fn booked(&self) -> SalesFigures {
+        self.row.booked.unwrap_or_default()
+    }
+
+    fn imported(&self) -> SalesFigures {
+        self.row.imported.unwrap_or_default()
+    }
+}
+
+fn key_cell(visitor: &Visitor, scope: &SalesScope, by: SalesBy, line: &Line) -> Cell {
+    let (locale, key) = (&visitor.locale, line.row.key.as_str());
+    let items = |name: &str| scope.address(visitor, &[("by", "item"), (name, key)]);
+    match by {
+        SalesBy::Unspecified | SalesBy::Day => {
+            Cell::day(key).link(scope.address(visitor, &[("by", "item"), ("period", ""), ("from", key), ("to", key)]))
+        }
+        SalesBy::Channel => Cell::text(channel_name(locale, key)).link(items("channel")),
+        SalesBy::Node => Cell::text(site_name(locale, key)).link(items("site")),
+        SalesBy::Item if key == NONE => Cell::text(say::NO_ITEM).note(say::NO_ITEM_NOTE),
+        SalesBy::Item => {
+            let page = line.item_name.as_ref().and_then(|_| item_address(visitor, key));
+            let href = page.unwrap_or_else(|| scope.address(visitor, &[("by", "day"), ("item", key)]));
+            Cell::text(item_name(line.item_name.as_ref(), key)).note(key).link(href)
+        }
+    }
+}
+
+/// The address of the entries that add up to a row's margin.
+fn entries(scope: &SalesScope, by: SalesBy, key: &str) -> String {
+    let own = |dimension: SalesBy, filter: &str| if by == dimension { key.to_owned() } else { filter.to_owned() };
+    let days = [scope.period.first, scope.period.last].map(|day| own(SalesBy::Day, &day.to_string()));
+    let (site, channel) = (own(SalesBy::Node, &scope.site), own(SalesBy::Channel, &scope.channel));
+    let item = own(SalesBy::Item, &scope.item);
+    let filters = [("from", days[0].as_str()), ("to", &days[1]), ("site", &site), ("channel", &channel)];
+    journal::link(&scope.books, None, &[&filters[..], &[("item", item.as_str())], &journal::MARGIN].concat())
+}
+
+#[rustfmt::skip]
+fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Table<'a, Line> {
+    let ((by, name, _, label), scope) = (DIMENSIONS[at], &summary.scope);
+    let currency = summary.currency(&visitor.locale);
+    let money = move |minor: i64| Cell::money(minor, currency);
+    let reads_books = visitor.client().may(journal::SHOW);
+    let group = if summary.now.has_history { say::BOOKS } else { "" };
+    let sum = |label: &'static str, name: &'static str| Column::new(label, name).total().group(group);
+    // Imported history needs the room of these columns; exports keep them.
+    let detail = |label: &'static str, name: &'static str| if summary.now.has_history { Column::export_only(name) } else { sum(label, name) };
+    let key = if by == SalesBy::Day { Column::new(label, name).sort("day") } else { Column::new(label, name) };
+    let mut table = Table::<Line>::new().column(key, move |line| key_cell(visitor, scope, by, line));
+    table = if by == SalesBy::Item {
+        table.column(Column::export_only("sku"), |line| Cell::text(&line.row.key))
+    } else {
+        table.column(sum(say::ORDERS, "orders"), |line| Cell::number(line.booked().orders))
+    };
+    table = table
+        .column(sum(say::UNITS, "units").sort("units"), |line| Cell::number(line.booked().units_sold))
+        .column(sum(say::RETURNED, "returned").sort("returned"), |line| Cell::number(line.booked().units_returned))
+        .column(Column::export_only("currency"), move |_| Cell::text(currency))
+        .column(Column::export_only("gross_sales"), move |line| money(line.booked().sales_minor))
+        .column(Column::export_only("discounts"), move |line| money(line.booked().returns_minor - line.booked().deductions_minor))
+        .column(detail(say::RETURNS, "returns"), move |line| money(-line.booked().returns_minor))
+        .column(sum(say::NET_SALES, "net").sort("net"), move |line| money(line.booked().net_minor))
+        .column(detail(say::COST, "cost"), move |line| money(-line.booked().cost_minor))
+        .column(sum(say::MARGIN, "margin").sort("margin"), move |line| {
+            let cell = money(line.booked().margin_minor);
+            if reads_books && line.booked() != SalesFigures::default() { cell.link(entries(scope, by, &line.row.key)) } else { cell }
+        })
+        .column(Column::page_only(say::MARGIN_SHARE).total().group(group).class("number"), |line| {
+            Cell::text(percent(line.booked().margin_minor, line.booked().net_minor.max(0)))
+        });
+    if summary.now.has_history {
+        let imported = |label: &'static str, name: &'static str| Column::new(label, name).total().group(say::HISTORY);
+        let has_costs = summary.now.costed_minor != summary.now.net_minor - summary.now.imported_minor;
+        let margin = if has_costs { imported(say::IMPORTED_MARGIN, "imported_margin") } else { Column::export_only("imported_margin") };
+        table = table
+            .column(imported(say::IMPORTED_UNITS, "imported_units"), |line| Cell::number(line.imported().units_sold))
+            .column(imported(say::IMPORTED_SALES, "imported_net"), move |line| money(line.imported().net_minor))
+            .column(margin, move |line| money(line.imported().margin_minor))
+            .column(Column::new(say::ALL_SALES, "all_net").total(), move |line| money(Combined::of(&line.row).net_minor));
+    }
+    if summary.last_year.is_some() {
+        table = table
+            .column(Column::new(say::LAST_YEAR, "last_year_net").total(), move |line| money(line.last_year_minor))
+            .column(Column::page_only(say::CHANGE).total().class("number"), |line| {
+                Cell::text(say::change(Combined::of(&line.row).net_minor, line.last_year_minor))
+            });
+    }
+    table
+}
+
+/// Last year's net sales under this year's keys. Of all items, only those of `rows` are added up.
+async fn last_year(
+    visitor: &Visitor,
+    scope: &SalesScope,
+    by: SalesBy,
+    rows: &[SalesRow],
+) -> Result<BTreeMap<String, i64>, Reject> {
+    let earlier = scope.period.last_year();
+    let mut query = Query::new(&visitor.credentials, &scope.during(earlier).request(by))?;
+    query.limit = ALL_ROWS;
+    query.only_items = Some(rows.iter().map(|row| row.key.clone()).collect());
+    let mut sales = BTreeMap::new();
+    for row in report::list(&visitor.desk, query).await?.rows {
+        let key = match BusinessDate::parse(&row.key) {
+            Ok(day) if by == SalesBy::Day => {
+                days_after(day, scope.period.first.days() - earlier.first.days()).to_string()
+            }
+            _ => row.key.clone(),
+        };
+        sales.insert(key, Combined::of(&row).net_minor);
+    }
+    Ok(sales)
+}
+
+/// The rows and their total. Only items come a page at a time.
+async fn load(
+    visitor: &Visitor,
+    summary: &SalesSummary,
+    by: SalesBy,
+    selection: Selection,
+) -> Result<(Batch<Line>, Line), Reject> {
+    let (column, is_descending) = selection.sort().unwrap_or(("net", true));
+    let (sort, reverse) = match column {
+        "day" => (SalesSort::Unspecified, is_descending),
+        "units" => (SalesSort::UnitsSold, !is_descending),
+        "returned" => (SalesSort::UnitsReturned, !is_descending),
+        "margin" => (SalesSort::Margin, !is_descending),
+        _ => (SalesSort::Net, !is_descending),
+    };
+    let is_paged = by == SalesBy::Item && selection.export.is_none();
+    let page_token = if is_paged { selection.page_token.clone() } else { String::new() };
+    let request = ListSalesRequest { sort: sort.into(), reverse, page_token, ..summary.scope.request(by) };
+    let mut query = Query::new(&visitor.credentials, &request)?;
+    query.limit = if is_paged { selection.size } else { ALL_ROWS };
+    let answer = report::list(&visitor.desk, query).await?;
+    let mut before = BTreeMap::new();
+    if summary.last_year.is_some() {
+        before = last_year(visitor, &summary.scope, by, &answer.rows).await?;
+    }
+    let items = answer.rows.iter().filter(|_| by == SalesBy::Item).map(|row| row.key.clone()).collect();
+    let mut names = item_names(&visitor.desk, items).await?;
+    let mut rows = Vec::new();
+    for row in answer.rows {
+        rows.push(Line {
+            item_name: names.remove(&row.key),
+            last_year_minor: before.remove(&row.key).unwrap_or(0),
+            row,
+        });
+    }
+    // Days, channels and sites that sold only last year are part of its total.
+    for (key, last_year_minor) in before {
+        rows.push(Line { row: SalesRow { key, ..SalesRow::default() }, item_name: None, last_year_minor });
+    }
+    if column == "day" {
+        rows.sort_by(|one, other| one.row.key.cmp(&other.row.key));
+        if is_descending {
+            rows.reverse();
+        }
+    }
+    let total = answer.total.unwrap_or_default();
+    let total = Line {
+        row: SalesRow { key: String::new(), booked: total.booked, imported: total.imported },
+        item_name: None,
+        last_year_minor: summary.last_year.map_or(0, |sales| sales.net_minor),
+    };
+    Ok((Batch { rows, next_page_token: answer.next_page_token }, total))
+}
+
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(SHOW)?;
+    let (query, locale) = (&visitor.query, &visitor.locale);
+    let at = DIMENSIONS.iter().position(|(_, name, ..)| ["", *name].contains(&query.get("by")));
+    let at = at.ok_or_else(|| Reject::new(Reason::InvalidValue, say::BAD_DIMENSION).field("by"))?;
+    let (by, name, ..) = DIMENSIONS[at];
+    let all = SalesScope::new(&visitor, query.get("site").trim())?;
+    let [channel, item] = ["channel", "item"].map(|name| query.get(name).trim().to_owned());
+    let summary = SalesSummary::load(&visitor, SalesScope { channel, item, ..all.clone() }).await?;
+    let scope = &summary.scope;
+
+    let all = SalesScope { books: scope.books.clone(), ..all };
+    let channels = all.list(&visitor, SalesBy::Channel, ALL_ROWS).await?.rows;
+    let channels =
+        Options::new(channels.into_iter().map(|row| row.key), &scope.channel, |key| channel_name(locale, key));
+    let sites = Options::new(visitor.open_sites(SHOW), &scope.site, |key| site_name(locale, key));
+    let (sites, channels) = (sites.pairs(), channels.pairs());
+    let filters =
+        [(Field::choice("site", say::SITE, &sites), ""), (Field::choice("channel", say::CHANNEL, &channels), "")];
+    let list = LIST.open_with(&visitor, table(&visitor, &summary, at), &filters)?;
+    let list = list.sorted_by(if by == SalesBy::Day { "-day" } else { "-net" })?;
+    let (batch, total) = load(&visitor, &summary, by, list.selection()).await?;
+    if list.is_export() {
+        return list.export_rows(&format!("sales-by-{name}"), &batch.rows).await;
+    }
+
+    let list = list.totals(&[total]);
+    let year = html! { a.button href=(query.address_with(ADDRESS, &[("period", "year")])) { (say::SHOW_YEAR) } };
+    let rows = if by == SalesBy::Item { list.card(&batch, year) } else { list.card_of_rows(&batch.rows, year)? };
+    let links = DIMENSIONS.map(|(_, name, tab, _)| (query.address_with(ADDRESS, &[("by", name), ("sort", "")]), tab));
+    let actions = html! {
+        (period_picker(&visitor, SalesScope::DEFAULT_PERIOD)) (summary.books_menu(&visitor)) (export_menu(&visitor))
+    };
+    let main = html! {
+        (summary.notices())
+        (tabs(say::GROUPING, &links, at))
+        @if by == SalesBy::Day { (summary.card(&visitor, true)) }
+        (rows)
+        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) { " " (say::MARGIN_OPENS) } }
+    };
+    Ok(visitor.page(Head::new(say::SALES).line(summary.line(&visitor)).actions(actions), main))
+}

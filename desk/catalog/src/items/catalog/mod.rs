@@ -1,0 +1,119 @@
+//! The desk's copy of the coordinator's items, and the search for them.
+//!
+//! Other capabilities join the table `catalog_item`. It follows the coordinator within seconds, so an item may be missing: use `LEFT JOIN`.
+//! The item master keeps its variants in the same rows. Its drafts and bundles have the status `local`, and only `variant_names` and `pick_among` return them.
+//! Must not know: other capabilities.
+
+mod sync;
+mod tables;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use kit::config::Config;
+use kit::grpc::{Context, Reply, refused, reply};
+use kit::jobs::Task;
+use kit::web::request::{Visitor, address};
+use kit::web::{Hit, MAX_HITS, Search};
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_office_proto::v1::item_search_service_server::{ItemSearchService, ItemSearchServiceServer};
+use stockmesh_office_proto::v1::{FindItemsRequest, FindItemsResponse, FoundItem};
+use stockmesh_types::Reject;
+use tonic::Request;
+use tonic::service::RoutesBuilder;
+
+pub use sync::{fetch_new, pause};
+#[cfg(test)]
+pub(crate) use tables::put_page;
+pub use tables::{Among, INDEX, index_local, names, put_published, record, variant_names};
+
+const FIND: &str = "stockmesh.office.v1.ItemSearchService/FindItems";
+const GROUP: &str = "Items";
+/// Items that the method returns.
+const MAX_FOUND: usize = 100;
+
+pub struct Catalog;
+
+impl Capability for Catalog {
+    fn name(&self) -> &'static str {
+        "catalog"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        &[tables::MIGRATION, tables::VARIANTS]
+    }
+
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(sync::Follower::default());
+        Ok(())
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(ItemSearchServiceServer::new(Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![sync::task(desk)]
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        // Asks no other service: the search at the top must stay quick while the coordinator is down.
+        let hits = Box::pin(hits(&visitor.desk, text, Among::Items));
+        visitor.client().may(FIND).then(|| Search { group: GROUP, all: address("/items", &[("q", text)]), hits })
+    }
+}
+
+/// Like [`names`], and fetches new items first if one is missing. For texts that are written once, such as mails.
+pub async fn fresh_names(desk: &Desk, items: BTreeSet<String>) -> Result<BTreeMap<String, String>, Reject> {
+    let wanted = items.clone();
+    let known = desk.readers.read(move |connection| Ok(names(connection, wanted)?)).await?;
+    if known.len() == items.len() {
+        return Ok(known);
+    }
+    sync::fetch_new(desk).await;
+    desk.readers.read(move |connection| Ok(names(connection, items)?)).await
+}
+
+/// Hits for `Editor::picker`, by words of the name or SKU, or by barcode. An item that was created a moment ago is among them.
+pub async fn pick(desk: &Desk, text: &str) -> Result<Vec<Hit>, Reject> {
+    pick_among(desk, text, Among::Stocked).await
+}
+
+/// Like [`pick`], for a picker that offers more than items with stock.
+pub async fn pick_among(desk: &Desk, text: &str, among: Among) -> Result<Vec<Hit>, Reject> {
+    if text.is_empty() {
+        return Ok(Vec::new());
+    }
+    sync::fetch_new(desk).await;
+    hits(desk, text, among).await
+}
+
+async fn find(desk: &Desk, text: &str, among: Among, limit: usize) -> Result<Vec<FoundItem>, Reject> {
+    let text = text.trim().to_owned();
+    desk.readers.read(move |connection| Ok(tables::find(connection, &text, among, limit)?)).await
+}
+
+async fn hits(desk: &Desk, text: &str, among: Among) -> Result<Vec<Hit>, Reject> {
+    let hit = |FoundItem { item, description, .. }| {
+        let (title, note) =
+            if description.is_empty() { (item.clone(), description) } else { (description, item.clone()) };
+        Hit { title, note, href: address("/items/item", &[("item", item.as_str())]), key: item }
+    };
+    Ok(find(desk, text, among, MAX_HITS + 1).await?.into_iter().map(hit).collect())
+}
+
+struct Handlers(Context);
+
+impl ItemSearchService for Handlers {
+    async fn find_items(&self, request: Request<FindItemsRequest>) -> Reply<FindItemsResponse> {
+        let query = request.into_inner().query;
+        sync::fetch_new(&self.0).await;
+        reply(FindItemsResponse { items: find(&self.0, &query, Among::Items, MAX_FOUND).await.map_err(refused)? })
+    }
+}

@@ -1,0 +1,176 @@
+//! Orders that are on hold because of their prices. The desk compares each order with the price list. It then either lifts the hold, or adds a note
+//! that says why the hold stays.
+//!
+//! Orders that are left to a person are compared again when the list changes.
+
+use std::sync::Arc;
+
+use desk_base::order_facts;
+use kit::Desk;
+use kit::jobs::{Cause, Job, Next, Queue, Task};
+use kit::store::{Connection, StoreError, columns, params};
+use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
+use stockmesh_desk_core::prices::quoted::country_of;
+use stockmesh_pricing::Scope;
+use stockmesh_proto::common::v1::HoldReason;
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
+use stockmesh_proto::coordinator::v1::{ApprovePricesRequest, GetOrderRequest, HoldOrderRequest};
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_service::Cluster;
+use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::{known_reason, retry_delay};
+use stockmesh_types::Backoff;
+
+use super::{Settings, bundles, day_of, discounts, tables, tax_rates};
+
+/// Delay after a verdict that did not reach the coordinator.
+const RETRY: Backoff = Backoff::constant(15_000);
+/// Orders compared at a time.
+const AT_ONCE: usize = 16;
+
+/// Comparisons with the list, by order id.
+pub fn checks() -> Queue {
+    Queue::new("price check")
+}
+
+pub fn worker(desk: &Arc<Desk>) -> Task {
+    let shared = Arc::clone(desk);
+    checks().worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| check(Arc::clone(&shared), job))
+}
+
+pub fn uses(fact: &Fact) -> bool {
+    match fact {
+        Fact::OrderHeld(held) => held.hold.as_ref().is_some_and(|hold| hold.reason() == HoldReason::Price),
+        Fact::OrderHoldLifted(lifted) => lifted.reason() == HoldReason::Price,
+        _ => false,
+    }
+}
+
+pub fn apply(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
+    match fact {
+        Fact::OrderHeld(held) => {
+            let hold = held.hold.clone().unwrap_or_default();
+            if !hold.placed_by.is_empty() {
+                // Somebody wants to decide by themselves.
+                return forget_one(connection, &held.order_id);
+            }
+            connection.upsert("price_hold", &["order_id"], columns! { order_id: held.order_id, note: hold.note })?;
+            // A hold without a note is new, or the order has new lines. One with a note has the desk's own word.
+            if hold.note.is_empty() { checks().enqueue(connection, &held.order_id, &()) } else { Ok(()) }
+        }
+        Fact::OrderHoldLifted(lifted) => forget_one(connection, &lifted.order_id),
+        _ => Ok(()),
+    }
+}
+
+fn forget_one(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+    connection.execute("DELETE FROM price_hold WHERE order_id = ?1", params![order_id])?;
+    checks().cancel(connection, order_id)
+}
+
+pub fn reset(connection: &Connection) -> Result<(), StoreError> {
+    connection.execute_batch("DELETE FROM price_hold")
+}
+
+/// Rechecks the orders that wait for a person, since the changed list may now release them.
+pub fn look_again(connection: &Connection) -> Result<(), StoreError> {
+    let held: Vec<String> = connection.all("SELECT order_id FROM price_hold ORDER BY order_id", params![])?;
+    held.iter().try_for_each(|order_id| checks().enqueue(connection, order_id, &()))
+}
+
+/// The last note on an order's hold; `None`: the desk has no say in it.
+pub fn note_of(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
+    connection.optional("SELECT note FROM price_hold WHERE order_id = ?1", params![order_id])
+}
+
+/// Compares the lines that no quote explains with the list: with the prices of the customer's group and country, or with the general ones.
+pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Verdict, StoreError> {
+    let Some(mut held) = HeldOrder::of(&order_facts::facts(connection, order_id)?) else {
+        return Ok(Verdict::Leave("the desk does not know what was ordered".to_owned()));
+    };
+    // The coordinator counts the parts.
+    let placed_lines = u32::try_from(held.lines.values().map(Vec::len).sum::<usize>()).unwrap_or(u32::MAX);
+    let placed = discounts::Placed::load(desk, connection, order_id)?;
+    let (quoted, group) = placed.map(|placed| (placed.quoted_lines(), placed.buyer.group)).unwrap_or_default();
+    held.lines.values_mut().for_each(|lines| lines.retain(|line| !quoted.contains(&line.line)));
+    // The list has the price of a bundle, not the shares of its parts.
+    for bundle in bundles::attempted(connection, order_id)? {
+        held.lines.values_mut().for_each(|lines| bundle.fold(lines));
+    }
+    let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
+    let list = tables::list_of(connection, items)?;
+    let discount_ppm = desk.config.get::<Settings>().discount_ppm();
+    let mut verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
+    if matches!(verdict, Verdict::Leave(_)) {
+        held.order.channel =
+            Scope { channel: &held.order.channel, group: &group, country: country_of(&held.order) }.key();
+        verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
+    }
+    Ok(if matches!(verdict, Verdict::Approve(_)) { Verdict::Approve(placed_lines) } else { verdict })
+}
+
+/// Outcome of a verdict.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Told {
+    /// The order was released, or is no longer on hold.
+    Gone,
+    /// A person must decide. The note is attached to the hold.
+    Left(String),
+}
+
+/// Records an order's outcome, unless the order changed meanwhile.
+pub fn finish(connection: &Connection, job: &Job, told: &Told) -> Result<(), StoreError> {
+    match told {
+        _ if !job.is_current(connection)? => Ok(()),
+        Told::Gone => forget_one(connection, &job.key),
+        Told::Left(note) => connection.update("price_hold", &["order_id"], columns! { order_id: job.key, note }),
+    }
+}
+
+/// Whether an order is still on hold for its prices, as far as the coordinator says so.
+async fn is_held(coordinator: &Cluster, order_id: &str) -> bool {
+    let request = &GetOrderRequest { order_id: order_id.to_owned() };
+    let get = |channel| async move { OrderServiceClient::new(channel).get_order(request.clone()).await };
+    let Ok(answer) = coordinator.call(get).await else { return true };
+    answer.status.is_some_and(|status| status.holds.iter().any(|hold| hold.reason() == HoldReason::Price))
+}
+
+/// Sends a verdict to the coordinator. Both calls are idempotent.
+async fn tell(coordinator: &Cluster, id: &str, verdict: Verdict) -> Result<Told, Cause> {
+    let (request_id, order_id) = (new_request_id(), id.to_owned());
+    let (answer, told) = match verdict {
+        Verdict::Leave(note) => {
+            let reason = HoldReason::Price.into();
+            let request = &HoldOrderRequest { request_id, order_id, reason, note: note.clone(), only_note: true };
+            let hold = |channel| async move { OrderHoldServiceClient::new(channel).hold_order(request.clone()).await };
+            (coordinator.call(hold).await.map(drop), Told::Left(note))
+        }
+        Verdict::Approve(judged_lines) => {
+            let request = &ApprovePricesRequest { request_id, order_id, judged_lines };
+            let approve =
+                |channel| async move { OrderHoldServiceClient::new(channel).approve_prices(request.clone()).await };
+            (coordinator.call(approve).await.map(drop), Told::Gone)
+        }
+    };
+    let Err(status) = answer else { return Ok(told) };
+    // A refusal means that it was lifted or cancelled, or has lines that the desk has not heard of yet.
+    let is_refused = known_reason(&status).is_some_and(|reason| retry_delay(reason).is_none());
+    if is_refused && !is_held(coordinator, id).await { Ok(Told::Gone) } else { Err(status.into()) }
+}
+
+async fn check(desk: Arc<Desk>, job: Job) -> Result<Next, Cause> {
+    tax_rates::refresh(&desk).await?;
+    let (shared, order_id) = (Arc::clone(&desk), job.key.clone());
+    let read = move |connection: &Connection| {
+        let Some(last_note) = note_of(connection, &order_id)? else { return Ok(None) };
+        let verdict = judge(&shared, connection, &order_id)?;
+        let is_told = matches!(&verdict, Verdict::Leave(note) if *note == last_note);
+        Ok((!is_told).then_some(verdict))
+    };
+    if let Some(verdict) = desk.readers.read(read).await? {
+        let told = tell(&desk.coordinator, &job.key, verdict).await?;
+        desk.writer.run(move |connection| Ok(finish(connection, &job, &told)?)).await?;
+    }
+    Ok(Next::Done)
+}

@@ -1,0 +1,104 @@
+//! Unit costs and the minimum margin, for the margin checks of prices and promotions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kit::Desk;
+use kit::store::{Connection, Stop, StoreError, audit, params};
+use kit::web::service_client::{refusal, soon};
+use stockmesh_desk_core::promotions::invalid;
+pub use stockmesh_desk_core::promotions::margin::UnitCost;
+use stockmesh_proto::common::v1::Grade;
+use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
+use stockmesh_proto::finance::v1::{ListStockValuesRequest, StockValue};
+use stockmesh_types::{Principal, Reason, Reject, is_person};
+
+use crate::items;
+
+/// With more items, reading all stock is quicker than asking for each.
+const MAX_SINGLE_CALLS: usize = 200;
+/// Bundles whose parts are added up at once, so that fractions of a minor unit count.
+const BUNDLES: i64 = 1_000;
+
+/// A resource that suppliers provide: the price of an item in a currency, by their price lists.
+pub struct SupplierCost(pub fn(&Connection, &str, &str) -> Result<Option<UnitCost>, StoreError>);
+
+type Costs = BTreeMap<String, UnitCost>;
+
+pub fn minimum_margin_percent(connection: &Connection) -> Result<u32, StoreError> {
+    connection.one("SELECT minimum_margin_percent FROM promotion_state", params![])
+}
+
+pub fn set_minimum_margin(connection: &Connection, by: &Principal, percent: u32) -> Result<(), Stop> {
+    if !is_person(by) {
+        return Err(Reject::new(Reason::NotAllowed, "only a person can set the minimum margin").into());
+    } else if percent > 99 {
+        return Err(invalid("percent", "the minimum margin is 0 to 99 percent").into());
+    }
+    let before = minimum_margin_percent(connection)?;
+    connection.execute("UPDATE promotion_state SET minimum_margin_percent = ?1", params![percent])?;
+    Ok(audit::record_changes(connection, by, "minimum_margin.set", "promotions", &[("percent", &before, &percent)])?)
+}
+
+/// The average value of an item's stock in the books, or else its supplier's price. A bundle costs its parts. Unknown costs are left out.
+///
+/// # Errors
+/// Finance does not answer.
+pub async fn unit_costs(desk: &Desk, items: BTreeSet<String>, currency_code: &str) -> Result<Costs, Reject> {
+    let read = move |connection: &Connection| {
+        let with_parts = items.into_iter().map(|item| items::parts(connection, &item).map(|parts| (item, parts)));
+        Ok(with_parts.collect::<Result<Vec<_>, _>>()?)
+    };
+    let wanted = desk.readers.read(read).await?;
+    let stocked = wanted.iter().flat_map(|(item, parts)| parts.iter().map(|(part, _)| part).chain([item]));
+    let stocked: BTreeSet<String> = stocked.cloned().collect();
+    let (booked, currency) = (stock_values(desk, &stocked, currency_code).await?, currency_code.to_owned());
+    let offered = desk.get::<SupplierCost>().0;
+    let read = move |connection: &Connection| {
+        let single =
+            |item: &str| booked.get(item).map_or_else(|| offered(connection, item, &currency), |cost| Ok(Some(*cost)));
+        let mut costs = Costs::new();
+        for (item, parts) in wanted {
+            let mut sum = Some(0_i64);
+            for (part, units) in &parts {
+                sum = sum.zip(single(part)?).map(|(sum, cost)| sum.saturating_add(cost.of(units * BUNDLES)));
+            }
+            let cost =
+                if parts.is_empty() { single(&item)? } else { sum.map(|minor| UnitCost { minor, units: BUNDLES }) };
+            costs.extend(cost.map(|cost| (item, cost)));
+        }
+        Ok(costs)
+    };
+    desk.readers.read(read).await
+}
+
+async fn stock_values(desk: &Desk, items: &BTreeSet<String>, currency: &str) -> Result<Costs, Reject> {
+    let mut costs = Costs::new();
+    if desk.config.finance.is_empty() {
+        return Ok(costs);
+    }
+    // Stock without a value was entered without a cost, and would lower the average.
+    let counts = |value: &StockValue| {
+        let is_valued = value.currency_code == currency && value.quantity > 0 && value.value_minor > 0;
+        is_valued && value.grade != i32::from(Grade::Refurbished) && items.contains(&value.item)
+    };
+    for item in if items.len() > MAX_SINGLE_CALLS { [String::new()].into() } else { items.clone() } {
+        let mut next = Some(String::new());
+        while let Some(page_token) = next {
+            let request =
+                &ListStockValuesRequest { page_size: 1_000, page_token, item: item.clone(), ..Default::default() };
+            let list =
+                |channel| async move { LedgerServiceClient::new(channel).list_stock_values(request.clone()).await };
+            let page = soon(async { desk.finance.call(list).await.map_err(|status| refusal(&status)) }).await;
+            let page = page.map_err(|reject| {
+                Reject::new(reject.reason, format!("costs can't be read from the books: {}", reject.message))
+            })?;
+            for value in page.values.into_iter().filter(counts) {
+                let cost = costs.entry(value.item).or_default();
+                cost.minor = cost.minor.saturating_add(value.value_minor);
+                cost.units += value.quantity;
+            }
+            next = Some(page.next_page_token).filter(|token| !token.is_empty());
+        }
+    }
+    Ok(costs)
+}

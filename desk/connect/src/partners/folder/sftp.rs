@@ -1,0 +1,313 @@
+//! A folder on another machine, by SFTP. Each visit is a connection of its own.
+//!
+//! The settings name the server's host key. A server with a different key gets no password and no file.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use russh::Preferred;
+use russh::client::{self, Handle};
+use russh::keys::ssh_key::Fingerprint;
+use russh::keys::{Algorithm, EcdsaCurve, HashAlg, PrivateKeyWithHashAlg, PublicKeyOrCertificate, decode_secret_key};
+use russh_sftp::client::RawSftpSession;
+use russh_sftp::client::error::Error;
+use russh_sftp::protocol::{File, FileAttributes, OpenFlags, StatusCode};
+use stockmesh_desk_core::partners::files::Mark;
+
+use super::packets::BoundedPackets;
+use super::{FolderError, MAX_BYTES, MAX_FILES, REFUSED, TAKEN};
+use crate::partners::settings::{Settings, Sftp as Server};
+
+/// Time to connect and to sign in.
+const CONNECT: Duration = Duration::from_secs(30);
+/// Timeout for one file, or for one listing of the folder.
+const TIMEOUT: Duration = Duration::from_secs(600);
+/// Bytes per request; every server accepts this many.
+const CHUNK: u32 = 32 * 1024;
+/// Accepted host key algorithms. RSA comes last, and never with SHA-1 (`ssh-rsa`).
+const KEYS: &[Algorithm] = &[
+    Algorithm::Ed25519,
+    Algorithm::Ecdsa { curve: EcdsaCurve::NistP256 },
+    Algorithm::Ecdsa { curve: EcdsaCurve::NistP384 },
+    Algorithm::Ecdsa { curve: EcdsaCurve::NistP521 },
+    Algorithm::Rsa { hash: Some(HashAlg::Sha512) },
+    Algorithm::Rsa { hash: Some(HashAlg::Sha256) },
+];
+
+/// The incoming folder, and the folder for files to the partner.
+pub struct Sftp {
+    host: String,
+    folder: String,
+    out: Option<String>,
+    session: RawSftpSession,
+    /// Dropping the connection ends the session.
+    _connection: Handle<HostKeys>,
+}
+
+/// Keys that the settings name.
+struct HostKeys(Vec<Fingerprint>);
+
+/// Why there is no connection.
+#[derive(Debug, thiserror::Error)]
+enum Refused {
+    #[error("its key is {0}, which `host_keys` does not name: ask them whether it is theirs")]
+    Key(Fingerprint),
+    #[error(transparent)]
+    Connection(#[from] russh::Error),
+}
+
+impl client::Handler for HostKeys {
+    type Error = Refused;
+
+    async fn check_server_key(&mut self, shown: &PublicKeyOrCertificate) -> Result<bool, Refused> {
+        let key = shown.public_key().fingerprint(HashAlg::Sha256);
+        if self.0.contains(&key) { Ok(true) } else { Err(Refused::Key(key)) }
+    }
+}
+
+async fn secret(path: &Path) -> Result<String, String> {
+    tokio::fs::read_to_string(path).await.map_err(|error| format!("{}: {error}", path.display()))
+}
+
+async fn sign_in(connection: &mut Handle<HostKeys>, server: &Server) -> Result<(), String> {
+    let user = server.user.as_str();
+    let answer = if let Some(path) = &server.key {
+        let key = decode_secret_key(&secret(path).await?, None);
+        let key = key.map_err(|error| format!("{}: {error}", path.display()))?;
+        // RSA only verifies host keys: the `rsa` crate has leaked private keys through its timing (RUSTSEC-2023-0071).
+        if matches!(key.algorithm(), Algorithm::Rsa { .. }) {
+            return Err(format!("{} is an RSA key: the desk signs in with Ed25519 or ECDSA", path.display()));
+        }
+        connection.authenticate_publickey(user, PrivateKeyWithHashAlg::new(Arc::new(key), None)).await
+    } else if let Some(path) = &server.password {
+        let password = secret(path).await?;
+        connection.authenticate_password(user, password.trim_end_matches(['\r', '\n'])).await
+    } else {
+        return Err("the settings name neither a key nor a password".to_owned());
+    };
+    match answer {
+        Ok(answer) if answer.success() => Ok(()),
+        Ok(_) => Err(format!("it does not let {user} in")),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+async fn connect(server: &Server) -> Result<(Handle<HostKeys>, RawSftpSession), String> {
+    let preferred = Preferred { key: KEYS.into(), ..Preferred::DEFAULT };
+    let config = client::Config { preferred, nodelay: true, ..client::Config::default() };
+    let known = HostKeys(server.fingerprints()?);
+    let connection = client::connect(Arc::new(config), (server.host.as_str(), server.port), known).await;
+    let mut connection = connection.map_err(|refused| refused.to_string())?;
+    sign_in(&mut connection, server).await?;
+    let channel = connection.channel_open_session().await.map_err(|error| error.to_string())?;
+    channel.request_subsystem(true, "sftp").await.map_err(|error| error.to_string())?;
+    let (incoming, outgoing) = tokio::io::split(channel.into_stream());
+    let session = RawSftpSession::new(tokio::io::join(BoundedPackets::new(incoming), outgoing));
+    session.init().await.map_err(|error| format!("it offers no SFTP: {error}"))?;
+    Ok((connection, session))
+}
+
+fn is_missing(error: &Error) -> bool {
+    matches!(error, Error::Status(status) if status.status_code == StatusCode::NoSuchFile)
+}
+
+/// Whether a folder entry is a file. Some servers reveal that only in the entry's listing line.
+fn is_file(entry: &File) -> bool {
+    let is_named = !entry.filename.contains('/') && ![TAKEN, REFUSED].contains(&entry.filename.as_str());
+    let is_plain = match entry.attrs.permissions {
+        Some(_) => entry.attrs.file_type().is_file(),
+        None => !entry.longname.starts_with(['d', 'l']),
+    };
+    is_named && is_plain
+}
+
+fn mark(attributes: &FileAttributes) -> Mark {
+    (attributes.size.unwrap_or(0), i64::from(attributes.mtime.unwrap_or(0)) * 1_000)
+}
+
+/// Runs work with a timeout.
+async fn patiently<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    tokio::time::timeout(TIMEOUT, work).await.unwrap_or(Err(Error::Timeout))
+}
+
+impl Sftp {
+    pub async fn open(settings: &Settings, server: &Server) -> Result<Self, FolderError> {
+        let opened = tokio::time::timeout(CONNECT, connect(server)).await;
+        let opened = opened.unwrap_or_else(|_| Err(format!("no answer within {} s", CONNECT.as_secs())));
+        let (connection, session) = opened.map_err(|why| FolderError(format!("{}: {why}", server.host)))?;
+        let of = |folder: &str| folder.trim_end_matches('/').to_owned();
+        let (folder, out) = (of(&settings.folder), settings.out.as_deref().map(of));
+        let sftp = Self { host: server.host.clone(), folder, out, session, _connection: connection };
+        for below in [TAKEN, REFUSED].map(|name| sftp.below(name)) {
+            if !sftp.is_there(&below).await? {
+                let made = sftp.session.mkdir(&below, FileAttributes::empty()).await;
+                made.map_err(|error| sftp.failed(&below, &error))?;
+            }
+        }
+        Ok(sftp)
+    }
+
+    fn below(&self, path: &str) -> String {
+        format!("{}/{path}", self.folder)
+    }
+
+    fn failed(&self, path: &str, error: &Error) -> FolderError {
+        FolderError(format!("{}: {path}: {error}", self.host))
+    }
+
+    async fn is_there(&self, path: &str) -> Result<bool, FolderError> {
+        match self.session.lstat(path).await {
+            Ok(_) => Ok(true),
+            Err(error) if is_missing(&error) => Ok(false),
+            Err(error) => Err(self.failed(path, &error)),
+        }
+    }
+
+    pub async fn list(&self) -> Result<BTreeMap<String, Mark>, FolderError> {
+        patiently(self.entries()).await.map_err(|error| self.failed(&self.folder, &error))
+    }
+
+    async fn entries(&self) -> Result<BTreeMap<String, Mark>, Error> {
+        let handle = self.session.opendir(&self.folder).await?.handle;
+        let mut files = BTreeMap::new();
+        while files.len() < MAX_FILES {
+            match self.session.readdir(handle.as_str()).await {
+                Ok(some) => {
+                    let some = some.files.into_iter().filter(is_file);
+                    files.extend(some.map(|entry| (entry.filename, mark(&entry.attrs))));
+                }
+                Err(Error::Status(status)) if status.status_code == StatusCode::Eof => break,
+                Err(error) => return Err(error),
+            }
+        }
+        self.session.close(handle).await?;
+        Ok(files)
+    }
+
+    pub async fn read(&self, path: &str) -> Result<Option<Vec<u8>>, FolderError> {
+        let path = self.below(path);
+        match patiently(self.content(&path)).await {
+            Ok(bytes) => Ok(Some(bytes)),
+            Err(error) if is_missing(&error) => Ok(None),
+            Err(error) => Err(self.failed(&path, &error)),
+        }
+    }
+
+    async fn content(&self, path: &str) -> Result<Vec<u8>, Error> {
+        let handle = self.session.open(path, OpenFlags::READ, FileAttributes::empty()).await?.handle;
+        let mut bytes = Vec::new();
+        while bytes.len() as u64 <= MAX_BYTES {
+            match self.session.read(handle.as_str(), bytes.len() as u64, CHUNK).await {
+                Ok(part) if part.data.is_empty() => break,
+                Ok(part) => bytes.extend(part.data),
+                Err(Error::Status(status)) if status.status_code == StatusCode::Eof => break,
+                Err(error) => return Err(error),
+            }
+        }
+        self.session.close(handle).await?;
+        Ok(bytes)
+    }
+
+    pub async fn rename(&self, from: &str, to: &str) -> Result<bool, FolderError> {
+        let (from, to) = (self.below(from), self.below(to));
+        if self.is_there(&to).await? {
+            return Ok(true);
+        }
+        if !self.is_there(&from).await? {
+            return Ok(false);
+        }
+        self.session.rename(from.as_str(), to).await.map_err(|error| self.failed(&from, &error))?;
+        Ok(true)
+    }
+
+    pub async fn note(&self, path: &str, text: &str) -> Result<(), FolderError> {
+        self.write(&self.below(path), text).await
+    }
+
+    pub async fn give(&self, name: &str, text: &str) -> Result<(), FolderError> {
+        match &self.out {
+            Some(out) => self.write(&format!("{out}/{name}"), text).await,
+            None => Err(super::nowhere()),
+        }
+    }
+
+    async fn write(&self, path: &str, text: &str) -> Result<(), FolderError> {
+        patiently(self.put(path, text)).await.map_err(|error| self.failed(path, &error))
+    }
+
+    async fn put(&self, path: &str, text: &str) -> Result<(), Error> {
+        let (folder, name) = path.rsplit_once('/').unwrap_or((".", path));
+        let partial = format!("{folder}/.{name}.writing");
+        let flags = OpenFlags::CREATE | OpenFlags::TRUNCATE | OpenFlags::WRITE;
+        let handle = self.session.open(partial.as_str(), flags, FileAttributes::empty()).await?.handle;
+        let mut written = 0;
+        for part in text.as_bytes().chunks(CHUNK as usize) {
+            self.session.write(handle.as_str(), written, part.to_vec()).await?;
+            written += part.len() as u64;
+        }
+        self.session.close(handle).await?;
+        if let Err(error) = self.session.rename(partial.as_str(), path).await {
+            // Most servers rename over no other file.
+            if self.session.remove(path).await.is_err() {
+                return Err(error);
+            }
+            self.session.rename(partial, path).await?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use russh::server;
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Made for this test, because generating an RSA key takes an unoptimised build very long.
+    const RSA_KEY: &str = include_str!("test-rsa.key");
+
+    /// A server that lets nobody in.
+    struct NoAccounts;
+
+    impl server::Handler for NoAccounts {
+        type Error = russh::Error;
+    }
+
+    /// The failure to sign in at a server whose only host key is RSA, with this hash; `None`: SHA-1. `secret`: `key` or `password`.
+    async fn failure(hash: Option<HashAlg>, secret: &str) -> String {
+        let key = decode_secret_key(RSA_KEY, None).unwrap();
+        let host_keys = vec![key.public_key().fingerprint(HashAlg::Sha256).to_string()];
+        let preferred = Preferred { key: vec![Algorithm::Rsa { hash }].into(), ..Preferred::DEFAULT };
+        let config =
+            server::Config { keys: vec![key], preferred, auth_rejection_time: Duration::ZERO, ..Default::default() };
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        tokio::spawn(async move {
+            let (stream, _) = listener.accept().await?;
+            server::run_stream(Arc::new(config), stream, NoAccounts).await?.await
+        });
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), RSA_KEY).unwrap();
+        let settings = serde_json::json!({
+            "host": "127.0.0.1", "port": port, "user": "shop", "host_keys": host_keys, secret: file.path(),
+        });
+        connect(&serde_json::from_value(settings).unwrap()).await.err().unwrap()
+    }
+
+    #[tokio::test]
+    async fn rsa_serves_for_host_keys_only_and_never_with_sha_1() {
+        let past_the_host_key = "it does not let shop in";
+        for (hash, secret, expected) in [
+            (Some(HashAlg::Sha512), "password", past_the_host_key),
+            (Some(HashAlg::Sha256), "password", past_the_host_key),
+            (None, "password", "No common Key algorithm"),
+            (Some(HashAlg::Sha512), "key", "is an RSA key"),
+        ] {
+            let failure = failure(hash, secret).await;
+            assert!(failure.contains(expected), "{hash:?}, {secret}: {failure}");
+        }
+    }
+}

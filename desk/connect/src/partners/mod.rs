@@ -1,0 +1,145 @@
+//! Partners who exchange files through folders: banks, shops, suppliers, and warehouses that have no other interface.
+//!
+//! ```text
+//!   folder ── poll ───▶ documents ── orders, payouts, statements, invoices ──▶ coordinator, finance
+//!                  └──▶ warehouse ── 945, 944 ──▶ commands of the warehouse's node
+//!                                 └─ 846 ──▶ compare ──▶ differences
+//!   open work of that node ── send ──▶ 940, and 997 for received files ──▶ folder
+//! ```
+//!
+//! A warehouse is represented by an ordinary node, whose process runs alongside the other nodes. The desk calls that node on behalf of the partner's
+//! system. Each file is ingested once ([`poll`]). A problem that needs a person stays open as an exception until it is settled.
+//!
+//! Must not know: format rules, posting rules, a node's handling of commands.
+
+mod compare;
+mod documents;
+mod folder;
+mod grpc;
+mod outcome;
+mod poll;
+mod problems;
+mod send;
+mod settings;
+mod site;
+mod suppliers;
+mod tables;
+mod warehouse;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use desk_base::people::present;
+use desk_supply::purchases::documents::SupplierFolders;
+use kit::StartError;
+use kit::TypeMap;
+use kit::config::Config;
+use kit::config::Section;
+use kit::jobs::Task;
+use kit::problems::Source;
+use kit::web::locale::Locale;
+use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk};
+use stockmesh_proto::desk::v1::partner_service_server::PartnerServiceServer;
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::principal::Credentials;
+use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES};
+use stockmesh_types::{Principal, Reason, Reject};
+use tonic::service::RoutesBuilder;
+
+use folder::FolderError;
+use settings::{Settings, Warehouse};
+use tables::files::File;
+
+pub(crate) use grpc::list;
+pub(crate) use settings::{OrderFormat, PartnerSettings};
+
+/// Partners' exceptions are shown to anyone who may call this method.
+const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";
+/// How long a call to a node may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Refusal reason for an unusable folder.
+const SILENT: Reason = Reason::PartnerSilent;
+
+pub struct Partners;
+
+/// A partner, with all that its work needs.
+struct Partner {
+    name: String,
+    settings: Settings,
+    desk: Arc<Desk>,
+    locale: Locale,
+    /// Connection to the node that represents the partner's warehouse.
+    node: Option<Cluster>,
+}
+
+fn silent(trouble: FolderError) -> Reject {
+    Reject::new(SILENT, trouble.0)
+}
+
+impl Partner {
+    /// Looks up a configured partner.
+    fn of(desk: &Arc<Desk>, name: &str) -> Option<Self> {
+        let settings = desk.config.get::<PartnerSettings>().get(name)?.clone();
+        let dial = |warehouse: &Warehouse| {
+            Cluster::new(Dialer::new(desk.security.clone()), warehouse.address.clone(), TIMEOUT)
+        };
+        Some(Self {
+            name: name.to_owned(),
+            node: settings.warehouse.as_ref().map(dial),
+            settings,
+            desk: Arc::clone(desk),
+            locale: Locale::new(&desk.config),
+        })
+    }
+
+    fn warehouse(&self) -> Option<(&Warehouse, &Cluster)> {
+        self.settings.warehouse.as_ref().zip(self.node.as_ref())
+    }
+
+    /// Caller in whose name a file is booked: the person who asked for it, or the partner's system.
+    async fn credentials(&self, file: &File) -> Result<Credentials, Reject> {
+        match Principal::parse(&file.asked_by) {
+            Some(_) => present(&self.desk, &file.asked_by, &file.roles).await,
+            None => Ok(self.settings.credentials(&self.name)),
+        }
+    }
+
+    fn own_client(&self) -> ServiceClient {
+        ServiceClient::of(&self.desk, self.settings.credentials(&self.name))
+    }
+}
+
+impl Capability for Partners {
+    fn name(&self) -> &'static str {
+        "partners"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("partners", settings::check))
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Box::new(suppliers::Folders) as Box<dyn SupplierFolders>);
+        Ok(())
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        let service = PartnerServiceServer::new(grpc::Handlers(desk.into()));
+        routes.add_service(service.max_encoding_message_size(MAX_MESSAGE_BYTES));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        let names = desk.config.get::<PartnerSettings>().keys();
+        names.filter_map(|name| Partner::of(desk, name)).map(poll::task).collect()
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<Source> {
+        let partners = desk.config.get::<PartnerSettings>().clone();
+        vec![Source::capped("partners", LIST, move |connection| problems::problems(connection, &partners, now_ms()))]
+    }
+}

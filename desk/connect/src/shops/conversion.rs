@@ -1,0 +1,129 @@
+//! Converts a shop's order to a request of the network. The price of each line, and the delivery charge, are exactly what the customer paid. The
+//! taxes are the shop's.
+
+use desk_catalog::prices::{MAX_CODE_LENGTH, MAX_CODES};
+use desk_orders::customers;
+use desk_orders::orders::import::conversion::{details, price_of};
+use desk_orders::orders::shop_sync::tables::ShopOrderRow;
+use kit::keys::{Keys, hex};
+use kit::store::{Connection, StoreError};
+use prost::Message;
+use stockmesh_formats::orders::{Paid, Person};
+use stockmesh_proto::common::v1 as wire;
+use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
+use stockmesh_types::{ItemId, OrderId};
+
+use super::port::{Amount, Goods, Placed, Settings};
+
+/// Longest postal code.
+const MAX_POSTAL_CODE: usize = 16;
+/// Bytes of a checksum: enough to notice a change, but too few to identify a person.
+const CHECKSUM_BYTES: usize = 4;
+
+/// Id of an order in the network.
+///
+/// # Errors
+/// A human-readable reason why the shop's number can't be part of an order id.
+pub fn order_id(placed: &Placed, name: &str, settings: &Settings) -> Result<String, String> {
+    let id = format!("{}{}", settings.prefix(name), placed.number);
+    OrderId::new(&id).map(|id| id.to_string()).map_err(|reject| reject.message)
+}
+
+fn price(recipient: &Person, amount: &Amount) -> Result<wire::LinePrice, String> {
+    price_of(recipient, amount.full_minor, amount.full_minor - amount.paid_minor, &amount.taxes)
+}
+
+/// Goods as a line with this number, or the reason why they can't be one.
+pub fn line(recipient: &Person, goods: &Goods, number: u32) -> Result<wire::OrderLine, String> {
+    let Goods { item, name, quantity, amount, .. } = goods;
+    if item.is_empty() {
+        return Err(format!("{name:?} has no SKU in the shop: give it the number of its item"));
+    }
+    ItemId::check(item).map_err(|reject| format!("{name:?}: {}", reject.message))?;
+    Ok(wire::OrderLine {
+        line: number,
+        stock_key: Some(wire::StockKey { item: item.clone(), ..wire::StockKey::default() }),
+        quantity: *quantity,
+        price: Some(price(recipient, amount).map_err(|why| format!("{name:?}: {why}"))?),
+        ..wire::OrderLine::default()
+    })
+}
+
+/// A destination as the coordinator stores it.
+pub fn place(recipient: &Person) -> wire::Place {
+    wire::Place {
+        country_code: recipient.country.clone(),
+        postal_code: recipient.postal_code.chars().take(MAX_POSTAL_CODE).collect(),
+        ..wire::Place::default()
+    }
+}
+
+/// The order with its customer, as the desk takes it.
+///
+/// # Errors
+/// A human-readable reason why the network can't represent the order as the shop has it.
+pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<PlaceOrderForCustomerRequest, String> {
+    let recipient = &placed.recipient;
+    let line = |(goods, number)| line(recipient, goods, number);
+    let mut charges = Vec::new();
+    if placed.delivery.paid_minor > 0 {
+        let price = Some(price(recipient, &placed.delivery).map_err(|why| format!("delivery: {why}"))?);
+        charges.push(wire::OrderCharge { charge: 1, kind: wire::ChargeKind::Delivery.into(), price });
+    }
+    let terms = match placed.paid {
+        Paid::Before => wire::PaymentTerms::Prepaid,
+        Paid::OnShipment => wire::PaymentTerms::OnShipment,
+        Paid::OnAccount => wire::PaymentTerms::OnAccount,
+    };
+    let service = settings.services.get(&placed.service);
+    let delivery = service.map(|service| wire::DeliveryTerms { service: service.clone(), ..Default::default() });
+    let pickup = wire::DeliveryTerms { pickup_node: placed.pickup_site.clone(), ..Default::default() };
+    let delivery = if placed.pickup_site.is_empty() { delivery } else { Some(pickup) };
+    let order = wire::Order {
+        order_id: order_id(placed, name, settings)?,
+        channel: settings.channel(name).to_owned(),
+        placed_time_ms: placed.placed_ms,
+        customer: None,
+        ship_to: Some(place(recipient)),
+        currency_code: placed.currency.to_string(),
+        lines: placed.goods.iter().zip(1..).map(line).collect::<Result<_, _>>()?,
+        shortage_policy: wire::ShortagePolicy::Backorder.into(),
+        payment_terms: terms.into(),
+        delivery,
+        charges,
+    };
+    let (customer, recipient) = (details(&placed.customer), details(recipient));
+    let is_other = (&customer.name, &customer.address) != (&recipient.name, &recipient.address);
+    // An odd code must not stop a paid order.
+    let printable = |code: &String| code.chars().filter(|letter| !letter.is_control()).take(MAX_CODE_LENGTH).collect();
+    Ok(PlaceOrderForCustomerRequest {
+        order: Some(order),
+        customer: Some(customer),
+        recipient: is_other.then_some(recipient),
+        reservation_id: placed.reservation_id.clone(),
+        discount_codes: placed.codes.iter().take(MAX_CODES).map(printable).collect(),
+        ..PlaceOrderForCustomerRequest::default()
+    })
+}
+
+/// Checksum of a recipient, used to detect a change in the shop.
+pub fn checksum(recipient: &Person, keys: &Keys) -> String {
+    let text = format!("recipient {}", hex(&details(recipient).encode_to_vec()));
+    hex(&keys.word(&text)[..CHECKSUM_BYTES])
+}
+
+/// Whether an order's recipient was changed in the shop, but not here, after the network took the order.
+pub fn goes_elsewhere(
+    connection: &Connection,
+    keys: &Keys,
+    order: &ShopOrderRow,
+    recipient: &Person,
+) -> Result<bool, StoreError> {
+    if order.recipient == checksum(recipient, keys) {
+        return Ok(false);
+    }
+    let customer = desk_base::order_facts::customer_of(connection, &order.order_id)?.unwrap_or_default();
+    let known = customers::recipient(connection, keys, &order.order_id, &customer)?;
+    // One that was erased is none to compare with.
+    Ok(known.is_some_and(|known| known.address != details(recipient).address))
+}

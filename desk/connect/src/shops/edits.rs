@@ -1,0 +1,134 @@
+//! Applies a shop's changes to an order that the network has taken: added lines, another address, and refunds.
+
+use std::sync::Arc;
+
+use desk_orders::customers;
+use desk_orders::orders::import::conversion::details;
+use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
+use kit::Desk;
+use kit::store::Connection;
+use stockmesh_desk_core::bundles::item_of;
+use stockmesh_desk_core::shops::Unbooked;
+use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::convert::money_text;
+use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
+use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
+use stockmesh_proto::coordinator::v1::{AmendOrderRequest, GetOrderRequest, GetRefundsRequest, RequestRefundRequest};
+use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::known_reason;
+use stockmesh_types::Reason;
+use tonic::Status;
+
+use super::orders::{Failure, ask, keep};
+use super::port::Placed;
+use super::{ShopConnection, conversion};
+
+/// Puts the shop's change before the reason of a refusal.
+fn refusal(change: &str, status: Status) -> Failure {
+    match status.into() {
+        Failure::Order(why) => Failure::Order(format!("{change}: {why}")),
+        failure => failure,
+    }
+}
+
+async fn current(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow) -> Result<Order, Status> {
+    let answer = ask!(desk, link, OrderServiceClient, get_order, GetOrderRequest { order_id: order.order_id.clone() })?;
+    Ok(answer.status.and_then(|status| status.order).unwrap_or_default())
+}
+
+fn amendment(order: &ShopOrderRow) -> AmendOrderRequest {
+    AmendOrderRequest { request_id: new_request_id(), order_id: order.order_id.clone(), ..Default::default() }
+}
+
+/// Adds a line of the shop. Its number is stored first, and the coordinator refuses a number that the order has.
+pub(super) async fn add(
+    desk: &Desk,
+    link: &ShopConnection,
+    order: &mut ShopOrderRow,
+    placed: &Placed,
+    id: &str,
+) -> Result<(), Failure> {
+    let Some(goods) = placed.goods.iter().find(|goods| goods.id == id) else { return Ok(()) };
+    let known = current(desk, link, order).await?.lines;
+    if !order.lines.iter().any(|of| of == id) {
+        let mut unmapped = known.iter().filter(|line| line.line as usize > order.lines.len());
+        // A person may have added it here too, or this desk before it was restored.
+        let same = unmapped.find(|line| {
+            let paid = line.price.as_ref().map(|price| stockmesh_types::Charge::from(price).owed_minor());
+            (item_of(line), line.quantity, paid) == (&goods.item, goods.quantity, Some(goods.amount.paid_minor))
+        });
+        let before = same.map(|line| line.line - 1).or(known.iter().map(|line| line.line).max()).unwrap_or(0);
+        order.lines.resize(order.lines.len().max(before as usize), String::new());
+        order.lines.push(id.to_owned());
+        keep(desk, order).await?;
+    }
+    let number = order.lines.iter().zip(1..).find(|(of, _)| *of == id).map_or(0, |(_, number)| number);
+    if known.iter().all(|line| line.line != number) {
+        let line = conversion::line(&placed.recipient, goods, number).map_err(Failure::Order)?;
+        let request = AmendOrderRequest { add: vec![line], ..amendment(order) };
+        let change = format!("the shop added {:?}, which can't be added here", goods.name);
+        ask!(desk, link, AmendmentServiceClient, amend_order, request).map_err(|status| refusal(&change, status))?;
+    }
+    Ok(())
+}
+
+/// Sends an order to the shop's new address, unless a site works on it already.
+pub(super) async fn readdress(
+    desk: &Arc<Desk>,
+    link: &ShopConnection,
+    order: &mut ShopOrderRow,
+    placed: &Placed,
+) -> Result<(), Failure> {
+    let Some(address) = details(&placed.recipient).address.filter(|address| !address.lines.is_empty()) else {
+        // The shop has erased the customer.
+        return Ok(());
+    };
+    let request = AmendOrderRequest { ship_to: Some(conversion::place(&placed.recipient)), ..amendment(order) };
+    let change = "the shop changed the address after the order was taken";
+    ask!(desk, link, AmendmentServiceClient, amend_order, request).map_err(|status| refusal(change, status))?;
+    let (with, row) = (
+        Arc::clone(desk),
+        ShopOrderRow { recipient: conversion::checksum(&placed.recipient, &desk.keys), ..order.clone() },
+    );
+    let store = move |connection: &Connection| {
+        let customer = desk_base::order_facts::customer_of(connection, &row.order_id)?.unwrap_or_default();
+        customers::readdress(connection, &with.keys, &row.order_id, &customer, address)?;
+        tables::update(connection, &row)?;
+        Ok(row)
+    };
+    *order = desk.writer.run(store).await?;
+    Ok(())
+}
+
+/// Commits the next part of the shop's own refunds. Its fact causes the next check.
+pub(super) async fn book(
+    desk: &Desk,
+    link: &ShopConnection,
+    order_id: &str,
+    unbooked: &[Unbooked],
+) -> Result<(), Failure> {
+    if unbooked.is_empty() {
+        return Ok(());
+    }
+    let account =
+        ask!(desk, link, RefundServiceClient, get_refunds, GetRefundsRequest { order_id: order_id.to_owned() })?;
+    let change = |of: &Unbooked| {
+        format!("the shop refunded {} that are not booked", money_text(of.minor, &account.currency_code))
+    };
+    if unbooked.iter().any(|refund| refund.is_stale(&account)) {
+        return Ok(());
+    }
+    if let Some((refund, request)) = unbooked.iter().find_map(|refund| Some((refund, refund.next(&account)?))) {
+        let request = RequestRefundRequest { request_id: new_request_id(), order_id: order_id.to_owned(), ..request };
+        let answer = ask!(desk, link, RefundServiceClient, request_refund, request);
+        return answer.map(drop).map_err(|status| {
+            if known_reason(&status) == Some(Reason::DocumentIdReused) {
+                return Failure::Order(format!("{}: the booking waits for approval, or was rejected", change(refund)));
+            }
+            refusal(&change(refund), status)
+        });
+    }
+    let stuck = unbooked.iter().find(|refund| !refund.is_early);
+    stuck.map_or(Ok(()), |refund| Err(Failure::Order(format!("{}: nothing is left to refund here", change(refund)))))
+}

@@ -1,0 +1,143 @@
+//! The endpoint for Shopify's webhooks. It checks the signature, commits a job, and answers: Shopify waits only five seconds.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::routing::post;
+use bytes::Bytes;
+use desk_orders::customers;
+use desk_orders::orders::shop_sync::tables;
+use kit::Desk;
+use kit::config::Config;
+use kit::jobs::{Cause, Next, Queue, Task};
+use kit::store::{Connection, Stop, params};
+use serde::{Deserialize, Serialize};
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::{Backoff, Principal, PrincipalKind};
+
+use super::actions::{self, Command};
+use super::{maintenance, products};
+use crate::channels;
+use crate::shops::port::shopify::webhooks::{Event, event, is_signed};
+use crate::shops::stored::{self, Phase, ShopifyConfig};
+use crate::shops::{erasure, supervisor};
+
+const MAX_BYTES: usize = 2 * 1024 * 1024;
+/// Precision of the time of the last webhook.
+const NOTED_MS: i64 = 60_000;
+const JOBS_AT_ONCE: usize = 4;
+
+#[derive(Serialize, Deserialize)]
+enum Reread {
+    Product(String),
+    Stock(String),
+}
+
+/// Each job has its shop's name.
+fn queue() -> Queue<(String, Reread)> {
+    Queue::new("webhook of a shop")
+}
+
+pub fn path(name: &str) -> String {
+    format!("/hooks/shopify/{name}")
+}
+
+/// `None`: the desk has no public address.
+pub fn url(desk: &Desk, name: &str) -> Option<String> {
+    let public = || channels::public_url(desk).filter(|url| url.starts_with("https://"));
+    let base = desk.config.get::<ShopifyConfig>().url.clone().or_else(public)?;
+    Some(format!("{}{}", base.trim_end_matches('/'), path(name)))
+}
+
+pub fn routes() -> Router<Arc<Desk>> {
+    Router::new().route(&path("{name}"), post(receive).layer(DefaultBodyLimit::max(MAX_BYTES)))
+}
+
+async fn receive(
+    State(desk): State<Arc<Desk>>,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<(), StatusCode> {
+    let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let accounts = desk.readers.read(|connection| Ok(stored::all(connection)?)).await;
+    // Shops that share an app share its one address for privacy requests, so the header chooses among them.
+    let accounts = accounts.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
+    let is_known = accounts.iter().any(|account| account.name == name);
+    let account = accounts.into_iter().find(|account| is_known && account.domain == header("x-shopify-shop-domain"));
+    let account = account.ok_or(StatusCode::UNAUTHORIZED)?;
+    let secrets = account.open_secrets(&desk.keys);
+    if !secrets.is_ok_and(|secrets| is_signed(&secrets.client_secret, &body, header("x-shopify-hmac-sha256"))) {
+        return Err(StatusCode::UNAUTHORIZED);
+    }
+    let event = event(header("x-shopify-topic"), &account.domain, &body).ok_or(StatusCode::BAD_REQUEST)?;
+    let shared = Arc::clone(&desk);
+    let noted =
+        desk.writer.run(move |connection| note(connection, &shared.config, &account.name, event, now_ms())).await;
+    noted.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
+}
+
+pub fn note(connection: &Connection, config: &Config, name: &str, event: Event, now_ms: i64) -> Result<(), Stop> {
+    let mut account = actions::find(connection, name)?;
+    if now_ms - account.status.webhook_ms > NOTED_MS {
+        account.status.webhook_ms = now_ms;
+        account.put(connection)?;
+    }
+    let reread = |id: &str, what| queue().enqueue(connection, &format!("{name} {id}"), &(name.to_owned(), what));
+    match event {
+        Event::EraseCustomer { orders } => erasure::request(connection, name, &orders)?,
+        Event::DataRequest { id, orders } => {
+            for order in orders {
+                let order = tables::get(connection, name, &order)?.filter(|order| order.state == tables::State::Taken);
+                let Some(order) = order else { continue };
+                let Some(customer) = customers::of_placed(connection, &order.order_id)? else { continue };
+                let sql = "INSERT INTO shop_data_request (shop, id, customer, received_ms, answered) \
+                           VALUES (?1, ?2, ?3, ?4, 0) ON CONFLICT DO NOTHING";
+                connection.execute(sql, params![name, id, customer, now_ms])?;
+            }
+        }
+        // It may arrive after a new installation. The check clears it then.
+        Event::Uninstalled => {
+            account.status.uninstalled_ms = now_ms;
+            account.put(connection)?;
+            maintenance::wake(connection, name)?;
+        }
+        // It follows an uninstall by two days. A shop that answers has installed the app again.
+        Event::EraseShop if !account.status.trouble.is_empty() => {
+            let by = Principal { kind: PrincipalKind::System, id: name.to_owned() };
+            actions::apply(connection, config, &by, name, Command::Disconnect)?;
+        }
+        Event::EraseShop | Event::Ignored => {}
+        _ if !account.state.is_started() => {}
+        Event::Order(id) => tables::recheck(connection, name, &id)?,
+        // Resuming reads all products and stock.
+        _ if account.state == Phase::Paused => {}
+        Event::Product(id) => reread(&id, Reread::Product(id.clone()))?,
+        Event::InventoryItem(id) => {
+            let sql = "SELECT item FROM shop_variant INDEXED BY shop_variant_by_inventory \
+                       WHERE shop = ?1 AND inventory_item_id = ?2 AND item != ''";
+            for item in connection.all(sql, params![name, id])? {
+                reread(&id, Reread::Stock(item))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+pub fn worker(desk: &Arc<Desk>) -> Task {
+    let shared = Arc::clone(desk);
+    let run = move |_, (name, what)| reread(Arc::clone(&shared), name, what);
+    queue().worker(&desk.readers, &desk.writer, JOBS_AT_ONCE, Backoff::doubling(2_000, 60_000), run)
+}
+
+async fn reread(desk: Arc<Desk>, name: String, what: Reread) -> Result<Next, Cause> {
+    let shop = supervisor::active(&desk).await?.into_iter().find(|shop| shop.link.name() == name);
+    match (shop, what) {
+        (Some(shop), Reread::Product(id)) => products::scan(&desk, &shop.client, &name, Some(&id)).await?,
+        (Some(shop), Reread::Stock(item)) => shop.link.touch([item]),
+        (None, _) => {}
+    }
+    Ok(Next::Done)
+}

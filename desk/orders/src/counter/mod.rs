@@ -1,0 +1,176 @@
+//! The service for the counters of sites: customers, orders, their payments, and receipts by mail.
+//!
+//! A node names its cashier, and the desk acts with the roles of that person's badge there. So a node can do no more than its own staff.
+//! Must not know: the pages of a till, the layout of receipts.
+
+mod customer;
+mod order;
+
+use std::sync::Arc;
+
+use desk_base::mail::{Attachment, Draft, Mail, Outcome};
+use desk_base::order_facts;
+use desk_base::people::badges;
+use kit::grpc::{Context, Reply, refused, reply};
+use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk};
+use maud::html;
+use stockmesh_proto::common::v1::Tender;
+use stockmesh_proto::convert::{required, short_text};
+use stockmesh_proto::desk::v1::site_counter_service_server::{SiteCounterService, SiteCounterServiceServer};
+use stockmesh_proto::desk::v1::*;
+use stockmesh_service::access::judge;
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::{Caller, MAX_MESSAGE_BYTES};
+use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject, RequestId};
+use tonic::service::RoutesBuilder;
+use tonic::{Request, Status};
+
+use crate::customers::pages::PLACE;
+use crate::customers::records;
+use crate::payments;
+
+pub struct Counter;
+
+impl Capability for Counter {
+    fn name(&self) -> &'static str {
+        "counter"
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        let service = SiteCounterServiceServer::new(Handlers(desk.into()));
+        routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
+    }
+}
+
+struct Handlers(Context);
+
+impl Handlers {
+    fn node<T>(&self, request: &Request<T>, name: &str) -> Result<NodeId, Reject> {
+        let (caller, node) = (Caller::of(request, &self.0.security)?, NodeId::new(name)?);
+        if caller.is(PrincipalKind::Node, name) {
+            return Ok(node);
+        }
+        Err(Reject::new(Reason::NotAllowed, format!("{} is not node {node}", caller.principal())).field("node"))
+    }
+
+    /// The cashier's site and client, if they may call `method`.
+    async fn cashier<T>(
+        &self,
+        request: &Request<T>,
+        cashier: &Option<Cashier>,
+        method: &str,
+    ) -> Result<(NodeId, ServiceClient), Status> {
+        let Cashier { node, name } = required(cashier, "cashier").map_err(refused)?.clone();
+        let node = self.node(request, &node).map_err(refused)?;
+        let site = node.clone();
+        let credentials = self.0.read(move |connection, _| Ok(badges::credentials(connection, &site, name)?)).await?;
+        judge(method, &credentials).map_err(refused)?;
+        Ok((node, ServiceClient::of(&self.0, credentials)))
+    }
+}
+
+/// Hands a receipt to the mail server. `INVALID_VALUE` and `NO_MAIL_SERVER` are final; the node repeats after any other refusal.
+async fn mail(desk: &Desk, request: MailReceiptRequest) -> Result<(), Reject> {
+    let MailReceiptRequest { node: _, mail_id, address, subject, text, pdf } = request;
+    let mail = Mail::of(desk).ok_or_else(|| Reject::new(Reason::NoMailServer, "mail is not set up"))?;
+    short_text(&subject, 200, "subject")?;
+    let (id, subject) = (format!("receipt-{}", RequestId::new(&mail_id)?), format!("{}: {subject}", mail.shop()));
+    let html = html! { pre style="font:13px/1.4 Menlo,Consolas,monospace" { (text) } }.into_string();
+    let draft = Draft { name: "", address: &address, subject: &subject, plain: text, html, id, written_ms: now_ms() };
+    let file = Attachment { name: "receipt.pdf".to_owned(), media_type: "application/pdf", content: pdf };
+    let message = mail.form_with(&draft, "", Some(file))?;
+    let outcome = match mail.connect().await {
+        Ok(mut session) => {
+            let outcome = session.send(&message).await;
+            session.end().await;
+            outcome
+        }
+        Err(why) => Outcome::Silent(why),
+    };
+    mail.note(outcome.outage(), now_ms());
+    match outcome {
+        Outcome::Taken => Ok(()),
+        Outcome::Refused(why) => Err(Reject::new(Reason::InvalidValue, why).field("address")),
+        Outcome::Blocked(why) | Outcome::Later(why) | Outcome::Unclear(why) | Outcome::Silent(why) => {
+            Err(Reject::new(Reason::MailNotTaken, why))
+        }
+    }
+}
+
+impl SiteCounterService for Handlers {
+    async fn list_counter_customers(
+        &self,
+        request: Request<ListCounterCustomersRequest>,
+    ) -> Reply<ListCounterCustomersResponse> {
+        self.cashier(&request, &request.get_ref().cashier, PLACE).await?;
+        let customers = customer::list(&self.0, request.into_inner()).await.map_err(refused)?;
+        reply(ListCounterCustomersResponse { customers })
+    }
+
+    async fn add_counter_customer(
+        &self,
+        request: Request<AddCounterCustomerRequest>,
+    ) -> Reply<AddCounterCustomerResponse> {
+        let (_, client) = self.cashier(&request, &request.get_ref().cashier, PLACE).await?;
+        let customer = customer::add(&client, request.into_inner()).await.map_err(refused)?;
+        reply(AddCounterCustomerResponse { customer: Some(customer) })
+    }
+
+    async fn get_counter_quote(&self, request: Request<GetCounterQuoteRequest>) -> Reply<GetCounterQuoteResponse> {
+        let (node, client) = self.cashier(&request, &request.get_ref().cashier, PLACE).await?;
+        reply(Box::pin(order::quote(&client, &node, &request.get_ref().order)).await.map_err(refused)?.1)
+    }
+
+    async fn place_counter_order(
+        &self,
+        request: Request<PlaceCounterOrderRequest>,
+    ) -> Reply<PlaceCounterOrderResponse> {
+        let (node, client) = self.cashier(&request, &request.get_ref().cashier, PLACE).await?;
+        // A node that gives up must not stop the work halfway.
+        let placed = tokio::spawn(order::place(client, node, request.into_inner())).await;
+        let placed = placed.unwrap_or_else(|error| Err(Reject::new(Reason::NoAnswer, error.to_string())));
+        reply(PlaceCounterOrderResponse { order_id: placed.map_err(refused)? })
+    }
+
+    async fn get_amount_due(&self, request: Request<GetAmountDueRequest>) -> Reply<GetAmountDueResponse> {
+        self.cashier(&request, &request.get_ref().cashier, payments::ADD).await?;
+        let GetAmountDueRequest { cashier: _, order_id, payment_id } = request.into_inner();
+        let found = self.0.read(move |connection, _| {
+            Ok((
+                payments::counter::due(connection, &order_id, &payment_id)?,
+                order_facts::customer_of(connection, &order_id)?,
+            ))
+        });
+        let ((due, has_payment), customer) = found.await?;
+        let details = records::get(&self.0, customer.unwrap_or_default()).await.ok().and_then(|known| known.details);
+        reply(GetAmountDueResponse { due: Some(due), customer_name: details.unwrap_or_default().name, has_payment })
+    }
+
+    async fn take_counter_payment(
+        &self,
+        request: Request<TakeCounterPaymentRequest>,
+    ) -> Reply<TakeCounterPaymentResponse> {
+        let (node, client) = self.cashier(&request, &request.get_ref().cashier, payments::ADD).await?;
+        let kind = match request.get_ref().tender() {
+            Tender::Cash => "cash",
+            Tender::Card => "terminal",
+            _ => {
+                return Err(refused(
+                    Reject::new(Reason::InvalidValue, "an order is paid in cash or by card").field("tender"),
+                ));
+            }
+        };
+        let TakeCounterPaymentRequest { payment_id, order_id, amount, .. } = request.into_inner();
+        let (kind, site, by) = (kind.to_owned(), node.to_string(), client.credentials().caller.principal().clone());
+        let payment = AddPaymentRequest { payment_id, order_id, kind, amount, site, ..AddPaymentRequest::default() };
+        self.0.write(move |connection, _| payments::counter::take(connection, &payment, &by)).await?;
+        reply(TakeCounterPaymentResponse {})
+    }
+
+    async fn mail_receipt(&self, request: Request<MailReceiptRequest>) -> Reply<MailReceiptResponse> {
+        self.node(&request, &request.get_ref().node).map_err(refused)?;
+        mail(&self.0, request.into_inner()).await.map_err(refused)?;
+        reply(MailReceiptResponse {})
+    }
+}

@@ -1,0 +1,116 @@
+//! Links to customers' order pages: tokens derived from the desk's key, and their hashes.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use desk_base::people::sessions::hash_random;
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError, columns, params};
+
+pub const MIGRATION: &str = "
+-- Links by which customers see their order.
+CREATE TABLE order_link (
+    order_id TEXT PRIMARY KEY,
+    number INTEGER NOT NULL,           -- of the links that the order had
+    hash BLOB NOT NULL UNIQUE,         -- of the token
+    ends_ms INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+";
+
+/// Bytes of a token.
+const BYTES: usize = 24;
+const DAY_MS: i64 = 24 * 3_600_000;
+
+fn token(keys: &Keys, order_id: &str, number: u64) -> String {
+    URL_SAFE_NO_PAD.encode(&keys.secret(&format!("order link {number} {order_id}"))[..BYTES])
+}
+
+fn known(connection: &Connection, order_id: &str) -> Result<Option<(u64, i64)>, StoreError> {
+    let sql = "SELECT number, ends_ms FROM order_link WHERE order_id = ?1";
+    connection.optional_with(sql, params![order_id], |row| Ok((row.get("number")?, row.get("ends_ms")?)))
+}
+
+/// Keeps an order's link valid for some days from now. An expired link is replaced.
+pub fn open_link(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    days: u32,
+    now_ms: i64,
+) -> Result<(), StoreError> {
+    let number = match known(connection, order_id)? {
+        Some((number, ends_ms)) if ends_ms > now_ms => number,
+        Some((number, _)) => number + 1,
+        None => 1,
+    };
+    put(connection, keys, order_id, number, now_ms + i64::from(days) * DAY_MS)
+}
+
+/// Revokes an order's link and opens a new link. Returns the new link's number.
+pub fn replace_link(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    days: u32,
+    now_ms: i64,
+) -> Result<u64, StoreError> {
+    let number = known(connection, order_id)?.map_or(1, |(number, _)| number + 1);
+    put(connection, keys, order_id, number, now_ms + i64::from(days) * DAY_MS)?;
+    Ok(number)
+}
+
+fn put(connection: &Connection, keys: &Keys, order_id: &str, number: u64, ends_ms: i64) -> Result<(), StoreError> {
+    let hash = hash_random(&token(keys, order_id, number));
+    connection.upsert("order_link", &["order_id"], columns! { order_id, number, hash, ends_ms })
+}
+
+/// An order's token; `None`: it has no valid token.
+pub fn token_of(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    now_ms: i64,
+) -> Result<Option<String>, StoreError> {
+    let open = known(connection, order_id)?.filter(|(_, ends_ms)| *ends_ms > now_ms);
+    Ok(open.map(|(number, _)| token(keys, order_id, number)))
+}
+
+/// The order that a token opens.
+pub fn order_of(connection: &Connection, token: &str, now_ms: i64) -> Result<Option<String>, StoreError> {
+    let sql = "SELECT order_id FROM order_link WHERE hash = ?1 AND ends_ms > ?2";
+    connection.optional(sql, params![hash_random(token), now_ms])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_opens_its_order_until_it_ends_and_another_takes_its_place() {
+        let dir = tempfile::tempdir().unwrap();
+        let keys = Keys::open(&dir.path().join("key")).unwrap();
+        let connection = Connection::in_memory(&[MIGRATION]);
+        let token_of = |order_id: &str, day: i64| token_of(&connection, &keys, order_id, day * DAY_MS).unwrap();
+        assert_eq!(token_of("O-1", 0), None);
+        open_link(&connection, &keys, "O-1", 10, 0).unwrap();
+        open_link(&connection, &keys, "O-2", 10, 0).unwrap();
+        let token = token_of("O-1", 9).unwrap();
+        assert!(token.len() == 32 && Some(&token) != token_of("O-2", 9).as_ref());
+        assert_eq!(token_of("O-1", 10), None, "no mail leads to a page that is gone");
+        let opens = |token: &str, day: i64| order_of(&connection, token, day * DAY_MS).unwrap();
+        assert_eq!(opens(&token, 9).as_deref(), Some("O-1"));
+        assert_eq!((opens(&token, 10), opens("", 0), opens(&token[1..], 0)), (None, None, None));
+        // A further message: the same link works for longer.
+        open_link(&connection, &keys, "O-1", 10, 5 * DAY_MS).unwrap();
+        assert_eq!(opens(&token, 14).as_deref(), Some("O-1"));
+        open_link(&connection, &keys, "O-1", 10, 20 * DAY_MS).unwrap();
+        let next = token_of("O-1", 21).unwrap();
+        assert_eq!((opens(&token, 21), opens(&next, 21).as_deref()), (None, Some("O-1")));
+        // Others have it: it ends while its time lasts.
+        assert_eq!(replace_link(&connection, &keys, "O-1", 10, 21 * DAY_MS).unwrap(), 3);
+        assert_eq!((opens(&next, 21), opens(&token, 21)), (None, None));
+        let next = token_of("O-1", 21).unwrap();
+        assert_eq!(opens(&next, 21).as_deref(), Some("O-1"));
+        let kept: Vec<u8> = connection.one("SELECT hash FROM order_link", params![]).unwrap();
+        assert!(!kept.windows(8).any(|part| next.as_bytes().windows(8).any(|of| of == part)));
+    }
+}

@@ -1,0 +1,53 @@
+//! Finds the orders whose customer was lost when a standby took over.
+
+use desk_base::order_facts;
+use kit::store::{Connection, StoreError, params};
+use stockmesh_proto::desk::v1::TakeOver;
+
+use super::{tables, was_erased};
+
+/// Maximum listed orders that lack a customer.
+const NAMED: usize = 100;
+
+fn is_known(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM customer WHERE reference = ?1", params![tables::resolve(connection, reference)?])
+}
+
+/// Lists the orders whose customer a take-over lost, as far as the network has since reported those orders.
+pub fn add_losses(connection: &Connection, take_over: &mut TakeOver) -> Result<(), StoreError> {
+    if take_over.handed_over {
+        return Ok(());
+    }
+    for (order_id, customer) in order_facts::placed_between(connection, take_over.copied_time_ms, take_over.time_ms)? {
+        if take_over.orders_without_customer.len() == NAMED {
+            break;
+        }
+        if !is_known(connection, &customer)? && !was_erased(connection, &customer)? {
+            take_over.orders_without_customer.push(order_id);
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::CAPABILITIES;
+    use kit::standby::last_take_over;
+    use kit::store::Store;
+
+    use super::*;
+
+    #[test]
+    fn orders_of_erased_customers_lost_nobody() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let sql = "INSERT INTO take_over (time_ms, copied_ms, handed_over) VALUES (20, 10, 0); \
+                   INSERT INTO placed_order (order_id, placed_ms, channel, customer) \
+                   VALUES ('o-1', 15, 'web', 'c-lost'), ('o-2', 15, 'web', 'c-erased'), ('o-3', 25, 'web', 'c-later'); \
+                   INSERT INTO erased_customer (reference) VALUES ('c-erased');";
+        store.connection().execute_batch(sql).unwrap();
+        let mut last = last_take_over(store.connection()).unwrap().unwrap();
+        add_losses(store.connection(), &mut last).unwrap();
+        assert_eq!(last.orders_without_customer, ["o-1"]);
+    }
+}

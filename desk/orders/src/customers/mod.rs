@@ -1,0 +1,196 @@
+//! Customers: the only place for names, addresses, e-mail and phone numbers.
+//!
+//! Details are encrypted with a per-person key, derived from a salt. Search words are kept as keyed hashes. Erasing a customer deletes the salt and
+//! the words. It also adds the customer's reference to a list (`erased`), so that the customer is erased again after a restore.
+//! Must not know: orders, except the reference by which they name a customer, and whether they still need an address (`addresses`).
+
+pub(crate) mod addresses;
+pub mod changes;
+mod erased;
+mod failover;
+pub mod grpc;
+pub mod pages;
+pub mod records;
+mod search;
+pub(crate) mod tables;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use desk_base::order_facts;
+use desk_catalog::prices::{Buyer, Buyers};
+use kit::config::Config;
+use kit::jobs::Task;
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError, params};
+use kit::web::Search;
+use kit::web::request::Visitor;
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_proto::desk::v1::{CustomerDetails, GetDeskStatusResponse};
+
+pub use changes::{Changes, changes, was_erased};
+pub(crate) use erased::erase_for_good;
+pub use tables::{
+    check_addressee, copy_recipient, forget_recipient, group_of, groups, put, readdress, resolve, set_placed,
+};
+
+pub struct Customers;
+
+const MIGRATIONS: &[&str] = &[
+    "
+-- Customers, by the reference that orders name them by.
+CREATE TABLE customer (
+    reference TEXT PRIMARY KEY,
+    salt BLOB NOT NULL,                -- without it nothing about the person can be read
+    details BLOB NOT NULL,             -- encrypted stockmesh.desk.v1.CustomerDetails
+    created_ms INTEGER NOT NULL,
+    changed_ms INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- Further references of the same person.
+CREATE TABLE customer_alias (
+    alias TEXT PRIMARY KEY,
+    reference TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX customer_alias_of ON customer_alias (reference);
+
+-- Keyed hashes of e-mail address, phone number and words of the name.
+CREATE TABLE customer_word (
+    word BLOB NOT NULL,
+    reference TEXT NOT NULL,           -- a customer's or an alias
+    PRIMARY KEY (word, reference)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX customer_word_of ON customer_word (reference);
+
+-- Orders that were placed here, and who gets them.
+CREATE TABLE recipient (
+    order_id TEXT PRIMARY KEY,
+    named TEXT NOT NULL,               -- reference in the order
+    reference TEXT NOT NULL,           -- customer with the salt
+    details BLOB,                      -- encrypted as the customer's; null: the customer gets them
+    brought INTEGER NOT NULL,          -- 1: the customer came with the order
+    placed INTEGER NOT NULL DEFAULT 0  -- 1: the coordinator has it
+) STRICT, WITHOUT ROWID;
+CREATE INDEX recipient_of ON recipient (reference);
+",
+    changes::MIGRATION,
+    "CREATE INDEX customer_by_age ON customer (created_ms, reference);",
+    "
+ALTER TABLE customer ADD COLUMN customer_group TEXT NOT NULL DEFAULT '';
+CREATE INDEX customer_by_group ON customer (customer_group);
+",
+];
+
+impl Capability for Customers {
+    fn name(&self) -> &'static str {
+        "customers"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        MIGRATIONS
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Buyers(buyer));
+        Ok(())
+    }
+
+    fn recover(&self, connection: &Connection, config: &Config, keys: &Keys) -> Result<(), StartError> {
+        let erased = erased::apply_erased(connection, &config.erased())?;
+        if erased > 0 {
+            tracing::warn!(erased, "this copy had erased customers: they are erased again");
+        }
+        Ok(check_key(connection, keys)?)
+    }
+
+    fn take_over(&self, connection: &Connection, config: &Config, keys: &Keys) -> Result<(), StartError> {
+        check_key(connection, keys)?;
+        Ok(erased::complete_erased(connection, &config.erased())?)
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        let mut tasks = vec![search::INDEX.backfill(desk, search::index_batch)];
+        tasks.extend(kit::store::lists::mirror(desk, erased::ACTION, desk.config.erased()));
+        tasks
+    }
+
+    fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
+        search::group(visitor, text)
+    }
+
+    fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
+        status.take_over.as_mut().map_or(Ok(()), |last| failover::add_losses(connection, last))
+    }
+}
+
+fn buyer(connection: &Connection, reference: &str) -> Result<Buyer, StoreError> {
+    let (id, mut is_new) = (tables::resolve(connection, reference)?, true);
+    for named in with_aliases(connection, vec![id.clone()])? {
+        is_new = is_new && !order_facts::any_of_customer(connection, &named, |_| Ok(true))?;
+    }
+    Ok(Buyer { group: group_of(connection, &id)?, id, is_new })
+}
+
+/// Refuses a key other than the key that encrypted the stored customers, before anything is written with it.
+fn check_key(connection: &Connection, keys: &Keys) -> Result<(), StoreError> {
+    let one: Option<String> = connection.optional("SELECT reference FROM customer LIMIT 1", params![])?;
+    one.map_or(Ok(()), |reference| tables::get(connection, keys, &reference).map(drop))
+}
+
+/// Every reference that orders may use for the customers matching a query exactly.
+pub(crate) fn references(connection: &Connection, keys: &Keys, query: &str) -> Result<BTreeSet<String>, StoreError> {
+    with_aliases(connection, tables::find(connection, keys, query)?)
+}
+
+/// Like [`references`], for a query of parts of words.
+pub(crate) fn references_by_parts(
+    connection: &Connection,
+    keys: &Keys,
+    query: &str,
+) -> Result<BTreeSet<String>, StoreError> {
+    let found = search::by_parts(connection, keys, query, tables::MOST)?;
+    with_aliases(connection, found.into_iter().map(|known| known.reference).collect())
+}
+
+fn with_aliases(connection: &Connection, customers: Vec<String>) -> Result<BTreeSet<String>, StoreError> {
+    let mut references = BTreeSet::new();
+    for customer in customers {
+        references.extend(tables::aliases(connection, &customer)?);
+        references.insert(customer);
+    }
+    Ok(references)
+}
+
+/// The customer of an order that was placed through this desk. It is known before the order's first fact arrives.
+pub fn of_placed(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
+    Ok(tables::noted(connection, order_id)?.and_then(|(named, _, is_placed)| is_placed.then_some(named)))
+}
+
+/// Name of a customer; empty: none is known.
+pub(crate) fn name(connection: &Connection, keys: &Keys, reference: &str) -> Result<String, StoreError> {
+    Ok(tables::get(connection, keys, reference)?.map(|known| known.details.name).unwrap_or_default())
+}
+
+/// A customer's name, address, e-mail address and phone number; `None`: nothing is known of them, or they were erased.
+pub fn details(connection: &Connection, keys: &Keys, reference: &str) -> Result<Option<CustomerDetails>, StoreError> {
+    Ok(tables::get(connection, keys, reference)?.map(|known| known.details))
+}
+
+/// The recipient of an order: its customer, or somebody whom they named.
+pub fn recipient(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    customer: &str,
+) -> Result<Option<CustomerDetails>, StoreError> {
+    match tables::recipient(connection, keys, order_id)? {
+        Some(details) => Ok(Some(details)),
+        None => Ok(tables::get(connection, keys, customer)?.map(|known| known.details)),
+    }
+}
+
+/// A database with the tables of customers and the search index.
+#[cfg(test)]
+fn in_memory() -> Connection {
+    Connection::in_memory(&[&[kit::store::search::MIGRATION][..], MIGRATIONS].concat())
+}

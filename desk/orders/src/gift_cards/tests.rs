@@ -1,0 +1,174 @@
+//! Balances, holds, tills' amounts and expiry, on a real store.
+
+use crate::CAPABILITIES;
+use kit::store::Store;
+use stockmesh_desk_core::gift_cards::{LOADED, SPEND_VOIDED, SPENT};
+use stockmesh_proto::desk::v1::{CardAmount, CardHold, HoldCardsRequest};
+use stockmesh_proto::feed::v1::PaymentMove::{self, CardAtTill, CardExpired, CardWrittenOff};
+use stockmesh_proto::feed::v1::PaymentMoved;
+use stockmesh_types::{Principal, PrincipalKind};
+
+use super::*;
+
+const NUMBER: &str = "6006491700001234";
+
+/// A desk with one card, which is valid for a year.
+struct Cards {
+    store: Store,
+    keys: Keys,
+    _dir: tempfile::TempDir,
+}
+
+fn amounts(reports: &[PaymentMoved]) -> Vec<(PaymentMove, i64)> {
+    reports.iter().map(|report| (report.r#move(), report.amount_minor)).collect()
+}
+
+fn reason(outcome: Result<(), Stop>) -> Option<Reason> {
+    outcome.err().map(|stop| if let Stop::Reject(reject) = stop { reject.reason } else { panic!("{stop:?}") })
+}
+
+impl Cards {
+    fn new() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        Self { store, keys: Keys::open(&dir.path().join("key")).unwrap(), _dir: dir }
+    }
+
+    fn sealed(&self) -> Vec<u8> {
+        card_seal::seal(self.keys.badges(), NUMBER).unwrap()
+    }
+
+    /// A till's amount arrives on 31 January 2027.
+    fn hear(&self, sale: &str, cause: &str, amount_minor: i64) -> Vec<(PaymentMove, i64)> {
+        let [node, document, cause, currency] = ["store-1", sale, cause, "GBP"].map(str::to_owned);
+        let (id, sealed) = (format!("{sale} {cause}"), self.sealed());
+        let moved = CardMove { id, node, document, cause, currency, sealed, amount_minor, ..CardMove::default() };
+        let (connection, settings) = (self.store.connection(), Settings { valid_months: 12, ..Settings::default() });
+        entries::add(connection, &moved, None, 0).unwrap();
+        let mut reports = Vec::new();
+        while entries::is_due(connection, "").unwrap() {
+            reports.extend(entries::settle(connection, &self.keys, &settings, |_| "2027-01-31".to_owned()).unwrap());
+        }
+        amounts(&reports)
+    }
+
+    fn hold(&self, sale: &str, amount_minor: i64) -> Option<Reason> {
+        let hold = Some(CardHold { sale_id: sale.into(), ..CardHold::default() });
+        let amounts = vec![CardAmount { sealed: self.sealed(), amount_minor }];
+        let request = HoldCardsRequest { node: "store-1".into(), hold, currency_code: "GBP".into(), amounts };
+        reason(holds::hold(self.store.connection(), &self.keys, &request))
+    }
+
+    fn import(&self, minor: i64) {
+        let balance = Some(Money { currency_code: "GBP".into(), minor });
+        let card = GiftCard { number: NUMBER.into(), program: "Main".into(), balance };
+        add(self.store.connection(), &self.keys, &[card]).unwrap();
+    }
+
+    fn balance_and_available(&self) -> (i64, i64) {
+        let card = stored(self.store.connection(), &hash(&self.keys, NUMBER)).unwrap().unwrap();
+        (card.balance_minor, card.available_minor())
+    }
+}
+
+#[test]
+fn no_more_than_the_end_of_a_number_is_shown() {
+    let shown = ["6006 4917 0000 1234", "GC-778", "7", ""].map(shown);
+    assert_eq!(shown, ["…1234", "…78", "", ""]);
+}
+
+#[test]
+fn a_card_pays_as_much_as_is_left_on_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+    let (connection, keys) = (store.connection(), Keys::open(&dir.path().join("key")).unwrap());
+    let money = |minor, code: &str| Money { currency_code: code.into(), minor };
+    let card = GiftCard { number: "GC-7001".into(), program: "Main".into(), balance: Some(money(2_500, "GBP")) };
+    add(connection, &keys, std::slice::from_ref(&card)).unwrap();
+    let pay = |number: &str, minor, code| spend(connection, &hash(&keys, number), code, minor);
+    pay("gc 7001", 1_000, "GBP").unwrap();
+    // A repeated move changes nothing.
+    add(connection, &keys, &[card]).unwrap();
+    let left = || find(connection, &hash(&keys, "GC7001")).unwrap().and_then(|card| card.balance);
+    assert_eq!(left(), Some(money(1_500, "GBP")));
+    for (minor, code) in [(1_501, "GBP"), (1, "EUR")] {
+        let refused = pay("GC-7001", minor, code);
+        assert!(matches!(refused, Err(Stop::Reject(reject)) if reject.reason == Reason::GiftCardShort));
+    }
+    pay("another shop's", 9_999, "GBP").unwrap();
+    assert_eq!(left(), Some(money(1_500, "GBP")));
+}
+
+#[test]
+fn a_held_amount_is_safe_from_other_tills_orders_and_delayed_releases() {
+    let cards = Cards::new();
+    let connection = cards.store.connection();
+    cards.hear("s-1", LOADED, 5_000);
+    assert_eq!(cards.hold("s-2", 3_000), None);
+    let first_attempt = holds::of_node(connection, "store-1").unwrap();
+    assert_eq!(cards.hold("s-2", 3_000), None);
+    holds::release(connection, "store-1", &first_attempt).unwrap();
+    assert_eq!(cards.balance_and_available(), (5_000, 2_000));
+    assert_eq!(cards.hold("s-3", 2_001), Some(Reason::GiftCardShort));
+    assert_eq!(reason(spend(connection, &hash(&cards.keys, NUMBER), "GBP", 2_001)), Some(Reason::GiftCardShort));
+    assert_eq!(cards.hear("unasked", SPENT, -2_001), []);
+    assert_eq!(cards.hear("s-2", SPENT, -3_000), [(CardAtTill, -3_000)]);
+    assert_eq!(cards.hear("s-2", SPENT, -3_000), []);
+    assert_eq!(cards.hold("s-2", 1), Some(Reason::DocumentIdReused));
+    assert_eq!((cards.balance_and_available(), holds::of_node(connection, "store-1").unwrap()), ((2_000, 0), vec![]));
+}
+
+#[test]
+fn an_amount_that_arrives_before_its_card_waits_for_it() {
+    let cards = Cards::new();
+    let problems = || entries::problems(cards.store.connection(), 10).unwrap().len();
+    assert_eq!((cards.hear("s-2", SPENT, -3_000), problems()), (vec![], 1));
+    assert_eq!(cards.hear("s-1", LOADED, 5_000), [(CardAtTill, 5_000), (CardAtTill, -3_000)]);
+    assert_eq!((cards.balance_and_available(), problems()), ((2_000, 2_000), 0));
+}
+
+#[test]
+fn an_import_adds_once_to_an_earlier_top_up_and_covers_an_earlier_sale() {
+    let cards = Cards::new();
+    cards.hear("s-1", LOADED, 1_000);
+    assert_eq!(cards.hear("s-2", SPENT, -3_000), []);
+    cards.import(5_000);
+    cards.import(5_000);
+    assert_eq!(cards.hear("s-2", SPENT, -3_000), [(CardAtTill, -3_000)]);
+    assert_eq!(cards.balance_and_available(), (3_000, 3_000));
+    assert_eq!(entries::expire(cards.store.connection(), "2099-01-01").unwrap(), []);
+}
+
+#[test]
+fn a_voided_sale_gives_no_last_day_to_a_card_without_one() {
+    let cards = Cards::new();
+    cards.import(5_000);
+    cards.hear("s-1", SPENT, -5_000);
+    cards.hear("s-1", SPEND_VOIDED, 5_000);
+    assert_eq!(entries::expire(cards.store.connection(), "2099-01-01").unwrap(), []);
+    assert_eq!(cards.balance_and_available(), (5_000, 5_000));
+}
+
+#[test]
+fn the_void_of_a_written_off_amount_puts_nothing_onto_the_card() {
+    let cards = Cards::new();
+    cards.hear("s-1", LOADED, 1_000);
+    cards.hear("s-2", SPENT, -3_000);
+    let by = Principal { kind: PrincipalKind::User, id: "cora".into() };
+    let written_off = [1, 2].map(|entry| reason(entries::write_off(cards.store.connection(), entry, &by)));
+    assert_eq!(written_off, [Some(Reason::InvalidValue), None]);
+    assert_eq!(cards.hear("s-2", SPEND_VOIDED, 3_000), [(CardWrittenOff, -3_000), (CardWrittenOff, 3_000)]);
+    assert_eq!(cards.balance_and_available(), (1_000, 1_000));
+}
+
+#[test]
+fn a_balance_expires_once_after_its_last_day_and_its_last_sale() {
+    let cards = Cards::new();
+    let expire = |today: &str| amounts(&entries::expire(cards.store.connection(), today).unwrap());
+    cards.hear("s-1", LOADED, 5_000);
+    assert_eq!(expire("2028-01-31"), []);
+    assert_eq!((cards.hold("s-2", 3_000), expire("2028-02-01")), (None, vec![]));
+    cards.hear("s-2", SPENT, -3_000);
+    assert_eq!([expire("2028-02-01"), expire("2028-02-02")], [vec![(CardExpired, -2_000)], vec![]]);
+    assert_eq!(cards.hold("s-3", 1), Some(Reason::GiftCardShort));
+}

@@ -1,0 +1,101 @@
+//! Messages to customers by mail: ordered, ready for pickup, late, shipped, refunded.
+//!
+//! ```text
+//!   kept facts ── schedule ──▶ messages that wait ── content ──▶ letter ── mail ──▶ mail server, or a folder
+//!                                  ▲                                      │
+//!                                  └────────── delivery outcome ◀─────────┘
+//! ```
+//!
+//! The rules for due messages and their texts are in `stockmesh_desk_core::messages`. A message is queued once. It is retried until a server accepts
+//! it, a server refuses it permanently, or the retries run out. Names, addresses and texts are assembled at sending time. None of them is stored, so
+//! erased customers get nothing.
+//! Must not know: how customers are kept.
+
+mod backorders;
+mod content;
+mod grpc;
+mod jobs;
+mod pages;
+pub mod pickups;
+mod schedule;
+mod tables;
+pub(crate) mod texts;
+
+use std::sync::Arc;
+
+use axum::Router;
+use desk_base::mail::Mail;
+use kit::jobs::Task;
+use kit::keys::Keys;
+use kit::store::{Connection, StoreError};
+use kit::web::Icon;
+use kit::web::page::Destination;
+use kit::{Capability, Desk};
+use stockmesh_desk_core::messages::Kind;
+use stockmesh_proto::desk::v1::message_service_server::MessageServiceServer;
+use stockmesh_service::metrics::Figure;
+use tonic::service::RoutesBuilder;
+
+pub(crate) use pages::link_form;
+
+pub struct Messages;
+
+/// Anyone who may call this method may see the page of templates.
+pub(crate) const SHOW: &str = "stockmesh.desk.v1.MessageService/SetMessageText";
+
+/// Whether customers of a channel get an order confirmation.
+pub(crate) fn confirms_orders(connection: &Connection, desk: &Desk, channel: &str) -> Result<bool, StoreError> {
+    let is_ours = Mail::of(desk)
+        .is_some_and(|mail| mail.settings.channels.is_empty() || mail.settings.channels.contains(channel));
+    Ok(is_ours && tables::texts(connection)?.iter().any(|text| text.kind == Kind::Ordered && text.is_on))
+}
+
+/// Whether a customer gets a pickup code by message. Otherwise the site's staff issue the code.
+pub fn tells_codes(
+    connection: &Connection,
+    keys: &Keys,
+    mail: &Mail,
+    channel: &str,
+    customer: &str,
+) -> Result<bool, StoreError> {
+    let is_on = tables::texts(connection)?.iter().any(|text| text.kind == Kind::Ready && text.is_on);
+    Ok(is_on && schedule::is_told(connection, keys, &mail.settings, channel, customer)?)
+}
+
+impl Capability for Messages {
+    fn name(&self) -> &'static str {
+        "messages"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        &[tables::MIGRATION, backorders::MIGRATION]
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        routes.add_service(MessageServiceServer::new(grpc::Handlers(desk.into())));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        jobs::task(desk).into_iter().collect()
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        pages::routes(desk)
+    }
+
+    fn destinations(&self) -> &'static [Destination] {
+        &[Destination {
+            path: "/messages",
+            title: "Messages",
+            icon: Icon::MAIL,
+            group: "Settings",
+            method: SHOW,
+            rank: 83,
+        }]
+    }
+
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Messages to customers that wait to be sent";
+        Ok(vec![Figure::new("stockmesh_desk_messages_waiting", help, tables::waiting(connection)?)])
+    }
+}

@@ -1,0 +1,156 @@
+//! Reads new facts, and queues the customer messages that are due for their orders. The messages are stored in the same transaction that advances the
+//! cursor over the facts.
+//!
+//! Facts are read in the order in which the desk stored them. A fact gets no message if it predates the setup of mail. After a restore, a fact is
+//! also skipped if the desk may have sent its message before the database file was lost.
+
+use std::collections::BTreeSet;
+
+use desk_base::mail::{Mail, Settings};
+use desk_base::order_facts::{facts, order_of};
+use kit::Desk;
+use kit::keys::Keys;
+use kit::standby::file_name;
+use kit::store::{Connection, StoreError, facts_after};
+use stockmesh_desk_core::about::about;
+use stockmesh_desk_core::messages::{Due, Kind, Terms, due};
+use stockmesh_desk_core::story::Told;
+use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_service::clock::now_ms;
+use stockmesh_types::Reject;
+
+use super::backorders;
+use super::tables::{self, Head, Text};
+use crate::{customer_portal, customers, exchanges, payments};
+
+/// Maximum facts per pass.
+const FACTS: usize = 500;
+/// Maximum due orders per pass.
+const ORDERS: usize = 100;
+/// Maximum queued messages. Above this number no message is written, and the facts stay unread.
+pub const MOST_WAITING: u64 = 10_000;
+
+/// Result of a pass, not stored yet.
+struct Pass {
+    head: Head,
+    orders: Vec<(String, Due)>,
+    /// More work may be waiting.
+    more: bool,
+}
+
+fn tells(fact: &Fact) -> bool {
+    matches!(
+        fact,
+        Fact::OrderPlaced(_)
+            | Fact::OrderPromised(_)
+            | Fact::ShipmentDispatched(_)
+            | Fact::PickupStaged(_)
+            | Fact::PickupClosed(_)
+            | Fact::RefundCommitted(_)
+    )
+}
+
+fn placed(facts: &[Told]) -> Option<&Order> {
+    facts.iter().find_map(|told| match &told.body.fact {
+        Some(Fact::OrderPlaced(placed)) if !placed.adds => placed.order.as_ref(),
+        _ => None,
+    })
+}
+
+/// Whether an order's customer gets messages: the channel does not send its own, and the customer's address is known.
+pub fn is_told(
+    connection: &Connection,
+    keys: &Keys,
+    settings: &Settings,
+    channel: &str,
+    customer: &str,
+) -> Result<bool, StoreError> {
+    let is_ours = settings.channels.is_empty() || settings.channels.contains(channel);
+    if !is_ours || customer.is_empty() {
+        return Ok(false);
+    }
+    Ok(customers::details(connection, keys, customer)?.is_some_and(|details| !details.email.is_empty()))
+}
+
+fn look_at(
+    connection: &Connection,
+    keys: &Keys,
+    settings: &Settings,
+    order_id: &str,
+    since_ms: &dyn Fn(Kind) -> Option<i64>,
+) -> Result<Due, StoreError> {
+    let facts = facts(connection, order_id)?;
+    let Some(order) = placed(&facts) else { return Ok(Due::default()) };
+    let customer = order.customer.as_ref().map(|customer| customer.id.as_str()).unwrap_or_default();
+    if !is_told(connection, keys, settings, &order.channel, customer)? {
+        return Ok(Due::default());
+    }
+    let written = tables::written(connection, order_id)?;
+    // A file that can't be read is found out by the next read.
+    let is_paid_back = |cause: &str| payments::is_paid_back(connection, order_id, cause).unwrap_or(false);
+    let settles_ms = i64::from(settings.late_after_minutes) * 60_000;
+    let replaces = exchanges::of_order(connection, order_id)?.iter().any(|one| one.new_order_id == order_id);
+    let backorders = &backorders::of_order(connection, order_id)?;
+    let terms = Terms { since_ms, replaces, is_paid_back: &is_paid_back, backorders, settles_ms, now_ms: now_ms() };
+    Ok(due(&facts, &written, &terms))
+}
+
+fn find(connection: &Connection, keys: &Keys, settings: &Settings) -> Result<Option<Pass>, StoreError> {
+    let file = file_name(connection)?;
+    let Some(head) = tables::head(connection)?.filter(|head| head.file == file) else {
+        // The first look of this file.
+        let fact = tables::last_fact(connection)?;
+        return Ok(Some(Pass { head: Head { fact, file, since_ms: now_ms() }, orders: Vec::new(), more: true }));
+    };
+    if tables::waiting(connection)? >= MOST_WAITING {
+        return Ok(None);
+    }
+    let (mut news, mut read) = (BTreeSet::new(), 0);
+    let last = facts_after(connection, head.fact, FACTS, |arrived| {
+        read += 1;
+        if let Some(about) = about(arrived.participant, arrived.fact).filter(|_| tells(arrived.fact)) {
+            news.extend(order_of(connection, about.of)?);
+        }
+        Ok(())
+    })?;
+    news.extend(tables::looks(connection, now_ms(), ORDERS)?);
+    if last.is_none() && news.is_empty() {
+        return Ok(None);
+    }
+    let texts = tables::texts(connection)?;
+    let since_ms = |kind: Kind| {
+        let text = texts.iter().find(|text| text.kind == kind).filter(|text| text.is_on);
+        text.map(|Text { since_ms, .. }| (*since_ms).max(head.since_ms))
+    };
+    let mut orders = Vec::with_capacity(news.len());
+    for order_id in news {
+        let due = look_at(connection, keys, settings, &order_id, &since_ms)?;
+        orders.push((order_id, due));
+    }
+    let head = Head { fact: last.unwrap_or(head.fact), ..head.clone() };
+    Ok(Some(Pass { head, orders, more: read == FACTS }))
+}
+
+/// Runs one pass. Returns whether more work may be waiting.
+pub async fn look(desk: &std::sync::Arc<Desk>, mail: &Mail) -> Result<bool, Reject> {
+    let (with, settings) = (std::sync::Arc::clone(desk), mail.settings.clone());
+    let found = desk.readers.read(move |connection| Ok(find(connection, &with.keys, &settings)?)).await?;
+    let Some(Pass { head, orders, more }) = found else { return Ok(false) };
+    let (with, days) = (std::sync::Arc::clone(desk), mail.settings.link_days);
+    let write = move |connection: &Connection| {
+        for (order_id, Due { messages, look_ms, waiting }) in &orders {
+            for message in messages {
+                tables::add(connection, order_id, message, now_ms())?;
+            }
+            if !messages.is_empty() {
+                customer_portal::open_link(connection, &with.keys, order_id, days, now_ms())?;
+            }
+            tables::put_look(connection, order_id, *look_ms)?;
+            backorders::put_waiting(connection, order_id, waiting)?;
+        }
+        Ok(tables::put_head(connection, &head)?)
+    };
+    desk.writer.run(write).await?;
+    Ok(more)
+}

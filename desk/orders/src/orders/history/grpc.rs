@@ -1,0 +1,155 @@
+//! gRPC methods for stories, and the code that they share with pages and JSON.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::FromRef;
+use desk_base::order_facts::{facts, unknown};
+use desk_catalog::items::catalog;
+use desk_catalog::prices::bundles;
+use kit::Desk;
+use kit::grpc::{Reply, cut_page, refused, reply};
+use kit::store::{Connection, StoreError};
+use kit::web::locale::Locale;
+use stockmesh_desk_core::story::{Told, Track, Words, items_of, story, track};
+use stockmesh_proto::desk::v1::order_story_service_server::OrderStoryService;
+use stockmesh_proto::desk::v1::{
+    FindOrdersRequest, FindOrdersResponse, FoundOrder, GetOrderStoryRequest, GetOrderStoryResponse, OrderStory,
+};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::page::{decode_token, page_size};
+use stockmesh_types::{OrderId, Reason, Reject};
+use tonic::Request;
+
+use super::queries::{OrderRow, Position, find, story_of};
+use crate::customers;
+use crate::orders::expect;
+
+/// Kind of the list's page tokens.
+const LIST: &str = "desk-orders";
+
+/// The service. Cheap to clone.
+#[derive(Clone)]
+pub struct Stories {
+    /// The desk's shared resources.
+    pub desk: Arc<Desk>,
+    /// Locale for pages and for days in a story.
+    pub locale: Locale,
+}
+
+impl FromRef<Stories> for Arc<Desk> {
+    fn from_ref(stories: &Stories) -> Self {
+        Self::clone(&stories.desk)
+    }
+}
+
+impl Stories {
+    #[must_use]
+    pub fn new(desk: &Arc<Desk>) -> Self {
+        let locale = Locale::new(&desk.config);
+        Self { desk: Arc::clone(desk), locale }
+    }
+
+    /// Builds a story as of now.
+    fn tell(&self, facts: Vec<Told>, tracks: &[Track], items: &BTreeMap<String, String>) -> Option<OrderStory> {
+        let words = Words { items, day_of: &|time_ms| self.locale.date(time_ms) };
+        let mut told = story(facts, &words)?;
+        track(&mut told, tracks, &words, &self.locale.date(now_ms()));
+        Some(told)
+    }
+
+    /// An order's story, with live data from the coordinator.
+    ///
+    /// # Errors
+    /// `UNKNOWN_ORDER`.
+    pub async fn story(&self, order_id: &str) -> Result<OrderStory, Reject> {
+        Ok(self.story_with(order_id, |_, _, _, _| Ok(())).await?.0)
+    }
+
+    /// Like [`Self::story`], and reads `more` in the same snapshot, given the story and its facts.
+    ///
+    /// # Errors
+    /// `UNKNOWN_ORDER`.
+    pub async fn story_with<T: Send + 'static>(
+        &self,
+        order_id: &str,
+        more: fn(&Connection, &Desk, &OrderStory, Vec<Told>) -> Result<T, StoreError>,
+    ) -> Result<(OrderStory, T), Reject> {
+        let (id, stories) = (OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?, self.clone());
+        let read = move |connection: &Connection| {
+            let (facts, tracks) = (facts(connection, id.as_str())?, crate::shipping::tracks(connection, id.as_str())?);
+            let items = items_of(&facts);
+            let names = catalog::names(connection, &items)?;
+            let mut told = stories.tell(facts.clone(), &tracks, &names).ok_or_else(|| unknown(&id))?;
+            bundles::label(connection, id.as_str(), &mut told)?;
+            let more = more(connection, &stories.desk, &told, facts)?;
+            Ok(((told, more), names.len() < items.len()))
+        };
+        let (mut found, lacks_names) = self.desk.readers.read(read.clone()).await?;
+        if lacks_names {
+            catalog::fetch_new(&self.desk).await;
+            (found, _) = self.desk.readers.read(read).await?;
+        }
+        expect(&self.desk.coordinator, &mut found.0).await;
+        Ok(found)
+    }
+
+    /// Orders that match a query: the best matches first, and equal ones the latest first.
+    ///
+    /// # Errors
+    /// `INVALID_PAGE_TOKEN`.
+    pub async fn find(&self, request: FindOrdersRequest) -> Result<FindOrdersResponse, Reject> {
+        let FindOrdersRequest { query, page_size: size, page_token } = request;
+        let size = page_size(size)?;
+        let after = decode_token::<String>(LIST, &page_token)?.map(|text| position_of(&text)).transpose()?;
+        let desk = Arc::clone(&self.desk);
+        let read = move |connection: &Connection| {
+            let mut rows = find(connection, &desk.keys, &query, after.as_ref(), size + 1)?;
+            let next_page_token = cut_page(LIST, &mut rows, size, |row| {
+                let Position { rank, placed_ms, order_id } = &row.position;
+                format!("{placed_ms}\t{order_id}\t{rank}")
+            });
+            let mut orders = Vec::with_capacity(rows.len());
+            for OrderRow { position: Position { order_id, placed_ms, .. }, channel, customer } in rows {
+                let (items, day_of) = (BTreeMap::new(), |_| String::new());
+                let told = story_of(connection, &order_id, &Words { items: &items, day_of: &day_of })?;
+                orders.push(FoundOrder {
+                    state: told.map(|told| told.state).unwrap_or_default(),
+                    order_id,
+                    placed_time_ms: placed_ms,
+                    channel,
+                    customer_name: customers::name(connection, &desk.keys, &customer)?,
+                    customer_id: customer,
+                });
+            }
+            Ok(FindOrdersResponse { orders, next_page_token })
+        };
+        self.desk.readers.read(read).await
+    }
+}
+
+/// The number and the name in a page token.
+pub fn place_of(text: &str) -> Result<(i64, String), Reject> {
+    let read = text.split_once('\t').and_then(|(time, id)| Some((time.parse().ok()?, id.to_owned())));
+    read.ok_or_else(|| {
+        Reject::new(Reason::InvalidPageToken, "the page token is not one of this list").field("page_token")
+    })
+}
+
+/// Tokens of earlier releases have no rank.
+fn position_of(text: &str) -> Result<Position, Reject> {
+    let (placed_ms, rest) = place_of(text)?;
+    let (order_id, rank) = rest.split_once('\t').unwrap_or((rest.as_str(), ""));
+    Ok(Position { rank: rank.parse().unwrap_or_default(), placed_ms, order_id: order_id.to_owned() })
+}
+
+impl OrderStoryService for Stories {
+    async fn get_order_story(&self, request: Request<GetOrderStoryRequest>) -> Reply<GetOrderStoryResponse> {
+        let story = self.story(&request.into_inner().order_id).await.map_err(refused)?;
+        reply(GetOrderStoryResponse { story: Some(story) })
+    }
+
+    async fn find_orders(&self, request: Request<FindOrdersRequest>) -> Reply<FindOrdersResponse> {
+        reply(self.find(request.into_inner()).await.map_err(refused)?)
+    }
+}

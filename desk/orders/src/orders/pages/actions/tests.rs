@@ -1,0 +1,88 @@
+//! Tests the forms and previews of actions on an order.
+
+use crate::CAPABILITIES;
+use stockmesh_proto::common::v1::OrderAccount;
+
+use super::*;
+
+#[test]
+fn a_form_comes_back_as_the_action_that_made_it() {
+    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
+    let mut standing = Standing::default();
+    standing.refunds.currency_code = "GBP".into();
+    let subject = Subject {
+        standing: &standing,
+        pending: &[],
+        goods: &BTreeMap::new(),
+        customer: "",
+        is_overpaid: false,
+        paid_here: None,
+        waivers: &[],
+        trail: &Trail::default(),
+        locale: &Locale::new(&config),
+    };
+    let note = "50 % & more".to_owned();
+    for action in [
+        Action::Cancel(vec![(1, 2), (3, 1)]),
+        Action::Cancel(Vec::new()),
+        Action::RefundCancelled,
+        Action::RefundReturned { line: 2, units: 3 },
+        Action::Allow { line: 1, units: 1, minor: 123_450 },
+        Action::RefundCharge { charge: 1, minor: 395 },
+        Action::PayBack,
+        Action::Confirm(39),
+        Action::TakeAtTill { site: "store-1".into(), by_card: true, minor: 300 },
+        Action::Waive { minor: 300, why: "it was our mistake".into() },
+        Action::ApproveWaiver("waived-1".into()),
+        Action::RejectWaiver("waived-1".into()),
+        Action::Hold { reason: HoldReason::Address, note },
+        Action::Release(HoldReason::Review),
+        Action::Approve("R-1".into()),
+        Action::Reject("R-1".into()),
+    ] {
+        let encoded = |text: &str| kit::web::request::encoded(text);
+        let fields = action.fields(&subject);
+        let query: Vec<_> =
+            fields.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+        let form = Form::of(&format!("/?{}", query.join("&")).parse().unwrap());
+        assert_eq!(Action::read(&form, &subject).unwrap(), action);
+    }
+    let wrong = |query: &str| Action::read(&Form::of(&query.parse().unwrap()), &subject).unwrap_err().field;
+    assert_eq!(wrong("/?do=allow&of=line-1&amount=0"), "amount");
+    assert_eq!(wrong("/?do=cancel&units.1=&units.2=0"), "units", "nothing is not everything");
+    assert_eq!(
+        (wrong("/?do=allow&of=line-1&amount=ten"), wrong("/?do=allow"), wrong("/")),
+        ("amount".into(), "of".into(), "do".into())
+    );
+}
+
+#[test]
+fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
+    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
+    let mut standing = Standing::default();
+    standing.refunds.currency_code = "GBP".into();
+    standing.refunds.cancelled_refundable_minor = 2_000;
+    standing.refunds.account =
+        Some(OrderAccount { charged_minor: 5_000, cancelled_minor: 2_000, ..OrderAccount::default() });
+    let preview = |action: &Action, captured_minor: i64| {
+        let money = OrderMoney { captured_minor, owed_minor: 3_000 - captured_minor, ..OrderMoney::default() };
+        action.preview(&Subject {
+            standing: &standing,
+            pending: &[],
+            goods: &BTreeMap::new(),
+            customer: "",
+            is_overpaid: false,
+            paid_here: Some(&money),
+            waivers: &[],
+            trail: &Trail::default(),
+            locale: &Locale::new(&config),
+        })
+    };
+    let buttons = [0, 3_000, 3_500, 5_000].map(|paid| preview(&Action::RefundCancelled, paid).button);
+    assert_eq!(buttons, ["", "", "Refund £5.00", "Refund £20.00"]);
+    let cash = Action::TakeAtTill { site: "store-1".into(), by_card: false, minor: 3_000 };
+    assert_eq!(
+        [0, 1_000].map(|paid| preview(&cash, paid).effects[1].clone()),
+        [say::GOES_ON.to_owned(), say::overpays("£10.00")]
+    );
+}

@@ -1,0 +1,374 @@
+//! Amends an order that has not shipped in full: additional goods, another delivery, another address. The coordinator amends the order atomically.
+//! The address itself is stored at the desk.
+
+use std::sync::Arc;
+
+use axum::extract::Path;
+use kit::store::Connection;
+use kit::web::flash::Flash;
+use kit::web::locale::Locale;
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::{ask, is_down};
+use kit::web::{Field, Reply};
+use maud::{Markup, html};
+use stockmesh_desk_core::effects::Standing;
+use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, Place, StockKey, TaxLine};
+use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
+use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
+use stockmesh_proto::coordinator::v1::{AmendOrderRequest, QuoteOrderRequest, QuoteOrderResponse};
+use stockmesh_proto::desk::v1::PostalAddress;
+use stockmesh_proto::prices::set_taxes;
+use stockmesh_service::request::new_request_id;
+use stockmesh_types::{Reason, Reject};
+
+use super::actions::missing;
+use super::texts::amendments as say;
+use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields};
+use crate::orders::{known, tax_by_class, texts as order_texts};
+use crate::payments::money_of;
+use crate::{customers, payments};
+
+const AMEND: &str = "stockmesh.coordinator.v1.AmendmentService/AmendOrder";
+const ROUTE: Route = Route { path: "amend", method: "post", selector: "change" };
+
+/// A requested change.
+#[derive(Clone, Debug, PartialEq)]
+enum Change {
+    /// A further line.
+    Add(OrderLine),
+    /// Other terms of delivery.
+    Deliver(DeliveryTerms),
+    /// Another address.
+    Send(PostalAddress),
+}
+
+/// The next number of a line.
+fn next_line(order: &Order) -> u32 {
+    order.lines.iter().map(|line| line.line).max().unwrap_or(0) + 1
+}
+
+/// An additional line, at the tax rates of the order's first line until [`tax_by_class`] knows better. `seen_minor`: price of all units, taxes included.
+fn further_line(order: &Order, line: u32, item: &str, units: i64, seen_minor: i64) -> Result<OrderLine, Reject> {
+    let first = order.lines.first().and_then(|line| line.price.as_ref());
+    let rates: Vec<TaxLine> = first.map(|price| price.taxes.clone()).unwrap_or_default();
+    let mut price = LinePrice { sales_minor: seen_minor, taxes_inside: !rates.is_empty(), ..LinePrice::default() };
+    set_taxes(&mut price, &rates)?;
+    Ok(OrderLine {
+        line,
+        stock_key: Some(StockKey { item: item.to_owned(), ..StockKey::default() }),
+        quantity: units,
+        price: Some(price),
+        ..OrderLine::default()
+    })
+}
+
+impl Change {
+    fn read(form: &Form, order: &Order, locale: &Locale) -> Result<Self, Reject> {
+        let text = |name: &str| form.get(name).trim().to_owned();
+        Ok(match form.get("change") {
+            "add" => {
+                let item = text("item");
+                if item.is_empty() {
+                    return Err(missing("item", "enter the item to add"));
+                }
+                if text("price").is_empty() {
+                    return Err(missing("amount", "enter the total price"));
+                }
+                let seen_minor = locale.read_money(form.get("price"), &order.currency_code)?;
+                // The form has the number, so that a repeat asks for the same line.
+                let line = form.number("line").unwrap_or_else(|| next_line(order));
+                Self::Add(further_line(order, line, &item, form.number("units").unwrap_or(0), seen_minor)?)
+            }
+            "delivery" => Self::Deliver(DeliveryTerms {
+                service: text("service"),
+                deliver_by: text("deliver_by"),
+                pickup_node: text("pickup_node"),
+            }),
+            "address" => {
+                let lines = ["street", "more"].map(text).into_iter().filter(|line| !line.is_empty()).collect();
+                let (city, postal_code, region) = (text("city"), text("postal_code"), text("region"));
+                let country_code = text("country").to_uppercase();
+                if country_code.is_empty() || city.is_empty() {
+                    return Err(missing("city", "an address has a city and a country"));
+                }
+                Self::Send(PostalAddress { lines, city, postal_code, region, country_code })
+            }
+            _ => return Err(missing("change", "say what is to be changed")),
+        })
+    }
+
+    /// An address as the coordinator stores it: the location, without the person.
+    fn place(address: &PostalAddress) -> Place {
+        let PostalAddress { country_code, postal_code, .. } = address.clone();
+        Place { country_code, postal_code, ..Place::default() }
+    }
+
+    /// The changed part of the order, for a quote of where it ships from and when.
+    fn question(&self, standing: &Standing, order: &Order) -> Order {
+        let open = |line: &OrderLine| {
+            let status = standing.status.lines.iter().find(|status| status.line == line.line)?;
+            Some(OrderLine { quantity: standing.cancellable(status), ..line.clone() }).filter(|line| line.quantity > 0)
+        };
+        let mut asked = Order { charges: Vec::new(), ..order.clone() };
+        match self {
+            Self::Add(line) => asked.lines = vec![line.clone()],
+            Self::Deliver(terms) => {
+                (asked.lines, asked.delivery) = (order.lines.iter().filter_map(open).collect(), Some(terms.clone()));
+            }
+            Self::Send(address) => {
+                (asked.lines, asked.ship_to) =
+                    (order.lines.iter().filter_map(open).collect(), Some(Self::place(address)));
+            }
+        }
+        // Prices are those of whole lines, and of no interest here.
+        asked.lines.iter_mut().for_each(|line| line.price = Some(LinePrice::default()));
+        asked
+    }
+
+    /// Refuses a change before confirmation if a site already has the work, since the coordinator would refuse it anyway.
+    fn check_work(&self, standing: &Standing, order: &Order) -> Result<(), Reject> {
+        let (site, field) = match self {
+            Self::Add(_) => return Ok(()),
+            Self::Deliver(terms) => {
+                let present = order.delivery.as_ref().map_or("", |known| known.pickup_node.as_str());
+                (standing.site_at_work(false).filter(|_| present != terms.pickup_node), "delivery.pickup_node")
+            }
+            Self::Send(_) => (standing.site_at_work(true), "ship_to"),
+        };
+        site.map_or(Ok(()), |site| Err(Reject::new(Reason::AtNodes, say::at_work(site)).field(field)))
+    }
+
+    fn message(&self, request_id: &str, order_id: &str) -> AmendOrderRequest {
+        let mut message = AmendOrderRequest {
+            request_id: request_id.to_owned(),
+            order_id: order_id.to_owned(),
+            ..AmendOrderRequest::default()
+        };
+        match self {
+            Self::Add(line) => message.add = vec![line.clone()],
+            Self::Deliver(terms) => message.delivery = Some(terms.clone()),
+            Self::Send(address) => message.ship_to = Some(Self::place(address)),
+        }
+        message
+    }
+
+    /// `by_terms`: the desk has no payments of the order.
+    fn effects(&self, quote: &QuoteOrderResponse, standing: &Standing, by_terms: bool, locale: &Locale) -> Vec<String> {
+        let mut nodes: Vec<&str> = quote.units.iter().map(|units| units.node.as_str()).collect();
+        nodes.sort_unstable();
+        nodes.dedup();
+        let day = quote.sourcing.as_ref().map(|sourcing| sourcing.delivery_date.as_str()).unwrap_or_default();
+        let day = if day.is_empty() { String::new() } else { locale.day(day) };
+        let is_new = matches!(self, Self::Add(_));
+        // Units that the order has already are not free for this question: only further goods can be short.
+        let is_short = !quote.shortages.is_empty();
+        let added = match self {
+            Self::Add(line) => line.price.as_ref().map(stockmesh_types::Charge::from),
+            Self::Deliver(_) | Self::Send(_) => None,
+        };
+        let currency = standing.status.order.as_ref().map(|order| order.currency_code.as_str()).unwrap_or_default();
+        let money = match added.unwrap_or_default().owed_minor() + quote.tax_change_minor {
+            0 => say::COSTS_NOTHING.to_owned(),
+            more @ 1.. => say::costs(standing.terms(), by_terms, &locale.money(more, currency)),
+            less => say::costs_less(standing.terms(), by_terms, &locale.money(-less, currency)),
+        };
+        let mut effects = vec![locale.with_site_names(&say::leaves(&nodes, &day, is_short, is_new)), money];
+        if quote.tax_change_minor != 0 {
+            effects.insert(1, say::TAX_CHANGES.to_owned());
+        }
+        match self {
+            Self::Add(line) => {
+                effects.insert(0, say::adds(line));
+                effects.push(order_texts::MARKDOWN.to_owned());
+            }
+            Self::Send(address) => {
+                effects.insert(0, say::goes_to(address));
+                effects.push(say::AT_SITES.to_owned());
+            }
+            Self::Deliver(_) => {}
+        }
+        effects
+    }
+}
+
+/// The forms for an order with open units, if the visitor may amend it. `address`: the current one.
+pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> Markup {
+    let is_open = standing.status.lines.iter().any(|line| standing.cancellable(line) > 0);
+    let may_amend = is_open && forms.visitor.client().may(AMEND);
+    let Some(order) = standing.status.order.as_ref().filter(|_| may_amend) else { return html! {} };
+    let (terms, lines) = (order.delivery.clone().unwrap_or_default(), &address.lines);
+    let mut sites = forms.visitor.open_sites(AMEND);
+    if !terms.pickup_node.is_empty() && !sites.contains(&terms.pickup_node) {
+        sites.push(terms.pickup_node.clone());
+    }
+    let names: Vec<String> = sites.iter().map(|id| forms.visitor.locale.site(id)).collect();
+    let mut pickups = vec![("", say::NO_PICKUP)];
+    pickups.extend(sites.iter().zip(&names).map(|(id, name)| (id.as_str(), name.as_str())));
+    let text = |name, label| Field::text(name, label).max_length(100);
+    html! {
+        (forms.form(&ROUTE, "add", say::ADD, &[
+            (Field::hidden("line"), &next_line(order).to_string()),
+            (text("item", order_texts::ITEM).path("stock_key"), ""),
+            (UNITS, "1"),
+            (Field::money("price", say::PRICE).hint(say::PRICE_HINT).path("amount"), ""),
+        ]))
+        (forms.form(&ROUTE, "delivery", say::DELIVERY, &[
+            (text("service", say::SERVICE).optional().path("delivery.service"), &terms.service),
+            (Field::date("deliver_by", say::DELIVER_BY).optional().path("delivery.deliver_by"), &terms.deliver_by),
+            (Field::choice("pickup_node", say::PICKUP, &pickups).path("delivery.pickup_node"), &terms.pickup_node),
+        ]))
+        // Nobody types an address that is refused then.
+        @if let Some(site) = standing.site_at_work(true) { (forms.unavailable(say::ADDRESS, &say::at_work(&forms.visitor.locale.site(site)))) } @else {
+            (forms.form(&ROUTE, "address", say::ADDRESS, &[
+                (text("street", say::STREET).optional(), lines.first().map_or("", String::as_str)),
+                (text("more", say::MORE).optional(), &lines.get(1..).unwrap_or_default().join(", ")),
+                (text("city", say::CITY), &address.city),
+                (text("postal_code", say::POSTAL_CODE).optional().path("ship_to.postal_code"), &address.postal_code),
+                (text("region", say::REGION).optional(), &address.region),
+                (Field::country("country", say::COUNTRY).path("ship_to.country_code"), &address.country_code),
+            ]))
+        }
+    }
+}
+
+/// Previews a change, and carries it out once the person confirms.
+pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
+    visitor.may(AMEND)?;
+    let (page, is_sure) = (Forms::new(&visitor, &id), form.get("sure") == "1");
+    let request = if is_sure { form.request()? } else { new_request_id() };
+    let mut standing = Standing::default();
+    let outcome = async {
+        standing = known(&visitor.client(), &id).await?.standing;
+        amend(&visitor, &standing, &form, &request).await
+    };
+    let outcome = outcome.await;
+    let confirm = |effects| {
+        let preview = Preview { effects, button: say::CHANGE.to_owned() };
+        page.confirm(&ROUTE, &preview, &confirmed_fields(&form, &request), is_sure)
+    };
+    Ok(match outcome {
+        Ok(Some(effects)) => confirm(effects),
+        Ok(None) => page.finish(Ok(Flash::done(say::DONE))),
+        // The coordinator may have changed it. The same request gets the first answer then, and an address is kept here.
+        Err(reject) if is_sure && is_down(&reject) => confirm(Vec::new()),
+        Err(reject) => page.refuse(&form, reject, |page| forms(page, &standing, PostalAddress::default())),
+    })
+}
+
+/// The effects of an unconfirmed change; `None`: the change was carried out.
+async fn amend(
+    visitor: &Visitor,
+    standing: &Standing,
+    form: &Form,
+    request: &str,
+) -> Result<Option<Vec<String>>, Reject> {
+    let order = standing.status.order.clone().ok_or_else(|| Reject::new(Reason::UnknownOrder, "no such order"))?;
+    let (client, id) = (&visitor.client(), order.order_id.as_str());
+    let mut change = Change::read(form, &order, &visitor.locale)?;
+    if let Change::Add(line) = &mut change {
+        tax_by_class(client, &order, line).await?;
+    }
+    let customer = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
+    if matches!(change, Change::Send(_)) {
+        // The coordinator has no address: without one here the parcel would go to the old one.
+        let (desk, id, customer) = (Arc::clone(&visitor.desk), order.order_id.clone(), customer.clone());
+        let look = move |connection: &Connection| customers::check_addressee(connection, &desk.keys, &id, &customer);
+        visitor.desk.readers.read(look).await?;
+    }
+    if form.get("sure") != "1" {
+        change.check_work(standing, &order)?;
+        let by_terms = money_of(&visitor.desk, id).await.is_ok_and(|money| money.by_terms);
+        let (order, amendment) = (Some(change.question(standing, &order)), Some(change.message(request, id)));
+        let message = QuoteOrderRequest { order, compute_taxes: false, amendment, check_placement: false };
+        let quote = ask!(client, coordinator, OrderStreamServiceClient::quote_order, message).await?;
+        return Ok(Some(change.effects(&quote, standing, by_terms, &visitor.locale)));
+    }
+    if let Change::Add(line) = &change {
+        payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
+    }
+    ask!(client, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?;
+    if let Change::Send(address) = change {
+        let (desk, id) = (Arc::clone(&visitor.desk), order.order_id.clone());
+        let readdress =
+            move |connection: &Connection| customers::readdress(connection, &desk.keys, &id, &customer, address);
+        visitor.desk.writer.run(readdress).await?;
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::CAPABILITIES;
+    use stockmesh_proto::common::v1::TaxRegime;
+    use stockmesh_proto::coordinator::v1::{Allocation, OrderLineStatus, OrderStatus};
+    use stockmesh_types::Charge;
+
+    use super::*;
+
+    fn order() -> Order {
+        let vat = TaxLine {
+            jurisdiction: "GB".into(),
+            regime: TaxRegime::Vat.into(),
+            rate_ppm: 200_000,
+            taxable_minor: 1_000,
+            tax_minor: 200,
+        };
+        let price = Some(LinePrice { sales_minor: 1_000, taxes: vec![vat], ..LinePrice::default() });
+        Order {
+            currency_code: "GBP".into(),
+            lines: vec![OrderLine { line: 4, quantity: 1, price, ..OrderLine::default() }],
+            ..Order::default()
+        }
+    }
+
+    fn read(query: &str) -> Result<Change, Reject> {
+        let locale =
+            Locale::new(&kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES));
+        Change::read(&Form::of(&query.parse().unwrap()), &order(), &locale)
+    }
+
+    #[test]
+    fn a_further_line_costs_what_the_customer_saw() {
+        let Ok(Change::Add(line)) = read("/?change=add&item=MUG&units=2&price=9.99") else { panic!("a line") };
+        let price = line.price.unwrap();
+        assert_eq!((line.line, line.quantity, Charge::from(&price).owed_minor()), (5, 2, 999));
+        assert_eq!(price.taxes[0].tax_minor, 166);
+        let Ok(Change::Add(again)) = read("/?change=add&item=MUG&units=2&price=9.99&line=4") else { panic!("a line") };
+        assert_eq!(again.line, 4, "the order may have it already");
+        for (query, field) in [
+            ("/?change=add&item=&price=1.00", "item"),
+            ("/?change=address&city=Leeds", "city"),
+            ("/?change=other", "change"),
+        ] {
+            assert_eq!(read(query).unwrap_err().field, field);
+        }
+    }
+
+    #[test]
+    fn a_change_that_a_site_would_not_follow_is_refused_at_once() {
+        let allocation = Allocation { node: "dc-1".into(), quantity: 1, ..Allocation::default() };
+        let line = OrderLineStatus { line: 4, ordered: 1, allocations: vec![allocation], ..OrderLineStatus::default() };
+        let status = OrderStatus { lines: vec![line], ..OrderStatus::default() };
+        let mut standing = Standing { status, ..Standing::default() };
+        for (query, field) in [
+            ("/?change=address&city=Leeds&country=gb", Some("ship_to")),
+            ("/?change=delivery&pickup_node=store-1", Some("delivery.pickup_node")),
+            ("/?change=delivery&service=express", None),
+            ("/?change=add&item=MUG&units=1&price=1.00", None),
+        ] {
+            let refused = read(query).unwrap().check_work(&standing, &order()).err();
+            assert_eq!(refused.map(|reject| reject.field).as_deref(), field, "{query}");
+        }
+        standing.status.lines[0].allocations[0].awaits_release = true;
+        let change = read("/?change=address&city=Leeds&country=gb").unwrap();
+        assert_eq!(change.check_work(&standing, &order()), Ok(()), "nobody has heard of it");
+    }
+
+    #[test]
+    fn the_coordinator_hears_where_and_not_whose() {
+        let change = read("/?change=address&street=2+Example+Road&city=Leeds&postal_code=LS1&country=gb").unwrap();
+        let message = change.message("r", "o-1");
+        let place = Place { country_code: "GB".into(), postal_code: "LS1".into(), ..Place::default() };
+        assert_eq!((message.ship_to, message.delivery, message.add.len()), (Some(place), None, 0));
+    }
+}

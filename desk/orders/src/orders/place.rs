@@ -1,0 +1,289 @@
+//! Stores a customer and places their order in one call. The desk stores the customer, and then places the order at the coordinator in the caller's
+//! name. Both steps use the same order id.
+//!
+//! The customer is stored first, so that no order exists without its customer. A repeated call finds the customer reference that the first call used,
+//! and places the same order again.
+
+use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes};
+use kit::Desk;
+use kit::keys::Keys;
+use kit::store::{Connection, Stop, audit};
+use stockmesh_desk_core::customers::{check, email_of};
+use stockmesh_proto::common::v1::{HoldReason, Order, PartyRef};
+use stockmesh_proto::convert::{required, short_text};
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
+use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
+use stockmesh_proto::coordinator::v1::{HoldOrderRequest, PlaceOrderRequest, QuoteOrderRequest};
+use stockmesh_proto::desk::v1::{CustomerDetails, PlaceOrderForCustomerRequest, PlaceOrderForCustomerResponse};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::principal::Credentials;
+use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::{known_reason, retry_delay, to_status};
+use stockmesh_types::{OrderId, Reason, Reject};
+use tonic::Status;
+
+use crate::customers::addresses::{after_order, while_placing};
+use crate::customers::changes::changed;
+use crate::customers::records::{self, new_reference};
+use crate::customers::tables::{add, find, forget_recipient, get, noted, put_recipient, set_placed};
+
+/// Longest note of a hold, characters.
+const MAX_NOTE: usize = 200;
+
+/// The record made before the order is placed.
+struct Placement {
+    /// This call created the record: there was no earlier attempt to place the order through this desk.
+    fresh: bool,
+    /// Reference that the order names.
+    named: String,
+    /// The coordinator has the order.
+    placed: bool,
+    /// The customer was created with the order.
+    new_customer: bool,
+}
+
+/// The customer reference for the order: the given reference, or the one found by e-mail address.
+fn reference(
+    connection: &Connection,
+    keys: &Keys,
+    given: &str,
+    details: &CustomerDetails,
+) -> Result<Option<String>, Stop> {
+    if !given.is_empty() {
+        return Ok(Some(OrderId::new(given).map_err(|reject| reject.field("order.customer.id"))?.to_string()));
+    }
+    Ok(match email_of(details) {
+        Some(_) => find(connection, keys, &details.email)?.into_iter().next(),
+        None => None,
+    })
+}
+
+fn note_order(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    given: &str,
+    details: &CustomerDetails,
+    recipient: Option<&CustomerDetails>,
+) -> Result<Placement, Stop> {
+    if let Some((named, new_customer, placed)) = noted(connection, order_id)? {
+        return Ok(Placement { fresh: false, named, placed, new_customer });
+    }
+    let (known, named) = match reference(connection, keys, given, details)? {
+        Some(named) => (get(connection, keys, &named)?, named),
+        None => (None, new_reference()?),
+    };
+    let new_customer = known.is_none();
+    if new_customer {
+        add(connection, keys, &named, details, now_ms())?;
+        if !given.is_empty() {
+            // Earlier orders may name them as well.
+            changed(connection, &named)?;
+        }
+    }
+    let elsewhere = known.and_then(|known| while_placing(&known, details));
+    put_recipient(connection, keys, order_id, &named, recipient.or(elsewhere.as_ref()), new_customer)?;
+    Ok(Placement { fresh: true, named, placed: false, new_customer })
+}
+
+/// The meaning of a failure for the recorded order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Outcome {
+    /// The order may have been placed anyway; a retry will tell.
+    Open,
+    /// The order was not placed.
+    Refused,
+    /// This request was refused, but an earlier, unanswered request may have placed the order.
+    Unclear,
+}
+
+/// A reason with a delay refuses nothing: it puts off.
+fn is_final(status: &Status) -> bool {
+    known_reason(status).is_some_and(|reason| retry_delay(reason).is_none())
+}
+
+fn outcome(noted: &Placement, status: &Status) -> Outcome {
+    match (is_final(status) && !noted.placed, noted.fresh) {
+        (false, _) => Outcome::Open,
+        (true, true) => Outcome::Refused,
+        (true, false) => Outcome::Unclear,
+    }
+}
+
+/// Checks the parts of a request that the coordinator never sees, and returns its order.
+fn checked(request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
+    let order = required(&request.order, "order")?;
+    OrderId::check(&order.order_id).map_err(|reject| reject.field("order.order_id"))?;
+    for (details, field) in [(&request.customer, "customer"), (&request.recipient, "recipient")] {
+        details.as_ref().map_or(Ok(()), check).map_err(|reject| reject.within(field))?;
+    }
+    short_text(&request.review_note, MAX_NOTE, "review_note")?;
+    check_codes(&request.discount_codes, "discount_codes")?;
+    Ok(order.clone())
+}
+
+/// Makes the checks of [`place`], and changes nothing.
+///
+/// # Errors
+/// The refusal that [`place`] would give now, the order's reservation aside.
+pub async fn check_placement(
+    desk: &Desk,
+    credentials: &Credentials,
+    request: PlaceOrderForCustomerRequest,
+) -> Result<(), Status> {
+    let mut order = checked(&request).map_err(|reject| to_status(&reject))?;
+    Box::pin(bundles::preview_order(desk, &mut order)).await.map_err(|reject| to_status(&reject))?;
+    let order_id = order.order_id.clone();
+    let earlier = desk.readers.read(move |connection| Ok(noted(connection, &order_id)?)).await;
+    let earlier = earlier.map_err(|reject| to_status(&reject))?.map(|(named, ..)| named);
+    let given = order.customer.take().map(|named| named.id).filter(|id| !id.is_empty());
+    // A new customer gets a reference only with the order.
+    order.customer = Some(PartyRef { id: earlier.or(given).unwrap_or_else(|| "new".to_owned()) });
+    let compute_taxes = request.compute_taxes;
+    let message = QuoteOrderRequest { order: Some(order), compute_taxes, amendment: None, check_placement: true };
+    let ask = |channel, request| async move { OrderStreamServiceClient::new(channel).quote_order(request).await };
+    desk.call_as(credentials, &desk.coordinator, message, ask).await.map(drop)
+}
+
+/// Writes the note of an order's review hold.
+async fn note_review(desk: &Desk, credentials: &Credentials, order_id: &str, note: String) -> Result<(), Status> {
+    let (request_id, order_id, reason) = (new_request_id(), order_id.to_owned(), HoldReason::Review.into());
+    let message = HoldOrderRequest { request_id, order_id, reason, note, only_note: true };
+    let ask = |channel, request| async move { OrderHoldServiceClient::new(channel).hold_order(request).await };
+    match desk.call_as(credentials, &desk.coordinator, message, ask).await {
+        // The order is placed all the same: its hold was lifted since, or the caller may place orders and not edit holds.
+        Err(status) if matches!(known_reason(&status), Some(Reason::NotOnHold | Reason::NotAllowed)) => Ok(()),
+        answer => answer.map(drop),
+    }
+}
+
+/// Stores the customer and places the order.
+///
+/// # Errors
+/// The refusal of the customer's data, or of the coordinator.
+pub async fn place(
+    desk: &std::sync::Arc<Desk>,
+    credentials: &Credentials,
+    request: PlaceOrderForCustomerRequest,
+) -> Result<PlaceOrderForCustomerResponse, Status> {
+    place_on_hold(desk, credentials, request, &[]).await
+}
+
+/// Like [`place`], and the order begins with these holds.
+pub(crate) async fn place_on_hold(
+    desk: &std::sync::Arc<Desk>,
+    credentials: &Credentials,
+    request: PlaceOrderForCustomerRequest,
+    holds: &[HoldReason],
+) -> Result<PlaceOrderForCustomerResponse, Status> {
+    let refused = |reject: Reject| to_status(&reject);
+    let mut order = checked(&request).map_err(refused)?;
+    Box::pin(bundles::expand_order(desk, &mut order)).await.map_err(refused)?;
+    let PlaceOrderForCustomerRequest {
+        order: _,
+        customer,
+        recipient,
+        price_signature,
+        compute_taxes,
+        reservation_id,
+        review_note,
+        discount_codes,
+    } = request;
+    let (order_id, details) = (order.order_id.clone(), customer.unwrap_or_default());
+    let given = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
+    let for_customer = recipient.is_none();
+    let (with, id, with_order) = (std::sync::Arc::clone(desk), order_id.clone(), details.clone());
+    let note = move |connection: &Connection| {
+        let noted = note_order(connection, &with.keys, &id, &given, &with_order, recipient.as_ref())?;
+        let order = Order { customer: Some(PartyRef { id: noted.named.clone() }), ..order };
+        if noted.fresh {
+            discounts::note_codes(connection, &id, &discount_codes)?;
+        }
+        let admitted = order_quotes::admit(&with, connection, &order, &price_signature)?;
+        Ok((noted, order, admitted.is_some(), admitted.unwrap_or(price_signature)))
+    };
+    let (noted, order, is_bound, price_signature) = desk.writer.run(note).await.map_err(refused)?;
+
+    let review = (!review_note.is_empty()).then_some(HoldReason::Review);
+    let message = PlaceOrderRequest {
+        order: Some(order),
+        price_signature,
+        compute_taxes,
+        reservation_id,
+        holds: holds.iter().copied().chain(review).map(i32::from).collect(),
+        ..PlaceOrderRequest::default()
+    };
+    let ask = |channel, request| async move { OrderServiceClient::new(channel).place_order(request).await };
+    let answer = match desk.call_as(credentials, &desk.coordinator, message, ask).await {
+        Ok(answer) => answer,
+        Err(status) => {
+            if is_bound && is_final(&status) {
+                order_quotes::refused(desk, order_id.clone()).await.map_err(refused)?;
+            }
+            let forgets = match outcome(&noted, &status) {
+                Outcome::Open => false,
+                Outcome::Refused => true,
+                Outcome::Unclear => records::is_unknown(desk, credentials, &order_id, &noted.named).await,
+            };
+            if forgets {
+                let new = noted.new_customer.then(|| noted.named.clone());
+                let forget =
+                    move |connection: &Connection| Ok(forget_recipient(connection, &order_id, new.as_deref())?);
+                desk.writer.run(forget).await.map_err(refused)?;
+            }
+            return Err(status);
+        }
+    };
+    if !noted.placed {
+        if !review_note.is_empty() {
+            note_review(desk, credentials, &order_id, review_note).await?;
+        }
+        let (with, by) = (std::sync::Arc::clone(desk), credentials.caller.principal().clone());
+        let (named, was_known) = (noted.named.clone(), !noted.new_customer);
+        let placed = move |connection: &Connection| {
+            // A customer who was known changes with an order that was taken, and with no other.
+            if was_known && let Some(before) = get(connection, &with.keys, &named)? {
+                after_order(connection, &with.keys, (&order_id, for_customer), &before, &details, now_ms())?;
+            }
+            set_placed(connection, &order_id)?;
+            Ok(audit::record(connection, &by, "order.placed", &order_id)?)
+        };
+        desk.writer.run(placed).await.map_err(refused)?;
+    }
+    let status = answer.status.unwrap_or_default();
+    Ok(PlaceOrderForCustomerResponse {
+        customer_id: noted.named,
+        already_placed: answer.already_placed,
+        delivery_date: status.sourcing.map(|sourcing| sourcing.delivery_date).unwrap_or_default(),
+        waiting: status.lines.iter().map(|line| line.backordered).sum(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_customer_goes_only_with_an_order_that_was_certainly_refused() {
+        let noted = |fresh, placed| Placement { fresh, named: "c-1".to_owned(), placed, new_customer: true };
+        let refused = |reason| to_status(&Reject::new(reason, "no"));
+        for (fresh, placed, status, expected) in [
+            (true, false, refused(Reason::UnknownItem), Outcome::Refused),
+            // The id is another order's.
+            (true, false, refused(Reason::OrderIdReused), Outcome::Refused),
+            (true, false, refused(Reason::Overloaded), Outcome::Open),
+            (true, false, refused(Reason::NotLeader), Outcome::Open),
+            (true, false, refused(Reason::OutcomeUnknown), Outcome::Open),
+            (true, false, Status::unavailable("the connection broke"), Outcome::Open),
+            (true, false, Status::internal("a fault"), Outcome::Open),
+            // The first try was not answered.
+            (false, false, refused(Reason::OrderIdReused), Outcome::Unclear),
+            (false, false, refused(Reason::MissingField), Outcome::Unclear),
+            (false, false, refused(Reason::Overloaded), Outcome::Open),
+            (false, true, refused(Reason::OrderIdReused), Outcome::Open),
+        ] {
+            assert_eq!(outcome(&noted(fresh, placed), &status), expected, "{fresh} {placed} {status:?}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Sends payment commands to the coordinator. They put an order on hold when its payment is missing, or lower its price by a waived amount.
+
+use std::sync::Arc;
+
+use desk_base::people::present;
+use kit::Desk;
+use kit::web::service_client::{ServiceClient, ask};
+use stockmesh_desk_core::payments::{Command, Outcome, Payment, Verb, waiver_refund};
+use stockmesh_proto::common::v1::HoldReason;
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
+use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
+use stockmesh_proto::coordinator::v1::{HoldOrderRequest, LiftHoldRequest, RequestRefundRequest};
+use stockmesh_service::Cluster;
+use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::{explain, known_reason, retry_delay};
+use stockmesh_types::{Reason, Reject};
+use tonic::Status;
+
+use super::provider::Task;
+use crate::orders::known;
+
+/// Final refusals. `Err`: the coordinator can't answer now.
+fn refused(status: &Status) -> Result<Outcome, String> {
+    match known_reason(status) {
+        // Somebody lifted it.
+        Some(Reason::NotOnHold) => Ok(Outcome::Done { note: String::new() }),
+        Some(reason) if retry_delay(reason).is_none() => Ok(Outcome::Refused { why: status.message().to_owned() }),
+        _ => Err(explain(status)),
+    }
+}
+
+/// Carries out a command. Every command is idempotent.
+pub async fn tell(desk: &Arc<Desk>, task: &Task) -> Result<Outcome, String> {
+    let Task { command, payment, .. } = task;
+    match (command.verb, payment) {
+        (Verb::Allow, Some(payment)) => lower_price(desk, command, payment).await,
+        (Verb::Lift, _) => lift(&desk.coordinator, command).await,
+        _ => hold(&desk.coordinator, command).await,
+    }
+}
+
+async fn lift(coordinator: &Cluster, command: &Command) -> Result<Outcome, String> {
+    let (order_id, reason) = (command.order_id.clone(), HoldReason::Payment.into());
+    let request = &LiftHoldRequest { request_id: new_request_id(), order_id, reason };
+    let lift = |channel| async move { OrderHoldServiceClient::new(channel).lift_hold(request.clone()).await };
+    let lifted = coordinator.call(lift).await;
+    lifted.map_or_else(|status| refused(&status), |_| Ok(Outcome::Done { note: String::new() }))
+}
+
+async fn hold(coordinator: &Cluster, command: &Command) -> Result<Outcome, String> {
+    let request = &HoldOrderRequest {
+        request_id: new_request_id(),
+        order_id: command.order_id.clone(),
+        reason: HoldReason::Payment.into(),
+        note: command.cause.clone(),
+        ..HoldOrderRequest::default()
+    };
+    let hold = |channel| async move { OrderHoldServiceClient::new(channel).hold_order(request.clone()).await };
+    match coordinator.call(hold).await {
+        Ok(answer) => {
+            let note = match answer.units_at_nodes {
+                0 => String::new(),
+                1 => "a site works on one unit already: hold it there".to_owned(),
+                units => format!("sites work on {units} units already: hold them there"),
+            };
+            Ok(Outcome::Done { note })
+        }
+        Err(status) => refused(&status),
+    }
+}
+
+/// Refunds a waived amount for goods that the customer keeps, in the name of the person who approved the waiver.
+async fn lower_price(desk: &Arc<Desk>, command: &Command, payment: &Payment) -> Result<Outcome, String> {
+    let told = |reject: Reject| reject.to_string();
+    let refuse = |why: String| Ok(Outcome::Refused { why });
+    let client = ServiceClient::of(desk, present(desk, &payment.approved_by, &payment.roles).await.map_err(told)?);
+    let standing = known(&client, &command.order_id).await.map_err(told)?.standing;
+    // Lines that an earlier attempt lowered are repeated: the coordinator knows their refunds by id.
+    let before = |line: u32| {
+        let id = waiver_refund(&command.key, line);
+        let mut refunds = standing.refunds.refunds.iter();
+        refunds.find(|refund| refund.refund_id == id).and_then(|refund| refund.amount.as_ref()).map(|of| of.minor)
+    };
+    let (mut left_minor, mut note) = (command.amount_minor, String::new());
+    for line in standing.status.lines.iter().map(|line| line.line) {
+        if let Some(minor) = before(line) {
+            left_minor -= minor;
+            continue;
+        }
+        let quantity = standing.kept(line);
+        let amount_minor = left_minor.min(standing.allowable_minor(line, quantity));
+        if quantity == 0 || amount_minor <= 0 {
+            continue;
+        }
+        let message = RequestRefundRequest {
+            request_id: new_request_id(),
+            refund_id: waiver_refund(&command.key, line),
+            order_id: command.order_id.clone(),
+            line,
+            quantity,
+            amount_minor,
+            // The person who asked first.
+            cashier: payment.asked_by.split_once('/').map(|(_, name)| name.to_owned()).unwrap_or_default(),
+            ..RequestRefundRequest::default()
+        };
+        match ask!(client, coordinator, RefundServiceClient::request_refund, message).await {
+            Ok(_) => {}
+            Err(reject) if reject.reason == Reason::DocumentIdReused => {}
+            // The refund waits at the coordinator. Other lines are lowered all the same.
+            Err(reject) if reject.reason == Reason::RefundNeedsApproval => {
+                "a person with a higher limit has to approve the lower price".clone_into(&mut note);
+            }
+            Err(reject) if retry_delay(reject.reason).is_none() => return refuse(reject.message),
+            Err(reject) => return Err(told(reject)),
+        }
+        left_minor -= amount_minor;
+    }
+    if left_minor > 0 {
+        return refuse(format!("{left_minor} minor units of it are more than is left of the price of goods that stay"));
+    }
+    Ok(Outcome::Done { note })
+}

@@ -1,0 +1,45 @@
+//! Counts a named price below the regular one against the person's refund limit. Otherwise an exchange at a penny would give goods away unchecked.
+
+use desk_catalog::prices::{list_of, today};
+use kit::store::Connection;
+use kit::web::service_client::ServiceClient;
+use stockmesh_desk_core::prices::markdown::{Replaced, markdown_minor};
+use stockmesh_pricing::Market;
+use stockmesh_proto::common::v1::{Order, OrderLine};
+use stockmesh_proto::convert::money_text;
+use stockmesh_types::{Currency, Reason, Reject};
+
+use super::Disbursement;
+
+/// Counts the markdown of goods that join `order`, or replace some of its goods. `id` names the goods, so that a repeat counts nothing twice.
+///
+/// # Errors
+/// `REFUND_NEEDS_APPROVAL`: the markdown is above the person's limit.
+pub async fn count_markdown(
+    client: &ServiceClient,
+    id: &str,
+    order: &Order,
+    goods: &OrderLine,
+    replaced: Option<Replaced>,
+) -> Result<(), Reject> {
+    let (currency, day) = (Currency::new(&order.currency_code)?, today(&client.desk));
+    let old = order.lines.iter().filter(|line| replaced.is_some_and(|replaced| replaced.line == line.line));
+    let items: Vec<String> =
+        old.chain([goods]).filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
+    let read = move |connection: &Connection| Ok(list_of(connection, items.iter().map(String::as_str))?);
+    let list = client.desk.readers.read(read).await?;
+    let total_minor = markdown_minor(&list, &Market { channel: &order.channel, currency, day }, order, goods, replaced);
+    if total_minor == 0 {
+        return Ok(());
+    }
+    let disbursement = Disbursement { order_id: order.order_id.clone(), id: format!("markdown-{id}"), total_minor };
+    disbursement.count(client).await.map_err(|reject| {
+        if reject.reason != Reason::RefundNeedsApproval {
+            return reject;
+        }
+        let amount = money_text(total_minor, currency.code());
+        let message =
+            format!("the price is {amount} below the regular price, which counts as a refund: {}", reject.message);
+        Reject::new(reject.reason, message).field("price")
+    })
+}

@@ -1,0 +1,374 @@
+//! Payments of orders: authorised, captured, released and paid back by a payment provider.
+//!
+//! ```text
+//!   facts, people ──▶ reconcile ──▶ commands (stored) ──▶ jobs ──▶ provider, coordinator
+//!        ▲                ▲                                │
+//!        └─ tables ───────┴────────── answers ◀────────────┘
+//!              └─ movements ══ feed, pulled by finance ══▶ books
+//! ```
+//!
+//! The rules are in `stockmesh_desk_core::payments`. A command is stored with an idempotency key before it is sent, and is retried until it is
+//! answered. Each attempt first asks the provider whether an earlier attempt took effect. An order without payments has
+//! commands only for people (`external`).
+//! Must not know: customers.
+
+mod added_goods;
+mod attempts;
+mod card_reuse;
+mod coordinator;
+pub(crate) mod counter;
+mod disputes;
+mod drawers;
+mod events;
+mod external;
+mod gift_card;
+mod grpc;
+mod jobs;
+mod limits;
+mod markdown;
+mod money_trail;
+mod movements;
+mod online;
+mod pages;
+pub mod problems;
+pub mod provider;
+mod reconcile;
+mod statements;
+mod tables;
+#[cfg(test)]
+mod tests;
+mod waivers;
+
+use std::sync::Arc;
+
+use axum::Router;
+use kit::approvals::{self, Decision};
+use kit::config::{Config, Section};
+use kit::jobs::Task;
+use kit::store::{Arrived, Connection, Stop, StoreError, audit, columns, params};
+use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_desk_core::about::about;
+use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
+use stockmesh_proto::convert::WAIVER_PREFIX;
+use stockmesh_proto::desk::v1::payment_service_server::PaymentServiceServer;
+use stockmesh_proto::desk::v1::{AddPaymentRequest, OrderMoney, PaymentCommand, WaivePaymentRequest};
+use stockmesh_proto::feed::v1::RefundCommitted;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_service::MAX_MESSAGE_BYTES;
+use stockmesh_service::access::judge;
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::metrics::Figure;
+use stockmesh_types::{OrderId, Principal, Reason, Reject};
+use tonic::service::RoutesBuilder;
+
+use crate::gift_cards;
+use provider::Gateway;
+
+pub(crate) use added_goods::PAID_ONLY;
+pub(crate) use card_reuse::{expect_credit, follow, has_card, take_over};
+pub(crate) use external::awaits_first_payment;
+pub(crate) use limits::Disbursement;
+pub(crate) use markdown::count_markdown;
+pub(crate) use money_trail::{Leg, To, Trail, trail};
+pub(crate) use online::pay_online;
+pub use reconcile::{claims_of, money_of as stored_money};
+
+/// The method that adds a payment.
+pub(crate) const ADD: &str = "stockmesh.desk.v1.PaymentService/AddPayment";
+/// The method that confirms a refund.
+pub(crate) const CONFIRM: &str = "stockmesh.desk.v1.PaymentService/ConfirmPaymentCommand";
+/// The method that refunds an overpayment.
+pub const PAY_BACK: &str = "stockmesh.desk.v1.PaymentService/PayBackOverpayment";
+
+/// Audit action of a released card, and of a rejected waiver.
+const RELEASED: &str = "payment.released";
+
+pub struct Payments;
+
+/// An order's charged, authorised, captured, refunded and owed amounts. For an order without payments, they follow from its terms.
+///
+/// # Errors
+/// `UNKNOWN_ORDER`.
+pub(crate) async fn money_of(desk: &Desk, order: &str) -> Result<OrderMoney, Reject> {
+    let id = OrderId::new(order).map_err(|reject| reject.field("order_id"))?.to_string();
+    let wanted = id.clone();
+    let money = desk.readers.read(move |connection| Ok(reconcile::money_of(connection, &wanted)?)).await?;
+    money.ok_or_else(|| {
+        Reject::new(Reason::UnknownOrder, format!("neither order {id} nor a payment of it is known here"))
+            .field("order_id")
+    })
+}
+
+/// Refunds an order's overpayment, and returns the amount, minor units. A repeat finds nothing left to refund.
+///
+/// # Errors
+/// Refusals of `PayBackOverpayment`.
+pub async fn pay_back(client: &ServiceClient, order: &str) -> Result<i64, Reject> {
+    let (reach, by) = (judge(PAY_BACK, client.credentials())?, client.credentials().caller.principal().clone());
+    let id = OrderId::new(order).map_err(|reject| reject.field("order_id"))?.to_string();
+    let plan = move |connection: &Connection| limits::of_pay_back(connection, &id, &reach);
+    let Some(counted) = client.desk.writer.run(plan.clone()).await? else { return Ok(0) };
+    counted.count(client).await?;
+    let work = move |connection: &Connection| {
+        if plan(connection)?.is_some_and(|now| now.total_minor > counted.total_minor) {
+            let message = "the order got another payment meanwhile: look at it, and pay back again";
+            return Err(Reject::new(Reason::PaymentCommandState, message).field("order_id").into());
+        }
+        let minor = reconcile::pay_back_overpaid(connection, &counted.order_id, now_ms())?;
+        if minor > 0 {
+            audit::record(connection, &by, "payment.paid_back", &counted.order_id)?;
+        }
+        Ok(minor)
+    };
+    client.desk.writer.run(work).await
+}
+
+/// Confirms a refund that waits for a person.
+///
+/// # Errors
+/// Refusals of `ConfirmPaymentCommand`.
+pub(crate) async fn confirm(client: &ServiceClient, number: u64, reference: String) -> Result<PaymentCommand, Reject> {
+    let (reach, by) = (judge(CONFIRM, client.credentials())?, client.credentials().caller.principal().clone());
+    let released = client.desk.readers.read(move |connection| limits::of_confirmation(connection, number, &reach));
+    if let Some(released) = released.await? {
+        released.count(client).await?;
+    }
+    client.desk.writer.run(move |connection| grpc::confirm(connection, number, &reference, &by)).await
+}
+
+/// Closes an exception of an order's payments.
+pub(crate) fn close_problem(
+    connection: &Connection,
+    order_id: &str,
+    code: &str,
+    about: &str,
+    by: &Principal,
+) -> Result<(), Stop> {
+    let sql = "UPDATE payment_problem SET closed = 1 WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
+    if connection.execute_count(sql, params![order_id, code, about])? == 0 {
+        let message = format!("order {order_id} has no such open exception");
+        return Err(Reject::new(Reason::UnknownException, message).field("code").into());
+    }
+    Ok(audit::record(connection, by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
+}
+
+/// Adds a payment.
+///
+/// # Errors
+/// Refusals of `AddPayment`.
+pub(crate) async fn add(client: &ServiceClient, request: &AddPaymentRequest) -> Result<Payment, Reject> {
+    let (reach, by) = (judge(ADD, client.credentials())?, client.credentials().caller.principal().clone());
+    let desk = &client.desk;
+    let provider = desk.get::<Gateway>().provider().map(|provider| provider.name()).unwrap_or_default();
+    let payment = grpc::read(request, provider, now_ms())?;
+    if payment.kind.is_at_site() {
+        limits::check_till(client, &payment.site, &reach).await?;
+    }
+    // It lifts the payment hold although nobody has paid, so it needs as much as lifting that hold.
+    if payment.kind == Kind::Account {
+        reach.check_everywhere("a payment on account").map_err(|reject| reject.field("kind"))?;
+    }
+    let card = (payment.kind == Kind::GiftCard).then(|| gift_cards::hash(&desk.keys, &payment.reference));
+    let refuses_unknown = desk.config.get::<gift_cards::Settings>().refuse_unknown;
+    let work = move |connection: &Connection| match card {
+        Some(card) => {
+            if refuses_unknown {
+                gift_card::check_known(connection, &payment, &card)?;
+            }
+            gift_card::add(connection, payment, &card, &by)
+        }
+        None => grpc::add(connection, payment, &by),
+    };
+    desk.writer.run(work).await
+}
+
+/// Asks to waive an amount that is owed.
+///
+/// # Errors
+/// Refusals of `WaivePayment`.
+pub(crate) async fn waive(client: &ServiceClient, request: WaivePaymentRequest) -> Result<Payment, Reject> {
+    let by = client.credentials().caller.principal().clone();
+    let ask = move |connection: &Connection| {
+        Ok((waivers::ask(connection, &request, &by)?, approvals::approves_alone(connection, &by)?))
+    };
+    let (waiver, is_alone) = client.desk.writer.run(ask).await?;
+    if is_alone && waiver.awaits_waiver() && client.may(waivers::RULES.kind.decide) {
+        return approve_waiver(client, &waiver.payment_id).await;
+    }
+    Ok(waiver)
+}
+
+/// Approves a waiver, as the second person.
+///
+/// # Errors
+/// Refusals of `ApproveWaiver`.
+pub(crate) async fn approve_waiver(client: &ServiceClient, payment_id: &str) -> Result<Payment, Reject> {
+    let (payment_id, credentials) = (payment_id.to_owned(), client.credentials().clone());
+    let (id, by) = (payment_id.clone(), credentials.caller.principal().clone());
+    let waiver = client.desk.readers.read(move |connection| waivers::approvable(connection, &id, &by)).await?;
+    if waiver.awaits_waiver() {
+        let (id, total_minor) = (format!("{WAIVER_PREFIX}{payment_id}"), waiver.amounts.asked_minor);
+        limits::Disbursement { order_id: waiver.order_id, id, total_minor }.count(client).await?;
+    }
+    client.desk.writer.run(move |connection| waivers::approve(connection, &payment_id, &credentials)).await
+}
+
+/// Releases a card's authorisation, or rejects a waiver.
+///
+/// # Errors
+/// Refusals of `ReleasePayment`.
+pub(crate) async fn release(desk: &Desk, payment_id: String, by: Principal) -> Result<Payment, Reject> {
+    desk.writer.run(move |connection| release_payment(connection, &payment_id, &by)).await
+}
+
+fn release_payment(connection: &Connection, payment_id: &str, by: &Principal) -> Result<Payment, Stop> {
+    let known = tables::find(connection, payment_id)?.ok_or_else(|| {
+        Reject::new(Reason::UnknownOrderPayment, format!("the desk has no payment {payment_id:?}")).field("payment_id")
+    })?;
+    if known.awaits_waiver() {
+        approvals::decide(connection, &waivers::RULES, payment_id, Decision::Reject, by)?;
+    } else {
+        audit::record(connection, by, RELEASED, payment_id)?;
+    }
+    let payment = Payment { unwanted: true, ..known };
+    tables::put(connection, &payment)?;
+    tables::note_news(connection, &payment.order_id)?;
+    Ok(payment)
+}
+
+/// Whether the money of a refund, named by its cause, is on its way to the customer. An order without payments at this desk is paid back
+/// elsewhere. Money that a lost dispute gave the customer is not on its way, nor is a refund of which a part may wait for a dispute.
+pub(crate) fn is_paid_back(connection: &Connection, order_id: &str, cause: &str) -> Result<bool, StoreError> {
+    let mut commands = tables::commands_of(connection, order_id)?;
+    commands.retain(|command| !external::is_outside(command) && command.amount_minor > 0);
+    let steps: Vec<_> = commands.iter().filter(|command| command.verb.pays_back() && command.cause == cause).collect();
+    if steps.iter().any(|command| command.is_settled_by_dispute()) || disputes::is_open(connection, order_id)? {
+        return Ok(false);
+    }
+    // The order's own payments go first: a part may still be forwarded.
+    let credited = claims_of(connection, order_id)?.filter(|claims| claims.is_followed && claims.credit_minor > 0);
+    let grants = credited.iter().flat_map(|claims| &claims.grants);
+    let owed = grants.filter(|grant| grant.cause == cause).map(|grant| grant.amount_minor - grant.credited_minor);
+    if steps.iter().map(|command| command.amount_minor).sum::<i64>() < owed.sum::<i64>() {
+        return Ok(false);
+    }
+    if steps.is_empty() {
+        // A tracked order without payments was never paid, so nothing goes back.
+        let is_tracked = tables::followed(connection, order_id)?.is_some();
+        return Ok(!is_tracked && tables::of_order(connection, order_id)?.is_empty());
+    }
+    for command in steps {
+        let is_on_its_way = command.step == Step::Done
+            && (command.verb == Verb::Refund
+                || is_paid_back(connection, &command.payment_id, &forwarded_cause(command))?);
+        if !is_on_its_way {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// The order whose payments a fact concerns.
+fn order_of(fact: &Fact) -> Option<&str> {
+    match fact {
+        Fact::OrderPlaced(fact) => fact.order.as_ref().map(|order| order.order_id.as_str()),
+        Fact::OrderTaxChanged(fact) => Some(&fact.order_id),
+        Fact::OrderLineCancelled(fact) => Some(&fact.order_id),
+        Fact::ShipmentDispatched(fact) => Some(&fact.order_id),
+        Fact::ReturnReceived(fact) => Some(&fact.order_id),
+        Fact::RefundCommitted(fact) => Some(&fact.order_id),
+        Fact::OrderHeld(fact) => Some(&fact.order_id),
+        Fact::OrderHoldLifted(fact) => Some(&fact.order_id),
+        _ => None,
+    }
+}
+
+fn note_credit(connection: &Connection, fact: i64, refund: &RefundCommitted) -> Result<(), StoreError> {
+    let amount_minor = refund.amount.as_ref().map_or(0, |amount| amount.minor);
+    let (order_id, paid_order, cause) = (&refund.order_id, &refund.pays_order_id, refund_cause(refund));
+    connection.upsert("payment_credit", &["fact"], columns! { fact, order_id, paid_order, cause, amount_minor })?;
+    // The order that it pays for may need no payment of its own.
+    let sql = "INSERT INTO payment_order (order_id, look_ms) SELECT ?2, 0 FROM payment_order WHERE order_id = ?1 \
+               ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![order_id, paid_order])?;
+    tables::note_news(connection, &refund.pays_order_id)
+}
+
+impl Capability for Payments {
+    fn name(&self) -> &'static str {
+        "payments"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        tables::MIGRATIONS
+    }
+
+    fn settings(&self) -> Option<Section> {
+        Some(Section::optional("payments", provider::Settings::check))
+    }
+
+    fn open(&self, config: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Gateway::open(config.get::<Option<provider::Settings>>().as_ref())?);
+        Ok(())
+    }
+
+    fn uses(&self, participant: &str, fact: &Fact) -> bool {
+        // Transfers have no customer.
+        order_of(fact).is_some() && about(participant, fact).is_some()
+    }
+
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        if let Fact::RefundCommitted(refund) = arrived.fact
+            && !refund.pays_order_id.is_empty()
+        {
+            note_credit(connection, arrived.id, refund)?;
+        }
+        match arrived.fact {
+            Fact::RefundCommitted(refund) => external::take_refund(connection, arrived, refund)?,
+            Fact::OrderPlaced(placed) => added_goods::take_addition(connection, arrived, placed)?,
+            Fact::OrderLineCancelled(cancelled) => {
+                added_goods::take_cancellation(connection, arrived, cancelled)?;
+                external::take_cancellation(connection, &cancelled.order_id)?;
+            }
+            _ => {}
+        }
+        if let Fact::ReturnReceived(back) = arrived.fact {
+            // Refunds of the orders that these goods paid for may wait for them.
+            let paid = tables::paid_orders(connection, &back.order_id)?;
+            paid.iter().try_for_each(|order_id| tables::note_news(connection, order_id))?;
+        }
+        order_of(arrived.fact).map_or(Ok(()), |order_id| tables::note_news(connection, order_id))
+    }
+
+    /// Payments and commands are not derived from facts, so they stay. Every order with payments is processed again.
+    fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute_batch("DELETE FROM payment_credit; UPDATE payment_order SET look_ms = 0;")
+    }
+
+    fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
+        let service = PaymentServiceServer::new(grpc::Handlers(desk.into()));
+        routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![jobs::task(desk), disputes::task(desk), gift_card::task(desk)]
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        pages::routes(desk)
+    }
+
+    fn metrics(&self, connection: &Connection) -> Result<Vec<Figure>, StoreError> {
+        let help = "Commands that wait for the payment provider or for a person";
+        Ok(vec![Figure::new("stockmesh_desk_payments_waiting", help, tables::waiting(connection)?)])
+    }
+
+    fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![approvals::Source::stored(&waivers::RULES)]
+    }
+
+    fn problems(&self, _: &Desk) -> Vec<kit::problems::Source> {
+        problems::sources()
+    }
+}

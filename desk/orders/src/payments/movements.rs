@@ -1,0 +1,173 @@
+//! Reports the money movements of payments to finance. Each movement is stored in the transaction that changes its payment. Movements reach finance
+//! in order.
+//!
+//! Finance pulls a feed from this desk. The feed keeps every entry, so that books restored from a backup can read them again. Payments of orders
+//! unknown to the desk are not reported, because customers pay for some orders that are never placed.
+
+use desk_base::outbox::{self, Links, Sent};
+use kit::Desk;
+use kit::store::{Connection, StoreError, params};
+use prost::Message;
+use stockmesh_desk_core::payments::{Amounts, Command, Outcome, Payment, Refund, followed, moves, restated};
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{EntryBody, PaymentMoved, PaymentTender};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::request::new_request_id;
+use stockmesh_types::{LogTime, Reject};
+
+use super::{drawers, statements, tables};
+
+/// Movements that are handed over in one transaction.
+const AT_ONCE: usize = 500;
+
+/// Stores a movement for finance.
+pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreError> {
+    let time_ms = now_ms();
+    let fact = Fact::PaymentMoved(PaymentMoved { move_id: new_request_id(), ..moved });
+    let business_date = LogTime(time_ms).date().to_string();
+    let body = EntryBody { time_ms, business_date, fact: Some(fact), ..EntryBody::default() };
+    connection.execute("INSERT INTO payment_move (body) VALUES (?1)", params![body.encode_to_vec()])
+}
+
+/// Whether an order's payments are reported to finance.
+fn is_told(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM payment_order WHERE order_id = ?1 AND told = 1", params![order_id])
+}
+
+/// Writes a payment, with its money movements since the last write. `refund`: the refund that changed it.
+pub fn put(connection: &Connection, payment: &Payment, refund: Refund<'_>) -> Result<(), StoreError> {
+    let before = tables::find(connection, &payment.payment_id)?.map(|known| known.amounts);
+    tables::write(connection, payment, before.is_some())?;
+    let before = before.unwrap_or_default();
+    drawers::tell(connection, &before, payment)?;
+    let moved = moves(&before, payment, refund);
+    if moved.is_empty() || !is_told(connection, &payment.order_id)? {
+        return Ok(());
+    }
+    moved.into_iter().try_for_each(|moved| keep(connection, moved))
+}
+
+/// Writes a payment that has heard the answer to a command.
+pub fn put_answered(
+    connection: &Connection,
+    payment: &Payment,
+    command: &Command,
+    outcome: &Outcome,
+) -> Result<(), StoreError> {
+    let reference = if let Outcome::Refunded { reference, .. } = outcome { reference } else { "" };
+    put(connection, payment, Refund { reference, cause: &command.cause })?;
+    match restated(payment, command, outcome) {
+        Some(moved) if is_told(connection, &payment.order_id)? => keep(connection, moved),
+        _ => Ok(()),
+    }
+}
+
+/// Records that the desk tracks the payments of a newly known order, and reports the payments that it already has.
+pub fn begin(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+    let sql = "UPDATE payment_order SET told = 1 WHERE order_id = ?1 AND told = 0";
+    if connection.execute_count(sql, params![order_id])? == 0 {
+        return Ok(());
+    }
+    keep(connection, followed(order_id))?;
+    let known = tables::of_order(connection, order_id)?;
+    let mut moved = known.iter().flat_map(|payment| moves(&Amounts::default(), payment, Refund::default()));
+    moved.try_for_each(|moved| keep(connection, moved))
+}
+
+/// Hands movements to the subscribed finance services. Returns the feeds that got new entries.
+pub fn hand_over(connection: &Connection, desk: &str) -> Result<Vec<Sent>, StoreError> {
+    let destinations = outbox::destinations(connection, "finance/")?;
+    if destinations.is_empty() {
+        return Ok(Vec::new());
+    }
+    let sql = "SELECT number, body FROM payment_move ORDER BY number LIMIT ?1";
+    let mut rows: Vec<(i64, EntryBody)> =
+        connection.all_with(sql, params![AT_ONCE], |row| Ok((row.get("number")?, row.message("body")?)))?;
+    let Some(&(last, _)) = rows.last() else { return Ok(Vec::new()) };
+    for (_, body) in &mut rows {
+        // Not when the movement is stored: a payment is written before its card.
+        if let Some(Fact::PaymentMoved(moved)) = &mut body.fact
+            && moved.tender() == PaymentTender::GiftCard
+            && !moved.order_id.is_empty()
+        {
+            statements::name_program(connection, moved)?;
+        }
+    }
+    let mut moved = Vec::new();
+    for destination in destinations {
+        moved.push(outbox::append_all(connection, desk, &destination, rows.iter().map(|(_, body)| body))?);
+    }
+    connection.execute("DELETE FROM payment_move WHERE number <= ?1", params![last])?;
+    Ok(moved)
+}
+
+/// Whether movements are waiting for a subscribed finance service.
+pub fn is_due(connection: &Connection) -> Result<bool, StoreError> {
+    let waits = connection.exists("SELECT 1 FROM payment_move", params![])?;
+    Ok(waits && !outbox::destinations(connection, "finance/")?.is_empty())
+}
+
+/// Opens the feeds of the subscribed finance services, so that they find their feeds after the desk starts.
+pub fn open(connection: &Connection, desk: &str) -> Result<Vec<Sent>, StoreError> {
+    let destinations = outbox::destinations(connection, "finance/")?;
+    destinations.iter().map(|destination| outbox::open(connection, desk, destination)).collect()
+}
+
+/// Subscribes a finance service to the payments, and returns its feed.
+pub async fn follow(desk: &Desk, finance: &str, books_gift_cards: bool) -> Result<Sent, Reject> {
+    let (id, destination) = (desk.config.id.clone(), format!("finance/{finance}"));
+    let subscribe = move |connection: &Connection| {
+        if books_gift_cards {
+            statements::begin(connection)?;
+        }
+        Ok(outbox::open(connection, &id, &destination)?)
+    };
+    let sent = desk.writer.run(subscribe).await?;
+    desk.get::<Links>().tell(&sent);
+    Ok(sent)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::CAPABILITIES;
+    use kit::store::Store;
+
+    use super::super::card_reuse::follow;
+    use super::*;
+
+    #[test]
+    fn movements_wait_for_order_and_finance_and_are_handed_over_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        let mut payment = Payment { payment_id: "p-1".into(), order_id: "o-1".into(), ..Payment::default() };
+        follow(connection, "o-1").unwrap();
+        payment.amounts = Amounts { captured_minor: 5_000, ..Amounts::default() };
+        put(connection, &payment, Refund::default()).unwrap();
+        outbox::open(connection, "main", "finance/main").unwrap();
+        assert!(!is_due(connection).unwrap(), "the order may never be placed");
+        begin(connection, "o-1").unwrap();
+        begin(connection, "o-1").unwrap();
+        put(connection, &payment, Refund::default()).unwrap();
+        assert!(is_due(connection).unwrap());
+        let sent = hand_over(connection, "main").unwrap();
+        // The order is followed, and 50.00 were captured.
+        assert_eq!((sent.len(), sent[0].head.seq), (1, 2));
+        assert!(!is_due(connection).unwrap() && hand_over(connection, "main").unwrap().is_empty());
+        payment.amounts.refunded_minor = 700;
+        put(connection, &payment, Refund::default()).unwrap();
+        assert_eq!(hand_over(connection, "main").unwrap()[0].head.seq, 3);
+    }
+
+    #[test]
+    fn movements_wait_while_nobody_follows() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        follow(connection, "o-1").unwrap();
+        begin(connection, "o-1").unwrap();
+        assert!(!is_due(connection).unwrap() && hand_over(connection, "main").unwrap().is_empty());
+        outbox::open(connection, "main", "finance/main").unwrap();
+        assert_eq!(hand_over(connection, "main").unwrap()[0].head.seq, 1);
+    }
+}

@@ -1,0 +1,290 @@
+//! Processes changed orders: derives commands and exceptions from their claims and payments, in one transaction.
+
+use std::collections::BTreeSet;
+
+use desk_base::order_facts;
+use kit::store::{Connection, StoreError, from_row, params};
+use stockmesh_desk_core::payments::{
+    Amounts, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
+    forwarded, money, pay_back, plan,
+};
+use stockmesh_proto::desk::v1::{OrderMoney, PaymentProblem};
+use stockmesh_types::{ExceptionCode, Terms};
+
+use super::tables::{
+    self, New, add_command, add_under, authorisation_key, commands_of, credits, find, of_order, paid_orders, put,
+};
+use super::{disputes, external, gift_card, movements};
+
+/// Maximum pending commands. Above this number, orders are processed later.
+pub const MOST_WAITING: u64 = 10_000;
+/// Orders of one transaction.
+const AT_ONCE: usize = 50;
+
+/// Claims of an order, with the parts of its price and of its refunds that are paid without money.
+pub fn claims_of(connection: &Connection, order_id: &str) -> Result<Option<Claims>, StoreError> {
+    let Some(mut claims) = claims_from(&order_facts::facts(connection, order_id)?) else { return Ok(None) };
+    let followed = tables::followed(connection, order_id)?.filter(|_| claims.terms == Terms::Prepaid);
+    (claims.is_followed, claims.expected_credit_minor) = (followed.is_some(), followed.unwrap_or_default());
+    claims.take_credits(&credits(connection, order_id, claims.placed_minor)?);
+    for source in &mut claims.sources {
+        source.is_paid_elsewhere = tables::followed(connection, &source.order_id)?.is_none();
+        let old = claims_from(&order_facts::facts(connection, &source.order_id)?);
+        source.awaits_goods = old.is_none_or(|old| old.awaits_goods);
+    }
+    for paid in paid_orders(connection, order_id)? {
+        let price_minor = claims_from(&order_facts::facts(connection, &paid)?).map_or(0, |paid| paid.placed_minor);
+        claims.credit_refunds(order_id, &credits(connection, &paid, price_minor)?);
+        claims.take_forwards(order_id, &commands_of(connection, &paid)?);
+    }
+    Ok(Some(claims))
+}
+
+/// Whether any order is due for processing.
+pub fn is_due(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM payment_order WHERE look_ms <= ?1", params![now_ms])
+}
+
+/// Processes a batch of due orders. Returns whether it was full.
+pub fn look(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
+    if tables::unanswered(connection)? >= MOST_WAITING {
+        return Ok(false);
+    }
+    let sql = "SELECT order_id FROM payment_order WHERE look_ms <= ?1 ORDER BY look_ms, order_id LIMIT ?2";
+    let due: Vec<String> = connection.all(sql, params![now_ms, AT_ONCE])?;
+    due.iter().try_for_each(|order_id| look_at(connection, order_id, now_ms))?;
+    Ok(due.len() == AT_ONCE)
+}
+
+/// The payments that count for an order. A payment in another currency pays nothing, and its card is released. Such payments were added before the
+/// order became known.
+fn payments_for(connection: &Connection, order_id: &str, claims: Option<&Claims>) -> Result<Vec<Payment>, StoreError> {
+    let mut payments = of_order(connection, order_id)?;
+    let Some(claims) = claims else { return Ok(payments) };
+    let is_other = |payment: &Payment| payment.currency_code != claims.currency_code;
+    payments.retain(|payment| payment.kind == Kind::Card || !is_other(payment));
+    for payment in payments.iter_mut().filter(|payment| is_other(payment) && !payment.unwanted) {
+        payment.unwanted = true;
+        put(connection, payment)?;
+    }
+    Ok(payments)
+}
+
+fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), StoreError> {
+    let claims = claims_of(connection, order_id)?;
+    let payments = payments_for(connection, order_id, claims.as_ref())?;
+    if claims.as_ref().is_some_and(|claims| claims.is_followed || !payments.is_empty()) {
+        movements::begin(connection, order_id)?;
+    }
+    let mut commands = commands_of(connection, order_id)?;
+    if commands.iter().any(external::is_outside) {
+        external::withdraw(connection, order_id)?;
+        commands = commands_of(connection, order_id)?;
+    }
+    let Plan { wanted, problems, look_ms } = plan(claims.as_ref(), &payments, &commands, now_ms);
+    let cause = match &claims {
+        Some(claims) if claims.terms == Terms::OnShipment => claims.shipment.as_str(),
+        _ => "the order",
+    };
+    for one in &wanted {
+        add(connection, order_id, one, cause, now_ms)?;
+    }
+    keep_problems(connection, order_id, &[problems, gift_card::unknown(connection, &payments)?].concat(), now_ms)?;
+    // Work of people is an exception, which the next look finds. An amount that was set off or withdrawn changes the account at once.
+    let is_news = |one: &Wanted| {
+        matches!(
+            one,
+            Wanted::Refund { by_hand: true, .. }
+                | Wanted::Forward { .. }
+                | Wanted::SetOff { .. }
+                | Wanted::SettleByDispute { .. }
+                | Wanted::Withdraw { .. }
+        )
+    };
+    let next_ms = if wanted.iter().any(is_news) { 0 } else { look_ms };
+    connection.execute("UPDATE payment_order SET look_ms = ?2 WHERE order_id = ?1", params![order_id, next_ms])
+}
+
+/// Stores a planned command.
+fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, now_ms: i64) -> Result<(), StoreError> {
+    let new = New {
+        order_id,
+        payment_id: "",
+        verb: Verb::Lift,
+        amount_minor: 0,
+        last: false,
+        cause: "",
+        step: Step::Waiting,
+        now_ms,
+    };
+    let new = match wanted {
+        Wanted::Capture { payment_id, minor, last } => {
+            New { payment_id, verb: Verb::Capture, amount_minor: *minor, last: *last, cause, ..new }
+        }
+        Wanted::Void { payment_id } => New { payment_id, verb: Verb::Void, ..new },
+        Wanted::Refund { payment_id, minor, cause, by_hand } => {
+            let step = if *by_hand { Step::ByHand } else { Step::Waiting };
+            let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new };
+            if *by_hand && gift_card::refund(connection, payment_id, *minor)? {
+                return refund_at_once(connection, new);
+            }
+            new
+        }
+        Wanted::Forward { order_id: old, minor, cause, by_hand } => {
+            let step = if *by_hand { Step::ByHand } else { Step::Done };
+            let new = New { payment_id: old, verb: Verb::Forward, amount_minor: *minor, cause, step, ..new };
+            add_command(connection, &new)?;
+            let done = commands_of(connection, order_id)?.pop().filter(|command| command.step == Step::Done);
+            return done.map_or(Ok(()), |command| forward(connection, &command));
+        }
+        Wanted::LetGo { number } => {
+            let Some(waiting) = tables::command_numbered(connection, *number)? else { return Ok(()) };
+            let command = Command { step: Step::Done, ..waiting };
+            tables::update_command(connection, &command)?;
+            return forward(connection, &command);
+        }
+        Wanted::SetOff { payment_id, minor, cause } => {
+            let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
+            return refund_at_once(connection, new);
+        }
+        Wanted::SettleByDispute { payment_id, minor, cause } => {
+            let refund = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
+            return disputes::settle(connection, refund);
+        }
+        Wanted::Withdraw { number } => return disputes::withdraw(connection, *number),
+        Wanted::Allow { payment_id, minor } => New { payment_id, verb: Verb::Allow, amount_minor: *minor, ..new },
+        Wanted::Renew { payment_id, minor } => return renew(connection, payment_id, *minor, now_ms),
+        Wanted::Hold { note, minor } => New { verb: Verb::Hold, amount_minor: *minor, cause: note, ..new },
+        Wanted::Lift => new,
+    };
+    add_command(connection, &new)
+}
+
+/// Reports a completed forward to finance and to the order that pays it.
+pub fn forward(connection: &Connection, command: &Command) -> Result<(), StoreError> {
+    let currency_code = currency_of(connection, &command.order_id)?;
+    movements::begin(connection, &command.order_id)?;
+    movements::keep(connection, forwarded(command, &commands_of(connection, &command.order_id)?, &currency_code))?;
+    tables::note_news(connection, &command.payment_id)
+}
+
+/// ISO 4217 code of an order; empty: it is not known.
+pub fn currency_of(connection: &Connection, order_id: &str) -> Result<String, StoreError> {
+    Ok(claims_from(&order_facts::facts(connection, order_id)?).map(|claims| claims.currency_code).unwrap_or_default())
+}
+
+/// A refund that needs neither provider nor person: of a waived amount, or onto a gift card that the desk keeps.
+fn refund_at_once(connection: &Connection, new: New<'_>) -> Result<(), StoreError> {
+    let new = New { step: Step::Done, ..new };
+    add_command(connection, &new)?;
+    let Some(mut payment) = find(connection, new.payment_id)? else { return Ok(()) };
+    payment.set_off(new.amount_minor);
+    movements::put(connection, &payment, Refund { reference: "", cause: new.cause })
+}
+
+/// The commands that would refund an order's overpayment.
+pub fn plan_pay_back(connection: &Connection, order_id: &str) -> Result<Vec<Wanted>, StoreError> {
+    let Some(claims) = claims_of(connection, order_id)? else { return Ok(Vec::new()) };
+    let payments = payments_for(connection, order_id, Some(&claims))?;
+    Ok(pay_back(&claims, &payments, &commands_of(connection, order_id)?))
+}
+
+/// Refunds an order's overpayment, and returns the amount, minor units.
+pub fn pay_back_overpaid(connection: &Connection, order_id: &str, now_ms: i64) -> Result<i64, StoreError> {
+    let wanted = plan_pay_back(connection, order_id)?;
+    wanted.iter().try_for_each(|one| add(connection, order_id, one, "", now_ms))?;
+    tables::note_news(connection, order_id)?;
+    Ok(wanted.iter().map(Wanted::paid_back_minor).sum())
+}
+
+/// Adds a payment that renews another payment with the same card.
+fn renew(connection: &Connection, payment_id: &str, minor: i64, now_ms: i64) -> Result<(), StoreError> {
+    let Some(old) = find(connection, payment_id)? else { return Ok(()) };
+    let (mut number, mut renewal_id) = (2, format!("{payment_id}-2"));
+    while tables::exists(connection, &renewal_id)? {
+        number += 1;
+        renewal_id = format!("{payment_id}-{number}");
+    }
+    let renewal = Payment {
+        payment_id: renewal_id,
+        order_id: old.order_id.clone(),
+        currency_code: old.currency_code.clone(),
+        amounts: Amounts { asked_minor: minor, ..Amounts::default() },
+        provider: old.provider.clone(),
+        method: old.method.clone(),
+        customer: old.customer.clone(),
+        created_ms: now_ms,
+        renews: payment_id.to_owned(),
+        ..Payment::default()
+    };
+    put(connection, &renewal)?;
+    authorise(connection, &renewal)
+}
+
+/// Asks the provider for the authorisation of a payment.
+pub fn authorise(connection: &Connection, payment: &Payment) -> Result<(), StoreError> {
+    let new = New {
+        order_id: &payment.order_id,
+        payment_id: &payment.payment_id,
+        verb: Verb::Authorise,
+        amount_minor: payment.amounts.asked_minor,
+        last: false,
+        cause: "",
+        step: Step::Waiting,
+        now_ms: payment.created_ms,
+    };
+    add_under(connection, &new, &authorisation_key(payment)?)
+}
+
+/// Stores an order's current exceptions.
+fn keep_problems(connection: &Connection, order_id: &str, problems: &[Problem], now_ms: i64) -> Result<(), StoreError> {
+    let stands: BTreeSet<(&str, &str)> =
+        problems.iter().map(|problem| (problem.code.code(), problem.about.as_str())).collect();
+    let sql = "SELECT code, about FROM payment_problem WHERE order_id = ?1";
+    let known: Vec<(String, String)> =
+        connection.all_with(sql, params![order_id], |row| Ok((row.get("code")?, row.get("about")?)))?;
+    for (code, about) in known.iter().filter(|(code, about)| !stands.contains(&(code.as_str(), about.as_str()))) {
+        let sql = "DELETE FROM payment_problem WHERE order_id = ?1 AND code = ?2 AND about = ?3";
+        connection.execute(sql, params![order_id, code, about])?;
+    }
+    for Problem { code, about, description } in problems {
+        let sql = "INSERT INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
+                   VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT (order_id, code, about) \
+                   DO UPDATE SET description = excluded.description";
+        connection.execute(sql, params![order_id, code.code(), about, description, now_ms])?;
+    }
+    Ok(())
+}
+
+fn owner_role(code: &str) -> String {
+    let known = ExceptionCode::ALL.iter().find(|known| known.code() == code);
+    known.map(|known| known.owner_role().to_owned()).unwrap_or_default()
+}
+
+from_row! { |row| PaymentProblem {
+    order_id, code, about, description, raised_time_ms: row.get("raised_ms")?,
+    owner_role: owner_role(&row.get::<String>("code")?),
+} }
+
+/// Open exceptions after a place in their list, by order.
+pub fn problems(
+    connection: &Connection,
+    after: &(String, String, String),
+    size: usize,
+) -> Result<Vec<PaymentProblem>, StoreError> {
+    let sql = "SELECT * FROM payment_problem WHERE closed = 0 AND (order_id, code, about) > (?1, ?2, ?3) \
+               ORDER BY order_id, code, about LIMIT ?4";
+    connection.all(sql, params![after.0, after.1, after.2, size])
+}
+
+/// The money of an order; `None`: neither the order nor a payment of it is known.
+pub fn money_of(connection: &Connection, order_id: &str) -> Result<Option<OrderMoney>, StoreError> {
+    let (claims, payments) = (claims_of(connection, order_id)?, of_order(connection, order_id)?);
+    if claims.is_none() && payments.is_empty() {
+        return Ok(None);
+    }
+    let mut money = money(order_id, claims.as_ref(), &payments, &commands_of(connection, order_id)?);
+    let sql = "SELECT * FROM payment_problem WHERE closed = 0 AND order_id = ?1 ORDER BY code, about";
+    money.problems = connection.all(sql, params![order_id])?;
+    Ok(Some(money))
+}

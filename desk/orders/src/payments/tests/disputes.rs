@@ -1,0 +1,159 @@
+//! Tests that a customer who disputes a payment at Stripe gets a refund once, and what people and finance are told meanwhile.
+
+use stockmesh_proto::feed::v1::{PaymentMove, ReturnReceived};
+use tokio::sync::watch;
+
+use super::super::disputes::undecided;
+use super::super::provider::fake::Shared;
+use super::super::provider::tests::dispute;
+use super::super::reconcile::pay_back_overpaid;
+use super::super::trail;
+use super::*;
+
+const PRICE: i64 = 5_000;
+const REFUND: i64 = 2_000;
+const WAITS: &str = "20.00 GBP of refund r-1 wait for the dispute of payment p-1. Don't pay them in another way: if the \
+                     dispute is lost, the customer has that money already";
+const OPEN: &str = "the customer disputes 50.00 GBP of payment p-1 at their bank";
+
+/// Order `o-1` has shipped, and the card `p-1` paid it.
+struct Sale {
+    shop: Shop,
+    fake: Shared,
+    stripe: Box<dyn PaymentProvider>,
+    _stop: watch::Sender<bool>,
+}
+
+impl Sale {
+    async fn new() -> Self {
+        let (mut shop, (fake, stripe, stop)) = (Shop::new(), open().await);
+        shop.pay("p-1", "o-1", Kind::Card, "pm_card", "stripe", PRICE);
+        shop.tell(placed("o-1", PaymentTerms::Prepaid));
+        shop.tell(shipped("o-1", 2));
+        shop.work(&stripe).await;
+        Self { shop, fake, stripe: Box::new(stripe), _stop: stop }
+    }
+
+    /// Works until no order is due: a settlement sends nothing, and leads to another plan.
+    async fn work(&self) {
+        self.shop.work(&*self.stripe).await;
+        while super::super::reconcile::is_due(self.shop.connection(), self.shop.now_ms).unwrap() {
+            self.shop.work(&*self.stripe).await;
+        }
+    }
+
+    async fn refund(&mut self) {
+        self.shop.tell(Fact::RefundCommitted(refund("o-1", "r-1", REFUND)));
+        self.work().await;
+    }
+
+    /// The whole payment is disputed, and the desk hears of the status.
+    async fn dispute(&self, status: &str) {
+        dispute(&self.fake, "pi_1", status, PRICE);
+        let disputes = Some(self.stripe.disputes("pi_1").await.unwrap());
+        let news = News { reference: "pi_1".to_owned(), disputes, ..News::default() };
+        hear(self.shop.connection(), "stripe", &news, self.shop.now_ms).unwrap();
+        self.work().await;
+    }
+
+    fn refunded_at_stripe(&self) -> i64 {
+        self.fake.lock().unwrap().intents["pi_1"].refunded
+    }
+
+    /// The refunded and disputed totals that finance heard last.
+    fn booked(&self) -> [i64; 2] {
+        let moves = self.shop.moves();
+        [PaymentMove::Refunded, PaymentMove::Disputed]
+            .map(|what| moves.iter().rfind(|moved| moved.r#move() == what).map_or(0, |moved| moved.total_minor))
+    }
+}
+
+#[tokio::test]
+async fn an_inquiry_books_nothing_and_holds_no_refund_up() {
+    let mut sale = Sale::new().await;
+    sale.dispute("warning_needs_response").await;
+    sale.refund().await;
+    assert_eq!((sale.refunded_at_stripe(), sale.booked()), (REFUND, [REFUND, 0]));
+    let problems = sale.shop.problems("o-1");
+    assert!(matches!(&problems[..], [one] if one.contains("has taken no money yet")), "{problems:?}");
+    sale.dispute("warning_closed").await;
+    assert_eq!((sale.refunded_at_stripe(), sale.shop.problems("o-1").len()), (REFUND, 0));
+}
+
+#[tokio::test]
+async fn a_refund_waits_for_a_dispute_and_is_paid_when_that_is_won() {
+    let mut sale = Sale::new().await;
+    sale.dispute("needs_response").await;
+    sale.refund().await;
+    assert_eq!(sale.shop.problems("o-1"), [OPEN, WAITS]);
+    assert_eq!((sale.booked(), sale.shop.money("o-1").owed_minor), ([0, PRICE], -REFUND));
+    assert_eq!(undecided(sale.shop.connection()).unwrap().len(), 1);
+    sale.dispute("won").await;
+    assert_eq!((sale.refunded_at_stripe(), sale.booked()), (REFUND, [REFUND, 0]));
+    assert!(sale.shop.problems("o-1").is_empty() && sale.shop.is_paid_back("o-1", "refund r-1"));
+    assert_eq!(undecided(sale.shop.connection()).unwrap(), []);
+}
+
+#[tokio::test]
+async fn a_lost_dispute_settles_the_refund_until_it_is_won_after_all() {
+    let mut sale = Sale::new().await;
+    sale.dispute("under_review").await;
+    sale.refund().await;
+    for _ in 0..2 {
+        sale.dispute("lost").await;
+        assert_eq!((sale.refunded_at_stripe(), sale.booked()), (0, [REFUND, PRICE - REFUND]));
+    }
+    let problems = sale.shop.problems("o-1");
+    assert!(matches!(&problems[..], [one] if one.contains("keeps 30.00 GBP that no refund covers")), "{problems:?}");
+    let legs = |sale: &Sale| -> Vec<(i64, bool)> {
+        let legs = trail(sale.shop.connection(), "o-1").unwrap().legs;
+        legs.iter().map(|leg| (leg.command.amount_minor, leg.command.is_settled_by_dispute())).collect()
+    };
+    assert_eq!((sale.shop.money("o-1").owed_minor, legs(&sale)), (0, vec![(REFUND, true)]));
+    assert!(!sale.shop.is_paid_back("o-1", "refund r-1"), "no mail promises more money");
+
+    sale.dispute("won").await;
+    assert_eq!((sale.refunded_at_stripe(), sale.booked(), legs(&sale)), (REFUND, [REFUND, 0], vec![(REFUND, false)]));
+}
+
+#[tokio::test]
+async fn a_refused_refund_reveals_a_dispute_whose_event_was_missed() {
+    let mut sale = Sale::new().await;
+    dispute(&sale.fake, "pi_1", "needs_response", PRICE);
+    sale.refund().await;
+    assert_eq!(sale.shop.problems("o-1"), [OPEN, WAITS]);
+    assert!(!sale.shop.is_paid_back("o-1", "refund r-1"));
+    let refused = commands_of(sale.shop.connection(), "o-1").unwrap().pop().unwrap();
+    let dana = Principal { kind: PrincipalKind::User, id: "dana".to_owned() };
+    assert!(grpc::confirm(sale.shop.connection(), refused.number, "", &dana).is_err(), "nobody pays it by hand");
+    sale.dispute("lost").await;
+    assert_eq!((sale.refunded_at_stripe(), sale.booked()), (0, [REFUND, PRICE - REFUND]));
+}
+
+/// The customer paid again in cash, and disputes the card as a duplicate.
+#[tokio::test]
+async fn a_disputed_overpayment_is_not_paid_back_from_the_other_payment() {
+    let sale = Sale::new().await;
+    sale.shop.pay("p-2", "o-1", Kind::Cash, "", "", PRICE);
+    sale.dispute("needs_response").await;
+    assert_eq!(pay_back_overpaid(sale.shop.connection(), "o-1", sale.shop.now_ms).unwrap(), 0);
+    assert!(sale.shop.money("o-1").problems.iter().all(|problem| problem.code == "PAYMENT_DISPUTED"));
+    sale.dispute("lost").await;
+    assert_eq!((sale.shop.money("o-1").owed_minor, sale.shop.problems("o-1").len()), (0, 0));
+}
+
+#[tokio::test]
+async fn a_replacement_says_that_its_refund_waits_for_the_old_orders_dispute() {
+    let mut sale = Sale::new().await;
+    sale.shop.exchange(("o-1", "o-2"), 2, PRICE);
+    let back = ReturnReceived { order_id: "o-1".to_owned(), line: 1, quantity: 2, ..ReturnReceived::default() };
+    sale.shop.tell(Fact::ReturnReceived(back));
+    sale.shop.tell(shipped("o-2", 2));
+    sale.dispute("needs_response").await;
+    sale.shop.tell(Fact::RefundCommitted(refund("o-2", "r-2", REFUND)));
+    sale.work().await;
+    assert_eq!(trail(sale.shop.connection(), "o-2").unwrap().disputed, ["o-1".to_owned()].into());
+    assert_eq!(sale.refunded_at_stripe(), 0);
+    sale.dispute("won").await;
+    assert_eq!(sale.refunded_at_stripe(), REFUND);
+}

@@ -1,0 +1,138 @@
+//! Stock in carts, and in orders that no site has yet. No node's fact tells of it, so the coordinator is sampled, and the difference to the last
+//! sample is booked.
+
+use std::collections::BTreeMap;
+
+use futures::future::BoxFuture;
+use kit::Desk;
+use kit::jobs::{Cause, Pace};
+use kit::store::{Connection, StoreError, columns, from_row, params};
+use kit::web::locale::Locale;
+use stockmesh_desk_core::stock::Units;
+use stockmesh_proto::common::v1 as wire;
+use stockmesh_proto::convert;
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
+use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationServiceClient;
+use stockmesh_proto::coordinator::v1::{
+    ListReservationsRequest, ListUnreleasedUnitsRequest, Reservation, ReservationState, UnreleasedUnits,
+};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::status::known_reason;
+use stockmesh_types::{BusinessDate, Quantity, Reason, Reject, StockKey};
+use tonic::Code;
+
+use super::coordinator::{MAX_ANSWER_BYTES, fetch_all, pause_after};
+use super::levels;
+use super::tables::{stock_key, write_in_batches};
+
+/// Carts or orders on a page.
+const PAGE: i32 = 500;
+/// Changes in one transaction.
+const BATCH: usize = 200;
+
+/// A resource that shops provide: it sees each sample of all open reservations.
+pub struct CartObserver(pub for<'a> fn(&'a Desk, &'a [Reservation]) -> Observing<'a>);
+type Observing<'a> = BoxFuture<'a, Result<(), Reject>>;
+
+struct ReservedRow {
+    node: String,
+    key: StockKey,
+    units: Quantity,
+}
+
+from_row! { |row| ReservedRow { node, key: stock_key(row)?, units } }
+
+/// A new figure of reserved stock, and the day on which it was seen.
+pub struct ReservedChange(ReservedRow, i64);
+
+pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
+    let request =
+        ListReservationsRequest { page_size: PAGE, state: ReservationState::Open.into(), ..Default::default() };
+    let carts: Vec<Reservation> = fetch_all!(desk, ReservationServiceClient::list_reservations, request, reservations);
+    // After the carts, so that a cart that becomes an order meanwhile is counted twice rather than missed.
+    let orders = unreleased(desk).await?;
+    (desk.get::<CartObserver>().0)(desk, &carts).await?;
+    let lines = carts.iter().map(|cart| cart.lines.len()).sum::<usize>() + orders.len();
+    let day = BusinessDate::parse(&Locale::new(&desk.config).date(now_ms()))?.days();
+    let changes = desk.readers.read(move |connection| Ok(changes(connection, &carts, &orders, day)?)).await?;
+    write_in_batches(desk, changes, BATCH, put).await?;
+    pause_after(lines).await;
+    Ok(Pace::Idle)
+}
+
+async fn unreleased(desk: &Desk) -> Result<Vec<UnreleasedUnits>, Cause> {
+    let (mut units, mut page_token) = (Vec::new(), String::new());
+    loop {
+        let request = &ListUnreleasedUnitsRequest { page_size: PAGE, page_token };
+        let ask = |channel| async move {
+            let mut client = OrderHoldServiceClient::new(channel).max_decoding_message_size(MAX_ANSWER_BYTES);
+            client.list_unreleased_units(request.clone()).await
+        };
+        let page = match desk.coordinator.call(ask).await {
+            Ok(page) => page,
+            // A coordinator of an earlier release lacks the method, and its carts still count.
+            Err(status)
+                if status.code() == Code::Unimplemented || known_reason(&status) == Some(Reason::NotAllowed) =>
+            {
+                return Ok(Vec::new());
+            }
+            Err(status) => return Err(status.into()),
+        };
+        units.extend(page.units);
+        if page.next_page_token.is_empty() {
+            return Ok(units);
+        }
+        page_token = page.next_page_token;
+    }
+}
+
+fn stored(connection: &Connection) -> Result<Vec<ReservedRow>, StoreError> {
+    connection.all("SELECT * FROM stock_reserved", params![])
+}
+
+/// The figures in which the open carts and unreleased orders differ from the last sample.
+pub fn changes(
+    connection: &Connection,
+    carts: &[Reservation],
+    orders: &[UnreleasedUnits],
+    day: i64,
+) -> Result<Vec<ReservedChange>, StoreError> {
+    let mut now: BTreeMap<(String, StockKey), Quantity> = BTreeMap::new();
+    for line in carts.iter().flat_map(|cart| &cart.lines) {
+        let Ok(key) = convert::stock_key(&line.stock_key, "stock_key") else { continue };
+        for held in line.held.iter().filter(|held| held.units > 0) {
+            *now.entry((held.node.clone(), key.clone())).or_default() += held.units;
+        }
+    }
+    for line in orders {
+        let Ok(key) = convert::stock_key(&line.stock_key, "stock_key") else { continue };
+        *now.entry((line.node.clone(), key)).or_default() += line.units;
+    }
+    for ReservedRow { node, key, units } in stored(connection)? {
+        let place = (node, key);
+        if *now.entry(place.clone()).or_default() == units {
+            now.remove(&place);
+        }
+    }
+    Ok(now.into_iter().map(|((node, key), units)| ReservedChange(ReservedRow { node, key, units }, day)).collect())
+}
+
+pub fn put(connection: &Connection, change: &ReservedChange) -> Result<(), StoreError> {
+    let ReservedChange(ReservedRow { node, key, units }, day) = change;
+    let wire::StockKey { item, grade, owner, shelf_life_class } = wire::StockKey::from(key);
+    let sql = "DELETE FROM stock_reserved \
+               WHERE item = ?1 AND node = ?2 AND grade = ?3 AND owner = ?4 AND shelf_life_class = ?5 RETURNING units";
+    let before: Option<Quantity> = connection.optional(sql, params![item, node, grade, owner, shelf_life_class])?;
+    if *units > 0 {
+        connection.insert("stock_reserved", columns! { item, node, grade, owner, shelf_life_class, units })?;
+    }
+    levels::book(connection, node, key, *day, Units { reserved: *units - before.unwrap_or(0), ..Units::default() })
+}
+
+/// Adds the last sample to emptied levels.
+pub fn restore(connection: &Connection) -> Result<(), StoreError> {
+    for ReservedRow { node, key, units } in stored(connection)? {
+        levels::add(connection, &node, &key, Units { reserved: units, ..Units::default() })?;
+    }
+    Ok(())
+}

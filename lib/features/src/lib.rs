@@ -1,0 +1,1 @@
+//! No code: the manifest gives every package of the workspace the same features of its dependencies.
