@@ -2,16 +2,16 @@
 
 use kit::web::texts::count;
 
-pub const ORDER: &str = "Order";
-pub const ACTIONS: &str = "Actions";
-pub const STATUS: &str = "Status";
+pub(crate) const ORDER: &str = "Order";
+pub(crate) const ACTIONS: &str = "Actions";
+pub(crate) const STATUS: &str = "Status";
 pub const ITEM: &str = "Item";
 pub const QUANTITY: &str = "Quantity";
-pub const REVIEW: &str = "Review";
-pub const NOT_DONE: &str = "Not done";
-pub const NO_ANSWER: &str = "No answer yet";
-pub const SEND_AGAIN: &str = "Press the button again: it takes effect only once.";
-pub const MARKDOWN: &str = "A price below the regular one counts against your limit, and is refused above it.";
+pub(crate) const REVIEW: &str = "Review";
+pub(crate) const NOT_DONE: &str = "Not done";
+pub(crate) const NO_ANSWER: &str = "No answer yet";
+pub(crate) const SEND_AGAIN: &str = "Press the button again: it takes effect only once.";
+pub(crate) const MARKDOWN: &str = "A price below the regular one counts against your limit, and is refused above it.";
 
 kit::texts! {
     back(order: &str) = "Back to order {order}";
