@@ -13,7 +13,8 @@ use super::rules::Rules;
 use super::sourcing::Answer;
 use super::waited::Looked;
 use crate::State;
-use crate::records::{AllocationRecord, OrderRecord};
+use crate::records::{AllocationRecord, LineRecord, OrderRecord};
+use crate::recovery::Standing;
 use crate::tables::Orders;
 use crate::validate::MAX_CELLS;
 
@@ -62,6 +63,10 @@ pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) 
                 continue;
             }
             let line = state.orders.line(line_index);
+            if awaits_its_node(state, line) {
+                look.note(line_index, Looked::Patient);
+                continue;
+            }
             let order = orders.entry(line.order).or_insert_with(|| order_of(state, line.order));
             // Its delivery terms were checked when it was placed; should the network data have lost them since, rates
             // count.
@@ -125,6 +130,12 @@ pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) 
         }
     }
     (!promises.is_empty()).then_some(AllocateBackorders { promises })
+}
+
+/// A recovering node cancels the work of held orders. They are in no hurry, so they wait for it, and don't move to whichever node opens first.
+pub(super) fn awaits_its_node(state: &State, line: &LineRecord) -> bool {
+    let recovers = |allocation: &AllocationRecord| state.recovery.standing(allocation.node) == Standing::Recovering;
+    state.holds.is_on_hold(line.order) && state.orders.allocations_of(line).any(recovers)
 }
 
 /// Whether an order may not be split further, and so must ship from its current nodes.

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use stockmesh_proto::raft::v1::{ReserveSubstitutes, Substitute};
 
 use super::Overlay;
+use super::backorders::awaits_its_node;
 use super::candidates::{Offer, Wanted};
 use super::rules::Rules;
 use crate::State;
@@ -43,6 +44,9 @@ pub fn substitutes(state: &State, overlay: &Overlay, budget: usize, now_ms: i64)
             in_vain += 1;
             let broken = state.orders.allocation(allocation);
             let line = state.orders.line(broken.line);
+            if awaits_its_node(state, line) {
+                continue;
+            }
             let order = State::order_body(&state.orders[line.order]);
             let ship_to = order.ship_to.clone().unwrap_or_default();
             // Its delivery terms were checked when it was placed; should the network data have lost them since, rates

@@ -143,6 +143,33 @@ fn cancel_held_at_recovering_node(level: u32) -> World {
 }
 
 #[test]
+fn a_held_order_waits_for_its_recovering_node_although_another_is_open() {
+    let mut before = World::with(1, 2);
+    before.grant("n0", "A", 10);
+    place_held(&mut before, &order("o1", ShortagePolicy::Backorder, &[("A", 4)]), &[HoldReason::Fraud]);
+    before.grant("n1", "A", 10);
+    let mut world = reborn(&before.state, &[]);
+    world.run(ledger(&before, before.emitted["finance/main"].len() as u64, true)).unwrap();
+    let Kind::ReportRights(reported) = report("n0", 0, true, vec![cell(10, vec![])]) else { panic!("a report") };
+    world.run(Kind::ReportRights(log::ReportRights { recovering: true, ..reported })).unwrap();
+    world.run(report("n1", 0, true, vec![cell(10, vec![])])).unwrap();
+    world.settle();
+    let allocation = world.order("o1").lines[0].allocations[0].id;
+    world.run(open("n0", 1, before.feeds["n0"], 1, None)).unwrap();
+    let granted = Fact::RightsGranted(RightsGranted { stock_key: Some(key("A")), granted_total: 10 });
+    let mut facts = vec![cancels(allocation, 4), granted];
+    say(&mut world, "n0", 2, facts.clone()).unwrap();
+    world.settle();
+    assert_eq!((world.order("o1").lines[0].backordered, world.cell("A", "n1").free), (4, 10));
+
+    facts.push(Fact::RecoveryEnded(RecoveryEnded::default()));
+    say(&mut world, "n0", 2, facts).unwrap();
+    world.settle();
+    assert_eq!(["n0", "n1"].map(|node| world.cell("A", node).free), [10 - 4, 10]);
+    audit(&world.state);
+}
+
+#[test]
 fn units_that_are_asked_back_beyond_an_order_stay_for_sale() {
     let mut before = World::with(1, 1);
     before.grant("n0", "A", 10);
