@@ -1,197 +1,21 @@
 #!/usr/bin/env python3
 """Backs a business up, deletes its folder, restores it, and upgrades it.
 
-    tests/restoring.py --program target/debug/stockmesh [--released DIR]
+    tests/restoring.py --program target/debug/stockmesh [--short | --released DIR]
 
-DIR holds the programs of release 0.2.0 (ee931c7d). With it, a folder of that release's `stockmesh-sim up` is taken over too.
+--short ends after the first restore. DIR holds the programs of release 0.2.0 (ee931c7d): a folder of its `stockmesh-sim up` is then taken over instead.
 """
 
 import argparse
-import difflib
-import html
 import json
-import os
 import re
 import shutil
-import signal
-import subprocess
 import tempfile
-import time
-import tomllib
-import urllib.error
-import urllib.request
-from collections import Counter, deque
-from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from dataclasses import dataclass, field
 from pathlib import Path
 from threading import Event
-from typing import Any
-from urllib.parse import urlencode, urlsplit
 
-PATIENCE_SECONDS = 300
-PASSPHRASE = "a long enough passphrase"
-# These tell of the backup itself, and of the sign-in after it.
-CHANGED_BY_A_RESTORE = ("/settings/backups", "/settings/audit", "/account")
-CLOCKS = re.compile(r"(?s)<time\b.*?</time>|\b\d\d?:\d\d(?::\d\d)?\b|\b\d+ (?:s|min|h|seconds?|minutes?|hours?)\b|just now")
-# A restore recalls the loans of a budget, and lends them anew.
-LOANS = re.compile(r"(?s)Lent to stores.*?</section>")
-PAGES_OF_A_KIND = 3
-
-
-def expect(holds: object, saw: str) -> None:
-    if not holds:
-        raise AssertionError(saw)
-
-
-def eventually(what: str, fault: Callable[[], object]) -> None:
-    """Waits until `fault` finds nothing."""
-    end = time.monotonic() + PATIENCE_SECONDS
-    while found := fault():
-        expect(time.monotonic() < end, f"{what}: {found}")
-        time.sleep(0.5)
-
-
-@dataclass
-class Shop:
-    program: Path
-    folder: Path
-    store: str
-    item: str
-    price: str
-    name: str = ""
-    password: str = ""
-    # Variables of a certificate to use instead of the launcher's.
-    identity: dict[str, str] = field(default_factory=dict)
-
-    def run(self, *arguments: str, passphrase: str = PASSPHRASE, succeeds: bool = True) -> str:
-        command = [str(self.program), *arguments, "--data", str(self.folder)]
-        return run(command, {"STOCKMESH_PASSPHRASE": passphrase}, succeeds)
-
-    def settings(self, process: str) -> dict[str, Any]:
-        return tomllib.loads((self.folder / "config" / f"{process}.toml").read_text())
-
-    def service(self, process: str, *arguments: str) -> str:
-        """A verb of a service's command line, as the operator."""
-        certificates = self.folder / "certificates"
-        files = {"CA": "ca", "CERT": "operator", "KEY": "operator-key"}
-        identity = self.identity or {f"STOCKMESH_TLS_{key}": str(certificates / f"{file}.pem") for key, file in files.items()}
-        port = self.settings(process)["listen"].rpartition(":")[2]
-        return run([str(self.program), "service", process.split("-")[0], *arguments, "--address", f"127.0.0.1:{port}"], identity)
-
-    def sell(self) -> None:
-        sale = f"{self.item}=1@{self.price}"
-        self.service(f"node-{self.store}", "sell", "--item", sale, "--currency", "GBP", "--tax", "GB:20", "--tax-included")
-
-    def level(self) -> dict[str, Any]:
-        levels = json.loads(self.service(f"node-{self.store}", "stock", "--item", self.item, "--output", "json"))["levels"]
-        return dict(next(level for level in levels if level["stock_key"] == self.item))
-
-    @contextmanager
-    def up(self, *arguments: str) -> Iterator[str]:
-        """Runs the business, and yields what it printed until it was open."""
-        log = self.folder.parent / "launcher.log"
-        with log.open("w") as output:
-            command = [str(self.program), "up", *arguments, "--data", str(self.folder)]
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        try:
-            eventually("the start", lambda: process.poll() is None and "Ctrl-C" not in log.read_text() and f"said {log.read_text()}")
-            expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
-            yield log.read_text()
-            expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
-        finally:
-            process.send_signal(signal.SIGTERM)
-            process.wait(PATIENCE_SECONDS)
-
-
-def run(command: list[str], environment: dict[str, str], succeeds: bool = True) -> str:
-    done = subprocess.run(
-        command, env=os.environ | environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, check=False
-    )
-    expect((done.returncode == 0) == succeeds, f"{' '.join(command)}: exit status {done.returncode}\n{done.stdout}{done.stderr}")
-    return done.stdout if succeeds else done.stdout + done.stderr
-
-
-class Office:
-    """The owner, signed in."""
-
-    def __init__(self, shop: Shop) -> None:
-        self.shop, self.url = shop, f"http://{shop.settings('desk')['pages']['listen']}"
-        self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
-        self.send("/sign-in", urlencode({"name": shop.name, "password": shop.password}), "application/x-www-form-urlencoded")
-
-    def send(self, address: str, body: str | None = None, kind: str = "application/json") -> str:
-        request = urllib.request.Request(self.url + address, None if body is None else body.encode(), {"Content-Type": kind})
-        try:
-            with self.opener.open(request, timeout=60) as answer:
-                is_text = answer.headers.get_content_type() in ("text/html", "application/json")
-                return str(answer.read().decode()) if is_text else ""
-        except urllib.error.HTTPError as error:
-            raise AssertionError(f"{address}: status {error.code}: {error.read().decode()[-2000:]}") from None
-
-    def call(self, address: str, request: dict[str, Any]) -> Any:
-        return json.loads(self.send(address, json.dumps(request)))
-
-    def order(self, order_id: str) -> None:
-        basket = {"channel": "web", "currency_code": "GBP"}
-        quote = self.call("/v1/prices/quote", basket | {"lines": [{"item": self.shop.item, "quantity": 1}]})
-        line = {"line": 1, "stock_key": {"item": self.shop.item}, "quantity": 1, "price": quote["lines"][0]["price"]}
-        ship_to = {"country_code": "GB", "postal_code": "LS1 1AA"}
-        order = basket | {"order_id": order_id, "payment_terms": "prepaid", "ship_to": ship_to, "lines": [line]}
-        self.call("/v1/orders", {"order": order, "customer": {"name": f"Buyer of {order_id}", "email": f"{order_id}@example.com"}})
-
-    def require_order(self, order_id: str) -> None:
-        page = self.send(f"/orders/{order_id}")
-        expect(f"Buyer of {order_id}" in page, f"{order_id} lacks its customer: {lines(page)}")
-
-    def backups(self) -> dict[str, Any]:
-        return dict(self.call("/v1/BusinessBackupService/GetBackupStatus", {})["status"])
-
-    def back_up_now(self) -> dict[str, Any]:
-        eventually("an earlier backup", lambda: self.backups()["running"])
-        self.call("/v1/BusinessBackupService/BackUpNow", {})
-        eventually("the backup", lambda: self.backups()["running"])
-        return self.backups()
-
-    def crawl(self) -> dict[str, list[str]]:
-        """The text of a few pages of each kind that links reach."""
-        waiting, seen, kinds = deque(["/overview"]), {"/overview"}, Counter[str]()
-        pages = {}
-        while waiting:
-            address = waiting.popleft()
-            kind = re.sub(r"/[^/]*\d[^/]*", "/ID", urlsplit(address).path)
-            kinds[kind] += 1
-            if kinds[kind] > PAGES_OF_A_KIND or "export=" in address or address.startswith(CHANGED_BY_A_RESTORE):
-                continue
-            page = self.send(address)
-            pages[address] = lines(page)
-            links = {html.unescape(link).split("#")[0] for link in re.findall(r'<a [^>]*href="(/[^"]*)"', page)}
-            waiting.extend(sorted(links - seen))
-            seen |= links
-        return pages
-
-    def differences(self, pages: dict[str, list[str]]) -> str:
-        changes = (difflib.unified_diff(text, lines(self.send(address)), address, "now", lineterm="") for address, text in pages.items())
-        return "\n".join(line for change in changes for line in change)
-
-
-def lines(page: str) -> list[str]:
-    """A page's text. Request ids are in attributes, so they go with the tags."""
-    main = LOANS.sub("", CLOCKS.sub("", page.partition("<main")[2]))
-    return [text.strip() for text in re.split(r"<[^>]*>", "<" + main) if text.strip()]
-
-
-@contextmanager
-def sample(program: Path, folder: Path) -> Iterator[Shop]:
-    """Runs a new sample shop. All that this test assumes of the sample is here."""
-    (folder / "settings").mkdir(parents=True)
-    (folder / "settings/node.toml").write_text("[[nodes]]\nrules = { devices_ahead_seconds = 2 }\n")
-    shop = Shop(program, folder, store="york", item="TEE-NAVY-M", price="18.00")
-    with shop.up("--sample"):
-        owner = json.loads((folder / "sample.json").read_text())["people"][0]
-        shop.name, shop.password = owner["name"], owner["password"]
-        yield shop
+from sample_business import HELD_ORDER, PASSPHRASE, Office, Shop, eventually, expect, lines, sample
 
 
 def back_up_under_load(shop: Shop, file: Path) -> tuple[list[str], int]:
@@ -219,6 +43,13 @@ def back_up_under_load(shop: Shop, file: Path) -> tuple[list[str], int]:
     expect(len(orders) > len(before), "nothing was traded during the backup")
     expect(file.stat().st_mode & 0o777 == 0o600, f"the backup's mode is {file.stat().st_mode:o}")
     return before, sold + len(before)
+
+
+def held_at(shop: Shop) -> list[str]:
+    """The sites from which the held order is promised."""
+    order = json.loads(shop.service("coordinator-1", "order", "get", HELD_ORDER, "--output", "json"))
+    allocations = [allocation for line in order["lines"] for allocation in line["allocations"]]
+    return sorted(allocation["node"] for allocation in allocations if allocation["quantity"] > allocation["cancelled"])
 
 
 def restore(shop: Shop, file: Path) -> None:
@@ -275,9 +106,10 @@ def upgrade(shop: Shop) -> None:
     expect("use the later program" in said, said)
 
 
-def restoring(program: Path, work: Path) -> None:
-    loaded, quiet = work / "loaded.backup", work / "quiet.backup"
+def restore_under_load(program: Path, work: Path) -> Shop:
+    loaded = work / "loaded.backup"
     with sample(program, work / "shop") as shop:
+        sites = held_at(shop)
         orders, sold = back_up_under_load(shop, loaded)
     shutil.rmtree(shop.folder)
     restore(shop, loaded)
@@ -286,8 +118,19 @@ def restoring(program: Path, work: Path) -> None:
         for order_id in orders:
             office.require_order(order_id)
         expect(shop.level()["sold_total"] >= sold, f"{sold} units were sold, and the site has {shop.level()}")
-        print("ok: a backup under load has all that was acknowledged", flush=True)
+        eventually("the held order", lambda: not held_at(shop))
+        expect(held_at(shop) == sites, f"the held order moved from {sites} to {held_at(shop)}")
+        office.order("RESTORED-1")
         shop.run("status", "--check")
+    print("ok: a backup under load has all that was acknowledged", flush=True)
+    return shop
+
+
+def restore_at_rest(shop: Shop, work: Path) -> None:
+    quiet = work / "quiet.backup"
+    with shop.up():
+        office = Office(shop)
+        eventually("the simulated carrier", office.undelivered)
         pages: dict[str, list[str]] = {}
 
         def still_changing() -> str:
@@ -355,13 +198,17 @@ def taking_over(program: Path, released: Path, work: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", type=Path, required=True)
+    parser.add_argument("--short", action="store_true")
     parser.add_argument("--released", type=Path)
     arguments = parser.parse_args()
     work = Path(tempfile.mkdtemp(prefix="stockmesh-restoring-"))
     print(f"After a failure, folders and logs stay in {work}", flush=True)
-    restoring(arguments.program.resolve(), work)
     if arguments.released:
         taking_over(arguments.program.resolve(), arguments.released.resolve(), work)
+    else:
+        shop = restore_under_load(arguments.program.resolve(), work)
+        if not arguments.short:
+            restore_at_rest(shop, work)
     shutil.rmtree(work)
 
 
