@@ -321,3 +321,4 @@ def books(store: Store) -> None:
 # Another till sells towels during two counts, and a plate.
 CARD_MINOR = 2400 + 1000 + 500
 DAY = (look_ups, two_receivers, sale_during_count, review_at_desk, held_goods, new_bin, barcodes, without_order, books)
+SHORT_DAY = (two_receivers,)

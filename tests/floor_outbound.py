@@ -267,3 +267,4 @@ def books(store: Store) -> None:
 
 
 DAY = (two_pickers, missing, cancelled, refused_parcel, two_parcels, partial_pickup, transfers, batch, books)
+SHORT_DAY = (two_pickers, batch)

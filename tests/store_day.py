@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """An untidy day in one store, on two handhelds and a till's tablet: in real browsers, against a shop of real processes.
 
-    tests/store_day.py --program target/release/stockmesh-sim [--axe axe.min.js] [--shots DIR] [--only till]
+    tests/store_day.py --program target/release/stockmesh-sim [--axe axe.min.js] [--shots DIR] [--only till] [--short]
 
 Scenes of the floor and the till take turns, some of them without Wi-Fi. The day ends by checking stock, drawer, gift cards and books. It needs
 chromium and chromedriver.
@@ -26,10 +26,11 @@ from store_staff import Store, sign_in
 AREAS = {"outbound": floor_outbound, "inbound": floor_inbound, "till": till_day}
 
 
-def play(areas: list[str], store: Store, day: till_day.Day) -> None:
-    at_till = [partial(scene, day) for scene in till_day.DAY if "till" in areas]
-    on_floor = [partial(scene, store) for area in areas if area != "till" for scene in AREAS[area].DAY]
-    day.expected.update(card=floor_inbound.CARD_MINOR if "inbound" in areas else 0)
+def play(areas: list[str], store: Store, day: till_day.Day, is_short: bool) -> None:
+    scenes = {name: area.SHORT_DAY if is_short else area.DAY for name, area in AREAS.items()}
+    at_till = [partial(scene, day) for scene in scenes["till"] if "till" in areas]
+    on_floor = [partial(scene, store) for area in areas if area != "till" for scene in scenes[area]]
+    day.expected.update(card=floor_inbound.CARD_MINOR if "inbound" in areas and not is_short else 0)
     turns = chain.from_iterable(zip_longest(at_till[:-1], on_floor[::2], on_floor[1::2]))
     for scene in [*filter(None, turns), *at_till[-1:]]:
         try:
@@ -47,6 +48,7 @@ def main() -> int:
     parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core")
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and for the papers")
     parser.add_argument("--only", nargs="+", choices=AREAS, default=list(AREAS))
+    parser.add_argument("--short", action="store_true", help="only a few scenes of each area")
     arguments = parser.parse_args()
     tools = [shutil.which(name) or sys.exit(f"{name} is not on PATH") for name in ("chromium", "chromedriver")]
     if arguments.shots:
@@ -66,7 +68,7 @@ def main() -> int:
 
         (alex, wifi), (morgan, _), tablet = device("alex", "alex"), device("morgan", "morgan"), device("tablet", "alex")
         checks = FloorChecks(alex.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
-        play(arguments.only, Store(shop, alex, morgan, wifi, checks), till_day.Day(shop, *tablet, checks))
+        play(arguments.only, Store(shop, alex, morgan, wifi, checks), till_day.Day(shop, *tablet, checks), arguments.short)
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
     return 1 if checks.wrong else 0
 

@@ -364,3 +364,4 @@ def closing(day: Day) -> None:
 
 
 DAY = [cash_and_split, questions, discounts, promotions, exchanges, large_exchange, manager, without_wifi, closing]
+SHORT_DAY = [cash_and_split, without_wifi, closing]

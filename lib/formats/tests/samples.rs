@@ -1,6 +1,7 @@
 //! Tests that every sample is read correctly, or refused with the cause. Samples that can't be part of the repository are looked for in
 //! `$STOCKMESH_DATA/formats`, or in `../shared/data/formats`.
 
+use std::io::Write as _;
 use std::path::PathBuf;
 
 use stockmesh_formats::banks::Statement;
@@ -26,7 +27,8 @@ fn beside(name: &str) -> Option<Vec<u8>> {
     let folder = std::env::var_os("STOCKMESH_DATA").map_or_else(shared, PathBuf::from);
     let read = std::fs::read(folder.join("formats").join(name));
     if read.is_err() {
-        eprintln!("{name} is not there: left out");
+        // The test runner would swallow `eprintln!`.
+        _ = writeln!(std::io::stderr(), "skipped: {name} is not in {}", folder.display());
     }
     read.ok()
 }

@@ -1,6 +1,7 @@
 //! Prices known baskets by `POST /v1/prices/quote` and at a till: our own cases, and those of other shop systems in
 //! `$STOCKMESH_DATA/promotions` or `../shared/data/promotions`. Each case has its own items, so all promotions run at once.
 
+use std::io::Write as _;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
@@ -17,7 +18,9 @@ struct Case(Value);
 fn cases() -> Vec<Case> {
     let shared = || PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
     let path = std::env::var_os("STOCKMESH_DATA").map_or_else(shared, PathBuf::from).join("promotions/cases.json");
-    let peers = std::fs::read_to_string(&path).inspect_err(|_| eprintln!("{} is not there: left out", path.display()));
+    // The test runner would swallow `eprintln!`.
+    let skip = |_: &_| _ = writeln!(std::io::stderr(), "skipped: {} is not there", path.display());
+    let peers = std::fs::read_to_string(&path).inspect_err(skip);
     let files = [include_str!("promotion_cases.json").to_owned()].into_iter().chain(peers);
     files.flat_map(|text| rows(&serde_json::from_str(&text).unwrap(), "cases").to_vec()).map(Case).collect()
 }
