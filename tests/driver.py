@@ -224,8 +224,7 @@ class Checks:
     def accessible(self, name: str) -> None:
         if not self.axe:
             return
-        self.browser.run(self.axe)
-        found = self.browser.ask("POST", "/execute/async", {"script": AXE, "args": []})
+        found = self.browser.ask("POST", "/execute/async", {"script": self.axe + ";" + AXE, "args": []})
         self.that(not found, f"{name}: axe finds nothing" + "".join(f"\n        {one}" for one in found))
 
     def page(self, name: str) -> None:

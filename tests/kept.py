@@ -96,9 +96,15 @@ class Kept:
         """Everything is sent, and the node has so many units of the case's order."""
         self.hand.home()
         sent = self.hand.sees("Online", "#link", 60)
-        tasks = json.loads(self.shop.run("node", "tasks", "--open", "--limit", "1000", "--output", "json"))
-        tasks = tasks if isinstance(tasks, list) else next(iter(tasks.values()))
-        picked = sum(int(task.get("picked") or 0) for task in tasks if task["order_id"] == f"KEPT-{case}")
+
+        def count() -> int:
+            tasks = json.loads(self.shop.run("node", "tasks", "--open", "--limit", "1000", "--output", "json"))
+            tasks = tasks if isinstance(tasks, list) else next(iter(tasks.values()))
+            return sum(int(task.get("picked") or 0) for task in tasks if task["order_id"] == f"KEPT-{case}")
+
+        # A page says "Online" until its script has read the queue.
+        until(lambda: count() >= units, 60)
+        picked = count()
         but = "" if sent and picked == units else f", but {picked} of {units} are there: {self.hand.see('#link')!r}"
         self.that(not but and "Problems" not in self.hand.see(), what + but)
 

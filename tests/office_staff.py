@@ -184,6 +184,7 @@ class Office:
         self.browser.ask("POST", f"/element/{self.browser.find('[name=file]')}/value", {"text": str(file)})
         self.fill({"kind": kind})
         self.press("Preview")
+        self.wait(f"{name} is checked", lambda: "Checking the file" not in self.text())
 
     def text(self, css: str = "main") -> str:
         """The visible text of all matches, one a line."""
