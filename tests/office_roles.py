@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from office_staff import OWNER, STAFF, Office, Session, kind_of
 
 STOCK = "stock incoming transfers"
-BOOKS = "sales sites reports payables bill-inbox receivables journal books"
+BOOKS = "sales sites reports payables bill-inbox receivables journal books vat"
 SELLING = "orders returns customers gift-cards"
 # Each role's navigation after the overview, in its order.
 NAVIGATION = {

@@ -5,6 +5,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use stockmesh_coordinator_core::State;
+use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::coordinator::v1::{BusinessSettings, GetBusinessSettingsResponse, SettingOrigin, SettingSource};
 use stockmesh_service::access::{ConfiguredRefundLimits, RefundLimits};
 use stockmesh_types::{Reason, Reject};
@@ -35,9 +36,9 @@ impl ReplicaSettings {
         Self { taxes: Arc::new(taxes), has_tax_file, refund_limits, cached: Mutex::default() }
     }
 
-    /// Whether the taxes that orders state are compared with the rates.
-    pub(crate) fn compares_taxes(&self) -> bool {
-        self.taxes.compares()
+    /// Whether an order needs the rates although nobody asked for its taxes.
+    pub(crate) fn needs_rates(&self, order: &Order) -> bool {
+        self.taxes.needs_rates(order)
     }
 
     pub(crate) fn in_force(&self, state: &State) -> Arc<SettingsInForce> {

@@ -5,12 +5,13 @@
 //! Must not know: sourcing.
 
 mod amendments;
+mod untaxed;
 
 use std::path::PathBuf;
 
 use serde::Deserialize;
 use stockmesh_coordinator_core::{State, validate};
-use stockmesh_proto::common::v1::{Order, TaxLine, TaxRegime};
+use stockmesh_proto::common::v1::{Order, Place, TaxLine, TaxRegime};
 use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::tax_rates::{TaxRate, TaxRates};
 use stockmesh_service::files::{self, FileError};
@@ -40,6 +41,22 @@ pub struct TaxSettings {
     /// Treatment of orders whose taxes differ from the rates by more than a minor unit a line.
     #[serde(default)]
     pub differences: Differences,
+    /// Treatment of orders that state no tax where the rates give one.
+    #[serde(default)]
+    pub untaxed: Untaxed,
+}
+
+/// Treatment of orders that state no tax where the rates give one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Untaxed {
+    /// They are placed as they are.
+    Accept,
+    /// They are placed as they are, with an exception for the controller.
+    #[default]
+    Flag,
+    /// They are taxed by the rates.
+    Compute,
 }
 
 /// Treatment of orders whose taxes differ from the rates.
@@ -60,6 +77,7 @@ pub enum Differences {
 pub struct Taxes {
     rates: TaxRates,
     differences: Differences,
+    untaxed: Untaxed,
 }
 
 impl Taxes {
@@ -69,7 +87,11 @@ impl Taxes {
     /// The file can't be read, or something is wrong with it.
     pub fn read(settings: &TaxSettings) -> Result<Self, FileError> {
         let rows = settings.rates.as_ref().map(|path| files::rows(path, &FILE, rates)).transpose()?;
-        Ok(Self { rates: rows.into_iter().flatten().flatten().collect(), differences: settings.differences })
+        Ok(Self {
+            rates: rows.into_iter().flatten().flatten().collect(),
+            differences: settings.differences,
+            untaxed: settings.untaxed,
+        })
     }
 
     /// Whether the group has tax rates.
@@ -77,55 +99,95 @@ impl Taxes {
         !self.rates.is_empty()
     }
 
-    /// Whether the taxes that orders state are compared with the rates.
-    pub(crate) fn compares(&self) -> bool {
-        self.differences != Differences::Accept
+    /// Whether an order needs the rates although nobody asked for its taxes.
+    pub(crate) fn needs_rates(&self, order: &Order) -> bool {
+        self.differences != Differences::Accept || (self.untaxed != Untaxed::Accept && untaxed::has_untaxed(order))
     }
 
-    /// The same treatment of differences, with other rates.
+    /// The same treatment of orders, with other rates.
     pub(crate) fn with_rates(&self, rates: TaxRates) -> Self {
-        Self { rates, differences: self.differences }
+        Self { rates, ..*self }
     }
 
     pub(crate) fn table(&self) -> TaxRateTable {
         TaxRateTable::from(&self.rates)
     }
 
-    /// Calculates an order's taxes on request, and compares the stated taxes with the rates. Returns the difference to record with the order; empty:
-    /// none. `now_ms` is used if the order has no placement time.
+    /// Calculates an order's taxes on request or as the settings say, and compares the stated taxes with the rates. `now_ms` is used if the order has
+    /// no placement time.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`]: there is no rate. [`Reason::TaxMismatch`]: the taxes differ, and such orders are refused.
-    pub(crate) fn judge(&self, state: &State, order: &mut Order, compute: bool, now_ms: i64) -> Result<String, Reject> {
+    pub(crate) fn judge(&self, state: &State, order: &mut Order, compute: bool, now_ms: i64) -> Result<Judged, Reject> {
+        if self.rates.is_empty() && !compute {
+            return Ok(Judged::default());
+        }
+        // The rates read the place from the order, which must keep its own.
+        let Some(store) = pickup_place(state, order) else { return self.judge_at(state, order, compute, now_ms) };
+        let own = order.ship_to.replace(store);
+        let judged = self.judge_at(state, order, compute, now_ms);
+        order.ship_to = own;
+        judged
+    }
+
+    fn judge_at(&self, state: &State, order: &mut Order, compute: bool, now_ms: i64) -> Result<Judged, Reject> {
         let class_of = |item: &str| state.tax_class(item);
         let placed_ms = if order.placed_time_ms == 0 { now_ms } else { order.placed_time_ms };
         let day = LogTime(placed_ms).date();
         // An order that was placed before gets its first answer, whatever the rates are by now.
         let known = state.order_totals(&order.order_id).is_some();
-        if compute {
-            let taxed = if self.rates.is_empty() {
+        let mut judged = Judged { is_changed: compute, difference: String::new() };
+        let taxed = match self.untaxed {
+            _ if compute && self.rates.is_empty() => {
                 let message =
                     "this group has no tax rates: a controller can set them, or an operator can name a file of them";
                 Err(Reject::new(Reason::InvalidValue, message).field("compute_taxes"))
-            } else {
-                // With its taxes, an order may have a coupon above its price.
-                self.rates.tax(order, class_of, day).and_then(|()| validate::order(order))
-            };
-            if !known {
-                taxed?;
             }
+            // With its taxes, an order may have a coupon above its price.
+            _ if compute => self.rates.tax(order, class_of, day).and_then(|()| validate::order(order)),
+            Untaxed::Accept => Ok(()),
+            Untaxed::Flag | Untaxed::Compute => {
+                match untaxed::taxed(&self.rates, order, class_of, day) {
+                    Ok(Some(taxed)) if self.untaxed == Untaxed::Compute => (*order, judged.is_changed) = (taxed, true),
+                    Ok(Some(taxed)) => judged.difference = untaxed::missing(order, &taxed),
+                    Ok(None) => {}
+                    // Nobody asked for taxes, so an order that may be paid already is not refused.
+                    Err(reject) => judged.difference = format!("the order states no tax, and {}", reject.message),
+                }
+                Ok(())
+            }
+        };
+        if known {
+            return Ok(Judged { difference: String::new(), ..judged });
         }
-        if known || self.differences == Differences::Accept {
-            return Ok(String::new());
-        }
-        match self.rates.difference(order, class_of, day) {
+        taxed?;
+        match self.rates.difference(order, class_of, day).filter(|_| self.differences != Differences::Accept) {
             Some(message) if self.differences == Differences::Refuse => {
-                Err(Reject::new(Reason::TaxMismatch, message).field("order.lines"))
+                return Err(Reject::new(Reason::TaxMismatch, message).field("order.lines"));
             }
-            Some(message) if state.feature_level() >= NOTED_LEVEL => Ok(message),
-            _ => Ok(String::new()),
+            Some(message) => judged.difference = message,
+            None => {}
         }
+        if state.feature_level() < NOTED_LEVEL {
+            judged.difference.clear();
+        }
+        Ok(judged)
     }
+}
+
+/// The outcome of [`Taxes::judge`].
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Judged {
+    /// The order may have other taxes than were sent.
+    pub is_changed: bool,
+    /// The difference to record with the order; empty: none.
+    pub difference: String,
+}
+
+/// The place of the store where an order is picked up, which is where it is taxed. `None`: it ships, or the store names no country.
+fn pickup_place(state: &State, order: &Order) -> Option<Place> {
+    let node = &order.delivery.as_ref().filter(|terms| !terms.pickup_node.is_empty())?.pickup_node;
+    state.node_place(node).filter(|place| !place.country_code.is_empty())
 }
 
 /// The rates of a row, one per postal code prefix.
@@ -154,7 +216,7 @@ fn rates(row: &Row<'_>) -> Vec<TaxRate> {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::common::v1::{LinePrice, OrderLine, PartyRef, PaymentTerms, Place, StockKey};
+    use stockmesh_proto::common::v1::{LinePrice, OrderLine, PartyRef, PaymentTerms, StockKey};
 
     use super::*;
 
@@ -190,8 +252,11 @@ mod tests {
         // 2026-12-24.
         let now_ms = 1_798_070_400_000;
         let judge = |differences, compute, order: &mut Order| {
-            let taxes = Taxes { rates: packaged(), differences };
-            taxes.judge(&State::new(), order, compute, now_ms).map_err(|reject| reject.reason)
+            let taxes = Taxes { rates: packaged(), differences, untaxed: Untaxed::Flag };
+            taxes
+                .judge(&State::new(), order, compute, now_ms)
+                .map(|judged| judged.difference)
+                .map_err(|reject| reject.reason)
         };
         assert_eq!(judge(Differences::Accept, false, &mut order()), Ok(String::new()));
         assert_eq!(judge(Differences::Refuse, false, &mut order()), Err(Reason::TaxMismatch));
@@ -211,6 +276,20 @@ mod tests {
         assert!(judge(Differences::Accept, true, &mut untaxed).is_err(), "the coupon is above the price without tax");
         let none = Taxes::default().judge(&State::new(), &mut order(), true, now_ms);
         assert_eq!(none.unwrap_err().field, "compute_taxes");
+    }
+
+    #[test]
+    fn an_order_without_tax_is_taxed_only_where_the_settings_say_so_and_the_rates_know_its_country() {
+        let tax_of = |untaxed, country: &str| {
+            let mut order = order();
+            order.ship_to.as_mut().unwrap().country_code = country.into();
+            order.lines[0].price = Some(LinePrice { sales_minor: 1_200, taxes_inside: true, ..LinePrice::default() });
+            let taxes = Taxes { rates: packaged(), differences: Differences::Accept, untaxed };
+            let judged = taxes.judge(&State::new(), &mut order, false, 1_798_070_400_000).unwrap();
+            (judged.is_changed, order.lines[0].price.as_ref().unwrap().taxes.first().map(|tax| tax.tax_minor))
+        };
+        assert_eq!(tax_of(Untaxed::Compute, "GB"), (true, Some(200)));
+        assert_eq!([tax_of(Untaxed::Compute, "AU"), tax_of(Untaxed::Flag, "GB")], [(false, None); 2]);
     }
 
     #[test]

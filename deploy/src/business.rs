@@ -58,6 +58,12 @@ pub struct Company {
     pub vat_number: String,
     /// Account that customers pay invoices to.
     pub iban: String,
+    /// Its UK sort code, six digits.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub sort_code: String,
+    /// Its UK account number, eight digits.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub account_number: String,
 }
 
 /// A postal address.
@@ -97,6 +103,9 @@ pub struct Guards {
     pub purchases: bool,
     /// Gift cards that the desk did not issue are refused.
     pub gift_cards: bool,
+    /// Orders that state no tax are taxed by the rates. Off in a business that was created without it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub taxes: bool,
 }
 
 /// Outgoing mail.
@@ -236,7 +245,7 @@ impl Business {
             currency: String::new(),
             time_zone: String::new(),
             one_person: false,
-            guards: Guards { items: true, prices: true, purchases: true, gift_cards: true },
+            guards: Guards { items: true, prices: true, purchases: true, gift_cards: true, taxes: true },
             mail: Mail::default(),
             payments: Provider::default(),
             carrier: Provider::default(),

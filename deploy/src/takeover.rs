@@ -65,7 +65,14 @@ fn company(finance: &SettingsFile) -> Company {
         region: String::new(),
         country: "GB".to_owned(),
     };
-    Company { name: text("party.name"), address, vat_number: text("party.vat_id"), iban: text("iban") }
+    Company {
+        name: text("party.name"),
+        address,
+        vat_number: text("party.vat_id"),
+        iban: text("iban"),
+        sort_code: text("sort_code"),
+        account_number: text("account_number"),
+    }
 }
 
 /// The business of a simulator's folder; `None`: it is no such folder.
@@ -86,6 +93,7 @@ pub(crate) fn of_simulator(folder: &Folder) -> anyhow::Result<Option<Business>> 
         prices: coordinator.is_on("prices.governed"),
         purchases: coordinator.is_on("purchases.governed"),
         gift_cards: desk.is_on("gift_cards.refuse_unknown"),
+        taxes: coordinator.text("taxes.untaxed") == "compute",
     };
     business.mail.sender = desk.text("mail.from");
     business.payments.name = desk.text("payments.provider");

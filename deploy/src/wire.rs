@@ -70,11 +70,34 @@ fn address(entered: Option<PostalAddress>) -> Result<Address, Reject> {
     })
 }
 
+/// Sort code and account number, without the dashes and spaces that people write. A UK IBAN ends with them.
+fn uk_account(entered: &BusinessCompany, iban: &str) -> Result<(String, String), Reject> {
+    let [sort_code, number] = [&entered.sort_code, &entered.account_number].map(|text| text.replace([' ', '-'], ""));
+    if sort_code.is_empty() && number.is_empty() {
+        return Ok((sort_code, number));
+    }
+    for (digits, count, field, name) in
+        [(&sort_code, 6, "sort_code", "sort code"), (&number, 8, "account_number", "account number")]
+    {
+        if digits.len() != count || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+            return Err(invalid(field, format!("enter the {count} digits of the {name}")));
+        }
+    }
+    if iban.starts_with("GB") && !iban.ends_with(&format!("{sort_code}{number}")) {
+        return Err(invalid("account_number", "the IBAN belongs to another account: check both"));
+    }
+    Ok((sort_code, number))
+}
+
 fn company(entered: BusinessCompany) -> Result<Company, Reject> {
+    let iban = iban(&entered.iban)?;
+    let (sort_code, account_number) = uk_account(&entered, &iban)?;
     Ok(Company {
         name: required("name", &entered.name, MAX_TEXT, "enter the company's legal name")?,
         vat_number: number("vat_number", "VAT number", &entered.vat_number)?,
-        iban: iban(&entered.iban)?,
+        iban,
+        sort_code,
+        account_number,
         address: address(entered.address)?,
     })
 }
@@ -243,6 +266,8 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
             name: company.name,
             vat_number: company.vat_number,
             iban: company.iban,
+            sort_code: company.sort_code,
+            account_number: company.account_number,
         }),
         currency_code: business.currency,
         time_zone: business.time_zone,

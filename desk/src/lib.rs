@@ -90,6 +90,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &desk_orders::counter::Counter,
     &desk_connect::sql_views::Reporting,
     &desk_books::reports::Reports,
+    &desk_books::vat::Vat,
     &desk_books::close::Close,
     &desk_books::site_performance::Figures,
     &today::Today,

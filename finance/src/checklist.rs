@@ -7,12 +7,17 @@ use stockmesh_finance_core::accounts::{Role, chart_line, is_control};
 use stockmesh_finance_core::open_items::OPEN_ITEM_ACCOUNTS;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::{Accrual, Close, CloseState, OfficeRecord, close_key};
-use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome, ClosingBalance, PeriodHardClosed};
+use stockmesh_finance_core::vat::Scheme;
+use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome, ClosingBalance, PeriodHardClosed, VatSection};
 use stockmesh_types::{BusinessDate, LegalEntity};
 
 use crate::money::decimal_of;
 use crate::store::{Amounts, LastDay, OpenItem, Reader, StoreError, TaxAccount};
 use crate::tax_report::{RowKey, Treatment, tax_report};
+use crate::vat_return::visit_untaxed;
+
+/// The close keeps its details for ever, and a shop that states no tax has one for each order.
+const MAX_UNTAXED_SHOWN: usize = 100;
 
 /// State of a period, as a close would freeze it now.
 #[derive(Clone, Debug)]
@@ -165,6 +170,31 @@ fn tax_item(reader: &Reader, entity: &str, period: Period) -> Result<Checked, St
     Ok(item("TAX", faults, notes))
 }
 
+/// A business with a VAT number may sell without any tax only abroad.
+fn untaxed_item(reader: &Reader, entity: &LegalEntity, period: Period) -> Result<Checked, StoreError> {
+    let settings = reader.present_settings()?;
+    let has_returns = settings.country_of(entity.as_str()).is_some_and(|own| !Scheme::all_of(own).is_empty());
+    let mut sales = std::collections::BTreeMap::<(String, String), i64>::new();
+    if has_returns && settings.invoicing.get(entity).is_some_and(|issuer| !issuer.party.vat_id.is_empty()) {
+        visit_untaxed(reader, entity.as_str(), (period, period), |stored, section| {
+            if section == VatSection::UntaxedSales {
+                *sales.entry((stored.line.order_id, stored.currency.to_string())).or_default() += stored.base_minor;
+            }
+        })?;
+    }
+    let open = sales.into_iter().filter(|(_, minor)| *minor > 0).map(|((order_id, currency), amount_minor)| {
+        let what = if order_id.is_empty() {
+            "sales state no tax".to_owned()
+        } else {
+            format!("order {order_id} states no tax")
+        };
+        OpenItem { what, amount_minor, currency }
+    });
+    let mut checked = item("UNTAXED_SALES", shown(open.collect()), Vec::new());
+    checked.item.details.truncate(MAX_UNTAXED_SHOWN);
+    Ok(checked)
+}
+
 /// Balances of accounts that are cleared order by order must belong to orders.
 fn open_orders_item(reader: &Reader, entity: &str) -> Result<Checked, StoreError> {
     let (mut faults, mut notes) = (Vec::new(), Vec::new());
@@ -237,7 +267,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
     let (faults, notes) = tied(&reader.group_stock_records(name)?, &markup, "markup of goods bought within the group");
     items.push(item("INTERCOMPANY", faults, notes));
     let grni = reader.balance_of(name, account(Role::Grni))?;
-    let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
+    let settings = reader.present_settings()?;
     let due = |days: u32| BusinessDate::from_days(until.days() - i64::from(days));
     let (mut faults, notes) = tied(&reader.grni_records(name)?, &grni, "goods received and not invoiced");
     faults.extend(shown(reader.overdue_receipts(name, due(settings.payables.invoice_days))?));
@@ -274,6 +304,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
     items.push(tax_item(reader, name, period)?);
     items
         .push(crate::tax_sales::compare(reader, name, period).map(|(faults, notes)| item("TAX_SALES", faults, notes))?);
+    items.push(untaxed_item(reader, entity, period)?);
     let mut faults = shown(reader.pending_journals(name, until)?);
     faults.extend(reader.journal_faults(name)?.into_iter().map(Fault::from));
     items.push(item(

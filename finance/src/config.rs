@@ -225,6 +225,12 @@ impl Config {
         for (entity, issuer) in &self.accounting.invoicing {
             let field = format!("accounting.invoicing.{entity}");
             issuer.party.check().map_err(|reject| reject.within(&format!("{field}.party")))?;
+            let digits = |text: &str, count| text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
+            let (sort_code, number) = (&issuer.sort_code, &issuer.account_number);
+            if !(sort_code.is_empty() && number.is_empty() || digits(sort_code, 6) && digits(number, 8)) {
+                let message = "sort_code has six digits and account_number eight, or both are left out";
+                return Err(Reject::new(Reason::InvalidValue, message).field(format!("{field}.sort_code")));
+            }
             if issuer.prefix.chars().count() > MAX_PREFIX || issuer.prefix.contains(char::is_whitespace) {
                 let message = format!("prefix {:?} has spaces, or more than {MAX_PREFIX} characters", issuer.prefix);
                 return Err(Reject::new(Reason::InvalidValue, message).field(format!("{field}.prefix")));

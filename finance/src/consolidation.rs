@@ -25,7 +25,7 @@ pub fn own_books(
     today: BusinessDate,
 ) -> Result<Result<BTreeMap<BooksOf, Vec<Moved>>, Reject>, StoreError> {
     let mut books = reader.moved(wanted, from, to)?;
-    let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
+    let settings = reader.present_settings()?;
     let mut of_all = None;
     for (entity, own) in &settings.functional_currencies {
         let name = entity.to_string();
@@ -64,7 +64,7 @@ pub fn group_books(
     let books = reader.moved("", from, to)?;
     let codes: BTreeSet<String> = books.keys().map(|(_, currency)| currency.clone()).collect();
     let Some(first) = codes.first().cloned() else { return Ok(Ok(None)) };
-    let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
+    let settings = reader.present_settings()?;
     let functional = &settings.functional_currencies;
     let currency = match settings.presentation_currency {
         Some(currency) => currency,

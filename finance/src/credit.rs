@@ -85,7 +85,7 @@ fn judge(
     customers: &BTreeSet<String>,
     today: BusinessDate,
 ) -> Result<Vec<(usize, Option<Refusal>)>, StoreError> {
-    let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
+    let settings = reader.present_settings()?;
     let mut waiting: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (n, one) in held.iter().enumerate() {
         waiting.entry(&one.customer).or_default().push(n);

@@ -11,7 +11,7 @@ use std::io;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, BytesText, Event};
 use rust_decimal::Decimal;
-use stockmesh_finance_core::records::{Bill, BillKind, BillLine, Buyer, Party, Tax, Untaxed};
+use stockmesh_finance_core::records::{Bill, BillKind, BillLine, Buyer, Party, Price, Tax, Untaxed};
 use stockmesh_service::text::blanked;
 use stockmesh_types::{BusinessDate, country_code};
 
@@ -95,6 +95,26 @@ pub(crate) fn untaxed_reason(bill: &Bill, buyer: &Buyer) -> Option<Untaxed> {
     })
 }
 
+/// The standard allows one VAT for a line. So a delivery that is taxed like goods of two rates becomes a line for each.
+fn by_rate(line: &BillLine) -> Vec<BillLine> {
+    let Price { taxes, sales_minor, discount_minor, coupon_minor, .. } = &line.price;
+    let is_divided = taxes.len() > 1 && taxes.iter().all(|tax| tax.vat && tax.jurisdiction == taxes[0].jurisdiction);
+    // Parts of a line are rounded by themselves.
+    let mut rest_minor = sales_minor - discount_minor - taxes.iter().map(|tax| tax.taxable_minor).sum::<i64>();
+    if !is_divided || *coupon_minor != 0 || rest_minor.unsigned_abs() > taxes.len() as u64 {
+        return vec![line.clone()];
+    }
+    let part = |tax: &Tax| {
+        let sales_minor = tax.taxable_minor + std::mem::take(&mut rest_minor);
+        BillLine {
+            item: line.item.clone(),
+            quantity: 1,
+            price: Price { sales_minor, taxes: vec![tax.clone()], ..Price::default() },
+        }
+    };
+    taxes.iter().filter(|tax| tax.taxable_minor != 0).map(part).collect()
+}
+
 /// Sums of a category's lines, minor units.
 #[derive(Clone, Copy, Default)]
 struct Sums {
@@ -165,16 +185,23 @@ fn percent(rate_ppm: u32) -> String {
     Decimal::new(i64::from(rate_ppm), 4).normalize().to_string()
 }
 
-/// Writes a customer's invoice or credit note. `buyer` holds the details on the document, completed with later details.
+/// Writes a customer's invoice or credit note. `buyer` holds the details on the document, completed with later details. Items
+/// without a name in `names` go by their SKU.
 ///
 /// # Errors
 /// See [`NotElectronic`].
-pub fn cross_industry_invoice(bill: &Bill, buyer: &Buyer) -> Result<String, NotElectronic> {
+pub fn cross_industry_invoice(
+    bill: &Bill,
+    buyer: &Buyer,
+    names: &BTreeMap<String, String>,
+) -> Result<String, NotElectronic> {
     let own = bill.buyer.as_ref().and_then(|buyer| buyer.untaxed);
     let mut categories: BTreeMap<Category, Sums> = BTreeMap::new();
     let mut lines = Vec::with_capacity(bill.lines.len());
-    for (n, line) in bill.lines.iter().enumerate() {
-        let category = category(n, line, own, buyer.untaxed)?;
+    for (n, line) in
+        bill.lines.iter().enumerate().flat_map(|(n, line)| by_rate(line).into_iter().map(move |part| (n, part)))
+    {
+        let category = category(n, &line, own, buyer.untaxed)?;
         let sums = categories.entry(category).or_default();
         sums.net_minor += line.price.sales_minor - line.price.discount_minor;
         sums.tax_minor += line.price.taxes.iter().map(|tax| tax.tax_minor).sum::<i64>();
@@ -199,7 +226,8 @@ pub fn cross_industry_invoice(bill: &Bill, buyer: &Buyer) -> Result<String, NotE
     header(&mut xml, bill)?;
     xml.group("rsm:SupplyChainTradeTransaction", |xml| {
         for (n, (line, category)) in lines.iter().enumerate() {
-            write_line(xml, bill, n + 1, line, *category)?;
+            let name = if line.item.is_empty() { &bill.about } else { names.get(&line.item).unwrap_or(&line.item) };
+            write_line(xml, bill, n + 1, (line, name), *category)?;
         }
         agreement(xml, bill, buyer)?;
         xml.group("ram:ApplicableHeaderTradeDelivery", |xml| {
@@ -232,14 +260,20 @@ fn header(xml: &mut Xml, bill: &Bill) -> io::Result<()> {
     })
 }
 
-fn write_line(xml: &mut Xml, bill: &Bill, number: usize, line: &BillLine, category: Category) -> io::Result<()> {
+fn write_line(
+    xml: &mut Xml,
+    bill: &Bill,
+    number: usize,
+    (line, name): (&BillLine, &str),
+    category: Category,
+) -> io::Result<()> {
     let amount = |minor: i64| Decimal::new(minor, bill.currency.exponent());
     let (sales, quantity) = (amount(line.price.sales_minor), Decimal::from(line.quantity));
     xml.group("ram:IncludedSupplyChainTradeLineItem", |xml| {
         xml.group("ram:AssociatedDocumentLineDocument", |xml| xml.text("ram:LineID", &number.to_string()))?;
         xml.group("ram:SpecifiedTradeProduct", |xml| {
             xml.text("ram:SellerAssignedID", &line.item)?;
-            xml.text("ram:Name", if line.item.is_empty() { &bill.about } else { &line.item })
+            xml.text("ram:Name", name)
         })?;
         xml.group("ram:SpecifiedLineTradeAgreement", |xml| {
             xml.group("ram:NetPriceProductTradePrice", |xml| {
@@ -293,11 +327,16 @@ fn settlement(xml: &mut Xml, bill: &Bill, categories: &BTreeMap<Category, Sums>)
     xml.group("ram:ApplicableHeaderTradeSettlement", |xml| {
         xml.text("ram:PaymentReference", &bill.id())?;
         xml.text("ram:InvoiceCurrencyCode", bill.currency.code())?;
-        if !bill.issuer.iban.is_empty() {
+        let account = bill.issuer.uk_account().filter(|_| bill.issuer.iban.is_empty());
+        let account = account.map(|(sort_code, number)| format!("{sort_code}{number}")).unwrap_or_default();
+        if !bill.is_paid_with_sale && (!bill.issuer.iban.is_empty() || !account.is_empty()) {
             xml.group("ram:SpecifiedTradeSettlementPaymentMeans", |xml| {
                 // UNTDID 4461: credit transfer.
                 xml.text("ram:TypeCode", "30")?;
-                xml.group("ram:PayeePartyCreditorFinancialAccount", |xml| xml.text("ram:IBANID", &bill.issuer.iban))
+                xml.group("ram:PayeePartyCreditorFinancialAccount", |xml| {
+                    xml.text("ram:IBANID", &bill.issuer.iban)?;
+                    xml.text("ram:ProprietaryID", &account)
+                })
             })?;
         }
         for (category, sums) in categories {
@@ -313,6 +352,7 @@ fn settlement(xml: &mut Xml, bill: &Bill, categories: &BTreeMap<Category, Sums>)
             })?;
         }
         xml.group("ram:SpecifiedTradePaymentTerms", |xml| match bill.kind {
+            _ if bill.is_paid_with_sale => xml.text("ram:Description", "Settled by the payment method of the sale"),
             BillKind::Invoice => xml.day("ram:DueDateDateTime", bill.due_date()),
             BillKind::CreditNote => {
                 xml.text("ram:Description", "Set off against what is owed for the order, else refunded")
@@ -326,9 +366,10 @@ fn settlement(xml: &mut Xml, bill: &Bill, categories: &BTreeMap<Category, Sums>)
             xml.text("ram:TaxBasisTotalAmount", &amount(net))?;
             xml.text_of("ram:TaxTotalAmount", Some(("currencyID", bill.currency.code())), &amount(tax))?;
             xml.text("ram:GrandTotalAmount", &amount(net + tax))?;
-            // Manufacturers pay these for the customer (BT-113).
-            xml.text("ram:TotalPrepaidAmount", &if coupons == 0 { String::new() } else { amount(coupons) })?;
-            xml.text("ram:DuePayableAmount", &amount(net + tax - coupons))
+            // Manufacturers pay coupons for the customer (BT-113).
+            let paid = if bill.is_paid_with_sale { net + tax } else { coupons };
+            xml.text("ram:TotalPrepaidAmount", &if paid == 0 { String::new() } else { amount(paid) })?;
+            xml.text("ram:DuePayableAmount", &amount(net + tax - paid))
         })?;
         for invoice in &bill.corrects {
             xml.group("ram:InvoiceReferencedDocument", |xml| xml.text("ram:IssuerAssignedID", invoice))?;

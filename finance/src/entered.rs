@@ -59,6 +59,7 @@ impl<'a> Named<'a> {
             }
             Document::CurrenciesRevalued(it) => named(&it.entity, "revaluation.entity", &[]),
             Document::PeriodSoftClosed(it) => named(&it.entity, "entity", &[]),
+            Document::FiscalCalendarSet(it) => named(&it.entity, "calendar.entity", &[]),
             Document::NumbersContinued(it) => named(&it.entity, "entity", &[]),
             // They are about documents, customers and periods that are known, or refused.
             Document::JournalApproved(_)
@@ -90,6 +91,9 @@ impl<'a> Named<'a> {
             | Document::SuspenseResolutionProposed(_)
             | Document::SuspenseResolutionApproved(_)
             | Document::SuspenseResolutionRejected(_)
+            | Document::InvoiceRequested(_)
+            | Document::VatReturnFiled(_)
+            | Document::VatReturnWithdrawn(_)
             | Document::StoredValuesCorrected(_) => Self::default(),
         }
     }

@@ -417,6 +417,10 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
         | Document::VoucherRejected(_)
         | Document::ExchangeRatesReceived(_)
         | Document::CurrencyExchanged(_)
+        | Document::InvoiceRequested(_)
+        | Document::VatReturnFiled(_)
+        | Document::VatReturnWithdrawn(_)
+        | Document::FiscalCalendarSet(_)
         | Document::CurrenciesRevalued(_) => return Ok(None),
     }))
 }

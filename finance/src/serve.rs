@@ -20,6 +20,7 @@ use stockmesh_proto::finance::v1::report_service_server::ReportServiceServer;
 use stockmesh_proto::finance::v1::sales_sum_service_server::SalesSumServiceServer;
 use stockmesh_proto::finance::v1::settlement_service_server::SettlementServiceServer;
 use stockmesh_proto::finance::v1::suspense_service_server::SuspenseServiceServer;
+use stockmesh_proto::finance::v1::vat_service_server::VatServiceServer;
 use stockmesh_proto::finance::v1::voucher_service_server::VoucherServiceServer;
 use stockmesh_service::access::provider::{TokenCheck, TokenCheckError};
 use stockmesh_service::access::services_of;
@@ -32,11 +33,12 @@ use tokio::sync::watch;
 use tonic::service::Routes;
 
 use crate::config::Config;
+use crate::coordinator_view::CoordinatorView;
 use crate::counted::tell_vouchers;
 use crate::credit::judge_held_orders;
 use crate::grpc::{
     Archive, Backups, Billing, Closes, Currencies, Desk, Feeds, Figures, Heads, Journals, Ledger, Metrics, Payables,
-    PaymentRuns, Readers, Receivables, Reports, Safety, SalesSums, Settlements, Sink, Suspense, Vouchers,
+    PaymentRuns, Readers, Receivables, Reports, Safety, SalesSums, Settlements, Sink, Suspense, Vat, Vouchers,
 };
 use crate::handback::follow_coordinator;
 use crate::payments::follow_payments;
@@ -101,9 +103,12 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     let backups = BackupServiceServer::new(Backups::new(readers.clone(), handle.clone(), config.data_dir.clone()));
     let desk = Desk::new(readers, handle.clone());
     let receivables = ReceivableServiceServer::new(Receivables::new(desk.clone()));
-    let billing = BillingServiceServer::new(Billing::new(desk.clone(), config.accounting.invoicing.clone()));
+    let view = CoordinatorView::new(security.clone(), config.coordinator.clone());
+    let billing =
+        BillingServiceServer::new(Billing::new(desk.clone(), config.accounting.invoicing.clone(), view.clone()));
     let journals = JournalServiceServer::new(Journals::new(desk.clone()));
-    let payables = PayableServiceServer::new(Payables::new(desk.clone()));
+    let payables = PayableServiceServer::new(Payables::new(desk.clone(), view.clone()));
+    let vat = VatServiceServer::new(Vat::new(desk.clone(), view));
     let payment_runs = PaymentRunServiceServer::new(PaymentRuns::new(desk.clone()));
     let settlements = SettlementServiceServer::new(Settlements::new(desk.clone()));
     let vouchers = VoucherServiceServer::new(Vouchers::new(desk.clone()));
@@ -126,6 +131,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         .add_service(billing.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(reports.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(settlements.max_decoding_message_size(MAX_MESSAGE_BYTES))
+        .add_service(vat.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(vouchers.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(backups.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(currencies.max_decoding_message_size(MAX_MESSAGE_BYTES));

@@ -4,11 +4,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::accounts::part;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::taxes::{TaxKey, TaxKind, TaxSums, tax_account};
+use stockmesh_finance_core::vat::Scheme;
+use stockmesh_proto::feed::v1::VatSection;
 
-use crate::store::{Reader, StoreError};
+use crate::store::{Reader, StoreError, TaxLine};
+use crate::vat_return::visit_untaxed;
 
 /// Tax treatment of goods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,10 +96,13 @@ pub struct TaxReport {
     pub totals: BTreeMap<TotalKey, Total>,
 }
 
-fn treatment(key: &TaxKey, facilitated: &BTreeSet<String>) -> Treatment {
+/// A marketplace remits no VAT of the seller's own country.
+fn treatment(key: &TaxKey, settings: &Settings) -> Treatment {
+    let is_own =
+        settings.country_of(&key.entity).is_some_and(|own| own == key.jurisdiction && !Scheme::all_of(own).is_empty());
     if key.rate_ppm > 0 {
         Treatment::Taxed
-    } else if facilitated.contains(&key.channel) {
+    } else if settings.facilitated_channels.contains(&key.channel) && !is_own {
         Treatment::Marketplace
     } else if key.jurisdiction.is_empty() {
         Treatment::NotStated
@@ -109,7 +116,7 @@ fn treatment(key: &TaxKey, facilitated: &BTreeSet<String>) -> Treatment {
 impl TaxReport {
     /// Builds the report from the tax ledger. Accounts are added by [`Self::add_account`].
     #[must_use]
-    pub fn of(taxes: &BTreeMap<TaxKey, TaxSums>, facilitated: &BTreeSet<String>) -> Self {
+    pub fn of(taxes: &BTreeMap<TaxKey, TaxSums>, settings: &Settings) -> Self {
         let mut report = Self::default();
         for (key, sums) in taxes {
             let currency = key.currency.to_string();
@@ -128,7 +135,7 @@ impl TaxReport {
                 currency,
                 jurisdiction: key.jurisdiction.clone(),
                 rate_ppm: key.rate_ppm,
-                treatment: treatment(key, facilitated),
+                treatment: treatment(key, settings),
             };
             let column: fn(&mut Row) -> &mut TaxSums = match key.kind {
                 TaxKind::Supplies | TaxKind::ExemptSupplies => |row| &mut row.supplies,
@@ -144,6 +151,18 @@ impl TaxReport {
             column(report.rows.entry(row_key).or_default()).add(sums);
         }
         report
+    }
+
+    fn take_from_marketplace(&mut self, entity: &str, stored: &TaxLine) {
+        for (treatment, sign) in [(Treatment::Marketplace, -1), (Treatment::NotStated, 1)] {
+            let (entity, currency) = (entity.to_owned(), stored.currency.to_string());
+            let row = self
+                .rows
+                .entry(RowKey { entity, currency, jurisdiction: String::new(), rate_ppm: 0, treatment })
+                .or_default();
+            let sums = if stored.line.kind == TaxKind::Returns { &mut row.returns } else { &mut row.supplies };
+            sums.base_minor += sign * stored.base_minor;
+        }
     }
 
     fn total(&mut self, entity: &str, currency: &str, account: &str) -> &mut Total {
@@ -169,8 +188,23 @@ impl TaxReport {
 /// # Errors
 /// See [`StoreError`].
 pub fn tax_report(reader: &Reader, entity: &str, from: Period, to: Period) -> Result<TaxReport, StoreError> {
-    let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
-    let mut report = TaxReport::of(&reader.taxes(entity, from, to)?, &settings.facilitated_channels);
+    let settings = reader.present_settings()?;
+    let mut report = TaxReport::of(&reader.taxes(entity, from, to)?, &settings);
+    // The sums don't tell where untaxed goods went. Sales taxes are remitted by marketplaces at home too.
+    let is_vat = |name: &&String| settings.country_of(name).is_some_and(|own| !Scheme::all_of(own).is_empty());
+    let sellers =
+        report.rows.keys().filter(|key| key.treatment == Treatment::Marketplace && key.jurisdiction.is_empty());
+    for seller in sellers.map(|key| &key.entity).filter(is_vat).cloned().collect::<BTreeSet<_>>() {
+        visit_untaxed(reader, &seller, (from, to), |stored, section| {
+            let is_known = stored.line.entry != 0;
+            if is_known
+                && section == VatSection::UntaxedSales
+                && settings.facilitated_channels.contains(&stored.line.channel)
+            {
+                report.take_from_marketplace(&seller, &stored);
+            }
+        })?;
+    }
     for ((entity, currency), rows) in reader.moved(entity, from, to)? {
         for row in rows {
             report.add_account(&entity, &currency, &row.account, row.within_minor);
@@ -211,7 +245,10 @@ mod tests {
             (key(TaxKind::Purchases, "GB", 200_000, ""), sums(400, 80)),
             (key(TaxKind::OutputAdjustments, "GB", 0, ""), sums(0, -100)),
         ];
-        let mut report = TaxReport::of(&taxes.into(), &BTreeSet::from(["amazon".to_owned()]));
+        let mut report = TaxReport::of(
+            &taxes.into(),
+            &Settings { facilitated_channels: ["amazon".to_owned()].into(), ..Settings::default() },
+        );
         let shown: Vec<_> = report
             .rows
             .iter()

@@ -109,6 +109,13 @@ impl State {
         self.items.len() as u64 + self.supply.items.changes()
     }
 
+    /// The place of a node; `None`: it is not registered.
+    #[must_use]
+    pub fn node_place(&self, node: &str) -> Option<stockmesh_proto::common::v1::Place> {
+        let at = self.nodes.known(node, "node").ok()?;
+        self.nodes.iter_from(usize::try_from(at).ok()?).next().and_then(|node| self.node_message(node).place)
+    }
+
     /// Nodes in the order of their registration, from position `after` on.
     #[must_use]
     pub fn list_nodes(&self, after: u64, limit: usize) -> Page<api::Node> {

@@ -90,7 +90,7 @@ use tonic::{Request, Response, Status};
 use crate::business_settings::{ReplicaSettings, SettingsInForce};
 use crate::driver::Handle;
 use crate::governed::{DeskSignatures, SignatureCheck};
-use crate::taxes::AmendedTaxes;
+use crate::taxes::{AmendedTaxes, Judged};
 use crate::transport::MAX_RAFT_BYTES;
 
 pub use acknowledgements::report_acknowledgements;
@@ -199,11 +199,11 @@ impl Context {
         self.settings.in_force(&self.handle.state().read())
     }
 
-    /// Taxes an order according to the request and the settings. Returns the tax difference to record with the order; empty: none.
-    fn tax(&self, order: &mut Order, compute: bool) -> Result<String, Reject> {
+    /// Taxes an order according to the request and the settings.
+    fn tax(&self, order: &mut Order, compute: bool) -> Result<Judged, Reject> {
         // Most orders state their taxes, and need no rates.
-        if !compute && !self.settings.compares_taxes() {
-            return Ok(String::new());
+        if !compute && !self.settings.needs_rates(order) {
+            return Ok(Judged::default());
         }
         let now_ms = jiff::Timestamp::now().as_millisecond();
         let state = self.handle.state().read();

@@ -98,6 +98,8 @@ impl OrderStreamService for OrderStreams {
             is_new = !placed.map_err(|reject| to_status(&reject))?;
         }
         self.context.tax(&mut order, compute_taxes).map_err(|reject| to_status(&reject))?;
+        let prices = order.lines.iter().map(|line| &line.price).chain(order.charges.iter().map(|charge| &charge.price));
+        let tax_minor = prices.flatten().flat_map(|price| &price.taxes).map(|tax| tax.tax_minor).sum();
         let mut amended = AmendedTaxes::default();
         if let Some(amendment) = amendment {
             validate::amendment(&amendment).map_err(|reject| to_status(&reject.within("amendment")))?;
@@ -118,6 +120,7 @@ impl OrderStreamService for OrderStreams {
         Ok(Response::new(QuoteOrderResponse {
             added_lines: amended.add,
             tax_change_minor: amended.more_minor,
+            tax_minor,
             ..quoted
         }))
     }
@@ -185,16 +188,16 @@ impl Reader {
             order.encode_raw(&mut sent);
             let hash = Sha256::digest(&sent).into();
             let order_id = order.order_id.as_str().into();
-            let tax_difference = match checked.and_then(|()| self.context.tax(&mut order, compute_taxes)) {
-                Ok(difference) => difference,
+            let (is_changed, tax_difference) = match checked.and_then(|()| self.context.tax(&mut order, compute_taxes))
+            {
+                Ok(judged) => (judged.is_changed, judged.difference),
                 Err(reject) => {
                     refused.push(StreamOutcome { order_id, placed: Err(reject) });
                     continue;
                 }
             };
             let holds = self.context.holds(&order, &price_signature, holds);
-            if compute_taxes {
-                // Calculated taxes change the order.
+            if is_changed {
                 order.encode_raw(&mut block);
             } else {
                 block.extend_from_slice(&sent);

@@ -66,9 +66,8 @@ impl OrderService for Orders {
         let mut order = order.unwrap_or_default();
         let sent = order.encode_to_vec();
         let hash = Sha256::digest(&sent).into();
-        // Calculated taxes change the order.
-        let encoded = (!compute_taxes).then(|| sent.into());
-        let tax_difference = self.tax(&mut order, compute_taxes).map_err(|reject| to_status(&reject))?;
+        let judged = self.tax(&mut order, compute_taxes).map_err(|reject| to_status(&reject))?;
+        let (encoded, tax_difference) = ((!judged.is_changed).then(|| sent.into()), judged.difference);
         let holds = self.holds(&order, &price_signature, holds);
         let principal = asked.principal;
         let request = Box::new(OrderRequest {

@@ -19,7 +19,7 @@ use stockmesh_proto::prices::{set_taxes, tax_like_goods};
 use stockmesh_proto::raft::v1::TaxChange;
 use stockmesh_types::{BusinessDate, Charge, LogTime, OrderId, Quantity, Reason, Reject, levied_by, share};
 
-use super::{Differences, Taxes};
+use super::{Differences, Taxes, pickup_place};
 
 /// Effect of an amendment on taxes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -37,6 +37,8 @@ struct Group<'a> {
     class_of: &'a dyn Fn(&str) -> &'a str,
     feature_level: u32,
     today: BusinessDate,
+    /// Place of the order's store, if it is picked up.
+    store: Option<Place>,
 }
 
 impl Group<'_> {
@@ -144,7 +146,9 @@ impl Taxes {
         let status = OrderId::new(&request.order_id).ok().and_then(|id| state.order(&id));
         let status = status.filter(|_| !state.remembers(&request.request_id)).unwrap_or_default();
         let class_of = |item: &str| state.tax_class(item);
-        let group = Group { class_of: &class_of, feature_level: state.feature_level(), today: LogTime(now_ms).date() };
+        let store = status.order.as_ref().and_then(|order| pickup_place(state, order));
+        let group =
+            Group { store, class_of: &class_of, feature_level: state.feature_level(), today: LogTime(now_ms).date() };
         self.amend_order(&group, &status, request)
     }
 
@@ -156,8 +160,8 @@ impl Taxes {
     ) -> Result<AmendedTaxes, Reject> {
         let mut amended = AmendedTaxes { add: request.add.clone(), ..AmendedTaxes::default() };
         let Some(order) = &status.order else { return Ok(amended) };
-        let old_place = order.ship_to.clone().unwrap_or_default();
-        let place = request.ship_to.as_ref().unwrap_or(&old_place);
+        let old_place = group.store.clone().or_else(|| order.ship_to.clone()).unwrap_or_default();
+        let place = request.ship_to.as_ref().filter(|_| group.store.is_none()).unwrap_or(&old_place);
         let before: Units = status.lines.iter().map(|line| (line.line, line.ordered - line.cancelled)).collect();
         let mut after = before.clone();
         for lower in &request.lower {

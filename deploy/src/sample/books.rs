@@ -31,6 +31,7 @@ pub(super) async fn enter(shop: &Shop) -> anyhow::Result<()> {
             taxable_minor: net_minor,
             tax_minor: net_minor / 5,
             irrecoverable: false,
+            ..Default::default()
         };
         let invoice = Some(SupplierInvoiceReceived {
             invoice_id: format!("BILL-{number}"),

@@ -79,6 +79,7 @@ pub(super) async fn found(launcher: &Arc<Launcher>) -> anyhow::Result<()> {
         address: business.sites[0].address.clone(),
         vat_number: "GB123456789".into(),
         iban: "GB82WEST12345698765432".into(),
+        ..Company::default()
     };
     change.commit().await?;
     // The next change can begin once this one has restarted the desk.

@@ -219,6 +219,9 @@ impl Generator<'_> {
             process.set("election_ticks", 4_u32);
         }
         let guards = self.business.guards;
+        if guards.taxes {
+            process.set("taxes.untaxed", "compute");
+        }
         for (table, is_governed) in
             [("items", guards.items), ("prices", guards.prices), ("purchases", guards.purchases)]
         {
@@ -247,6 +250,8 @@ impl Generator<'_> {
             for (key, text) in [
                 ("prefix", "INV-"),
                 ("iban", company.iban.as_str()),
+                ("sort_code", company.sort_code.as_str()),
+                ("account_number", company.account_number.as_str()),
                 ("party.name", company.name.as_str()),
                 ("party.street", street.as_str()),
                 ("party.city", address.city.as_str()),

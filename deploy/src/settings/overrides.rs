@@ -18,7 +18,7 @@ const WIRING: [&str; 8] =
     ["listen", "data_dir", "customer_key", "tls", "launcher", "replica_id", "pages.listen", "floor.listen"];
 
 /// Keys that override a field of the business, with `*` for one segment.
-const FIELDS: [(&str, &str); 25] = [
+const FIELDS: [(&str, &str); 27] = [
     ("pages.time_zone", "time_zone"),
     ("approvals.one_person", "one_person"),
     ("mail.from", "mail.sender"),
@@ -38,6 +38,8 @@ const FIELDS: [(&str, &str); 25] = [
     ("accounting.functional_currencies.*", "currency_code"),
     ("floor.counter.currency", "currency_code"),
     ("accounting.invoicing.*.iban", "company.iban"),
+    ("accounting.invoicing.*.sort_code", "company.sort_code"),
+    ("accounting.invoicing.*.account_number", "company.account_number"),
     ("accounting.invoicing.*.party.name", "company.name"),
     ("accounting.invoicing.*.party.vat_id", "company.vat_number"),
     ("accounting.invoicing.*.party.street", "company.address.lines"),

@@ -63,7 +63,8 @@ fn sites_of_this_machine_get_a_process_and_stores_a_till() {
     assert_eq!(value(&all, "node-depot", "floor.counter"), None);
     assert_eq!(value(&all, "coordinator-1", "items.governed"), Some(true.into()));
     assert_eq!(value(&all, "coordinator-1", "purchases.governed"), Some(true.into()));
-    assert_eq!(value(&all, "coordinator-1", "taxes"), None);
+    assert_eq!(value(&all, "coordinator-1", "taxes.rates"), None);
+    assert_eq!(value(&all, "coordinator-1", "taxes.untaxed"), Some("compute".into()));
 }
 
 #[test]

@@ -8,3 +8,4 @@ pub mod close;
 pub mod invoices;
 pub mod reports;
 pub mod site_performance;
+pub mod vat;

@@ -47,5 +47,6 @@ pub mod stock;
 pub mod story;
 pub mod supplier_changes;
 pub mod suppliers;
+pub mod tax_classes;
 pub mod usual_rates;
 pub mod webhooks;

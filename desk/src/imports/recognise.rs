@@ -14,6 +14,7 @@ use super::columns::{self, has};
 use super::kinds::{KINDS, Kind, Reader};
 use super::texts as say;
 
+const NAME: &str = "title|name|product name|item name|product|style name|description";
 const RATES: &[Field] = &[Field::text("currency", "").required(), Field::number("rate", "").required()];
 
 /// Tables that only other importers read, each with its name for people.
@@ -58,9 +59,15 @@ fn has_site_column(file: &[u8], sites: &[String]) -> bool {
 
 /// Whether a table names products, and has a column for an option or one for each size.
 fn has_variants(opened: &Opened) -> bool {
-    const NAME: &str = "title|name|product name|item name|product|style name|description";
     const OPTION: &str = "option1 value|size|colour|color|farbe|größe|taille|couleur";
     has_all(opened, &[NAME, OPTION]) || has_all(opened, &[NAME, "s", "m", "l"])
+}
+
+/// Whether a table names products with their tax, which only the reader of products turns into a class. It knows no special prices.
+fn has_taxes(opened: &Opened) -> bool {
+    const SPECIAL: &str = "channel|from|until|from date|until date|from quantity|country|customer group";
+    has_all(opened, &[NAME, "vat|vat %|vat rate|vat code|tax|tax %|tax rate|tax code|mwst"])
+        && !has_all(opened, &[SPECIAL])
 }
 
 /// The reader of a table, or the name of a table that can't be imported here.
@@ -81,6 +88,9 @@ fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Rea
         None | Some(Ok(Reader::Prices | Reader::Migration(MoveTable::Items | MoveTable::Stock)))
             if has_variants(opened) =>
         {
+            Some(Ok(Reader::Products))
+        }
+        Some(Ok(Reader::Prices | Reader::Migration(MoveTable::Items))) if has_taxes(opened) => {
             Some(Ok(Reader::Products))
         }
         _ => found,

@@ -47,6 +47,14 @@ fn a_file_with_variants_is_one_of_products() {
 }
 
 #[test]
+fn a_list_with_names_and_vat_is_one_of_products() {
+    for text in ["SKU,Name,Price,VAT\nMAP,Map,12.00,0%\n", "SKU,Name,Price incl. VAT,VAT\nMAP,Map,12.00,Zero rate\n"] {
+        assert_eq!(recognised(text), Ok("products"), "{text}");
+    }
+    assert_eq!(recognised("SKU,Name,Price,VAT,Channel\nMAP,Map,12.00,0%,web\n"), Ok("prices"));
+}
+
+#[test]
 fn tables_of_other_importers_are_named_and_not_taken_for_ours() {
     assert!(recognised("currency,rate\nUSD,1.08\n").unwrap_err().contains("exchange rates"));
     assert!(recognised("Card number,Remaining\nGC-1,25.00\n").unwrap_err().contains("gift cards"));

@@ -16,6 +16,7 @@ use axum::Router;
 use axum::routing::get;
 use desk_base::sales::report::LIST as LIST_SALES;
 use desk_books::reports::{GET_STOCK_VALUE, SalesScope};
+use desk_books::vat;
 use desk_supply::stock::{LIST_LEVELS, LIST_MOVEMENTS};
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
@@ -103,13 +104,25 @@ async fn show(visitor: Visitor) -> Reply {
     let orders = |view: OrderListView, title: &'static str| {
         if_allowed(visitor, (work::LIST_ORDERS, title), work::orders(visitor, site, view, title))
     };
-    let ((summary, [chart, margin, best_sellers]), late, to_ship, low, incoming, owed, value, approvals, setup) = tokio::join!(
+    let (
+        (summary, [chart, margin, best_sellers]),
+        late,
+        to_ship,
+        low,
+        incoming,
+        owed,
+        vat_due,
+        value,
+        approvals,
+        setup,
+    ) = tokio::join!(
         Box::pin(sales_cards::load(visitor, sees_sales.then_some(scope))),
         orders(OrderListView::Late, say::LATE_ORDERS),
         orders(OrderListView::ToShip, say::TO_SHIP),
         if_allowed(visitor, (LIST_LEVELS, say::LOW_STOCK), work::low_stock(visitor, site)),
         if_allowed(visitor, (work::LIST_INCOMING, say::INCOMING), work::incoming(visitor, site)),
         if_allowed(visitor, (money::GET_DUE, say::OWED), money::owed(visitor, site)),
+        if_allowed(visitor, (vat::LIST, vat::TITLE), Box::pin(in_time(vat::due_card(visitor)))),
         if_allowed(visitor, (GET_STOCK_VALUE, say::STOCK_VALUE), money::stock_value(visitor, site)),
         if_allowed(visitor, (SHOW, say::APPROVALS), work::approvals(visitor, site)),
         in_time(crate::setup::pointer(visitor)),
@@ -133,7 +146,7 @@ async fn show(visitor: Visitor) -> Reply {
     let main = html! {
         @if let Ok(pointer) = &setup { (pointer) }
         @if let Some(summary) = &summary { (summary.notices()) }
-        div.thirds.packed { (chart) (late) (margin) (best_sellers) (low) (owed) (value) (to_ship) (incoming) (approvals) }
+        div.thirds.packed { (chart) (late) (margin) (best_sellers) (low) (owed) (vat_due) (value) (to_ship) (incoming) (approvals) }
     };
     Ok(visitor.page(Head::new(title).line(line).actions(actions), main))
 }

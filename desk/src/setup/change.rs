@@ -116,6 +116,8 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
         ("company.address.postal_code", address.postal_code),
         ("company.vat_number", company.vat_number),
         ("company.iban", company.iban),
+        ("company.sort_code", company.sort_code),
+        ("company.account_number", company.account_number),
         ("currency_code", business.currency_code.clone()),
         ("time_zone", business.time_zone.clone()),
         ("one_person", if business.one_person { "yes" } else { "no" }.to_owned()),

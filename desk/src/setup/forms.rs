@@ -59,6 +59,9 @@ const SEAT: [Field; 5] = address_fields([
 ]);
 const VAT: Field = Field::text("company.vat_number", say::VAT_NUMBER).optional().max_length(50).hint(say::VAT_HINT);
 const IBAN: Field = Field::text("company.iban", say::IBAN).optional().max_length(50).hint(say::IBAN_HINT);
+const SORT_CODE: Field =
+    Field::text("company.sort_code", say::SORT_CODE).optional().max_length(10).hint(say::SORT_CODE_HINT);
+const ACCOUNT: Field = Field::text("company.account_number", say::ACCOUNT_NUMBER).optional().max_length(10);
 const CURRENCY: Field = Field::text("currency_code", say::CURRENCY).optional().max_length(3).hint(say::CURRENCY_HINT);
 const ZONE: Field = Field::text("time_zone", say::TIME_ZONE).optional().datalist("zones").hint(say::TIME_ZONE_HINT);
 const ALONE: Field = Field::checkbox("one_person", say::ALONE).hint(say::ALONE_HINT);
@@ -85,7 +88,9 @@ const CARRIER: [Field; 3] = [
 
 fn fields(part: Part) -> Vec<Field<'static>> {
     match part {
-        Part::Company => [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, CURRENCY, ZONE]).collect(),
+        Part::Company => {
+            [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, SORT_CODE, ACCOUNT, CURRENCY, ZONE]).collect()
+        }
         Part::Approvals => vec![ALONE],
         Part::Mail => vec![SENDER, REPLY_TO, SERVER, PORT, TLS, USER, PASSWORD],
         Part::Payments => PAYMENTS.into(),
@@ -179,7 +184,9 @@ fn read(part: Part, editor: &Editor) -> Result<UpdateBusinessRequest, Reject> {
             request.currency_code = or_usual(editor, &CURRENCY, usual.map(|usual| usual.currency_code))?.to_uppercase();
             request.time_zone = or_usual(editor, &ZONE, usual.map(|usual| usual.time_zone))?;
             let (vat_number, iban) = (editor.text(&VAT)?, editor.text(&IBAN)?);
-            request.company = Some(BusinessCompany { name, address: Some(address), vat_number, iban });
+            let (sort_code, account_number) = (editor.text(&SORT_CODE)?, editor.text(&ACCOUNT)?);
+            request.company =
+                Some(BusinessCompany { name, address: Some(address), vat_number, iban, sort_code, account_number });
         }
         Part::Approvals => request.one_person = Some(editor.is_ticked(&ALONE)),
         Part::Mail => {

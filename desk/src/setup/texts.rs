@@ -70,6 +70,10 @@ pub const POSTAL_CODE: &str = "Postal code";
 pub const VAT_NUMBER: &str = "VAT number";
 pub const VAT_HINT: &str = "With the country's letters, like GB123456789.";
 pub const IBAN: &str = "IBAN";
+pub const SORT_CODE: &str = "Sort code";
+pub const SORT_CODE_HINT: &str =
+    "For a UK account. Invoices show it with the account number. A UK IBAN has both already.";
+pub const ACCOUNT_NUMBER: &str = "Account number";
 pub const IBAN_HINT: &str = "Customers pay invoices to this account.";
 pub const CURRENCY: &str = "Currency";
 pub const CURRENCY_HINT: &str =
@@ -81,7 +85,7 @@ pub const NOT_PROPOSED: &str = "Enter this yourself: there is no proposal for yo
 pub const FIXED: &str = "Fixed: prices, orders or the books use it.";
 
 pub const ALONE: &str = "I work alone";
-pub const ALONE_HINT: &str = "You approve your own changes of items, prices and suppliers, purchases, payments, waivers and risky returns. Each is recorded.";
+pub const ALONE_HINT: &str = "You approve your own changes of items, prices and suppliers, purchases, bills, payments, waivers and risky returns. Each is recorded.";
 pub const ALONE_RULES: &str = "This needs a business in which nobody else can approve, or could in the last 7 days. Associates may work for you. \
     Turn it off before you add a manager, buyer or other approver under People. Journals and differences in counts still need a second person.";
 pub const HAS_PROVIDER: &str = "People sign in by your identity provider, so others may be able to approve.";

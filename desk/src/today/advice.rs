@@ -82,7 +82,7 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::LotExpired => ("Write off the expired goods", "Do it under Held goods, then mark this as resolved."),
         Code::UnitsUnidentified => ("Name the serial numbers or lots", "Enter the serial numbers, or request a count."),
         Code::CountVariance => ("Review the count", "Somebody who did not count approves it, or requests a recount."),
-        Code::TaxesDiffer => ("Check the order's taxes", "Then mark it as resolved."),
+        Code::TaxesDiffer => ("Check the tax", "Then mark it as resolved."),
         Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
         Code::RefundNotPaid => {
             ("Open the order", "Its page says how the money goes back, and takes your confirmation.")

@@ -170,7 +170,7 @@ const RAISED: &[(ExceptionCode, &str)] = &[
     (ExceptionCode::CountVariance, "Count variance"),
     (ExceptionCode::RefundExceeded, "Refunded more than was due"),
     (ExceptionCode::LossReported, "Loss reported"),
-    (ExceptionCode::TaxesDiffer, "Order's taxes differ from ours"),
+    (ExceptionCode::TaxesDiffer, "Tax differs from our rates"),
     (ExceptionCode::PaymentMissing, "Not paid in full"),
     (ExceptionCode::RefundNotPaid, "Refund did not reach the customer"),
     (ExceptionCode::PaymentDisputed, "Payment disputed"),

@@ -286,11 +286,13 @@ pub const CHARGEBACK_LOSS: &str = "Expenses:ChargebackLoss";
 pub const CREDIT_LOSS: &str = "Expenses:CreditLoss";
 /// Tax that an authority asks for beyond what customers were charged.
 pub const TAX_ASSESSED: &str = "Expenses:TaxAssessed";
+/// Debts of filed VAT returns, with a sub-account for each return.
+pub const VAT_DUE: &str = "Liabilities:VatDue";
 /// Cost of goods repaired or replaced under warranty.
 pub const WARRANTY: &str = "Expenses:Warranty";
 
 /// Accounts of a retailer without a role: for manual journals, and for some rules. Each may be split by one more part.
-pub const GENERAL_CHART: [GeneralLine; 51] = [
+pub const GENERAL_CHART: [GeneralLine; 52] = [
     general("Assets:Accruals", Section::OtherReceivables),
     general("Assets:AccumulatedDepreciation", Section::FixedAssets),
     general(BANK, Section::Cash),
@@ -313,6 +315,7 @@ pub const GENERAL_CHART: [GeneralLine; 51] = [
     general("Liabilities:Provisions", Section::Provisions),
     general(UNAPPLIED_CASH, Section::OtherLiabilities),
     general(UNDELIVERED_SALES, Section::ContractLiabilities),
+    general(VAT_DUE, Section::TaxLiabilities),
     general(CURRENCY_EXCHANGE, Section::Capital),
     general("Equity:Dividends", Section::RetainedEarnings),
     general("Equity:RetainedEarnings", Section::RetainedEarnings),

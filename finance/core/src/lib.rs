@@ -87,6 +87,7 @@ pub mod taxes;
 mod trails;
 pub mod translation;
 pub mod unbanked;
+pub mod vat;
 pub mod voucher_rules;
 pub mod vouchers;
 mod wakes;

@@ -65,6 +65,7 @@ impl MemoryRecords {
             balances,
             periods,
             taxes,
+            tax_lines: _,
             meta,
             nodes,
             sales,

@@ -53,6 +53,18 @@ impl Period {
         Self { months: self.months + 1 }
     }
 
+    /// The period so many months later.
+    #[must_use]
+    pub fn plus(self, months: i64) -> Self {
+        Self { months: self.months + months }
+    }
+
+    /// The first month of the span that has this one, where spans of `months` follow each other and one begins in `first_month` (1 to 12).
+    #[must_use]
+    pub fn span_start(self, months: u32, first_month: u32) -> Self {
+        self.plus(-(self.months - (i64::from(first_month) - 1)).rem_euclid(i64::from(months.max(1))))
+    }
+
     /// The previous period.
     #[must_use]
     pub fn previous(self) -> Self {

@@ -536,7 +536,7 @@ mod tests {
     use super::*;
     use crate::group_taxes::GROUP_TAX_RULES;
     use crate::markups::GROUP_RULES;
-    use crate::post::{ABROAD_RULES, CHARGE_RULES, CORRECTION_RULES, DRAWER_RULES, REVERSAL_RULES, TENDER_RULES};
+    use crate::post::*;
     use crate::voucher_rules::VOUCHER_RULES;
 
     fn all() -> impl Iterator<Item = &'static &'static Rule> {
@@ -550,6 +550,7 @@ mod tests {
             CHARGE_RULES,
             DRAWER_RULES,
             TENDER_RULES,
+            UNPAID_RULES,
         ];
         RULES.iter().chain(others.into_iter().flatten())
     }

@@ -158,8 +158,12 @@ pub mod practice {
     pub const SPLIT_TENDERS: u32 = 12;
     /// Returned and voided goods cover units that left before their receipt, as they do at the node.
     pub const RETURNS_COVER: u32 = 12;
+    /// The unpaid part of a prepaid order is no deposit, and bears no VAT.
+    pub const TAX_POINT_AT_PAYMENT: u32 = 13;
+    /// Orders keep their destination, and the tax ledger has purchases without tax: VAT returns need both.
+    pub const VAT_RETURNS: u32 = 13;
     /// The practice of this release.
-    pub const PRESENT: u32 = 12;
+    pub const PRESENT: u32 = 13;
 }
 
 impl Settings {
@@ -360,6 +364,13 @@ impl Settings {
     #[must_use]
     pub fn deposit_entity(&self, channel: &str) -> Option<&LegalEntity> {
         self.deposit_entities.get(channel).or(self.deposit_entity.as_ref())
+    }
+
+    /// Country of a legal entity, as its invoices name it.
+    #[must_use]
+    pub fn country_of(&self, entity: &str) -> Option<&str> {
+        let (_, issuer) = self.invoicing.iter().find(|(name, _)| name.as_str() == entity)?;
+        Some(stockmesh_types::country_code(&issuer.party.country_code))
     }
 
     /// The present tax on sales from one entity of the group to another.

@@ -169,6 +169,19 @@ impl TaxSums {
     }
 }
 
+/// The part of the tax ledger that one entry makes, for one order and site. VAT returns are made of these.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TaxLineKey {
+    /// Number of the entry.
+    pub entry: u64,
+    /// Row of the tax ledger.
+    pub key: TaxKey,
+    /// Order or till document; may be empty.
+    pub order_id: String,
+    /// Node; may be empty.
+    pub node: String,
+}
+
 /// A tax base that waits for its entry, which determines its period.
 #[derive(Clone, Debug)]
 struct Base {
@@ -177,6 +190,8 @@ struct Base {
     rate_ppm: u32,
     channel: String,
     base_minor: i64,
+    /// Order and node.
+    source: (String, String),
 }
 
 /// Largest rounding difference between the taxable amount and the net of a partial line, minor units.
@@ -185,7 +200,7 @@ const ROUNDED_MINOR: i64 = 2;
 /// Sums since the last write.
 #[derive(Debug, Default)]
 pub struct TaxLedger {
-    sums: BTreeMap<TaxKey, TaxSums>,
+    lines: BTreeMap<TaxLineKey, TaxSums>,
     bases: Vec<Base>,
     /// The bases are those of a rule that posts revenue.
     is_sale: bool,
@@ -252,6 +267,7 @@ fn tax_of(posting: &Posting) -> Option<(TaxKind, i64)> {
 impl TaxLedger {
     /// Notes the taxable amounts of a line; the entry that it belongs to follows.
     pub(crate) fn note_line(&mut self, rule: &Rule, line: &Line<'_>, practice: u32) {
+        let first = self.bases.len();
         for (kind, sign) in taxes_of(rule) {
             if practice >= SALES_RECONCILED && matches!(kind, TaxKind::Supplies | TaxKind::Returns) {
                 if !is_untaxed_gift_card(rule, line) {
@@ -262,12 +278,15 @@ impl TaxLedger {
                 self.note_kind(kind, sign, line, practice);
             }
         }
+        for base in self.bases.iter_mut().skip(first) {
+            base.source = (line.order_id.to_owned(), line.node.map(ToString::to_string).unwrap_or_default());
+        }
     }
 
     fn note(&mut self, kind: TaxKind, (jurisdiction, rate_ppm): (&str, u32), channel: &str, base_minor: i64) {
         if base_minor != 0 {
             let (jurisdiction, channel) = (jurisdiction.to_owned(), channel.to_owned());
-            self.bases.push(Base { kind, jurisdiction, rate_ppm, channel, base_minor });
+            self.bases.push(Base { kind, jurisdiction, rate_ppm, channel, base_minor, source: Default::default() });
         }
     }
 
@@ -354,8 +373,9 @@ impl TaxLedger {
             channel,
         };
         self.is_sale = false;
-        for Base { kind, jurisdiction, rate_ppm, channel, base_minor } in self.bases.drain(..) {
-            let sums = self.sums.entry(key(kind, jurisdiction, rate_ppm, channel)).or_default();
+        let line = |key, (order_id, node)| TaxLineKey { entry: entry.number, key, order_id, node };
+        for Base { kind, jurisdiction, rate_ppm, channel, base_minor, source } in self.bases.drain(..) {
+            let sums = self.lines.entry(line(key(kind, jurisdiction, rate_ppm, channel), source)).or_default();
             sums.add(&TaxSums { base_minor, tax_minor: 0, lines: 1 });
         }
         for posting in &entry.postings {
@@ -367,7 +387,8 @@ impl TaxLedger {
                 }
                 _ => key(kind, posting.jurisdiction.clone(), posting.tax_rate_ppm, posting.channel.clone()),
             };
-            self.sums.entry(key).or_default().add(&TaxSums { base_minor: 0, tax_minor, lines: 0 });
+            let line = line(key, (posting.order_id.clone(), posting.node.clone()));
+            self.lines.entry(line).or_default().add(&TaxSums { base_minor: 0, tax_minor, lines: 0 });
         }
     }
 
@@ -377,9 +398,13 @@ impl TaxLedger {
         self.is_sale = false;
     }
 
-    /// Takes the sums since the last call.
-    pub(crate) fn take(&mut self) -> BTreeMap<TaxKey, TaxSums> {
-        std::mem::take(&mut self.sums)
+    /// Takes the lines since the last call, and their sums.
+    pub(crate) fn take(&mut self) -> (BTreeMap<TaxLineKey, TaxSums>, BTreeMap<TaxKey, TaxSums>) {
+        let (lines, mut sums) = (std::mem::take(&mut self.lines), BTreeMap::<TaxKey, TaxSums>::new());
+        for (line, amounts) in &lines {
+            sums.entry(line.key.clone()).or_default().add(amounts);
+        }
+        (lines, sums)
     }
 }
 

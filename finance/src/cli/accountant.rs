@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 use rust_decimal::Decimal;
+use stockmesh_finance_core::period::Period;
 use stockmesh_proto::finance::v1::JournalEntry;
 use stockmesh_service::text::csv_field;
 use stockmesh_tables::{Columns, Faults, Table};
@@ -91,6 +92,8 @@ pub(super) struct Bookings<'a> {
 /// DATEV's numbers for the accountant and the client.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Parties {
+    /// First month of the client's financial year, 1 to 12.
+    pub year_first_month: u32,
     /// Beraternummer.
     pub consultant: u32,
     /// Mandantennummer.
@@ -205,11 +208,13 @@ fn datev(bookings: &[Booking<'_>], currency: Currency, parties: Parties) -> Resu
     {
         return Err(format!("account {:?}: DATEV has numbers of up to 9 digits", target.code));
     }
-    let Parties { consultant, client } = parties;
+    let Parties { consultant, client, year_first_month } = parties;
+    let year_start = Period::of(first.date).span_start(12, year_first_month).first_day();
     let width = width.clamp(4, 8);
     let mut text = format!(
-        "\"EXTF\";700;21;\"Buchungsstapel\";13;{created}000000000;;\"SM\";\"\";\"\";{consultant};{client};{year:04}0101;{width};\
+        "\"EXTF\";700;21;\"Buchungsstapel\";13;{created}000000000;;\"SM\";\"\";\"\";{consultant};{client};{year_start};{width};\
          {year:04}{month:02}01;{last};\"Stockmesh {year:04}-{month:02}\";\"\";1;0;0;\"{currency}\";;\"\";;;\"\";;;\"\";\"\"\r\n",
+        year_start = day(year_start),
         created = day(last),
         last = day(last),
     );
@@ -301,7 +306,7 @@ mod tests {
             entry(8, "2026-11-06", &[("Income:Sales:Web", 500), ("Income:Sales:App", -500)]),
         ];
         let (map, gbp) = (accounts_of(accounts.into())?, Currency::new("GBP").unwrap());
-        let parties = Parties { consultant: 1001, client: 7 };
+        let parties = Parties { consultant: 1001, client: 7, year_first_month: 1 };
         let mut bookings = Bookings::new(&map);
         entries.iter().try_for_each(|entry| bookings.add(entry))?;
         let file = bookings.export(layout, gbp, parties)?;

@@ -10,6 +10,7 @@ use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServiceClient;
 use stockmesh_proto::finance::v1::ledger_head_service_client::LedgerHeadServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
+use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
 use stockmesh_service::files::{self, FileError};
 use stockmesh_service::new_file::NewFile;
 use stockmesh_service::output::OutputFormat;
@@ -165,7 +166,10 @@ async fn for_accountant(cluster: &Cluster, args: AccountantArgs, output: OutputF
         }
         (Some(only), None) => Currency::new(only).map_err(|reject| Failure::Usage(reject.message))?,
     };
-    let parties = accountant::Parties { consultant, client };
+    let calendars =
+        ask!(cluster, VatServiceClient, list_fiscal_calendars, wire::ListFiscalCalendarsRequest {})?.calendars;
+    let year_first_month = calendars.iter().find(|one| one.entity == entity).map_or(1, |own| own.year_first_month);
+    let parties = accountant::Parties { year_first_month, consultant, client };
     let file = bookings
         .export(layout, code, parties)
         .map_err(|error| Failure::Usage(format!("{}: {error}", accounts.display())))?;

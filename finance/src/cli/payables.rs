@@ -240,6 +240,7 @@ pub(super) async fn invoices(cluster: &Cluster, command: InvoicesCommand, output
                 total_minor: typed::amount(&total, money)
                     .map_err(|error| Failure::Usage(format!("--total: {error}")))?,
                 credit_note,
+                ..Default::default()
             };
             let (request_id, person) = (once.id(), once.person);
             let request = wire::ReceiveInvoiceRequest { request_id, invoice: Some(invoice), person, dry_run: false };
@@ -399,7 +400,7 @@ fn tax(text: &str, currency: Currency) -> Result<SupplierInvoiceTax, String> {
         None => tax_of(taxable_minor, rate_ppm).map_err(|reject| reject.message)?,
     };
     let (jurisdiction, irrecoverable) = (jurisdiction(levied_by), plain.is_some());
-    Ok(SupplierInvoiceTax { jurisdiction, rate_ppm, taxable_minor, tax_minor, irrecoverable })
+    Ok(SupplierInvoiceTax { jurisdiction, rate_ppm, taxable_minor, tax_minor, irrecoverable, ..Default::default() })
 }
 
 /// `MUG-1=350`

@@ -4,23 +4,25 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use stockmesh_finance_core::records::{
-    Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key,
+    Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key, bill_series_key,
 };
+use stockmesh_finance_core::vat::is_in_eu;
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, UntaxedReason};
+use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, InvoiceRequested, UntaxedReason};
 use stockmesh_proto::finance::v1::billing_service_server::BillingService;
 use stockmesh_proto::finance::v1::{
     Bill, BillIssuer, BillKind, BillLine, BillTax, EraseCustomerDetailsRequest, EraseCustomerDetailsResponse,
     GetBillRequest, GetBillResponse, GetCustomerDetailsRequest, GetCustomerDetailsResponse, GetOrderAccountRequest,
-    GetOrderAccountResponse, ListBillsRequest, ListBillsResponse, SetCustomerDetailsRequest,
-    SetCustomerDetailsResponse,
+    GetOrderAccountResponse, IssueInvoiceRequest, IssueInvoiceResponse, ListBillsRequest, ListBillsResponse,
+    SetCustomerDetailsRequest, SetCustomerDetailsResponse,
 };
 use stockmesh_service::page::page_size;
-use stockmesh_types::{LegalEntity, PartyId, PrincipalKind, Reason, Reject};
+use stockmesh_types::{LegalEntity, PartyId, Principal, PrincipalKind, Reason, Reject, country_code};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::{day, refused, today};
+use crate::coordinator_view::CoordinatorView;
 use crate::einvoice::{cross_industry_invoice, untaxed_reason};
 use crate::erasure::{Erasure, count_bills, is_full};
 use crate::store::{Among, DocumentFilter, Reader};
@@ -32,6 +34,7 @@ pub struct Billing {
     desk: Desk,
     /// Present issuers of invoices, by legal entity.
     issuers: Arc<BTreeMap<LegalEntity, Issuer>>,
+    coordinator: CoordinatorView,
 }
 
 fn wire(bill: &Kept) -> Bill {
@@ -58,13 +61,29 @@ fn wire(bill: &Kept) -> Bill {
         corrects: bill.corrects.clone(),
         customer_name: bill.buyer.as_ref().map(|buyer| buyer.party.name.clone()).unwrap_or_default(),
         is_erased: bill.is_erased(),
+        is_paid_with_sale: bill.is_paid_with_sale,
+        node: bill.node.clone(),
     }
 }
 
 fn wire_issuer(issuer: Issuer) -> BillIssuer {
-    let Issuer { prefix: _, iban, party } = issuer;
+    let (sort_code, account_number) =
+        issuer.uk_account().map(|(code, number)| (code.into(), number.into())).unwrap_or_default();
+    let Issuer { iban, party, .. } = issuer;
     let Party { name, street, city, postal_code, country_code, vat_id, company_id, email } = party;
-    BillIssuer { name, street, city, postal_code, country_code, vat_id, company_id, email, iban }
+    BillIssuer {
+        name,
+        street,
+        city,
+        postal_code,
+        country_code,
+        vat_id,
+        company_id,
+        email,
+        iban,
+        sort_code,
+        account_number,
+    }
 }
 
 fn wire_untaxed(untaxed: Option<Untaxed>) -> UntaxedReason {
@@ -120,8 +139,36 @@ fn details(buyer: Buyer) -> CustomerDetails {
 impl Billing {
     /// `issuers` are the entities that currently issue invoices.
     #[must_use]
-    pub fn new(desk: Desk, issuers: BTreeMap<LegalEntity, Issuer>) -> Self {
-        Self { desk, issuers: Arc::new(issuers) }
+    pub fn new(desk: Desk, issuers: BTreeMap<LegalEntity, Issuer>, coordinator: CoordinatorView) -> Self {
+        Self { desk, issuers: Arc::new(issuers), coordinator }
+    }
+
+    /// The author of a document that a desk may also submit in its own name.
+    fn author_or_desk<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
+        let desk =
+            self.desk.readers.caller(request)?.principals.iter().find(|one| one.kind == PrincipalKind::Desk).cloned();
+        desk.map_or_else(|| self.desk.author(request, person), Ok)
+    }
+
+    /// An entity's next documents by number. Numbers that a restore skipped have none.
+    async fn numbered_after(&self, entity: &str, after: u64, size: usize) -> Result<Vec<Bill>, Status> {
+        let entity = LegalEntity::new(entity).map_err(|reject| refused(reject.field("entity")))?;
+        let read = move |reader: &Reader| {
+            let Some(OfficeRecord::Series(series)) = reader.office(&bill_series_key(&entity))? else {
+                return Ok(Vec::new());
+            };
+            let mut bills = Vec::new();
+            for number in after.saturating_add(1)..=series.last {
+                if let Some(OfficeRecord::Bill(bill)) = reader.office(&bill_key(&entity, number))? {
+                    bills.push(wire(&bill));
+                }
+                if bills.len() == size {
+                    break;
+                }
+            }
+            Ok(bills)
+        };
+        self.desk.readers.read_long(read).await
     }
 
     /// A customer's first and current details. The first details serve for documents issued before any were recorded.
@@ -134,7 +181,7 @@ impl Billing {
 
 impl BillingService for Billing {
     async fn list_bills(&self, request: Request<ListBillsRequest>) -> Result<Response<ListBillsResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let ListBillsRequest {
             page_size: size,
             page_token,
@@ -144,10 +191,15 @@ impl BillingService for Billing {
             from_date,
             number_contains,
             newest_first,
+            after_number,
         } = request.into_inner();
         self.desk.readers.check_entity(&entity).await?;
         let from = if from_date.is_empty() { None } else { Some(day(&from_date, "from_date")?) };
         let size = page_size(size).map_err(refused)?;
+        if let Some(after) = after_number {
+            let bills = self.numbered_after(&entity, after, size).await?;
+            return Ok(Response::new(ListBillsResponse { bills, next_page_token: String::new() }));
+        }
         let order = order_id.clone();
         let among = match from {
             _ if newest_first || !number_contains.is_empty() => Among::from(DocumentFilter {
@@ -168,7 +220,7 @@ impl BillingService for Billing {
             OfficeRecord::Bill(bill) => {
                 let wanted = (entity.is_empty() || bill.entity.as_str() == entity)
                     && (customer.is_empty() || bill.customer == customer)
-                    && (order_id.is_empty() || bill.order_id == order_id)
+                    && (order_id.is_empty() || (bill.order_id == order_id && bill.node.is_empty()))
                     && from.is_none_or(|from| bill.date >= from);
                 wanted.then(|| wire(&bill))
             }
@@ -186,7 +238,7 @@ impl BillingService for Billing {
     }
 
     async fn get_bill(&self, request: Request<GetBillRequest>) -> Result<Response<GetBillResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let GetBillRequest { entity, number, electronic } = request.into_inner();
         let entity = LegalEntity::new(&entity).map_err(|reject| refused(reject.field("entity")))?;
         let Some(OfficeRecord::Bill(mut bill)) = self.desk.record(bill_key(&entity, number)).await? else {
@@ -204,13 +256,20 @@ impl BillingService for Billing {
         if let Some(issuer) = self.issuers.get(&entity) {
             bill.issuer = bill.issuer.or(issuer);
         }
+        // A buyer outside the tax territory needs no other reason for lines without VAT.
+        let own = country_code(&bill.issuer.party.country_code);
+        let buyer = buyer.map(|buyer| {
+            let theirs = country_code(&buyer.party.country_code);
+            let is_export = !theirs.is_empty() && theirs != own && !(is_in_eu(own) && is_in_eu(theirs));
+            Buyer { untaxed: buyer.untaxed.or(is_export.then_some(Untaxed::Export)), ..buyer }
+        });
         let electronic_invoice = match &buyer {
             _ if !electronic => String::new(),
             _ if bill.is_erased() => {
                 let message = format!("the recipient of {} was erased", bill.id());
                 return Err(refused(Reject::new(Reason::BillNotElectronic, message)));
             }
-            Some(buyer) => cross_industry_invoice(&bill, buyer)
+            Some(buyer) => cross_industry_invoice(&bill, buyer, &self.coordinator.item_names(&bill).await)
                 .map_err(|error| refused(Reject::new(Reason::BillNotElectronic, format!("{}: {error}", bill.id()))))?,
             None => {
                 let message = format!(
@@ -245,11 +304,37 @@ impl BillingService for Billing {
         }))
     }
 
+    async fn issue_invoice(
+        &self,
+        request: Request<IssueInvoiceRequest>,
+    ) -> Result<Response<IssueInvoiceResponse>, Status> {
+        let author = self.desk.author(&request, &request.get_ref().person)?;
+        let IssueInvoiceRequest { request_id, mut sale_id, node, customer, person: _ } = request.into_inner();
+        if !node.is_empty() {
+            let (text, site) = (sale_id.clone(), node.clone());
+            sale_id =
+                self.desk.readers.read_long(move |reader| reader.till_sale_id(&site, &text)).await?.unwrap_or(sale_id);
+        }
+        let (id, site) = (sale_id.clone(), node.clone());
+        let supply = self.desk.readers.read(move |reader| reader.last_supply(&id, &site)).await?;
+        let (entry_number, supplied_date) = supply.unwrap_or_default();
+        let fact =
+            InvoiceRequested { sale_id: sale_id.clone(), node: node.clone(), customer, supplied_date, entry_number };
+        self.desk.hand_in(request_id, author, Document::InvoiceRequested(fact)).await?;
+        let of = move |record| match record {
+            OfficeRecord::Bill(bill) if bill.node == node => Some(wire(&bill)),
+            _ => None,
+        };
+        let (bills, _) =
+            self.desk.list("bill", "", page_size(0).map_err(refused)?, Among::BillsOfOrder(sale_id), of).await?;
+        Ok(Response::new(IssueInvoiceResponse { bills }))
+    }
+
     async fn set_customer_details(
         &self,
         request: Request<SetCustomerDetailsRequest>,
     ) -> Result<Response<SetCustomerDetailsResponse>, Status> {
-        let author = self.desk.author(&request, &request.get_ref().person)?;
+        let author = self.author_or_desk(&request, &request.get_ref().person)?;
         let SetCustomerDetailsRequest { request_id, customer, details: given, person: _ } = request.into_inner();
         let fact = CustomerDetailsSet { customer: customer.clone(), details: given, date: today().to_string() };
         self.desk.hand_in(request_id, author, Document::CustomerDetailsSet(fact)).await?;
@@ -261,7 +346,7 @@ impl BillingService for Billing {
         &self,
         request: Request<GetCustomerDetailsRequest>,
     ) -> Result<Response<GetCustomerDetailsResponse>, Status> {
-        self.desk.readers.allow(&request)?;
+        self.desk.readers.allow_with_desk(&request)?;
         let customer = PartyId::new(&request.get_ref().customer).map_err(|reject| refused(reject.field("customer")))?;
         let present = self.buyer(customer.as_str()).await?.map(|(_, present)| details(present));
         Ok(Response::new(GetCustomerDetailsResponse { details: present }))
@@ -271,11 +356,7 @@ impl BillingService for Billing {
         &self,
         request: Request<EraseCustomerDetailsRequest>,
     ) -> Result<Response<EraseCustomerDetailsResponse>, Status> {
-        let caller = self.desk.readers.caller(&request)?;
-        let author = match caller.principals.iter().find(|one| one.kind == PrincipalKind::Desk) {
-            Some(desk) => desk.clone(),
-            None => self.desk.author(&request, &request.get_ref().person)?,
-        };
+        let author = self.author_or_desk(&request, &request.get_ref().person)?;
         let EraseCustomerDetailsRequest { before_date, customer, dry_run, person: _ } = request.into_inner();
         let before = day(&before_date, "before_date")?;
         if before.days() > today().days() + 1 {

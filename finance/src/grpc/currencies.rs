@@ -66,7 +66,7 @@ fn wire_position(position: Position, functional: &str) -> CurrencyPosition {
 
 /// Positions of an entity, and the currency of its own books.
 fn positions(reader: &Reader, entity: &str) -> Result<Vec<CurrencyPosition>, StoreError> {
-    let settings = reader.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default();
+    let settings = reader.present_settings()?;
     let own = settings.functional_currencies.iter().find(|(known, _)| known.as_str() == entity);
     let own = own.map(|(_, currency)| currency.to_string()).unwrap_or_default();
     let rows = reader.office_list("position", &(0, String::new()), MAX_POSITIONS, &Among::All)?.rows;

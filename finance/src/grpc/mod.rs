@@ -23,6 +23,7 @@ mod sales;
 mod settlements;
 mod suspense;
 mod tax_report;
+mod vat;
 mod vouchers;
 mod wire;
 
@@ -47,4 +48,5 @@ pub use safety::Safety;
 pub use sales::SalesSums;
 pub use settlements::Settlements;
 pub use suspense::Suspense;
+pub use vat::Vat;
 pub use vouchers::Vouchers;

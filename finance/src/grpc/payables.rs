@@ -4,7 +4,9 @@ use stockmesh_finance_core::records::{
     Approval, Decision, Invoice, InvoiceState as State, Landed, LandedBasis, OfficeRecord, Payment, Slice, invoice_key,
     ordered_from_key, payment_key,
 };
+use stockmesh_finance_core::vat::SelfAccounted;
 use stockmesh_proto::convert::required;
+use stockmesh_proto::feed::v1::TaxPayer;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
     LandedCost, LandedCostBasis, LandedReceipt, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived,
@@ -26,6 +28,7 @@ use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::{as_of_day, check_currency, day_range, refused, today};
+use crate::coordinator_view::CoordinatorView;
 use crate::dues::supplier_balances;
 use crate::store::{Among, DocumentFilter, Reader, StoreError};
 use crate::writer::Handed;
@@ -34,13 +37,14 @@ use crate::writer::Handed;
 #[derive(Clone)]
 pub struct Payables {
     desk: Desk,
+    coordinator: CoordinatorView,
 }
 
 impl Payables {
-    /// Behind a desk.
+    /// The coordinator tells the tax rates that invoices are checked against.
     #[must_use]
-    pub fn new(desk: Desk) -> Self {
-        Self { desk }
+    pub fn new(desk: Desk, coordinator: CoordinatorView) -> Self {
+        Self { desk, coordinator }
     }
 
     async fn invoice(&self, invoice_id: &str) -> Result<Option<SupplierInvoice>, Status> {
@@ -108,6 +112,13 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         taxable_minor: tax.taxable_minor,
         tax_minor: tax.tax_minor,
         irrecoverable: tax.irrecoverable,
+        payer: match tax.self_accounted {
+            None => TaxPayer::Unspecified,
+            Some(SelfAccounted::ReverseCharge) => TaxPayer::ReverseCharge,
+            Some(SelfAccounted::Acquisition) => TaxPayer::Acquisition,
+            Some(SelfAccounted::Import) => TaxPayer::PostponedImport,
+        }
+        .into(),
     });
     let blocks = blocks.into_iter().map(|block| InvoiceBlock {
         reason: block.reason.code().to_owned(),
@@ -129,6 +140,7 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
             taxes: taxes.collect(),
             total_minor: total_minor.abs(),
             credit_note: credit,
+            tax_difference: String::new(),
         }),
         state: state_of(state).into(),
         blocks: blocks.collect(),
@@ -264,7 +276,10 @@ impl PayableService for Payables {
     ) -> Result<Response<ReceiveInvoiceResponse>, Status> {
         let author = self.desk.author(&request, &request.get_ref().person)?;
         let ReceiveInvoiceRequest { request_id, invoice, person: _, dry_run } = request.into_inner();
-        let invoice = required(&invoice, "invoice").map_err(refused)?.clone();
+        let mut invoice = required(&invoice, "invoice").map_err(refused)?.clone();
+        let settings = self.desk.readers.read(Reader::present_settings).await?;
+        let own_country = settings.country_of(&invoice.entity).unwrap_or_default();
+        invoice.tax_difference = self.coordinator.tax_difference(&invoice, own_country).await;
         let key = invoice_key(&invoice.invoice_id);
         let handed = Handed { request_id, principal: author, document: Document::SupplierInvoiceReceived(invoice) };
         let invoice = match self.desk.receive(handed, key, dry_run).await? {

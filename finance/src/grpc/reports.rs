@@ -1,6 +1,6 @@
 //! Reports of the books: statements, gross margin, value and age of inventory, amounts due.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::statements::{LineKind, Moved, StatementLine, balance_sheet, income_statement};
@@ -81,6 +81,29 @@ impl Reports {
         Ok(made)
     }
 
+    /// The financial years up to a month, each with the entity that it is asked for; empty: all have the same. The group has the year of its first entity.
+    async fn years_to(
+        &self,
+        entity: String,
+        as_of: &str,
+        consolidated: bool,
+    ) -> Result<Vec<(String, (Period, Period))>, Status> {
+        let to = month(as_of, "as_of_period")?;
+        let read = move |reader: &Reader| {
+            let year = |entity: &str| Ok::<_, StoreError>((reader.fiscal_calendar(entity)?.year_start(to), to));
+            if !entity.is_empty() {
+                return Ok(vec![(entity.clone(), year(&entity)?)]);
+            }
+            let posted = reader.moved("", to, to)?.into_keys().map(|(entity, _)| entity).collect::<BTreeSet<_>>();
+            let each =
+                posted.into_iter().map(|name| year(&name).map(|year| (name, year))).collect::<Result<Vec<_>, _>>()?;
+            let first = reader.place()?.meta.first_entity.map(|first| first.to_string()).unwrap_or_default();
+            let common = year(&first)?;
+            Ok(if consolidated || each.iter().all(|(_, year)| *year == common) { vec![(entity, common)] } else { each })
+        };
+        self.readers.read(read).await
+    }
+
     /// Statements for one entity, for each entity, or for the consolidated group.
     async fn statements(
         &self,
@@ -118,13 +141,6 @@ fn wire_line(line: StatementLine) -> wire::StatementLine {
     };
     let StatementLine { kind: _, code, title, amount_minor } = line;
     wire::StatementLine { kind: kind.into(), code: code.to_owned(), title, amount_minor }
-}
-
-/// A month, with the first month of its year.
-fn year_to(as_of_period: &str) -> Result<(Period, Period), Status> {
-    let to = month(as_of_period, "as_of_period")?;
-    let year = to.first_day().civil().0;
-    Ok((month(&format!("{year:04}-01"), "as_of_period")?, to))
 }
 
 /// Merges accounts with the same name across entities into one line.
@@ -269,7 +285,10 @@ impl ReportService for Reports {
     ) -> Result<Response<GetBalanceSheetResponse>, Status> {
         self.readers.allow(&request)?;
         let GetBalanceSheetRequest { entity, as_of_period, consolidated } = request.into_inner();
-        let statements = self.statements(entity, year_to(&as_of_period)?, consolidated, balance).await?;
+        let mut statements = Vec::new();
+        for (entity, year) in self.years_to(entity, &as_of_period, consolidated).await? {
+            statements.extend(self.statements(entity, year, consolidated, balance).await?);
+        }
         Ok(Response::new(GetBalanceSheetResponse { statements }))
     }
 
@@ -279,8 +298,11 @@ impl ReportService for Reports {
     ) -> Result<Response<GetPeriodBalancesResponse>, Status> {
         self.readers.allow(&request)?;
         let GetPeriodBalancesRequest { entity, as_of_period, consolidated } = request.into_inner();
-        let balances = self.books(entity, year_to(&as_of_period)?, consolidated, |books| Ok(period_balances(books)));
-        Ok(Response::new(GetPeriodBalancesResponse { balances: balances.await?.concat() }))
+        let mut balances = Vec::new();
+        for (entity, year) in self.years_to(entity, &as_of_period, consolidated).await? {
+            balances.extend(self.books(entity, year, consolidated, |books| Ok(period_balances(books))).await?.concat());
+        }
+        Ok(Response::new(GetPeriodBalancesResponse { balances }))
     }
 
     async fn get_margin(&self, request: Request<GetMarginRequest>) -> Result<Response<GetMarginResponse>, Status> {

@@ -15,7 +15,7 @@ const COMPARED: i64 = 20_000;
 type Place = (u64, String);
 
 impl Reader {
-    /// Payments, payouts, vouchers and exchanges that are on no statement of the account, and are dated near this statement.
+    /// Payments, payouts, vouchers and exchanges that are on no statement of the account, and are dated near this statement; and unpaid VAT returns.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -45,6 +45,20 @@ impl Reader {
                 date,
                 amount_minor: row.get(4)?,
             });
+        }
+        for (filed, open_minor) in self.vat_returns(entity.as_str())? {
+            if open_minor != 0 && filed.currency == *currency {
+                let due = filed.scheme.due_date(&filed.country, filed.to).unwrap_or(filed.filed_on);
+                // A debt may be paid late: its day is no reason to leave it out.
+                let (party, date) = (if filed.country == "GB" { "HMRC" } else { "" }, due.clamp(*from_date, *to_date));
+                found.push(Unbanked {
+                    kind: "VAT return".to_owned(),
+                    id: filed.id(),
+                    party: party.to_owned(),
+                    date,
+                    amount_minor: -open_minor,
+                });
+            }
         }
         Ok(found)
     }

@@ -30,6 +30,7 @@ mod sales;
 mod standing;
 mod stock;
 mod summaries;
+mod tax_lines;
 mod taxes;
 mod values;
 mod verify;
@@ -60,6 +61,7 @@ pub use reports::{AGES_DAYS, Ages, Books as BooksOf, Dimension, Margin, ValuedUn
 pub(crate) use sales::{ArchiveRow, EntryHead};
 pub use standing::{FileState, PLACE_NAME, doubt_of};
 pub use summaries::{DocumentFilter, UnpaidInvoice};
+pub use tax_lines::{TaxLine, TaxLinePlace};
 pub use taxes::TaxAccount;
 pub use values::{ArchiveEnd, StoreError};
 use values::{FORMAT, unsigned};
@@ -112,6 +114,7 @@ impl Store {
             office::SLICE_ORDER
         ))?;
         summaries::create(&connection)?;
+        tax_lines::create(&connection)?;
         connection.execute_batch(standing::TABLE)?;
         let archive_end = archive::end_of(&connection)?;
         let doubt = standing::doubt(standing::read_place(dir)?, archive_end, standing::state_of(&connection)?, has_wal);

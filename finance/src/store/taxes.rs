@@ -1,12 +1,13 @@
 //! The tax ledger and the accounts' open items. Every entry updates them; reports and closes read them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::{OptionalExtension, params};
-use stockmesh_finance_core::Entry;
 use stockmesh_finance_core::open_items::moved;
 use stockmesh_finance_core::period::Period;
+use stockmesh_finance_core::records::{FiledReturn, FiscalCalendar, OfficeRecord, fiscal_calendar_key, vat_return_key};
 use stockmesh_finance_core::taxes::{TaxKey, TaxKind, TaxSums, tax_account};
+use stockmesh_finance_core::{Entry, Settings};
 use stockmesh_types::BusinessDate;
 
 use super::file::Store;
@@ -109,6 +110,56 @@ impl Reader {
             taxes.insert(key, sums);
         }
         Ok(taxes)
+    }
+
+    /// An entity's filed VAT returns by scheme and month, each with the part that is not paid yet, minor units.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn vat_returns(&self, entity: &str) -> Result<Vec<(FiledReturn, i64)>, StoreError> {
+        let sql = "SELECT state FROM office WHERE id > ?1 AND id < ?1 || '~' ORDER BY id";
+        let mut select = self.connection().prepare_cached(sql)?;
+        let (mut rows, mut found) = (select.query([vat_return_key(entity, "")])?, Vec::new());
+        while let Some(row) = rows.next()? {
+            if let OfficeRecord::VatReturn(filed) = serde_json::from_str(&row.get::<_, String>(0)?)?
+                && !filed.is_withdrawn
+            {
+                let balance = self.balance_of(entity, &filed.account())?.get(filed.currency.code()).copied();
+                found.push((filed, -balance.unwrap_or(0)));
+            }
+        }
+        Ok(found)
+    }
+
+    /// An entity's financial year and VAT periods.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn fiscal_calendar(&self, entity: &str) -> Result<FiscalCalendar, StoreError> {
+        Ok(match self.office(&fiscal_calendar_key(entity))? {
+            Some(OfficeRecord::FiscalCalendar(calendar)) => calendar,
+            _ => FiscalCalendar::default(),
+        })
+    }
+
+    /// The legal entities that the books or their settings know.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn entities(&self) -> Result<BTreeSet<String>, StoreError> {
+        let known = "SELECT state ->> 'entity' FROM node UNION SELECT entity FROM account";
+        let mut select = self.connection().prepare_cached(known)?;
+        let mut entities: BTreeSet<String> = select.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
+        entities.extend(self.present_settings()?.invoicing.keys().map(ToString::to_string));
+        Ok(entities)
+    }
+
+    /// The settings by which facts are posted now.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn present_settings(&self) -> Result<Settings, StoreError> {
+        Ok(self.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default())
     }
 
     /// Arrival time of the last archive row before `row`, milliseconds since 1970-01-01T00:00:00Z; `None`: there is no such row.

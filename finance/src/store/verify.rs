@@ -144,8 +144,11 @@ fn check_balances(reader: &Reader, sums: &Sums, result: &mut Verification) -> Re
     Ok(())
 }
 
-/// The tax ledger must equal the tax accounts.
+/// The tax ledger must equal its lines, and the tax accounts.
 fn check_taxes(reader: &Reader, result: &mut Verification) -> Result<(), StoreError> {
+    for detail in reader.unexplained_taxes()? {
+        result.wrong("taxes", detail);
+    }
     let Some((_, last)) = reader.posting_dates()? else { return Ok(()) };
     let entities: BTreeSet<String> = reader.balances("")?.into_iter().map(|account| account.entity).collect();
     for entity in entities {

@@ -65,6 +65,7 @@ impl Store {
             balances,
             periods,
             taxes,
+            tax_lines,
             meta,
             nodes,
             sales,
@@ -95,6 +96,7 @@ impl Store {
             self.write_period(key, *period, *change)?;
         }
         self.write_taxes(&taxes)?;
+        super::tax_lines::write(&self.connection, &tax_lines, meta.head.number)?;
         self.write_entries(&entries)?;
         for (id, suspended) in &suspense {
             self.write_suspense(*id, suspended.as_ref())?;

@@ -6,10 +6,14 @@ use std::path::{Path, PathBuf};
 
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::records::{Issuer, Party};
-use stockmesh_proto::common::v1::{LinePrice, PaymentTerms, TaxRegime};
+use stockmesh_proto::common::v1::{LinePrice, PaymentTerms, TaxRegime, Tender};
+use stockmesh_proto::feed::v1::office_fact::Document;
+use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, InvoiceRequested};
 use stockmesh_types::LegalEntity;
 
-use crate::common::facts::{for_customer, ordered, price, received, registered, returned_order, shipped, vat_price};
+use crate::common::facts::{
+    for_customer, ordered, price, received, registered, returned_order, shipped, sold, vat_price,
+};
 use crate::common::keeper::Keeper;
 use crate::common::process::Finance;
 
@@ -38,7 +42,7 @@ pub fn issuer() -> Issuer {
         vat_id: text("GB123456789"),
         ..Party::default()
     };
-    Issuer { prefix: text("UK-"), iban: text("GB33BUKB20201555555555"), party }
+    Issuer { prefix: text("UK-"), iban: text("GB33BUKB20201555555555"), party, ..Default::default() }
 }
 
 /// One order per customer, shipped in full. Some goods of the first order are returned.
@@ -154,4 +158,46 @@ fn customers_get_invoices_that_other_programs_read() {
     let text = done(&["billing", "get", "uk", "10"]);
     assert!(text.contains("credit note") && text.contains("of UK-1") && text.contains("3.27"), "{text}");
     assert!(done(&["verify", "--data-dir", books_dir.to_str().unwrap()]).contains("facts posted anew"));
+}
+
+#[test]
+fn customers_get_invoices_of_paid_sales_on_request() {
+    const TILL_SALE: &str = "till-2.2-0001.k7fq";
+    let dir = tempfile::tempdir().unwrap();
+    let (books_dir, invoicing) = (dir.path().join("books"), [(LegalEntity::new("uk").unwrap(), issuer())].into());
+    let mut keeper = Keeper::new(&books_dir, Settings { invoicing, ..Settings::default() });
+    keeper.send("coordinator/1", registered("st-1", "uk"), "2026-01-02");
+    keeper.send("node/st-1", received("R1", "A", 100, 5_000), "2026-01-03");
+    let zero = price(700, 0, 0, &[("GB", TaxRegime::Vat, 0)]);
+    let lines = [("A", 3, vat_price(1_000, 99, 0)), ("A", 1, zero)];
+    keeper.send("coordinator/1", ordered("O1", PaymentTerms::Prepaid, &lines), "2026-01-04");
+    keeper.send("node/st-1", shipped("S1", "O1", &[(1, "A", 3), (2, "A", 1)]), "2026-01-05");
+    keeper.send("node/st-1", sold(TILL_SALE, Tender::Cash, &lines[..1]), "2026-01-05");
+    for other in ["T0", "till-1.1-0001.aaaa", "till-10.2-00010.bbbb"] {
+        keeper.send("node/st-1", sold(other, Tender::Cash, &lines[1..]), "2026-01-05");
+    }
+    let details = Some(CustomerDetails { name: "Jo Bloggs".into(), country_code: "GB".into(), ..Default::default() });
+    keeper.hand(
+        "ann",
+        Document::CustomerDetailsSet(CustomerDetailsSet { customer: "jo".into(), details, ..Default::default() }),
+    );
+    let asked = InvoiceRequested { sale_id: "O1".into(), customer: "jo".into(), ..Default::default() };
+    keeper.hand("ann", Document::InvoiceRequested(asked));
+    keeper.send("node/st-1", returned_order("R2", "O1", 1, "A", 1), "2026-01-20");
+    keeper.end();
+    let config = format!("listen = \"127.0.0.1:0\"\ndata_dir = {books_dir:?}\n{CONFIG}");
+    std::fs::write(dir.path().join("finance.toml"), config).unwrap();
+    let finance = Finance::start(dir.path(), "127.0.0.1:0");
+    let by_receipt = r#"{"sale_id": "2-0001", "node": "st-1", "customer": "jo", "person": "ann"}"#;
+    let issued = finance.json(&["call", "BillingService/IssueInvoice", "--json", by_receipt]);
+    assert_eq!(issued["bills"][0]["order_id"], TILL_SALE, "{issued}");
+    for (number, total) in [("1", "17.81"), ("2", "3.60"), ("3", "10.81")] {
+        let file = out(dir.path()).join(format!("paid-{number}.xml"));
+        let (code, text) = finance.run(&["billing", "get", "uk", number, "--xml", file.to_str().unwrap()]);
+        assert_eq!(code, Some(0), "{text}");
+        let xml = std::fs::read_to_string(file).unwrap();
+        for part in [format!("<ram:GrandTotalAmount>{total}<"), "<ram:DuePayableAmount>0.00<".to_owned()] {
+            assert!(xml.contains(&part), "{part}: {xml}");
+        }
+    }
 }

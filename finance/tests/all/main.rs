@@ -22,6 +22,7 @@ mod sales;
 mod service;
 mod settlements;
 mod throughput;
+mod vat;
 mod vouchers;
 #[path = "../../core/tests/all/world.rs"]
 mod world;

@@ -131,10 +131,11 @@ fn taxes(invoice: &Invoice) -> (Vec<SupplierInvoiceTax>, Vec<String>) {
             rate_ppm: tax.rate_ppm,
             taxable_minor: tax.taxable_minor,
             tax_minor: tax.tax_minor,
-            irrecoverable: false,
+            ..SupplierInvoiceTax::default()
         });
     let owed = invoice.taxes.iter().filter(|tax| OWED_BY_BUYER.contains(&tax.category.as_str()));
-    let note = |minor| format!("the buyer owes the tax on {minor}: book it with a journal");
+    let note =
+        |minor| format!("the buyer owes the tax on {minor}: enter this bill in the form, and choose who pays the VAT");
     (taxes.collect(), owed.map(|tax| note(decimal_of(tax.taxable_minor, invoice.currency.code()))).collect())
 }
 
@@ -238,6 +239,7 @@ pub(super) async fn found(books: &Books, choices: &Choices, kept: &Kept, invoice
         taxes,
         total_minor,
         credit_note: invoice.is_credit_note,
+        ..Default::default()
     }));
     Ok(found)
 }

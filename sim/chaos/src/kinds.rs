@@ -37,4 +37,5 @@ names! { OF_FINANCE, of_finance, Document:
     NumbersContinued SuspenseResolutionProposed SuspenseResolutionApproved SuspenseResolutionRejected
     StoredValuesCorrected PayoutWithdrawn CustomerDetailsErased CustomerTermsRejected
     PaymentRunPrepared PaymentRunApproved PaymentRunRejected PaymentRunExported
+    InvoiceRequested VatReturnFiled VatReturnWithdrawn FiscalCalendarSet
 }

@@ -174,6 +174,7 @@ impl Report {
                     "cash_in_drawers",
                     "provider_cleared",
                     "refunds_owed",
+                    "deposits_paid",
                 ]),
             ),
         ]

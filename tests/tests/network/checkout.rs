@@ -165,7 +165,7 @@ impl Shop {
     }
 
     /// Takes units back, and returns their refund.
-    async fn refund(&self, order_id: &str, line: &str, item: &str, units: &str) -> Value {
+    pub async fn refund(&self, order_id: &str, line: &str, item: &str, units: &str) -> Value {
         let (desk, id) = (Desk::of(&self.world), format!("{order_id}-{line}-{units}"));
         desk.node("dc-1", &["return", "receive", item, units, "--order", order_id, "--line", line, "--return-id", &id])
             .await;

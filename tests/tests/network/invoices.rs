@@ -1,4 +1,4 @@
-//! Tests an invoice through the desk: its link on the order's page, its PDF, its payment, and the erasure of its recipient by the desk itself.
+//! Tests invoices through the desk: one on request, and its mail. For one on account: its link on the order's page, its PDF, its payment, and the erasure of its recipient by the desk itself.
 
 use std::time::Duration;
 
@@ -10,16 +10,18 @@ use stockmesh_service::certs::DevCa;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::{Cluster, Dialer, Security};
 use stockmesh_sim::network::ServiceKind;
-use stockmesh_sim::network::config::DESK_PROCESS;
+use stockmesh_sim::network::config::{DESK_PROCESS, MAILS};
 use stockmesh_types::{BusinessDate, LogTime};
 
+use crate::bookkeeping::{Person, assert_shows, filled};
 use crate::customers::ask;
+use crate::messages::mail;
 use crate::signed_in::sign_in;
 use crate::world::{World, eventually, now_ms, shipment, web_order};
 
 const MUG: &str = "MUG-1";
 const ISSUER: &str = "\n[accounting.invoicing.retail]\nprefix = \"R-\"\n\n\
-                      [accounting.invoicing.retail.party]\nname = \"Retail Ltd\"\ncountry_code = \"GB\"\n";
+                      [accounting.invoicing.retail.party]\nname = \"Retail Ltd\"\ncountry_code = \"GB\"\nvat_id = \"GB123456789\"\n";
 const PDF: &str = "/invoices/retail/1/pdf";
 
 /// Calls a method by JSON as the person with this cookie, and returns the whole response.
@@ -28,8 +30,8 @@ async fn call(world: &World, cookie: &str, method: &str, request: &Value) -> Str
     ask(world, &format!("POST /v1/{method}"), &headers, &request.to_string()).await
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn an_invoice_is_printed_and_paid_and_the_desk_erases_its_recipient() {
+/// A network that writes invoices, and the address of its finance.
+async fn invoicing() -> (World, String) {
     let mut world = World::start_with_desk().await;
     let finance = world.network.addresses().into_iter().find(|(_, kind, _, _)| *kind == ServiceKind::Finance);
     let (process, _, address, _) = finance.expect("the network has a finance");
@@ -41,6 +43,12 @@ async fn an_invoice_is_printed_and_paid_and_the_desk_erases_its_recipient() {
     world.master_data(&[MUG]).await;
     world.receive("dc-1", MUG, 50, 250).await;
     world.wait_until_available(MUG, 50).await;
+    (world, address)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invoice_is_printed_and_paid_and_the_desk_erases_its_recipient() {
+    let (world, address) = invoicing().await;
     let order = Order { payment_terms: PaymentTerms::OnAccount.into(), ..web_order("TRADE-1", &[(MUG, 2)]) };
     world.place(&order).await.unwrap();
     for (node, task) in &world.work_of("TRADE-1", 2).await {
@@ -91,4 +99,44 @@ async fn an_invoice_is_printed_and_paid_and_the_desk_erases_its_recipient() {
     assert_eq!(as_desk.call(erase).await.unwrap().customers, 1);
     let file = ask(&world, &download, &clerk, "").await;
     assert!(file.contains("(Recipient erased)") && !file.contains("Acme"), "{file}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_invoice_on_request_is_mailed_once_and_its_sale_is_in_the_vat_return() {
+    let (mut world, _) = invoicing().await;
+    for id in ["WEB-1", "WEB-2"] {
+        world.place(&web_order(id, &[(MUG, 2)])).await.unwrap();
+        crate::bundles::ship(&world, id, 2).await;
+    }
+    world.settle().await;
+    let issue = async |world: &World, order: &str| {
+        let agent = Person::new(world, &order.to_lowercase(), "customer-service").await;
+        let form = format!("/receivables/invoices/new?order={order}&customer=c-1");
+        let typed = filled(&agent.get(&form).await, "name=Acme&country_code=GB&untaxed=0&email=books%40acme.example");
+        agent.send_twice(&form, &typed).await;
+    };
+    issue(&world, "WEB-1").await;
+    let sent = mail(&world, "Invoice R-1 from Retail Ltd").await;
+    for part in ["books@acme.example", "R-1.pdf", "R-1.xml", "24.00"] {
+        assert_shows(&sent, part);
+    }
+    let (tina, agent) =
+        (Person::new(&world, "tina", "controller").await, sign_in(&world, "dana", "customer-service").await);
+    eventually("the desk knows that it was mailed", || async {
+        let page = ask(&world, "GET /orders/WEB-1", &agent, "").await;
+        if page.contains("Mailed") { Ok(()) } else { Err(page) }
+    })
+    .await;
+    let listed = tina.call("VatService/ListVatReturns", json!({})).await;
+    let page = format!("/vat/return?entity=retail&id={}", listed["returns"][0]["return_id"].as_str().unwrap());
+    assert_shows(&tina.get(&page).await, "£8.00");
+    assert_shows(&tina.get(&format!("{page}&export=csv")).await, "vatDueSales");
+
+    world.network.stop(DESK_PROCESS).await.unwrap();
+    world.network.restart(DESK_PROCESS).await.unwrap();
+    issue(&world, "WEB-2").await;
+    mail(&world, "Invoice R-2 from Retail Ltd").await;
+    let mails = std::fs::read_dir(world.network.dir().join(MAILS)).unwrap().flatten();
+    let mails = mails.filter_map(|file| std::fs::read_to_string(file.path()).ok());
+    assert_eq!(mails.filter(|text| text.contains("Subject: Invoice")).count(), 2);
 }

@@ -40,6 +40,7 @@ mod moving;
 mod new_order;
 mod office;
 mod one_node;
+mod one_tax;
 mod order_list;
 mod order_pages;
 mod parcels;

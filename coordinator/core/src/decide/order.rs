@@ -216,6 +216,7 @@ pub fn quote_at(state: &State, overlay: &Overlay, order: &Order, now_ms: i64) ->
         owed_minor: order_total_minor(order),
         added_lines: Vec::new(),
         tax_change_minor: 0,
+        ..Default::default()
     })
 }
 

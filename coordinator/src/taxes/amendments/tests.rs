@@ -24,7 +24,7 @@ fn taxes(differences: Differences) -> Taxes {
         tax: vat(country, percent),
     };
     let rates = [("GB", "", 20), ("GB", "books", 0), ("DE", "", 19), ("DE", "books", 7)].map(rate);
-    Taxes { rates: rates.into_iter().collect(), differences }
+    Taxes { rates: rates.into_iter().collect(), differences, ..Taxes::default() }
 }
 
 fn class_of<'a>(item: &str) -> &'a str {
@@ -63,7 +63,8 @@ fn amend_at(
     status: &OrderStatus,
     request: &AmendOrderRequest,
 ) -> Result<AmendedTaxes, Reason> {
-    let group = Group { class_of: &|item| class_of(item), feature_level, today: BusinessDate::from_days(9) };
+    let group =
+        Group { store: None, class_of: &|item| class_of(item), feature_level, today: BusinessDate::from_days(9) };
     taxes(differences).amend_order(&group, status, request).map_err(|reject| reject.reason)
 }
 

@@ -295,7 +295,12 @@ impl Mail {
     }
 
     /// Like [`Self::form`], with a file. A valid `reply_to` replaces that of the settings.
-    pub fn form_with(&self, draft: &Draft<'_>, reply_to: &str, file: Option<Attachment>) -> Result<Message, Reject> {
+    pub fn form_with(
+        &self,
+        draft: &Draft<'_>,
+        reply_to: &str,
+        files: impl IntoIterator<Item = Attachment>,
+    ) -> Result<Message, Reject> {
         let no_address = |_| Reject::new(Reason::InvalidValue, "this is no address that mails go to").field("address");
         let address = draft.address.trim().parse::<lettre::Address>().map_err(no_address)?;
         let name: String = draft.name.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
@@ -316,10 +321,10 @@ impl Mail {
             builder = builder.reply_to(reply_to);
         }
         let mut parts = MultiPart::alternative_plain_html(draft.plain.clone(), draft.html.clone());
-        if let Some(Attachment { name, media_type, content }) = file {
+        for (n, Attachment { name, media_type, content }) in files.into_iter().enumerate() {
             let media_type = ContentType::parse(media_type).unwrap_or(ContentType::TEXT_PLAIN);
             let file = lettre::message::Attachment::new(name).body(content, media_type);
-            parts = MultiPart::mixed().multipart(parts).singlepart(file);
+            parts = if n == 0 { MultiPart::mixed().multipart(parts) } else { parts }.singlepart(file);
         }
         builder.multipart(parts).map_err(|error| Reject::new(Reason::InvalidValue, format!("this is no mail: {error}")))
     }

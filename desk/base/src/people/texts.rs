@@ -22,7 +22,7 @@ pub const ROLES: [(&str, &str, &str); 17] = [
     ("ar-clerk", "Accounts receivable", "Books payouts and bank statements, and follows up what customers owe."),
     ("ap-clerk", "Accounts payable", "Does the work of accounts receivable, and enters bills, supplier payments and journals."),
     ("controller", "Controller", "Does all bookkeeping, approves journals, prices and refunds of any size, and closes months."),
-    ("tax", "Tax", "Reads the books and the tax report, and changes nothing."),
+    ("tax", "Tax", "Reads the books, and marks VAT returns as filed."),
     ("auditor", "Auditor", "Reads everything, and changes nothing."),
     ("operator", "Operator", "Manages people, their roles, keys and connections, and reads the audit log."),
 ];

@@ -87,9 +87,10 @@ async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
 fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
     let (locale, Bill { document, record }) = (&visitor.locale, bill);
     let money = |minor| locale.money(minor, &document.currency_code);
+    let (ours, theirs): (Vec<_>, Vec<_>) = document.taxes.iter().partition(|tax| tax.payer != 0);
     let sums = [
         (say::NET, money(document.lines.iter().map(|line| line.net_minor).sum())),
-        (say::TAX, money(document.taxes.iter().map(|tax| tax.tax_minor).sum())),
+        (say::TAX, money(theirs.iter().map(|tax| tax.tax_minor).sum())),
         (say::TOTAL, money(document.total_minor)),
     ];
     let unless_zero = |minor| if minor == 0 { String::new() } else { money(minor) };
@@ -101,6 +102,13 @@ fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
         (say::SUPPLIER, &html! { a href=(of_supplier) { (supplier) } }),
         (say::ENTITY, &document.entity),
         (say::MATCH, &matched),
+        (
+            say::TAX_PAYER,
+            &html! { @for tax in &ours { div {
+                @for (_, name) in say::TAX_PAYERS.iter().filter(|(number, _)| *number == tax.payer.to_string()) { (name) ". " }
+                (say::tax_on(&format!("{}%", f64::from(tax.rate_ppm) / 10_000.0), &money(tax.taxable_minor), &money(tax.tax_minor)))
+            } } },
+        ),
         (say::ABOVE_ORDER, &unless_zero(record.difference_minor)),
         (say::PAID, &unless_zero(record.paid_minor)),
         (say::PAYMENT_AWAITS_APPROVAL, &unless_zero(record.reserved_minor)),

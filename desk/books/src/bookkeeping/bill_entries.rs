@@ -7,8 +7,8 @@ use kit::web::request::Visitor;
 use kit::web::{Editor, Entries, Field};
 use stockmesh_office_proto::v1::Supplier;
 use stockmesh_proto::common::v1::StockKey;
-use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax};
-use stockmesh_types::{BusinessDate, PartyId, Reason, Reject};
+use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer};
+use stockmesh_types::{BusinessDate, PartyId, Reason, Reject, share};
 
 use super::chart::{CURRENCY, ENTITY, read_currency};
 use super::finance::read_date;
@@ -27,6 +27,10 @@ pub(super) const POSTED: Field =
 pub(super) const RATE: Field = Field::text("rate", say::RATE).optional().hint(say::RATE_HINT);
 pub(super) const AUTHORITY: Field =
     Field::text("authority", say::TAX_AUTHORITY).optional().hint(say::AUTHORITY_HINT).path("taxes");
+/// Values are those of `TaxPayer`.
+pub(super) const PAYER: Field = Field::choice("payer", say::TAX_PAYER, say::TAX_PAYERS).hint(say::TAX_PAYER_HINT);
+pub(super) const CUSTOMS_VALUE: Field =
+    Field::money("customs_value", say::CUSTOMS_VALUE).optional().hint(say::CUSTOMS_VALUE_HINT);
 pub(super) const TOTAL: Field = Field::money("total", say::BILL_TOTAL).hint(say::TOTAL_HINT).path("total_minor");
 pub(super) const CREDIT: Field = Field::checkbox("credit", say::IS_CREDIT).path("credit_note");
 
@@ -60,30 +64,35 @@ fn read_rate(entries: &Entries, field: &Field<'_>) -> Result<Option<u32>, Reject
     Some(entries.get(field)).filter(|text| !text.is_empty()).map(|text| parse_rate(text).ok_or_else(wrong)).transpose()
 }
 
-/// The taxes of lines, each given by its net amount and rate. Suppliers may round line by line, so the largest tax takes up to a minor unit for each
-/// of its lines, to reach the bill's total. The error is the total that the lines come to.
-fn taxes(lines: &[(i64, Option<u32>)], total_minor: i64, jurisdiction: &str) -> Result<Vec<SupplierInvoiceTax>, i64> {
-    let mut bases: BTreeMap<u32, (i64, i64)> = BTreeMap::new();
+/// The taxes of lines, each given by its net amount and rate.
+fn by_rate(lines: &[(i64, Option<u32>)], jurisdiction: &str) -> Vec<SupplierInvoiceTax> {
+    let mut bases: BTreeMap<u32, i64> = BTreeMap::new();
     for (net_minor, rate) in lines.iter().filter_map(|(net_minor, rate)| Some((*net_minor, (*rate)?))) {
-        let (taxable_minor, count) = bases.entry(rate).or_default();
-        (*taxable_minor, *count) = (taxable_minor.saturating_add(net_minor), *count + 1);
+        let taxable_minor = bases.entry(rate).or_default();
+        *taxable_minor = taxable_minor.saturating_add(net_minor);
     }
-    let tax = |(&rate_ppm, &(taxable_minor, _)): (&u32, &(i64, i64))| {
+    let tax = |(rate_ppm, taxable_minor)| {
         let tax_minor = ((i128::from(taxable_minor) * i128::from(rate_ppm) + MILLION / 2) / MILLION) as i64;
         SupplierInvoiceTax {
             jurisdiction: jurisdiction.to_owned(),
             rate_ppm,
             taxable_minor,
             tax_minor,
-            irrecoverable: false,
+            ..Default::default()
         }
     };
-    let mut taxes: Vec<SupplierInvoiceTax> = bases.iter().map(tax).collect();
+    bases.into_iter().map(tax).collect()
+}
+
+/// The taxes that a supplier charges. Suppliers may round line by line, so the largest tax takes up to a minor unit for each of its lines, to reach
+/// the bill's total. The error is the total that the lines come to.
+fn taxes(lines: &[(i64, Option<u32>)], total_minor: i64, jurisdiction: &str) -> Result<Vec<SupplierInvoiceTax>, i64> {
+    let mut taxes = by_rate(lines, jurisdiction);
     let sum = lines.iter().map(|line| line.0).chain(taxes.iter().map(|tax| tax.tax_minor)).fold(0, i64::saturating_add);
-    let rounding = total_minor - sum;
+    let (rounding, count) = (total_minor - sum, |rate| lines.iter().filter(|line| line.1 == Some(rate)).count() as u64);
     match taxes.iter_mut().filter(|tax| tax.tax_minor > 0).max_by_key(|tax| tax.tax_minor) {
         _ if rounding == 0 => {}
-        Some(tax) if rounding.abs() <= bases[&tax.rate_ppm].1 => tax.tax_minor += rounding,
+        Some(tax) if rounding.unsigned_abs() <= count(tax.rate_ppm) => tax.tax_minor += rounding,
         _ => return Err(sum),
     }
     Ok(taxes)
@@ -151,8 +160,14 @@ pub(super) fn read_bill(
         return Err(Reject::new(Reason::MissingField, say::NO_BILL_LINES));
     }
     let authority = editor.text(&AUTHORITY)?.to_uppercase();
-    if authority.is_empty() && rated.iter().any(|(_, rate)| rate.is_some()) {
-        return Err(editor.blame(&AUTHORITY, Reject::new(Reason::MissingField, say::NO_AUTHORITY)));
+    let payer = editor.text(&PAYER.optional())?.parse::<i32>().ok().and_then(|number| TaxPayer::try_from(number).ok());
+    if let Some(payer) = payer.filter(|payer| *payer != TaxPayer::Unspecified) {
+        // The form starts with the supplier's country. Finance puts in the buyer's.
+        let theirs = supplier.and_then(|supplier| supplier.address.as_ref()).map(|address| &address.country_code);
+        let authority = if theirs == Some(&authority) { "" } else { &authority };
+        bill.total_minor = editor.money(&TOTAL, &bill.currency_code)?;
+        bill.taxes = own_taxes(visitor, editor, &bill, rated, (payer, authority))?;
+        return Ok(bill);
     }
     bill.total_minor = editor.money(&TOTAL, &bill.currency_code)?;
     bill.taxes = taxes(&rated, bill.total_minor, &authority).map_err(|sum| {
@@ -160,6 +175,33 @@ pub(super) fn read_bill(
         editor.blame(&TOTAL, Reject::new(Reason::InvalidValue, message))
     })?;
     Ok(bill)
+}
+
+/// The taxes that the business pays to the authority itself. The bill's total has none of them.
+fn own_taxes(
+    visitor: &Visitor,
+    editor: &Editor,
+    bill: &SupplierInvoiceReceived,
+    mut rated: Vec<(i64, Option<u32>)>,
+    (payer, jurisdiction): (TaxPayer, &str),
+) -> Result<Vec<SupplierInvoiceTax>, Reject> {
+    let refuse = |field, message: &str| Err(editor.blame(field, Reject::new(Reason::InvalidValue, message)));
+    let net_minor = rated.iter().map(|line| line.0).fold(0, i64::saturating_add);
+    if net_minor != bill.total_minor {
+        return refuse(&TOTAL, &say::total_without_tax(&visitor.locale.money(net_minor, &bill.currency_code)));
+    }
+    if payer == TaxPayer::PostponedImport && !editor.get(&CUSTOMS_VALUE).is_empty() {
+        let (value_minor, mut at) = (editor.money(&CUSTOMS_VALUE, &bill.currency_code)?, 0);
+        for (minor, _) in rated.iter_mut().filter(|_| net_minor > 0) {
+            (*minor, at) = (share(value_minor, at, at + *minor, net_minor), at + *minor);
+        }
+    }
+    rated.retain(|(_, rate)| rate.is_some_and(|rate| rate > 0));
+    if rated.is_empty() {
+        return refuse(&RATE, say::NO_OWN_RATE);
+    }
+    let own = |tax| SupplierInvoiceTax { payer: payer.into(), ..tax };
+    Ok(by_rate(&rated, jurisdiction).into_iter().map(own).collect())
 }
 
 /// Fills the form. Zero amounts stay empty, and the first tax gives the rate of all lines.

@@ -261,6 +261,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         });
     let content = html! {
         @if let Some(proposed) = balance.proposed_terms { (proposal(&visitor, &account, &balance, proposed)) }
+        (super::reminders::offer(&visitor, &account, &balance))
         @if unapplied.is_err() { (notice(Tone::Care, say::UNAPPLIED_MISSING)) }
         div.card { (figures(key_figures)) }
         div.split {

@@ -42,6 +42,9 @@ const UNTAXED: Field = Field::choice(
 /// Fingerprint of the details that the form began with.
 const SEEN: Field = Field::hidden("seen");
 
+pub(super) const DETAILS: [Field; 11] =
+    [NAME, STREET, CITY, POSTCODE, COUNTRY, VAT, COMPANY, EMAIL, REFERENCE, UNTAXED, SEEN];
+
 const DAYS: Field = Field::number("payment_days", say::DAYS_TO_PAY, 0, 365);
 const LIMIT: Field = Field::money("limit", say::CREDIT_LIMIT).path("credit_limit_minor");
 
@@ -66,16 +69,21 @@ fn fingerprint(details: &CustomerDetails) -> String {
 }
 
 fn details_page(visitor: &Visitor, account: &Account, editor: &Editor) -> Response {
-    let fields = [NAME, STREET, CITY, POSTCODE, COUNTRY, VAT, COMPANY, EMAIL, REFERENCE, UNTAXED, SEEN];
-    page(visitor, account, editor, &fields, [say::BILLING_DETAILS, say::DETAILS_NOTE, say::SAVE_DETAILS])
+    page(visitor, account, editor, &DETAILS, [say::BILLING_DETAILS, say::DETAILS_NOTE, say::SAVE_DETAILS])
 }
 
-pub(super) async fn show_details(visitor: Visitor) -> Reply {
-    admit(&visitor, SET_DETAILS)?;
-    let account = Account::of(&visitor).await?;
-    let details = account.details(&visitor.client()).await?.unwrap_or_default();
-    let editor = Editor::new(&visitor.locale)
-        .with(&SEEN, fingerprint(&details))
+/// The form with a customer's billing details. Without any, it starts from what was typed for the customer.
+pub(super) async fn details_editor(
+    visitor: &Visitor,
+    customer: &str,
+    stored: CustomerDetails,
+) -> Result<Editor, Reject> {
+    let seen = fingerprint(&stored);
+    let typed =
+        if stored.name.is_empty() { crate::invoices::typed_details(&visitor.desk, customer).await? } else { None };
+    let details = typed.unwrap_or(stored);
+    Ok(Editor::new(&visitor.locale)
+        .with(&SEEN, seen)
         .with(&NAME, details.name)
         .with(&STREET, details.street)
         .with(&CITY, details.city)
@@ -85,23 +93,34 @@ pub(super) async fn show_details(visitor: Visitor) -> Reply {
         .with(&COMPANY, details.company_id)
         .with(&EMAIL, details.email)
         .with(&REFERENCE, details.reference)
-        .with(&UNTAXED, details.untaxed.to_string());
-    Ok(details_page(&visitor, &account, &editor))
+        .with(&UNTAXED, details.untaxed.to_string()))
 }
 
-async fn save_details(visitor: &Visitor, account: &Account, editor: &Editor, request_id: String) -> Result<(), Reject> {
-    let details = CustomerDetails {
+pub(super) fn read_details(editor: &Editor) -> Result<CustomerDetails, Reject> {
+    Ok(CustomerDetails {
         name: editor.text(&NAME)?,
         street: editor.text(&STREET)?,
         city: editor.text(&CITY)?,
         postal_code: editor.text(&POSTCODE)?,
         country_code: editor.text(&COUNTRY)?,
-        vat_id: editor.text(&VAT)?,
+        vat_id: editor.text(&VAT)?.replace([' ', '.', '-'], "").to_uppercase(),
         company_id: editor.text(&COMPANY)?,
         email: editor.text(&EMAIL)?,
         reference: editor.text(&REFERENCE)?,
         untaxed: editor.text(&UNTAXED)?.parse().unwrap_or_default(),
-    };
+    })
+}
+
+pub(super) async fn show_details(visitor: Visitor) -> Reply {
+    admit(&visitor, SET_DETAILS)?;
+    let account = Account::of(&visitor).await?;
+    let details = account.details(&visitor.client()).await?.unwrap_or_default();
+    let editor = details_editor(&visitor, &account.customer, details).await?;
+    Ok(details_page(&visitor, &account, &editor))
+}
+
+async fn save_details(visitor: &Visitor, account: &Account, editor: &Editor, request_id: String) -> Result<(), Reject> {
+    let details = read_details(editor)?;
     let client = visitor.client();
     let current = account.details(&client).await?.unwrap_or_default();
     if current != details && fingerprint(&current) != editor.get(&SEEN) {

@@ -71,6 +71,8 @@ pub(super) struct Pending<'a> {
 pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has_focus: bool) -> Markup {
     let (client, Pending { id, title, amount, by, reason, details }) = (visitor.client(), pending);
     let is_own = !client.is_second_to_named(by);
+    let may_approve =
+        !is_own || (kind.name == BILL.name && visitor.desk.config.get::<kit::approvals::Settings>().one_person);
     let form = |does: &str, needs_reason: bool, button: Markup| {
         let content = html! { div.row { @if needs_reason { (Editor::new(&visitor.locale).field(&REASON)) } (button) } };
         post_form(ADDRESS, &[("kind", kind.name), ("id", id), ("do", does)], content)
@@ -79,7 +81,7 @@ pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has
     let verb = if needs_reason { say::RELEASE } else { say::APPROVE };
     let note = match kind.approval {
         Approval::Impossible => say::AFTER_GOODS,
-        _ if is_own => say::YOURS,
+        _ if !may_approve => say::YOURS,
         _ => "",
     };
     let actions = html! {

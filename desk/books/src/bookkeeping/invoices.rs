@@ -11,7 +11,7 @@ use stockmesh_types::Reject;
 use super::finance::{Gathered, admit, gather, today};
 use super::lists::{self, CURRENCY, DUE_FROM, DUE_TO, DueRange, ENTITY, SEARCH, Sums, admits, chosen, sorted, summed};
 use super::{customer, texts as say};
-use crate::invoices::pdf_address;
+use crate::invoices::{ISSUE, ISSUE_ADDRESS, pdf_address};
 
 pub(super) const ADDRESS: &str = "/receivables/invoices";
 pub(super) const LIST_METHOD: &str = "stockmesh.finance.v1.ReceivableService/ListOpenReceivables";
@@ -42,6 +42,8 @@ pub(super) struct Invoice {
     customer: String,
     customer_name: String,
     order: String,
+    /// `order` is the number of a till's receipt.
+    is_till_sale: bool,
     due_date: String,
     minor: i64,
 }
@@ -56,6 +58,7 @@ impl Invoice {
             customer: order.customer.clone(),
             customer_name: order.customer_name.clone(),
             order: order.order_id.clone(),
+            is_till_sale: false,
             due_date: part.due_date.clone(),
             minor: part.amount_minor,
         });
@@ -71,8 +74,13 @@ impl Invoice {
             currency: bill.currency_code,
             customer: bill.customer,
             customer_name: bill.customer_name,
-            order: bill.order_id,
-            due_date: bill.due_date,
+            order: if bill.node.is_empty() {
+                bill.order_id
+            } else {
+                say::receipt(crate::invoices::receipt_number(&bill.order_id))
+            },
+            is_till_sale: !bill.node.is_empty(),
+            due_date: if bill.is_paid_with_sale { String::new() } else { bill.due_date },
         }
     }
 
@@ -90,7 +98,11 @@ impl Invoice {
 
     pub fn order_cell(&self, visitor: &Visitor) -> Cell {
         let cell = Cell::text(&self.order);
-        if visitor.client().may(ORDER_METHOD) { cell.link(format!("/orders/{}", encoded(&self.order))) } else { cell }
+        if !self.is_till_sale && visitor.client().may(ORDER_METHOD) {
+            cell.link(format!("/orders/{}", encoded(&self.order)))
+        } else {
+            cell
+        }
     }
 
     pub fn due_cell(&self, today: &str) -> Cell {
@@ -166,6 +178,8 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
         .card_of_rows(&rows, html! { a.button href=(address(ADDRESS, &[("view", "all")])) { (say::ALL_INVOICES) } })?;
     let sum = sums(&rows).shown(&visitor.locale);
     let line = if is_past { say::in_all(&sum) } else { say::listed(rows.len(), &sum) };
-    let head = Head::new(say::INVOICES).line(line).actions(export_menu(&visitor));
+    let issue =
+        html! { @if visitor.client().may(ISSUE) { a.button href=(ISSUE_ADDRESS) { (say::INVOICE_TILL_SALE) } } };
+    let head = Head::new(say::INVOICES).line(line).actions(html! { (export_menu(&visitor)) (issue) });
     Ok(visitor.page(head, html! { (lists::top(&visitor, lists::RECEIVABLE_TABS, found.is_cut)) (card) }))
 }

@@ -17,6 +17,7 @@ mod customer_payment;
 mod decisions;
 mod finance;
 mod invoices;
+mod issue_invoice;
 mod journals;
 mod lists;
 mod names;
@@ -25,6 +26,7 @@ mod new_journal;
 mod pay;
 mod payments;
 mod payouts;
+mod reminders;
 mod runs;
 mod suspense;
 mod texts;
@@ -77,6 +79,8 @@ impl Capability for Bookkeeping {
             .merge(runs::routes())
             .route(RECEIVABLES, get(ageing::receivables))
             .route(invoices::ADDRESS, get(invoices::list))
+            .route(crate::invoices::ISSUE_ADDRESS, get(issue_invoice::show).post(issue_invoice::submit))
+            .route(reminders::ADDRESS, axum::routing::post(reminders::send))
             .route(customer::ADDRESS, get(customer::show).post(customer::decide_terms))
             .route(DETAILS, get(customer_forms::show_details).post(customer_forms::submit_details))
             .route(customer_forms::TERMS, get(customer_forms::show_terms).post(customer_forms::submit_terms))

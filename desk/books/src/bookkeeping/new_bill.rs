@@ -17,8 +17,8 @@ use stockmesh_proto::finance::v1::{GrniItem, InvoiceState, ListGrniRequest, Rece
 use stockmesh_types::Reject;
 
 use super::bill_entries::{
-    AUTHORITY, CLASS, CREDIT, DATE, DUE, FIRST_NET, GRADE, KEY, LINE_RATE, NET, NUMBER, ORDER, ORDER_LINE, OWNER,
-    POSTED, QUANTITY, RATE, SUPPLIER, TOTAL, filled, is_expense, read_bill, read_line,
+    AUTHORITY, CLASS, CREDIT, CUSTOMS_VALUE, DATE, DUE, FIRST_NET, GRADE, KEY, LINE_RATE, NET, NUMBER, ORDER,
+    ORDER_LINE, OWNER, PAYER, POSTED, QUANTITY, RATE, SUPPLIER, TOTAL, filled, is_expense, read_bill, read_line,
 };
 use super::bill_match::OrderMatch;
 use super::bills::Bill;
@@ -161,7 +161,7 @@ impl<'a> BillForm<'a> {
             } }))
             (card(say::LINES, lines))
             (card(say::TOTAL, html! {
-                div.body { div.fields.three { @for field in [RATE, AUTHORITY, TOTAL] { (editor.field(&field)) } } }
+                div.body { div.fields.three { @for field in [RATE, AUTHORITY, TOTAL, PAYER, CUSTOMS_VALUE] { (editor.field(&field)) } } }
                 footer { button name="do" value="preview" { (say::PREVIEW) } }
             }))
         })

@@ -16,7 +16,7 @@ pub(super) const APPROVE: &str = "Approve";
 pub(super) const APPROVED_AND_POSTED: &str = "Approved and posted";
 pub(super) const APPROVE_TERMS: &str = "Approve terms";
 pub(super) const ASSIGN: &str = "Assign the return to a sale";
-pub(super) const AUTHORITY_HINT: &str = "Its country or region, such as GB or US-OH.";
+pub(super) const AUTHORITY_HINT: &str = "The country that levies it, such as DE. Empty: our own.";
 pub(super) const AWAITING_APPROVAL: &str = "Awaiting approval";
 pub(super) const AWAITING_GOODS: &str = "Awaiting goods";
 pub(super) const BANK_ACCOUNT: &str = "Bank account";
@@ -107,7 +107,6 @@ pub(super) const NOT_ON_ANY_ORDER: &str = "Not on any order";
 pub(super) const NOT_OPEN: &str = "this is more than is left to pay. Somebody may have paid the bill meanwhile";
 pub(super) const NOT_ZERO: &str = "Enter an amount above zero, or remove the line.";
 pub(super) const NO_AMOUNT: &str = "Enter an amount above zero.";
-pub(super) const NO_AUTHORITY: &str = "A bill with tax needs its tax authority.";
 pub(super) const NO_BILLS: &str = "No bill is open.";
 pub(super) const NO_BILL_LINES: &str = "Add an expense account, or start from a purchase order.";
 pub(super) const DUE_TOO_EARLY: &str = "The due date is before the bill date.";
@@ -119,7 +118,7 @@ pub(super) const NO_DETAILS: &str = "None yet. Without them, this customer's inv
 pub(super) const NO_DIFFERENCES: &str = "Every payout agrees with its orders.";
 pub(super) const NO_FINANCE: &str = "No finance is configured for this desk";
 pub(super) const NO_INVOICE: &str = "No invoice";
-pub(super) const NO_INVOICES: &str = "No invoice is open. Only orders on account have invoices.";
+pub(super) const NO_INVOICES: &str = "No invoice is open";
 pub(super) const NO_JOURNALS: &str = "Nobody has written a journal yet.";
 pub(super) const NO_LONGER_OPEN: &str = "This difference is no longer open";
 pub(super) const NO_NAMES: &str = "Leave out people's names.";
@@ -289,4 +288,42 @@ kit::texts! {
     terms(days: u32, limit: &str) = "{days} days to pay, and a credit limit of {limit}.";
     terms_of(customer: &str) = "New terms for customer {customer}";
     unbalanced(difference: &str) = "Debits and credits differ by {difference}.";
+}
+
+pub(super) const TAX_PAYER: &str = "Who pays the VAT";
+pub(super) const TAX_PAYER_HINT: &str =
+    "If we do, enter our own country's rate. The VAT return then has it as both due and reclaimed.";
+pub(super) const TAX_PAYERS: &[(&str, &str)] = &[
+    ("0", "The supplier charges it"),
+    ("1", "We do: reverse charge"),
+    ("2", "We do: EU goods into the EU or Northern Ireland"),
+    ("3", "We do: postponed import VAT"),
+];
+pub(super) const CUSTOMS_VALUE: &str = "Value for import VAT";
+pub(super) const CUSTOMS_VALUE_HINT: &str =
+    "Only for postponed import VAT, with freight and duty. Empty: the bill's amount.";
+pub(super) const NO_OWN_RATE: &str = "Enter the rate that this purchase has in our own country.";
+pub(super) const SEND_REMINDER: &str = "Send reminder";
+pub(super) const REMINDER_SENT: &str = "The reminder is on its way";
+pub(super) const NO_REMINDER_DUE: &str = "No reminder is due: this one was sent, or the invoices were paid.";
+pub(super) const NO_REMINDER_ADDRESS: &str = "Add an e-mail address to the billing details first.";
+pub(super) const NO_MAIL: &str = "No mail is sent yet: an owner sets it up under Set-up.";
+pub(super) const INVOICE_TILL_SALE: &str = "Invoice a till sale";
+pub(super) const ISSUE_INVOICE: &str = "Issue invoice";
+pub(super) const ISSUE_NOTE: &str =
+    "Goods are invoiced once they have left. Invoices are mailed if there is an address, and returns get credit notes.";
+pub(super) const STORE: &str = "Store";
+pub(super) const RECEIPT_NUMBER: &str = "Receipt number";
+pub(super) const NO_SUCH_SALE: &str =
+    "The books have no such sale. Check the store and the number; a store that is offline reports it later.";
+pub(super) const INVOICE_FOLLOWS: &str = "The invoice is issued when the order ships";
+
+kit::texts! {
+    tax_on(rate: &str, base: &str, tax: &str) = "{rate} of {base} is {tax}";
+    receipt(number: &str) = "Receipt {number}";
+    total_without_tax(net: &str) = "The supplier charges no VAT on this bill, so its total is {net}.";
+    reminder_due(level: u32) = "Reminder {level} is due.";
+    invoice_for(order: &str) = "For order {order}";
+    invoiced_already(number: &str, name: &str) = "This sale has invoice {number} already, for {name}.";
+    invoice_issued(number: &str) = "Invoice {number} is issued";
 }

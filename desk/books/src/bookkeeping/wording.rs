@@ -8,7 +8,7 @@ use kit::web::problem::{for_people, without_command};
 use stockmesh_types::{BusinessDate, Currency};
 
 /// Listed one by one, because a SKU may look like a code.
-const CODES: [&str; 15] = [
+const CODES: [&str; 16] = [
     "AMOUNT_DIFFERS",
     "BOOKED_TWICE",
     "DUPLICATE_INVOICE",
@@ -23,6 +23,7 @@ const CODES: [&str; 15] = [
     "NO_PURCHASE_ORDER",
     "OTHER_SUPPLIER",
     "PRICE_DIFFERENCE",
+    "TAX_DIFFERENCE",
     "UNKNOWN_EXCHANGE_RATE",
 ];
 const PHRASES: [(&str, &str); 6] = [

@@ -16,8 +16,13 @@ const ACCOUNT: Field = Field::text("account", say::ACCOUNT).path("resolution.acc
 /// Largest amount that is proposed as a bank charge.
 const MAX_CHARGE_MINOR: i64 = 5_000;
 
-/// The account that a line's field starts with. Enter accepts it and that can't be taken back, so only likely charges get one.
-fn proposed_account(amount_minor: i64) -> Option<&'static str> {
+/// The account that a line's field starts with. Enter accepts it and that can't be taken back, so only VAT and likely charges get one.
+fn proposed_account(amount_minor: i64, text: &str) -> Option<&'static str> {
+    let words: Vec<String> = text.split(|one: char| !one.is_alphabetic()).map(str::to_uppercase).collect();
+    let has = |names: [&str; 2]| words.iter().any(|word| names.contains(&word.as_str()));
+    if has(["HMRC", "FINANZAMT"]) {
+        return has(["VAT", "UMSATZSTEUER"]).then_some(say::VAT_DUE);
+    }
     (-MAX_CHARGE_MINOR..0).contains(&amount_minor).then_some(say::BANK_CHARGES)
 }
 
@@ -45,8 +50,8 @@ fn match_form(view: &MonthView<'_>, line: &OpenBankLine, has_focus: bool) -> Mar
     let refused = view.refused.filter(|_| is_refused(view, line));
     let best = value(line.candidates.first().map_or("", |best| best.document_id.as_str()));
     let chosen = refused.map_or(best.as_str(), |(form, _)| form.get("line"));
-    let account =
-        refused.map_or(proposed_account(line.amount_minor).unwrap_or_default(), |(form, _)| form.get("account"));
+    let account = refused
+        .map_or(proposed_account(line.amount_minor, &line.text).unwrap_or_default(), |(form, _)| form.get("account"));
     let editor = Editor::retry(view.locale, refused).with(&ACCOUNT, account);
     let option = |document: &str, needs_account: bool, label: Markup| {
         let is_chosen = value(document) == chosen;
@@ -115,7 +120,8 @@ mod tests {
 
     #[test]
     fn only_small_amounts_that_leave_the_account_are_proposed_as_charges() {
-        assert_eq!([-990, -5_000].map(proposed_account), [Some(say::BANK_CHARGES); 2]);
-        assert_eq!([-80_000, -5_001, 990].map(proposed_account), [None; 3]);
+        assert_eq!([-990, -5_000].map(|minor| proposed_account(minor, "FEE")), [Some(say::BANK_CHARGES); 2]);
+        assert_eq!([-80_000, -5_001, 990].map(|minor| proposed_account(minor, "FEE")), [None; 3]);
+        assert_eq!(["HMRC VAT 123", "HMRC PAYE"].map(|text| proposed_account(-990, text)), [Some(say::VAT_DUE), None]);
     }
 }

@@ -50,6 +50,7 @@ pub const BEST_MATCH: &str = "Best match, and why";
 pub const ACCEPT: &str = "Accept";
 pub const ELSE: &str = "Something else: post it to an account";
 pub const CHOOSE_ACCOUNT: &str = "Choose an account for this bank line.";
+pub const VAT_DUE: &str = "Liabilities:VatDue";
 pub const BANK_CHARGES: &str = "Expenses:BankCharges";
 pub const AS_PROPOSED: &str = "accepted as it was proposed at the desk";
 pub const BY_HAND: &str = "booked to this account at the desk";
@@ -96,6 +97,7 @@ const ITEMS: &[(&str, &str)] = &[
     ("OPEN_ORDERS", "Open orders"),
     ("TAX", "Tax"),
     ("TAX_SALES", "Sales in the tax report"),
+    ("UNTAXED_SALES", "Sales without tax"),
     ("JOURNALS", "Journals"),
     ("VOUCHERS", "Vouchers"),
     ("CLEARING", "Clearing accounts"),
@@ -134,6 +136,7 @@ pub mod go {
     pub const PAYOUTS: &str = "Review payout differences";
     pub const JOURNALS: &str = "Review journals and vouchers";
     pub const STOCK_VALUE: &str = "Open stock value";
+    pub const VAT: &str = "Open VAT returns";
     pub const REPORTS: &str = "Open reports";
     pub const ENTRIES: &str = "Open journal";
 }

@@ -1,8 +1,9 @@
-//! Customers' invoices and credit notes as PDF files, and their list for an order's page.
+//! Customers' invoices and credit notes as PDF and XML files, their list for an order's page, and their mails.
 //!
-//! Finance writes and keeps the documents. The desk fetches them on behalf of the viewer, and stores nothing.
+//! Finance writes and keeps the documents. The desk fetches them, and stores only which were mailed.
 //! Must not know: how a document comes about.
 
+pub(crate) mod mail;
 mod pages;
 mod pdf;
 #[cfg(test)]
@@ -19,7 +20,13 @@ use kit::web::request::Visitor;
 use kit::web::{Filling, Slot};
 use kit::{Capability, Desk};
 
+pub(crate) use mail::typed_details;
 pub(crate) use pages::pdf_address;
+pub(crate) use texts::receipt_number;
+
+/// The form that issues an invoice on request, and its method.
+pub(crate) const ISSUE_ADDRESS: &str = "/receivables/invoices/new";
+pub(crate) const ISSUE: &str = "stockmesh.finance.v1.BillingService/IssueInvoice";
 
 pub struct Invoices;
 
@@ -29,7 +36,22 @@ impl Capability for Invoices {
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
-        Router::new().route("/invoices/{entity}/{number}/pdf", get(pages::download)).with_state(Arc::clone(desk))
+        Router::new()
+            .route("/invoices/{entity}/{number}/pdf", get(pages::download))
+            .route("/invoices/{entity}/{number}/xml", get(pages::download_xml))
+            .with_state(Arc::clone(desk))
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        mail::MIGRATIONS
+    }
+
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<kit::jobs::Task> {
+        if desk.config.finance.is_empty() { Vec::new() } else { mail::tasks(desk) }
     }
 
     fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
@@ -37,7 +59,7 @@ impl Capability for Invoices {
     }
 
     fn fill<'a>(&self, visitor: &'a Visitor, slot: &'a Slot) -> Option<Filling<'a>> {
-        let OrderInvoicesSlot { order_id } = slot.downcast_ref()?;
-        Some(Box::pin(async move { Ok(pages::of_order(visitor, order_id).await) }))
+        let order: &OrderInvoicesSlot = slot.downcast_ref()?;
+        Some(Box::pin(async move { Ok(pages::of_order(visitor, order).await) }))
     }
 }

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Path;
+use desk_orders::orders::pages::OrderInvoicesSlot;
 use futures::future::join_all;
 use kit::Desk;
+use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::service_client::{ask, refusal, soon};
 use kit::web::{Cell, Hit, MAX_HITS, Reply, Search, Table, Tone, attachment, card, notice};
@@ -12,11 +14,11 @@ use maud::{Markup, html};
 use stockmesh_proto::coordinator::v1::GetItemRequest;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
-use stockmesh_proto::finance::v1::{Bill, BillKind, BillLine, GetBillRequest, ListBillsRequest};
+use stockmesh_proto::finance::v1::{Bill, BillKind, BillLine, GetBillRequest, GetBillResponse, ListBillsRequest};
 use stockmesh_service::status::known_reason;
 use stockmesh_types::{Reason, Reject};
 
-use super::{pdf, texts as say};
+use super::{ISSUE, ISSUE_ADDRESS, mail, pdf, texts as say};
 
 const GET: &str = "stockmesh.finance.v1.BillingService/GetBill";
 const LIST: &str = "stockmesh.finance.v1.BillingService/ListBills";
@@ -39,10 +41,36 @@ pub(super) async fn download(visitor: Visitor, Path((entity, number)): Path<(Str
     let client = visitor.client();
     let answer = soon(ask!(client, finance, BillingServiceClient::get_bill, message)).await?;
     let bill = answer.bill.as_ref().ok_or_else(unknown)?;
-    let names = soon(item_names(&visitor.desk, &answer.lines)).await?;
-    let letter = pdf::letter(bill, &answer, &names, &visitor.locale);
-    let file = desk_supply::purchases::documents::typeset(move || pdf::render(letter)).await?;
-    Ok(attachment(&bill.bill_id, "pdf", "application/pdf", file))
+    Ok(attachment(
+        &bill.bill_id,
+        "pdf",
+        "application/pdf",
+        render(&visitor.desk, &visitor.locale, bill, &answer).await?,
+    ))
+}
+
+pub(super) async fn download_xml(visitor: Visitor, Path((entity, number)): Path<(String, String)>) -> Reply {
+    visitor.may(GET)?;
+    let number = number.parse().map_err(|_| Reject::new(Reason::UnknownBill, say::NO_SUCH_DOCUMENT))?;
+    let (client, message) = (visitor.client(), GetBillRequest { entity, number, electronic: true });
+    let answer = soon(ask!(client, finance, BillingServiceClient::get_bill, message)).await?;
+    Ok(attachment(
+        &answer.bill.unwrap_or_default().bill_id,
+        "xml",
+        "application/xml",
+        answer.electronic_invoice.into_bytes(),
+    ))
+}
+
+/// The PDF of `bill`, which is the document in `answer`.
+pub(super) async fn render(
+    desk: &Desk,
+    locale: &Locale,
+    bill: &Bill,
+    answer: &GetBillResponse,
+) -> Result<Vec<u8>, Reject> {
+    let letter = pdf::letter(bill, answer, &soon(item_names(desk, &answer.lines)).await?, locale);
+    desk_supply::purchases::documents::typeset(move || pdf::render(letter)).await
 }
 
 /// The catalogue's names of the lines' items. An invoice must describe its goods, so it is not printed while the coordinator is down. The desk asks
@@ -73,11 +101,10 @@ async fn item_name(desk: &Desk, item: &str) -> Result<Option<String>, Reject> {
     }
 }
 
-/// A card with an order's invoices and credit notes, each linked to its PDF. It is empty if there are none, or the visitor may not see them. Only
-/// orders on account have any.
-pub(crate) async fn of_order(visitor: &Visitor, order_id: &str) -> Markup {
-    let client = visitor.client();
-    if !client.may(LIST) {
+/// A card with an order's invoices and credit notes, each linked to its PDF. An order that is not on account has any only on request.
+pub(crate) async fn of_order(visitor: &Visitor, order: &OrderInvoicesSlot) -> Markup {
+    let (client, OrderInvoicesSlot { order_id, customer, is_on_account }) = (visitor.client(), order);
+    if !client.may(LIST) || visitor.desk.config.finance.is_empty() {
         return html! {};
     }
     let message = ListBillsRequest { page_size: MOST, order_id: order_id.to_owned(), ..ListBillsRequest::default() };
@@ -85,17 +112,32 @@ pub(crate) async fn of_order(visitor: &Visitor, order_id: &str) -> Markup {
         Ok(answer) => answer.bills,
         // Finance has not heard of a new order yet.
         Err(reject) if reject.reason == Reason::UnknownOrder => Vec::new(),
-        Err(_) => return notice(Tone::Care, say::NOT_LISTED),
+        Err(_) if *is_on_account => return notice(Tone::Care, say::NOT_LISTED),
+        Err(_) => return html! {},
     };
+    if bills.is_empty() && !is_on_account && client.may(ISSUE) {
+        let href = address(ISSUE_ADDRESS, &[("order", order_id.as_str()), ("customer", customer)]);
+        return card(say::INVOICES, html! { div.body { a.button href=(href) { (say::ISSUE_INVOICE) } } });
+    }
+    let mailed = mail::mailed(&visitor.desk, &bills).await.unwrap_or_default();
     let is_credit = |bill: &Bill| bill.kind() == BillKind::CreditNote;
     let table = Table::<Bill>::new()
         .column(say::DOCUMENT, |bill| {
             let missing = if bill.is_erased { say::ERASED } else { say::NO_DETAILS };
             let cell = Cell::text(say::as_pdf(&say::title(bill))).link(pdf_address(&bill.entity, bill.number));
-            if bill.customer_name.is_empty() { cell.note(missing) } else { cell }
+            if bill.customer_name.is_empty() {
+                cell.note(missing)
+            } else {
+                cell.note(if mailed.contains(&bill.bill_id) { say::MAILED } else { "" })
+            }
+        })
+        .column(say::ELECTRONIC, |bill| {
+            Cell::text(say::XML).link(format!("/invoices/{}/{}/xml", encoded(&bill.entity), bill.number))
         })
         .column(say::DATE, |bill| Cell::day(&bill.date))
-        .column(say::DUE_DATE, move |bill| if is_credit(bill) { Cell::default() } else { Cell::day(&bill.due_date) })
+        .column(say::DUE_DATE, move |bill| {
+            if is_credit(bill) || bill.is_paid_with_sale { Cell::default() } else { Cell::day(&bill.due_date) }
+        })
         .column(say::TOTAL, move |bill| {
             Cell::money(if is_credit(bill) { -bill.owed_minor } else { bill.owed_minor }, &bill.currency_code)
         });

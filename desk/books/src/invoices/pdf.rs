@@ -17,7 +17,7 @@ use stockmesh_typeset::{Address, Cell, Column, Error, Fonts, Labelled, Letter};
 use super::texts as say;
 
 /// A day with its year: `5 January 2026`.
-fn day(date: &str, locale: &Locale) -> String {
+pub(super) fn day(date: &str, locale: &Locale) -> String {
     match date.rsplit_once('-') {
         Some((month, day)) => format!("{} {}", day.trim_start_matches('0'), locale.month(month)),
         None => date.to_owned(),
@@ -95,8 +95,15 @@ impl Invoice<'_> {
             (say::NUMBER, bill.bill_id.clone()),
             (say::DATE, day(&bill.date, locale)),
             (say::SUPPLY_DATE, day(&bill.supplied_date, locale)),
-            (say::DUE_DATE, if self.is_credit() { String::new() } else { day(&bill.due_date, locale) }),
-            (say::ORDER, bill.order_id.clone()),
+            (
+                say::DUE_DATE,
+                if self.is_credit() || bill.is_paid_with_sale { String::new() } else { day(&bill.due_date, locale) },
+            ),
+            if bill.node.is_empty() {
+                (say::ORDER, bill.order_id.clone())
+            } else {
+                (say::RECEIPT, say::receipt_number(&bill.order_id).to_owned())
+            },
             (say::REFERENCE, reference.unwrap_or_default()),
         ];
         facts.map(|(label, value)| Labelled::new(label, value)).into()
@@ -150,7 +157,13 @@ impl Invoice<'_> {
             rows.push((say::TOTAL.to_owned(), net_minor + self.bill.tax_minor));
             rows.push((say::COUPONS.to_owned(), -coupons_minor));
         }
-        let last = if self.is_credit() { say::AMOUNT_CREDITED } else { say::AMOUNT_DUE };
+        let last = if self.is_credit() {
+            say::AMOUNT_CREDITED
+        } else if self.bill.is_paid_with_sale {
+            say::TOTAL
+        } else {
+            say::AMOUNT_DUE
+        };
         rows.push((last.to_owned(), self.bill.owed_minor));
         rows.into_iter().map(|(label, minor)| Labelled::new(label, self.money(minor))).collect()
     }
@@ -161,10 +174,15 @@ impl Invoice<'_> {
         let mut notes = vec![say::untaxed(answer.untaxed()).to_owned()];
         if self.is_credit() {
             notes.extend((!bill.corrects.is_empty()).then(|| say::corrects(&bill.corrects.join(", "))));
-            notes.push(say::SET_OFF.to_owned());
+            notes.push(if bill.is_paid_with_sale { say::REFUNDED } else { say::SET_OFF }.to_owned());
+        } else if !bill.node.is_empty() {
+            notes.push(say::PAID_AT_TILL.to_owned());
+        } else if bill.is_paid_with_sale {
+            notes.push(say::PAID_WITH_ORDER.to_owned());
+            notes.extend(answer.issuer.iter().flat_map(say::bank_details));
         } else {
             notes.push(say::pay(&day(&bill.due_date, locale), &bill.bill_id));
-            notes.extend(answer.issuer.iter().filter(|of| !of.iban.is_empty()).map(|of| say::iban(&of.iban)));
+            notes.extend(answer.issuer.iter().flat_map(say::bank_details));
         }
         notes.join("\n")
     }

@@ -1,7 +1,7 @@
 //! Texts of invoices and credit notes, and of their list.
 
 use stockmesh_proto::feed::v1::UntaxedReason;
-use stockmesh_proto::finance::v1::{Bill, BillKind, BillTax};
+use stockmesh_proto::finance::v1::{Bill, BillIssuer, BillKind, BillTax};
 
 pub const INVOICES: &str = "Invoices";
 pub const DOCUMENT: &str = "Document";
@@ -31,6 +31,18 @@ pub const COUPONS: &str = "Paid by manufacturers' coupons";
 pub const AMOUNT_DUE: &str = "Amount due";
 pub const AMOUNT_CREDITED: &str = "Amount credited";
 pub const SET_OFF: &str = "This credit is set off against what is owed for the order. Any remainder is refunded.";
+pub const REFUNDED: &str = "The amount is refunded in the way that the sale was paid.";
+pub const PAID_AT_TILL: &str = "Paid at the till.";
+pub const PAID_WITH_ORDER: &str =
+    "Your payments for the order settle this invoice. Pay only what is still open on the order.";
+pub const RECEIPT: &str = "Receipt";
+pub const ISSUE_INVOICE: &str = "Issue invoice";
+pub const MAILED: &str = "Mailed";
+pub const ELECTRONIC: &str = "E-invoice";
+pub const XML: &str = "XML";
+pub const REMINDER_START: &str = "Our records show that these invoices are overdue:";
+pub const REMINDER_END: &str =
+    "Please pay them now, quoting their numbers. If you have paid in the last few days, please ignore this mail.";
 
 kit::texts! {
     as_pdf(title: &str) = "{title} (PDF)";
@@ -42,6 +54,11 @@ kit::texts! {
     pay(due: &str, number: &str) = "Please pay by {due}, quoting {number}.";
     corrects(invoices: &str) = "This credit note corrects invoice {invoices}.";
     iban(iban: &str) = "IBAN {iban}";
+    mail_subject(title: &str, seller: &str) = "{title} from {seller}";
+    greeting(name: &str) = "Dear {name},";
+    attached(title: &str, amount: &str) = "{title} for {amount} is attached.";
+    reminder_subject(level: u32, seller: &str) = "Payment reminder {level} from {seller}";
+    overdue(number: &str, amount: &str, due: &str) = "{number}: {amount}, due on {due}";
     unprintable(first: char) = "No font was found for U+{:04X}. Characters that this copy can't print appear as \"?\". \
         The electronic invoice has the full names and addresses.", u32::from(first);
 }
@@ -82,5 +99,21 @@ pub fn untaxed(reason: UntaxedReason) -> &'static str {
         UntaxedReason::IntraCommunity => "Intra-community supply, exempt from VAT.",
         UntaxedReason::Export => "Export, exempt from VAT.",
         UntaxedReason::Exempt => "Exempt from VAT.",
+    }
+}
+
+/// The account that customers pay to, a line for each way to write it.
+pub fn bank_details(issuer: &BillIssuer) -> Vec<String> {
+    let pairs: Vec<&str> = (0..3).filter_map(|at| issuer.sort_code.get(2 * at..2 * at + 2)).collect();
+    let uk =
+        (!pairs.is_empty()).then(|| format!("Sort code {}, account number {}", pairs.join("-"), issuer.account_number));
+    uk.into_iter().chain((!issuer.iban.is_empty()).then(|| iban(&issuer.iban))).collect()
+}
+
+/// The number that a till prints for a sale's id: `3-0042` for `till-1.3-0042.k7fq`.
+pub fn receipt_number(sale_id: &str) -> &str {
+    match sale_id.split('.').collect::<Vec<_>>()[..] {
+        [_, number, _] => number,
+        _ => sale_id,
     }
 }

@@ -1,6 +1,6 @@
 //! Reports: sales by day, channel, site and item; the statements, taxes and stock value of the books; and the journal that their figures lead to.
 //!
-//! Each page shows a method of finance or of `sales` in the viewer's name, and stores nothing.
+//! Each page shows a method of finance or of `sales` in the viewer's name, and stores nothing but the retail calendar's rules.
 //! Must not know: posting rules, the overview.
 
 mod accounts;
@@ -8,6 +8,7 @@ mod choices;
 mod entry;
 mod journal;
 mod months;
+mod retail_calendar;
 mod sales_list;
 mod sales_scope;
 mod sales_summary;
@@ -35,6 +36,7 @@ pub use self::sales_scope::SalesScope;
 pub use self::sales_summary::SalesSummary;
 pub use self::stock_value::{ADDRESS as STOCK_VALUE, SHOW as GET_STOCK_VALUE, values as stock_values};
 use self::texts as say;
+pub(crate) use self::texts::MONTHS;
 pub use self::texts::rate as tax_rate;
 
 /// Method that opens an order's page.
@@ -48,9 +50,18 @@ impl Capability for Reports {
         "reports"
     }
 
+    fn migrations(&self) -> &'static [&'static str] {
+        retail_calendar::MIGRATIONS
+    }
+
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new()
             .route(sales_list::ADDRESS, get(sales_list::show))
+            .route(retail_calendar::ADDRESS, get(retail_calendar::show).post(retail_calendar::save))
             .route(INDEX, get(index))
             .route(statements::INCOME, get(statements::income))
             .route(statements::BALANCE, get(statements::balance))
@@ -79,7 +90,12 @@ async fn index(visitor: Visitor) -> Reply {
             }
         }
     };
-    Ok(visitor.page(Head::new(say::REPORTS).line(say::REPORTS_LINE), main))
+    Ok(visitor.page(
+        Head::new(say::REPORTS)
+            .line(say::REPORTS_LINE)
+            .actions(html! { a.button href="/vat/periods" { (say::FINANCIAL_YEAR) } }),
+        main,
+    ))
 }
 
 /// Names of items by SKU, as far as the catalog has the items.

@@ -4,9 +4,12 @@
 
 use desk_base::sales::today;
 use kit::web::request::{Form, Visitor};
+use kit::web::service_client::{ask, soon};
 use kit::web::{Icon, Period, hidden};
 use maud::{Markup, html};
 use stockmesh_desk_core::sales::days_after;
+use stockmesh_proto::finance::v1::ListFiscalCalendarsRequest;
+use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::texts as say;
@@ -30,6 +33,21 @@ fn end(day: BusinessDate) -> BusinessDate {
     days_after(start(days_after(start(day, 0), 31), 0), -1)
 }
 
+/// The first month of a financial year, 1 to 12.
+#[derive(Clone, Copy)]
+pub struct YearStart(i64);
+
+impl YearStart {
+    /// That of the legal entity in the visitor's address, or else of the first one.
+    pub async fn of(visitor: &Visitor) -> Result<Self, Reject> {
+        let (client, entity) = (visitor.client(), visitor.query.get("entity").trim());
+        let found =
+            soon(ask!(client, finance, VatServiceClient::list_fiscal_calendars, ListFiscalCalendarsRequest {})).await?;
+        let own = found.calendars.iter().find(|one| entity.is_empty() || one.entity == entity);
+        Ok(Self(own.map_or(1, |own| own.year_first_month.into())))
+    }
+}
+
 /// The months that a report shows unless the address names others. They end with the current month.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Span {
@@ -40,34 +58,35 @@ pub enum Span {
 }
 
 impl Span {
-    fn current(self, today: BusinessDate) -> Period {
-        Period { first: start(today, (today.civil().1 - 1) % self as i64), last: end(today) }
+    fn current(self, today: BusinessDate, year: YearStart) -> Period {
+        Period { first: start(today, (today.civil().1 - year.0).rem_euclid(self as i64)), last: end(today) }
     }
 
-    fn previous(self, today: BusinessDate) -> Period {
-        self.current(days_after(self.current(today).first, -1))
+    fn previous(self, today: BusinessDate, year: YearStart) -> Period {
+        self.current(days_after(self.current(today, year).first, -1), year)
     }
 
     /// The months of the visitor's address, from the first day to the last.
-    pub fn period(self, visitor: &Visitor) -> Result<Period, Reject> {
-        self.read(&visitor.query, today(&visitor.desk))
+    pub fn period(self, visitor: &Visitor, year: YearStart) -> Result<Period, Reject> {
+        self.read(&visitor.query, today(&visitor.desk), year)
     }
 
-    fn read(self, query: &Form, today: BusinessDate) -> Result<Period, Reject> {
+    fn read(self, query: &Form, today: BusinessDate, year: YearStart) -> Result<Period, Reject> {
         let refusal = |name: &str| Reject::new(Reason::InvalidDate, say::BAD_MONTHS).field(name);
         let day = |name: &str| match query.get(name).trim() {
             "" => Ok(None),
             text => BusinessDate::parse(&format!("{text}-01")).map(Some).map_err(|_| refusal(name)),
         };
-        let usual = self.current(day("last")?.unwrap_or(today));
+        let usual = self.current(day("last")?.unwrap_or(today), year);
         let period = Period { first: day("first")?.filter(|_| self != Self::Month).unwrap_or(usual.first), ..usual };
         if (1..=MAX_DAYS).contains(&period.days()) { Ok(period) } else { Err(refusal("last")) }
     }
 
     /// The menu that chooses other months.
-    pub fn picker(self, visitor: &Visitor, period: Period) -> Markup {
+    pub fn picker(self, visitor: &Visitor, period: Period, year: YearStart) -> Markup {
         let (today, query, is_range) = (today(&visitor.desk), &visitor.query, self != Self::Month);
-        let presets = [Self::Month, Self::Quarter, Self::Year].map(|span| [span.current(today), span.previous(today)]);
+        let presets = [Self::Month, Self::Quarter, Self::Year]
+            .map(|span| [span.current(today, year), span.previous(today, year)]);
         let presets = presets.into_iter().flatten().zip(say::MONTH_PRESETS);
         let href = |preset: Period| {
             let (first, last) = (month(preset.first), month(preset.last));
@@ -112,10 +131,11 @@ mod tests {
             (Span::Year, "first=2028-03&last=2028-02", Err("last")),
             (Span::Year, "first=March", Err("first")),
         ] {
-            let found = span.read(&Form::of(&format!("/?{query}").parse().unwrap()), today);
+            let found = span.read(&Form::of(&format!("/?{query}").parse().unwrap()), today, YearStart(1));
             let found = found.map(days).map_err(|reject| reject.field);
             assert_eq!(found, expected.map(str::to_owned).map_err(str::to_owned), "{query}");
         }
-        assert_eq!(days(Span::Quarter.previous(today)), "2027-10-01 2027-12-31");
+        assert_eq!(days(Span::Quarter.previous(today, YearStart(1))), "2027-10-01 2027-12-31");
+        assert_eq!(days(Span::Year.previous(today, YearStart(10))), "2026-10-01 2027-09-30");
     }
 }

@@ -235,7 +235,9 @@ pub async fn show(visitor: Visitor) -> Reply {
     let rows = if by == SalesBy::Item { list.card(&batch, year) } else { list.card_of_rows(&batch.rows, year)? };
     let links = DIMENSIONS.map(|(_, name, tab, _)| (query.address_with(ADDRESS, &[("by", name), ("sort", "")]), tab));
     let actions = html! {
-        (period_picker(&visitor, SalesScope::DEFAULT_PERIOD)) (summary.books_menu(&visitor)) (export_menu(&visitor))
+        (period_picker(&visitor, SalesScope::DEFAULT_PERIOD)) (summary.books_menu(&visitor))
+        a.button href=(visitor.query.address_with(super::retail_calendar::ADDRESS, &[("from", ""), ("to", ""), ("period", "")])) { (say::RETAIL_CALENDAR) }
+        (export_menu(&visitor))
     };
     let main = html! {
         (summary.notices())

@@ -14,7 +14,7 @@ use stockmesh_types::Reject;
 
 use super::accounts::account_name;
 use super::choices::{BooksChoice, books};
-use super::months::{Span, month};
+use super::months::{Span, YearStart, month};
 use super::{journal, texts as say};
 
 pub const INCOME: &str = "/reports/income-statement";
@@ -124,7 +124,8 @@ async fn show(visitor: &Visitor, kind: Kind) -> Reply {
         Kind::Income => (say::INCOME_STATEMENT, "income-statement", Span::Year),
         Kind::Balance => (say::BALANCE_SHEET, "balance-sheet", Span::Month),
     };
-    let (client, locale, period) = (visitor.client(), &visitor.locale, span.period(visitor)?);
+    let year = YearStart::of(visitor).await?;
+    let (client, locale, period) = (visitor.client(), &visitor.locale, span.period(visitor, year)?);
     let (is_group, export) = (!visitor.query.get("group").is_empty(), ExportFormat::of(&visitor.query)?);
     let (statements, refusal) = match load(&client, kind, period, is_group).await {
         // Books in several currencies may lack a group currency, or its rates.
@@ -141,7 +142,7 @@ async fn show(visitor: &Visitor, kind: Kind) -> Reply {
     }
     let group = |value: &str| visitor.query.address_with(&visitor.path, &[("group", value)]);
     let actions = html! {
-        (span.picker(visitor, period))
+        (span.picker(visitor, period, year))
         @if is_group { a.button href=(group("")) { (say::BY_ENTITY) } }
         @else {
             (choice.menu(visitor))

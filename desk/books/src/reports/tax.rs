@@ -9,7 +9,7 @@ use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
 use stockmesh_proto::finance::v1::{GetTaxReportRequest, GetTaxReportResponse, TaxRow, TaxTotal, TaxTreatment};
 
 use super::choices::{BooksChoice, books};
-use super::months::{Span, month};
+use super::months::{Span, YearStart, month};
 use super::{journal, texts as say};
 
 pub const ADDRESS: &str = "/reports/tax";
@@ -60,7 +60,8 @@ fn owed(books: &Books, period: Period) -> Table<'_, TaxTotal> {
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let (client, locale, period) = (visitor.client(), &visitor.locale, Span::Quarter.period(&visitor)?);
+    let year = YearStart::of(&visitor).await?;
+    let (client, locale, period) = (visitor.client(), &visitor.locale, Span::Quarter.period(&visitor, year)?);
     let (from_period, to_period) = (month(period.first), month(period.last));
     let request = GetTaxReportRequest { entity: String::new(), from_period, to_period };
     let GetTaxReportResponse { mut rows, mut totals } =
@@ -84,7 +85,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         @if rows.is_empty() { div.card { div.empty { p { (say::NO_TAX) } a.button href=(journal::ADDRESS) { (say::ALL_ENTRIES) } } } }
         @else { (card(say::BY_RATE, html! { div.list { (rates.render(locale, &rows)) } footer { small { (say::TAX_BASIS) } } })) }
     };
-    let actions = html! { (Span::Quarter.picker(&visitor, period)) (choice.menu(&visitor)) (export_menu(&visitor)) };
+    let actions =
+        html! { (Span::Quarter.picker(&visitor, period, year)) (choice.menu(&visitor)) (export_menu(&visitor)) };
     let line = format!("{}. {}.", locale.period(period), say::books(&choice.shown));
     Ok(visitor.page(Head::new(say::TAX_REPORT).line(line).actions(actions), main))
 }

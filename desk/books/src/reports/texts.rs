@@ -160,7 +160,7 @@ pub const INDEX: [(&str, [Report; 3]); 3] = [
 ];
 
 /// Accounts whose name is an abbreviation, or unclear without its first part.
-pub const ACCOUNT_NAMES: [(&str, &str); 14] = [
+pub const ACCOUNT_NAMES: [(&str, &str); 15] = [
     ("Assets:Accruals", "Accrued income"),
     ("Assets:InTransit", "Goods in transit"),
     ("Assets:PspClearing", "Due from customers and payment providers"),
@@ -175,6 +175,7 @@ pub const ACCOUNT_NAMES: [(&str, &str); 14] = [
     ("Liabilities:Grni", "Goods received, not invoiced"),
     ("Liabilities:IncomeTax", "Income tax payable"),
     ("Liabilities:OutputVat", "VAT due on prepayments"),
+    ("Liabilities:VatDue", "VAT return to pay"),
 ];
 
 pub fn books(books: &Books) -> String {
@@ -271,4 +272,52 @@ pub fn entry(number: u64) -> String {
 
 pub fn posted_late(day: &str) -> String {
     format!("This entry belongs to {day}, whose month was already closed.")
+}
+
+pub const FINANCIAL_YEAR: &str = "Financial year";
+pub const RETAIL_CALENDAR: &str = "Retail calendar";
+pub const RETAIL_PERIOD: &str = "Period";
+pub const RETAIL_DAYS: &str = "Days";
+pub const EARLIER_YEAR: &str = "Year before";
+pub const LATER_YEAR: &str = "Year after";
+pub const CALENDAR_RULES: &str = "Calendar rules";
+pub const CALENDAR_NOTE: &str = "The books keep calendar months. Last year is the same weekdays 52 weeks earlier.";
+pub const CALENDAR_SAVED: &str = "The retail calendar is saved";
+pub const SAVE_CALENDAR: &str = "Save calendar";
+pub const NO_SUCH_YEAR: &str = "Choose a year from 1990 to 2200";
+pub const PATTERN: &str = "Weeks of a quarter";
+pub const PATTERNS: &[(&str, &str)] = &[("3", "4-4-5"), ("2", "4-5-4"), ("1", "5-4-4")];
+pub const LAST_WEEKDAY: &str = "A week ends on";
+pub const WEEKDAYS: &[(&str, &str)] = &[
+    ("1", "Monday"),
+    ("2", "Tuesday"),
+    ("3", "Wednesday"),
+    ("4", "Thursday"),
+    ("5", "Friday"),
+    ("6", "Saturday"),
+    ("7", "Sunday"),
+];
+pub const YEAR_END_MONTH: &str = "The year ends in";
+pub const MONTHS: &[(&str, &str)] = &[
+    ("1", "January"),
+    ("2", "February"),
+    ("3", "March"),
+    ("4", "April"),
+    ("5", "May"),
+    ("6", "June"),
+    ("7", "July"),
+    ("8", "August"),
+    ("9", "September"),
+    ("10", "October"),
+    ("11", "November"),
+    ("12", "December"),
+];
+pub const YEAR_END_RULE: &str = "On that weekday";
+pub const YEAR_END_RULES: &[(&str, &str)] = &[("1", "Nearest to the month's end"), ("0", "Last in the month")];
+pub const LEAP_PERIOD: &str = "Period that takes week 53";
+
+kit::texts! {
+    retail_period(number: usize) = "Period {number}";
+    retail_week(number: i64) = "Week {number}";
+    retail_year(days: &str, weeks: i64) = "{days}: {weeks} weeks.";
 }

@@ -55,7 +55,7 @@ pub use products::{
 pub use publish::catch_up;
 pub use submit::submit;
 pub use submit::{propose, submit_with_author};
-pub use tax_classes::tax_classes;
+pub use tax_classes::{tax_classes, tax_country, tax_table};
 pub use thumbnails::thumbnail;
 pub use thumbnails::{shrink, store_thumbnail, thumbnail_by_hash, thumbnail_hash};
 

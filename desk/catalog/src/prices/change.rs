@@ -21,7 +21,7 @@ pub const SHOWN: usize = 200;
 const MAX_REASON: usize = 200;
 
 fn check(request: &ChangePricesRequest) -> Result<(), Reject> {
-    let ChangePricesRequest { request_id, reason, prices, withdrawn, check_only } = request;
+    let ChangePricesRequest { request_id, reason, prices, withdrawn, check_only, .. } = request;
     if !check_only {
         RequestId::new(request_id).map_err(|reject| reject.field("request_id"))?;
     }

@@ -31,6 +31,7 @@ mod rule;
 mod settings;
 mod sites;
 mod tables;
+mod tax_differences;
 mod tax_rates;
 #[cfg(test)]
 mod tests;
@@ -133,6 +134,7 @@ impl Capability for Prices {
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
         resources.insert(prior::Cache::default());
         resources.insert(tax_rates::Cache::default());
+        resources.insert(tax_differences::Count::default());
         Ok(())
     }
 
@@ -161,7 +163,11 @@ impl Capability for Prices {
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
-        vec![holds::worker(desk), order_quotes::worker(desk)]
+        vec![holds::worker(desk), order_quotes::worker(desk), tax_differences::task(desk)]
+    }
+
+    fn problems(&self, desk: &Desk) -> Vec<kit::problems::Source> {
+        vec![tax_differences::problems(desk)]
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

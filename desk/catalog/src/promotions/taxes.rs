@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use kit::Desk;
-use kit::web::service_client::{refusal, soon};
 use stockmesh_pricing::{Price, Scope};
-use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
-use stockmesh_proto::coordinator::v1::{GetBusinessSettingsRequest, TaxRateRow};
+use stockmesh_proto::coordinator::v1::TaxRateRow;
 use stockmesh_types::{BusinessDate, Reject};
+
+use crate::items::tax_table;
 
 /// Rates for whole countries on a day, by country and tax class.
 pub struct TaxRates(BTreeMap<String, BTreeMap<String, u32>>);
@@ -15,14 +15,7 @@ pub struct TaxRates(BTreeMap<String, BTreeMap<String, u32>>);
 impl TaxRates {
     /// Without `countries`, all count.
     pub async fn load(desk: &Desk, countries: &[String], day: BusinessDate) -> Result<Self, Reject> {
-        let get = |channel| async move {
-            BusinessSettingsServiceClient::new(channel)
-                .get_business_settings(GetBusinessSettingsRequest::default())
-                .await
-        };
-        let answer = soon(async { desk.coordinator.call(get).await.map_err(|status| refusal(&status)) }).await?;
-        let (mut rows, mut rates) =
-            (answer.settings.unwrap_or_default().tax_rates.unwrap_or_default().rows, Self(BTreeMap::new()));
+        let (mut rows, mut rates) = (tax_table(desk).await?.rows, Self(BTreeMap::new()));
         rows.sort_by(|one, other| one.from_date.cmp(&other.from_date));
         let date = day.to_string();
         for TaxRateRow { country_code, postal_code, tax_class, from_date, rate_ppm, .. } in rows {

@@ -70,6 +70,7 @@ impl<'a> Lister<'a> {
                     .unwrap_or_else(|| variant.item.clone()),
                 options: options(&product, variant),
                 barcode: barcodes.lines().find(|code| is_gtin(code)).unwrap_or_default().to_owned(),
+                tax_class: variant.values.get("tax_class").to_owned(),
                 weight_grams: variant.values.number("weight_grams"),
                 picture: picture_of(&product, variant).and_then(address).unwrap_or_default(),
                 is_ended,

@@ -268,6 +268,7 @@ fn invoice(at: &At<Invoice>, settings: &Settings, entity: &str) -> Piece {
             taxes: Vec::new(),
             total_minor: minor.abs(),
             credit_note: minor < 0,
+            ..Default::default()
         })
     } else if minor < 0 {
         Part::Balance(books::CREDITS.to_owned(), minor, currency_code)

@@ -26,6 +26,8 @@ pub struct Wanted {
     pub prices: Vec<Price>,
     /// Prices that are withdrawn; they have no amounts.
     pub withdrawn: Vec<Price>,
+    /// A price that names no tax rate drops that of the price before it.
+    pub clears_tax_rates: bool,
 }
 
 /// A price that changes.
@@ -53,7 +55,8 @@ impl Wanted {
     /// Reads a request. Also returns every error with its index; withdrawn prices are numbered after the prices that are set.
     #[must_use]
     pub fn read(request: &wire::ChangePricesRequest, today: BusinessDate) -> (Self, Vec<(usize, Reject)>) {
-        let (mut wanted, mut faults, mut seen) = (Self::default(), Vec::new(), BTreeSet::new());
+        let mut wanted = Self { clears_tax_rates: request.clear_tax_rates, ..Self::default() };
+        let (mut faults, mut seen) = (Vec::new(), BTreeSet::new());
         let mut take = |at: usize, read: Result<Price, Reject>, to: &mut Vec<Price>| match read {
             Ok(price) => {
                 if seen.insert((price.item.clone(), price.channel.clone(), price.currency, price.period)) {
@@ -104,7 +107,8 @@ pub fn change(list: &mut PriceList, approved: &ApprovedPrices, wanted: &Wanted) 
     for asked in &wanted.prices {
         let counted = list.find(&asked.item, &market(asked)).map(|found| found.price.clone());
         // A tax that is left out stays: tills would not know it.
-        let tax_ppm = asked.tax_ppm.or_else(|| counted.as_ref().and_then(|counted| counted.tax_ppm));
+        let tax_ppm =
+            asked.tax_ppm.or(counted.as_ref().and_then(|counted| counted.tax_ppm).filter(|_| !wanted.clears_tax_rates));
         let price = Price { tax_ppm, ..asked.clone() };
         if is_in_force(list, &price) {
             continue;

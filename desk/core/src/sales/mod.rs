@@ -3,6 +3,7 @@
 //! Money comes from finance's journal or from a file, and is only added up here. Must not know: prices, orders, storage.
 
 pub mod history;
+pub mod retail_calendar;
 pub mod rollup;
 
 use serde::{Deserialize, Serialize};

@@ -79,7 +79,12 @@ impl Edits {
 }
 
 /// The edits of a product, without its category and pictures. `weight_grams` is for new variants that have none.
-pub fn edits(product: &sheet::Product, known: &StoredProduct, weight_grams: i64) -> Vec<FieldEdit> {
+pub fn edits(
+    product: &sheet::Product,
+    known: &StoredProduct,
+    weight_grams: i64,
+    classes: &BTreeMap<String, String>,
+) -> Vec<FieldEdit> {
     let (mut edits, mut options) = (Edits::default(), known.product.options());
     let has_options = !options.is_empty();
     let is_real = |(name, value): &&(String, String), sku: &str| !(has_options && name == MADE_OPTION && value == sku);
@@ -122,7 +127,7 @@ pub fn edits(product: &sheet::Product, known: &StoredProduct, weight_grams: i64)
         skus.extend(known.product.variants.iter().map(|variant| (variant.item.as_str(), Some(variant))));
     }
     for (sku, old) in skus {
-        edits.set_given(sku, "tax_class", product.tax_class.as_deref());
+        edits.set_given(sku, "tax_class", classes.get(sku).or(product.tax_class.as_ref()).map(String::as_str));
         edits.set_given(sku, "customs_code", product.customs_code.as_deref());
         edits.set_given(sku, "origin", product.origin.as_deref());
         let status = status(product.status, old);

@@ -15,6 +15,7 @@ mod plan;
 pub mod run;
 mod stock;
 pub mod tables;
+mod taxes;
 #[cfg(test)]
 mod tests;
 mod texts;

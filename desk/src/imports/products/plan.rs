@@ -20,6 +20,7 @@ use stockmesh_types::{BusinessDate, Currency, ItemId, Reason, Reject};
 
 use super::edits::{self, StoredProduct};
 use super::tables::{NewCategory, Picture, StockRow, Work};
+use super::taxes::Taxes;
 use super::{pictures, stock, texts as say};
 use crate::imports::columns::{Column, MAX_COLUMNS, shortened};
 use crate::imports::outcome::{Outcome, Row, State};
@@ -50,7 +51,7 @@ struct Planner {
     /// Whether the prices include tax; `None`: neither the file nor the person has said so.
     taxes_inside: Option<bool>,
     today: BusinessDate,
-    tax_classes: BTreeSet<String>,
+    taxes: Taxes,
     /// Ids of existing and new categories, by their paths in lower case.
     categories: BTreeMap<String, String>,
     category_ids: BTreeSet<String>,
@@ -144,21 +145,6 @@ impl Planner {
         Ok(ids)
     }
 
-    fn check_tax_class(&mut self, product: &mut sheet::Product) -> Result<(), Reject> {
-        let Some(class) = product.tax_class.as_mut().filter(|class| !self.tax_classes.contains(class.as_str())) else {
-            return Ok(());
-        };
-        if class.as_str() == "standard" {
-            class.clear();
-        } else if self.tax_classes.is_empty() {
-            self.remark(say::NO_RATES);
-        } else {
-            let named: Vec<&str> = self.tax_classes.iter().map(String::as_str).filter(|one| !one.is_empty()).collect();
-            return Err(invalid(say::no_rate(class, &[&["standard"][..], &named[..]].concat().join(", "))));
-        }
-        Ok(())
-    }
-
     fn add_stock(&mut self, connection: &Connection, variant: &sheet::Variant, entry: &mut Entry) -> Result<(), Stop> {
         for (node, &units) in variant.stock.iter().filter(|(_, units)| **units > 0) {
             if has_had_stock(connection, &variant.sku, node)? {
@@ -178,14 +164,17 @@ impl Planner {
     }
 
     fn entry(&mut self, connection: &Connection, mut product: sheet::Product) -> Result<Entry, Stop> {
-        self.check_tax_class(&mut product)?;
         let known = self.find(connection, &product)?;
+        let classes = self.taxes.classes(&mut product, &known)?;
+        if !self.taxes.has_rates() && product.tax_class.as_ref().is_some_and(|class| !class.is_empty()) {
+            self.remark(say::NO_RATES);
+        }
         let is_new = known.product.variants.is_empty();
         if is_new && (product.name.is_none() || product.variants.is_empty()) {
             return Err(invalid(say::INCOMPLETE).into());
         }
         let weight_grams = if self.options.weight_grams > 0 { self.options.weight_grams } else { DEFAULT_WEIGHT_GRAMS };
-        let (product_id, edits) = (known.product.id.clone(), edits::edits(&product, &known, weight_grams));
+        let (product_id, edits) = (known.product.id.clone(), edits::edits(&product, &known, weight_grams, &classes));
         let mut entry = Entry {
             name: product.name.clone().unwrap_or_else(|| known.product.name().to_owned()),
             is_new,
@@ -219,7 +208,11 @@ impl Planner {
             let listed = current.regular(connection, &variant.sku)?;
             let taxes_inside = self.taxes_inside.unwrap_or_else(|| listed.as_ref().is_none_or(|one| one.taxes_inside));
             let blank = Price { currency_code: self.currency.code().to_owned(), taxes_inside, ..Price::default() };
-            match edits::price(variant, listed, &blank) {
+            // The class has the rate now. A price that has one of its own must follow.
+            let keeps_rate =
+                !classes.contains_key(&variant.sku) || listed.as_ref().is_some_and(|old| old.tax_ppm.is_some());
+            let priced = sheet::Variant { tax_ppm: variant.tax_ppm.filter(|_| keeps_rate), ..variant.clone() };
+            match edits::price(&priced, listed, &blank) {
                 Some(_) if !may_price => self.remark(say::NOT_YOUR_PRICES),
                 Some(price) if !taxes_inside && self.taxes_inside.is_none() => {
                     self.remark(say::STILL_WITHOUT_TAX);
@@ -310,7 +303,7 @@ async fn planner(
     options: &ProductImportOptions,
     currency: Currency,
 ) -> Result<Planner, Reject> {
-    let tax_classes = items::tax_classes(client).await?;
+    let taxes = Taxes::load(client).await?;
     let categories = client.desk.readers.read(|connection| Ok(items::categories(connection)?)).await?;
     Ok(Planner {
         client: client.clone(),
@@ -318,7 +311,7 @@ async fn planner(
         currency,
         taxes_inside: options.prices_exclude_tax.then_some(false),
         today: prices::today(&client.desk),
-        tax_classes,
+        taxes,
         category_ids: categories.iter().map(|category| category.category_id.clone()).collect(),
         categories: categories.into_iter().map(|one| (one.path.to_lowercase(), one.category_id)).collect(),
         new_categories: BTreeMap::new(),
@@ -412,7 +405,7 @@ pub async fn plan(
         };
         planner = desk.readers.read(add).await?;
     }
-    let Planner { entries, mut faults, remarks, new_categories, .. } = planner;
+    let Planner { entries, mut faults, remarks, new_categories, taxes, .. } = planner;
     let (mut entries, mut tally, mut awaited) = (entries.into_iter(), Tally::default(), BTreeSet::new());
     while !entries.as_slice().is_empty() {
         let chunk: Vec<Entry> = entries.by_ref().take(CHUNK).collect();
@@ -433,6 +426,7 @@ pub async fn plan(
     }
     faults.sort();
     outcome.add_faults(&table, &faults);
+    taxes.notes().for_each(|note| outcome.note(note));
     remarks.into_iter().for_each(|(remark, count)| outcome.note(say::counted(remark, count)));
     let Tally { mut preview, mut work, stock, categories, .. } = tally;
     // The review has not seen the categories that don't exist yet.

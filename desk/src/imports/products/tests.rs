@@ -27,7 +27,8 @@ fn read(text: &str) -> sheet::Product {
 
 fn imported(before: &Product, text: &str) -> Product {
     let variants = before.variants.iter().map(|variant| (variant.item.clone(), variant.clone())).collect();
-    edit(before, &edits(&read(text), &StoredProduct { product: before.clone(), variants }, 500)).unwrap()
+    edit(before, &edits(&read(text), &StoredProduct { product: before.clone(), variants }, 500, &Default::default()))
+        .unwrap()
 }
 
 #[test]

@@ -45,6 +45,7 @@ pub const NOT_PUBLIC: &str = "only public https addresses are fetched";
 pub const REDIRECTS: &str = "it redirects too often";
 
 pub const NO_CATEGORIES: &str = "products that get no category, because only a merchandiser adds new ones";
+pub const NO_TAX_GIVEN: &str = "new items without a tax rate or class, which get the standard rate";
 pub const NO_RATES: &str = "products whose tax class has no rate, because there are no tax rates yet";
 pub const HAS_STOCK: &str =
     "quantities left out, because the site has or had stock of the item (correct those by a count)";
@@ -61,6 +62,9 @@ pub const DRAFTS: &str = "drafts, whose prices and stock are left out";
 kit::texts! {
     counted(remark: &str, count: u64) = "{remark}: {count}";
     category(why: &str) = "category: {why}";
+    no_class(rate: &str) = "no tax class has a rate of {rate}: add the rate under Set-up, or correct it";
+    class_differs(class: &str, rate: &str) = "the tax class {class} does not have a rate of {rate}: correct one of them";
+    of_class(class: &str, rate: &str) = "items with the tax class {class}{rate}";
     no_rate(class: &str, known: &str) = "the tax class {class} has no rate: add one to the tax rates, or use one of {known}";
     no_role(role: &str) = "a column can't be imported as {role:?}";
     changes(fields: &str) = "changes: {fields}";

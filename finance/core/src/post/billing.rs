@@ -47,7 +47,7 @@ pub(in crate::post) fn bill_entry<B: Customers + Documents + Ledger + Sales>(
     lines.retain(|line| !line.price.is_zero());
     let entry = books.last_entry().filter(|entry| entry.number > entered_after && !lines.is_empty());
     let Some(entry) = entry.map(|entry| (entry.number, entry.posting_date)) else { return Ok(()) };
-    write_bill(books, &billed, &issuer, lines, entry, stamp)?;
+    write_bill(books, &billed, (&issuer, ""), lines, entry, stamp)?;
     if kind == BillKind::Invoice {
         let mut bills = books.order_bills(entity, sale.currency, order_id)?;
         let waiting = std::mem::take(&mut bills.unbilled);
@@ -57,24 +57,29 @@ pub(in crate::post) fn bill_entry<B: Customers + Documents + Ledger + Sales>(
         for Unbilled { kind, mut price, about, entry_number } in waiting {
             tell_vat(books, &mut price, sale, order_id)?;
             let billed = Billed { kind, about, ..billed };
-            write_bill(books, &billed, &issuer, vec![money(price)], (entry_number, entry.1), stamp)?;
+            write_bill(books, &billed, (&issuer, ""), vec![money(price)], (entry_number, entry.1), stamp)?;
         }
     }
     Ok(())
 }
 
-fn write_bill<B: Customers + Documents>(
+/// `node` is the site of a till sale, and else empty.
+pub(super) fn write_bill<B: Customers + Documents>(
     books: &mut B,
     billed: &Billed<'_>,
-    issuer: &Issuer,
+    (issuer, node): (&Issuer, &str),
     lines: Vec<BillLine>,
     (entry_number, date): (u64, BusinessDate),
     stamp: &Stamp,
-) -> Posted<(), B> {
+) -> Read<(), B> {
     let Billed { kind, entity, sale, order_id, ref about, .. } = *billed;
-    let payment_days = terms(books, entity, &sale.customer, sale.currency)?.payment_days;
+    let is_paid_with_sale = sale.settlement != Settlement::Receivable;
+    let payment_days =
+        if is_paid_with_sale { 0 } else { terms(books, entity, &sale.customer, sale.currency)?.payment_days };
     let buyer = books.buyer(&sale.customer)?.map(|record| record.present);
-    let mut bills = books.order_bills(entity, sale.currency, order_id)?;
+    // Tills number their sales by themselves.
+    let sale_id = &if node.is_empty() { order_id.to_owned() } else { format!("{node} {order_id}") };
+    let mut bills = books.order_bills(entity, sale.currency, sale_id)?;
     let corrects = bills.invoices.iter().filter(|_| kind == BillKind::CreditNote);
     let bill = Bill {
         kind,
@@ -92,11 +97,13 @@ fn write_bill<B: Customers + Documents>(
         lines,
         issuer: issuer.clone(),
         buyer,
+        is_paid_with_sale,
+        node: node.to_owned(),
     };
     if kind == BillKind::Invoice {
         let (due, owed_minor) = (bill.due_date(), bill.owed_minor());
         bills.invoices.push(Invoiced { id: bill.id(), due, owed_minor });
-        books.put_order_bills(entity, sale.currency, order_id, bills);
+        books.put_order_bills(entity, sale.currency, sale_id, bills);
     }
     books.put_bill(bill);
     Ok(())

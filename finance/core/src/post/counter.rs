@@ -109,6 +109,8 @@ pub(super) fn sold_at_counter<B: Documents + Ledger + Pools + Sales + Suspense +
         charges,
         cancelled_refunded_minor: 0,
         money: SaleMoney::default(),
+        destination: String::new(),
+        invoiced: None,
     };
     books.add_lines(&key, sale, (1..).zip(lines).collect());
     books.put_document(key.clone(), fingerprint(&*content));

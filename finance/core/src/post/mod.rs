@@ -12,6 +12,7 @@
 //! `office`.
 
 mod billing;
+mod changed_sales;
 mod charges;
 mod conversions;
 mod counter;
@@ -31,6 +32,7 @@ mod payees;
 mod purchases;
 mod receipts;
 mod refunds;
+mod requested_invoices;
 mod resent;
 mod return_cost;
 mod returns;
@@ -40,6 +42,7 @@ mod stock;
 mod tax_changes;
 mod tenders;
 mod transfers;
+mod unpaid;
 mod unproven;
 
 use prost::Message;
@@ -62,6 +65,7 @@ pub use office::{CORRECTION_RULES, Offered};
 pub use refunds::COUNTER_RULES;
 pub use reversals::REVERSAL_RULES;
 pub use tenders::TENDER_RULES;
+pub use unpaid::UNPAID_RULES;
 
 /// Why a fact can't be taken from its feed.
 #[derive(Debug, thiserror::Error)]
@@ -146,7 +150,7 @@ impl<R: Records> Books<R> {
         let posted = self.post_stage(fact, stage);
         if !matches!(posted, Err(Stop::Fault(_))) {
             office::settle_consigned(self, fact.source)?;
-            order_payments::set_orders_off(self, fact)?;
+            changed_sales::follow_changed_sales(self, fact)?;
             billing::set_refunds_off(self, fact.source)?;
         }
         match posted {
@@ -173,6 +177,10 @@ impl<R: Records> Books<R> {
             Fact::OrderChargesCancelled(fact) => charges::order_charges_cancelled(self, incoming, fact),
             Fact::OrderTaxChanged(fact) => tax_changes::order_tax_changed(self, incoming, fact),
             Fact::PurchaseOrderPlaced(fact) => office::purchase_order_placed(self, incoming, fact),
+            Fact::OrderHeld(fact) => {
+                let reason = fact.hold.as_ref().map_or(0, |hold| hold.reason);
+                Ok(unpaid::note_payment_hold(self, &fact.order_id, reason, true)?)
+            }
             Fact::OrderHoldLifted(fact) => orders::order_hold_lifted(self, incoming, fact),
             Fact::SaleRecorded(fact) => match &fact.sale {
                 // A recorded sale is posted like any other. Units beyond the stock leave at provisional cost.
@@ -210,7 +218,6 @@ impl<R: Records> Books<R> {
             | Fact::RightsReturned(_)
             | Fact::RecallRequested(_)
             | Fact::GrantPolicySet(_)
-            | Fact::OrderHeld(_)
             | Fact::FulfillmentHeld(_)
             | Fact::FulfillmentResumed(_)
             | Fact::WaveCreated(_)
@@ -264,7 +271,7 @@ impl<R: Records> Books<R> {
         match office::office_fact(self, &incoming, fact, Standing::New) {
             Ok(Offered::Taken) => {
                 office::settle_consigned(self, source)?;
-                order_payments::set_orders_off(self, &incoming)?;
+                changed_sales::follow_changed_sales(self, &incoming)?;
                 billing::set_refunds_off(self, source)?;
                 self.note_posted(source);
                 self.post_waiting()?;

@@ -32,7 +32,7 @@ use crate::rules::{Account, Line, Rule};
 use crate::settings::practice;
 use crate::tables::{Banking, Documents, Ledger, Nodes, Pools, Posted, Read, Sales, Stock};
 
-pub(super) use set_off::set_orders_off;
+pub(super) use set_off::set_order_off;
 
 /// A desk begins to track an order's payments: earlier payouts are moved to payments in transit.
 static FOLLOWED: Rule = Rule { name: "payment.followed/1", title: "Paid out before its capture was told:", lines: &[] };

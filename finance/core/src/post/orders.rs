@@ -6,10 +6,11 @@ use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms};
 use stockmesh_proto::convert::{currency, required, specified};
 use stockmesh_proto::feed::v1::{OrderHoldLifted, OrderLineCancelled, OrderPlaced};
 use stockmesh_types::quantity::positive;
-use stockmesh_types::{Currency, LegalEntity, OrderId, Reason, Reject};
+use stockmesh_types::{Currency, LegalEntity, OrderId, Reason, Reject, country_code};
 
 use super::charges::order_charges;
 use super::incoming::{Incoming, check_coordinator, fingerprint, is_new_document, posted_key, price, units};
+use super::unpaid::note_payment_hold;
 use crate::journal::Stamp;
 use crate::outcome::Wait;
 use crate::records::{
@@ -61,6 +62,8 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
     let customer = order.customer.as_ref().map(|party| party.id.clone()).unwrap_or_default();
     let prices = lines.iter().map(|(_, line)| &line.price).chain(charges.iter().map(|charge| &charge.price));
     let money = SaleMoney { placed_minor: prices.map(Price::owed_minor).sum(), ..SaleMoney::default() };
+    let place = order.ship_to.as_ref().filter(|_| books.settings().practice >= practice::VAT_RETURNS);
+    let destination = place.map(|place| country_code(&place.country_code).to_owned());
     let sale = Sale {
         entity,
         channel,
@@ -71,6 +74,8 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
         charges,
         cancelled_refunded_minor: 0,
         money,
+        destination: destination.unwrap_or_default(),
+        invoiced: None,
     };
     books.add_lines(&key, sale, lines);
     books.put_document(key.clone(), fingerprint(fact));
@@ -146,6 +151,7 @@ pub(super) fn order_hold_lifted<B: Customers + Sales>(
     incoming: &Incoming<'_>,
     fact: &OrderHoldLifted,
 ) -> Posted<(), B> {
+    note_payment_hold(books, &fact.order_id, fact.reason, false)?;
     let for_credit = fact.reason == i32::from(HoldReason::Credit);
     if fact.judged || !for_credit || books.settings().practice < practice::CREDIT_APPROVALS {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Invoices and credit notes to customers who buy on account: their content, issuer and recipient.
+//! Invoices and credit notes to customers: their content, issuer and recipient.
 //!
 //! A document is written with its journal entry, and never changed. A correction is a new document. Names and addresses
 //! are as of the document's date. The one exception is the erasure of a recipient.
@@ -104,6 +104,12 @@ pub struct Issuer {
     pub prefix: String,
     /// Account that customers pay to; empty: the document names none.
     pub iban: String,
+    /// UK sort code of that account, six digits; empty: that in a UK `iban`, if any.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub sort_code: String,
+    /// UK account number, eight digits.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub account_number: String,
     /// Name, address and registration numbers.
     pub party: Party,
 }
@@ -112,8 +118,18 @@ impl Issuer {
     /// Fills empty fields from `known`. The prefix belongs to the number, and stays.
     #[must_use]
     pub fn or(&self, known: &Self) -> Self {
-        let iban = if self.iban.is_empty() { &known.iban } else { &self.iban };
-        Self { prefix: self.prefix.clone(), iban: iban.clone(), party: self.party.or(&known.party) }
+        let account = if self.iban.is_empty() && self.account_number.is_empty() { known } else { self };
+        Self { prefix: self.prefix.clone(), party: self.party.or(&known.party), ..account.clone() }
+    }
+
+    /// Sort code and account number. A UK IBAN ends with them.
+    #[must_use]
+    pub fn uk_account(&self) -> Option<(&str, &str)> {
+        if !self.account_number.is_empty() {
+            return Some((&self.sort_code, &self.account_number));
+        }
+        let digits = self.iban.strip_prefix("GB")?.get(6..).filter(|digits| digits.len() == 14)?;
+        digits.split_at_checked(6)
     }
 }
 
@@ -188,7 +204,7 @@ pub enum BillKind {
 }
 
 /// A line of a document.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillLine {
     /// Item, or the name of a charge; empty: a line with only an amount.
     pub item: String,
@@ -232,6 +248,12 @@ pub struct Bill {
     pub issuer: Issuer,
     /// Recipient; none: no details were known.
     pub buyer: Option<Buyer>,
+    /// It was issued on request: the customer pays with the sale.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_paid_with_sale: bool,
+    /// Site of the till sale that `order_id` names; empty: it names an order.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub node: String,
 }
 
 impl Bill {

@@ -26,6 +26,7 @@ mod settlements;
 mod stock;
 mod suspense;
 mod trails;
+mod vat;
 mod vouchers;
 
 use std::collections::BTreeMap;
@@ -57,6 +58,7 @@ pub use settlements::*;
 pub use stock::*;
 pub use suspense::*;
 pub use trails::*;
+pub use vat::*;
 pub use vouchers::*;
 
 /// State of the books, beside their records.

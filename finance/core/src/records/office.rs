@@ -5,9 +5,10 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
 use super::{
     Approval, BankAccount, Bill, BuyerRecord, CardBalances, Close, CloseVersion, ConsignedGoods, CreditApproval,
-    Customer, Decision, ExchangeSide, GroupStock, Invoice, InvoiceState, JudgedRefund, OrderBills, OrderCash,
-    OrderPayments, OrderedFrom, Payee, Payment, PaymentReference, PaymentRun, Payout, PoolLates, PoolNotes,
-    PurchaseLine, Receipt, Slice, Statement, Supplier, SuspenseCase, Trail, Voucher, VoucherRefund, has_open,
+    Customer, Decision, ExchangeSide, FiledReturn, FiscalCalendar, GroupStock, Invoice, InvoiceState, JudgedRefund,
+    OrderBills, OrderCash, OrderPayments, OrderedFrom, Payee, Payment, PaymentReference, PaymentRun, Payout, PoolLates,
+    PoolNotes, PurchaseLine, Receipt, Slice, Statement, Supplier, SuspenseCase, Trail, Voucher, VoucherRefund,
+    has_open,
 };
 use crate::currencies::{ExchangeRate, Position};
 use crate::pools::{Program, ReturnsPool};
@@ -155,6 +156,10 @@ pub enum OfficeRecord {
     OrderCash(OrderCash),
     /// Sum of a gift card program's balances at the desk.
     CardBalances(CardBalances),
+    /// A filed VAT return.
+    VatReturn(FiledReturn),
+    /// The calendar of a legal entity.
+    FiscalCalendar(FiscalCalendar),
 }
 
 impl OfficeRecord {
@@ -203,6 +208,8 @@ impl OfficeRecord {
             Self::PaymentReference(_) => "payment-reference",
             Self::OrderCash(_) => "order-cash",
             Self::CardBalances(_) => "card-balances",
+            Self::VatReturn(_) => "vat-return",
+            Self::FiscalCalendar(_) => "fiscal-calendar",
         }
     }
 
@@ -233,6 +240,8 @@ impl OfficeRecord {
             Self::PaymentReference(_)
             | Self::OrderCash(_)
             | Self::CardBalances(_)
+            | Self::VatReturn(_)
+            | Self::FiscalCalendar(_)
             | Self::Trail(_)
             | Self::PoolNotes(_)
             | Self::PoolLates(_)
@@ -280,6 +289,8 @@ impl OfficeRecord {
             Self::OrderCash(cash) => cash.booked_minor != cash.drawer_minor,
             Self::PaymentReference(_)
             | Self::CardBalances(_)
+            | Self::VatReturn(_)
+            | Self::FiscalCalendar(_)
             | Self::Trail(_)
             | Self::PoolNotes(_)
             | Self::PoolLates(_)

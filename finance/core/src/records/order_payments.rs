@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, NodeId};
 
-use super::{PayoutKind, is_zero};
+use super::{PayoutKind, Price, is_zero};
 
 /// Money of a sale beside its price, minor units.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +26,12 @@ pub struct SaleMoney {
     /// Payouts that arrived before a desk reported the order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub payouts: Vec<PaidOut>,
+    /// The order is on hold until it is paid.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_payment: bool,
+    /// Part of a prepaid order that is neither paid nor shipped, with its VAT by rate. It is in no deposit.
+    #[serde(skip_serializing_if = "Price::is_zero")]
+    pub unpaid: Price,
 }
 
 impl SaleMoney {

@@ -193,6 +193,8 @@ pub enum BlockReason {
     UnknownExchangeRate,
     /// The purchase order went to another supplier.
     OtherSupplier,
+    /// Its VAT differs from the business's tax rates, or from the classes of its items.
+    TaxDifference,
 }
 
 impl BlockReason {
@@ -206,6 +208,7 @@ impl BlockReason {
             Self::NoPurchaseOrder => "NO_PURCHASE_ORDER",
             Self::UnknownExchangeRate => "UNKNOWN_EXCHANGE_RATE",
             Self::OtherSupplier => "OTHER_SUPPLIER",
+            Self::TaxDifference => "TAX_DIFFERENCE",
         }
     }
 }
@@ -296,6 +299,9 @@ pub struct InvoiceTax {
     pub tax_minor: i64,
     /// It is part of the lines' cost, and not recovered.
     pub irrecoverable: bool,
+    /// Set if the buyer pays it to the authority: it is no part of the invoice's total.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub self_accounted: Option<crate::vat::SelfAccounted>,
 }
 
 /// State of an invoice.

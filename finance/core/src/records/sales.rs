@@ -1,11 +1,13 @@
 //! Sales: orders and till documents, with their lines.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{Charge, Currency, LegalEntity, OrderAccount, SoldLine, StockKey, Terms};
 
-use super::{ChargeState, DeskMoney, IssueId, LineRefunds, Price, SaleCharge, SaleMoney, Segment, Supply, is_zero};
+use super::{
+    BillLine, ChargeState, DeskMoney, IssueId, LineRefunds, Price, SaleCharge, SaleMoney, Segment, Supply, is_zero,
+};
 use crate::accounts::Role;
 
 /// How a sale is settled.
@@ -63,6 +65,12 @@ pub struct Sale {
     /// Money that changed hands.
     #[serde(default, skip_serializing_if = "SaleMoney::is_none")]
     pub money: SaleMoney,
+    /// Country that an order's goods go to; empty at counters, and where an earlier release did not keep it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub destination: String,
+    /// Set once a customer has asked for an invoice: what the documents add up to, by `line 1` or `charge 1`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoiced: Option<BTreeMap<String, BillLine>>,
 }
 
 /// A line of a sale.
@@ -136,6 +144,12 @@ impl SaleLine {
 }
 
 impl Sale {
+    /// Whether a change of its amounts may need further entries or documents.
+    pub(crate) fn is_watched(&self) -> bool {
+        let SaleMoney { at_desk, awaits_payment, unpaid, .. } = &self.money;
+        at_desk.is_some() || *awaits_payment || !unpaid.is_zero() || self.invoiced.is_some()
+    }
+
     /// Some of its charges are not earned yet.
     #[must_use]
     pub fn has_open_charges(&self) -> bool {
@@ -156,7 +170,7 @@ impl Sale {
     #[must_use]
     pub fn account(&self, lines: &[SaleLine]) -> OrderAccount {
         let by_terms = self.account_by_terms(lines);
-        let SaleMoney { placed_minor: _, credit_minor, elsewhere_minor, at_desk, payouts: _ } = &self.money;
+        let SaleMoney { credit_minor, elsewhere_minor, at_desk, .. } = &self.money;
         let Some(DeskMoney { captured_minor, refunded_minor }) = at_desk else { return by_terms };
         OrderAccount {
             received_minor: captured_minor + credit_minor,
@@ -176,7 +190,7 @@ impl Sale {
     #[must_use]
     pub fn not_due_minor(&self, lines: &[SaleLine]) -> i64 {
         if self.settlement == Settlement::Deposit {
-            return 0;
+            return self.money.unpaid.owed_minor();
         }
         let charges = self.charges.iter().map(SaleCharge::account);
         let all: Vec<SoldLine> = lines.iter().map(SaleLine::account).chain(charges).collect();

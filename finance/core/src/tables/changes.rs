@@ -10,7 +10,7 @@ use crate::records::{
     Cell, CellKey, HeldGoods, HeldId, Issue, IssueId, Meta, Node, OfficeRecord, Passage, PassageId, Return, ReturnId,
     Sale, SaleId, SaleLine, Suspended, Transit, TransitId,
 };
-use crate::taxes::{TaxKey, TaxSums};
+use crate::taxes::{TaxKey, TaxLineKey, TaxSums};
 
 /// Everything that changed since the last write, to be written together.
 #[derive(Debug, Default)]
@@ -23,6 +23,8 @@ pub struct Changes {
     pub periods: BTreeMap<(BalanceKey, Period), Balance>,
     /// Sums to add to the tax ledger.
     pub taxes: BTreeMap<TaxKey, TaxSums>,
+    /// The same, by entry.
+    pub tax_lines: BTreeMap<TaxLineKey, TaxSums>,
     /// State of the books, beside their records.
     pub meta: Meta,
     /// Nodes.

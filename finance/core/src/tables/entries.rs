@@ -136,7 +136,7 @@ impl Entries {
         changes.entries = std::mem::take(&mut self.entries);
         changes.balances = std::mem::take(&mut self.balances);
         changes.periods = std::mem::take(&mut self.periods);
-        changes.taxes = self.taxes.take();
+        (changes.tax_lines, changes.taxes) = self.taxes.take();
     }
 }
 

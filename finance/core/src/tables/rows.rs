@@ -174,6 +174,8 @@ kinds! {
     SuspenseCase(SuspenseCase),
     Trail(Trail),
     Voucher(Voucher),
+    VatReturn(crate::records::FiledReturn),
+    FiscalCalendar(crate::records::FiscalCalendar),
     VoucherRefund(VoucherRefund),
 }
 

@@ -11,13 +11,13 @@ pub(crate) trait Sales: Keeper {
     }
 
     fn put_sale(&mut self, id: SaleId, sale: Sale) {
-        if sale.money.at_desk.is_some() {
+        if sale.is_watched() {
             self.mark_changed_sale(&id);
         }
         self.rows_mut().0.sales.put(id, sale);
     }
 
-    /// Marks a sale whose amounts changed. If a desk reports its payments, they are set off once the current fact is posted.
+    /// Marks a sale whose amounts changed. If it [is watched](Sale::is_watched), the consequences are posted once the current fact is.
     fn mark_changed_sale(&mut self, id: &SaleId) {
         if self.settings().practice >= practice::DESK_BELIEVED {
             self.rows_mut().0.changed_sales.insert(id.clone());
@@ -44,9 +44,18 @@ pub(crate) trait Sales: Keeper {
         Ok(rows.sale_lines.get(&key, || store.sale_line(&key))?.cloned())
     }
 
+    /// All lines of a sale, in its order.
+    fn sale_lines(&mut self, id: &SaleId, sale: &Sale) -> Read<Vec<SaleLine>, Self> {
+        let mut lines = Vec::with_capacity(sale.lines.len());
+        for number in &sale.lines {
+            lines.extend(self.sale_line(id, *number)?);
+        }
+        Ok(lines)
+    }
+
     fn put_sale_line(&mut self, sale: SaleId, line: u32, record: SaleLine) {
         // Most sales have no desk, and their head is cached.
-        if self.rows().0.sales.cached(&sale).is_none_or(|head| head.money.at_desk.is_some()) {
+        if self.rows().0.sales.cached(&sale).is_none_or(Sale::is_watched) {
             self.mark_changed_sale(&sale);
         }
         self.rows_mut().0.sale_lines.put((sale, line), record);

@@ -14,8 +14,8 @@ use stockmesh_proto::feed::v1::VoucherLineKind::{CustomerPaid, PriceAdjusted, Re
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, ErasedBill, ErasedCustomer, NumbersContinued,
-    VoucherLine, VoucherRecorded,
+    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, ErasedBill, ErasedCustomer, InvoiceRequested,
+    NumbersContinued, VoucherLine, VoucherRecorded,
 };
 use stockmesh_types::{LegalEntity, Reason};
 
@@ -23,7 +23,7 @@ use stockmesh_types::{LegalEntity, Reason};
 fn ledger() -> Ledger {
     let mut ledger = Ledger::new();
     let party = Party { name: "Retail Ltd".into(), country_code: "GB".into(), ..Party::default() };
-    let issuer = Issuer { prefix: "UK-".into(), iban: String::new(), party };
+    let issuer = Issuer { prefix: "UK-".into(), iban: String::new(), party, ..Default::default() };
     let invoicing = [(LegalEntity::new("uk").unwrap(), issuer)].into();
     ledger.books.keep_by(Settings { invoicing, ..Settings::default() });
     ledger.send("node/dc-1", received("R1", "A", 10, 1_000));
@@ -297,7 +297,7 @@ fn a_desk_may_erase_recipients_and_later_documents_have_none() {
         ledger.write();
         offered.map_err(|reject| reject.reason)
     };
-    assert_eq!(by_desk(&mut ledger, set("")), Err(Reason::NotAllowed));
+    assert_eq!(by_desk(&mut ledger, approved("J-1")), Err(Reason::NotAllowed));
     assert_eq!(by_desk(&mut ledger, erased(&[1, 2])), Err(Reason::UnknownBill));
     assert!(!bills(&mut ledger)[0].is_erased(), "a refusal changes nothing");
     assert_eq!(by_desk(&mut ledger, erased(&[1])), Ok(Offered::Taken));
@@ -323,4 +323,48 @@ fn after_a_restore_numbers_go_on_behind_those_that_customers_have() {
     ledger.send("node/dc-1", shipped("S3", "O1", &[(1, "A", 2)]));
     let numbers: Vec<_> = bills(&mut ledger).iter().map(|bill| bill.number).collect();
     assert_eq!(numbers, [1, 8, 9]);
+}
+
+#[test]
+fn a_paid_order_or_a_till_sale_gets_an_invoice_on_request_and_later_changes_follow() {
+    let (mut ledger, mut desk) = (ledger(), Desk::default());
+    let asked = |sale: &str, node: &str| {
+        let (sale_id, node, customer) = (sale.into(), node.into(), "acme".into());
+        Document::InvoiceRequested(InvoiceRequested { sale_id, node, customer, ..Default::default() })
+    };
+    ledger.send("node/st-1", received("R1", "A", 10, 1_000));
+    ledger.send("coordinator/1", order("O1", Prepaid));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 4)]));
+    let basket = [("A", 2, vat_price(1_000, 0, 0))];
+    for sale in ["T1", "T2"] {
+        ledger.send("node/st-1", sold(sale, Tender::Card, &basket));
+    }
+    assert_eq!(desk.offer(&mut ledger, "ann", asked("O1", "")).unwrap_err().reason, Reason::MissingField);
+    let details = Some(CustomerDetails { name: "Acme".into(), country_code: "GB".into(), ..Default::default() });
+    let known = CustomerDetailsSet { customer: "acme".into(), details, ..Default::default() };
+    desk.take(&mut ledger, "ann", Document::CustomerDetailsSet(known));
+    let balances = ledger.balances();
+    for (sale, node) in [("O1", ""), ("T1", "st-1"), ("T2", "st-1")] {
+        desk.take(&mut ledger, "ann", asked(sale, node));
+        assert_eq!(desk.offer(&mut ledger, "bob", asked(sale, node)), Ok(Offered::Repeated));
+    }
+    assert_eq!(ledger.balances(), balances);
+
+    ledger.send("node/dc-1", shipped("S2", "O1", &[(1, "A", 6)]));
+    ledger.send("node/dc-1", returned_order("R2", "O1", 1, "A", 1));
+    ledger.send("node/st-1", returned_sale("R3", "st-1", "T1", "A", 1));
+    ledger.send("node/st-1", voided("V1", "T2", Tender::Card, &basket));
+    assert_eq!(
+        shown(&mut ledger),
+        [
+            "UK-1 invoice O1: 4 A 1200-200+200 = 1200",
+            "UK-2 invoice T1: 2 A 1000-0+200 = 1200",
+            "UK-3 invoice T2: 2 A 1000-0+200 = 1200",
+            "UK-4 invoice O1: 6 A 1800-300+300 = 1800",
+            "UK-5 credit O1: 1 A 300-50+50 = 300 of UK-1 UK-4",
+            "UK-6 credit T1: 1 A 500-0+100 = 600 of UK-2",
+            "UK-7 credit T2: 2 A 1000-0+200 = 1200 of UK-3",
+        ]
+    );
+    assert!(bills(&mut ledger).iter().all(|bill| bill.is_paid_with_sale));
 }

@@ -115,7 +115,7 @@ fn from_desk(moves: &[PaymentMoved]) -> (&'static str, Vec<Fact>) {
 #[test]
 fn a_cancelled_order_owes_only_what_was_paid() {
     for (paid_minor, units, debt_minor, owed_minor) in
-        [(0, 2, 0, 0), (0, 1, 2_700, 0), (3_000, 1, 0, 300), (5_400, 2, 0, 5_400)]
+        [(0, 2, 0, 0), (0, 1, 0, 0), (3_000, 1, 0, 300), (5_400, 2, 0, 5_400)]
     {
         let balances = in_any_order(&[
             ("coordinator/1", vec![order(Prepaid), cancelled("O1", 1, units)]),
@@ -196,7 +196,10 @@ fn the_entity_that_owes_a_card_pays_the_seller_and_earns_the_breakage() {
          Assets:Intercompany:Uk -2700
          payment.captured/1 uk 2026-01-07/2026-01-07
          Assets:Intercompany:Ie 2700
-         Assets:PspClearing -2700",
+         Assets:PspClearing -2700
+         order.unpaid-reversed/1 uk 2026-01-07/2026-01-07
+         Assets:PspClearing 2700
+         Liabilities:CustomerDeposits -2700",
     );
     tell(&mut ledger, PaymentMoved { gift_card_program: "Other".into(), ..by_card(2, Captured, 2_800) });
     assert_eq!(ledger.reasons(), ["UNKNOWN_GIFT_CARD whole"]);
@@ -209,7 +212,7 @@ fn a_card_that_was_written_off_still_pays() {
     ledger.send("coordinator/1", order(Prepaid));
     tell(&mut ledger, followed());
     tell(&mut ledger, by_card(1, Captured, 2_700));
-    assert_eq!((open(&mut ledger), on(&ledger.balances(), "uk", "Income:Breakage:Main")), ([2_700, 0, 0], -1_800));
+    assert_eq!((open(&mut ledger), on(&ledger.balances(), "uk", "Income:Breakage:Main")), ([0, 0, 0], -1_800));
 }
 
 #[test]
@@ -303,12 +306,17 @@ fn earlier_books_are_corrected_for_a_gift_card_unless_a_voucher_booked_it() {
     for moved in [paid.clone(), again(2, paid.clone()), again(3, paid.clone())] {
         tell(&mut ledger, moved);
     }
-    assert_eq!((open(&mut ledger), ledger.reasons()), ([2_700, 0, -1_800], Vec::new()));
-    assert_eq!(last_description(&mut ledger), "Corrected by the present rules: order O1 was paid by a gift card");
+    assert_eq!((open(&mut ledger), ledger.reasons()), ([0, 0, -1_800], Vec::new()));
+    let entries = &ledger.books.records().entries;
+    assert!(
+        entries
+            .iter()
+            .any(|entry| entry.description == "Corrected by the present rules: order O1 was paid by a gift card")
+    );
 
     let mut ledger = upgraded(&facts, vec![card_line(GiftCardRedeemed, "O1", 2_700)]);
-    expect(tell(&mut ledger, again(2, paid)), "");
-    assert_eq!(open(&mut ledger), [2_700, 0, -1_800]);
+    tell(&mut ledger, again(2, paid));
+    assert_eq!(open(&mut ledger), [0, 0, -1_800]);
 }
 
 #[test]
@@ -322,4 +330,45 @@ fn earlier_books_are_corrected_for_cash_that_a_count_booked_again() {
         tell(&mut ledger, again(2, paid.clone()));
         assert_eq!(cash_and_gain(&ledger.balances()), [3_600, 0]);
     }
+}
+
+#[test]
+fn only_the_paid_part_of_a_waiting_order_is_a_deposit_and_bears_vat() {
+    let taxed = || ordered("O1", Prepaid, &[("A", 2, vat_price(5_000, 0, 0))]);
+    for (paid_minor, units_shipped, deposit_minor, vat_minor) in [
+        (0, 0, 0, 0),
+        (1_200, 0, 1_200, 200),
+        (6_000, 0, 6_000, 1_000),
+        (0, 1, 0, 500),
+        (4_200, 1, 1_200, 700),
+        (0, 2, 0, 1_000),
+    ] {
+        for node in ["node/dc-1", "node/dc-2"] {
+            let parcels = (units_shipped > 0).then(|| shipped("S1", "O1", &[(1, "A", units_shipped)]));
+            let balances = in_any_order(&[
+                ("coordinator/1", vec![taxed()]),
+                (node, Vec::from_iter(parcels)),
+                from_desk(&[told(1, PaymentTender::Card, Captured, paid_minor)]),
+            ]);
+            let owed = |account| -on(&balances, "uk", account) - on(&balances, "ie", account);
+            assert_eq!(
+                [
+                    owed("Liabilities:CustomerDeposits"),
+                    owed("Liabilities:OutputVat:GB") + owed("Liabilities:TaxPayable:GB")
+                ],
+                [deposit_minor, vat_minor],
+                "{paid_minor} paid, {units_shipped} shipped: {balances:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_voucher_can_pay_an_order_that_is_not_known_as_paid_yet() {
+    let (mut ledger, mut desk) = books(practice::PRESENT, "uk");
+    ledger.send("coordinator/1", order(Prepaid));
+    tell(&mut ledger, followed());
+    desk.take(&mut ledger, "ann", recorded_voucher("G2", "", vec![card_line(GiftCardRedeemed, "O1", 2_700)]));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 2)]));
+    assert_eq!(open(&mut ledger), [2_700, 0, -1_800]);
 }

@@ -208,7 +208,7 @@ fn delivery_is_cancelled_with_its_order() {
 fn an_invoice_names_the_charges_of_its_order_once() {
     let mut ledger = stocked();
     let party = Party { name: "Retail Ltd".into(), country_code: "GB".into(), ..Party::default() };
-    let issuer = Issuer { prefix: "UK-".into(), iban: String::new(), party };
+    let issuer = Issuer { prefix: "UK-".into(), iban: String::new(), party, ..Default::default() };
     let invoicing = [(LegalEntity::new("uk").unwrap(), issuer)].into();
     ledger.books.keep_by(Settings { invoicing, ..Settings::default() });
     let order = for_customer(ordered("O1", OnAccount, &[("A", 2, vat_price(2_000, 0, 0))]), "acme");

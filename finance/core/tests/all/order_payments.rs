@@ -107,7 +107,14 @@ fn assert_even(ledger: &mut Ledger) {
 #[test]
 fn captures_and_payouts_meet_whichever_comes_first() {
     let (mut ledger, mut desk, mut paid) = (ordered_two(), Desk::default(), Paid::card("O1"));
-    expect(paid.tell(&mut ledger, Followed, 0), "");
+    expect(
+        paid.tell(&mut ledger, Followed, 0),
+        "order.unpaid/1 uk 2026-01-07/2026-01-07
+         Liabilities:CustomerDeposits 2400
+         Assets:PspClearing -2400
+         Liabilities:OutputVat:GB 400
+         Assets:VatOnDeposits:GB -400",
+    );
     assert_eq!((account(&mut ledger).received_minor, account(&mut ledger).open_minor()), (0, 2_400));
     ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
     expect(
@@ -187,7 +194,12 @@ fn a_payout_from_before_the_desk_was_followed_counts_once() {
         paid.tell(&mut ledger, Followed, 0),
         "payment.followed/1 uk 2026-01-07/2026-01-07
          Assets:PspClearing 1200
-         Assets:PaymentsInTransit -1200",
+         Assets:PaymentsInTransit -1200
+         order.unpaid/1 uk 2026-01-07/2026-01-07
+         Liabilities:CustomerDeposits 2400
+         Assets:PspClearing -2400
+         Liabilities:OutputVat:GB 400
+         Assets:VatOnDeposits:GB -400",
     );
     paid.tell(&mut ledger, Captured, 2_400);
     // Of both parcels: 76, of which the payout had 38.
@@ -322,12 +334,18 @@ fn sites_take_money_for_the_seller_and_waived_amounts_are_set_off() {
          Assets:Intercompany:Uk -1200
          payment.captured/1 uk 2026-01-07/2026-01-07
          Assets:Intercompany:Ie 1200
-         Assets:PspClearing -1200",
+         Assets:PspClearing -1200
+         order.unpaid-reversed/1 uk 2026-01-07/2026-01-07
+         Assets:PspClearing 1200
+         Liabilities:CustomerDeposits -1200
+         Assets:VatOnDeposits:GB 200
+         Liabilities:OutputVat:GB -200",
     );
     let mut waived = Paid { tender: PaymentTender::Waived, ..Paid::card("O1") };
-    expect(waived.tell(&mut ledger, Captured, 200), "");
+    let is_only_deposit = |lines: Vec<String>| lines.iter().all(|line| !line.starts_with("payment."));
+    assert!(is_only_deposit(waived.tell(&mut ledger, Captured, 200)));
     let mut card = Paid { tender: PaymentTender::GiftCard, ..Paid::card("O1") };
-    expect(card.tell(&mut ledger, Captured, 1_000), "");
+    assert!(is_only_deposit(card.tell(&mut ledger, Captured, 1_000)));
     ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 2)]));
     let Fact::RefundCommitted(allowed) = committed("F1", "O1", 1, 1, (167, 33), false) else { unreachable!() };
     ledger.send("coordinator/1", Fact::RefundCommitted(RefundCommitted { node: String::new(), ..allowed }));

@@ -309,6 +309,7 @@ fn taxes_may_be_rounded_to_whole_units_and_one_rate_may_be_credited() {
                 taxable_minor,
                 tax_minor,
                 irrecoverable: false,
+                ..Default::default()
             });
             bill.total_minor += tax_minor;
         }
@@ -416,4 +417,15 @@ fn an_invoice_of_another_supplier_is_blocked_and_leaves_the_goods_to_the_right_o
     // A second person may know that the supplier bills through a factor.
     desk.take(&mut ledger, "bob", released_invoice("I-1"));
     assert_eq!(of(&mut ledger, "Liabilities:AccountsPayable"), -2_000);
+}
+
+#[test]
+fn only_somebody_who_may_pay_any_amount_alone_releases_their_own_bill() {
+    for (payment_alone_minor, is_taken) in [(1_000_000, false), (i64::MAX, true)] {
+        let (mut ledger, mut desk, mut settings) = (Ledger::new(), Desk::default(), Settings::default());
+        settings.payables.payment_alone_minor = payment_alone_minor;
+        ledger.books.keep_by(settings);
+        desk.take(&mut ledger, "ann", received_invoice(invoiced("I-1", vec![expense("Expenses:Rent", 500)])));
+        assert_eq!(desk.offer(&mut ledger, "ann", released_invoice("I-1")).is_ok(), is_taken);
+    }
 }

@@ -156,7 +156,10 @@ fn input_tax_and_what_people_move_are_kept_apart() {
     let paid = [("Liabilities:TaxPayable:GB", 70), ("Assets:Bank:Main", -70)];
     desk.take(&mut ledger, "ann", Document::JournalPrepared(prepared("J-1", "2026-01-31", &paid)));
     desk.take(&mut ledger, "bob", approved("J-1"));
-    assert_eq!(shown(&mut ledger), ["purchases GB 200000 : 1000 200", "output-adjustments GB 0 : 0 -70"]);
+    assert_eq!(
+        shown(&mut ledger),
+        ["purchases  0 : 500 0", "purchases GB 200000 : 1000 200", "output-adjustments GB 0 : 0 -70"]
+    );
 }
 
 proptest! {

@@ -87,7 +87,7 @@ fn journal(n: u64) -> JournalPrepared {
 /// `uk` writes invoices to customers who buy on account.
 pub fn accounting() -> Settings {
     let party = Party { name: "Retail Ltd".into(), country_code: "GB".into(), ..Party::default() };
-    let issuer = Issuer { prefix: "UK-".into(), iban: String::new(), party };
+    let issuer = Issuer { prefix: "UK-".into(), iban: String::new(), party, ..Default::default() };
     Settings { invoicing: [(LegalEntity::new("uk").unwrap(), issuer)].into(), ..Settings::default() }
 }
 

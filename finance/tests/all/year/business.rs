@@ -83,6 +83,7 @@ impl Company {
             taxable_minor: net,
             tax_minor: self.vat(net),
             irrecoverable: false,
+            ..Default::default()
         };
         SupplierInvoiceReceived {
             invoice_id: id.into(),
@@ -97,6 +98,7 @@ impl Company {
             total_minor: net + tax.tax_minor,
             taxes: vec![tax],
             credit_note: false,
+            ..Default::default()
         }
     }
 

@@ -34,7 +34,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("subcategory", "Subcategory", "subcategory"),
     ("type", "Category, if there is no other", "product type|type"),
     ("status", "Status", "status|lifecycle|active"),
-    ("tax_class", "Tax class", "vat class|tax category|vat code"),
+    ("tax_class", "Tax class", "vat class|tax category|vat code|tax code|vat|tax"),
+    ("taxable", "Is taxed (yes or no)", "variant taxable|taxable|charge tax|tax status"),
     ("customs_code", "Customs code", "customs code|hs code|variant hs code|commodity code|tariff code|zolltarifnummer"),
     ("origin", "Country of origin", "country of origin|variant country of origin|origin|made in|coo"),
     ("barcode", "Barcode", "variant barcode|variant barcodes"),
@@ -68,6 +69,8 @@ const NUMBERS: &str =
 const PICTURES: &str =
     "image|images|imagesrc|imageurl|imagelink|productimageurl|picture|pictures|pictureurl|photo|photourl|bild";
 const SIZES: &str = "xxs|xs|s|m|l|xl|xxl|xxxl|2xl|3xl|4xl|5xl|small|medium|large|xss|sm|ml|lxl|os|onesize";
+/// Usual VAT rates, which a column of amounts would write with decimals.
+const WHOLE_RATES: &str = "0|5|7|9|10|19|20|21|22|23|25";
 /// Endings of a heading of amounts.
 const WITH_TAX: &str = "incvat|inclvat|includingvat|inctax|incltax";
 const WITHOUT_TAX: &str = "exvat|excvat|exclvat|excludingvat|extax|excltax";
@@ -199,7 +202,13 @@ fn is_plausible(field: &str, Column { heading, samples, .. }: &Column, settings:
         "site" => name != "location" || samples.iter().any(|text| site_named(&settings.sites, text).is_some()),
         "units" => name != "instock" || samples.iter().any(|text| typed::whole(text).is_ok()),
         // "VAT" is an amount as often as a rate.
-        "tax_percent" => !is_among("vat|mwst", &name) || samples.iter().chain([heading]).any(|text| text.contains('%')),
+        "tax_percent" => {
+            let are_rates = !samples.is_empty() && samples.iter().all(|text| is_among(WHOLE_RATES, text));
+            !is_among("vat|mwst", &name) || are_rates || samples.iter().chain([heading]).any(|text| text.contains('%'))
+        }
+        "tax_class" if is_among("vat|tax", &name) => {
+            samples.iter().any(|text| text.contains(char::is_alphabetic) && !text.contains(['.', ',']))
+        }
         "price" | "compare_at" | "unit_cost" => heading
             .matches(['£', '€', '$', '¥'])
             .all(|sign| typed::amount(&format!("{sign}1"), settings.currency).is_ok()),

@@ -157,6 +157,11 @@ fn category(row: &Row<'_>) -> Option<Vec<String>> {
     path(&["department", "category", "subcategory"]).or_else(|| path(&["type"]))
 }
 
+/// Whether Shopify's or WooCommerce's switch says that no tax is charged.
+fn is_untaxed(row: &Row<'_>) -> bool {
+    text(row, "taxable").is_some_and(|text| is_among("false|no|n|0|none|shipping", &text.to_lowercase()))
+}
+
 fn customs_code(row: &Row<'_>) -> Option<String> {
     let digits = code(row, "customs_code")?.replace([' ', '.'], "");
     if !(5..=12).contains(&digits.len()) || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -219,7 +224,7 @@ fn variant(row: &Row<'_>, layout: &Layout<'_>, problems: &mut Problems<'_>) -> V
         weight_grams: weight_grams(row, layout, problems),
         price_minor: amount("price"),
         compare_at_minor: amount("compare_at").filter(|minor| *minor > 0),
-        tax_ppm: text(row, "tax_percent").and_then(|_| row.percent("tax_percent")),
+        tax_ppm: text(row, "tax_percent").and_then(|_| row.percent("tax_percent")).or(is_untaxed(row).then_some(0)),
         cost: unsigned::<Decimal>(row, "unit_cost", |column| row.price(column, currency)),
         picture: addresses(row, "variant_picture", problems).into_iter().next(),
         attributes: layout

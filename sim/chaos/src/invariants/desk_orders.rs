@@ -9,6 +9,7 @@ use super::super::world::World;
 use super::accounts_agree::money_agrees;
 
 const DEBT: &str = "Assets:PspClearing";
+const DEPOSITS: &str = "Liabilities:CustomerDeposits";
 const REFUNDS: &str = "Liabilities:RefundsPayable";
 const TRANSIT: &str = "Assets:PaymentsInTransit";
 
@@ -20,6 +21,7 @@ pub(super) struct DeskOrder {
     /// The order is not on account, and no document of the office has changed its debts.
     pub(super) is_left_to_desk: bool,
     pub(super) debt_minor: i64,
+    pub(super) deposit_minor: i64,
     pub(super) refunds_minor: i64,
     pub(super) transit_minor: i64,
     /// Refunds for goods that are not back yet.
@@ -36,8 +38,10 @@ pub(super) fn all(world: &mut World) -> Vec<DeskOrder> {
     let records = world.ledger.records();
     let (mut sums, mut by_office) = (BTreeMap::<(&str, &str), i64>::new(), BTreeSet::new());
     for entry in &records.entries {
-        for posting in
-            entry.postings.iter().filter(|posting| [DEBT, REFUNDS, TRANSIT].contains(&posting.account.as_str()))
+        for posting in entry
+            .postings
+            .iter()
+            .filter(|posting| [DEBT, DEPOSITS, REFUNDS, TRANSIT].contains(&posting.account.as_str()))
         {
             *sums.entry((&posting.order_id, &posting.account)).or_default() += posting.amount_minor;
             if entry.source.feed.participant.starts_with("office/") && posting.account != TRANSIT {
@@ -57,6 +61,7 @@ pub(super) fn all(world: &mut World) -> Vec<DeskOrder> {
             payments: payments.clone(),
             is_left_to_desk: sale.settlement != Settlement::Receivable && !by_office.contains(id.as_str()),
             debt_minor: on(DEBT),
+            deposit_minor: on(DEPOSITS),
             refunds_minor: on(REFUNDS),
             transit_minor: on(TRANSIT),
             ahead_minor: sale.refunded_ahead_minor(&lines),

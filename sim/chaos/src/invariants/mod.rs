@@ -7,6 +7,7 @@ mod books_balance;
 mod call_backs_kept;
 mod cash_in_drawers;
 pub(super) mod closed_periods_stand;
+mod deposits_paid;
 mod desk_orders;
 mod desk_stock_agrees;
 mod doubles_signed;
@@ -76,6 +77,7 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
     accounts_agree::at_rest(world)?;
     let orders = desk_orders::all(world);
     refunds_owed::at_rest(world, &orders)?;
+    deposits_paid::at_rest(&orders)?;
     refunds_posted_once::at_rest(world)?;
     till_refunds_within_price::at_rest(world)?;
     units_in_books::at_rest(world)?;

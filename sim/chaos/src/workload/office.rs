@@ -342,5 +342,6 @@ fn invoice(world: &mut World, desk: &Desk, number: u64, minor: i64) -> Option<Su
         lines: vec![line],
         taxes: Vec::new(),
         credit_note: false,
+        ..Default::default()
     })
 }

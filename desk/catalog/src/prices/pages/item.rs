@@ -70,7 +70,13 @@ pub async fn show(visitor: Visitor) -> Reply {
     let waiting = waiting(&visitor, item).await?;
     let reductions = reductions(&visitor, item, in_force.clone()).await?;
     let promoted = promotions::item_card(&visitor, item).await?;
+    let tax_warning = if tax_rate.is_empty() {
+        html! {}
+    } else {
+        super::tax::warning(&visitor, item).await
+    };
     let main = html! {
+        (tax_warning)
         div.split {
             div.stack {
                 (waiting)

@@ -106,5 +106,5 @@ pub async fn show(visitor: Visitor) -> Reply {
         .line(say::on(&visitor.locale.day(&day.to_string())))
         .actions(html! { (export_menu(&visitor)) (button(IMPORT, say::IMPORT)) (button(rule::ADDRESS, say::BY_RULE)) (button(form::ADDRESS, say::CHANGE)) });
     let (waiting, overrides) = (waiting(&visitor, "").await?, item::overrides(&visitor).await?);
-    Ok(visitor.page(head, html! { (waiting) (list.card(&batch, button(IMPORT, say::IMPORT))) (overrides) }))
+    Ok(visitor.page(head, html! { (super::tax::pointer(&visitor)) (waiting) (list.card(&batch, button(IMPORT, say::IMPORT))) (overrides) }))
 }

@@ -4,6 +4,7 @@ mod form;
 mod item;
 mod list;
 mod rule;
+mod tax;
 mod upload;
 
 use std::sync::Arc;
@@ -41,6 +42,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(form::ADDRESS, get(form::show).post(form::submit))
         .route(upload::ADDRESS, get(upload::show).post(upload::preview))
         .route(rule::ADDRESS, get(rule::show).post(rule::submit))
+        .route(tax::ADDRESS, get(tax::show).post(tax::submit))
         .route("/prices/act", post(act))
         .with_state(Arc::clone(desk))
 }

@@ -38,6 +38,7 @@ pub const TOTALS: &str = "Totals";
 pub const UPDATE: &str = "Recalculate";
 pub const GOODS: &str = "Items";
 pub const TAX: &str = "Tax added";
+pub const TAX_WITHIN: &str = "Tax within these prices";
 pub const TOTAL: &str = "Total, tax included";
 pub const TOTAL_UNTAXED: &str = "Total, without tax";
 pub const NO_RATES: &str = "No tax rates are set up, so tax can't be worked out. A controller adds them under Set-up.";

@@ -153,6 +153,7 @@ fn totals(draft: &Draft<'_>, goods: &Goods, quote: &Quote) -> Markup {
     rows.extend(applied.iter().map(|offer| (offer.name.as_str(), -offer.discount_minor)));
     let tax_minor = owed_minor - rows.iter().map(|(_, minor)| minor).sum::<i64>();
     rows.extend((tax_minor != 0).then_some((say::TAX, tax_minor)));
+    rows.extend((tax_minor == 0 && quote.untaxed.is_none()).then_some((say::TAX_WITHIN, quote.answer.tax_minor)));
     rows.push((if quote.untaxed.is_some() { say::TOTAL_UNTAXED } else { say::TOTAL }, owed_minor));
     let rows: Vec<(&str, String)> =
         rows.into_iter().map(|(label, minor)| (label, locale.money(minor, draft.currency()))).collect();

@@ -225,12 +225,20 @@ fn priced(
                 tax_minor,
             }
         });
+        let mut taxes: Vec<wire::TaxLine> = taxes.collect();
+        // The coordinator may tax what states no tax, and the customer has paid the shop's total. So VAT comes out of the price. A sales tax
+        // depends on nexus and exemptions, which only the shop knows.
+        let (is_untaxed, country) = (taxes.is_empty(), recipient.country.as_str());
+        if all.is_empty() && matches!(country, "US" | "CA") {
+            let (jurisdiction, regime) = (country.to_owned(), wire::TaxRegime::SalesTax.into());
+            taxes.push(wire::TaxLine { jurisdiction, regime, taxable_minor: net_minor, ..wire::TaxLine::default() });
+        }
         let price = wire::LinePrice {
             sales_minor: net_minor + discount_minor,
             discount_minor,
             manufacturer_coupon_minor: 0,
-            taxes: taxes.collect(),
-            taxes_inside: inside,
+            taxes,
+            taxes_inside: inside || is_untaxed,
         };
         let price = Some(price);
         check_price(&price, "price")

@@ -44,9 +44,13 @@ pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Anyone who may call this method may see a single order.
 const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
 
-/// Slot on the page of an order that may be on account: its invoices.
+/// Slot on the page of an order: its invoices.
 pub struct OrderInvoicesSlot {
     pub order_id: String,
+    /// Customer, as the order names them; may be empty.
+    pub customer: String,
+    /// It is on account, or its terms are unknown.
+    pub is_on_account: bool,
 }
 
 pub struct OrderPages;

@@ -33,12 +33,16 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     let view = OrderView::load(&stories, &visitor, &id).await?;
     let (story, locale, subject) = (&view.story, &visitor.locale, view.subject(&visitor.locale).ok());
     // The terms are unknown while the coordinator is down.
-    let may_have_invoices = subject.as_ref().is_none_or(|subject| subject.standing.terms() == Terms::OnAccount);
-    let invoices = if may_have_invoices {
-        fill_slot(&visitor, &OrderInvoicesSlot { order_id: story.order_id.clone() }).await?
-    } else {
-        html! {}
+    let is_on_account = subject.as_ref().is_none_or(|subject| subject.standing.terms() == Terms::OnAccount);
+    let order_id = story.order_id.clone();
+    let placed_for =
+        visitor.desk.readers.read(move |connection| Ok(crate::customers::of_placed(connection, &order_id)?)).await?;
+    let slot = OrderInvoicesSlot {
+        order_id: story.order_id.clone(),
+        customer: placed_for.unwrap_or_else(|| story.customer_id.clone()),
+        is_on_account,
     };
+    let invoices = fill_slot(&visitor, &slot).await?;
     let (notes, returned) =
         (cards::notes(&visitor, &story.order_id).await?, returns::order_card(&visitor, &story.order_id).await?);
     let discounts = cards::discounts(&visitor, story).await?;

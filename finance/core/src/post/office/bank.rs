@@ -1,24 +1,26 @@
 //! Bank statements. Each line is matched with a document: a payment, payout, voucher or currency exchange. The match uses the line's reference, or
 //! else the line's text if the amounts agree. Unmatched lines are exceptions, which a second person resolves. A matched line posts nothing, because
-//! its document already posted the amount.
+//! its document already posted the amount. Only a filed VAT return is paid by the line itself.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{BankLine, BankLineResolved, BankStatementReceived};
 use stockmesh_types::{BusinessDate, LegalEntity, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_post, reason};
-use crate::accounts::{BANK, check_manual, is_part};
+use super::vat_returns::open_minor;
+use crate::accounts::{BANK, VAT_DUE, check_manual, is_part};
 use crate::journal::Posting;
 use crate::limits::STATEMENT_LINES;
 use crate::post::incoming::{fingerprint, plausible};
 use crate::records::{
     Approval, BankItem, Exception, Mismatch, Resolution, Statement, exchange_keys, payment_key, payout_key,
-    statement_key, voucher_key,
+    statement_key, vat_return_key, voucher_key,
 };
 use crate::rules::BANK_RESOLVED;
 use crate::settings::practice::NAMED_IN_TEXT;
 use crate::tables::{Banking, Closes, Documents, Ledger, Posted};
 use crate::unbanked::words;
+use crate::vat::Scheme;
 
 /// Longest text of a line, characters.
 const MAX_TEXT: usize = 200;
@@ -176,7 +178,16 @@ pub(super) fn bank_line_resolved<B: Banking + Closes + Ledger>(
         let message = format!("line {line} of statement {statement_id} has nothing to be resolved");
         return Err(Reject::new(Reason::NothingToResolve, message).field("resolution.line").into());
     };
-    let document = if document_id.is_empty() { None } else { Some(document_of(books, &statement, document_id)?) };
+    let vat_return = books.vat_return(&statement.entity, document_id)?;
+    let vat_return = vat_return.filter(|filed| filed.currency == statement.currency);
+    let document = match &vat_return {
+        Some(filed) => {
+            let (key, amount_minor) = (vat_return_key(filed.entity.as_str(), document_id), -open_minor(books, filed)?);
+            Some((amount_minor != 0).then_some(Expected { key, amount_minor, statement_id: String::new() }))
+        }
+        None if document_id.is_empty() => None,
+        None => Some(document_of(books, &statement, document_id)?),
+    };
     let fits = |one: &Expected| {
         let same = one.amount_minor == item.amount_minor || may_differ;
         same && one.statement_id.is_empty() && item.document.is_empty()
@@ -196,18 +207,27 @@ pub(super) fn bank_line_resolved<B: Banking + Closes + Ledger>(
     }
     let whole_minor = statement.exceptions[at].amount_minor;
     let booked_minor = document.as_ref().map_or(whole_minor, |document| item.amount_minor - document.amount_minor);
-    if booked_minor != 0 {
+    let debt = vat_return.as_ref().zip(document.as_ref()).map(|(filed, paid)| (filed.account(), -paid.amount_minor));
+    if booked_minor != 0 || debt.is_some() {
         let day = books.open_day_from(&statement.entity, item.date);
         check_may_post(books, day, &statement.entity, &handed.author, "resolution.statement_id")?;
         let bank = format!("{BANK}:{}", statement.bank);
-        let postings = [(bank, booked_minor), (account.clone(), -booked_minor)];
-        let postings = postings.map(|(account, amount_minor)| Posting { account, amount_minor, ..Posting::default() });
+        let debt = debt.unwrap_or_default();
+        // A payment of VAT that is no return's amount belongs to the latest one.
+        let latest =
+            if account == VAT_DUE { books.last_vat_return(&statement.entity, Scheme::Domestic)? } else { None };
+        let account = latest.map_or_else(|| account.clone(), |filed| filed.account());
+        let amounts = [(bank, booked_minor - debt.1), debt, (account, -booked_minor)];
+        let posting = |(account, amount_minor)| Posting { account, amount_minor, ..Posting::default() };
+        let postings = amounts.into_iter().filter(|(_, minor)| *minor != 0).map(posting).collect();
         let about = format!("{} {line} of statement {statement_id}", BANK_RESOLVED.title);
         let (entity, currency, stamp) = (statement.entity.clone(), statement.currency, handed.stamp_on(day));
-        books.enter_postings(BANK_RESOLVED.name, &entity, currency, &stamp, about, postings.into())?;
+        books.enter_postings(BANK_RESOLVED.name, &entity, currency, &stamp, about, postings)?;
     }
     if let Some(document) = document {
-        books.note_booked(&document.key, statement_id)?;
+        if vat_return.is_none() {
+            books.note_booked(&document.key, statement_id)?;
+        }
         if let Some(item) = statement.lines.get_mut((*line as usize).wrapping_sub(1)) {
             item.document = document.key;
         }

@@ -47,7 +47,7 @@ pub(crate) enum Standing {
 }
 
 impl Author {
-    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for an erasure.
+    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for a customer's details.
     pub(super) fn of(body: &EntryBody, document: Option<&Document>, standing: Standing) -> Result<Self, Reject> {
         let nobody = || Reject::new(Reason::MissingField, "nobody is named who hands this in").field("person");
         let Principal { kind, id } = body.principal.as_ref().ok_or_else(nobody)?;
@@ -64,7 +64,9 @@ impl Author {
             // Where nobody is authenticated, the request's word counts.
             PrincipalKind::User | PrincipalKind::Insecure => Ok(Self { name: id.clone(), is_person: true, standing }),
             PrincipalKind::System => Ok(Self { name: format!("system/{id}"), is_person: false, standing }),
-            PrincipalKind::Desk if matches!(document, Some(Document::CustomerDetailsErased(_))) => {
+            PrincipalKind::Desk
+                if matches!(document, Some(Document::CustomerDetailsErased(_) | Document::CustomerDetailsSet(_))) =>
+            {
                 Ok(Self { name: format!("desk/{id}"), is_person: false, standing })
             }
             PrincipalKind::Unspecified | PrincipalKind::Node | PrincipalKind::Coordinator | PrincipalKind::Desk => {

@@ -5,36 +5,39 @@ use std::collections::{BTreeMap, BTreeSet};
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified, stock_key};
 use stockmesh_proto::feed::v1::{
     LandedCost, LandedCostBasis, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceRejected,
-    SupplierInvoiceReleased, SupplierInvoiceTax,
+    SupplierInvoiceReleased,
 };
-use stockmesh_types::money::tax_of;
 use stockmesh_types::quantity::positive;
-use stockmesh_types::{BusinessDate, Currency, LegalEntity, NodeId, OrderId, PartyId, Reason, Reject, StockKey, share};
+use stockmesh_types::{BusinessDate, Currency, LegalEntity, NodeId, OrderId, PartyId, Reason, Reject, StockKey};
 
 use super::duplicates::normalised;
 use super::handed::{Handed, Offered, check_may_post, reason};
+use super::invoice_taxes::taxes;
 use super::matching::match_invoice;
+use super::payments::may_pay_alone;
 use crate::accounts::{Role, check_manual, is_posted_to};
 use crate::journal::Stamp;
 use crate::limits::INVOICE_LINES;
 use crate::post::incoming::{fingerprint, plausible};
 use crate::records::{
-    Block, BlockReason, Decision, Invoice, InvoiceLine, InvoiceState, InvoiceTax, Landed, LandedBasis, MAX_SEEN,
-    SeenInvoice, consigned_key, invoice_key, is_consigned, note_waiting, purchase_line_key,
+    Block, BlockReason, Decision, Invoice, InvoiceLine, InvoiceState, Landed, LandedBasis, MAX_SEEN, SeenInvoice,
+    consigned_key, invoice_key, is_consigned, note_waiting, purchase_line_key,
 };
 use crate::settings::Settings;
-use crate::settings::practice::{CONSIGNED_BILLS, TAXES_AS_SUPPLIERS_STATE_THEM};
+use crate::settings::practice::CONSIGNED_BILLS;
 use crate::tables::{Closes, Consignment, Costs, Documents, Nodes, Posted, Read, Suppliers};
 
 /// Receipts of a landed cost, at most.
 const MAX_RECEIPTS: usize = 64;
 /// The heaviest unit, grams.
 const MAX_UNIT_GRAMS: i64 = 10_000_000;
-const MAX_TAXES: usize = 8;
-/// Currencies whose minor unit is out of use, so that suppliers round the tax of each line to whole units.
-const WHOLE_UNITS_ONLY: [&str; 4] = ["COP", "HUF", "IDR", "TWD"];
 /// Longest number of a supplier's invoice, characters.
 const MAX_NUMBER: usize = 40;
+
+/// An invoice without what finance adds to it, so that a repeat is known after the tax rates have changed.
+pub(super) fn as_entered(fact: &SupplierInvoiceReceived) -> SupplierInvoiceReceived {
+    SupplierInvoiceReceived { tax_difference: String::new(), ..fact.clone() }
+}
 
 pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
     books: &mut B,
@@ -45,14 +48,14 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
     let key = invoice_key(invoice_id.as_str());
     match books.document(&key)? {
         None => {}
-        Some(known) if known == fingerprint(fact) => return Ok(Offered::Repeated),
+        Some(known) if known == fingerprint(&as_entered(fact)) => return Ok(Offered::Repeated),
         Some(_) => {
             let message =
                 format!("an invoice {invoice_id} with another content is in the books: give this one an id of its own");
             return Err(Reject::new(Reason::DocumentIdReused, message).field("invoice.invoice_id").into());
         }
     }
-    let mut invoice = read(handed, fact, books.settings().practice)?;
+    let mut invoice = read(handed, fact, books.settings())?;
     for tax in &mut invoice.taxes {
         tax.jurisdiction = books.settings().levied_by(&tax.jurisdiction);
     }
@@ -74,6 +77,10 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
         let (reason, amount_minor) = (BlockReason::DuplicateInvoice, invoice.total_minor);
         invoice.blocks.push(Block { reason, amount_minor, detail });
     }
+    if !fact.tax_difference.is_empty() {
+        let (amount_minor, detail) = (invoice.taxes.iter().map(|tax| tax.tax_minor).sum(), fact.tax_difference.clone());
+        invoice.blocks.push(Block { reason: BlockReason::TaxDifference, amount_minor, detail });
+    }
     // Credits of a supplier need nobody's word.
     for (n, line) in invoice.lines.iter().enumerate().filter(|_| !invoice.credit) {
         let what = match &line.landed {
@@ -93,7 +100,7 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
     }
     supplier.seen.push_back(seen);
     books.put_supplier(&invoice.supplier, supplier);
-    books.put_document(key, fingerprint(fact));
+    books.put_document(key, fingerprint(&as_entered(fact)));
     let stamp = Stamp { effective: invoice.invoice_date, ..handed.stamp_on(invoice.posting_date) };
     match_invoice(books, invoice, &stamp)?;
     Ok(Offered::Taken)
@@ -107,7 +114,10 @@ pub(super) fn invoice_released<B: Costs + Closes + Suppliers>(
     let mut invoice = known_invoice(books, &fact.invoice_id, "invoice_id")?;
     let why = reason(&fact.reason, "reason")?;
     check_blocked(&invoice)?;
-    handed.author.check_second(&invoice.received_by, &format!("invoice {}", invoice.invoice_id))?;
+    // Whoever may pay any amount alone has no second person.
+    if !may_pay_alone(books.settings(), handed, i64::MAX) {
+        handed.author.check_second(&invoice.received_by, &format!("invoice {}", invoice.invoice_id))?;
+    }
     if !invoice.blocks.iter().any(|block| block.reason != BlockReason::NotReceived) {
         let message = format!(
             "invoice {} waits for goods: nobody can accept what has not arrived; it is posted when they are received",
@@ -218,7 +228,7 @@ fn check_blocked(invoice: &Invoice) -> Result<(), Reject> {
 }
 
 /// Validates an invoice without the books.
-fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, practice: u32) -> Result<Invoice, Reject> {
+fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings) -> Result<Invoice, Reject> {
     let within = |field: &'static str| move |reject: Reject| reject.field(format!("invoice.{field}"));
     let supplier = PartyId::new(&fact.supplier).map_err(within("supplier"))?.to_string();
     let number = fact.invoice_number.trim();
@@ -238,9 +248,11 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, practice: u32) -> R
         text => day(text, "posting_date")?,
     };
     let mut lines = lines(&fact.lines, &entity, currency, fact.credit_note)?;
-    let taxes = taxes(&fact.taxes, &mut lines, currency, practice)?;
+    let own_country = settings.country_of(entity.as_str()).unwrap_or_default();
+    let taxes = taxes(&fact.taxes, &mut lines, currency, (settings.practice, own_country))?;
+    let charged = taxes.iter().filter(|tax| tax.self_accounted.is_none());
     // At most 256 lines and 8 taxes of bounded amounts: the sum fits.
-    let sum = lines.iter().map(|line| line.net_minor).sum::<i64>() + taxes.iter().map(|tax| tax.tax_minor).sum::<i64>();
+    let sum = lines.iter().map(|line| line.net_minor).sum::<i64>() + charged.map(|tax| tax.tax_minor).sum::<i64>();
     if sum != fact.total_minor {
         let message = format!("the total is {} minor units, and lines and taxes are {sum}", fact.total_minor);
         return Err(within("total_minor")(Reject::new(Reason::Unbalanced, message)));
@@ -419,88 +431,6 @@ fn line(
         quantity,
         ..plain
     })
-}
-
-/// Largest difference between a stated tax and the computed one, minor units. Suppliers round by line or by invoice, and some to whole units of
-/// `unit` minor units.
-fn tax_tolerance(tax_minor: i64, lines: usize, currency: Currency, unit: i64) -> u64 {
-    let (lines, whole) = (lines as u64, unit.unsigned_abs());
-    if tax_minor % unit != 0 {
-        lines
-    } else if WHOLE_UNITS_ONLY.contains(&currency.code()) {
-        lines * whole
-    } else {
-        lines.max(whole - 1)
-    }
-}
-
-/// Taxes of an invoice. Irrecoverable taxes are spread over the lines by their amounts.
-fn taxes(
-    wire: &[SupplierInvoiceTax],
-    lines: &mut [InvoiceLine],
-    currency: Currency,
-    practice: u32,
-) -> Result<Vec<InvoiceTax>, Reject> {
-    if wire.len() > MAX_TAXES {
-        let message = format!("{} taxes: an invoice has {MAX_TAXES} at most", wire.len());
-        return Err(Reject::new(Reason::TooManyLines, message).field("invoice.taxes"));
-    }
-    let net: i64 = lines.iter().map(|line| line.net_minor).sum();
-    if net == 0 && !wire.is_empty() {
-        let message = "the lines come to nothing: there is no tax on them";
-        return Err(Reject::new(Reason::TaxMismatch, message).field("invoice.taxes"));
-    }
-    let as_stated = practice >= TAXES_AS_SUPPLIERS_STATE_THEM;
-    let (least, unit) = if as_stated { (-MAX_AMOUNT_MINOR, 10_i64.pow(currency.exponent())) } else { (0, 1) };
-    // The lines are net of what other rates credit, and of a total that was rounded down.
-    let credited: i64 = wire.iter().map(|tax| -tax.taxable_minor.clamp(least, 0)).sum();
-    let most = net + credited + (unit - 1);
-    let mut taxes = Vec::with_capacity(wire.len());
-    for (n, tax) in wire.iter().enumerate() {
-        let SupplierInvoiceTax { jurisdiction, rate_ppm, taxable_minor, tax_minor, irrecoverable } = tax;
-        let wrong = |reason, message: String, part: &str| {
-            Err(Reject::new(reason, message).field(format!("invoice.taxes[{n}].{part}")))
-        };
-        if jurisdiction.is_empty() || jurisdiction.len() > 16 {
-            return wrong(Reason::MissingField, "jurisdiction is missing or too long".to_owned(), "jurisdiction");
-        }
-        if *rate_ppm > 1_000_000 {
-            return wrong(Reason::InvalidValue, format!("rate {rate_ppm} ppm is above 100 %"), "rate_ppm");
-        }
-        if !(least..=most).contains(taxable_minor) {
-            let message = format!("taxable amount {taxable_minor} is not within the lines' {net}");
-            return wrong(Reason::TaxMismatch, message, "taxable_minor");
-        }
-        let due = tax_of(*taxable_minor, *rate_ppm)?;
-        if due.abs_diff(*tax_minor) > tax_tolerance(*tax_minor, lines.len(), currency, unit) {
-            let message = format!("tax is {tax_minor}, and {taxable_minor} at {rate_ppm} ppm gives {due}");
-            return wrong(Reason::TaxMismatch, message, "tax_minor");
-        }
-        if *tax_minor < 0 && (*taxable_minor >= 0 || *irrecoverable) {
-            return wrong(Reason::AmountNegative, "a tax is negative".to_owned(), "tax_minor");
-        }
-        if *irrecoverable {
-            let mut at = 0;
-            for line in lines.iter_mut() {
-                line.tax_in_cost_minor += share(*tax_minor, at, at + line.net_minor, net);
-                at += line.net_minor;
-            }
-        }
-        taxes.push(InvoiceTax {
-            jurisdiction: jurisdiction.clone(),
-            rate_ppm: *rate_ppm,
-            taxable_minor: *taxable_minor,
-            tax_minor: *tax_minor,
-            irrecoverable: *irrecoverable,
-        });
-    }
-    let sum: i64 = taxes.iter().map(|tax| tax.tax_minor).sum();
-    if credited > 0 && sum.abs() > net {
-        let message =
-            format!("the taxes come to {sum}, and the lines only to {net}: enter what is credited as a credit note");
-        return Err(Reject::new(Reason::TaxMismatch, message).field("invoice.taxes"));
-    }
-    Ok(taxes)
 }
 
 /// Owner of the consigned goods on an invoice line; none: the line is about a purchase order.

@@ -3,15 +3,14 @@
 
 use stockmesh_types::{BusinessDate, Currency, Reject, share};
 
+use super::invoice_taxes::{post_charged, post_self_accounted};
 use super::landed::{Converted, check_landed, note_waiting_landed, owe_abroad, post_landed};
 use super::ordered_from::check_supplier;
 use crate::accounts::{Role, chart_line};
 use crate::journal::{Posting, Source, Stamp};
 use crate::outcome::Fault;
 use crate::post::purchases::{Ordered, clear_units, kept_currency, next_units, purchase_line_of};
-use crate::records::{
-    Block, BlockReason, Invoice, InvoiceLine, InvoiceState, Price, Slice, Tax, is_consigned, note_waiting,
-};
+use crate::records::{Block, BlockReason, Invoice, InvoiceLine, InvoiceState, Slice, is_consigned, note_waiting};
 use crate::rules::{COST_LATE, INVOICE_CONVERTED, INVOICE_MATCHED, Line, SUPPLIER_CREDITED};
 use crate::settings::Payables;
 use crate::tables::{Consignment, Costs, Currencies, Read, Stock, Suppliers, Trails};
@@ -187,17 +186,7 @@ fn post_invoice<B: Costs + Suppliers>(
             },
         }
     }
-    let taxes = invoice.taxes.iter().filter(|tax| !tax.irrecoverable).map(|tax| Tax {
-        jurisdiction: tax.jurisdiction.clone(),
-        vat: true,
-        rate_ppm: tax.rate_ppm,
-        taxable_minor: sign * tax.taxable_minor,
-        tax_minor: sign * tax.tax_minor,
-    });
-    let price = Price { taxes: taxes.collect(), ..Price::default() };
-    let taxed = Line { price, ..Line::new() };
-    taxed.post(&INVOICE_MATCHED, &mut postings);
-    books.note_taxes(&INVOICE_MATCHED, &taxed);
+    post_charged(books, invoice, &mut postings);
     let Invoice { invoice_id, invoice_number, supplier, entity, currency, .. } = &*invoice;
     let rule = if invoice.credit { &SUPPLIER_CREDITED } else { &INVOICE_MATCHED };
     let title = rule.title;
@@ -206,6 +195,7 @@ fn post_invoice<B: Costs + Suppliers>(
         books.enter_postings(rule.name, entity, *currency, stamp, about, postings)?;
         invoice.entry_number = books.head().number;
     }
+    post_self_accounted(books, invoice, stamp)?;
     for (currency, postings) in converted {
         let rule = &INVOICE_CONVERTED;
         let about = format!("{} invoice {}", rule.title, invoice.invoice_id);
@@ -281,7 +271,7 @@ fn post_goods<B: Currencies + Suppliers + Trails>(
 /// Whether a block stays until a person decides, whatever facts follow.
 fn is_lasting(reason: BlockReason) -> bool {
     match reason {
-        BlockReason::DuplicateInvoice | BlockReason::NoPurchaseOrder => true,
+        BlockReason::DuplicateInvoice | BlockReason::NoPurchaseOrder | BlockReason::TaxDifference => true,
         BlockReason::NotReceived
         | BlockReason::OtherSupplier
         | BlockReason::PriceDifference

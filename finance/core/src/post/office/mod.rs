@@ -11,6 +11,7 @@ mod corrected;
 mod currencies;
 mod duplicates;
 mod handed;
+mod invoice_taxes;
 mod invoices;
 mod journals;
 mod landed;
@@ -23,6 +24,7 @@ mod payout_withdrawals;
 pub(super) mod payouts;
 mod receivables;
 mod suspense;
+mod vat_returns;
 mod voucher_lines;
 mod voucher_refunds;
 mod vouchers;
@@ -30,10 +32,11 @@ mod vouchers;
 use prost::Message as _;
 use sha2::{Digest, Sha256};
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{CustomerDetailsSet, OfficeFact, PeriodHardClosed};
+use stockmesh_proto::feed::v1::{CustomerDetailsSet, InvoiceRequested, OfficeFact, PeriodHardClosed};
 use stockmesh_types::{Reason, Reject};
 
 use super::incoming::Incoming;
+use super::requested_invoices::invoice_requested;
 use crate::books::Books;
 use crate::records::Records;
 use crate::tables::{Documents, Posted};
@@ -106,6 +109,10 @@ pub(super) fn office_fact<R: Records>(
         Document::DunningNoticeSent(document) => receivables::dunning_notice(books, &handed, document)?,
         Document::CustomerDetailsSet(document) => receivables::customer_details(books, document)?,
         Document::CustomerDetailsErased(document) => receivables::details_erased(books, document)?,
+        Document::InvoiceRequested(document) => invoice_requested(books, document, incoming.stamp()?)?,
+        Document::VatReturnFiled(document) => vat_returns::return_filed(books, &handed, document)?,
+        Document::VatReturnWithdrawn(document) => vat_returns::return_withdrawn(books, &handed, document)?,
+        Document::FiscalCalendarSet(document) => vat_returns::calendar_set(books, document)?,
         Document::NumbersContinued(document) => numbers::numbers_continued(books, document)?,
         Document::SuspenseResolutionProposed(document) => suspense::resolution_proposed(books, &handed, document)?,
         Document::SuspenseResolutionApproved(document) => suspense::resolution_approved(books, &handed, document)?,
@@ -132,6 +139,13 @@ fn content_of(fact: &OfficeFact, author: &Author) -> [u8; 32] {
         Some(Document::CustomerDetailsSet(set)) => {
             let undated = Document::CustomerDetailsSet(CustomerDetailsSet { date: String::new(), ..set.clone() });
             hasher.update(OfficeFact { document: Some(undated) }.encode_to_vec());
+        }
+        Some(Document::SupplierInvoiceReceived(invoice)) => {
+            let entered = Document::SupplierInvoiceReceived(invoices::as_entered(invoice));
+            hasher.update(OfficeFact { document: Some(entered) }.encode_to_vec());
+        }
+        Some(Document::InvoiceRequested(InvoiceRequested { sale_id, node, .. })) => {
+            hasher.update(format!("invoice of {sale_id} at {node}"));
         }
         _ => hasher.update(fact.encode_to_vec()),
     }

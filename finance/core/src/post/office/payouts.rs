@@ -10,6 +10,7 @@ use crate::accounts::{BANK, DISPUTES, PAYMENT_FEES, PAYOUT_RESERVE, Role, chart_
 use crate::journal::Posting;
 use crate::limits::PAYOUT_LINES;
 use crate::post::incoming::fingerprint;
+use crate::post::unpaid::clearable;
 use crate::records::{
     Exception, Mismatch, PaidOut, Payout, PayoutItem, PayoutKind, Resolution, Sale, order_key, payout_key,
 };
@@ -44,7 +45,7 @@ pub(super) fn payout_received<B: Banking + Closes + Documents + Ledger + Sales>(
     find_payments(&mut payout, |key| books.referred(key))?;
     let terms = books.settings().settlement.providers.get(&payout.provider).cloned();
     let (entity, currency) = (payout.entity.clone(), payout.currency);
-    let open = |role: Role, order: &str| books.open_on(&entity, chart_line(role).name, currency, order);
+    let open = |role: Role, order: &str| clearable(books, &entity, chart_line(role).name, currency, order);
     let (settled, exceptions) = settle(&payout.lines, terms.as_ref(), open)?;
     payout.exceptions = exceptions;
     let told = note_paid_out(books, &payout, &settled)?;

@@ -14,6 +14,7 @@ use crate::outcome::Fault;
 use crate::pools::{Program, ReturnsPool};
 use crate::post::billing::{bill_voucher, note_refunds, set_off_of_order};
 use crate::post::charges::REFUND_CHARGE;
+use crate::post::unpaid::clearable;
 use crate::records::{
     Approval, BillKind, ChargeState, Invoiced, Price, Unbilled, Voucher, VoucherItem, gift_cards_key, loyalty_key,
     order_key, returns_pool_key, undelivered_key,
@@ -305,7 +306,7 @@ fn known_program<B: Pools>(
 }
 
 /// Refuses to clear more of an order, or of a customer's money, than is open.
-fn check_open_items<'a, B: Customers + Ledger>(
+fn check_open_items<'a, B: Customers + Ledger + Sales>(
     books: &mut B,
     voucher: &Voucher,
     postings: impl Iterator<Item = &'a Posting>,
@@ -333,7 +334,7 @@ fn check_open_items<'a, B: Customers + Ledger>(
         if sign * sum >= 0 {
             continue;
         }
-        let mut open = books.open_on(&voucher.entity, account, voucher.currency, order)?;
+        let mut open = clearable(books, &voucher.entity, account, voucher.currency, order)?;
         if let Some(rejected_minor) = rejected.get(order).filter(|_| sign < 0) {
             // An amount that was to be refunded may have been set off: it is owed again.
             open -= (*rejected_minor).min(set_off_of_order(books, &voucher.entity, voucher.currency, order)?);

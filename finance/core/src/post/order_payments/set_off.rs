@@ -11,7 +11,7 @@ use stockmesh_types::LegalEntity;
 
 use super::{CORRECTED, sellers, spread};
 use crate::accounts::{Role, chart_line};
-use crate::journal::Posting;
+use crate::journal::{Posting, Stamp};
 use crate::post::billing::owed_again;
 use crate::post::incoming::Incoming;
 use crate::records::{Sale, SaleId, Settlement, order_key};
@@ -40,10 +40,7 @@ pub(super) struct OpenAmounts {
 impl OpenAmounts {
     pub(super) fn of<B: Ledger + Sales + Stock>(books: &mut B, order_id: &str, sale: &Sale) -> Read<Self, B> {
         let key: SaleId = order_key(order_id);
-        let mut lines = Vec::with_capacity(sale.lines.len());
-        for number in &sale.lines {
-            lines.extend(books.sale_line(&key, *number)?);
-        }
+        let lines = books.sale_lines(&key, sale)?;
         let entities = sellers(books, &key, sale)?;
         let mut open = |role| -> Read<Vec<i64>, B> {
             let on = |entity| books.open_on(entity, chart_line(role).name, sale.currency, order_id);
@@ -56,38 +53,35 @@ impl OpenAmounts {
     }
 }
 
-/// Sets off the orders that a fact changed, once the whole fact is posted.
-pub(in crate::post) fn set_orders_off<B: Banking + Customers + Ledger + Sales + Stock>(
+/// Sets off an order that a fact changed, and whose payments a desk reports.
+pub(in crate::post) fn set_order_off<B: Banking + Customers + Ledger + Sales + Stock>(
     books: &mut B,
     incoming: &Incoming<'_>,
+    (order_id, sale): (&str, &Sale),
+    stamp: &Stamp,
 ) -> Read<(), B> {
-    while let Some(key) = books.next_changed_sale() {
-        let Some(sale) = books.sale(&key)?.filter(|sale| sale.money.at_desk.is_some()) else { continue };
-        // A fact without a date has posted nothing.
-        let (Some(order_id), Ok(stamp)) = (key.strip_prefix("order:"), incoming.stamp()) else { continue };
-        if sale.settlement == Settlement::Receivable {
-            // Invoices have their own set-off, which runs next.
-            for entity in sellers(books, &key, &sale)? {
-                owed_again(books, &entity, &sale, order_id, &stamp)?;
-            }
-            continue;
+    if sale.settlement == Settlement::Receivable {
+        // Invoices have their own set-off, which runs next.
+        for entity in sellers(books, &order_key(order_id), sale)? {
+            owed_again(books, &entity, sale, order_id, stamp)?;
         }
-        let open = OpenAmounts::of(books, order_id, &sale)?;
-        // A payment that waits for its entry is paid all the same: its amount stays in the debt until that entry clears it.
-        let payments = books.order_payments(order_id)?.map(|of| of.payments).unwrap_or_default();
-        let unbooked_minor: i64 = payments.iter().map(|payment| payment.unbooked_minor).sum();
-        let waiting_minor = open.beyond_minor.min(unbooked_minor).max(0);
-        let refunds_minor = open.ahead_minor + (open.open_minor + open.beyond_minor - waiting_minor).min(0);
-        let debt_minor = open.debts.iter().chain(&open.refunds).sum::<i64>() - refunds_minor;
-        let (rule, about) = match &incoming.body.fact {
-            Some(Fact::PaymentMoved(fact)) if fact.restated => {
-                (&CORRECTED, format!("{} order {order_id} was not paid as its terms say", CORRECTED.title))
-            }
-            _ => (&SET_OFF, format!("{} order {order_id}", SET_OFF.title)),
-        };
-        for (entity, postings) in postings(&open, (debt_minor, refunds_minor), &sale.entity, order_id) {
-            books.enter_postings(rule.name, entity, sale.currency, &stamp, about.clone(), postings)?;
+        return Ok(());
+    }
+    let open = OpenAmounts::of(books, order_id, sale)?;
+    // A payment that waits for its entry is paid all the same: its amount stays in the debt until that entry clears it.
+    let payments = books.order_payments(order_id)?.map(|of| of.payments).unwrap_or_default();
+    let unbooked_minor: i64 = payments.iter().map(|payment| payment.unbooked_minor).sum();
+    let waiting_minor = open.beyond_minor.min(unbooked_minor).max(0);
+    let refunds_minor = open.ahead_minor + (open.open_minor + open.beyond_minor - waiting_minor).min(0);
+    let debt_minor = open.debts.iter().chain(&open.refunds).sum::<i64>() - refunds_minor;
+    let (rule, about) = match &incoming.body.fact {
+        Some(Fact::PaymentMoved(fact)) if fact.restated => {
+            (&CORRECTED, format!("{} order {order_id} was not paid as its terms say", CORRECTED.title))
         }
+        _ => (&SET_OFF, format!("{} order {order_id}", SET_OFF.title)),
+    };
+    for (entity, postings) in postings(&open, (debt_minor, refunds_minor), &sale.entity, order_id) {
+        books.enter_postings(rule.name, entity, sale.currency, stamp, about.clone(), postings)?;
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use stockmesh_types::LegalEntity;
 
 use crate::accounts::{Role, chart_line};
 use crate::journal::Stamp;
+use crate::post::unpaid::clearable;
 use crate::records::{Price, Sale, order_key};
 use crate::rules::{Line, REFUND_OWED_TO_PAYER, REFUND_PAID_FOR};
 use crate::tables::{Ledger, Read, Sales};
@@ -32,7 +33,7 @@ pub(super) fn pay_other_order<B: Ledger + Sales>(
         other.money.placed_minor - other.money.credit_minor
     } else {
         // Earlier releases did not keep the price.
-        books.open_on(&other.entity, chart_line(Role::PspClearing).name, sale.currency, paid)?
+        clearable(books, &other.entity, chart_line(Role::PspClearing).name, sale.currency, paid)?
     };
     let credit_minor = open_minor.min(fact.amount.as_ref().map_or(0, |amount| amount.minor)).max(0);
     let price = Price { sales_minor: credit_minor, ..Price::default() };

@@ -38,6 +38,7 @@ pub fn invoiced(id: &str, lines: Vec<SupplierInvoiceLine>) -> SupplierInvoiceRec
         lines,
         taxes: Vec::new(),
         credit_note: false,
+        ..Default::default()
     }
 }
 
@@ -48,7 +49,14 @@ pub fn with_tax(
 ) -> SupplierInvoiceReceived {
     let taxable_minor = invoice.lines.iter().map(|line| line.net_minor).sum();
     let jurisdiction = jurisdiction.into();
-    invoice.taxes.push(SupplierInvoiceTax { jurisdiction, rate_ppm, taxable_minor, tax_minor, irrecoverable });
+    invoice.taxes.push(SupplierInvoiceTax {
+        jurisdiction,
+        rate_ppm,
+        taxable_minor,
+        tax_minor,
+        irrecoverable,
+        ..Default::default()
+    });
     invoice.total_minor += tax_minor;
     invoice
 }

@@ -114,7 +114,7 @@ async fn new_prices(visitor: &Visitor, sheet: &Sheet, editor: &Editor) -> Result
             // An earlier day would put the price behind the present one.
             from_date: review::later_day(&visitor.locale, editor).unwrap_or_default(),
             taxes_inside: terms.map_or(sheet.typed.has("taxes_inside"), |terms| terms.taxes_inside),
-            tax_ppm: terms.and_then(|terms| terms.tax_ppm),
+            tax_ppm: own.as_ref().and_then(|terms| terms.tax_ppm),
             steps,
             ..Price::default()
         });

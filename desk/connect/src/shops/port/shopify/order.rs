@@ -73,6 +73,11 @@ impl Refund {
 }
 
 impl Adjustments {
+    /// Flat fees that stand among the taxes without a rate, such as Colorado's retail delivery fee.
+    fn fees_minor(&self, currency: Currency) -> i64 {
+        self.tax_lines.iter().filter(|of| of.rate <= 0.0).map(|of| of.price_set.minor(currency)).sum()
+    }
+
     /// The amount for `units` out of `whole` units, whose list price together is `price_minor`.
     pub fn amount(
         &self,
@@ -83,11 +88,12 @@ impl Adjustments {
     ) -> Amount {
         let part = |minor| share(minor, 0, units.clamp(0, whole.max(1)), whole.max(1));
         let discount: i64 = self.discount_allocations.iter().map(|of| of.allocated_amount_set.minor(currency)).sum();
-        let tax: i64 = self.tax_lines.iter().filter(|_| !taxes_included).map(|of| of.price_set.minor(currency)).sum();
+        let rated = || self.tax_lines.iter().filter(|of| of.rate > 0.0);
+        let tax: i64 = rated().filter(|_| !taxes_included).map(|of| of.price_set.minor(currency)).sum();
         let (net, paid) = (price_minor - discount, price_minor - discount + tax);
         // The port's discounts include tax, as its prices do.
         let discount = discount + if net > 0 { share(discount, 0, tax.clamp(0, net), net) } else { 0 };
-        let taxes = self.tax_lines.iter().map(|of| ShopTax {
+        let taxes = rated().map(|of| ShopTax {
             name: of.title.clone(),
             rate_ppm: (of.rate * 1e6).round() as u32,
             tax_minor: part(of.price_set.minor(currency)),
@@ -204,7 +210,10 @@ impl Conversion<'_> {
     fn extras_minor(&self) -> i64 {
         let duties =
             if self.order.duties_included { 0 } else { self.order.current_total_duties_set.minor(self.currency) };
-        duties + self.order.current_total_additional_fees_set.minor(self.currency)
+        let goods = self.order.line_items.nodes.iter().map(|line| &line.adjustments);
+        let all = goods.chain(self.order.shipping_lines.nodes.iter().map(|line| &line.adjustments));
+        let flat_fees: i64 = all.filter(|_| !self.order.taxes_included).map(|of| of.fees_minor(self.currency)).sum();
+        duties + flat_fees + self.order.current_total_additional_fees_set.minor(self.currency)
     }
 
     fn refund(&self, refund: &Refund) -> ShopRefund {

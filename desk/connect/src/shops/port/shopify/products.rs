@@ -104,6 +104,10 @@ fn description(listing: &Listing) -> String {
 /// The fields that follow the item master in a variant that the desk created.
 fn variant_fields(listed: &ListedVariant) -> Value {
     let mut fields = json!({});
+    // Shopify knows only whether a variant is taxed. Other classes leave the switch as staff set it.
+    if listed.tax_class == "zero" {
+        fields["taxable"] = json!(false);
+    }
     if !listed.barcode.is_empty() {
         fields["barcode"] = json!(listed.barcode);
     }
@@ -123,6 +127,7 @@ fn new_variant(listed: &ListedVariant) -> Value {
     fields["price"] = json!(listed.unit_price());
     fields["inventoryItem"]["sku"] = json!(listed.sku);
     fields["inventoryItem"]["tracked"] = json!(true);
+    fields["inventoryItem"]["requiresShipping"] = json!(true);
     fields
 }
 

@@ -147,6 +147,20 @@ fn the_network_takes_only_paid_goods_of_mapped_locations() {
 }
 
 #[test]
+fn a_flat_fee_among_the_taxes_stays_with_the_shop() {
+    for rate in [json!(0.0), Value::Null] {
+        let tax = |rate, amount| json!({ "title": "Tax", "rate": rate, "priceSet": money(amount) });
+        let (placed, _) = converted(&[
+            ("/lineItems/nodes/0/taxLines", json!([tax(json!(0.1), "2.7"), tax(rate, "0.28")])),
+            ("/totalPriceSet", money("29.98")),
+            ("/transactions/0/amountSet", money("24.98")),
+        ]);
+        let amount = &placed.goods[0].amount;
+        assert_eq!((&placed.state, amount.paid_minor, amount.taxes.len()), (&State::Open, 2_970, 1));
+    }
+}
+
+#[test]
 fn a_refund_goes_to_gift_cards_first_under_a_stable_key() {
     let refund = |name, minor| updates::refund("order", &mugs(&[]), name, minor);
     let first = refund("r-1", 990).unwrap();

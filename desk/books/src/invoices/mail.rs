@@ -1,0 +1,299 @@
+//! Mails invoices, credit notes and reminders, each once, with PDF and XML.
+//!
+//! The desk follows finance's documents by number. A customer without billing details first gets those that were typed for them. A mail whose outcome
+//! is unknown is sent again under the same Message-ID.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use desk_base::mail::{Attachment, Draft, Mail};
+use desk_orders::customers;
+use kit::Desk;
+use kit::jobs::{Cause, Next, Pace, Queue, Task};
+use kit::store::{Connection, StoreError, from_row, params};
+use kit::web::service_client::refusal;
+use maud::html;
+use serde::{Deserialize, Serialize};
+use stockmesh_proto::feed::v1::CustomerDetails;
+use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
+use stockmesh_proto::finance::v1::{
+    Bill, BillKind, GetBillRequest, GetBillResponse, GetCustomerDetailsRequest, ListBillsRequest,
+    SetCustomerDetailsRequest,
+};
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::request::new_request_id;
+use stockmesh_types::{Backoff, LogTime, Reason, Reject};
+
+use super::pdf::day;
+use super::{pages, texts as say};
+
+pub const MIGRATIONS: &[&str] = &["
+-- The last document of each legal entity that was looked at. The entity '' has the day since which documents are mailed, in days since 1970-01-01.
+CREATE TABLE invoice_cursor (entity TEXT PRIMARY KEY, number INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+-- Mails of documents and reminders that were sent.
+CREATE TABLE invoice_mail (id TEXT PRIMARY KEY, sent_ms INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+"];
+
+const INTERVAL: Duration = Duration::from_secs(5);
+const RETRY: Backoff = Backoff::constant(30_000);
+const PAGE_SIZE: i32 = 200;
+/// Most invoices that are attached to a reminder.
+const MAX_ATTACHED: usize = 10;
+
+/// An invoice in a reminder.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Overdue {
+    pub id: String,
+    /// 0: the books have no such document.
+    pub number: u64,
+    pub due_date: String,
+    pub open_minor: i64,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Reminder {
+    pub entity: String,
+    pub customer: String,
+    pub currency: String,
+    pub level: u32,
+    pub invoices: Vec<Overdue>,
+}
+
+/// A mail to be sent. The key of its job is its id in `invoice_mail`.
+#[derive(Serialize, Deserialize)]
+enum Letter {
+    Document { entity: String, number: u64 },
+    Reminder(Reminder),
+}
+
+fn queue() -> Queue<Letter> {
+    Queue::new("invoice mail")
+}
+
+fn document_key(entity: &str, number: u64) -> String {
+    format!("invoice {entity} {number}")
+}
+
+/// Calls finance in the desk's own name.
+macro_rules! billing {
+    ($desk:expr, $method:ident, $message:expr) => {{
+        let message = &$message;
+        let call = |channel| async move { BillingServiceClient::new(channel).$method(message.clone()).await };
+        $desk.finance.call(call).await.map_err(|status| refusal(&status))
+    }};
+}
+
+fn was_sent(connection: &Connection, key: &str) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM invoice_mail WHERE id = ?1", params![key])
+}
+
+/// The ids of those documents that were mailed.
+pub async fn mailed(desk: &Desk, bills: &[Bill]) -> Result<BTreeSet<String>, Reject> {
+    let keys: Vec<_> =
+        bills.iter().map(|bill| (document_key(&bill.entity, bill.number), bill.bill_id.clone())).collect();
+    let read = move |connection: &Connection| {
+        let mut ids = BTreeSet::new();
+        for (key, id) in keys {
+            ids.extend(was_sent(connection, &key)?.then_some(id));
+        }
+        Ok(ids)
+    };
+    desk.readers.read(read).await
+}
+
+/// Queues a reminder. One level is sent once for the same oldest invoice.
+pub async fn remind(desk: &Desk, reminder: Reminder) -> Result<(), Reject> {
+    let Reminder { entity, customer, currency, level, invoices } = &reminder;
+    let oldest = invoices.iter().map(|one| (&one.due_date, &one.id)).min().map(|(due, id)| format!("{due} {id}"));
+    let key = format!("reminder {entity} {customer} {currency} {level} {}", oldest.unwrap_or_default());
+    desk.writer
+        .run(move |connection: &Connection| Ok(queue().enqueue(connection, &key, &Letter::Reminder(reminder))?))
+        .await
+}
+
+/// Billing details from what was typed for a customer; `None`: their name or country is not known.
+pub async fn typed_details(desk: &Arc<Desk>, customer: &str) -> Result<Option<CustomerDetails>, Reject> {
+    let (shared, customer) = (Arc::clone(desk), customer.to_owned());
+    let typed =
+        desk.readers.read(move |connection| Ok(customers::details(connection, &shared.keys, &customer)?)).await?;
+    Ok(typed.filter(|typed| !typed.name.is_empty()).map(|typed| {
+        let address = typed.address.unwrap_or_default();
+        let (street, city, postal_code, country_code) =
+            (address.lines.join(", "), address.city, address.postal_code, address.country_code);
+        CustomerDetails {
+            name: typed.name,
+            street,
+            city,
+            postal_code,
+            country_code,
+            email: typed.email,
+            ..Default::default()
+        }
+    }))
+}
+
+struct Cursor {
+    entity: String,
+    number: i64,
+}
+from_row! { Cursor { entity, number } }
+
+/// Queues the documents that finance has written since the last look.
+async fn follow(desk: &Arc<Desk>) -> Result<Pace, Cause> {
+    let read = |connection: &Connection| {
+        Ok(connection.all::<Cursor, _>("SELECT entity, number FROM invoice_cursor", params![])?)
+    };
+    let mut cursors: BTreeMap<_, _> =
+        desk.readers.read(read).await?.into_iter().map(|one| (one.entity, one.number)).collect();
+    let advance = |entity: String, number: i64, due: Vec<u64>| {
+        desk.writer.run(move |connection: &Connection| {
+            for number in due {
+                queue().enqueue(connection, &document_key(&entity, number), &Letter::Document { entity: entity.clone(), number })?;
+            }
+            let sql = "INSERT INTO invoice_cursor VALUES (?1, ?2) ON CONFLICT (entity) DO UPDATE SET number = excluded.number";
+            Ok(connection.execute(sql, params![entity, number])?)
+        })
+    };
+    let Some(since) = cursors.remove("") else {
+        advance(String::new(), LogTime(now_ms()).date().days(), Vec::new()).await?;
+        return Ok(Pace::Now);
+    };
+    // While finance is down, its documents wait.
+    let latest = ListBillsRequest { page_size: 20, newest_first: true, ..Default::default() };
+    let Ok(latest) = billing!(desk, list_bills, latest) else { return Ok(Pace::Interval) };
+    for bill in latest.bills {
+        cursors.entry(bill.entity).or_default();
+    }
+    let (since, mut pace) = (stockmesh_types::BusinessDate::from_days(since).to_string(), Pace::Interval);
+    for (entity, number) in cursors {
+        let after_number = u64::try_from(number).ok();
+        let request =
+            ListBillsRequest { page_size: PAGE_SIZE, entity: entity.clone(), after_number, ..Default::default() };
+        let bills = billing!(desk, list_bills, request).map(|answer| answer.bills).unwrap_or_default();
+        let Some(last) = bills.last().and_then(|bill| i64::try_from(bill.number).ok()) else { continue };
+        advance(entity, last, bills.iter().filter(|bill| bill.date >= since).map(|bill| bill.number).collect()).await?;
+        pace = Pace::Now;
+    }
+    Ok(pace)
+}
+
+/// A document with its files. One that EN 16931 can't express has only the PDF.
+async fn files(desk: &Desk, entity: &str, number: u64) -> Result<(GetBillResponse, Vec<Attachment>), Reject> {
+    let request = |electronic| GetBillRequest { entity: entity.to_owned(), number, electronic };
+    let answer = match billing!(desk, get_bill, request(true)) {
+        Err(reject) if reject.reason == Reason::BillNotElectronic => billing!(desk, get_bill, request(false))?,
+        answer => answer?,
+    };
+    let bill = answer.bill.clone().unwrap_or_default();
+    let file = |extension, media_type, content| Attachment {
+        name: format!("{}.{extension}", bill.bill_id.replace('/', "-")),
+        media_type,
+        content,
+    };
+    let mut files = vec![file("pdf", "application/pdf", pages::render(desk, &desk.locale(), &bill, &answer).await?)];
+    let xml = Some(answer.electronic_invoice.clone().into_bytes()).filter(|xml| !xml.is_empty());
+    files.extend(xml.map(|xml| file("xml", "application/xml", xml)));
+    Ok((answer, files))
+}
+
+/// A customer's billing details. Without any, finance gets those that were typed.
+async fn recipient(desk: &Arc<Desk>, customer: &str) -> Result<Option<CustomerDetails>, Reject> {
+    let known =
+        billing!(desk, get_customer_details, GetCustomerDetailsRequest { customer: customer.to_owned() })?.details;
+    let typed = if known.is_none() { typed_details(desk, customer).await? } else { None };
+    let Some(typed) = typed.filter(|typed| !typed.country_code.is_empty()) else { return Ok(known) };
+    let (request_id, customer) = (new_request_id(), customer.to_owned());
+    match billing!(
+        desk,
+        set_customer_details,
+        SetCustomerDetailsRequest { request_id, customer, details: Some(typed), person: String::new() }
+    ) {
+        Err(reject) if matches!(reject.reason, Reason::InvalidValue | Reason::TextTooLong) => Ok(None),
+        answer => Ok(answer?.details),
+    }
+}
+
+/// The subject, the paragraphs after the greeting, and the files of a mail.
+async fn compose(desk: &Desk, letter: &Letter, shop: String) -> Result<(String, Vec<String>, Vec<Attachment>), Reject> {
+    let locale = desk.locale();
+    match letter {
+        Letter::Document { entity, number } => {
+            let (answer, files) = files(desk, entity, *number).await?;
+            let (bill, issuer) = (answer.bill.unwrap_or_default(), answer.issuer.unwrap_or_default());
+            let mut lines =
+                vec![say::attached(&say::title(&bill), &locale.money(bill.owed_minor, &bill.currency_code))];
+            if bill.kind() == BillKind::Invoice && !bill.is_paid_with_sale {
+                lines.push(say::pay(&day(&bill.due_date, &locale), &bill.bill_id));
+                lines.extend(say::bank_details(&issuer));
+            }
+            let subject = say::mail_subject(&say::title(&bill), &issuer.name);
+            Ok((subject, [lines, vec![issuer.name]].concat(), files))
+        }
+        Letter::Reminder(Reminder { entity, currency, level, invoices, .. }) => {
+            let (mut attached, mut issuer) = (Vec::new(), None);
+            for invoice in invoices.iter().filter(|invoice| invoice.number > 0).take(MAX_ATTACHED) {
+                let (answer, files) = files(desk, entity, invoice.number).await?;
+                attached.extend(files);
+                issuer = answer.issuer;
+            }
+            let line = |one: &Overdue| {
+                say::overdue(&one.id, &locale.money(one.open_minor, currency), &day(&one.due_date, &locale))
+            };
+            let mut lines = vec![say::REMINDER_START.to_owned()];
+            lines.extend(
+                invoices
+                    .iter()
+                    .map(line)
+                    .chain([say::REMINDER_END.to_owned()])
+                    .chain(issuer.iter().flat_map(say::bank_details)),
+            );
+            let seller = issuer.map_or(shop, |issuer| issuer.name);
+            Ok((say::reminder_subject(*level, &seller), [lines, vec![seller]].concat(), attached))
+        }
+    }
+}
+
+async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Cause> {
+    let customer = match &letter {
+        Letter::Reminder(reminder) => reminder.customer.clone(),
+        Letter::Document { entity, number } => {
+            match billing!(
+                desk,
+                get_bill,
+                GetBillRequest { entity: entity.clone(), number: *number, electronic: false }
+            ) {
+                // A restore has lost it.
+                Err(reject) if reject.reason == Reason::UnknownBill => String::new(),
+                answer => answer?.bill.filter(|bill| !bill.is_erased).unwrap_or_default().customer,
+            }
+        }
+    };
+    let to = if customer.is_empty() { None } else { recipient(&desk, &customer).await? };
+    let (Some(mail), Some(to)) = (Mail::of(&desk), to.filter(|to| !to.email.is_empty())) else { return Ok(Next::Done) };
+    let id = key.clone();
+    if desk.readers.read(move |connection| Ok(was_sent(connection, &id)?)).await? {
+        return Ok(Next::Done);
+    }
+    let (subject, mut lines, files) = compose(&desk, &letter, mail.shop()).await?;
+    lines.insert(0, say::greeting(&to.name));
+    let id = desk.keys.word(&key).iter().map(|byte| format!("{byte:02x}")).collect();
+    let (plain, html) = (lines.join("\n\n"), html! { @for line in &lines { p { (line) } } }.into_string());
+    let draft = Draft { name: &to.name, address: &to.email, subject: &subject, plain, html, id, written_ms: now_ms() };
+    // No retry mends an address. The order's page shows that the document was not mailed.
+    let Ok(message) = mail.form_with(&draft, "", files) else { return Ok(Next::Done) };
+    mail.send_now(&message).await?;
+    let sql = "INSERT INTO invoice_mail VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+    desk.writer.run(move |connection: &Connection| Ok(connection.execute(sql, params![key, now_ms()])?)).await?;
+    Ok(Next::Done)
+}
+
+pub fn tasks(desk: &Arc<Desk>) -> Vec<Task> {
+    let shared = Arc::clone(desk);
+    vec![
+        Task::periodic("new invoices", INTERVAL, Arc::clone(desk), |desk| Box::pin(follow(desk))),
+        queue().worker(&desk.readers, &desk.writer, 1, RETRY, move |job, letter| {
+            send(Arc::clone(&shared), job.key, letter)
+        }),
+    ]
+}

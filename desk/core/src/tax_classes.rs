@@ -1,0 +1,114 @@
+//! Finds an item's tax class from what other systems say: a rate, or their own name for a class.
+//!
+//! Must not know: files, prices.
+
+use std::collections::BTreeMap;
+
+use stockmesh_proto::common::v1::Place;
+use stockmesh_proto::coordinator::v1::TaxRateTable;
+use stockmesh_proto::tax_rates::TaxRates;
+use stockmesh_types::BusinessDate;
+
+/// Our usual classes, the likeliest first, each with the names that shops and accounting programs give it.
+const USUAL: [(&str, &str); 5] = [
+    ("", "standard|standardrate|standardrated|std|s|t1|taxable|taxablegoods|taxed|default|normal|yes|true|regelsatz"),
+    (
+        "zero",
+        "zerorate|zerorated|z|t0|t2|t9|e|exempt|nottaxed|nottaxable|nontaxable|notax|novat|none|taxfree|vatfree|no|false|steuerfrei",
+    ),
+    ("reduced", "reducedrate|reducedrated|r|t5|ermäßigt"),
+    ("reduced-2", "secondreducedrate"),
+    ("super-reduced", "superreducedrate"),
+];
+
+/// Our class for another system's name; `None`: it is no usual name.
+#[must_use]
+pub fn usual_class(name: &str) -> Option<&'static str> {
+    let letters =
+        |text: &str| text.chars().filter(|one| one.is_alphanumeric()).flat_map(char::to_lowercase).collect::<String>();
+    let name = letters(name);
+    let is_named = |(class, names): &(&str, &str)| letters(class) == name || names.split('|').any(|one| one == name);
+    USUAL.into_iter().find(is_named).map(|(class, _)| class)
+}
+
+/// The rates of one country's classes on a day, parts per million.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ClassRates(BTreeMap<String, u32>);
+
+impl ClassRates {
+    /// Without rates that hold in the whole country, it is empty.
+    #[must_use]
+    pub fn new(table: &TaxRateTable, country: &str, day: BusinessDate) -> Self {
+        let (rates, place) = (TaxRates::from(table), Place { country_code: country.to_owned(), ..Place::default() });
+        let rate = |class: &String| {
+            Some((class.clone(), rates.taxes(&place, class, day).ok()?.iter().map(|tax| tax.rate_ppm).sum()))
+        };
+        Self(
+            table
+                .rows
+                .iter()
+                .filter(|row| row.country_code == country)
+                .filter_map(|row| rate(&row.tax_class))
+                .collect(),
+        )
+    }
+
+    /// Whether it has no rate above 0. A business that charges no tax has none.
+    #[must_use]
+    pub fn is_untaxed(&self) -> bool {
+        self.0.values().all(|rate| *rate == 0)
+    }
+
+    /// Whether it has no class at all.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The rate of a class.
+    #[must_use]
+    pub fn rate_of(&self, class: &str) -> Option<u32> {
+        self.0.get(class).copied()
+    }
+
+    /// The class with a rate: an item's present one if it has that rate, or else a usual one.
+    #[must_use]
+    pub fn class_of<'a>(&'a self, rate_ppm: u32, present: &'a str) -> Option<&'a str> {
+        let likely = [present].into_iter().chain(USUAL.map(|(class, _)| class));
+        likely.chain(self.0.keys().map(String::as_str)).find(|class| self.rate_of(class) == Some(rate_ppm))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_proto::coordinator::v1::TaxRateRow;
+
+    use super::*;
+    use crate::usual_rates;
+
+    #[test]
+    fn names_of_shops_and_accounting_programs_are_our_classes() {
+        let names = ["Standard", "T1", "zero-rate", "Zero Rated", "Not taxed", "reduced-rate", "Super reduced", "boks"];
+        let classes = [
+            Some(""),
+            Some(""),
+            Some("zero"),
+            Some("zero"),
+            Some("zero"),
+            Some("reduced"),
+            Some("super-reduced"),
+            None,
+        ];
+        assert_eq!(names.map(usual_class), classes);
+    }
+
+    #[test]
+    fn a_rate_keeps_an_items_class_if_it_fits_and_else_finds_the_usual_one() {
+        let mut rows = usual_rates::country("GB").unwrap().rates();
+        rows.push(TaxRateRow { country_code: "GB".into(), tax_class: "books".into(), ..TaxRateRow::default() });
+        let rates = ClassRates::new(&TaxRateTable { rows }, "GB", BusinessDate::parse("2026-06-01").unwrap());
+        let found = [(0, ""), (0, "books"), (200_000, "books"), (50_000, ""), (70_000, "")]
+            .map(|(rate, class)| rates.class_of(rate, class));
+        assert_eq!(found, [Some("zero"), Some("books"), Some(""), Some("reduced"), None]);
+    }
+}
