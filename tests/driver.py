@@ -105,6 +105,17 @@ class Browser:
             self.ask("POST", f"/element/{element}/value", {"text": text})
 
     def hit(self, element: str) -> None:
+        try:
+            self.hit_in_view(element)
+        except Refused as refusal:
+            if "click intercepted" not in str(refusal):
+                raise
+            # WebDriver does not scroll to what lies under a form's sticky bar.
+            part = {"element-6066-11e4-a52e-4f735466cecf": element}
+            self.ask("POST", "/execute/sync", {"script": "arguments[0].scrollIntoView({block: 'center'})", "args": [part]})
+            self.hit_in_view(element)
+
+    def hit_in_view(self, element: str) -> None:
         with self.answered():
             self.ask("POST", f"/element/{element}/click")
 
