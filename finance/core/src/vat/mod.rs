@@ -154,7 +154,7 @@ pub struct RowKey {
 /// A figure of a return, minor units.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    /// What it sums.
+    /// Its section, country and rate.
     pub key: RowKey,
     /// Value without tax.
     pub base_minor: i64,

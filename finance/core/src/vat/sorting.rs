@@ -98,7 +98,7 @@ impl Sorter {
     /// The row of a line in a return that begins with the month `from`, and the sign of its amounts there; `None`: it is in no row.
     ///
     /// # Errors
-    /// Those of the context.
+    /// A lookup failed.
     pub fn sort<C: Context>(
         &self,
         context: &C,
@@ -140,7 +140,7 @@ impl Sorter {
     /// The row of a sale at a rate of 0, or without any tax.
     ///
     /// # Errors
-    /// Those of the context.
+    /// A lookup failed.
     pub fn sale_without_tax<C: Context>(&self, context: &C, line: &Line) -> Result<RowKey, C::Error> {
         let (own, is_stated) = (self.country.as_str(), !line.jurisdiction.is_empty());
         let Recipient { mut destination, customer, vat_id } = context.recipient(line)?;
