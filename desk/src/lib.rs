@@ -91,6 +91,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &desk_connect::sql_views::Reporting,
     &desk_books::reports::Reports,
     &desk_books::vat::Vat,
+    &desk_books::bank::Bank,
+    &desk_books::opening_balances::OpeningBalances,
     &desk_books::close::Close,
     &desk_books::site_performance::Figures,
     &today::Today,

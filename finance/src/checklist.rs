@@ -3,6 +3,8 @@
 //!
 //! Sub-ledgers have no history, so they are compared with their accounts as of now. The trial balance is as of the period's end.
 
+mod bank;
+
 use stockmesh_finance_core::accounts::{Role, chart_line, is_control};
 use stockmesh_finance_core::open_items::OPEN_ITEM_ACCOUNTS;
 use stockmesh_finance_core::period::Period;
@@ -300,6 +302,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
     let mut faults = shown(reader.bank_exceptions(name, until)?);
     faults.extend(shown(reader.unbanked(name, due(settings.settlement.bank_days))?));
     items.push(item("BANK", faults, Vec::new()));
+    items.extend(bank::items(reader, name, until)?);
     items.push(open_orders_item(reader, name)?);
     items.push(tax_item(reader, name, period)?);
     items

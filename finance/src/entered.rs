@@ -60,6 +60,7 @@ impl<'a> Named<'a> {
             Document::CurrenciesRevalued(it) => named(&it.entity, "revaluation.entity", &[]),
             Document::PeriodSoftClosed(it) => named(&it.entity, "entity", &[]),
             Document::FiscalCalendarSet(it) => named(&it.entity, "calendar.entity", &[]),
+            Document::BankRuleSet(it) => named(&it.entity, "entity", &[]),
             Document::NumbersContinued(it) => named(&it.entity, "entity", &[]),
             // They are about documents, customers and periods that are known, or refused.
             Document::JournalApproved(_)
@@ -80,6 +81,12 @@ impl<'a> Named<'a> {
             | Document::PayoutLineResolved(_)
             | Document::PayoutWithdrawn(_)
             | Document::BankLineResolved(_)
+            | Document::BankLineMatched(_)
+            | Document::BankLineUnmatched(_)
+            | Document::BankStatementWithdrawn(_)
+            | Document::BankOpeningBooked(_)
+            | Document::SupplierInvoiceHeld(_)
+            | Document::PurchasePricesAgreed(_)
             | Document::VoucherApproved(_)
             | Document::VoucherRejected(_)
             | Document::CutOffAccrued(_)

@@ -14,9 +14,11 @@
 //! Reading order: [`config`], [`store`] (with `schema.sql`, made for accountants), [`signing`], [`writer`], [`arrivals`], [`fold`],
 //! [`backup`], [`grpc`], [`export`], [`serve`], [`cli`].
 
+mod accountant;
 mod anew;
 pub mod arrivals;
 pub mod backup;
+mod bank;
 pub mod checklist;
 pub mod cli;
 pub mod config;

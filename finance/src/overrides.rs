@@ -9,8 +9,9 @@ use std::str::FromStr;
 
 use prost::Message as _;
 use stockmesh_finance_core::records::{
-    Approval, CreditApproval, JudgedRefund, OfficeRecord, Payout, SuspenseCase, invoice_key, journal_key, payment_key,
-    payment_run_key, payout_key, replaced_payout_key, statement_key, suspense_case_key, voucher_key,
+    Approval, BankPart, CreditApproval, JudgedRefund, OfficeRecord, Payout, SuspenseCase, invoice_key, journal_key,
+    judged_minor, payment_key, payment_run_key, payout_key, replaced_payout_key, statement_key, suspense_case_key,
+    voucher_key,
 };
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
@@ -241,6 +242,15 @@ fn documents(reader: &Reader, wanted: &Wanted) -> Result<(Vec<Override>, bool), 
     }
 }
 
+fn of_statement(reader: &Reader, statement_id: &str) -> Result<Said, StoreError> {
+    let said = Said { kind: OverrideKind::BankLineResolved, ..Said::default() };
+    let Some(OfficeRecord::Statement(statement)) = reader.office(&statement_key(statement_id))? else {
+        return Ok(said);
+    };
+    let (entity, currency_code) = (statement.entity.to_string(), statement.currency.to_string());
+    Ok(Said { entity, currency_code, prepared_by: statement.received_by, ..said })
+}
+
 /// Content of an override, from its document; `None` if the document is not an override. `seq` and `time_ms` are its entry's.
 fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Result<Option<Said>, StoreError> {
     Ok(Some(match document {
@@ -369,6 +379,20 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
             }
             said
         }
+        Document::BankLineMatched(fact) => {
+            let parts: Vec<BankPart> = fact.parts.iter().filter_map(|part| BankPart::try_from(part).ok()).collect();
+            let (amount_minor @ 1.., to) =
+                (judged_minor(&parts), Vec::from_iter(parts.iter().map(|part| part.id.as_str())))
+            else {
+                return Ok(None);
+            };
+            let subject = format!("line {} of statement {} to {}", fact.line, fact.statement_id, to.join(", "));
+            Said { subject, amount_minor, reason: fact.note, ..of_statement(reader, &fact.statement_id)? }
+        }
+        Document::BankOpeningBooked(fact) => {
+            let subject = format!("opening balance of statement {}", fact.statement_id);
+            Said { subject, amount_minor: fact.amount_minor, ..of_statement(reader, &fact.statement_id)? }
+        }
         Document::CustomerTermsApproved(fact) => Said {
             kind: OverrideKind::CustomerTermsApproved,
             subject: format!("terms of customer {}", fact.customer),
@@ -418,6 +442,11 @@ fn said(reader: &Reader, document: Document, (seq, time_ms): (u64, i64)) -> Resu
         | Document::ExchangeRatesReceived(_)
         | Document::CurrencyExchanged(_)
         | Document::InvoiceRequested(_)
+        | Document::BankLineUnmatched(_)
+        | Document::BankStatementWithdrawn(_)
+        | Document::BankRuleSet(_)
+        | Document::SupplierInvoiceHeld(_)
+        | Document::PurchasePricesAgreed(_)
         | Document::VatReturnFiled(_)
         | Document::VatReturnWithdrawn(_)
         | Document::FiscalCalendarSet(_)

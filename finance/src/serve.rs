@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use stockmesh_proto::feed::v1::feed_service_server::FeedServiceServer;
 use stockmesh_proto::finance::v1::backup_service_server::BackupServiceServer;
+use stockmesh_proto::finance::v1::bank_service_server::BankServiceServer;
 use stockmesh_proto::finance::v1::billing_service_server::BillingServiceServer;
 use stockmesh_proto::finance::v1::close_service_server::CloseServiceServer;
 use stockmesh_proto::finance::v1::currency_service_server::CurrencyServiceServer;
@@ -108,6 +109,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         BillingServiceServer::new(Billing::new(desk.clone(), config.accounting.invoicing.clone(), view.clone()));
     let journals = JournalServiceServer::new(Journals::new(desk.clone()));
     let payables = PayableServiceServer::new(Payables::new(desk.clone(), view.clone()));
+    let bank = BankServiceServer::new(crate::grpc::Bank::new(desk.clone(), view.clone()));
     let vat = VatServiceServer::new(Vat::new(desk.clone(), view));
     let payment_runs = PaymentRunServiceServer::new(PaymentRuns::new(desk.clone()));
     let settlements = SettlementServiceServer::new(Settlements::new(desk.clone()));
@@ -131,6 +133,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         .add_service(billing.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(reports.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(settlements.max_decoding_message_size(MAX_MESSAGE_BYTES))
+        .add_service(bank.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(vat.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(vouchers.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(backups.max_decoding_message_size(MAX_MESSAGE_BYTES))

@@ -33,7 +33,6 @@ const PLAN: &str = "stockmesh.office.v1.PlanningService/GetItemPlan";
 const SITE: &str = "stockmesh.office.v1.SiteDirectoryService/GetSite";
 const BILLS: &str = "stockmesh.finance.v1.BillingService/ListBills";
 const PAYOUTS: &str = "stockmesh.finance.v1.SettlementService/ListPayouts";
-const BOOKS: &str = "stockmesh.finance.v1.CloseService/GetCloseStatus";
 const SUSPENSE: &str = "stockmesh.finance.v1.LedgerService/ListSuspense";
 const SETUP: &str = "stockmesh.office.v1.SetupService/GetSetup";
 const CONNECTIONS: &str = "stockmesh.office.v1.ConnectionService/ListConnections";
@@ -188,7 +187,7 @@ impl Names {
             }
             Document::Bill => Reference::new("Bills", "/payables/bills", BILLS),
             Document::Payout => Reference::new("Payout differences", "/journal/payouts", PAYOUTS),
-            Document::Statement => Reference::new("Bank lines", "/books", BOOKS),
+            Document::Statement => Reference::new("Bank lines", desk_books::bank::ADDRESS, desk_books::bank::SHOW),
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
             Document::BankAccount(supplier) => Reference::new(

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use desk_books::bookkeeping::{due_by_terms, with_money};
+use desk_books::bookkeeping::{account_part, due_by_terms, with_money};
 use desk_orders::orders::import::run::{self, Fate as OrderFate};
 use desk_supply::suppliers;
 use kit::rpc::Link;
@@ -63,6 +63,9 @@ pub async fn run(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
         return Err(Failure::usage(say::other_kind(&format)));
     }
     outcome.note(say::read_as(&format));
+    if let Content::Statements(all) = &content {
+        outcome.statements = super::statements::previews(all);
+    }
     let result = match content {
         Content::Orders(all) => orders(job, all, handlings, outcome).await,
         content => finance(job, kept, content, &mut notes, outcome).await,
@@ -171,7 +174,7 @@ async fn finance(
 ) -> Result<(), Failure> {
     let mut choices = Choices {
         entity: entity(job).await,
-        bank: job.get(&BANK).to_owned(),
+        bank: account_part(job.get(&BANK)),
         opening: Some(job.get(&OPENING).to_owned()).filter(|opening| !opening.is_empty()),
         supplier: job.get(&SUPPLIER).to_owned(),
         account: job.get(&ACCOUNT).to_owned(),

@@ -14,7 +14,7 @@ use tonic::Request;
 
 use super::products;
 
-pub const MIGRATIONS: &[&str] = &[HISTORY, products::tables::MIGRATION];
+pub const MIGRATIONS: &[&str] = &[HISTORY, products::tables::MIGRATION, super::statements::MIGRATION];
 
 const HISTORY: &str = "
 CREATE TABLE file_import (

@@ -23,7 +23,7 @@ use super::columns::{self, Mapping};
 use super::drafts::{self, Draft, HEARTBEAT, Stage};
 use super::kinds::{CURRENCY, DATES, Kind, Reader, SITE_NAMES};
 use super::outcome::{Outcome, State};
-use super::{documents, history, products, recognise, sheets, supplier_prices, texts as say};
+use super::{documents, history, products, recognise, sheets, statements, supplier_prices, texts as say};
 
 /// Runs at a time. With the limits of one file, this bounds the desk's memory.
 pub static TURNS: Semaphore = Semaphore::const_new(2);
@@ -168,6 +168,7 @@ pub fn has_site_columns(kind: &Kind, mapping: &Mapping) -> bool {
 }
 
 async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Result<(), Failure> {
+    statements::recall(visitor, draft).await?;
     let kind = match draft.plan.kind {
         Some(kind) => kind,
         None => {
@@ -186,6 +187,11 @@ async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Res
     let is_recorded = job.is_booking() && !matches!(kind.reader, Reader::Sales | Reader::Products);
     let result = if is_recorded { job.read_recorded(outcome).await } else { job.read(outcome).await };
     job.add_cells(outcome);
+    if let Some(mapping) =
+        outcome.mapping.as_ref().filter(|_| kind.reader == Reader::Statements && job.is_booking() && result.is_ok())
+    {
+        statements::remember(visitor, draft, mapping).await?;
+    }
     result
 }
 

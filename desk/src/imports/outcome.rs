@@ -51,6 +51,8 @@ pub struct Outcome {
     /// Figures of a file of products.
     #[serde(serialize_with = "encode_products", deserialize_with = "decode_products")]
     pub products: Option<ProductImportPreview>,
+    #[serde(default)]
+    pub statements: Vec<super::statements::Preview>,
     /// The import of products that carries on; empty: none.
     pub import_id: String,
 }

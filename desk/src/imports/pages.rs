@@ -25,7 +25,7 @@ use stockmesh_tables::csv_field;
 use stockmesh_types::{Reason, Reject};
 
 use super::drafts::{self, Draft, FILES, Plan, Stage};
-use super::kinds::{CURRENCY, DATES, KINDS, Kind, LIST_SUPPLIER, TAX_INCLUDED};
+use super::kinds::{BANK, CURRENCY, DATES, KINDS, Kind, LIST_SUPPLIER, TAX_INCLUDED};
 use super::outcome::Outcome;
 use super::{ADDRESS, SHOW, history, job, preview, products, texts as say};
 
@@ -35,6 +35,8 @@ const REMOVE: &str = "stockmesh.office.v1.SalesService/RemoveSalesImport";
 /// Imports that the page lists; the method has all.
 const LATEST: usize = 2_000;
 const MAX_NAME: usize = 100;
+/// Options that a link to this page may set.
+const CARRIED: [&str; 2] = [LIST_SUPPLIER.name, BANK.name];
 
 const LIST: List = List { views: &[], filters: &[(Field::search("q", say::FILTER), "")], empty: say::NO_IMPORTS };
 const FILE: Field = Field::upload("file", say::FILE, "").hint(say::FILE_HINT);
@@ -101,7 +103,7 @@ fn upload_cards(visitor: &Visitor, editor: &Editor, mut drafts: Vec<Draft>) -> M
     let choices = preview::kind_choices(visitor, None);
     let form = html! {
         div.body { (editor.field(&FILE)) (editor.field(&Field::choice(preview::KIND, say::KIND, &choices))) }
-        (hidden(&[(LIST_SUPPLIER.name, visitor.query.get(LIST_SUPPLIER.name))]))
+        (hidden(&CARRIED.map(|name| (name, visitor.query.get(name)))))
         footer { button.main { (say::PREVIEW) } small { (say::NOTHING_YET) } }
     };
     drafts.retain(|draft| draft.stage != Stage::Booked);
@@ -164,8 +166,9 @@ pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
         (DATES.name, "auto".to_owned()),
         (TAX_INCLUDED.name, "yes".to_owned()),
     ]);
-    let supplier = upload.form.get(LIST_SUPPLIER.name);
-    values.extend((!supplier.is_empty()).then(|| (LIST_SUPPLIER.name, supplier.to_owned())));
+    values.extend(
+        CARRIED.map(|name| (name, upload.form.get(name).to_owned())).into_iter().filter(|(_, value)| !value.is_empty()),
+    );
     let values = values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
     let draft = Draft {
         id: new_request_id(),

@@ -177,6 +177,7 @@ fn preview_page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: Option<
         @if let Some(kind) = kind.filter(|_| !outcome.columns.is_empty()) { (columns_card(visitor, kind, &outcome.columns, form)) }
         @if let Some(preview) = &outcome.products { (products::pages::summary(visitor, preview)) }
         @if outcome.problem.is_empty() { (rows_card(visitor, draft)) }
+        @for preview in &outcome.statements { (super::statements::preview_card(visitor, preview)) }
         div.savebar {
             p { @if outcome.problem.is_empty() {
                 b { (say::NOTHING_YET) }

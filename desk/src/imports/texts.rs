@@ -19,6 +19,12 @@ pub const SAMPLE: &str = "Sample";
 pub const OPEN_DRAFTS: &str = "Your files in progress";
 pub const NO_IMPORTS: &str = "No imports yet";
 pub const FILTER: &str = "Filter imports";
+pub const DATE: &str = "Date";
+pub const AMOUNT: &str = "Amount";
+pub const OPENING: &str = "Opening balance";
+pub const CLOSING: &str = "Closing balance";
+pub const MONEY_IN: &str = "Money in";
+pub const MONEY_OUT: &str = "Money out";
 pub const WHEN: &str = "When";
 pub const BY: &str = "By";
 pub const IMPORTED: &str = "Imported";
@@ -70,7 +76,7 @@ pub const UNKNOWN: &str = "the kind of this file was not recognised: choose it, 
 pub const NO_KINDS: &str = "none of your roles imports files";
 pub const NO_SAMPLE: &str = "there is no such sample";
 pub const NO_IMPORT: &str = "there is no such sales history";
-pub const BANK_TABLE: &str = "a bank's table";
+pub const BANK_TABLE: &str = "a bank";
 pub const EARLIER_PART: &str = "Unfinished part of an earlier import";
 pub const CHANGED_PRICES: &str = "Changed prices";
 pub const UNCHANGED_PRICES: &str = "Prices that stay as they are";
@@ -143,7 +149,7 @@ const ADVICE: &[(&str, &str)] = &[
     ("with --currency USD", "under “Currency”"),
     ("with --currency", "under “Currency”"),
     (": --accept-tests places it anyway", ": ask the sender for the real order"),
-    ("`bank match` shows the documents that they may be", "match them under Close"),
+    ("`bank match` shows the documents that they may be", "match them under Bank"),
     ("with `invoices receive`", "under Payables"),
     ("weight_grams: ", ""),
     ("--on-account", "“Payment method on account”"),

@@ -16,7 +16,7 @@ use axum::Router;
 use axum::routing::get;
 use desk_base::sales::report::LIST as LIST_SALES;
 use desk_books::reports::{GET_STOCK_VALUE, SalesScope};
-use desk_books::vat;
+use desk_books::{bank, vat};
 use desk_supply::stock::{LIST_LEVELS, LIST_MOVEMENTS};
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
@@ -111,6 +111,7 @@ async fn show(visitor: Visitor) -> Reply {
         low,
         incoming,
         owed,
+        cash,
         vat_due,
         value,
         approvals,
@@ -122,6 +123,7 @@ async fn show(visitor: Visitor) -> Reply {
         if_allowed(visitor, (LIST_LEVELS, say::LOW_STOCK), work::low_stock(visitor, site)),
         if_allowed(visitor, (work::LIST_INCOMING, say::INCOMING), work::incoming(visitor, site)),
         if_allowed(visitor, (money::GET_DUE, say::OWED), money::owed(visitor, site)),
+        if_allowed(visitor, (bank::SHOW, bank::CASH), Box::pin(in_time(bank::cash_card(visitor)))),
         if_allowed(visitor, (vat::LIST, vat::TITLE), Box::pin(in_time(vat::due_card(visitor)))),
         if_allowed(visitor, (GET_STOCK_VALUE, say::STOCK_VALUE), money::stock_value(visitor, site)),
         if_allowed(visitor, (SHOW, say::APPROVALS), work::approvals(visitor, site)),
@@ -146,7 +148,7 @@ async fn show(visitor: Visitor) -> Reply {
     let main = html! {
         @if let Ok(pointer) = &setup { (pointer) }
         @if let Some(summary) = &summary { (summary.notices()) }
-        div.thirds.packed { (chart) (late) (margin) (best_sellers) (low) (owed) (vat_due) (value) (to_ship) (incoming) (approvals) }
+        div.thirds.packed { (chart) (late) (margin) (best_sellers) (low) (owed) (cash) (vat_due) (value) (to_ship) (incoming) (approvals) }
     };
     Ok(visitor.page(Head::new(title).line(line).actions(actions), main))
 }

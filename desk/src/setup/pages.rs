@@ -80,6 +80,7 @@ pub async fn show(visitor: Visitor) -> Reply {
                 } @else if has_launcher { (card(say::READY, html! { div.body { p { (say::READY_HELP) } } })) }
                 @if !has_launcher { (notice(Tone::Neutral, say::NO_LAUNCHER)) }
                 (sites::floors(&visitor, &business))
+                @if !business.sites.is_empty() || !has_launcher { (desk_books::opening_balances::pointer(&visitor)) }
             }
         }
     };

@@ -130,6 +130,10 @@ pub enum Role {
     PaymentsInTransit,
     /// Amounts of gift cards between a till and the desk, and the credit of exchanges; ends at zero.
     TillClearing,
+    /// Customers' bank transfers for prepaid orders, between their record and their bank line; ends at zero.
+    TransferClearing,
+    /// Deposits on purchase orders that no bill has used yet.
+    SupplierDeposits,
 }
 
 /// Dimension that splits an account: the last part of its name.
@@ -184,7 +188,7 @@ const fn general(name: &'static str, section: Section) -> GeneralLine {
 }
 
 /// The default chart of a retailer. In the order of [`Role`].
-pub const RETAIL_CHART: [ChartLine; 57] = [
+pub const RETAIL_CHART: [ChartLine; 59] = [
     line(Role::Inventory, "Assets:Inventory", By::Node, Section::Inventories),
     line(Role::ReturnsPending, "Assets:ReturnsPending", By::Node, Section::Inventories),
     line(Role::PspClearing, "Assets:PspClearing", By::Nothing, Section::TradeReceivables),
@@ -242,6 +246,8 @@ pub const RETAIL_CHART: [ChartLine; 57] = [
     line(Role::OrderCharges, "Income:OrderCharges", By::Channel, Section::Sales),
     line(Role::PaymentsInTransit, "Assets:PaymentsInTransit", By::Nothing, Section::TradeReceivables),
     line(Role::TillClearing, "Assets:TillClearing", By::Node, Section::TradeReceivables),
+    line(Role::TransferClearing, "Assets:TransferClearing", By::Nothing, Section::TradeReceivables),
+    line(Role::SupplierDeposits, "Assets:SupplierDeposits", By::Nothing, Section::OtherReceivables),
 ];
 
 /// Payments that customers dispute.
@@ -348,7 +354,8 @@ pub const GENERAL_CHART: [GeneralLine; 52] = [
 ];
 
 /// Accounts that a sub-ledger explains.
-const CONTROL: [Role; 27] = [
+const CONTROL: [Role; 28] = [
+    Role::SupplierDeposits,
     Role::LandedCostAccrual,
     Role::IntercompanySales,
     Role::IntercompanyCost,

@@ -54,6 +54,7 @@
 mod abroad;
 pub mod accounts;
 mod averages;
+pub mod bank_proposals;
 pub mod books;
 mod cells;
 pub mod corrections;
@@ -95,5 +96,5 @@ mod wakes;
 pub use books::{Balance, Books, Changes, Fault};
 pub use journal::{Entry, LedgerHead, Posting, Source};
 pub use limits::MAX_ESTIMATE_MINOR;
-pub use post::{CLOCK_TOLERANCE_MS, Offered, PostError};
+pub use post::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED, CLOCK_TOLERANCE_MS, Offered, PostError};
 pub use settings::Settings;

@@ -10,13 +10,14 @@ use crate::accounts::{Role, chart_line};
 use crate::journal::Entry;
 
 /// Accounts that are cleared order by order.
-pub const OPEN_ITEM_ACCOUNTS: [Role; 6] = [
+pub const OPEN_ITEM_ACCOUNTS: [Role; 7] = [
     Role::PspClearing,
     Role::AccountsReceivable,
     Role::CouponReceivable,
     Role::CustomerDeposits,
     Role::RefundsPayable,
     Role::PaymentsInTransit,
+    Role::TransferClearing,
 ];
 
 /// Whether an account is cleared order by order.

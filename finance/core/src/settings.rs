@@ -162,6 +162,8 @@ pub mod practice {
     pub const TAX_POINT_AT_PAYMENT: u32 = 13;
     /// Orders keep their destination, and the tax ledger has purchases without tax: VAT returns need both.
     pub const VAT_RETURNS: u32 = 13;
+    /// Credit notes correct bills, bills clear free goods and use deposits, and a closed order's missing goods become claims.
+    pub const SUPPLIER_ACCOUNTS: u32 = 13;
     /// The practice of this release.
     pub const PRESENT: u32 = 13;
 }

@@ -55,7 +55,7 @@ pub struct Candidate {
 }
 
 /// Keeps only letters and digits, in upper case.
-fn squeezed(text: &str) -> String {
+pub(crate) fn squeezed(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 
@@ -181,7 +181,7 @@ mod tests {
 
     fn line(amount_minor: i64, reference: &str, text: &str) -> BankItem {
         let (reference, text) = (reference.to_owned(), text.to_owned());
-        BankItem { date: day("2026-01-20"), amount_minor, reference, text, document: String::new() }
+        BankItem { date: day("2026-01-20"), amount_minor, reference, text, document: String::new(), matched: None }
     }
 
     fn document(id: &str, party: &str, date: &str, amount_minor: i64) -> Unbanked {

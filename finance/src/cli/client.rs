@@ -21,9 +21,10 @@ use stockmesh_service::{Cluster, ask};
 use stockmesh_types::Currency;
 
 use super::{
-    AccountantArgs, ArchiveCommand, Command, Common, Format, HeadCommand, accountant, backup, billing, close,
-    currencies, journals, metrics, payables, receivables, reports, settlements, show, show_raw, suspense, vouchers,
+    AccountantArgs, ArchiveCommand, Command, Common, Format, HeadCommand, backup, billing, close, currencies, journals,
+    metrics, payables, receivables, reports, settlements, show, show_raw, suspense, vouchers,
 };
+use crate::accountant;
 
 pub(super) fn run(command: Command, common: &Common) -> Result<(), Failure> {
     let cluster = common.call.cluster(vec![common.address.clone()])?;

@@ -1,6 +1,5 @@
 //! The command line: the service, and its own client.
 
-mod accountant;
 mod backup;
 mod bank_lines;
 mod billing;
@@ -43,6 +42,7 @@ use stockmesh_service::program::{
 };
 use stockmesh_types::{Principal, PrincipalKind};
 
+use crate::accountant;
 use crate::config::Config;
 use crate::serve;
 

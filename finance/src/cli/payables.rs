@@ -44,6 +44,8 @@ EXAMPLE:
 const COLUMNS: Columns = Columns {
     needed: &["net"],
     optional: &[
+        "carriage",
+        "deposit",
         "purchase_order",
         "order_line",
         "item",
@@ -99,6 +101,9 @@ pub(super) struct InvoiceArgs {
     /// A credit note: all amounts are in your favour. `payments prepare` deducts it from invoices
     #[arg(long)]
     credit_note: bool,
+    /// Invoice that the credit note corrects. Its lines may then name goods: with units, or without for their price alone
+    #[arg(long, value_name = "ID", requires = "credit_note")]
+    corrects: Option<String>,
     /// Total of the invoice, tax included; must equal the sum of lines and taxes
     #[arg(long)]
     total: String,
@@ -217,6 +222,7 @@ pub(super) async fn invoices(cluster: &Cluster, command: InvoicesCommand, output
                 taxes,
                 weights,
                 credit_note,
+                corrects,
                 total,
                 once,
             } = *args;
@@ -240,6 +246,7 @@ pub(super) async fn invoices(cluster: &Cluster, command: InvoicesCommand, output
                 total_minor: typed::amount(&total, money)
                     .map_err(|error| Failure::Usage(format!("--total: {error}")))?,
                 credit_note,
+                corrects_invoice_id: corrects.unwrap_or_default(),
                 ..Default::default()
             };
             let (request_id, person) = (once.id(), once.person);
@@ -432,11 +439,15 @@ fn landed_of(row: &Row<'_>, weights: &[LandedWeight]) -> Option<LandedCost> {
 
 fn line_of(row: &Row<'_>, currency: Currency, weights: &[LandedWeight]) -> SupplierInvoiceLine {
     let supplier_claim = row.yes("claim").unwrap_or_default();
+    let [carriage, deposit] = ["carriage", "deposit"].map(|column| row.yes(column).unwrap_or_default());
     let landed_cost = landed_of(row, weights);
     let (item, owner) = (row.code("item").unwrap_or_default(), row.text("owner"));
-    let given = [row.has("item"), row.has("account"), landed_cost.is_some(), supplier_claim];
+    let given = [row.has("item"), row.has("account"), landed_cost.is_some(), supplier_claim, carriage, deposit];
     if given.iter().filter(|given| **given).count() != 1 {
-        row.wrong("", "give one of item (goods), account (an expense), landed (a landed cost) and claim");
+        row.wrong(
+            "",
+            "give one of item (goods), account (an expense), landed (a landed cost) and claim; or carriage, or deposit",
+        );
     }
     if item.is_empty() && !owner.is_empty() {
         row.wrong("owner", "it says whose an item was: give the item");
@@ -451,6 +462,8 @@ fn line_of(row: &Row<'_>, currency: Currency, weights: &[LandedWeight]) -> Suppl
         account: row.code("account").unwrap_or_default(),
         landed_cost,
         supplier_claim,
+        carriage,
+        deposit,
     }
 }
 

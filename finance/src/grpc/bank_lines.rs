@@ -107,7 +107,7 @@ fn open_lines(statement: &Statement) -> impl Iterator<Item = u32> {
 
 fn shown(statement: &Statement, line: u32, documents: &[Unbanked]) -> Option<OpenBankLine> {
     let item = statement.lines.get((line as usize).checked_sub(1)?)?;
-    let BankItem { date, amount_minor, reference, text, document: _ } = item;
+    let BankItem { date, amount_minor, reference, text, .. } = item;
     Some(OpenBankLine {
         statement_id: statement.statement_id.clone(),
         line,

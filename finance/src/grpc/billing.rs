@@ -17,7 +17,7 @@ use stockmesh_proto::finance::v1::{
     SetCustomerDetailsRequest, SetCustomerDetailsResponse,
 };
 use stockmesh_service::page::page_size;
-use stockmesh_types::{LegalEntity, PartyId, Principal, PrincipalKind, Reason, Reject, country_code};
+use stockmesh_types::{LegalEntity, PartyId, Reason, Reject, country_code};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
@@ -141,13 +141,6 @@ impl Billing {
     #[must_use]
     pub fn new(desk: Desk, issuers: BTreeMap<LegalEntity, Issuer>, coordinator: CoordinatorView) -> Self {
         Self { desk, issuers: Arc::new(issuers), coordinator }
-    }
-
-    /// The author of a document that a desk may also submit in its own name.
-    fn author_or_desk<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
-        let desk =
-            self.desk.readers.caller(request)?.principals.iter().find(|one| one.kind == PrincipalKind::Desk).cloned();
-        desk.map_or_else(|| self.desk.author(request, person), Ok)
     }
 
     /// An entity's next documents by number. Numbers that a restore skipped have none.
@@ -334,7 +327,7 @@ impl BillingService for Billing {
         &self,
         request: Request<SetCustomerDetailsRequest>,
     ) -> Result<Response<SetCustomerDetailsResponse>, Status> {
-        let author = self.author_or_desk(&request, &request.get_ref().person)?;
+        let author = self.desk.author_or_desk(&request, &request.get_ref().person)?;
         let SetCustomerDetailsRequest { request_id, customer, details: given, person: _ } = request.into_inner();
         let fact = CustomerDetailsSet { customer: customer.clone(), details: given, date: today().to_string() };
         self.desk.hand_in(request_id, author, Document::CustomerDetailsSet(fact)).await?;
@@ -356,7 +349,7 @@ impl BillingService for Billing {
         &self,
         request: Request<EraseCustomerDetailsRequest>,
     ) -> Result<Response<EraseCustomerDetailsResponse>, Status> {
-        let author = self.author_or_desk(&request, &request.get_ref().person)?;
+        let author = self.desk.author_or_desk(&request, &request.get_ref().person)?;
         let EraseCustomerDetailsRequest { before_date, customer, dry_run, person: _ } = request.into_inner();
         let before = day(&before_date, "before_date")?;
         if before.days() > today().days() + 1 {

@@ -48,6 +48,12 @@ impl Desk {
         }
     }
 
+    /// The author of a document that a desk may also submit in its own name.
+    pub(super) fn author_or_desk<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
+        let desk = self.readers.caller(request)?.principals.iter().find(|one| one.kind == PrincipalKind::Desk).cloned();
+        desk.map_or_else(|| self.author(request, person), Ok)
+    }
+
     /// Takes a document into the books.
     pub(super) async fn hand_in(
         &self,

@@ -1,6 +1,9 @@
 //! Manual journals and the chart of accounts.
 
+use std::collections::BTreeMap;
+
 use stockmesh_finance_core::accounts::{By, GENERAL_CHART, RETAIL_CHART, is_control};
+use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::{Approval, Decision, Journal, ManualLine, OfficeRecord, journal_key};
 use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::office_fact::Document;
@@ -11,13 +14,15 @@ use stockmesh_proto::finance::v1::{
     ListChartRequest, ListChartResponse, ListJournalsRequest, ListJournalsResponse, ManualJournal,
     PrepareJournalRequest, PrepareJournalResponse, RejectJournalRequest, RejectJournalResponse,
 };
+use stockmesh_proto::finance::v1::{ExportMonthJournalRequest, ExportMonthJournalResponse, JournalEntry, Posting};
 use stockmesh_service::page::page_size;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Currency, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
 use super::readers::refused;
-use crate::store::DocumentFilter;
+use crate::accountant::{AccountMap, Bookings, Layout, Parties};
+use crate::store::{DocumentFilter, Reader};
 
 /// The service of manual journals.
 #[derive(Clone)]
@@ -47,6 +52,7 @@ impl Journals {
 fn wire(journal: Journal) -> ManualJournal {
     let Journal {
         seq: _,
+        is_approved_alone: _,
         journal_id,
         number,
         entity,
@@ -111,6 +117,56 @@ fn kept_by(by: By) -> &'static str {
 }
 
 impl JournalService for Journals {
+    async fn export_month_journal(
+        &self,
+        request: Request<ExportMonthJournalRequest>,
+    ) -> Result<Response<ExportMonthJournalResponse>, Status> {
+        self.desk.readers.allow(&request)?;
+        let ExportMonthJournalRequest { entity, currency_code, period, layout, accounts } = request.into_inner();
+        self.desk.readers.check_entity(&entity).await?;
+        let period = Period::parse(&period).map_err(|reject| refused(reject.field("period")))?;
+        let currency = Currency::new(&currency_code).map_err(|reject| refused(reject.field("currency_code")))?;
+        let layout = match layout.as_str() {
+            "xero" => Layout::Xero,
+            "quickbooks" => Layout::Quickbooks,
+            _ => {
+                return Err(refused(
+                    Reject::new(Reason::InvalidValue, "the layout is xero or quickbooks").field("layout"),
+                ));
+            }
+        };
+        let read = move |reader: &Reader| {
+            let mut moved = BTreeMap::<String, i64>::new();
+            for (period, sign) in [(period, 1), (period.plus(-1), -1)] {
+                for (account, _, minor) in
+                    reader.closing_balances(&entity, period)?.into_iter().filter(|one| one.1 == currency_code)
+                {
+                    *moved.entry(account).or_default() += sign * minor;
+                }
+            }
+            moved.retain(|_, minor| *minor != 0);
+            Ok(moved)
+        };
+        let moved = self.desk.readers.read(read).await?;
+        let posting = |(account, minor): (&String, &i64)| Posting {
+            account: account.clone(),
+            amount_minor: *minor,
+            ..Default::default()
+        };
+        let summary = JournalEntry {
+            number: period.to_string().replace('-', "").parse().unwrap_or_default(),
+            posting_date: period.last_day().to_string(),
+            description: format!("Stockmesh, {period}"),
+            postings: moved.iter().map(posting).collect(),
+            ..Default::default()
+        };
+        let map = AccountMap::of(accounts.into_iter().map(|one| (one.account, one.code)));
+        let mut bookings = Bookings::new(&map);
+        let file = bookings.add(&summary).and_then(|()| bookings.export(layout, currency, Parties::default()));
+        let content = file.map(|file| String::from_utf8_lossy(&file.bytes).into_owned()).unwrap_or_default();
+        Ok(Response::new(ExportMonthJournalResponse { accounts: moved.into_keys().collect(), content }))
+    }
+
     async fn prepare_journal(
         &self,
         request: Request<PrepareJournalRequest>,

@@ -2,6 +2,7 @@
 
 mod archive;
 mod backup;
+mod bank;
 mod bank_lines;
 mod billing;
 mod closes;
@@ -29,6 +30,7 @@ mod wire;
 
 pub use archive::Archive;
 pub use backup::Backups;
+pub use bank::Bank;
 pub use billing::Billing;
 pub use closes::Closes;
 pub use currencies::Currencies;

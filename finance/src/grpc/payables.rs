@@ -9,20 +9,22 @@ use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::TaxPayer;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    LandedCost, LandedCostBasis, LandedReceipt, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived,
-    SupplierInvoiceRejected, SupplierInvoiceReleased, SupplierInvoiceTax, SupplierPaymentApproved, SupplierPaymentLine,
-    SupplierPaymentPrepared, SupplierPaymentRejected,
+    LandedCost, LandedCostBasis, LandedReceipt, LandedWeight, SupplierInvoiceHeld, SupplierInvoiceLine,
+    SupplierInvoiceReceived, SupplierInvoiceRejected, SupplierInvoiceReleased, SupplierInvoiceTax,
+    SupplierPaymentApproved, SupplierPaymentLine, SupplierPaymentPrepared, SupplierPaymentRejected,
 };
 use stockmesh_proto::finance::v1::payable_service_server::PayableService;
 use stockmesh_proto::finance::v1::{
-    ApprovePaymentRequest, ApprovePaymentResponse, GetInvoiceRequest, GetInvoiceResponse, GetPayablesAgeingRequest,
-    GetPayablesAgeingResponse, GrniItem, InvoiceBlock, InvoiceState, ListGrniRequest, ListGrniResponse,
+    AgreePurchasePricesRequest, AgreePurchasePricesResponse, ApprovePaymentRequest, ApprovePaymentResponse,
+    GetInvoiceRequest, GetInvoiceResponse, GetPayablesAgeingRequest, GetPayablesAgeingResponse, GrniItem,
+    HoldInvoiceRequest, HoldInvoiceResponse, InvoiceBlock, InvoiceState, ListGrniRequest, ListGrniResponse,
     ListInvoicesRequest, ListInvoicesResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState,
     PreparePaymentRequest, PreparePaymentResponse, ReceiveInvoiceRequest, ReceiveInvoiceResponse, RejectInvoiceRequest,
     RejectInvoiceResponse, RejectPaymentRequest, RejectPaymentResponse, ReleaseInvoiceRequest, ReleaseInvoiceResponse,
     SupplierInvoice, SupplierPayment,
 };
 use stockmesh_service::page::page_size;
+use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject, share};
 use tonic::{Request, Response, Status};
 
@@ -49,7 +51,21 @@ impl Payables {
 
     async fn invoice(&self, invoice_id: &str) -> Result<Option<SupplierInvoice>, Status> {
         match self.desk.record(invoice_key(invoice_id)).await? {
-            Some(OfficeRecord::Invoice(invoice)) => Ok(Some(wire_invoice(invoice))),
+            Some(OfficeRecord::Invoice(invoice)) => {
+                let read = move |reader: &Reader| {
+                    let order = |id: &str| {
+                        let record = reader.office(&ordered_from_key(id))?;
+                        Ok::<_, StoreError>(if let Some(OfficeRecord::OrderedFrom(order)) = record {
+                            Some(order)
+                        } else {
+                            None
+                        })
+                    };
+                    let is_releasable = invoice.is_releasable(invoice.is_of_closed_orders(order)?);
+                    Ok(Some(SupplierInvoice { is_releasable, ..wire_invoice(invoice) }))
+                };
+                self.desk.readers.read(read).await
+            }
             _ => {
                 let message =
                     format!("there is no invoice {invoice_id}: `stockmesh-finance invoices list` has them all");
@@ -71,7 +87,7 @@ impl Payables {
 }
 
 fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
-    let open_minor = invoice.open_minor();
+    let (open_minor, is_releasable) = (invoice.open_minor(), invoice.is_releasable(false));
     let Invoice {
         seq: _,
         invoice_id,
@@ -95,7 +111,13 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         difference_minor,
         paid_minor,
         reserved_minor,
+        corrects,
+        credit_notes,
+        set_off_minor,
+        deposit_minor,
+        hold,
     } = invoice;
+    let hold = hold.unwrap_or_default();
     let lines = lines.into_iter().map(|line| SupplierInvoiceLine {
         purchase_order: line.purchase_order,
         order_line: line.order_line,
@@ -104,7 +126,9 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         net_minor: line.net_minor,
         account: line.account,
         landed_cost: line.landed.map(wire_landed),
-        supplier_claim: line.claim,
+        supplier_claim: line.claim && line.stock_key.is_none() && !line.carriage,
+        carriage: line.carriage,
+        deposit: line.deposit,
     });
     let taxes = taxes.into_iter().map(|tax| SupplierInvoiceTax {
         jurisdiction: tax.jurisdiction,
@@ -141,6 +165,7 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
             total_minor: total_minor.abs(),
             credit_note: credit,
             tax_difference: String::new(),
+            corrects_invoice_id: corrects,
         }),
         state: state_of(state).into(),
         blocks: blocks.collect(),
@@ -153,6 +178,12 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         paid_minor,
         reserved_minor,
         open_minor,
+        hold_reason: hold.note,
+        held_by: hold.by,
+        credit_note_ids: credit_notes,
+        credited_minor: set_off_minor,
+        deposit_minor,
+        is_releasable,
     }
 }
 
@@ -311,6 +342,27 @@ impl PayableService for Payables {
         Ok(Response::new(RejectInvoiceResponse { invoice: self.invoice(&invoice_id).await? }))
     }
 
+    async fn hold_invoice(
+        &self,
+        request: Request<HoldInvoiceRequest>,
+    ) -> Result<Response<HoldInvoiceResponse>, Status> {
+        let author = self.desk.author(&request, &request.get_ref().person)?;
+        let HoldInvoiceRequest { request_id, invoice_id, reason, person: _ } = request.into_inner();
+        let document = SupplierInvoiceHeld { invoice_id: invoice_id.clone(), reason };
+        self.desk.hand_in(request_id, author, Document::SupplierInvoiceHeld(document)).await?;
+        Ok(Response::new(HoldInvoiceResponse { invoice: self.invoice(&invoice_id).await? }))
+    }
+
+    async fn agree_purchase_prices(
+        &self,
+        request: Request<AgreePurchasePricesRequest>,
+    ) -> Result<Response<AgreePurchasePricesResponse>, Status> {
+        let author = self.desk.author_or_desk(&request, &request.get_ref().person)?;
+        let prices = required(&request.get_ref().prices, "prices").map_err(refused)?.clone();
+        self.desk.hand_in(new_request_id(), author, Document::PurchasePricesAgreed(prices)).await?;
+        Ok(Response::new(AgreePurchasePricesResponse {}))
+    }
+
     async fn get_invoice(&self, request: Request<GetInvoiceRequest>) -> Result<Response<GetInvoiceResponse>, Status> {
         self.desk.readers.allow_with_desk(&request)?;
         let invoice = self.invoice(&request.into_inner().invoice_id).await?;
@@ -391,10 +443,15 @@ impl PayableService for Payables {
         let today = today().days();
         let among = if purchase_order.is_empty() { Among::Open } else { Among::SlicesOfOrder(purchase_order.clone()) };
         let of = move |record| match record {
-            OfficeRecord::Slice(slice) if slice.invoiced < slice.quantity => grni_item(&slice, today).filter(|item| {
-                (entity.is_empty() || entity == item.entity)
-                    && (purchase_order.is_empty() || purchase_order == item.purchase_order)
-            }),
+            OfficeRecord::Slice(mut slice) if slice.invoiced < slice.quantity && slice.cost_minor > 0 => {
+                // The list of one order is the bill to expect, at its latest prices. The whole list adds up to the account.
+                slice.cost_minor =
+                    slice.agreed_minor.filter(|_| !purchase_order.is_empty()).unwrap_or(slice.cost_minor);
+                grni_item(&slice, today).filter(|item| {
+                    (entity.is_empty() || entity == item.entity)
+                        && (purchase_order.is_empty() || purchase_order == item.purchase_order)
+                })
+            }
             _ => None,
         };
         let (items, next_page_token) = self.desk.list("slice", &page_token, size, among, of).await?;

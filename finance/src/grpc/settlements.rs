@@ -52,7 +52,9 @@ impl Settlements {
 
     async fn statement(&self, statement_id: &str) -> Result<Option<BankStatement>, Status> {
         match self.desk.record(statement_key(statement_id)).await? {
-            Some(OfficeRecord::Statement(statement)) => Ok(Some(wire_statement(statement))),
+            Some(OfficeRecord::Statement(statement)) if statement.withdrawal.is_none() => {
+                Ok(Some(wire_statement(statement)))
+            }
             _ => {
                 let message =
                     format!("there is no statement {statement_id}: `stockmesh-finance bank list` has them all");
@@ -181,9 +183,11 @@ fn wire_statement(statement: Statement) -> BankStatement {
         received_by,
         received_time_ms,
         exceptions,
+        opening_booked_minor: _,
+        withdrawal: _,
     } = statement;
-    let matched = lines.iter().filter(|line| !line.document.is_empty()).count();
-    let lines = lines.into_iter().map(|BankItem { date, amount_minor, reference, text, document: _ }| BankLine {
+    let matched = lines.iter().filter(|line| !line.document.is_empty() || line.matched.is_some()).count();
+    let lines = lines.into_iter().map(|BankItem { date, amount_minor, reference, text, .. }| BankLine {
         date: date.to_string(),
         amount_minor,
         reference,
@@ -340,7 +344,7 @@ impl SettlementService for Settlements {
         let ListBankStatementsRequest { page_size: size, page_token, only_open } = request.into_inner();
         let size = page_size(size).map_err(refused)?;
         let of = |record| match record {
-            OfficeRecord::Statement(statement) => Some(wire_statement(statement)),
+            OfficeRecord::Statement(statement) if statement.withdrawal.is_none() => Some(wire_statement(statement)),
             _ => None,
         };
         let (statements, next_page_token) =

@@ -298,7 +298,7 @@ impl Reader {
         )
     }
 
-    /// An entity's receipts up to a day that are not fully invoiced, unless an invoice for their order line is waiting.
+    /// An entity's receipts up to a day that are not fully invoiced, unless they were free, or an invoice for their order line is waiting.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -306,7 +306,7 @@ impl Reader {
         let mut statement = self.connection().prepare_cached(
             "SELECT slice.state, line.state FROM office AS slice JOIN office AS line ON line.id = slice.state ->> 'purchase_line' \
              WHERE slice.kind = 'slice' AND slice.open = 1 AND slice.state ->> 'date' <= ?2 \
-             AND slice.state ->> 'invoiced' < slice.state ->> 'quantity' \
+             AND slice.state ->> 'invoiced' < slice.state ->> 'quantity' AND slice.state ->> 'cost_minor' > 0 \
              AND line.state ->> 'entity' = ?1 AND NOT EXISTS (SELECT 1 FROM office AS invoice, \
              json_each(invoice.state, '$.lines') AS invoiced WHERE invoice.kind = 'invoice' AND invoice.open = 1 \
              AND invoice.state ->> 'state' = 'blocked' AND invoiced.value ->> 'purchase_line' = line.id) \
@@ -435,8 +435,8 @@ impl Reader {
         )
     }
 
-    /// An entity's payments, payouts, vouchers and exchanges up to a day that are on no statement of their bank. Banks without statements are
-    /// skipped.
+    /// An entity's payments, payouts, vouchers and exchanges up to a day that are on no statement of their bank. Those before a bank's first
+    /// statement are part of its opening balance.
     ///
     /// # Errors
     /// See [`StoreError`].
@@ -448,8 +448,9 @@ impl Reader {
              WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') AND state ->> 'entity' = ?1 AND state ->> 'date' <= ?2 \
              AND coalesce(state ->> 'statement_id', '') = '' AND coalesce(state ->> 'state', 'posted') = 'posted' \
              AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0 AND state ->> 'withdrawal' IS NULL \
-             AND EXISTS (SELECT 1 FROM office AS account WHERE account.id = 'bank:' || (office.state ->> 'entity') || ':' \
-             || (office.state ->> 'currency') || ':' || (office.state ->> 'bank')) ORDER BY kind, seq LIMIT ?3",
+             AND EXISTS (SELECT 1 FROM office AS first WHERE first.kind = 'statement' AND first.state ->> 'entity' = ?1 \
+             AND first.state ->> 'currency' = office.state ->> 'currency' AND first.state ->> 'bank' = office.state ->> 'bank' \
+             AND first.state ->> 'from_date' <= office.state ->> 'date' AND first.state ->> 'withdrawal' IS NULL) ORDER BY kind, seq LIMIT ?3",
             entity,
             until,
         )
@@ -480,7 +481,8 @@ impl Reader {
         }
         let mut statement = self.connection().prepare_cached(
             "SELECT journal_id FROM manual_journal WHERE entity = ?1 AND state = 'posted' \
-             AND (decided_by IS NULL OR decided_by = prepared_by)",
+             AND (decided_by IS NULL OR decided_by = prepared_by) \
+             AND NOT EXISTS (SELECT 1 FROM office WHERE id = 'journal:' || journal_id AND office.state ->> 'is_approved_alone')",
         )?;
         let mut rows = statement.query([entity])?;
         while let Some(row) = rows.next()? {

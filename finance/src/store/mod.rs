@@ -8,6 +8,7 @@
 
 mod archive;
 mod ask;
+mod bank;
 mod bank_lines;
 mod check;
 mod closing;
@@ -47,6 +48,7 @@ use stockmesh_types::{ChainHash, FeedId};
 
 pub use archive::{ArchivedChunk, ArchivedFeed, Arrivals, Chunk};
 pub use ask::Cell;
+pub(crate) use bank::BankKey;
 pub use closing::{Amounts, LastDay, OpenItem};
 pub(crate) use corrections::Kind;
 use file::{APPLICATION_ID, format_of, prepared};

@@ -34,6 +34,7 @@ const SETTLED: &str = r#"
     INSERT INTO office SELECT 'payout:' || n, 'payout', n, 0, json_object('entity', 'uk', 'bank', 'main', 'currency', 'GBP',
         'payout_id', 'p' || n, 'date', '2020-01-01', 'bank_minor', 100, 'statement_id', iif(n = 7, '', 's-1')) FROM series;
     INSERT INTO office VALUES ('bank:uk:GBP:main', 'bank', 1, 0, '{}');
+    INSERT INTO office VALUES ('statement:s-1', 'statement', 1, 0, '{"entity": "uk", "currency": "GBP", "bank": "main", "from_date": "2020-01-01"}');
 "#;
 
 /// KiB that a fresh reader reads for a report.
@@ -195,6 +196,8 @@ fn open_items_are_found_without_reading_the_settled_ones() {
         assert_eq!(found, ["NOT_ON_STATEMENT: payout p7 of 2020-01-01"]);
     });
     let statement = Statement {
+        opening_booked_minor: 0,
+        withdrawal: None,
         seq: 1,
         statement_id: "s-2".into(),
         bank: "main".into(),

@@ -38,4 +38,5 @@ names! { OF_FINANCE, of_finance, Document:
     StoredValuesCorrected PayoutWithdrawn CustomerDetailsErased CustomerTermsRejected
     PaymentRunPrepared PaymentRunApproved PaymentRunRejected PaymentRunExported
     InvoiceRequested VatReturnFiled VatReturnWithdrawn FiscalCalendarSet
+    BankLineMatched BankLineUnmatched BankStatementWithdrawn BankOpeningBooked BankRuleSet SupplierInvoiceHeld PurchasePricesAgreed
 }

@@ -189,7 +189,7 @@ async fn a_purchase_order_comes_from_a_file_and_is_received(world: &World, desk:
     let shelf = rows(&holdings, "holdings").first().cloned().unwrap_or_default();
     assert_eq!((&shelf["bin"], &shelf["lot"], &shelf["quantity"]), (&json!("A-01"), &json!("L-7"), &json!(24)));
 
-    // Eight mugs will not come: the node says so, and the order ends here and there.
+    // Ten mugs will not come: the node says so, and the order ends here and there.
     let closed = desk.node("store-1", &["inbound", "close", "po/PO-17"]).await;
     assert_eq!(rows(&closed["exception_ids"], "").len(), 1, "what is missing is an exception: {closed}");
     let ended = eventually("the purchase order is closed", || async {
@@ -197,7 +197,8 @@ async fn a_purchase_order_comes_from_a_file_and_is_received(world: &World, desk:
         if order["state"] == json!("closed") { Ok(order) } else { Err(order.to_string()) }
     })
     .await;
-    assert_eq!((&ended["lines"][0]["received"], &ended["lines"][1]["received"]), (&json!(22), &json!(24)));
+    // The two that were refused don't count.
+    assert_eq!((&ended["lines"][0]["received"], &ended["lines"][1]["received"]), (&json!(20), &json!(24)));
     assert_eq!(inbound(desk, "store-1", "po/PO-17").await["closed"], json!(true));
     assert_eq!(desk.coordinator(&["supply", "get", MUG]).await["supplies"], json!([]));
 

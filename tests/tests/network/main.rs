@@ -77,6 +77,7 @@ mod site_actions;
 mod site_names;
 mod stock;
 mod store_day;
+mod supplier_accounts;
 mod supplier_portal;
 mod suppliers;
 mod tenders;

@@ -11,7 +11,8 @@ const KNITS: &str = "GB82WEST12345698765432";
 const LAMPS: &str = "DE89370400440532013000";
 const NEW_LAMPS: &str = "NL91ABNA0417164300";
 const NEW_RUN: &str = "/payables/runs/new";
-const PAYER: &str = "bank=Main&holder=Our+Shop&iban=GB33BUKB20201555555555&do=save";
+const PAYER: &str =
+    "holder_town=Leeds&holder_country_code=GB&bank=Main&holder=Our+Shop&iban=GB33BUKB20201555555555&do=save";
 
 fn today() -> String {
     LogTime(now_ms()).date().to_string()
@@ -71,7 +72,12 @@ impl Office<'_> {
     /// Returns the id of the change.
     async fn set_account(&self, supplier: &str, iban: &str) -> String {
         let path = account_page(supplier);
-        let page = press(&self.clerk, &path, &format!("holder={supplier}&iban={iban}&do=save")).await;
+        let page = press(
+            &self.clerk,
+            &path,
+            &format!("holder_town=Bonn&holder_country_code=DE&holder={supplier}&iban={iban}&do=save"),
+        )
+        .await;
         let change = value(&page, "change");
         assert_shows(
             &press(&self.clerk, &path, &format!("do=approve&change={change}")).await,

@@ -108,6 +108,7 @@ impl Tx<'_> {
                 self.exception_resolved(node, resolved);
                 Ok(())
             }
+            Fact::ReceiptDifferenceResolved(resolved) => self.receipt_difference_resolved(node, resolved),
             Fact::CapacityReported(capacity) => {
                 self.capacity_reported(node, capacity);
                 Ok(())
@@ -121,7 +122,6 @@ impl Tx<'_> {
             | Fact::ReturnInspected(_)
             | Fact::StockMoved(_)
             | Fact::StockPutAway(_)
-            | Fact::ReceiptDifferenceResolved(_)
             | Fact::CountRequested(_)
             | Fact::StockCounted(_)
             | Fact::CountStateChanged(_)

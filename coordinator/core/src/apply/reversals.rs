@@ -1,15 +1,18 @@
-//! Updates a purchase order after a node has reversed a goods receipt. The units are expected again if they never came, or if the supplier replaces
-//! them.
+//! Updates a purchase order after a node has reversed a goods receipt, or refused goods. The units are expected again if they never came, if the
+//! supplier replaces them, or if they were refused.
 //!
 //! Must not know: the original receipts. The node checks the reversed units against its own bookings.
 
+use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;
 use stockmesh_proto::coordinator::v1::{PurchaseOrder, PurchaseOrderState};
-use stockmesh_proto::feed::v1::{InboundAnnounced, StockWrittenOff};
+use stockmesh_proto::feed::v1::{InboundAnnounced, ReceiptDecision, ReceiptDifferenceResolved, StockWrittenOff};
 use stockmesh_types::{ExceptionCode, Quantity, StockKey};
 
 use super::{Stop, Tx};
 use crate::supply::PURCHASE_PREFIX;
+
+const REFUSALS_LEVEL: u32 = 6;
 
 impl Tx<'_> {
     pub(super) fn stock_written_off(&mut self, node: u32, fact: &StockWrittenOff) -> Result<(), Stop> {
@@ -20,15 +23,37 @@ impl Tx<'_> {
             None if reversed.inbound_id.is_empty() => reversed.receipt_reference.as_str(),
             None => return Ok(()),
         };
+        self.expect_units(node, name, (reversed.inbound_line, &fact.stock_key), fact.quantity)
+    }
+
+    pub(super) fn receipt_difference_resolved(
+        &mut self,
+        node: u32,
+        fact: &ReceiptDifferenceResolved,
+    ) -> Result<(), Stop> {
+        let is_owed = fact.decision() == ReceiptDecision::Refuse && self.state.feature_level() >= REFUSALS_LEVEL;
+        match fact.inbound_id.strip_prefix(PURCHASE_PREFIX).filter(|_| is_owed) {
+            Some(name) => self.expect_units(node, name, (fact.inbound_line, &fact.stock_key), fact.quantity),
+            None => Ok(()),
+        }
+    }
+
+    fn expect_units(
+        &mut self,
+        node: u32,
+        name: &str,
+        (line, key): (u32, &Option<common::StockKey>),
+        quantity: Quantity,
+    ) -> Result<(), Stop> {
         let orders = &self.state.supply.purchase_orders;
         let known = orders.number(name).and_then(|number| Some((number, orders.get(number)?.clone())));
         // Receipts may name purchase orders that only the buyer's own system knows.
         let Some((number, before)) = known.filter(|(_, order)| order.node == self.state.nodes[node].id.as_str()) else {
             return Ok(());
         };
-        let Ok(stock_key) = convert::stock_key(&fact.stock_key, "stock_key") else { return Ok(()) };
+        let Ok(stock_key) = convert::stock_key(key, "stock_key") else { return Ok(()) };
         let mut order = before.clone();
-        expect_again(&mut order, reversed.inbound_line, &stock_key, fact.quantity.max(0));
+        expect_again(&mut order, line, &stock_key, quantity.max(0));
         if order.lines.iter().all(|line| line.received <= line.quantity) {
             let id = format!("{PURCHASE_PREFIX}{name}");
             let about = ("inbound", id.as_str(), 0);

@@ -451,3 +451,27 @@ fn finance_hears_of_suppliers_from_level_5_on_and_of_earlier_orders_too() {
     world.write(create(purchase("late", "n0", 3, &[line(1, "A", 5)]))).unwrap();
     assert_eq!(told(&world), ["early s-1", "late s-1"]);
 }
+
+#[test]
+fn refused_units_are_still_owed_from_level_6_on() {
+    use stockmesh_proto::feed::v1::{ReceiptDecision, ReceiptDifferenceResolved};
+    for (level, expected) in
+        [(5, (api::PurchaseOrderState::Received, 10)), (6, (api::PurchaseOrderState::PartiallyReceived, 7))]
+    {
+        let mut world = World::of_level(level, 1, 1);
+        world.write(create(purchase("p", "n0", 5, &[line(1, "A", 10)]))).unwrap();
+        world.fact("n0", receipt("r1", "p", &[(1, "A", 10)])).unwrap();
+        let refusal = ReceiptDifferenceResolved {
+            decision: ReceiptDecision::Refuse.into(),
+            stock_key: Some(key("A")),
+            quantity: 3,
+            inbound_id: "po/p".into(),
+            inbound_line: 1,
+            ..Default::default()
+        };
+        world.fact("n0", Fact::ReceiptDifferenceResolved(refusal)).unwrap();
+        let order = world.state.purchase_order("p").unwrap();
+        assert_eq!((order.state(), order.lines[0].received), expected);
+        audit(&world.state);
+    }
+}

@@ -7,6 +7,7 @@ use desk_base::sites;
 use desk_catalog::items::catalog;
 use desk_supply::suppliers;
 use kit::store::{Connection, Stop};
+use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use stockmesh_bills::{Date, Kind, Reading};
 use stockmesh_office_proto::v1::{BillDocument, Purchase};
@@ -17,7 +18,8 @@ use stockmesh_types::{Reject, share};
 
 use crate::bookkeeping::{Bill, OrderMatch};
 
-const FREIGHT: &str = "Expenses:Freight";
+/// Words of a row that charges for delivery.
+const CARRIAGE: [&str; 8] = ["carriage", "delivery", "freight", "shipping", "postage", "p&p", "fracht", "versand"];
 /// Earlier bills that are searched for the supplier's usual account.
 const EARLIER_BILLS: i32 = 10;
 /// A shorter code could be a quantity or a size.
@@ -98,12 +100,23 @@ fn billed(
     lines
 }
 
-/// Brings lines to the bill's net amount by the order's freight or the bill's discount; `None`: neither explains the difference.
+/// Brings lines to the bill's net amount by carriage or the bill's discount; `None`: neither explains the difference.
 fn reconciled(mut lines: Vec<BillLine>, matched: &OrderMatch, reading: &Reading) -> Option<Vec<BillLine>> {
     let (currency, sum) = (&matched.order.currency_code, Some(net_minor(&lines)).filter(|sum| *sum > 0)?);
     let net = reading.net.or(reading.total)?.minor(currency).filter(|net| *net > 0)?;
-    if net > sum && net - sum == matched.order.freight_minor {
-        lines.push(BillLine { account: FREIGHT.to_owned(), net_minor: net - sum, ..BillLine::default() });
+    let is_carriage = |text: &str| CARRIAGE.iter().any(|word| text.to_lowercase().contains(word));
+    // Such a row has no quantity, so it is not among the document's lines.
+    let printed = Locale::plain(net - sum, currency);
+    let has_amount = |row: &str| {
+        row.replace(',', ".")
+            .split(|letter: char| !letter.is_ascii_digit() && letter != '.')
+            .any(|word| word == printed)
+    };
+    let phrases: Vec<&str> = reading.text.lines().collect();
+    let is_on_a_row =
+        (0..phrases.len()).any(|at| is_carriage(phrases[at]) && phrases[at..].iter().copied().take(4).any(has_amount));
+    if net > sum && (net - sum == matched.order.freight_minor || is_on_a_row) {
+        lines.push(BillLine { carriage: true, net_minor: net - sum, ..BillLine::default() });
     } else if reading.deductions.iter().any(|one| one.is_discount && one.amount.minor(currency) == Some(sum - net)) {
         let mut from = 0;
         for line in &mut lines {

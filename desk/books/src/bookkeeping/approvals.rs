@@ -72,7 +72,8 @@ fn requested(client: &ServiceClient, by: &str, requested_time_ms: i64, minor: i6
 async fn of_bills(client: &ServiceClient) -> ApprovalsResult {
     let message = ListInvoicesRequest { state: InvoiceState::Blocked.into(), ..Default::default() };
     let found = gather!(client, PayableServiceClient::list_invoices, message, invoices, 1).await?;
-    let bills = found.rows.into_iter().map(Bill::from).filter(Bill::is_releasable).take(MAX_PENDING as usize);
+    let bills =
+        found.rows.into_iter().map(Bill::from).filter(|bill| bill.record.is_releasable).take(MAX_PENDING as usize);
     let approvals = bills.map(|bill| Approval {
         link: bill.link(),
         subject: bill.document.invoice_id.clone(),

@@ -3,23 +3,26 @@
 use desk_catalog::items::catalog::names;
 use desk_supply::suppliers;
 use kit::store::Connection;
-use kit::web::request::{Visitor, address};
-use kit::web::{Cell, Head, Reply, Table, Tone, amounts, badge, card, facts, notice};
+use kit::web::flash::Flash;
+use kit::web::request::{Form, Visitor, address};
+use kit::web::service_client::ask;
+use kit::web::{Cell, Editor, Head, Reply, Table, Tone, action, amounts, badge, card, facts, notice, post_form};
 use maud::{Markup, html};
 use stockmesh_proto::feed::v1::SupplierInvoiceLine;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
-use stockmesh_proto::finance::v1::{InvoiceBlock, InvoiceState, ListPaymentsRequest};
+use stockmesh_proto::finance::v1::{HoldInvoiceRequest, InvoiceBlock, InvoiceState, ListPaymentsRequest};
 
 use super::bills::{self, Bill, status_cell};
 use super::chart::in_words;
-use super::decisions::{self, Pending};
-use super::finance::{admit, gather};
+use super::decisions::{self, Pending, REASON};
+use super::finance::{admit, gather, plain};
 use super::lists::{OPEN_PAGES, entry_address, entry_cell};
 use super::payments::{self, Payment};
-use super::{finding, full_day, pay, texts as say};
+use super::{finding, full_day, new_bill, pay, texts as say};
 
 pub(super) const ADDRESS: &str = "/payables/bill";
 const METHOD: &str = "stockmesh.finance.v1.PayableService/GetInvoice";
+const HOLD: &str = "stockmesh.finance.v1.PayableService/HoldInvoice";
 
 /// A bill from the inbox has the id `PDF-<document>-<attempt>`, which leads back to the document's page.
 pub(crate) const DOCUMENT_PREFIX: &str = "PDF-";
@@ -55,7 +58,13 @@ fn decision(visitor: &Visitor, bill: &Bill) -> Markup {
     };
     decisions::card(
         visitor,
-        if bill.is_releasable() { &decisions::BILL } else { &decisions::EARLY_BILL },
+        if bill.record.is_releasable {
+            &decisions::BILL
+        } else if bill.document.credit_note {
+            &decisions::EARLY_CREDIT_NOTE
+        } else {
+            &decisions::EARLY_BILL
+        },
         pending,
         false,
     )
@@ -84,6 +93,47 @@ async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
     html! { @if !rows.is_empty() { (card(say::PAYMENTS, table.render(&visitor.locale, &rows))) } }
 }
 
+/// A bill's credit notes, or the bill that a credit note corrects.
+async fn related(visitor: &Visitor, bill: &Bill) -> Result<Markup, stockmesh_types::Reject> {
+    let (client, mut rows) = (visitor.client(), Vec::new());
+    for id in bill.record.credit_note_ids.iter().chain([&bill.document.corrects_invoice_id]).filter(|id| !id.is_empty())
+    {
+        rows.push(Bill::load(&client, id).await?);
+    }
+    let table = Table::<Bill>::new()
+        .column(say::NUMBER, |other| Cell::text(&other.document.invoice_number).link(other.link()))
+        .column(say::DATE, |other| Cell::day(&other.document.invoice_date))
+        .column(say::STATUS, |other| status_cell(other.status()))
+        .column(say::AMOUNT, |other| Cell::money(other.total_minor(), &other.document.currency_code));
+    let title = if bill.document.credit_note { say::CORRECTS } else { say::CREDIT_NOTES };
+    Ok(html! { @if !rows.is_empty() { (card(title, table.render(&visitor.locale, &rows))) } })
+}
+
+fn hold_card(visitor: &Visitor, Bill { document, record }: &Bill) -> Markup {
+    let (may, form) = (visitor.client().may(HOLD), |content| post_form(&link(&document.invoice_id), &[], content));
+    html! {
+        @if !record.hold_reason.is_empty() && record.state() == InvoiceState::Payable {
+            (card(say::ON_HOLD, html! {
+                div.body { p { (say::held_by(&record.held_by, &record.hold_reason)) } @if may { (form(html! { button { (say::END_HOLD) } })) } }
+            }))
+        } @else if may && record.open_minor > 0 {
+            @let fields = html! { p { (say::HOLD_NOTE) } (Editor::new(&visitor.locale).field(&REASON)) button { (say::HOLD) } };
+            (card(say::DISPUTE, action(say::HOLD, false, form(fields))))
+        }
+    }
+}
+
+/// Puts the bill on hold; without a reason, ends its hold.
+pub(super) async fn hold(visitor: Visitor, form: Form) -> Reply {
+    admit(&visitor, HOLD)?;
+    let (client, id, reason) = (visitor.client(), visitor.query.get("id"), form.get(REASON.name).trim().to_owned());
+    let done = if reason.is_empty() { say::HOLD_ENDED } else { say::ON_HOLD };
+    let message =
+        HoldInvoiceRequest { request_id: form.request()?, invoice_id: id.to_owned(), reason, person: client.person() };
+    let answer = ask!(client, finance, PayableServiceClient::hold_invoice, message).await;
+    Ok(visitor.finish(&link(id), answer.map(|_| Flash::done(done)).map_err(plain)))
+}
+
 fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
     let (locale, Bill { document, record }) = (&visitor.locale, bill);
     let money = |minor| locale.money(minor, &document.currency_code);
@@ -95,9 +145,11 @@ fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
     ];
     let unless_zero = |minor| if minor == 0 { String::new() } else { money(minor) };
     let of_supplier = address(bills::ADDRESS, &[("view", "all"), ("name", &document.supplier)]);
-    let has_goods = document.lines.iter().any(|line| !line.purchase_order.is_empty());
-    let is_matched = has_goods && record.entry_number != 0 && record.difference_minor == 0;
+    let has_goods = document.lines.iter().any(|line| line.stock_key.is_some());
+    let is_matched =
+        has_goods && record.entry_number != 0 && record.decided_by.is_empty() && record.difference_minor == 0;
     let matched = if is_matched { say::MATCHED } else { "" };
+    let deducted_minor = if document.lines.iter().any(|line| line.deposit) { 0 } else { record.deposit_minor };
     let details = facts(&[
         (say::SUPPLIER, &html! { a href=(of_supplier) { (supplier) } }),
         (say::ENTITY, &document.entity),
@@ -110,7 +162,9 @@ fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
             } } },
         ),
         (say::ABOVE_ORDER, &unless_zero(record.difference_minor)),
-        (say::PAID, &unless_zero(record.paid_minor)),
+        (if document.credit_note { say::SET_OFF } else { say::CREDITED }, &unless_zero(record.credited_minor.abs())),
+        (say::DEPOSIT_DEDUCTED, &unless_zero(record.deposit_minor)),
+        (say::PAID, &unless_zero((record.paid_minor - record.credited_minor - deducted_minor).abs())),
         (say::PAYMENT_AWAITS_APPROVAL, &unless_zero(record.reserved_minor)),
         (say::ENTERED_BY, &html! { (record.received_by) ", " (locale.time(record.received_time_ms)) }),
         (
@@ -139,6 +193,8 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         .column(say::ITEM_OR_ACCOUNT, |line| match &line.stock_key {
             Some(key) => Cell::text(&key.item).note(names.get(&key.item).map_or("", String::as_str)),
             None if line.landed_cost.is_some() => Cell::text(say::LANDED_COST),
+            None if line.carriage => Cell::text(say::CARRIAGE),
+            None if line.deposit => Cell::text(say::DEPOSIT),
             None if line.supplier_claim => Cell::text(say::GOODS_SENT_BACK),
             None => Cell::text(in_words(locale, &line.account)),
         })
@@ -146,20 +202,33 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         .column(say::QUANTITY, |line| if line.quantity == 0 { Cell::default() } else { Cell::number(line.quantity) })
         .column(say::NET, |line| Cell::money(line.net_minor, &document.currency_code))
         .render(locale, &document.lines);
+    let related = related(&visitor, &bill).await?;
+    let is_deposit = !document.credit_note
+        && document.lines.iter().any(|line| line.deposit)
+        && bill.record.credit_note_ids.is_empty();
+    let unused_minor =
+        if is_deposit && bill.record.entry_number != 0 { document.total_minor - bill.record.deposit_minor } else { 0 };
     let (tone, status) = bill.status();
     let open = locale.money(bill.owed_minor(), &document.currency_code);
     let head = Head::new(bill.title_from(&supplier))
         .badges(badge(tone, status))
-        .line(say::dated(&full_day(locale, &document.invoice_date), &full_day(locale, &document.due_date), &open))
+        .line(html! {
+            (say::dated(&full_day(locale, &document.invoice_date), &full_day(locale, &document.due_date)))
+            @if bill.record.state() == InvoiceState::Payable { " " (say::open_amount(&open)) }
+        })
         .actions(html! {
             @if let Some(link) = document_link(&document.invoice_id) { a.button href=(link) { (say::ORIGINAL) } }
-            @if bill.record.open_minor > 0 && client.may(pay::METHOD) {
+            @if !document.credit_note && bill.record.state() != InvoiceState::Rejected && client.may(new_bill::METHOD) {
+                a.button href=(address(new_bill::ADDRESS, &[("corrects", &document.invoice_id)])) { (say::ENTER_CREDIT_NOTE) }
+            }
+            @if bill.record.open_minor > 0 && bill.is_payable() && client.may(pay::METHOD) {
                 a.button.main href=(address(pay::ADDRESS, &[("key", &document.invoice_id)])) { (say::PAY_BILL) }
             }
         });
     let content = html! {
+        @if unused_minor > 0 { (notice(Tone::Info, say::deposit_unused(&locale.money(unused_minor, &document.currency_code)))) }
         @if bill.record.state() == InvoiceState::Blocked { (decision(&visitor, &bill)) }
-        div.split { div.stack { (card(say::LINES, lines)) (payments) } div.stack { (summary(&visitor, &bill, &supplier)) } }
+        div.split { div.stack { (card(say::LINES, lines)) (related) (payments) } div.stack { (hold_card(&visitor, &bill)) (summary(&visitor, &bill, &supplier)) } }
     };
     Ok(visitor.page(head, content))
 }

@@ -37,13 +37,21 @@ pub(super) const CREDIT: Field = Field::checkbox("credit", say::IS_CREDIT).path(
 /// The amount of an expense whose account has yet to be picked.
 pub(super) const FIRST_NET: Field = Field::hidden("first_net");
 
-/// An item, or an account. Only accounts have a colon.
+/// The bill that a credit note corrects.
+pub(super) const CORRECTS: Field = Field::hidden("corrects");
+/// Keys of the lines that are neither goods nor an account, with their names.
+pub(super) const CARRIAGE: (&str, &str) = (":carriage", say::CARRIAGE);
+pub(super) const DEPOSIT: (&str, &str) = (":deposit", say::DEPOSIT);
+pub(super) const CLAIM: (&str, &str) = (":claim", say::GOODS_SENT_BACK);
+/// The purchase order of a line, where a bill has several.
+pub(super) const LINE_ORDER: Field = Field::hidden("order");
+/// An item, an account, or one of the keys above. Only items have no colon.
 pub(super) const KEY: Field = Field::hidden("key");
 pub(super) const ORDER_LINE: Field = Field::hidden("order_line");
 pub(super) const GRADE: Field = Field::hidden("grade");
 pub(super) const OWNER: Field = Field::hidden("owner");
 pub(super) const CLASS: Field = Field::hidden("class");
-pub(super) const QUANTITY: Field = Field::number("quantity", say::QUANTITY, 1, i64::MAX);
+pub(super) const QUANTITY: Field = Field::number("quantity", say::QUANTITY, 0, i64::MAX);
 pub(super) const NET: Field = Field::money("net", say::NET).path("net_minor");
 pub(super) const LINE_RATE: Field = Field::text("line_rate", say::RATE).optional();
 
@@ -59,9 +67,15 @@ fn parse_rate(text: &str) -> Option<u32> {
     (!whole.is_empty() && fraction.len() <= 4 && ppm <= 1_000_000).then_some(ppm)
 }
 
-fn read_rate(entries: &Entries, field: &Field<'_>) -> Result<Option<u32>, Reject> {
+pub(crate) fn read_rate(entries: &Entries, field: &Field<'_>) -> Result<Option<u32>, Reject> {
     let wrong = || entries.blame(field, Reject::new(Reason::InvalidValue, say::NO_RATE));
     Some(entries.get(field)).filter(|text| !text.is_empty()).map(|text| parse_rate(text).ok_or_else(wrong)).transpose()
+}
+
+/// A rate as people type it; empty for 0.
+pub(crate) fn typed_rate(ppm: u32) -> String {
+    let rate = format!("{}.{:04}", ppm / 10_000, ppm % 10_000);
+    if ppm == 0 { "" } else { rate.trim_end_matches('0').trim_end_matches('.') }.to_owned()
 }
 
 /// The taxes of lines, each given by its net amount and rate.
@@ -100,12 +114,24 @@ fn taxes(lines: &[(i64, Option<u32>)], total_minor: i64, jurisdiction: &str) -> 
 
 pub(super) fn read_line(editor: &Editor, line: &Entries, currency: &str) -> Result<SupplierInvoiceLine, Reject> {
     let (key, net_minor) = (line.text(&KEY)?, line.money(&NET, currency)?);
+    let order = if line.get(&LINE_ORDER).is_empty() { editor.get(&ORDER) } else { line.get(&LINE_ORDER) };
     if is_expense(line) {
-        return Ok(SupplierInvoiceLine { account: key, net_minor, ..Default::default() });
+        let [carriage, deposit, supplier_claim] = [CARRIAGE, DEPOSIT, CLAIM].map(|(special, _)| key == special);
+        let (account, purchase_order) =
+            (if key.starts_with(':') { String::new() } else { key }, if deposit { order } else { "" }.to_owned());
+        return Ok(SupplierInvoiceLine {
+            account,
+            net_minor,
+            carriage,
+            deposit,
+            supplier_claim,
+            purchase_order,
+            ..Default::default()
+        });
     }
     let grade = line.get(&GRADE).parse().unwrap_or_default();
     Ok(SupplierInvoiceLine {
-        purchase_order: editor.text(&ORDER)?,
+        purchase_order: order.to_owned(),
         order_line: line.get(&ORDER_LINE).parse().unwrap_or_default(),
         stock_key: Some(StockKey { item: key, grade, owner: line.text(&OWNER)?, shelf_life_class: line.text(&CLASS)? }),
         quantity: line.number(&QUANTITY)?,
@@ -135,12 +161,15 @@ pub(super) fn read_bill(
         entity: editor.text(&ENTITY)?,
         currency_code: read_currency(editor)?,
         credit_note: editor.is_ticked(&CREDIT),
+        corrects_invoice_id: editor.text(&CORRECTS)?,
         ..Default::default()
     };
     if PartyId::new(&bill.supplier).is_err() {
         return Err(editor.blame(&SUPPLIER, Reject::new(Reason::UnknownSupplier, say::NO_SUCH_SUPPLIER)));
     }
-    if bill.due_date.is_empty() {
+    if bill.due_date.is_empty() && bill.credit_note {
+        bill.due_date.clone_from(&bill.invoice_date);
+    } else if bill.due_date.is_empty() {
         let date = BusinessDate::parse(&bill.invoice_date)?;
         let due = supplier.and_then(|supplier| due_by_terms(supplier, date));
         bill.due_date = due
@@ -204,33 +233,48 @@ fn own_taxes(
     Ok(by_rate(&rated, jurisdiction).into_iter().map(own).collect())
 }
 
+pub(super) fn with_bill_line(
+    locale: &Locale,
+    mut editor: Editor,
+    at: usize,
+    mut line: SupplierInvoiceLine,
+    currency: &str,
+) -> Editor {
+    let money = |minor| if minor == 0 { String::new() } else { typed(locale, minor, currency) };
+    let kinds = [(line.carriage, CARRIAGE), (line.deposit, DEPOSIT), (line.supplier_claim, CLAIM)];
+    if let Some((_, (key, _))) = kinds.into_iter().find(|(is_it, _)| *is_it) {
+        key.clone_into(&mut line.account);
+    }
+    if line.stock_key.is_none() && line.account.is_empty() {
+        return editor.with(&FIRST_NET, money(line.net_minor));
+    }
+    if !line.purchase_order.is_empty() {
+        editor = editor.with(&ORDER, &line.purchase_order);
+    }
+    let key = line.stock_key.unwrap_or(StockKey { item: line.account, ..StockKey::default() });
+    for (field, value) in [
+        (KEY, key.item),
+        (LINE_ORDER, line.purchase_order),
+        (ORDER_LINE, line.order_line.to_string()),
+        (GRADE, key.grade.to_string()),
+        (OWNER, key.owner),
+        (CLASS, key.shelf_life_class),
+        (QUANTITY, line.quantity.to_string()),
+        (NET, if line.quantity > 0 { typed(locale, line.net_minor, currency) } else { money(line.net_minor) }),
+    ] {
+        editor = with_line(editor, at, &field, value);
+    }
+    editor
+}
+
 /// Fills the form. Zero amounts stay empty, and the first tax gives the rate of all lines.
 pub(super) fn filled(locale: &Locale, bill: SupplierInvoiceReceived) -> Editor {
     let money = |minor| if minor == 0 { String::new() } else { typed(locale, minor, &bill.currency_code) };
     let mut editor = Editor::new(locale);
     for (at, line) in bill.lines.into_iter().enumerate() {
-        if line.stock_key.is_none() && line.account.is_empty() {
-            editor = editor.with(&FIRST_NET, money(line.net_minor));
-            continue;
-        }
-        if !line.purchase_order.is_empty() {
-            editor = editor.with(&ORDER, line.purchase_order);
-        }
-        let key = line.stock_key.unwrap_or(StockKey { item: line.account, ..StockKey::default() });
-        for (field, value) in [
-            (KEY, key.item),
-            (ORDER_LINE, line.order_line.to_string()),
-            (GRADE, key.grade.to_string()),
-            (OWNER, key.owner),
-            (CLASS, key.shelf_life_class),
-            (QUANTITY, line.quantity.to_string()),
-            (NET, money(line.net_minor)),
-        ] {
-            editor = with_line(editor, at, &field, value);
-        }
+        editor = with_bill_line(locale, editor, at, line, &bill.currency_code);
     }
     let tax = bill.taxes.into_iter().next().unwrap_or_default();
-    let rate = format!("{}.{:04}", tax.rate_ppm / 10_000, tax.rate_ppm % 10_000);
     editor
         .with(&SUPPLIER, bill.supplier)
         .with(&NUMBER, bill.invoice_number)
@@ -239,7 +283,9 @@ pub(super) fn filled(locale: &Locale, bill: SupplierInvoiceReceived) -> Editor {
         .with(&ENTITY, bill.entity)
         .with(&CURRENCY, &bill.currency_code)
         .with(&CREDIT, if bill.credit_note { "yes" } else { "" })
-        .with(&RATE, if tax.rate_ppm == 0 { "" } else { rate.trim_end_matches('0').trim_end_matches('.') })
+        .with(&RATE, typed_rate(tax.rate_ppm))
+        .with(&PAYER, tax.payer.to_string())
+        .with(&CORRECTS, bill.corrects_invoice_id)
         .with(&AUTHORITY, tax.jurisdiction)
         .with(&TOTAL, money(bill.total_minor))
 }

@@ -65,13 +65,25 @@ impl Bill {
         bill::link(&self.document.invoice_id)
     }
 
+    fn kind(&self) -> &'static str {
+        match &self.document {
+            document if document.credit_note => say::CREDIT_NOTE,
+            document if document.lines.iter().any(|line| line.deposit) => say::DEPOSIT,
+            _ => say::BILL,
+        }
+    }
+
+    /// Whether a payment may take it now.
+    pub fn is_payable(&self) -> bool {
+        self.record.open_minor != 0 && self.record.hold_reason.is_empty()
+    }
+
     pub fn title(&self) -> String {
         self.title_from(&self.document.supplier)
     }
 
     pub fn title_from(&self, supplier_name: &str) -> String {
-        let kind = if self.document.credit_note { say::CREDIT_NOTE } else { say::BILL };
-        say::document_from(kind, &self.document.invoice_number, supplier_name)
+        say::document_from(self.kind(), &self.document.invoice_number, supplier_name)
     }
 
     /// Negative for a credit note.
@@ -84,19 +96,26 @@ impl Bill {
         if self.record.state() == InvoiceState::Payable { self.total_minor() - self.record.paid_minor } else { 0 }
     }
 
-    /// Whether a second person can accept one of its blocks. Missing goods can only be waited for.
-    pub fn is_releasable(&self) -> bool {
-        self.record.state() == InvoiceState::Blocked
-            && self.record.blocks.iter().any(|block| block.reason != "NOT_RECEIVED")
-    }
-
     pub fn status(&self) -> (Tone, &'static str) {
         match self.record.state() {
-            InvoiceState::Blocked if self.is_releasable() => (Tone::Care, say::BLOCKED),
+            InvoiceState::Blocked if self.record.is_releasable => (Tone::Care, say::BLOCKED),
+            InvoiceState::Blocked if self.document.credit_note => (Tone::Care, say::AWAITING_BILL),
             InvoiceState::Blocked => (Tone::Care, say::AWAITING_GOODS),
+            InvoiceState::Payable if !self.record.hold_reason.is_empty() => (Tone::Stop, say::ON_HOLD),
             InvoiceState::Payable if self.record.reserved_minor != 0 => (Tone::Care, say::PAYMENT_AWAITS_APPROVAL),
-            InvoiceState::Payable if self.record.paid_minor != 0 => (Tone::Info, say::PARTLY_PAID),
+            InvoiceState::Payable if self.record.paid_minor != self.record.credited_minor => {
+                (Tone::Info, say::PARTLY_PAID)
+            }
             InvoiceState::Payable | InvoiceState::Unspecified => (Tone::Info, say::OPEN),
+            InvoiceState::Paid if self.document.credit_note || self.total_minor() == 0 => {
+                (Tone::Fine, say::SETTLED_OTHERWISE)
+            }
+            InvoiceState::Paid
+                if self.record.credited_minor > 0
+                    && self.record.paid_minor == self.record.credited_minor + self.record.deposit_minor =>
+            {
+                (Tone::Fine, say::CREDITED)
+            }
             InvoiceState::Paid => (Tone::Fine, say::PAID),
             InvoiceState::Rejected => (Tone::Neutral, say::REJECTED),
         }
@@ -110,7 +129,7 @@ pub(super) fn status_cell((tone, text): (Tone, &str)) -> Cell {
 fn table(today: String, names: SupplierNames, has_one_entity: bool) -> Table<'static, Bill> {
     Table::<Bill>::new()
         .column(sorted(say::BILL, "number"), |bill| {
-            let kind = if bill.document.credit_note { say::CREDIT_NOTE } else { "" };
+            let kind = if bill.kind() == say::BILL { "" } else { bill.kind() };
             Cell::text(&bill.document.invoice_number).link(bill.link()).note(kind)
         })
         .column(sorted(say::SUPPLIER, "supplier"), move |bill| {
@@ -168,8 +187,7 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
         return list.export_rows("bills", &rows).await;
     }
     if client.may(pay::METHOD) && state != InvoiceState::Blocked {
-        let key =
-            |bill: &Bill| if bill.record.open_minor == 0 { String::new() } else { bill.document.invoice_id.clone() };
+        let key = |bill: &Bill| if bill.is_payable() { bill.document.invoice_id.clone() } else { String::new() };
         list = list.bulk(pay::ADDRESS, key, html! { button.main formmethod="get" { (say::PAY_BILLS) } });
     }
     let card = list.card_of_rows(&rows, new_bill::button(&visitor))?;

@@ -16,8 +16,8 @@ use stockmesh_types::{Currency, Reject};
 use super::finance::read;
 use super::{lists, texts as say};
 
-pub(super) const ENTITY: Field = lists::ENTITY.datalist("entities");
-pub(super) const CURRENCY: Field = lists::CURRENCY;
+pub(crate) const ENTITY: Field = lists::ENTITY.datalist("entities");
+pub(crate) const CURRENCY: Field = lists::CURRENCY;
 pub(super) const BANK: Field =
     Field::text("bank", say::BANK_ACCOUNT).datalist("banks").max_length(64).hint(say::BANK_HINT);
 
@@ -30,7 +30,7 @@ const MAX_HITS: usize = 20;
 
 /// The choices that the books offer.
 #[derive(Default)]
-pub(super) struct Chart {
+pub(crate) struct Chart {
     entities: BTreeSet<String>,
     banks: BTreeSet<String>,
     /// Currency with the largest turnover.
@@ -55,7 +55,7 @@ impl Chart {
             found.parents.extend((account.kept_by != "nothing").then(|| format!("{name}:")));
             match account.kept_by.as_str() {
                 "nothing" | "any" => found.accounts.extend([name]),
-                "node" => found.accounts.extend(sites.iter().map(|site| format!("{name}:{}", site.id))),
+                "node" => found.accounts.extend(sites.iter().map(|site| format!("{name}:{}", account_part(&site.id)))),
                 _ => {}
             }
         }
@@ -120,16 +120,24 @@ impl Chart {
     }
 }
 
-pub(super) fn read_currency(editor: &Editor) -> Result<String, Reject> {
+pub(crate) fn read_currency(editor: &Editor) -> Result<String, Reject> {
     let currency = Currency::entered(&editor.text(&CURRENCY)?.to_uppercase());
     Ok(currency.map_err(|reject| editor.blame(&CURRENCY, reject))?.code().to_owned())
 }
 
-/// `Expenses:BankCharges` as `Expenses › Bank charges`. A part in lower case is a site's id.
+/// A site's id or a bank's name, as finance writes it in accounts.
+pub fn account_part(id: &str) -> String {
+    let mut part = id.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+    part.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+    part
+}
+
+/// `Expenses:BankCharges` as `Expenses › Bank charges`. Sites get their names.
 pub(super) fn in_words(locale: &Locale, account: &str) -> String {
     let part = |part: &str| {
-        if !part.starts_with(char::is_uppercase) {
-            return locale.site(part);
+        let id = part.to_ascii_lowercase();
+        if locale.site(&id) != id {
+            return locale.site(&id);
         }
         let (mut words, mut follows_lower) = (String::new(), false);
         for letter in part.chars() {

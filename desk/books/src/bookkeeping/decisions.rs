@@ -37,7 +37,8 @@ pub(super) struct Decision {
 enum Approval {
     Plain,
     WithReason,
-    Impossible,
+    /// It is posted by itself, as this text tells.
+    Impossible(&'static str),
 }
 
 const fn plainly(name: &'static str, method: &'static str) -> Decision {
@@ -50,7 +51,8 @@ pub(super) const BILL: Decision = Decision {
     approval: Approval::WithReason,
 };
 /// A bill that came before its goods.
-pub(super) const EARLY_BILL: Decision = Decision { approval: Approval::Impossible, ..BILL };
+pub(super) const EARLY_BILL: Decision = Decision { approval: Approval::Impossible(say::AFTER_GOODS), ..BILL };
+pub(super) const EARLY_CREDIT_NOTE: Decision = Decision { approval: Approval::Impossible(say::AFTER_BILL), ..BILL };
 pub(super) const PAYMENT: Decision = plainly("payment", "stockmesh.finance.v1.PayableService/ApprovePayment");
 pub(super) const JOURNAL: Decision = plainly("journal", "stockmesh.finance.v1.JournalService/ApproveJournal");
 pub(super) const VOUCHER: Decision = plainly("voucher", "stockmesh.finance.v1.VoucherService/ApproveVoucher");
@@ -71,8 +73,9 @@ pub(super) struct Pending<'a> {
 pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has_focus: bool) -> Markup {
     let (client, Pending { id, title, amount, by, reason, details }) = (visitor.client(), pending);
     let is_own = !client.is_second_to_named(by);
-    let may_approve =
-        !is_own || (kind.name == BILL.name && visitor.desk.config.get::<kit::approvals::Settings>().one_person);
+    let may_approve = !is_own
+        || ([BILL.name, JOURNAL.name, VOUCHER.name].contains(&kind.name)
+            && visitor.desk.config.get::<kit::approvals::Settings>().one_person);
     let form = |does: &str, needs_reason: bool, button: Markup| {
         let content = html! { div.row { @if needs_reason { (Editor::new(&visitor.locale).field(&REASON)) } (button) } };
         post_form(ADDRESS, &[("kind", kind.name), ("id", id), ("do", does)], content)
@@ -80,7 +83,7 @@ pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has
     let needs_reason = kind.approval == Approval::WithReason;
     let verb = if needs_reason { say::RELEASE } else { say::APPROVE };
     let note = match kind.approval {
-        Approval::Impossible => say::AFTER_GOODS,
+        Approval::Impossible(note) => note,
         _ if !may_approve => say::YOURS,
         _ => "",
     };

@@ -55,12 +55,12 @@ macro_rules! gather {
 pub(super) use {gather, read};
 
 /// Whether the desk has a finance, and the visitor may call its method.
-pub(super) fn may(visitor: &Visitor, method: &str) -> bool {
+pub(crate) fn may(visitor: &Visitor, method: &str) -> bool {
     !visitor.desk.config.finance.is_empty() && visitor.client().may(method)
 }
 
 /// Ends a handler unless [`may`] holds.
-pub(super) fn admit(visitor: &Visitor, method: &str) -> Result<(), Refusal> {
+pub(crate) fn admit(visitor: &Visitor, method: &str) -> Result<(), Refusal> {
     visitor.may(method)?;
     if visitor.desk.config.finance.is_empty() {
         return Err(visitor.page(Head::new(say::FINANCE).line(say::NO_FINANCE), html! {}).into());
@@ -68,12 +68,12 @@ pub(super) fn admit(visitor: &Visitor, method: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
-pub(super) fn today(visitor: &Visitor) -> String {
+pub(crate) fn today(visitor: &Visitor) -> String {
     visitor.locale.date(now_ms())
 }
 
 /// Reads the date of a document. Finance would post to any future month, where nobody looks.
-pub(super) fn read_date(visitor: &Visitor, editor: &Editor, field: &Field<'_>) -> Result<String, Reject> {
+pub(crate) fn read_date(visitor: &Visitor, editor: &Editor, field: &Field<'_>) -> Result<String, Reject> {
     let date = editor.text(field)?;
     if is_far_ahead(&date, &today(visitor)) {
         return Err(editor.blame(field, Reject::new(Reason::InvalidValue, say::FAR_AHEAD)));
@@ -87,7 +87,7 @@ fn is_far_ahead(date: &str, today: &str) -> bool {
 }
 
 /// The id of the document that a request creates. A form that is sent twice names the same document, which finance books once.
-pub(super) fn document_id(prefix: &str, request_id: &str) -> String {
+pub(crate) fn document_id(prefix: &str, request_id: &str) -> String {
     let tail = request_id.get(request_id.len().saturating_sub(RANDOM_TAIL)..).unwrap_or(request_id);
     format!("{prefix}-{}", tail.to_uppercase())
 }

@@ -47,11 +47,16 @@ use tonic::service::RoutesBuilder;
 
 pub(crate) use bill::{DOCUMENT_ADDRESS, DOCUMENT_PREFIX};
 pub use bill_entries::due_by_terms;
+pub(crate) use bill_entries::{read_rate, typed_rate};
 pub(crate) use bill_match::OrderMatch;
 pub(crate) use bills::Bill;
+pub use chart::account_part;
+pub(crate) use chart::{CURRENCY, Chart, ENTITY, read_currency};
 pub(crate) use decisions::{approve, reject};
-pub(crate) use finance::plain;
+pub(crate) use finance::{admit, document_id, may, plain, read_date, today};
 pub(crate) use new_bill::{ADDRESS as NEW_BILL, BillForm, METHOD as ENTER_BILL};
+pub(crate) use new_journal::{CREDIT, DEBIT, debit_minor};
+pub(crate) use pay::{typed, with_line};
 pub use wording::{finding, full_day, with_money};
 
 const PAYABLES: &str = "/payables";
@@ -72,7 +77,7 @@ impl Capability for Bookkeeping {
         Router::new()
             .route(PAYABLES, get(ageing::payables))
             .route(bills::ADDRESS, get(bills::list))
-            .route(bill::ADDRESS, get(bill::show))
+            .route(bill::ADDRESS, get(bill::show).post(bill::hold))
             .route(new_bill::ADDRESS, get(new_bill::show).post(new_bill::submit))
             .route(pay::ADDRESS, get(pay::show).post(pay::submit))
             .route(payments::ADDRESS, get(payments::list))

@@ -8,23 +8,26 @@ use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ask;
-use kit::web::{Cell, Column, Editor, Entries, Field, Head, Reply, Table, Tone, card, link_row, notice};
+use kit::web::{Cell, Column, Editor, Entries, Field, Head, Hit, Reply, Table, Tone, card, link_row, notice};
 use maud::{Markup, html};
-use stockmesh_office_proto::v1::{Supplier, SupplierState};
-use stockmesh_proto::feed::v1::{SupplierInvoiceReceived, SupplierInvoiceTax};
+use stockmesh_desk_core::purchases::{line_of, total_minor};
+use stockmesh_office_proto::v1::{PurchaseLine, Supplier, SupplierState};
+use stockmesh_proto::common::v1::StockKey;
+use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{GrniItem, InvoiceState, ListGrniRequest, ReceiveInvoiceRequest};
-use stockmesh_types::Reject;
+use stockmesh_types::{Reason, Reject};
 
 use super::bill_entries::{
-    AUTHORITY, CLASS, CREDIT, CUSTOMS_VALUE, DATE, DUE, FIRST_NET, GRADE, KEY, LINE_RATE, NET, NUMBER, ORDER,
-    ORDER_LINE, OWNER, PAYER, POSTED, QUANTITY, RATE, SUPPLIER, TOTAL, filled, is_expense, read_bill, read_line,
+    AUTHORITY, CARRIAGE, CLAIM, CLASS, CORRECTS, CREDIT, CUSTOMS_VALUE, DATE, DEPOSIT, DUE, FIRST_NET, GRADE, KEY,
+    LINE_ORDER, LINE_RATE, NET, NUMBER, ORDER, ORDER_LINE, OWNER, PAYER, POSTED, QUANTITY, RATE, SUPPLIER, TOTAL,
+    filled, is_expense, read_bill, read_line, with_bill_line,
 };
 use super::bill_match::OrderMatch;
 use super::bills::Bill;
 use super::chart::{CURRENCY, Chart, ENTITY, in_words};
 use super::finance::{admit, document_id, gather, plain, today};
-use super::pay::with_line;
+use super::pay::{MAX_LINES, with_line};
 use super::{bill, finding, texts as say};
 
 pub const ADDRESS: &str = "/payables/new";
@@ -33,6 +36,8 @@ pub(crate) const METHOD: &str = "stockmesh.finance.v1.PayableService/ReceiveInvo
 const MAX_OFFERED: usize = 5;
 /// Most suppliers that the browser suggests. Others can be typed.
 const MAX_SUGGESTED: usize = 2_000;
+/// Begins the picker's key for a line of the purchase order, which its number follows.
+const OF_ORDER: char = '#';
 
 pub(super) fn button(visitor: &Visitor) -> Markup {
     html! { @if visitor.client().may(METHOD) { a.button.main href=(ADDRESS) { (say::ENTER_BILL) } } }
@@ -77,7 +82,24 @@ impl<'a> BillForm<'a> {
     pub async fn submitted(visitor: &'a Visitor, form: &Form) -> Result<Self, Reject> {
         let (mut editor, account, net) =
             (Editor::submitted(&visitor.locale, form), form.get("add"), form.get(FIRST_NET.name));
-        if !account.is_empty() && !net.is_empty() {
+        if let Some(number) = account.strip_prefix(OF_ORDER) {
+            let order = OrderMatch::load(visitor, form.get(ORDER.name)).await?.order;
+            if let Some(ordered) = line_of(&order, number.parse().unwrap_or(0)) {
+                let line = SupplierInvoiceLine {
+                    purchase_order: order.purchase_order_id.clone(),
+                    order_line: ordered.line,
+                    stock_key: ordered
+                        .stock_key
+                        .clone()
+                        .or(Some(StockKey { item: ordered.item.clone(), ..StockKey::default() })),
+                    quantity: ordered.quantity,
+                    net_minor: ordered.cost_minor,
+                    ..Default::default()
+                };
+                editor = with_bill_line(&visitor.locale, editor, MAX_LINES, line, &order.currency_code);
+            }
+            editor = editor.with_first_line("");
+        } else if !account.is_empty() && !net.is_empty() {
             editor =
                 with_line(with_line(editor, 0, &KEY, account), 0, &NET, net).with_first_line("").with(&FIRST_NET, "");
         }
@@ -93,9 +115,41 @@ impl<'a> BillForm<'a> {
         self.editor.get(&CURRENCY)
     }
 
+    fn corrects(&self) -> bool {
+        !self.editor.get(&CORRECTS).is_empty()
+    }
+
+    fn title(&self) -> &'static str {
+        if self.corrects() { say::ENTER_CREDIT_NOTE } else { say::ENTER_BILL }
+    }
+
+    /// The accounts that the search finds, after the other kind of line that this document may have.
+    fn hits(&self) -> Vec<Hit> {
+        let other = match (self.editor.lines().iter().any(|line| !is_expense(line)), self.editor.is_ticked(&CREDIT)) {
+            (true, false) => Some((CARRIAGE, say::CARRIAGE_NOTE)),
+            (false, true) if !self.corrects() => Some((CLAIM, say::CLAIM_NOTE)),
+            _ => None,
+        };
+        let hit = |((key, title), note): ((&str, &str), &str)| Hit {
+            key: key.into(),
+            title: title.into(),
+            note: note.into(),
+            href: String::new(),
+        };
+        other.map(hit).into_iter().chain(self.chart.hits(&self.visitor.locale, self.editor.search_text())).collect()
+    }
+
     /// Enters the bill; without a request id, as a dry run.
     pub async fn send(&self, invoice_id: String, request_id: Option<String>) -> Result<Bill, Reject> {
         let (client, bill) = (self.visitor.client(), read_bill(self.visitor, &self.editor, self.supplier.as_ref())?);
+        if !bill.credit_note && bill.lines.iter().any(|line| line.deposit) {
+            let order_minor = total_minor(&OrderMatch::load(self.visitor, self.order()).await?.order);
+            // The supplier may ask for the order's VAT too, which is nowhere above a third.
+            if bill.total_minor / 4 > order_minor / 3 {
+                let message = say::above_whole_order(&self.visitor.locale.money(order_minor, &bill.currency_code));
+                return Err(self.editor.blame(&TOTAL, Reject::new(Reason::InvalidValue, message)));
+            }
+        }
         let message = ReceiveInvoiceRequest {
             dry_run: request_id.is_none(),
             request_id: request_id.unwrap_or_default(),
@@ -127,23 +181,40 @@ impl<'a> BillForm<'a> {
                 Ok(_) => (notice(Tone::Fine, say::WOULD_POST)),
                 Err(reject) => (notice(Tone::Info, say::not_ready(&finding(&visitor.locale, &reject.message, currency)))),
             }
-            (order.card(&visitor.locale, &lines, currency))
+            @if !self.corrects() { (order.card(&visitor.locale, &lines, currency)) }
         }
     }
 
     /// The fields, for [`Editor::form`].
     pub async fn cards(&self) -> Result<Markup, Reject> {
         let (Self { visitor, editor, chart, .. }, locale) = (self, &self.visitor.locale);
-        let items: Vec<String> = editor.lines().iter().map(|line| line.get(&KEY).to_owned()).collect();
+        let is_bill = !editor.is_ticked(&CREDIT) && editor.lines().iter().all(|line| line.get(&KEY) != DEPOSIT.0);
+        let mut others = if is_bill {
+            OrderMatch::load(visitor, self.order()).await.unwrap_or_default().order.lines
+        } else {
+            Vec::new()
+        };
+        others.retain(|ordered| editor.lines().iter().all(|line| line.get(&KEY) != ordered.item));
+        let items = editor.lines().iter().map(|line| line.get(&KEY).to_owned());
+        let items: Vec<String> = items.chain(others.iter().map(|ordered| ordered.item.clone())).collect();
         let read = move |connection: &Connection| Ok((names(connection, &items)?, suppliers::choices(connection)?));
         let (names, choices) = visitor.desk.readers.read(read).await?;
+        let hit = |ordered: &PurchaseLine| Hit {
+            key: format!("{OF_ORDER}{}", ordered.line),
+            title: names.get(&ordered.item).filter(|name| !name.is_empty()).unwrap_or(&ordered.item).clone(),
+            note: say::on_order(ordered.quantity, ordered.received),
+            href: String::new(),
+        };
+        let missing: Vec<Hit> = others.iter().map(hit).collect();
         let table = Table::<Entries>::new()
             .column(say::ITEM_OR_ACCOUNT, |line| {
                 let key = line.get(&KEY);
-                if is_expense(line) {
+                if let Some((_, name)) = [CARRIAGE, DEPOSIT, CLAIM].into_iter().find(|(special, _)| *special == key) {
+                    return Cell::text(name);
+                } else if is_expense(line) {
                     return Cell::text(in_words(locale, key));
                 }
-                let shown = html! { (key) @for field in [ORDER_LINE, GRADE, OWNER, CLASS] { (line.field(&field)) } };
+                let shown = html! { (key) @for field in [LINE_ORDER, ORDER_LINE, GRADE, OWNER, CLASS] { (line.field(&field)) } };
                 Cell::markup(shown).note(names.get(key).map_or("", String::as_str))
             })
             .column(Column::page_only(QUANTITY.label).class("number short"), |line| {
@@ -151,11 +222,14 @@ impl<'a> BillForm<'a> {
             })
             .column(Column::page_only(NET.label).class("number short"), |line| line.cell(&NET))
             .column(Column::page_only(LINE_RATE.label).class("number short"), |line| line.cell(&LINE_RATE));
-        let lines = html! { (editor.lines_table(table)) (editor.picker(say::PICK_EXPENSE, &chart.hits(locale, editor.search_text()))) };
+        let lines =
+            html! { (editor.lines_table(table)) (editor.picker(say::PICK_EXPENSE, &[missing, self.hits()].concat())) };
         Ok(html! {
-            (card(say::BILL, html! { div.body {
+            (card(if self.corrects() { say::CREDIT_NOTE } else { say::BILL }, html! { div.body {
                 div.fields.three { @for field in [SUPPLIER, NUMBER, DATE, DUE, POSTED, ENTITY, CURRENCY, FIRST_NET] { (editor.field(&field)) } }
-                @if self.order().is_empty() { (editor.field(&CREDIT)) } @else { (editor.field(&Field::hidden(ORDER.name))) }
+                @if self.order().is_empty() && !self.corrects() { (editor.field(&CREDIT)) } @else {
+                    @for name in [ORDER.name, CREDIT.name, CORRECTS.name] { (editor.field(&Field::hidden(name))) }
+                }
                 (chart.datalists())
                 datalist id="suppliers" { @for (_, name) in choices.iter().take(MAX_SUGGESTED) { option value=(name) {} } }
             } }))
@@ -168,13 +242,12 @@ impl<'a> BillForm<'a> {
     }
 
     pub fn savebar(&self) -> Markup {
-        self.editor.savebar(say::BILL_NOTE, say::ENTER_BILL)
+        self.editor.savebar(if self.corrects() { say::CREDIT_NOTE_NOTE } else { say::BILL_NOTE }, self.title())
     }
 
     async fn page(&self, top: Markup) -> Reply {
         let (cards, order) = (self.cards().await?, self.order());
-        let head =
-            Head::new(say::ENTER_BILL).line(html! { @if !order.is_empty() { (say::PURCHASE_ORDER) " " (order) } });
+        let head = Head::new(self.title()).line(html! { @if !order.is_empty() { (say::PURCHASE_ORDER) " " (order) } });
         Ok(self.visitor.page(head, html! { (top) (self.editor.form(ADDRESS, html! { (cards) (self.savebar()) })) }))
     }
 }
@@ -195,19 +268,91 @@ fn orders(visitor: &Visitor, receipts: &[GrniItem]) -> Markup {
     card(say::FROM_ORDER, content)
 }
 
+/// A credit note for all that is left of a bill, to be cut down to what the supplier has credited.
+async fn credit_note(visitor: &Visitor, id: &str) -> Reply {
+    let Bill { document: mut credit, record } = Bill::load(&visitor.client(), id).await?;
+    let subject = |line: &SupplierInvoiceLine| SupplierInvoiceLine { quantity: 0, net_minor: 0, ..line.clone() };
+    for earlier in &record.credit_note_ids {
+        for credited in Bill::load(&visitor.client(), earlier).await?.document.lines {
+            if let Some(line) = credit.lines.iter_mut().find(|line| subject(line) == subject(&credited)) {
+                (line.quantity, line.net_minor) =
+                    (line.quantity - credited.quantity, line.net_minor - credited.net_minor);
+            }
+        }
+    }
+    credit.lines.retain(|line| line.landed_cost.is_none() && line.net_minor > 0);
+    let top = notice(Tone::Info, say::how_to_credit(&credit.invoice_number));
+    let SupplierInvoiceReceived {
+        invoice_id: corrects_invoice_id, supplier, entity, currency_code, lines, taxes, ..
+    } = credit;
+    let credit = SupplierInvoiceReceived {
+        corrects_invoice_id,
+        supplier,
+        entity,
+        currency_code,
+        lines,
+        taxes,
+        ..Default::default()
+    };
+    BillForm::new(visitor, SupplierInvoiceReceived { credit_note: true, invoice_date: today(visitor), ..credit })
+        .await?
+        .page(top)
+        .await
+}
+
 pub(super) async fn show(visitor: Visitor) -> Reply {
     admit(&visitor, METHOD)?;
+    if !visitor.query.get(CORRECTS.name).is_empty() {
+        return credit_note(&visitor, visitor.query.get(CORRECTS.name)).await;
+    }
     let (client, order) = (visitor.client(), visitor.query.get(ORDER.name).trim());
-    let mut bill = OrderMatch::load(&visitor, order).await?.unbilled;
+    let OrderMatch { order: purchase, unbilled: mut bill } = OrderMatch::load(&visitor, order).await?;
+    let (kind, other) = (visitor.query.get("kind"), |kind| address(ADDRESS, &[(ORDER.name, order), ("kind", kind)]));
     bill.invoice_date = today(&visitor);
-    let top = if order.is_empty() {
-        bill.supplier = visitor.query.get(SUPPLIER.name).to_owned();
-        let receipts = gather!(client, PayableServiceClient::list_grni, ListGrniRequest::default(), items, 1).await;
-        orders(&visitor, &receipts.map(|found| found.rows).unwrap_or_default())
-    } else {
-        html! { @if bill.lines.is_empty() { (notice(Tone::Care, say::nothing_to_bill(order))) (orders(&visitor, &[])) } }
+    if bill.lines.is_empty() {
+        (bill.supplier, bill.currency_code) = (purchase.supplier_id.clone(), purchase.currency_code.clone());
+    }
+    let top = match kind {
+        _ if order.is_empty() => {
+            bill.supplier = visitor.query.get(SUPPLIER.name).to_owned();
+            let receipts = gather!(client, PayableServiceClient::list_grni, ListGrniRequest::default(), items, 1).await;
+            orders(&visitor, &receipts.map(|found| found.rows).unwrap_or_default())
+        }
+        "deposit" => {
+            bill.lines =
+                vec![SupplierInvoiceLine { purchase_order: order.to_owned(), deposit: true, ..Default::default() }];
+            bill.due_date.clone_from(&bill.invoice_date);
+            notice(Tone::Info, say::DEPOSIT_NOTE)
+        }
+        "free" => {
+            let surplus = |line: &SupplierInvoiceLine| {
+                line_of(&purchase, line.order_line).map_or(0, |ordered| ordered.received - ordered.quantity)
+            };
+            if bill.lines.iter().any(|line| surplus(line) > 0) {
+                bill.lines.retain(|line| surplus(line) > 0);
+                bill.lines.iter_mut().for_each(|line| line.quantity = line.quantity.min(surplus(line)));
+            }
+            bill.lines.iter_mut().for_each(|line| line.net_minor = 0);
+            (bill.invoice_number, bill.due_date) = (say::no_charge(&bill.invoice_date), bill.invoice_date.clone());
+            notice(Tone::Info, say::FREE_NOTE)
+        }
+        _ => html! {
+            @if bill.lines.is_empty() { (notice(Tone::Care, say::nothing_to_bill(order))) }
+            p.row {
+                @if purchase.is_placed { a.button href=(other("deposit")) { (say::ENTER_DEPOSIT) } }
+                @if !bill.lines.is_empty() { a.button href=(other("free")) { (say::GOODS_ARE_FREE) } }
+            }
+            @if bill.lines.is_empty() { (orders(&visitor, &[])) }
+        },
     };
-    BillForm::new(&visitor, bill).await?.page(top).await
+    let mut form = BillForm::new(&visitor, bill).await?;
+    if purchase.is_placed {
+        form.editor = form.editor.with(&ORDER, order);
+    }
+    if kind == "free" {
+        form.editor = form.editor.with(&TOTAL, "0");
+    }
+    form.page(top).await
 }
 
 pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
@@ -218,7 +363,16 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
         let request_id = form.request()?;
         match bill_form.send(document_id("BILL", &request_id), (!is_preview).then_some(request_id)).await {
             Ok(bill) if is_preview => top = bill_form.preview(&Ok(bill)).await,
-            Ok(bill) => return Ok(visitor.finish(&bill.link(), Ok(Flash::done(say::BILL_ENTERED)))),
+            Ok(bill) => {
+                return Ok(visitor.finish(
+                    &bill.link(),
+                    Ok(Flash::done(if bill.document.credit_note {
+                        say::CREDIT_NOTE_ENTERED
+                    } else {
+                        say::BILL_ENTERED
+                    })),
+                ));
+            }
             Err(reject) => bill_form.editor.refuse(reject),
         }
     }

@@ -21,11 +21,11 @@ pub(super) const METHOD: &str = "stockmesh.finance.v1.JournalService/PrepareJour
 
 const DATE: Field = Field::date("date", say::DATE);
 const ACCOUNT: Field = Field::hidden("account");
-const DEBIT: Field = Field::money("debit", say::DEBIT).optional();
-const CREDIT: Field = Field::money("credit", say::CREDIT).optional();
+pub(crate) const DEBIT: Field = Field::money("debit", say::DEBIT).optional();
+pub(crate) const CREDIT: Field = Field::money("credit", say::CREDIT).optional();
 
-/// Positive for a debit.
-fn amount(line: &Entries, currency: &str) -> Result<i64, Reject> {
+/// A line's amount; negative for a credit.
+pub(crate) fn debit_minor(line: &Entries, currency: &str) -> Result<i64, Reject> {
     let side = |field: &Field<'_>| if line.get(field).is_empty() { Ok(0) } else { line.money(field, currency) };
     match (side(&DEBIT)?, side(&CREDIT)?) {
         (debit @ 1.., 0) => Ok(debit),
@@ -51,7 +51,7 @@ async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<
         ..Default::default()
     };
     for line in editor.lines() {
-        let amount_minor = amount(line, &journal.currency_code)?;
+        let amount_minor = debit_minor(line, &journal.currency_code)?;
         journal.lines.push(JournalLine { account: line.text(&ACCOUNT)?, amount_minor, ..Default::default() });
     }
     if journal.lines.len() < 2 {
@@ -96,7 +96,7 @@ fn render(visitor: &Visitor, editor: &Editor, chart: &Chart) -> Response {
         .column(say::ACCOUNT, |line| Cell::text(in_words(locale, line.get(&ACCOUNT))))
         .column(Column::page_only(DEBIT.label).class("number short"), |line| line.cell(&DEBIT))
         .column(Column::page_only(CREDIT.label).class("number short"), |line| line.cell(&CREDIT));
-    let [debits, credits] = sides(editor.lines().iter().filter_map(|line| amount(line, &currency).ok()));
+    let [debits, credits] = sides(editor.lines().iter().filter_map(|line| debit_minor(line, &currency).ok()));
     let content = html! {
         (card(say::JOURNAL, html! { div.body {
             div.fields { @for field in [REASON, DATE, ENTITY, CURRENCY] { (editor.field(&field)) } }

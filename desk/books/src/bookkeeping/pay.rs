@@ -31,12 +31,12 @@ const AMOUNT: Field = Field::money("amount", say::TO_PAY).path("amount_minor");
 pub(super) const MAX_LINES: usize = 200;
 
 /// An amount as people type it.
-pub(super) fn typed(locale: &Locale, minor: i64, currency: &str) -> String {
+pub(crate) fn typed(locale: &Locale, minor: i64, currency: &str) -> String {
     locale.decimal(&Locale::plain(minor, currency))
 }
 
 /// Sets a field of one of the form's `lines`.
-pub(super) fn with_line(editor: Editor, at: usize, field: &Field<'_>, value: impl Into<String>) -> Editor {
+pub(crate) fn with_line(editor: Editor, at: usize, field: &Field<'_>, value: impl Into<String>) -> Editor {
     editor.with(&Field::hidden(&format!("lines[{at}].{}", field.name)), value)
 }
 
@@ -62,7 +62,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let ids: Vec<String> = visitor.query.all("key").take(MAX_LINES).map(str::to_owned).collect();
     let (bills, chart) = tokio::join!(load(&visitor, ids), Chart::load(&visitor));
     let mut bills = bills?;
-    bills.retain(|bill| bill.record.open_minor != 0);
+    bills.retain(Bill::is_payable);
     let mut editor = Editor::new(&visitor.locale).with(&DATE, today(&visitor)).with(&BANK, chart.only_bank());
     for (at, Bill { document, record }) in bills.iter().enumerate() {
         editor = with_line(editor, at, &BILL, &document.invoice_id);

@@ -108,6 +108,7 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
     found.rows.retain(|one| admits(&visitor, &ENTITY, &one.entity));
     let sums = |rows: &[Difference]| Sums::of(rows.iter().map(|one| (&one.entity, &one.currency, one.minor)));
     let has_one_entity = sums(&found.rows).has_one_entity();
+    let is_alone = visitor.desk.config.get::<kit::approvals::Settings>().one_person;
     let table = Table::<Difference>::new()
         .column(sorted(say::PAYOUT, "payout"), |one| Cell::text(&one.payout).note(&one.provider))
         .column(lists::entity_column(has_one_entity), |one| Cell::text(&one.entity))
@@ -118,10 +119,12 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
         })
         .column(Column::export_only("currency"), |one| Cell::text(&one.currency))
         .column(summed(say::AMOUNT, "amount", has_one_entity), |one| Cell::money(one.minor, &one.currency))
-        .column(Column::page_only(""), |one| match (client.may(METHOD), client.is_second_to_named(&one.by)) {
-            (true, true) => Cell::text(say::SETTLE).link(one.link()),
-            (true, false) => Cell::text(say::YOUR_PAYOUT),
-            (false, _) => Cell::default(),
+        .column(Column::page_only(""), |one| {
+            match (client.may(METHOD), is_alone || client.is_second_to_named(&one.by)) {
+                (true, true) => Cell::text(say::SETTLE).link(one.link()),
+                (true, false) => Cell::text(say::YOUR_PAYOUT),
+                (false, _) => Cell::default(),
+            }
         });
     let list = LIST.open(&visitor, table)?.sorted_by("date")?;
     let rows = list.matching(found.rows);
@@ -129,7 +132,7 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
         lists::check_whole(found.is_cut)?;
         return list.export_rows("payout-differences", &rows).await;
     }
-    let bank = html! { a.button href="/books?check=BANK" { (say::OPEN_BANK_LINES) } };
+    let bank = html! { a.button href="/bank" { (say::OPEN_BANK_LINES) } };
     let card = list.card_of_rows(&rows, bank.clone())?;
     let head = Head::new(say::PAYOUT_DIFFERENCES)
         .line(say::listed(rows.len(), &sums(&rows).shown(&visitor.locale)))

@@ -26,7 +26,8 @@ const CODES: [&str; 16] = [
     "TAX_DIFFERENCE",
     "UNKNOWN_EXCHANGE_RATE",
 ];
-const PHRASES: [(&str, &str); 6] = [
+const PHRASES: [(&str, &str); 7] = [
+    ("Equity:OpeningBalances is on no purchase order", "an opening balance needs approval"),
     ("node/", "site "),
     ("coordinator/", "coordinator "),
     ("is late: its last fact is of", "has not finished the month: it last reported on"),

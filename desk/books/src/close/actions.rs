@@ -17,17 +17,11 @@ use super::texts as say;
 use crate::bookkeeping::{self, plain};
 
 /// Maximum bank lines accepted by one form.
-pub const MOST: usize = 200;
+const MOST: usize = 200;
 
-pub const BANK: &str = "stockmesh.finance.v1.SettlementService/ResolveBankLine";
 pub const CLOSE: &str = "stockmesh.finance.v1.CloseService/HardClosePeriod";
 
-/// Encodes a bank line and its match as a form value: statement, line, document. The document is empty if the match is only an account. Ids contain
-/// no blanks.
-pub fn written(statement: &str, line: u32, document: &str) -> String {
-    format!("{statement} {line} {document}")
-}
-
+/// Reads a bank line and its match: statement, line, and the document unless the match is only an account.
 fn read(text: &str) -> Option<BankLineResolved> {
     let mut parts = text.split(' ');
     let (statement_id, line) = (parts.next()?.to_owned(), parts.next()?.parse().ok()?);
@@ -80,8 +74,8 @@ pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<F
         reason => reason.to_owned(),
     };
     let done = match form.get("do") {
+        // No page sends these seven any more, but releases offered them.
         "bank" => return accept(client, request, form).await,
-        // No page sends these six any more, but release 0.2.0 offered them.
         "approve-journal" => bookkeeping::approve(client, "journal", request_id, field("id"), String::new()).await,
         "approve-payment" => bookkeeping::approve(client, "payment", request_id, field("id"), String::new()).await,
         "release-invoice" => bookkeeping::approve(client, "bill", request_id, field("id"), reason).await,
@@ -111,18 +105,4 @@ pub async fn act(client: &ServiceClient, request: &str, form: &Form) -> Result<F
         _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
     };
     done.map(Flash::done).map_err(plain)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_bank_line_comes_back_from_a_form_as_it_went() {
-        for document in ["ST-77", ""] {
-            let read = read(&written("B-1", 3, document)).unwrap();
-            assert_eq!((read.statement_id.as_str(), read.line, read.document_id.as_str()), ("B-1", 3, document));
-        }
-        assert_eq!((read(""), read("B-1")), (None, None));
-    }
 }

@@ -1,21 +1,13 @@
-//! Data for a month's page: the closing checklist, and the open bank lines.
+//! Data for a month's page: the closing checklist.
 
 use std::collections::BTreeSet;
 
 use kit::web::request::{Form, address};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_proto::finance::v1::close_service_client::CloseServiceClient;
-use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
-use stockmesh_proto::finance::v1::settlement_service_client::SettlementServiceClient;
-use stockmesh_proto::finance::v1::{
-    CloseFaults, GetCloseStatusRequest, GetTrialBalanceRequest, ListChartRequest, ListOpenBankLinesRequest,
-    OpenBankLine, PeriodClose,
-};
+use stockmesh_proto::finance::v1::{CloseFaults, GetCloseStatusRequest, GetTrialBalanceRequest, PeriodClose};
 use stockmesh_types::Reject;
-
-/// Maximum bank lines on the page.
-const MOST: i32 = 200;
 
 /// A month of a legal entity.
 #[derive(Clone, Debug)]
@@ -26,8 +18,6 @@ pub struct Month {
     pub faults: Vec<CloseFaults>,
     /// The selected check.
     pub check: String,
-    /// `None`: the selected check is not the bank's.
-    pub bank_lines: Option<Vec<OpenBankLine>>,
 }
 
 /// The selection in the URL; empty fields take their defaults.
@@ -54,23 +44,10 @@ impl MonthQuery {
     }
 }
 
-/// Accounts that people may post to.
-pub async fn account_codes(client: &ServiceClient) -> Vec<String> {
-    let chart = soon(ask!(client, finance, JournalServiceClient::list_chart, ListChartRequest {})).await;
-    let accounts = chart.map(|chart| chart.accounts).unwrap_or_default().into_iter();
-    let free = accounts.filter(|account| account.manual && ["nothing", "any"].contains(&account.kept_by.as_str()));
-    free.map(|account| account.name).collect()
-}
-
 async fn status(client: &ServiceClient, entity: &str, period: &str) -> Result<(PeriodClose, Vec<CloseFaults>), Reject> {
     let message = GetCloseStatusRequest { entity: entity.to_owned(), period: period.to_owned() };
     let answer = ask!(client, finance, CloseServiceClient::get_close_status, message).await?;
     Ok((answer.close.unwrap_or_default(), answer.faults))
-}
-
-async fn bank_lines(client: &ServiceClient, entity: String) -> Result<Vec<OpenBankLine>, Reject> {
-    let message = ListOpenBankLinesRequest { page_size: MOST, entity, ..ListOpenBankLinesRequest::default() };
-    Ok(ask!(client, finance, SettlementServiceClient::list_open_bank_lines, message).await?.lines)
 }
 
 /// Legal entities that have books.
@@ -97,8 +74,7 @@ pub async fn look(client: &ServiceClient, query: &MonthQuery) -> Result<Option<M
         let first = workable.into_iter().find(|item| fails(item)).map(str::to_owned);
         let first = first.or_else(|| faults.first().map(|fault| fault.item.clone()));
         let check = if query.check.is_empty() { first.unwrap_or_default() } else { query.check.clone() };
-        let bank_lines = if check == "BANK" { Some(bank_lines(client, entity).await?) } else { None };
-        Ok(Some(Month { entities, close, faults, check, bank_lines }))
+        Ok(Some(Month { entities, close, faults, check }))
     };
     soon(look).await
 }

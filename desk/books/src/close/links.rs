@@ -7,11 +7,11 @@ use super::texts as say;
 
 const ENTER_BILL: &str = "stockmesh.finance.v1.PayableService/ReceiveInvoice";
 
-/// The address and text of a check's link; `None`: the check is settled in place.
-pub fn settling(client: &ServiceClient, check: &str, entity: &str) -> Option<(String, &'static str)> {
+/// The address and text of a check's link.
+pub fn settling(client: &ServiceClient, check: &str, entity: &str) -> (String, &'static str) {
     let none = ("", "");
     let (path, filter, text) = match check {
-        "BANK" => return None,
+        "BANK" | "BANK_BALANCE" | "UNBANKED" => ("/bank", none, say::go::BANK),
         "SUSPENSE" => ("/journal/suspense", none, say::go::SUSPENSE),
         "GRNI" if client.may(ENTER_BILL) => ("/payables/new", none, say::go::ENTER_BILL),
         "INVOICES" => ("/payables/bills", ("view", "blocked"), say::go::BLOCKED_BILLS),
@@ -26,5 +26,5 @@ pub fn settling(client: &ServiceClient, check: &str, entity: &str) -> Option<(St
         "GIFT_CARDS" => ("/journal", ("account", "Liabilities:GiftCards"), say::go::ENTRIES),
         _ => ("/journal", none, say::go::ENTRIES),
     };
-    Some((address(path, &[("entity", entity), filter]), text))
+    (address(path, &[("entity", entity), filter]), text)
 }

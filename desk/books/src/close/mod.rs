@@ -1,14 +1,14 @@
 //! Pages for the people responsible for the books: a month's closing checklist and everything that blocks it. All pages work from the
 //! keyboard.
 //!
-//! Finance has the books, the rules and the records. These pages call finance on behalf of the viewer, and store nothing.
+//! Finance has the books, the rules and the records. These pages call finance on behalf of the viewer, and store only an accountant's codes.
 //! Must not know: posting rules.
 
 mod actions;
 mod approvals;
-mod bank;
 mod books;
 mod entries;
+mod export;
 mod links;
 mod pages;
 mod texts;
@@ -29,6 +29,14 @@ pub const SHOW: &str = "stockmesh.finance.v1.CloseService/GetCloseStatus";
 impl Capability for Close {
     fn name(&self) -> &'static str {
         "close"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        &[export::MIGRATION]
+    }
+
+    fn fills_itself(&self) -> bool {
+        true
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

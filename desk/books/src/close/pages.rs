@@ -17,8 +17,8 @@ use stockmesh_proto::finance::v1::{CloseFaults, PeriodState};
 use stockmesh_types::Reject;
 
 use super::actions::{CLOSE, act};
-use super::books::{Month, MonthQuery, account_codes, look};
-use super::{SHOW, bank, entries, links, texts as say};
+use super::books::{Month, MonthQuery, look};
+use super::{SHOW, entries, export, links, texts as say};
 use crate::bookkeeping::finding;
 
 /// Finance counts and sums only so many faults of a kind.
@@ -34,6 +34,9 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(entries::ENTRIES, get(entries::list))
         .route(entries::ACCOUNTS, get(entries::accounts))
         .with_state(Pages::new(desk))
+        .merge(
+            Router::new().route(export::ADDRESS, get(export::show).post(export::submit)).with_state(Arc::clone(desk)),
+        )
 }
 
 /// A month as one person sees it.
@@ -131,12 +134,11 @@ impl MonthView<'_> {
             } }
         };
         let content = html! {
-            @if self.month.bank_lines.is_none() { (details) }
-            @else if !item.details.is_empty() { (action(say::DETAILS, false, details)) }
+            (details)
             @if item.outcome() == CloseOutcome::Fail && self.client.may(CLOSE) { (self.reason_action("waive", say::WAIVE)) }
         };
-        let link = links::settling(&self.client, &item.item, &self.query.entity);
-        card_with(say::item(&item.item), link.map(|(href, text)| more(&href, text)).unwrap_or_default(), content)
+        let (href, text) = links::settling(&self.client, &item.item, &self.query.entity);
+        card_with(say::item(&item.item), more(&href, text), content)
     }
 
     fn chooser(&self) -> Markup {
@@ -155,7 +157,7 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
         return Ok(visitor.page(head.line(say::NO_FINANCE), html! {}));
     }
     let (client, query) = (visitor.client(), MonthQuery::of(form));
-    let (found, accounts) = tokio::join!(look(&client, &query), account_codes(&client));
+    let found = look(&client, &query).await;
     let shown = pages.cache.fresh_or_last(&format!("{} {query:?}", visitor.name()), found)?;
     let Some(month) = &*shown.content else { return Ok(visitor.page(head.line(say::NO_BOOKS), html! {})) };
     let close = &month.close;
@@ -164,7 +166,7 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
     let (is_closed, failing) = (close.state() == PeriodState::Hard, view.items(CloseOutcome::Fail).len());
     let link = |path, label| html! { a.button href=(view.query.address(path, ("", ""))) { (label) } };
     let head = head.line(say::headline(&locale.month(&close.period), is_closed, failing, close.items.len())).actions(
-        html! { (view.chooser()) (link(entries::ACCOUNTS, say::ACCOUNTS)) (link(entries::ENTRIES, say::ENTRIES)) },
+        html! { (view.chooser()) (link(entries::ACCOUNTS, say::ACCOUNTS)) (link(entries::ENTRIES, say::ENTRIES)) (link(export::ADDRESS, say::EXPORT)) },
     );
     let main = html! {
         @if let Some(reject) = refusal { (Flash::refused(say::NOT_DONE, reject).strip()) }
@@ -172,7 +174,6 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
         fieldset disabled[shown.as_of_ms.is_some()] { div.split.flip {
             div.stack { (view.checklist()) (view.closing()) }
             div.stack {
-                @if let Some(lines) = &month.bank_lines { (bank::lines(&view, lines, &accounts)) }
                 @if let Some(item) = close.items.iter().find(|item| item.item == month.check) { (view.check(item)) }
             }
         } }
@@ -187,7 +188,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
 
 async fn take(State(pages): State<Pages>, visitor: Visitor, form: Form) -> Reply {
     visitor.may(SHOW)?;
-    let has_entries = form.fields().any(|(name, _)| matches!(name, "reason" | "account"));
+    let has_entries = form.fields().any(|(name, _)| name == "reason");
     match act(&visitor.client(), &form.request()?, &form).await {
         Err(reject) if has_entries => page(&pages, &visitor, &form, Some(&reject)).await,
         outcome => Ok(visitor.finish(&MonthQuery::of(&form).address("/books", ("check", form.get("check"))), outcome)),

@@ -1,7 +1,6 @@
 //! Texts of the books' pages: the checklist of a month, and the items that block its close.
 
 pub const TITLE: &str = "Close";
-pub const BOOKS: &str = "Books";
 pub const FINANCE: &str = "Finance";
 pub const ENTITY: &str = "Legal entity";
 pub const MONTH: &str = "Month";
@@ -13,7 +12,6 @@ pub const NO_NAMES: &str = "Leave out people's names.";
 
 pub const CHECKS: &str = "Checks";
 pub const AT_LEAST: &str = "at least ";
-pub const DETAILS: &str = "Details";
 pub const PASSED: &str = "Passed";
 pub const WAIVE: &str = "Waive check";
 pub const WAIVED: &str = "Waived";
@@ -42,18 +40,19 @@ pub const TOTAL: &str = "Total";
 pub const NOTHING: &str = "Nothing waits here.";
 pub const FROM_DESK: &str = "decided at the desk";
 
-/// Keys of the table of bank lines, and what they do.
-pub const KEYS: [(&str, &str); 3] = [("Enter", "accept"), ("↓", "other match"), ("Tab", "next line")];
-pub const STATEMENT: &str = "On the statement";
-pub const BANK: &str = "Bank";
-pub const BEST_MATCH: &str = "Best match, and why";
-pub const ACCEPT: &str = "Accept";
-pub const ELSE: &str = "Something else: post it to an account";
 pub const CHOOSE_ACCOUNT: &str = "Choose an account for this bank line.";
-pub const VAT_DUE: &str = "Liabilities:VatDue";
-pub const BANK_CHARGES: &str = "Expenses:BankCharges";
 pub const AS_PROPOSED: &str = "accepted as it was proposed at the desk";
 pub const BY_HAND: &str = "booked to this account at the desk";
+
+pub const EXPORT: &str = "Export for accountant";
+pub const PACKAGE: &str = "Accounting package";
+pub const CURRENCY: &str = "Currency";
+pub const THEIR_ACCOUNTS: &str = "Accounts in that package";
+pub const XERO_CODE: &str = "Account code in Xero";
+pub const QUICKBOOKS_NAME: &str = "Account name in QuickBooks";
+pub const NO_MOVEMENT: &str = "No account moved in this month.";
+pub const EXPORT_NOTE: &str = "The file is one journal with the month's movement on each account, opening balances included. Import it once, after the close. Your codes are remembered.";
+pub const DOWNLOAD: &str = "Download journal";
 
 kit::texts! {
     passing(number: usize) = "{number} {}", if number == 1 { "check passes" } else { "checks pass" };
@@ -62,18 +61,7 @@ kit::texts! {
     versions(number: u64) = "The trial balance is final{}.", if number > 1 { format!(", in version {number}") } else { String::new() };
     hard_close_of(month: &str, entity: &str) = "Hard close of {month} for {entity}";
     reopening_of(month: &str, entity: &str) = "Reopening of {month} for {entity}";
-    imported_by(who: &str) = "Imported by {who}: somebody else accepts it.";
-    differs(amount: &str, is_more: bool) = "{amount} {}", if is_more { "more" } else { "less" };
-    accept_clear(number: usize) = "Accept {number} clear matches";
     accepted(number: usize) = "{number} bank {} accepted", if number == 1 { "line" } else { "lines" };
-}
-
-pub fn bank_lines(number: usize) -> String {
-    match number {
-        0 => "No bank line waits for a match".to_owned(),
-        1 => "1 bank line waits for a match".to_owned(),
-        number => format!("{number} bank lines wait for a match"),
-    }
 }
 
 /// Items of the checklist.
@@ -94,6 +82,8 @@ const ITEMS: &[(&str, &str)] = &[
     ("GIFT_CARDS", "Gift card balances"),
     ("CASH", "Cash for orders in drawers"),
     ("BANK", "Bank lines and payments without a match"),
+    ("BANK_BALANCE", "Bank balances as on the statements"),
+    ("UNBANKED", "Takings that have not reached the bank"),
     ("OPEN_ORDERS", "Open orders"),
     ("TAX", "Tax"),
     ("TAX_SALES", "Sales in the tax report"),
@@ -128,6 +118,7 @@ pub mod done {
 
 /// Links from a check to its page.
 pub mod go {
+    pub const BANK: &str = "Open Bank";
     pub const SUSPENSE: &str = "Settle suspense";
     pub const ENTER_BILL: &str = "Enter bill";
     pub const BLOCKED_BILLS: &str = "Review blocked bills";

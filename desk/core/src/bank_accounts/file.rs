@@ -10,6 +10,7 @@ use super::details::{MAX_HOLDER, MAX_TOWN, checked, clearing, latin, sepa_length
 
 const MAX_ID: usize = 35;
 const MAX_REMITTANCE: usize = 140;
+const EEA: &str = "AT BE BG CY CZ DE DK EE ES FI FR GR HR HU IE IS IT LI LT LU LV MT NL NO PL PT RO SE SI SK";
 
 /// Version of pain.001.001.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,6 +101,39 @@ fn bank(account: &BankDetails, version: PainVersion) -> String {
     bic + &member + &element("PstlAdr/Ctry", &account.country_code)
 }
 
+/// Refuses a transfer that banks return for a missing address. Outside SEPA, one that crosses a border needs town and country of both parties. Within
+/// SEPA, one with a country outside the EEA needs the payer's.
+///
+/// # Errors
+/// `MISSING_FIELD`.
+pub fn check_addresses(payer: &BankDetails, payee: &BankDetails, currency_code: &str) -> Result<(), Reject> {
+    let country = |account: &BankDetails| account.iban.get(..2).unwrap_or(&account.country_code).to_uppercase();
+    let lacks = |account: &BankDetails| account.holder_town.trim().is_empty() || account.holder_country_code.is_empty();
+    let (is_sepa, countries) = (is_sepa(payer, payee, currency_code), [country(payer), country(payee)]);
+    let is_in_eea = countries.iter().all(|code| EEA.split(' ').any(|member| member == code));
+    if countries[0] == countries[1] || (is_sepa && is_in_eea) {
+        return Ok(());
+    }
+    let holder = &payee.holder;
+    if lacks(payer) {
+        let message = format!(
+            "the transfer to {holder} goes abroad, so the bank needs the town and country of the account that pays"
+        );
+        return Err(Reject::new(Reason::MissingField, message).field("payer.holder_town"));
+    }
+    if lacks(payee) && !is_sepa {
+        let message = format!(
+            "the transfer to {holder} goes abroad, so the bank needs their town and country: add them to their bank account"
+        );
+        return Err(Reject::new(Reason::MissingField, message));
+    }
+    Ok(())
+}
+
+fn is_sepa(payer: &BankDetails, payee: &BankDetails, currency_code: &str) -> bool {
+    currency_code == "EUR" && sepa_length(&payer.iban).and(sepa_length(&payee.iban)).is_some()
+}
+
 impl Batch {
     /// The transfers into the accounts that finance pinned.
     ///
@@ -124,6 +158,14 @@ impl Batch {
             payer: checked(&run.payer.clone().unwrap_or_default()).map_err(|reject| reject.within("payer"))?,
             transfers: run.payments.iter().map(transfer).collect::<Result<_, Reject>>()?,
         })
+    }
+
+    /// # Errors
+    /// As [`check_addresses`].
+    pub fn check_addresses(&self) -> Result<(), Reject> {
+        self.transfers
+            .iter()
+            .try_for_each(|transfer| check_addresses(&self.payer, &transfer.account, self.currency.code()))
     }
 
     /// A customer credit transfer initiation. Its message id is the run's, by which a bank recognises a second upload.
@@ -151,8 +193,7 @@ impl Batch {
     }
 
     fn is_sepa(&self, transfer: &Transfer) -> bool {
-        self.currency.code() == "EUR"
-            && sepa_length(&self.payer.iban).and(sepa_length(&transfer.account.iban)).is_some()
+        is_sepa(&self.payer, &transfer.account, self.currency.code())
     }
 
     /// The block for transfers that are all SEPA transfers, or all others.

@@ -6,4 +6,4 @@ mod details;
 mod file;
 
 pub use details::{checked, display, iban, is_same, number};
-pub use file::{Batch, PainVersion};
+pub use file::{Batch, PainVersion, check_addresses};

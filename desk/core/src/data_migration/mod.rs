@@ -24,13 +24,14 @@ mod totals;
 #[cfg(test)]
 mod tests;
 
-pub use books::OPENING;
+pub use books::{OPENING, journal as opening_journal};
 pub use check::{Known, Missing, check, missing};
 pub use documents::{Step, documents};
 pub use fields::{ignored as ignored_fields, of as fields_of};
 pub use pieces::{Piece, pieces};
 pub use read::{Read, Source, Tables, Understood, read};
 pub use report::{Report, Section};
+pub use rows::trial_balance as read_trial_balance;
 pub use settings::{FILE_NAME, Settings};
 pub use totals::{Total, totals};
 

@@ -247,6 +247,27 @@ pub fn balance(row: &Row<'_>, settings: &Settings) -> Balance {
     Balance { account: row.must("account", row.code("account")), minor }
 }
 
+/// The accounts of a trial balance that have a balance, each by its number and name. A row of totals is left out.
+///
+/// # Errors
+/// The faults of the file.
+pub fn trial_balance(
+    opened: stockmesh_tables::Opened,
+    currency: Currency,
+) -> Result<Vec<(String, i64)>, stockmesh_tables::Faults> {
+    let choices = stockmesh_tables::Choices { is_lenient: true, ..Default::default() };
+    let matched = stockmesh_tables::Schema::new(super::fields_of(super::Kind::Balances), &choices)?.read(opened)?;
+    let mut rows = matched.table.rows(|row| {
+        let [debit, credit, balance] = ["debit", "credit", "balance"].map(|column| row.amount(column, currency));
+        let minor =
+            if debit.or(credit).is_some() { debit.unwrap_or(0) - credit.unwrap_or(0) } else { balance.unwrap_or(0) };
+        let name = ["account", "name"].into_iter().filter(|column| row.has(column)).map(|column| row.text(column));
+        (name.collect::<Vec<_>>().join(" "), minor)
+    })?;
+    rows.retain(|(name, minor)| *minor != 0 && !name.is_empty() && !name.to_lowercase().starts_with("total"));
+    Ok(rows)
+}
+
 pub fn invoice(row: &Row<'_>, settings: &Settings, options: &Options) -> Invoice {
     let currency = currency_of(row, settings);
     let party = |column: &str| row.has(column).then(|| options.code(row, column, PartyId::check));

@@ -19,6 +19,8 @@ pub enum Kind {
     Cash,
     /// Card terminal of a site.
     Terminal,
+    /// Bank transfer.
+    Transfer,
     /// An amount that nobody pays, waived with a second person's approval. It is set off against the refund that lowers the price by the same amount.
     Waived,
 }
@@ -100,6 +102,7 @@ words!(Kind {
     Account "account",
     Cash "cash",
     Terminal "terminal",
+    Transfer "transfer",
     Waived "waived",
 });
 words!(Verb {

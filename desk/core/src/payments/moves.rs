@@ -52,6 +52,7 @@ pub fn moves(before: &Amounts, payment: &Payment, refund: Refund<'_>) -> Vec<Pay
         Kind::Account => return Vec::new(),
         Kind::Cash => PaymentTender::Cash,
         Kind::Terminal => PaymentTender::Terminal,
+        Kind::Transfer => PaymentTender::Transfer,
         Kind::Waived => PaymentTender::Waived,
     };
     let back = going_back(refund.cause);

@@ -15,9 +15,9 @@ use super::place::{Place, fades_ms};
 /// How long an unneeded authorisation is kept, milliseconds. The lines that it is meant for may yet be added to the order.
 const GRACE_MS: i64 = 15 * 60_000;
 /// Payment kinds, in the order in which they are refunded.
-pub(super) const REFUNDED_FIRST: [Kind; 4] = [Kind::Card, Kind::Terminal, Kind::GiftCard, Kind::Cash];
+pub(super) const REFUNDED_FIRST: [Kind; 5] = [Kind::Card, Kind::Terminal, Kind::Transfer, Kind::GiftCard, Kind::Cash];
 /// The same order, followed by waived amounts, of which no money is refunded.
-const SET_OFF_LAST: [Kind; 5] = [Kind::Card, Kind::Terminal, Kind::GiftCard, Kind::Cash, Kind::Waived];
+const SET_OFF_LAST: [Kind; 6] = [Kind::Card, Kind::Terminal, Kind::Transfer, Kind::GiftCard, Kind::Cash, Kind::Waived];
 /// Prefix of the cause of a refund that lowers the price by a waived amount.
 const OF_WAIVER: &str = "refund waived-";
 
@@ -191,6 +191,7 @@ fn way_by_hand(payment: &Payment) -> String {
     match payment.kind {
         Kind::Cash => format!("in cash{at}"),
         Kind::Terminal => format!("by the card terminal{at}"),
+        Kind::Transfer => "by bank transfer".to_owned(),
         Kind::GiftCard => "onto the gift card".to_owned(),
         Kind::Card | Kind::Account | Kind::Waived => "by hand".to_owned(),
     }

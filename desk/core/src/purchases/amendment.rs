@@ -21,6 +21,27 @@ fn check_received(old: &PurchaseLine, quantity: i64) -> Result<(), Reject> {
     Ok(())
 }
 
+/// The price of a line at another quantity: as ordered, unless the line has the list price and more units reach a price break.
+#[must_use]
+pub fn price_at(old: &PurchaseLine, quantity: i64, quotes: &Quotes) -> Price {
+    let ordered = Price { quantity: old.quantity, cost_minor: old.cost_minor };
+    let listed = |quantity| quotes.get(&old.item).and_then(|quote| quote.prices.cost_minor(quantity));
+    match listed(quantity).filter(|_| quantity > old.quantity && listed(old.quantity) == Some(old.cost_minor)) {
+        Some(cost_minor) if cost_minor < ordered.times(quantity) => Price { quantity, cost_minor },
+        _ => ordered,
+    }
+}
+
+/// Numbers of the lines whose unit price an amendment changes for units that have arrived too.
+pub(super) fn repriced_lines(order: &Purchase, amendment: &PurchaseAmendment) -> Vec<u32> {
+    let is_repriced = |line: &&PurchaseLine| {
+        let at_old_price =
+            |old: &PurchaseLine| Price { quantity: old.quantity, cost_minor: old.cost_minor }.times(line.quantity);
+        amendment.reprices_received && line_of(order, line.line).is_some_and(|old| at_old_price(old) != line.cost_minor)
+    };
+    amendment.lines.iter().filter(is_repriced).map(|line| line.line).collect()
+}
+
 fn changed_line(old: &PurchaseLine, entry: &PurchaseLineEntry, quotes: &Quotes) -> Result<PurchaseLine, Reject> {
     if !entry.item.is_empty() && entry.item != old.item {
         let message = format!("line {} is for {}: remove it, and add a new line", old.line, old.item);
@@ -28,7 +49,10 @@ fn changed_line(old: &PurchaseLine, entry: &PurchaseLineEntry, quotes: &Quotes) 
     }
     let quantity = if entry.quantity == 0 { 0 } else { quantity::positive(entry.quantity, "quantity")? };
     let scaled = |cost_minor| Price { quantity: old.quantity, cost_minor }.times(quantity);
-    let cost_minor = check_amount(entry.line_cost_minor.unwrap_or(scaled(old.cost_minor)), "line_cost_minor")?;
+    let cost_minor = check_amount(
+        entry.line_cost_minor.unwrap_or(price_at(old, quantity, quotes).times(quantity)),
+        "line_cost_minor",
+    )?;
     let (list_cost_minor, expected_date) = (old.list_cost_minor.map(scaled), entry.expected_date.clone());
     let mut line =
         PurchaseLine { quantity, cost_minor, value_minor: cost_minor, list_cost_minor, expected_date, ..old.clone() };
@@ -102,7 +126,7 @@ pub fn prepare(
     if amended(order, &amendment)? == *order {
         return Err(Reject::new(Reason::MissingField, "the amendment changes nothing").field("lines"));
     }
-    Ok(PurchaseAmendment { reason: request.reason.clone(), ..amendment })
+    Ok(PurchaseAmendment { reason: request.reason.clone(), reprices_received: request.reprices_received, ..amendment })
 }
 
 /// The order with an amendment applied. Fails if more has arrived than the amendment leaves.

@@ -88,7 +88,9 @@ pub fn require_waiting(order: &Purchase) -> Result<(), Reject> {
 pub fn approve(order: &mut Purchase, now_ms: i64) -> Result<(), Reject> {
     require_waiting(order)?;
     if let Some(amendment) = order.amendment.take() {
+        let repriced = super::amendment::repriced_lines(order, &amendment);
         *order = amended(order, &amendment)?;
+        order.repriced_lines.extend(repriced);
     } else {
         order.set_state(PurchaseState::Approved);
         order.approved_time_ms = now_ms;

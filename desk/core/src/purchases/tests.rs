@@ -327,3 +327,13 @@ fn a_delivery_date_with_a_mistyped_year_is_refused() {
     assert!(check("2026-01-11").unwrap_err().message.contains("in the past"));
     assert!(check("2072-01-11").unwrap_err().message.contains("three years ahead"));
 }
+
+#[test]
+fn more_units_get_the_price_break_unless_the_price_was_agreed_otherwise() {
+    let mut quotes = quotes();
+    quotes.get_mut("LAMP").unwrap().prices.breaks.push(PriceBreak { from_units: 10, pack_price_minor: 4_000 });
+    let cost = |agreed, quantity| {
+        amendment::price_at(&draft(&[entry("LAMP", 5, agreed)]).lines[0], quantity, &quotes).times(quantity)
+    };
+    assert_eq!([cost(None, 9), cost(None, 10), cost(Some(22_500), 10)], [44_100, 40_000, 45_000]);
+}

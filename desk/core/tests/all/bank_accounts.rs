@@ -118,3 +118,28 @@ fn a_reference_is_no_formula_in_csv() {
     let row = "RUN-7-1,2026-03-02,Muller + Son Lodz,,,GB,010203,00123456,1234.00,GBP,\"'+A/1, +A/2\"";
     assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), [row]);
 }
+
+#[test]
+fn a_transfer_abroad_needs_the_addresses_that_banks_demand() {
+    let account = |iban: &str, town: &str| BankDetails {
+        iban: iban.into(),
+        holder_town: town.into(),
+        holder_country_code: iban[..2].into(),
+        ..BankDetails::default()
+    };
+    for (payer, payee, currency, is_taken) in [
+        (("GB29", ""), ("GB33", ""), "GBP", true),
+        (("DE89", ""), ("FR14", ""), "EUR", true),
+        (("GB29", ""), ("DE89", ""), "EUR", false),
+        (("GB29", "Leeds"), ("DE89", ""), "EUR", true),
+        (("GB29", "Leeds"), ("DE89", ""), "USD", false),
+        (("GB29", "Leeds"), ("DE89", "Bonn"), "USD", true),
+    ] {
+        let checked = stockmesh_desk_core::bank_accounts::check_addresses(
+            &account(payer.0, payer.1),
+            &account(payee.0, payee.1),
+            currency,
+        );
+        assert_eq!(checked.is_ok(), is_taken, "{payer:?} {payee:?} {currency}");
+    }
+}

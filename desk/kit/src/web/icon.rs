@@ -35,6 +35,7 @@ impl Icon {
     pub const INBOX: Self = Self("M4.5 2.5h11v15l-2.75-1.5-2.75 1.5-2.75-1.5-2.75 1.5zM7.5 7h5M7.5 11h5");
     pub const PAYABLES: Self = Self("M2.5 10a7.5 7.5 0 1 0 15 0a7.5 7.5 0 1 0 -15 0M7.3 12.7l5.4-5.4M8.3 7.3h4.4v4.4");
     pub const RECEIVABLES: Self = Self("M2.5 10a7.5 7.5 0 1 0 15 0a7.5 7.5 0 1 0 -15 0M12.7 7.3l-5.4 5.4M7.3 8.3v4.4h4.4");
+    pub const BANK: Self = Self("M2.5 7.5L10 3l7.5 4.5zM4.5 10v4.5M8.2 10v4.5M11.8 10v4.5M15.5 10v4.5M2.5 17h15");
     pub const PEOPLE: Self = Self("M2.5 4h15v12h-15zM5.8 8.6a1.5 1.5 0 1 0 3 0a1.5 1.5 0 1 0 -3 0M4.8 13.3c.6-2 4.4-2 5 0M12.5 8.3H15M12.5 11.5H15");
     pub const CONNECTIONS: Self = Self("M7.3 2.5v4M12.7 2.5v4M4.8 6.5h10.4V9a5.2 5.2 0 0 1-10.4 0zM10 14.2v3.5");
     pub const IMPORTS: Self = Self("M10 12.5V3M6.3 6.5L10 2.8l3.7 3.7M3 12.5V17h14v-4.5");

@@ -97,7 +97,7 @@ pub(super) fn read(request: &AddPaymentRequest, provider: &str, now_ms: i64) -> 
     let asked_minor = amount.minor;
     let (authorised_minor, captured_minor) = match kind {
         Kind::Card | Kind::Waived => (0, 0),
-        Kind::GiftCard | Kind::Cash | Kind::Terminal => (asked_minor, asked_minor),
+        Kind::GiftCard | Kind::Cash | Kind::Terminal | Kind::Transfer => (asked_minor, asked_minor),
         Kind::Account => (asked_minor, 0),
     };
     Ok(Payment {

@@ -37,6 +37,7 @@ mod statements;
 mod tables;
 #[cfg(test)]
 mod tests;
+pub mod transfers;
 mod waivers;
 
 use std::sync::Arc;
@@ -165,9 +166,10 @@ pub(crate) async fn add(client: &ServiceClient, request: &AddPaymentRequest) -> 
     if payment.kind.is_at_site() {
         limits::check_till(client, &payment.site, &reach).await?;
     }
-    // It lifts the payment hold although nobody has paid, so it needs as much as lifting that hold.
-    if payment.kind == Kind::Account {
-        reach.check_everywhere("a payment on account").map_err(|reject| reject.field("kind"))?;
+    // It lifts the payment hold although no till or provider has seen money, so it needs as much as lifting that hold.
+    if matches!(payment.kind, Kind::Account | Kind::Transfer) {
+        let what = if payment.kind == Kind::Account { "a payment on account" } else { "a bank transfer" };
+        reach.check_everywhere(what).map_err(|reject| reject.field("kind"))?;
     }
     let card = (payment.kind == Kind::GiftCard).then(|| gift_cards::hash(&desk.keys, &payment.reference));
     let refuses_unknown = desk.config.get::<gift_cards::Settings>().refuse_unknown;

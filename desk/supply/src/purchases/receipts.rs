@@ -8,7 +8,7 @@ use stockmesh_desk_core::purchases::{Delivery, OpenSupply};
 use stockmesh_office_proto::v1::{Purchase, PurchaseReceipt, PurchaseState};
 use stockmesh_proto::common::v1::{Condition, ExceptionCode};
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{ReceiptKind, ReceiptLine};
+use stockmesh_proto::feed::v1::{ReceiptDecision, ReceiptKind, ReceiptLine};
 use stockmesh_types::{BusinessDate, LogTime};
 
 use super::tables::of_supplier;
@@ -29,6 +29,7 @@ pub fn uses(fact: &Fact) -> bool {
     match fact {
         Fact::StockReceived(receipt) => receipt.kind() != ReceiptKind::OpeningStock,
         Fact::StockWrittenOff(written_off) => written_off.reversed.as_ref().is_some_and(|of| !of.opening_stock),
+        Fact::ReceiptDifferenceResolved(resolved) => resolved.decision() == ReceiptDecision::Refuse,
         Fact::ExceptionRaised(raised) => raised.code() == ExceptionCode::DamagedInTransit,
         _ => false,
     }
@@ -57,6 +58,12 @@ pub fn apply(connection: &Connection, arrived: &Arrived<'_>) -> Result<(), Store
             let units = ReceiptLine { stock_key, quantity, condition: fact.from, inbound_line, ..Default::default() };
             let order_id = order_of(&reversed.inbound_id, &reversed.receipt_reference);
             insert(order_id, &reversed.receipt_id, &units, if reversed.expected_again { quantity } else { 0 })
+        }
+        // Refused units are owed again. They stay in the supplier's record as they came.
+        Fact::ReceiptDifferenceResolved(fact) => {
+            let (stock_key, inbound_line) = (fact.stock_key.clone(), fact.inbound_line);
+            let units = ReceiptLine { stock_key, inbound_line, ..Default::default() };
+            insert(fact.inbound_id.strip_prefix("po/"), &fact.receipt_id, &units, -fact.quantity)
         }
         Fact::ExceptionRaised(raised) => {
             let sql = "INSERT INTO purchase_damage (node, exception_id) VALUES (?1, ?2) ON CONFLICT DO NOTHING";

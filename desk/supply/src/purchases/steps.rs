@@ -3,8 +3,10 @@
 //! Must not know: request ids, roles, other services.
 
 use kit::approvals::Decision;
-use kit::store::{Connection, Stop, audit};
-use stockmesh_desk_core::purchases::{MAX_NOTE, amendment, check_length, placing, pricing, state_name, states};
+use kit::store::{Connection, Stop, audit, params};
+use stockmesh_desk_core::purchases::{
+    MAX_NOTE, amendment, check_length, line_of, placing, pricing, state_name, states,
+};
 use stockmesh_office_proto::v1::{
     AmendPurchaseRequest, ClosePurchaseRequest, ConfirmPurchaseRequest, DecidePurchaseRequest, Purchase, PurchaseDraft,
     PurchaseState,
@@ -85,12 +87,22 @@ pub fn edit(
     store(connection, order)
 }
 
+/// Refuses to buy an item whose range has ended. `at` is the position of its line in the request.
+fn check_not_ended(connection: &Connection, at: usize, item: &str) -> Result<(), Stop> {
+    let sql = "SELECT name FROM catalog_item WHERE item = ?1 AND lifecycle = 'ended'";
+    let name: Option<String> = connection.optional(sql, params![item])?;
+    let Some(name) = name else { return Ok(()) };
+    let message = format!("{name} ({item}) has ended: take it off the order, or make it active again");
+    Err(Reject::new(Reason::InvalidValue, message).field(format!("lines[{at}].item")).into())
+}
+
 pub fn submit(connection: &Connection, actor: &Actor, id: &str, version: u64) -> Result<Purchase, Stop> {
     let mut order = load(connection, id, Some(version))?;
     states::submit(&mut order, &actor.by)?;
     let supplier = active_supplier(connection, &order.supplier_id)?;
     let quotes = quotes::read(connection, actor, &supplier, items_of(&order))?;
     let minimum = Money { currency: Currency::new(&supplier.currency_code)?, minor: supplier.minimum_order_minor };
+    order.lines.iter().enumerate().try_for_each(|(at, line)| check_not_ended(connection, at, &line.item))?;
     pricing::check_dates(&order, actor.today)?;
     pricing::check_terms(&order, &quotes, minimum)?;
     pricing::appraise(&mut order, &quotes)?;
@@ -135,6 +147,12 @@ pub fn amend(connection: &Connection, actor: &Actor, request: &AmendPurchaseRequ
     let id = &request.purchase_order_id;
     let before = load(connection, id, if_given(request.version))?;
     let (change, mut order) = (quotes::priced_amendment(connection, actor, &before, request)?, before.clone());
+    for (at, entry) in request.lines.iter().enumerate() {
+        let (item, ordered) = line_of(&before, entry.line).map_or((&entry.item, 0), |old| (&old.item, old.quantity));
+        if entry.quantity > ordered {
+            check_not_ended(connection, at, item)?;
+        }
+    }
     if amendment::is_rescheduling(&order, &change) {
         amendment::reschedule(&mut order, &change)?;
         history::record(

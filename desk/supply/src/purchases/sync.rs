@@ -22,6 +22,9 @@ use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient
 use stockmesh_proto::coordinator::v1::{
     CreatePurchaseOrderRequest, GetPurchaseOrderRequest, ListPurchaseOrdersRequest, PurchaseOrder,
 };
+use stockmesh_proto::feed::v1::{AgreedPrice, PurchasePricesAgreed};
+use stockmesh_proto::finance::v1::AgreePurchasePricesRequest;
+use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Backoff, ExceptionCode, Principal, PrincipalKind, Reason, Reject, RejectKind};
 use tokio::time::{Instant, sleep, timeout};
@@ -134,6 +137,33 @@ fn is_final(reject: &Reject) -> bool {
         && !matches!(reject.reason, Reason::RevisionChanged | Reason::DocumentIdReused | Reason::RequestExpired)
 }
 
+/// Tells finance the prices that hold for units which have arrived. It takes each revision once.
+async fn report_prices(desk: &Desk, order: &Purchase) -> Result<(), Reject> {
+    let lines = order.lines.iter().filter(|line| order.repriced_lines.contains(&line.line));
+    let prices = PurchasePricesAgreed {
+        purchase_order: order.purchase_order_id.clone(),
+        revision: order.revision.into(),
+        node: order.node.clone(),
+        currency_code: order.currency_code.clone(),
+        prices: lines
+            .map(|line| AgreedPrice { order_line: line.line, quantity: line.quantity, cost_minor: line.cost_minor })
+            .collect(),
+    };
+    if prices.prices.is_empty() || desk.config.finance.is_empty() {
+        return Ok(());
+    }
+    let request = &AgreePurchasePricesRequest { prices: Some(prices), person: format!("desk-{}", desk.config.id) };
+    let ask = |channel| async move { PayableServiceClient::new(channel).agree_purchase_prices(request.clone()).await };
+    match desk.finance.call(ask).await.map_err(|status| refusal(&status)) {
+        // The bill is then blocked for its price, and a person releases it.
+        Err(reject) if is_final(&reject) => {
+            tracing::warn!(reason = reject.message, "finance refused the prices of an amendment")
+        }
+        answer => drop(answer?),
+    }
+    Ok(())
+}
+
 /// An order's job: makes at most one change at the coordinator, and records the result.
 async fn run(desk: Arc<Desk>, id: String) -> Result<Next, Cause> {
     let seen = stored(&desk, &id).await?;
@@ -146,10 +176,18 @@ async fn run(desk: Arc<Desk>, id: String) -> Result<Next, Cause> {
             Err(reject) => return Err(reject.into()),
         }
     }
+    if let Some(order) = seen.as_ref().filter(|_| refused.is_none()) {
+        report_prices(&desk, order).await?;
+    }
     let actor = desk_actor(&desk);
     let record = move |connection: &Connection| {
+        let mut seen = seen;
         if find(connection, &id)? != seen {
             return Ok(Next::At(0));
+        }
+        if let Some(order) = seen.as_mut().filter(|order| !order.repriced_lines.is_empty()) {
+            order.repriced_lines.clear();
+            tables::put(connection, order)?;
         }
         match (seen, placed) {
             (seen, Some(placed)) => absorb(connection, &actor, seen, &placed, refused)?,

@@ -61,7 +61,7 @@ pub use charges::CHARGE_RULES;
 pub use drawers::DRAWER_RULES;
 use incoming::Incoming;
 use office::Standing;
-pub use office::{CORRECTION_RULES, Offered};
+pub use office::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED, CORRECTION_RULES, Offered};
 pub use refunds::COUNTER_RULES;
 pub use reversals::REVERSAL_RULES;
 pub use tenders::TENDER_RULES;
@@ -224,10 +224,9 @@ impl<R: Records> Books<R> {
             | Fact::CapacityReported(_)
             | Fact::PickupStaged(_)
             | Fact::PickupClosed(_) => Ok(()),
-            // Units change place and keep their cost. Differences of a count come as StockAdjusted, and units missing
-            // from an expected receipt were never owed.
+            Fact::InboundReceiptsClosed(fact) => office::purchase_order_closed(self, &fact.inbound_id),
+            // Units change place and keep their cost. Differences of a count come as StockAdjusted.
             Fact::StockPutAway(_)
-            | Fact::InboundReceiptsClosed(_)
             | Fact::CountRequested(_)
             | Fact::StockCounted(_)
             | Fact::CountStateChanged(_)

@@ -227,6 +227,7 @@ fn take<B: Banking + Ledger + Nodes + Pools + Sales + Stock>(
             }
             Some(till)
         }
+        PaymentTender::Transfer => Some(MoneyHolder::of(&sale, Role::TransferClearing)),
         PaymentTender::Terminal => Some(at_site(books, &fact.site, Role::CardClearing)?),
         PaymentTender::GiftCard => match cards {
             Some(cards) => {

@@ -14,7 +14,7 @@ use crate::records::{
     slice_key,
 };
 use crate::settings::Estimates;
-use crate::settings::practice::{ONE_CURRENCY, RECEIPTS_REVERSED};
+use crate::settings::practice::{ONE_CURRENCY, RECEIPTS_REVERSED, SUPPLIER_ACCOUNTS};
 use crate::tables::{Read, Stock, Suppliers, Trails};
 use crate::trails::{CostShare, More, add_cost};
 
@@ -89,9 +89,15 @@ impl Slice {
 
     /// Clears units that no longer need an invoice, and returns their cost at the order price.
     pub(super) fn clear(&mut self, units: i64) -> i64 {
-        let cost_minor = share(self.cost_minor, self.invoiced, self.invoiced + units, self.quantity);
+        let upto = |units| share(self.cost_minor, 0, units, self.quantity);
+        let cost_minor = upto(self.invoiced + units) - upto(self.invoiced);
         self.invoiced += units;
         cost_minor
+    }
+
+    /// Units that are billed, and have not gone back.
+    pub(super) fn billed_and_kept(&self) -> i64 {
+        self.invoiced - self.reversed
     }
 }
 
@@ -119,6 +125,8 @@ pub(crate) fn purchase_line_of<B: Suppliers>(books: &mut B, ordered: &Ordered<'_
         waiting: Vec::new(),
         sent_back: 0,
         sent_back_minor: 0,
+        claimed: 0,
+        claimed_minor: 0,
     }))
 }
 
@@ -162,6 +170,7 @@ pub(super) fn note_received<B: Suppliers + Trails>(
         replaced_minor: 0,
         reversed: 0,
         never_came: 0,
+        agreed_minor: None,
     };
     if !line.last.is_empty() {
         let mut last = books.slice(&line.last)?;
@@ -209,6 +218,7 @@ pub(super) fn note_refurbished<B: Trails>(
         replaced_minor: 0,
         reversed: 0,
         never_came: 0,
+        agreed_minor: None,
     };
     books.put_slice(slice);
     Ok(id)
@@ -258,7 +268,7 @@ pub(crate) fn next_units<B: Trails>(
     Ok(parts)
 }
 
-/// Clears units of a slice, and spreads their price difference over the places where its units are.
+/// Clears units of a slice, and spreads their price difference over the places where its units are. Negative units are to be billed again.
 pub(crate) fn clear_units<B: Trails>(
     books: &mut B,
     id: &str,
@@ -266,14 +276,14 @@ pub(crate) fn clear_units<B: Trails>(
     difference_minor: i64,
 ) -> Read<Vec<CostShare>, B> {
     let mut slice = books.slice(id)?;
-    let shares = spread(books, &slice, difference_minor)?;
+    let shares = spread(books, &slice, difference_minor, books.settings().practice >= SUPPLIER_ACCOUNTS)?;
     slice.clear(units);
     if books.settings().practice >= RECEIPTS_REVERSED {
         let before = slice.billed.unwrap_or_default();
         // A difference of goods from abroad is in the currency that they are kept in: claims on them are at the order's cost.
         let more_minor = if slice.kept.is_none() { difference_minor } else { 0 };
         let difference_minor = before.difference_minor + more_minor;
-        slice.billed = Some(Billed { units: before.units + units, difference_minor });
+        slice.billed = Some(Billed { units: (before.units + units).max(0), difference_minor });
     }
     if slice.invoiced == slice.quantity && !books.settings().late_costs {
         // Nothing of it can be looked for any more.
@@ -286,7 +296,7 @@ pub(crate) fn clear_units<B: Trails>(
 /// Spreads a cost other than the slice's own invoice over the places where its units are.
 pub(crate) fn spread_over<B: Trails>(books: &mut B, id: &str, amount_minor: i64) -> Read<Vec<CostShare>, B> {
     let slice = books.slice(id)?;
-    spread(books, &slice, amount_minor)
+    spread(books, &slice, amount_minor, false)
 }
 
 /// Removes a slice's expected costs, and returns their sum. `names` selects the costs; empty: all.
@@ -303,14 +313,20 @@ pub(crate) fn take_expected<B: Trails>(books: &mut B, id: &str, names: &[String]
     Ok(taken_minor)
 }
 
-fn spread<B: Trails>(books: &mut B, slice: &Slice, difference_minor: i64) -> Read<Vec<CostShare>, B> {
+/// `is_price`: units that went back to the supplier take no share, because they are credited at their own price.
+fn spread<B: Trails>(books: &mut B, slice: &Slice, difference_minor: i64, is_price: bool) -> Read<Vec<CostShare>, B> {
     if difference_minor == 0 {
         return Ok(Vec::new());
     }
     let on_hand = units_left(books, &slice.cell, slice.layer)?;
     let mut shares = if books.settings().follows_goods() {
         let (cell, layer, units) = (slice.cell.clone(), slice.layer, slice.quantity);
-        add_cost(books, More { cell, layer, units, amount_minor: difference_minor, currency: None })?
+        let (came, kept) = (i128::from(slice.quantity - slice.never_came), i128::from(slice.there()));
+        let scaled = (is_price && kept > 0).then(|| i64::try_from(i128::from(difference_minor) * came / kept).ok());
+        add_cost(
+            books,
+            More { cell, layer, units, amount_minor: scaled.flatten().unwrap_or(difference_minor), currency: None },
+        )?
     } else {
         let wanted = share(difference_minor, 0, on_hand, slice.quantity);
         let amount_minor = add_to_layer(books, &slice.cell, slice.layer, wanted)?;

@@ -22,8 +22,9 @@ use crate::cells::Taken;
 use crate::journal::Stamp;
 use crate::layers::take_units;
 use crate::outcome::{Fault, Wait};
-use crate::records::{CellKey, Expense, Issue, Node, PurchaseLine, Slice, Stage};
+use crate::records::{Billed, CellKey, Expense, Issue, Node, PurchaseLine, Slice, Stage, slice_key};
 use crate::rules::{Amount, Line, Rule, cr, cr_general, dr, dr_expense, dr_general, rules};
+use crate::settings::practice::SUPPLIER_ACCOUNTS;
 use crate::tables::{Currencies, Documents, Ledger, Posted, Read, Suppliers, Trails};
 
 rules! {
@@ -185,6 +186,7 @@ fn unowe<B: Suppliers + Trails>(
     let open = quantity.min(slice.quantity - slice.invoiced);
     let mut owed_minor = slice.clear(open);
     let (order_minor, of, billed) = (slice.cost_minor, slice.quantity, slice.billed);
+    let id = slice_key(&slice.cell, slice.layer);
     books.put_slice(slice);
     let mut unbilled = open;
     for (other, units, cost_minor) in next_units(books, purchase, quantity - open)? {
@@ -202,11 +204,24 @@ fn unowe<B: Suppliers + Trails>(
         purchase.pass_slice(&id, slice.next);
     }
     purchase.unowe(unbilled, owed_minor, !mistake);
-    books.put_purchase_line(purchase.clone());
     let claimed = quantity - unbilled;
-    let dearer = billed.map_or(0, |billed| share(billed.difference_minor, 0, claimed.min(billed.units), billed.units));
+    let dearer = billed
+        .filter(|billed| billed.units > 0)
+        .map_or(0, |billed| share(billed.difference_minor, 0, claimed.min(billed.units), billed.units));
     // Bills of parts of a receipt may have asked for less than its order: a supplier owes nothing then, and never less.
     let claimed_minor = (share(order_minor, 0, claimed, of) + dearer).max(0);
+    if books.settings().practice >= SUPPLIER_ACCOUNTS && claimed > 0 {
+        (purchase.claimed, purchase.claimed_minor) =
+            (purchase.claimed + claimed, purchase.claimed_minor + claimed_minor);
+        let mut slice = books.slice(&id)?;
+        let rest = |billed: Billed| Billed {
+            units: (billed.units - claimed).max(0),
+            difference_minor: billed.difference_minor - dearer,
+        };
+        slice.billed = slice.billed.map(rest);
+        books.put_slice(slice);
+    }
+    books.put_purchase_line(purchase.clone());
     Ok(Debts { owed_minor, claimed_minor })
 }
 

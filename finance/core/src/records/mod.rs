@@ -4,6 +4,7 @@
 //! Records are values. An implementation of [`Records`] keeps them; changes come back as [`crate::books::Changes`], to be written together
 //! with their entries.
 
+mod bank;
 mod billing;
 mod charges;
 mod closes;
@@ -36,6 +37,7 @@ use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity, NodeId};
 use crate::journal::{LedgerHead, Source};
 use crate::period::Period;
 pub use crate::suspense::{Stage, Suspended};
+pub use bank::*;
 pub use billing::*;
 pub use charges::*;
 pub use closes::*;

@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
 use super::{
-    Approval, BankAccount, Bill, BuyerRecord, CardBalances, Close, CloseVersion, ConsignedGoods, CreditApproval,
-    Customer, Decision, ExchangeSide, FiledReturn, FiscalCalendar, GroupStock, Invoice, InvoiceState, JudgedRefund,
-    OrderBills, OrderCash, OrderPayments, OrderedFrom, Payee, Payment, PaymentReference, PaymentRun, Payout, PoolLates,
-    PoolNotes, PurchaseLine, Receipt, Slice, Statement, Supplier, SuspenseCase, Trail, Voucher, VoucherRefund,
-    has_open,
+    Approval, BankAccount, BankRules, Bill, BuyerRecord, CardBalances, Close, CloseVersion, ConsignedGoods,
+    CreditApproval, Customer, Decision, ExchangeSide, FiledReturn, FiscalCalendar, GroupStock, Invoice, InvoiceState,
+    JudgedRefund, OrderBills, OrderCash, OrderPayments, OrderedFrom, Payee, Payment, PaymentReference, PaymentRun,
+    Payout, PoolLates, PoolNotes, PurchaseLine, Receipt, Slice, Statement, Supplier, SuspenseCase, Trail, Voucher,
+    VoucherRefund, has_open,
 };
 use crate::currencies::{ExchangeRate, Position};
 use crate::pools::{Program, ReturnsPool};
@@ -59,6 +59,9 @@ pub struct Journal {
     pub entry_number: u64,
     /// The journal that reverses this journal; empty: none.
     pub reversed_by: String,
+    /// Its preparer approved it, as the only person of the business.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_approved_alone: bool,
 }
 
 /// The last number of a gapless series.
@@ -102,6 +105,8 @@ pub enum OfficeRecord {
     Statement(Statement),
     /// Last statement of a bank account.
     BankAccount(BankAccount),
+    /// Rules for bank lines.
+    BankRules(BankRules),
     /// The close of a period.
     Close(Close),
     /// A current or superseded trial balance.
@@ -181,6 +186,7 @@ impl OfficeRecord {
             Self::Payout(_) => "payout",
             Self::Statement(_) => "statement",
             Self::BankAccount(_) => "bank-account",
+            Self::BankRules(_) => "bank-rules",
             Self::Close(_) => "close",
             Self::CloseVersion(_) => "close-version",
             Self::Voucher(_) => "voucher",
@@ -242,6 +248,7 @@ impl OfficeRecord {
             | Self::CardBalances(_)
             | Self::VatReturn(_)
             | Self::FiscalCalendar(_)
+            | Self::BankRules(_)
             | Self::Trail(_)
             | Self::PoolNotes(_)
             | Self::PoolLates(_)
@@ -291,6 +298,7 @@ impl OfficeRecord {
             | Self::CardBalances(_)
             | Self::VatReturn(_)
             | Self::FiscalCalendar(_)
+            | Self::BankRules(_)
             | Self::Trail(_)
             | Self::PoolNotes(_)
             | Self::PoolLates(_)

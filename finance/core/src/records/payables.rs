@@ -1,4 +1,4 @@
-//! Debts to suppliers: goods received and not invoiced, invoices, payments.
+//! Debts to suppliers: goods received and not invoiced, and invoices.
 //!
 //! Each line of a goods receipt is a *slice* of a purchase order line. The slices of one order line form a list, oldest first, and invoices clear
 //! that list from the front. So the time to post an invoice depends only on the slices that it clears, not on slices cleared earlier.
@@ -6,10 +6,9 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
-use stockmesh_proto::feed::v1::ApprovedBankAccount;
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, StockKey};
 
-use super::{Approval, CellKey, Decision, IssueId, is_zero};
+use super::{CellKey, Decision, IssueId, is_zero};
 use crate::settings::Estimates;
 
 /// A line of a purchase order as receipts and invoices know it.
@@ -47,6 +46,12 @@ pub struct PurchaseLine {
     /// Their cost at the order price, minor units.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub sent_back_minor: i64,
+    /// Billed units that the supplier must credit: they went back, or never came.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub claimed: i64,
+    /// Their value on the account of claims, minor units.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub claimed_minor: i64,
 }
 
 /// Invoices that may wait for units of one purchase order line.
@@ -175,6 +180,9 @@ pub struct Slice {
     /// Number of reversed units that never arrived.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub never_came: i64,
+    /// Cost of all its units at the price of a later amendment, minor units. Invoices are compared with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub agreed_minor: Option<i64>,
 }
 
 /// Reason why an invoice is not posted.
@@ -284,6 +292,18 @@ pub struct InvoiceLine {
     /// Whether a supplier credits goods that were sent back.
     #[serde(default)]
     pub claim: bool,
+    /// Carriage on the invoice's goods.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub carriage: bool,
+    /// A deposit on the purchase order.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deposit: bool,
+    /// Units that credit notes, posted or waiting, have taken off.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub credited: i64,
+    /// Amount without tax that they have taken off, minor units.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub credited_minor: i64,
 }
 
 /// A tax on an invoice.
@@ -366,9 +386,62 @@ pub struct Invoice {
     pub paid_minor: i64,
     /// In payments that wait for approval, minor units.
     pub reserved_minor: i64,
+    /// The invoice that a credit note corrects; empty: none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub corrects: String,
+    /// Credit notes that correct it, posted or waiting.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub credit_notes: Vec<String>,
+    /// Part of `paid_minor` that was set off between an invoice and the credit notes that correct it.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub set_off_minor: i64,
+    /// Part of `paid_minor` that deposits have settled. For a deposit: the part that invoices have used.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub deposit_minor: i64,
+    /// The hold that keeps it from being paid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<Decision>,
 }
 
 impl Invoice {
+    /// Whether it has goods, and no more will come on any of their purchase orders.
+    ///
+    /// # Errors
+    /// The errors of `read`, which reads the record of a purchase order.
+    pub fn is_of_closed_orders<E>(
+        &self,
+        mut read: impl FnMut(&str) -> Result<Option<OrderedFrom>, E>,
+    ) -> Result<bool, E> {
+        let mut is_closed = false;
+        for line in self.lines.iter().filter(|line| line.stock_key.is_some()) {
+            is_closed = read(&line.purchase_order)?.is_some_and(|order| order.closed);
+            if !is_closed {
+                break;
+            }
+        }
+        Ok(is_closed)
+    }
+
+    /// Settles a part of it; a negative part opens it again.
+    pub(crate) fn settle(&mut self, minor: i64) {
+        self.paid_minor += minor;
+        self.state = if self.paid_minor == self.total_minor { InvoiceState::Paid } else { InvoiceState::Payable };
+    }
+
+    /// Whether it is a deposit, or the credit note of one.
+    #[must_use]
+    pub fn is_deposit(&self) -> bool {
+        self.lines.iter().any(|line| line.deposit)
+    }
+
+    /// Whether a second person can release it. `is_closed`: no more goods will come on its purchase orders.
+    #[must_use]
+    pub fn is_releasable(&self, is_closed: bool) -> bool {
+        let is_claimable = is_closed && !self.credit && self.lines.iter().all(|line| line.landed.is_none());
+        self.state == InvoiceState::Blocked
+            && self.blocks.iter().any(|block| is_claimable || block.reason != BlockReason::NotReceived)
+    }
+
     /// Sign of its lines and taxes: 1, or -1 for a credit note.
     #[must_use]
     pub fn sign(&self) -> i64 {
@@ -409,57 +482,6 @@ pub struct Supplier {
 
 /// Invoices of a supplier that a new one is compared with.
 pub const MAX_SEEN: usize = 200;
-
-/// Part of a payment that goes to one invoice.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PaymentLine {
-    /// Invoice.
-    pub invoice_id: String,
-    /// Minor units.
-    pub amount_minor: i64,
-}
-
-/// A payment to a supplier.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Payment {
-    /// Sequence number in the office's feed; lists are sorted by it.
-    pub seq: u64,
-    /// Id assigned by the office.
-    pub payment_id: String,
-    /// Supplier.
-    pub supplier: String,
-    /// Legal entity that pays.
-    pub entity: LegalEntity,
-    /// Currency.
-    pub currency: Currency,
-    /// Day.
-    pub date: BusinessDate,
-    /// Last part of the bank account's name.
-    pub bank: String,
-    /// Invoices that it pays.
-    pub lines: Vec<PaymentLine>,
-    /// Sum of the lines, minor units.
-    pub total_minor: i64,
-    /// State.
-    pub state: Approval,
-    /// Person who wrote it.
-    pub prepared_by: String,
-    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
-    pub prepared_time_ms: i64,
-    /// Decision of the second person; none: the amount needs no second person, or nobody has decided yet.
-    pub decision: Option<Decision>,
-    /// Number of the resulting journal entry; 0: none.
-    pub entry_number: u64,
-    /// Bank statement that shows it; empty: none yet.
-    #[serde(default)]
-    pub statement_id: String,
-    /// The supplier's approved account when the payment was prepared.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub account: Option<ApprovedBankAccount>,
-    /// Payment run; empty: none.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub run_id: String,
-}
 
 /// Record key of a purchase order line's record.
 #[must_use]
@@ -504,20 +526,20 @@ pub fn supplier_key(supplier: &str) -> String {
 }
 
 /// The supplier that a purchase order went to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderedFrom {
-    /// Supplier.
+    /// Supplier; empty: the coordinator has not named it.
     pub supplier: String,
+    /// Its site expects no more goods.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub closed: bool,
+    /// Its posted invoices and deposits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub invoices: Vec<String>,
 }
 
 /// Record key of a purchase order's supplier.
 #[must_use]
 pub fn ordered_from_key(purchase_order: &str) -> String {
     format!("ordered-from:{purchase_order}")
-}
-
-/// Record key of a payment.
-#[must_use]
-pub fn payment_key(payment_id: &str) -> String {
-    format!("payment:{payment_id}")
 }

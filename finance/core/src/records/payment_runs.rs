@@ -1,10 +1,10 @@
-//! Suppliers as the desk reports them, and payment runs.
+//! Suppliers as the desk reports them, their payments, and payment runs.
 
 use serde::{Deserialize, Serialize};
 use stockmesh_proto::feed::v1::{ApprovedBankAccount, BankDetails};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject};
 
-use super::{Decision, Payment};
+use super::{Approval, Decision};
 
 /// A supplier as the desk reports it, or a name that was merged into one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,6 +67,57 @@ impl Payee {
             format!("the bank account of {name} has changed since payment {} was prepared", payment.payment_id);
         Err(Reject::new(Reason::BankAccountChanged, message))
     }
+}
+
+/// Part of a payment that goes to one invoice.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PaymentLine {
+    /// Invoice.
+    pub invoice_id: String,
+    /// Minor units.
+    pub amount_minor: i64,
+}
+
+/// A payment to a supplier.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Payment {
+    /// Sequence number in the office's feed; lists are sorted by it.
+    pub seq: u64,
+    /// Id assigned by the office.
+    pub payment_id: String,
+    /// Supplier.
+    pub supplier: String,
+    /// Legal entity that pays.
+    pub entity: LegalEntity,
+    /// Currency.
+    pub currency: Currency,
+    /// Day.
+    pub date: BusinessDate,
+    /// Last part of the bank account's name.
+    pub bank: String,
+    /// Invoices that it pays.
+    pub lines: Vec<PaymentLine>,
+    /// Sum of the lines, minor units.
+    pub total_minor: i64,
+    /// State.
+    pub state: Approval,
+    /// Person who wrote it.
+    pub prepared_by: String,
+    /// Time of that action, milliseconds since 1970-01-01T00:00:00Z.
+    pub prepared_time_ms: i64,
+    /// Decision of the second person; none: the amount needs no second person, or nobody has decided yet.
+    pub decision: Option<Decision>,
+    /// Number of the resulting journal entry; 0: none.
+    pub entry_number: u64,
+    /// Bank statement that shows it; empty: none yet.
+    #[serde(default)]
+    pub statement_id: String,
+    /// The supplier's approved account when the payment was prepared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<ApprovedBankAccount>,
+    /// Payment run; empty: none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub run_id: String,
 }
 
 /// State of a payment run.
@@ -157,4 +208,10 @@ pub fn payee_key(name: &str) -> String {
 #[must_use]
 pub fn payment_run_key(run_id: &str) -> String {
     format!("payment-run:{run_id}")
+}
+
+/// Record key of a payment.
+#[must_use]
+pub fn payment_key(payment_id: &str) -> String {
+    format!("payment:{payment_id}")
 }

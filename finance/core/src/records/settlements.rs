@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
-use super::Decision;
+use super::{BankMatch, Decision, is_zero};
 
 /// Reason why a line does not match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,6 +162,9 @@ pub struct BankItem {
     pub text: String,
     /// Record key of the matched payment or payout; empty: none.
     pub document: String,
+    /// A person's match by parts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub matched: Option<BankMatch>,
 }
 
 /// A bank statement.
@@ -193,6 +196,12 @@ pub struct Statement {
     pub received_time_ms: i64,
     /// Mismatches.
     pub exceptions: Vec<Exception>,
+    /// Opening balance that the books took over from it, minor units.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub opening_booked_minor: i64,
+    /// Its withdrawal; none: it stands.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub withdrawal: Option<Decision>,
 }
 
 /// Position of a bank account's last statement.
@@ -202,6 +211,9 @@ pub struct BankAccount {
     pub to_date: BusinessDate,
     /// Balance then, minor units.
     pub closing_minor: i64,
+    /// All its statements were withdrawn.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_empty: bool,
 }
 
 /// One side of an exchange of currencies: money that left a bank's account, or came into one.

@@ -2,13 +2,13 @@
 
 use stockmesh_types::{Currency, LegalEntity, NodeId};
 
-use super::rows::{read, read_record, write, write_record};
+use super::rows::{office_keys, read, read_record, write, write_record};
 use super::{Keeper, Read};
 use crate::outcome::Fault;
 use crate::records::{
-    BankAccount, ExchangeSide, OfficeRecord, OrderCash, OrderPayments, Payment, PaymentReference, PaymentRun, Payout,
-    Statement, Voucher, bank_account_key, order_cash_key, order_payments_key, payment_key, payment_reference_key,
-    payment_run_key, payout_key, replaced_payout_key, statement_key, voucher_key,
+    BankAccount, BankRules, ExchangeSide, OfficeRecord, OrderCash, OrderPayments, Payment, PaymentReference,
+    PaymentRun, Payout, Statement, Voucher, bank_account_key, bank_rules_key, order_cash_key, order_payments_key,
+    payment_key, payment_reference_key, payment_run_key, payout_key, replaced_payout_key, statement_key, voucher_key,
 };
 
 pub(crate) trait Banking: Keeper {
@@ -87,7 +87,28 @@ pub(crate) trait Banking: Keeper {
     }
 
     fn statement(&mut self, statement_id: &str) -> Read<Option<Statement>, Self> {
-        read(self, &statement_key(statement_id))
+        Ok(read(self, &statement_key(statement_id))?.filter(|known: &Statement| known.withdrawal.is_none()))
+    }
+
+    /// The other statements of a statement's account.
+    fn statements_beside(&mut self, own: &Statement) -> Read<Vec<Statement>, Self> {
+        let mut found = Vec::new();
+        for key in office_keys(self, &statement_key(""))? {
+            found.extend(read(self, &key)?.filter(|other: &Statement| {
+                (&other.entity, &other.bank, other.currency) == (&own.entity, &own.bank, own.currency)
+                    && other.withdrawal.is_none()
+                    && other.statement_id != own.statement_id
+            }));
+        }
+        Ok(found)
+    }
+
+    fn bank_rules(&mut self, entity: &LegalEntity) -> Read<BankRules, Self> {
+        Ok(read(self, &bank_rules_key(entity))?.unwrap_or_default())
+    }
+
+    fn put_bank_rules(&mut self, entity: &LegalEntity, rules: BankRules) {
+        write(self, bank_rules_key(entity), rules);
     }
 
     fn put_statement(&mut self, statement: Statement) {
@@ -101,12 +122,16 @@ pub(crate) trait Banking: Keeper {
         bank: &str,
         currency: Currency,
     ) -> Read<Option<BankAccount>, Self> {
-        read(self, &bank_account_key(entity, bank, currency))
+        Ok(read(self, &bank_account_key(entity, bank, currency))?.filter(|known: &BankAccount| !known.is_empty))
     }
 
-    /// Notes the last statement of its account.
+    /// Notes the last statement of its account. A withdrawn one leaves the account without any.
     fn reach_statement(&mut self, statement: &Statement) {
-        let reached = BankAccount { to_date: statement.to_date, closing_minor: statement.closing_minor };
+        let reached = BankAccount {
+            to_date: statement.to_date,
+            closing_minor: statement.closing_minor,
+            is_empty: statement.withdrawal.is_some(),
+        };
         write(self, bank_account_key(&statement.entity, &statement.bank, statement.currency), reached);
     }
 

@@ -139,6 +139,7 @@ macro_rules! kinds {
 
 kinds! {
     BankAccount(BankAccount),
+    BankRules(crate::records::BankRules),
     Bill(Bill),
     Buyer(BuyerRecord),
     CardBalances(CardBalances),

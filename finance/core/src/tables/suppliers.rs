@@ -1,9 +1,9 @@
 //! Debts to suppliers: purchase orders' lines, receipts, invoices.
 
-use super::rows::{read, write};
+use super::rows::{office_keys, read, write};
 use super::{Keeper, Read};
 use crate::records::{
-    Invoice, OrderedFrom, Payee, PurchaseLine, Receipt, Supplier, invoice_key, note_waiting, ordered_from_key,
+    Invoice, OrderedFrom, Payee, PurchaseLine, Receipt, Slice, Supplier, invoice_key, note_waiting, ordered_from_key,
     payee_key, purchase_line_key, receipt_slices_key, supplier_key,
 };
 
@@ -15,6 +15,25 @@ pub(crate) trait Suppliers: Keeper {
     fn put_purchase_line(&mut self, line: PurchaseLine) {
         let PurchaseLine { entity, purchase_order, line: number, stock_key, currency, .. } = &line;
         write(self, purchase_line_key(entity, purchase_order, *number, stock_key, *currency), line);
+    }
+
+    /// Records under a prefix of keys: the lines of one purchase order line number, whatever their stock key.
+    fn purchase_lines_from(&mut self, prefix: &str) -> Read<Vec<PurchaseLine>, Self> {
+        office_keys(self, prefix)?.iter().filter_map(|key| read(self, key).transpose()).collect()
+    }
+
+    /// The slices of a purchase order line with their ids, oldest first. Only the site of its newest slice is searched.
+    fn slices_of(&mut self, line: &PurchaseLine) -> Read<Vec<(String, Slice)>, Self> {
+        let (Some((cell, _)), Some(last)) = (line.last.rsplit_once(':'), read::<Slice, _>(self, &line.last)?) else {
+            return Ok(Vec::new());
+        };
+        let mut found = Vec::new();
+        for id in office_keys(self, &format!("{cell}:"))? {
+            let slice = read(self, &id)?.filter(|slice: &Slice| slice.purchase_line == last.purchase_line);
+            found.extend(slice.map(|slice| (id, slice)));
+        }
+        found.sort_by_key(|(_, slice)| slice.layer);
+        Ok(found)
     }
 
     /// The supplier of a purchase order, if the coordinator has named it.

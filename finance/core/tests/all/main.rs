@@ -2,6 +2,7 @@
 
 mod agency;
 mod any_order;
+mod bank;
 mod billing;
 mod closes;
 mod common;
@@ -38,6 +39,7 @@ mod refurbishing;
 mod resent_movements;
 mod reversals;
 mod settlements;
+mod supplier_accounts;
 mod suspense;
 mod tax_changes;
 mod taxes;

@@ -265,7 +265,7 @@ fn an_invoice_that_is_wrong_is_refused_and_leaves_nothing() {
         (|i| i.due_date = "soon".into(), Reason::InvalidDate, "invoice.due_date"),
         (|i| i.lines.clear(), Reason::MissingField, "invoice.lines"),
         (|i| i.total_minor += 1, Reason::Unbalanced, "invoice.total_minor"),
-        (|i| i.lines[0].net_minor = 0, Reason::AmountNegative, "invoice.lines[0].net_minor"),
+        (|i| i.lines[0].net_minor = -1, Reason::AmountNegative, "invoice.lines[0].net_minor"),
         (|i| i.lines[0].quantity = 0, Reason::QuantityNotPositive, "invoice.lines[0].quantity"),
         (|i| i.lines[0].account = "Expenses:Rent".into(), Reason::InvalidValue, "invoice.lines[0].account"),
         (|i| i.lines[0].stock_key = None, Reason::MissingField, "invoice.lines[0].stock_key"),

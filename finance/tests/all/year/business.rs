@@ -9,9 +9,10 @@ use stockmesh_proto::common::v1::{Money, PaymentTerms, StockKey, TaxRegime, Tend
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    AdjustReason, BankLine, BankLineResolved, BankStatementReceived, Disposition, JournalLine, JournalPrepared,
-    LandedCost, LandedCostBasis, LandedReceipt, PayoutLine, PayoutLineKind, PayoutReceived, StockAdjusted,
-    SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax, SupplierPaymentLine, SupplierPaymentPrepared,
+    AdjustReason, BankLine, BankLineMatched, BankLinePart, BankLineResolved, BankPartKind, BankStatementReceived,
+    Disposition, JournalLine, JournalPrepared, LandedCost, LandedCostBasis, LandedReceipt, PayoutLine, PayoutLineKind,
+    PayoutReceived, StockAdjusted, SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax,
+    SupplierPaymentLine, SupplierPaymentPrepared,
 };
 
 use abroad::Abroad;
@@ -248,12 +249,14 @@ pub fn live(keeper: &mut Keeper, company: &mut Company, month: &str, scale: usiz
         let fate = if n % 4 == 2 { Disposition::Resale } else { Disposition::WriteOff };
         keeper.send(&warehouse, inspected(&id("RET", *n), item, 1, fate), &at(18));
     }
-    // The store sells over the counter.
+    // The store sells over the counter, by card and for cash.
+    let mut takings = [0; 2];
     for n in 0..4 * scale {
         let net = 100 * dice.roll(12, 40);
         let lines = [(items[n % items.len()].as_str(), 1, price(net, 0, 0, &vat))];
         let tender = if n % 2 == 0 { Tender::Card } else { Tender::Cash };
         keeper.send(&store, company.own(sold(&id("C", n), tender, &lines)), &at(14));
+        takings[n % 2] += net + company.vat(net);
         output_tax += company.vat(net);
     }
     // The provider pays out captured payments, less the refunds of the month before.
@@ -289,6 +292,8 @@ pub fn live(keeper: &mut Keeper, company: &mut Company, month: &str, scale: usiz
         bank.push(abroad.live(keeper, seller, &items, month, (scale, dice)));
     }
 
+    bank.push((takings.iter().sum(), "TAKINGS".into()));
+    let takings_line = u32::try_from(bank.len()).unwrap();
     // The tax of the month before is remitted: the bank's line is all that there is of it.
     if company.tax_minor != 0 {
         bank.push((-company.tax_minor, "TAX OFFICE".into()));
@@ -314,6 +319,16 @@ pub fn live(keeper: &mut Keeper, company: &mut Company, month: &str, scale: usiz
     };
     company.bank_minor += moved;
     keeper.hand(PREPARER, Document::BankStatementReceived(statement));
+    let part = |(kind, amount_minor): (BankPartKind, i64)| BankLinePart {
+        kind: kind.into(),
+        id: company.store.into(),
+        amount_minor,
+        ..Default::default()
+    };
+    let parts = [BankPartKind::CardTakings, BankPartKind::Cash].into_iter().zip(takings).map(part).collect();
+    let matched =
+        BankLineMatched { statement_id: statement_id.clone(), line: takings_line, parts, note: String::new() };
+    keeper.hand(PREPARER, Document::BankLineMatched(matched));
     if company.tax_minor != 0 {
         let resolved = BankLineResolved {
             statement_id,

@@ -15,6 +15,7 @@ use stockmesh_proto::node::v1::{CloseInboundResponse, ResolveReceiptDifferenceRe
 use stockmesh_types::{ExceptionCode, MAX_QUANTITY, OrderId, Quantity, Reason, Reject, StockKey};
 
 use super::expected::{about, fill_claim, id_of_transfer, known, shipped_so_far, transfer_of};
+use super::reverse::expect_again;
 use super::transfer::taken_in;
 use crate::documents::{Document, DocumentKind};
 use crate::draft::Draft;
@@ -276,6 +277,10 @@ fn decide(
         None => {
             if to == Some(Condition::Sellable) {
                 fill_claim(draft, &inbound_id, inbound_line, &key, quantity);
+            }
+            // The supplier still owes what was refused.
+            if to.is_none() && transfer_of(&inbound_id).is_none() {
+                expect_again(draft, &inbound_id, inbound_line, &key, quantity);
             }
             if let (Some(to), Ok(number)) = (to, OrderId::new(&receipt_id))
                 && let Some(Document::Receipt(mut receipt)) = draft.document(DocumentKind::Receipt, &number)

@@ -190,7 +190,12 @@ fn not_come(draft: &mut Draft<'_>, receipt: &ReceiptDocument, line: u32, stock_k
         "" => format!("{PURCHASE_PREFIX}{}", receipt.reference),
         id => id.to_owned(),
     };
-    let Ok(id) = OrderId::new(&id) else { return };
+    expect_again(draft, &id, line, stock_key, quantity);
+}
+
+/// Lowers the arrived units of an expected receipt.
+pub(super) fn expect_again(draft: &mut Draft<'_>, id: &str, line: u32, stock_key: &StockKey, quantity: Quantity) {
+    let Ok(id) = OrderId::new(id) else { return };
     let Some(mut inbound) = draft.site.inbounds.get(&id).cloned() else { return };
     let mut left = quantity;
     // As the coordinator counts: the named line, else those of the goods from the last on, what is beyond the expected first.

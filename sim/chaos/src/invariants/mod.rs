@@ -3,6 +3,7 @@
 
 pub(super) mod accounts_agree;
 pub(super) mod acknowledged_kept;
+mod bills_paid_once;
 mod books_balance;
 mod call_backs_kept;
 mod cash_in_drawers;
@@ -70,6 +71,7 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
     acknowledged_kept::at_rest(world)?;
     closed_periods_stand::at_rest(world)?;
     books_balance::at_rest(world)?;
+    bills_paid_once::at_rest(world)?;
     movements_posted_once::at_rest(world)?;
     reversals_no_loss::at_rest(world)?;
     stories_rebuilt::at_rest(world)?;

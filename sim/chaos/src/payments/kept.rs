@@ -120,7 +120,7 @@ pub(super) fn added(
 ) -> Payment {
     let (authorised_minor, captured_minor) = match kind {
         Kind::Card | Kind::Waived => (0, 0),
-        Kind::GiftCard | Kind::Cash | Kind::Terminal => (minor, minor),
+        Kind::GiftCard | Kind::Cash | Kind::Terminal | Kind::Transfer => (minor, minor),
         Kind::Account => (minor, 0),
     };
     let is_card = kind == Kind::Card;

@@ -31,6 +31,7 @@ use stockmesh_types::{LogTime, Terms};
 
 use super::ledger::Ledger;
 use super::replica::Ask;
+use super::workload::banking::supplier;
 use super::workload::{Callers, request_id};
 use super::{Broken, Checked, Mutant};
 use kept::{Kept, New, Paid, added};
@@ -205,11 +206,15 @@ impl Payments {
             return;
         }
         let fact = Fact::PaymentMoved(PaymentMoved { move_id: request_id(now_ms, self.draw()), ..moved });
-        let business_date = LogTime(now_ms).date().to_string();
-        let body = EntryBody { time_ms: now_ms, business_date, fact: Some(fact), ..EntryBody::default() };
-        let feed = self.kept.feed();
-        let entry = self.kept.head.append(&feed, &body);
-        self.kept.entries.push(entry);
+        let count = self.kept.entries.len();
+        let supplier = count.is_multiple_of(100).then(|| Fact::SupplierRecorded(supplier(now_ms, count / 100)));
+        for fact in supplier.into_iter().chain([fact]) {
+            let business_date = LogTime(now_ms).date().to_string();
+            let body = EntryBody { time_ms: now_ms, business_date, fact: Some(fact), ..EntryBody::default() };
+            let feed = self.kept.feed();
+            let entry = self.kept.head.append(&feed, &body);
+            self.kept.entries.push(entry);
+        }
     }
 
     fn add(&mut self, payment: Payment, now_ms: i64) {

@@ -5,6 +5,7 @@
 
 mod amendments;
 mod arrivals;
+pub(super) mod banking;
 mod closes;
 mod counter;
 mod counts;

@@ -14,6 +14,7 @@ use super::super::trace::note;
 use super::super::wire::Place;
 use super::super::world::World;
 use super::super::{Checked, kinds};
+use super::banking::Banking;
 use super::closes::Closes;
 use super::treasury::{Treasury, Waiting, asked_for, rates_of};
 use super::{SITES, one_of, request_id};
@@ -34,7 +35,7 @@ struct Desk {
     /// Orders that were placed.
     orders: Vec<String>,
     receipts: Vec<(String, StockReceived)>,
-    closing_minor: i64,
+    banking: Banking,
     closes: Closes,
     treasury: Treasury,
 }
@@ -46,6 +47,7 @@ impl Desk {
         for record in world.ledger.records().office.values() {
             match record {
                 OfficeRecord::Invoice(invoice) if invoice.state == InvoiceState::Payable => {
+                    desk.banking.see(invoice);
                     desk.payable.push((invoice.invoice_id.clone(), invoice.total_minor - invoice.paid_minor));
                 }
                 OfficeRecord::Voucher(voucher) if voucher.state == Approval::Pending => {
@@ -77,6 +79,7 @@ impl Desk {
 
     fn hear(&mut self, document: &Document) {
         self.closes.hear(document);
+        self.banking.hear(document);
         self.treasury.hear(document);
         match document {
             Document::JournalPrepared(one) => self.journals.push(one.journal_id.clone()),
@@ -101,7 +104,6 @@ impl Desk {
                 self.payouts.extend(lines);
             }
             Document::BankStatementReceived(one) => {
-                self.closing_minor = one.closing_minor;
                 self.statements.extend((1..).zip(&one.lines).map(|(line, _)| (one.statement_id.clone(), line)));
             }
             _ => {}
@@ -137,6 +139,11 @@ pub(super) fn act(world: &mut World) -> Checked {
             let today = LogTime(world.true_ms()).date();
             let second = if world.chance(80) { PEOPLE[0] } else { PEOPLE[1] };
             desk.treasury.draw(&mut world.random, today, number, (PEOPLE[0], second), &desk.orders)
+        }
+        None if world.chance(300) => {
+            let day = LogTime(world.true_ms()).date().to_string();
+            let second = if world.chance(80) { PEOPLE[0] } else { PEOPLE[1] };
+            desk.banking.draw(&mut world.random, (day, number), (PEOPLE[0], second))
         }
         None => draw(world, &desk, number),
     };
@@ -282,8 +289,8 @@ fn draw(world: &mut World, desk: &Desk, number: u64) -> Option<(&'static str, Do
                 currency_code: "GBP".to_owned(),
                 from_date: day.clone(),
                 to_date: day,
-                opening_minor: desk.closing_minor,
-                closing_minor: desk.closing_minor + minor,
+                opening_minor: desk.banking.closing_minor(),
+                closing_minor: desk.banking.closing_minor() + minor,
                 lines: vec![line],
             };
             (ann, Document::BankStatementReceived(statement))

@@ -8,8 +8,8 @@ use stockmesh_proto::common::v1::{
 use stockmesh_proto::coordinator::v1::{Item, ReturnAuthorisation, ReturnAuthorisationLine};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    AllocationDeclined, BoughtHere, CounterRefundPaid, DeclineReason, RefundRequested, ReturnReceived,
-    ShipmentDispatched, ShipmentLine,
+    AllocationDeclined, BoughtHere, CounterRefundPaid, DeclineReason, ReceiptDecision, ReceiptDifferenceResolved,
+    RefundRequested, ReturnReceived, ShipmentDispatched, ShipmentLine,
 };
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{
@@ -18,7 +18,7 @@ use stockmesh_proto::raft::v1::{
 };
 
 use super::super::network_data::data;
-use super::super::supply::{create, line, purchase};
+use super::super::supply::{create, line, purchase, receipt};
 use super::super::tax_changes::{british, to_germany};
 use super::super::world::{World, item, key, order};
 
@@ -83,6 +83,7 @@ fn act(world: &mut World) -> u64 {
     suppliers_and_taxes(world, &name);
     if level >= 4 {
         barcodes(world, &name);
+        refusals(world, &name);
         limits(world, &name);
     }
     // 3: one command cancels a part of it, the others follow.
@@ -175,6 +176,25 @@ fn suppliers_and_taxes(world: &mut World, name: &impl Fn(&str) -> String) {
     let taxes = stale.taxes.clone().map(|change| TaxChange { difference: "in doubt".into(), ..change });
     world.amend(&AmendOrder { taxes, ..stale.clone() }).unwrap();
     world.amend(&stale).unwrap_err();
+}
+
+/// Level 6: refused units are still owed.
+fn refusals(world: &mut World, name: &impl Fn(&str) -> String) {
+    if world.level < 6 {
+        return;
+    }
+    let id = name("refused");
+    world.write(create(purchase(&id, "n1", 30, &[line(1, "A", 5)]))).unwrap();
+    world.fact("n1", receipt(&name("broken"), &id, &[(1, "A", 5)])).unwrap();
+    let refusal = ReceiptDifferenceResolved {
+        decision: ReceiptDecision::Refuse.into(),
+        stock_key: Some(super::super::world::key("A")),
+        quantity: 2,
+        inbound_id: format!("po/{id}"),
+        inbound_line: 1,
+        ..Default::default()
+    };
+    world.fact("n1", Fact::ReceiptDifferenceResolved(refusal)).unwrap();
 }
 
 /// Level 5: a barcode is the same in every length. Items that share one from before get an exception.

@@ -30,7 +30,8 @@ pub(super) async fn download(
     // The export posts the payments, so every refusal must come before it.
     let (run, payees) = load_run(client, run_id).await?;
     if is_open(&run) {
-        Batch::of(&run)?;
+        let batch = Batch::of(&run)?;
+        version.map_or(Ok(()), |_| batch.check_addresses())?;
         for payment in run.payments.iter().flat_map(|one| &one.payment) {
             payees[&payment.supplier].check(payment)?;
         }

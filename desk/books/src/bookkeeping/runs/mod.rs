@@ -4,6 +4,7 @@
 
 mod file;
 mod new;
+mod paid;
 mod payees;
 mod show;
 mod texts;

@@ -8,7 +8,7 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, notice, tabs};
 use maud::{Markup, html};
-use stockmesh_desk_core::bank_accounts::display;
+use stockmesh_desk_core::bank_accounts::{check_addresses, display};
 use stockmesh_proto::feed::v1::{PaymentRunPrepared, SupplierPaymentLine};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::payment_run_service_client::PaymentRunServiceClient;
@@ -66,6 +66,7 @@ struct Proposal {
     bills: Vec<Bill>,
     left_out: Vec<LeftOut>,
     payees: Payees,
+    seemingly_paid: BTreeSet<String>,
     is_cut: bool,
 }
 
@@ -100,12 +101,17 @@ impl Proposal {
             by_supplier.entry((name.to_lowercase(), id.clone())).or_default().push(bill);
         }
         let mut proposal = Self { due_by, all_books, position, payees, is_cut: found.is_cut, ..Self::default() };
+        proposal.seemingly_paid = super::paid::seemingly_paid(&client).await;
         by_supplier.into_values().for_each(|bills| proposal.add(bills));
         Ok(proposal)
     }
 
     /// Adds the bills of one supplier.
-    fn add(&mut self, mut bills: Vec<Bill>) {
+    fn add(&mut self, bills: Vec<Bill>) {
+        let (mut bills, held): (Vec<Bill>, Vec<Bill>) = bills.into_iter().partition(Bill::is_payable);
+        let on_hold =
+            |bill: &Bill| LeftOut { supplier: bill.document.supplier.clone(), reason: say::ON_HOLD, minor: sum(&held) };
+        self.left_out.extend(held.first().map(on_hold));
         let Some(due) = bills.iter().find(|bill| !bill.document.credit_note) else { return };
         let supplier = due.document.supplier.clone();
         // Credit notes come first, so that a full run never drops them.
@@ -128,14 +134,19 @@ impl Proposal {
         self.all_books.get(self.position).cloned().unwrap_or_default()
     }
 
-    /// Without a submitted form, all bills are ticked.
+    /// Without a submitted form, all bills are ticked that no bank line seems to have paid.
     fn bills_table(&self, visitor: &Visitor, form: Option<&Form>) -> Markup {
         let (today, ticked) = (today(visitor), form.map(|form| form.all(TICK).collect::<BTreeSet<_>>()));
         Table::<Bill>::new()
             .column(say::BILL, |Bill { document, record, .. }| {
                 let value = format!("{}:{}", record.open_minor, document.invoice_id);
-                let is_ticked = ticked.as_ref().is_none_or(|ticked| ticked.contains(value.as_str()));
-                Cell::tick(TICK, &value, is_ticked, &document.invoice_number)
+                let seems_paid = self.seemingly_paid.contains(&document.invoice_id);
+                let is_ticked = ticked.as_ref().map_or(!seems_paid, |ticked| ticked.contains(value.as_str()));
+                Cell::tick(TICK, &value, is_ticked, &document.invoice_number).note(if seems_paid {
+                    texts::SEEMS_PAID
+                } else {
+                    ""
+                })
             })
             .column(say::SUPPLIER, |bill| Cell::text(&self.payees[&bill.document.supplier].name))
             .column(say::PAY_TO, |bill| {
@@ -242,6 +253,14 @@ async fn save(visitor: &Visitor, form: &Form) -> Result<String, Reject> {
         bank: editor.text(&BANK)?,
         payer: Some(fields::read(&editor)?),
     };
+    let (proposal, payer) = (Proposal::load(visitor).await?, run.payer.clone().unwrap_or_default());
+    for bill in
+        proposal.bills.iter().filter(|bill| run.lines.iter().any(|line| line.invoice_id == bill.document.invoice_id))
+    {
+        if let Some(account) = &proposal.payees[&bill.document.supplier].account {
+            check_addresses(&payer, account, &bill.document.currency_code)?;
+        }
+    }
     let message = PreparePaymentRunRequest { request_id, run: Some(run), person: client.person() };
     match ask!(client, finance, PaymentRunServiceClient::prepare_payment_run, message).await {
         Ok(_) => Ok(run_id),

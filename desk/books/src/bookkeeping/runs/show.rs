@@ -116,8 +116,13 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         (say::REASON, &run.decision_note),
         (texts::DOWNLOADS, &run.export_count),
     ]);
+    let paid =
+        if super::payees::is_open(&run) { super::paid::seemingly_paid(&client).await } else { Default::default() };
+    let payments = run.payments.iter().filter_map(|one| one.payment.as_ref()?.payment.as_ref());
+    let seems_paid = payments.flat_map(|payment| &payment.lines).any(|line| paid.contains(&line.invoice_id));
     let content = html! {
         @for problem in &problems { (notice(Tone::Stop, sentence(problem))) }
+        @if seems_paid { (notice(Tone::Stop, texts::SOME_SEEM_PAID)) }
         @if run.export_count > 0 {
             (notice(Tone::Care, texts::exported(&run.exported_by, &full_day(locale, &locale.date(run.exported_time_ms)))))
         }

@@ -37,7 +37,11 @@ pub(super) const DOWNLOAD_NOTE: &str = "The download posts the payments. Upload 
 pub(super) const DOWNLOADS: &str = "Downloads";
 pub(super) const NO_FORMAT: &str = "choose the file's format";
 pub(super) const NONE_TICKED: &str = "tick at least one bill";
-pub(super) const STALE: &str = "a ticked bill went into another payment meanwhile: check the list again";
+pub(super) const SEEMS_PAID: &str = "A bank line seems to have paid it: match that first";
+pub(super) const SOME_SEEM_PAID: &str =
+    "A line on a bank statement seems to have paid a bill of this run already. Look under Bank before you go on.";
+pub(super) const STALE: &str =
+    "a ticked bill went into another payment, or was put on hold, meanwhile: check the list again";
 
 kit::texts! {
     run(id: &str) = "Payment run {id}";

@@ -22,7 +22,7 @@ use kit::{Capability, Desk};
 use stockmesh_office_proto::v1::customer_list_service_server::CustomerListServiceServer;
 use tonic::service::RoutesBuilder;
 
-pub(crate) use list::find;
+pub use list::find;
 
 const FIND: &str = "stockmesh.desk.v1.CustomerService/FindCustomers";
 const SET: &str = "stockmesh.desk.v1.CustomerService/SetCustomer";

@@ -51,7 +51,7 @@ pub const MAY_WAIT: &str =
 
 pub const PAYMENT: &str = "Payment";
 pub const TERMS: &str = "Payment and reference";
-pub const BY_LINK: &str = "By payment link";
+pub const BY_LINK: &str = "By payment link or bank transfer";
 pub const IN_ADVANCE: &str = "In advance";
 pub const ON_ACCOUNT: &str = "On account";
 pub const PRICE_LIST: &str = "Price list";
@@ -62,7 +62,7 @@ pub const NO_PROVIDER: &str = "No payment provider is connected, so there is no 
 pub const NO_LINKS: &str = "Pages for customers are not set up, so there is no payment link. Record the payment on the order's page when it arrives.";
 pub const MAILED: &str = "The customer gets the payment link in the order confirmation, by e-mail.";
 pub const NOT_MAILED: &str = "This customer gets no e-mail about the order: pass the payment link on yourself.";
-pub const PAY_FIRST: &str = "Nothing ships until the order is paid.";
+pub const PAY_FIRST: &str = "Nothing ships until the order is paid. A bank transfer that quotes the order number releases it when its line is matched.";
 pub const CREDIT_FITS: &str = "The order is within the customer's credit, and is released after a short check.";
 pub const CREDIT_HOLD: &str =
     "The order goes on credit hold until a controller approves it, or the customer has enough credit.";

@@ -164,6 +164,9 @@ fn with_input(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Mar
         @if minor > 0 && may(Action::TakeAtTill { site: String::new(), by_card: false, minor }) {
             (forms.form(&ROUTE, "till", &say::at_till(&due), &[(AMOUNT, &due), (WAY, ""), (SITE.among(&sites), "")]))
         }
+        @if minor > 0 && may(Action::TakeTransfer(minor)) {
+            (forms.form(&ROUTE, "transfer", &say::by_transfer(&due), &[(AMOUNT, &due)]))
+        }
         @if minor > 0 && !view.awaits_payment && may(Action::Waive { minor, why: String::new() }) {
             (forms.form(&ROUTE, "waive", say::WAIVE, &[(AMOUNT, &due), (WHY, "")]))
         }

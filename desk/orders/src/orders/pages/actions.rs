@@ -2,30 +2,27 @@
 //!
 //! Each form has an id, so a form submitted twice takes effect once: the coordinator repeats its first answer.
 
-use std::collections::BTreeMap;
-
 use kit::web::Tone;
 use kit::web::flash::Flash;
-use kit::web::locale::Locale;
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::effects::Standing;
-use stockmesh_desk_core::payments::unpaid_minor;
 use stockmesh_proto::common::v1::{HoldReason, Money};
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
     ApprovePricesRequest, ApproveRefundRequest, CancelLine, CancelOrderRequest, HoldOrderRequest, LiftHoldRequest,
-    PendingRefund, RejectRefundRequest, RequestRefundRequest,
+    RejectRefundRequest, RequestRefundRequest,
 };
-use stockmesh_proto::desk::v1::{AddPaymentRequest, OrderMoney, Payment, WaivePaymentRequest};
+use stockmesh_proto::desk::v1::{AddPaymentRequest, Payment, WaivePaymentRequest};
 use stockmesh_service::access::judge;
 use stockmesh_types::{Reason, Reject, Terms};
 
+pub use super::subject::Subject;
 use super::texts as say;
 use crate::orders::forms::Preview;
-use crate::payments::{self, ADD, CONFIRM, Leg, PAY_BACK, To, Trail, pay_back};
+use crate::payments::{self, ADD, CONFIRM, Leg, PAY_BACK, To, pay_back};
 use crate::returns::{self, reviews};
 
 const CANCEL: &str = "stockmesh.coordinator.v1.OrderService/CancelOrder";
@@ -58,6 +55,8 @@ pub enum Action {
     Confirm(u64),
     /// Books a payment that a site's till took for the order.
     TakeAtTill { site: String, by_card: bool, minor: i64 },
+    /// Books a bank transfer that no statement has shown yet.
+    TakeTransfer(i64),
     /// Asks to waive an amount that is owed.
     Waive { minor: i64, why: String },
     /// Approves a waiver, as the second person.
@@ -72,75 +71,6 @@ pub enum Action {
     Approve(String),
     /// Rejects a pending refund.
     Reject(String),
-}
-
-/// An order as these actions see it.
-pub struct Subject<'a> {
-    pub standing: &'a Standing,
-    /// The order's refunds that wait for a second person.
-    pub pending: &'a [PendingRefund],
-    /// Descriptions of items, by line.
-    pub goods: &'a BTreeMap<u32, String>,
-    /// Name of the customer; may be empty.
-    pub customer: &'a str,
-    /// The customer paid more than the order costs.
-    pub is_overpaid: bool,
-    /// The order's money, if the desk knows what was paid. A refund is then granted first and paid afterwards.
-    pub paid_here: Option<&'a OrderMoney>,
-    /// Amounts that somebody asked to waive.
-    pub waivers: &'a [Payment],
-    /// The goods that paid for the order, and the path that its refunds take.
-    pub trail: &'a Trail,
-    pub locale: &'a Locale,
-}
-
-impl Subject<'_> {
-    pub fn money(&self, minor: i64) -> String {
-        self.locale.money(minor, &self.standing.refunds.currency_code)
-    }
-
-    /// Amount that the customer has to pay now, minor units.
-    pub fn unpaid_minor(&self) -> i64 {
-        self.paid_here.map_or(0, unpaid_minor)
-    }
-
-    /// The part of `minor` for cancelled goods that the customer has paid, once goods for `more_minor` are cancelled too. The coordinator counts a
-    /// prepaid order as paid in full.
-    pub fn paid_part(&self, minor: i64, more_minor: i64) -> i64 {
-        let (Some(money), Some(account)) = (self.paid_here, self.standing.refunds.account) else { return minor };
-        let price_minor = account.charged_minor - account.cancelled_minor - more_minor;
-        minor.min(money.captured_minor - price_minor).max(0)
-    }
-
-    /// The warning that belongs to a release while the customer has not paid.
-    pub fn unpaid_warning(&self) -> Option<String> {
-        Some(self.unpaid_minor()).filter(|minor| *minor > 0).map(|minor| say::ships_unpaid(&self.money(minor)))
-    }
-
-    /// Ids of the order's refunds, granted or waiting.
-    pub fn refund_ids(&self) -> Vec<&str> {
-        let granted = self.standing.refunds.refunds.iter().map(|refund| refund.refund_id.as_str());
-        granted.chain(self.pending.iter().map(|refund| refund.refund_id.as_str())).collect()
-    }
-
-    /// A part of a refund of this order, by the number of its command.
-    fn leg(&self, number: u64) -> Option<&Leg> {
-        self.trail.legs.iter().find(|leg| leg.command.number == number)
-    }
-
-    /// Answer for a refund that was committed.
-    fn refunded(&self, minor: i64) -> Flash {
-        if minor == 0 {
-            return Flash::done(say::NOTHING_TO_REFUND);
-        }
-        let answer = Flash::done(say::done::granted(&self.money(minor)));
-        if self.paid_here.is_some() { answer.with(say::done::GOES_BACK) } else { answer }
-    }
-
-    /// Some units of a line, in words.
-    pub fn units(&self, line: u32, units: i64) -> String {
-        say::goods(units, &self.goods.get(&line).cloned().unwrap_or_else(|| format!("line {line}")))
-    }
 }
 
 pub fn missing(field: &str, message: &str) -> Reject {
@@ -192,6 +122,7 @@ impl Action {
                 let (site, by_card) = (form.get("site").trim().to_owned(), form.get("way") == "terminal");
                 Self::TakeAtTill { site, by_card, minor: amount()? }
             }
+            "transfer" => Self::TakeTransfer(amount()?),
             "waive" => Self::Waive { minor: amount()?, why: form.get("why").trim().to_owned() },
             "approve-waiver" => Self::ApproveWaiver(form.get("payment").to_owned()),
             "reject-waiver" => Self::RejectWaiver(form.get("payment").to_owned()),
@@ -228,6 +159,7 @@ impl Action {
                 let way = if *by_card { "terminal" } else { "cash" };
                 ("till", vec![field("site", site), field("way", &way), amount(*minor)])
             }
+            Self::TakeTransfer(minor) => ("transfer", vec![amount(*minor)]),
             Self::Waive { minor, why } => ("waive", vec![field("why", why), amount(*minor)]),
             Self::ApproveWaiver(payment) => ("approve-waiver", vec![field("payment", payment)]),
             Self::RejectWaiver(payment) => ("reject-waiver", vec![field("payment", payment)]),
@@ -257,6 +189,7 @@ impl Action {
             Self::PayBack => client.may(PAY_BACK),
             Self::Confirm(_) => client.may(CONFIRM),
             Self::TakeAtTill { .. } => client.may(ADD),
+            Self::TakeTransfer(_) => client.may_at(ADD, ""),
             Self::Waive { .. } => client.may(WAIVE),
             Self::ApproveWaiver(_) => client.may(APPROVE_WAIVER),
             Self::RejectWaiver(_) => client.may(REJECT_WAIVER),
@@ -358,17 +291,20 @@ impl Action {
                 let leg = subject.leg(*number).filter(|leg| leg.is_by_hand());
                 leg.map(|leg| confirmation(leg, subject)).unwrap_or_default()
             }
-            Self::TakeAtTill { site, minor, .. } => {
+            Self::TakeAtTill { minor, .. } | Self::TakeTransfer(minor) => {
+                let amount = subject.money(*minor);
+                let took = if let Self::TakeAtTill { site, .. } = self {
+                    say::took(&amount, site)
+                } else {
+                    say::transferred(&amount)
+                };
                 let excess_minor = minor - subject.unpaid_minor();
                 let then = if excess_minor > 0 {
                     say::overpays(&subject.money(excess_minor))
                 } else {
                     say::GOES_ON.to_owned()
                 };
-                Preview {
-                    effects: vec![say::took(&subject.money(*minor), site), then],
-                    button: say::BOOK_IT.to_owned(),
-                }
+                Preview { effects: vec![took, then], button: say::BOOK_IT.to_owned() }
             }
             Self::RejectWaiver(payment) => {
                 let waived = subject.waivers.iter().find(|waived| waived.payment_id == *payment);
@@ -465,17 +401,22 @@ impl Action {
                 }
                 return Ok(Flash::done(say::done::CONFIRMED));
             }
-            Self::TakeAtTill { site, by_card, minor } => {
-                let kind = if *by_card { "terminal" } else { "cash" };
+            Self::TakeAtTill { minor, .. } | Self::TakeTransfer(minor) => {
+                let (kind, site, prefix) = match self {
+                    Self::TakeAtTill { site, by_card, .. } => {
+                        (if *by_card { "terminal" } else { "cash" }, site.clone(), "till")
+                    }
+                    _ => ("transfer", String::new(), "bank"),
+                };
                 let request = AddPaymentRequest {
-                    payment_id: format!("till-{request}"),
+                    payment_id: format!("{prefix}-{request}"),
                     order_id,
                     kind: kind.to_owned(),
                     amount: Some(Money {
                         currency_code: subject.standing.refunds.currency_code.clone(),
                         minor: *minor,
                     }),
-                    site: site.clone(),
+                    site,
                     ..AddPaymentRequest::default()
                 };
                 // Somebody else may have taken the money since the preview.

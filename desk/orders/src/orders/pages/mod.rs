@@ -15,6 +15,7 @@ mod return_form;
 mod review_page;
 mod reviews;
 mod show;
+mod subject;
 pub mod texts;
 mod view;
 

@@ -155,6 +155,7 @@ fn receipt_event(locale: &Locale, lines: &[PurchaseReceipt]) -> PurchaseEvent {
     let damaged: i64 = lines.iter().map(|line| line.damaged).sum();
     let units = damaged + lines.iter().map(|line| line.good).sum::<i64>();
     let summary = match damaged {
+        _ if units == 0 => say::refused(&locale.number(-lines.iter().map(|line| line.received).sum::<i64>())),
         _ if units < 0 => say::reversed(&locale.number(-units)),
         0 => say::arrived(&locale.number(units)),
         _ => say::arrived(&locale.number(units)) + &say::damaged(&locale.number(damaged)),

@@ -8,6 +8,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, Entries, Field, Hit, MAX_HITS, Table, Tone, card_with, notice};
 use maud::{Markup, html};
+use stockmesh_desk_core::purchases::amendment::price_at;
 use stockmesh_desk_core::purchases::line_of;
 use stockmesh_desk_core::purchases::pricing::{Price, Quotes, line_cost_minor};
 use stockmesh_office_proto::v1::{Purchase, PurchaseLineEntry, PurchaseVerdict, Supplier};
@@ -155,7 +156,7 @@ impl Sheet {
     /// A line's price unless it is overridden: as ordered, or else as listed.
     fn usual_price(&self, line: &Entries) -> Option<Price> {
         match line_of(&self.standing, line.get(&NUMBER).parse().unwrap_or(0)) {
-            Some(old) => Some(Price { quantity: old.quantity, cost_minor: old.cost_minor }),
+            Some(old) => Some(price_at(old, line.number(&QUANTITY).unwrap_or(0), &self.quotes)),
             None => self.list_price(line.get(&ITEM), line.number(&QUANTITY).unwrap_or(0)),
         }
     }

@@ -3,6 +3,9 @@
 use kit::texts;
 
 pub const TITLE: &str = "Purchase orders";
+pub const REPRICES: &str = "New prices also hold for units that have arrived";
+pub const REPRICES_HINT: &str =
+    "Bills for those units are then matched with the new prices. Units that are billed already keep theirs.";
 pub const GROUP: &str = "Purchasing";
 pub const NEW: &str = "New purchase order";
 pub const NONE: &str = "No purchase orders yet";
@@ -125,6 +128,7 @@ texts! {
     claimed(units: &str) = "Customers wait for {units}";
     arrived(units: &str) = "Received {units}";
     reversed(units: &str) = "Receipt of {units} reversed";
+    refused(units: &str) = "{units} refused, and expected again";
     damaged(units: &str) = ", {units} damaged";
     written_by(people: &str) = "Written by {people}";
     is_now(id: &str, state: &str) = "{id} is {}.", state.to_lowercase();

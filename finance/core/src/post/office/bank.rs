@@ -1,11 +1,13 @@
 //! Bank statements. Each line is matched with a document: a payment, payout, voucher or currency exchange. The match uses the line's reference, or
-//! else the line's text if the amounts agree. Unmatched lines are exceptions, which a second person resolves. A matched line posts nothing, because
-//! its document already posted the amount. Only a filed VAT return is paid by the line itself.
+//! else the line's text if the amounts agree. Such a line posts nothing, because its document already posted the amount. The other
+//! lines are exceptions, which people match (`bank_matches`), or resolve with one document or account.
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency};
 use stockmesh_proto::feed::v1::{BankLine, BankLineResolved, BankStatementReceived};
 use stockmesh_types::{BusinessDate, LegalEntity, OrderId, Reason, Reject};
 
+use super::bank_matches::match_line;
+use super::bank_parts::Reconciling;
 use super::handed::{Handed, Offered, check_may_post, reason};
 use super::vat_returns::open_minor;
 use crate::accounts::{BANK, VAT_DUE, check_manual, is_part};
@@ -13,12 +15,12 @@ use crate::journal::Posting;
 use crate::limits::STATEMENT_LINES;
 use crate::post::incoming::{fingerprint, plausible};
 use crate::records::{
-    Approval, BankItem, Exception, Mismatch, Resolution, Statement, exchange_keys, payment_key, payout_key,
-    statement_key, vat_return_key, voucher_key,
+    Approval, BankItem, BankPart, Exception, Mismatch, PartKind, Resolution, Statement, exchange_keys, payment_key,
+    payout_key, statement_key, vat_return_key, voucher_key,
 };
 use crate::rules::BANK_RESOLVED;
 use crate::settings::practice::NAMED_IN_TEXT;
-use crate::tables::{Banking, Closes, Documents, Ledger, Posted};
+use crate::tables::{Banking, Documents, Posted};
 use crate::unbanked::words;
 use crate::vat::Scheme;
 
@@ -26,11 +28,11 @@ use crate::vat::Scheme;
 const MAX_TEXT: usize = 200;
 
 /// A payment, payout, voucher or side of an exchange, as a bank would book it.
-struct Expected {
-    key: String,
-    amount_minor: i64,
+pub(super) struct Expected {
+    pub key: String,
+    pub amount_minor: i64,
     /// Statement that has it; empty: none yet.
-    statement_id: String,
+    pub statement_id: String,
 }
 
 pub(super) fn statement_received<B: Banking + Documents>(
@@ -40,7 +42,9 @@ pub(super) fn statement_received<B: Banking + Documents>(
 ) -> Posted<Offered, B> {
     let mut statement = read_statement(handed, fact)?;
     let key = statement_key(&statement.statement_id);
-    match books.document(&key)? {
+    // A withdrawn statement leaves its id free.
+    let stands = books.statement(&statement.statement_id)?.is_some();
+    match books.document(&key)?.filter(|_| stands) {
         None => {}
         Some(known) if known == fingerprint(fact) => return Ok(Offered::Repeated),
         Some(_) => {
@@ -117,7 +121,7 @@ fn named_in_text<B: Banking>(books: &mut B, statement: &Statement, n: usize) -> 
 }
 
 /// The document that a statement's account should show under an id.
-fn document_of<B: Banking>(books: &mut B, statement: &Statement, id: &str) -> Posted<Option<Expected>, B> {
+pub(super) fn document_of<B: Banking>(books: &mut B, statement: &Statement, id: &str) -> Posted<Option<Expected>, B> {
     if id.is_empty() {
         return Ok(None);
     }
@@ -147,6 +151,7 @@ fn document_of<B: Banking>(books: &mut B, statement: &Statement, id: &str) -> Po
     }
     for key in exchange_keys(id) {
         if let Some(side) = books.exchange(&key)?
+            && side.total_minor != 0
             && of(&side.entity, &side.bank, side.currency)
         {
             let (amount_minor, statement_id) = (side.total_minor, side.statement_id);
@@ -156,7 +161,7 @@ fn document_of<B: Banking>(books: &mut B, statement: &Statement, id: &str) -> Po
     Ok(None)
 }
 
-pub(super) fn bank_line_resolved<B: Banking + Closes + Ledger>(
+pub(super) fn bank_line_resolved<B: Reconciling>(
     books: &mut B,
     handed: &Handed<'_>,
     fact: &BankLineResolved,
@@ -170,7 +175,15 @@ pub(super) fn bank_line_resolved<B: Banking + Closes + Ledger>(
         let message = "give either the payment or payout that the line is, or the account that it is booked to";
         return Err(Reject::new(Reason::MissingField, message).field("resolution.account").into());
     }
-    handed.author.check_second(&statement.received_by, &format!("statement {statement_id}"))?;
+    // A supplier's invoice or credit note that no payment has settled.
+    if let Some(item) = statement.lines.get((*line as usize).wrapping_sub(1)).filter(|_| account.is_empty())
+        && document_of(books, &statement, document_id)?.is_none()
+        && books.invoice(document_id)?.is_some()
+    {
+        let parts = vec![BankPart::new(PartKind::Bill, document_id, item.amount_minor)];
+        return match_line(books, handed, statement, *line, (parts, note));
+    }
+    handed.check_second_or_alone(books.settings(), &statement.received_by, &format!("statement {statement_id}"))?;
     let at = |exception: &Exception| exception.line == *line && exception.resolution.is_none();
     let at = statement.exceptions.iter().position(at);
     let item = statement.lines.get((*line as usize).wrapping_sub(1)).cloned();
@@ -302,6 +315,8 @@ fn read_statement(handed: &Handed<'_>, fact: &BankStatementReceived) -> Result<S
         received_by: handed.author.name.clone(),
         received_time_ms: handed.time_ms(),
         exceptions: Vec::new(),
+        opening_booked_minor: 0,
+        withdrawal: None,
     })
 }
 
@@ -323,5 +338,5 @@ fn bank_item(wire: &BankLine, (from, to): (BusinessDate, BusinessDate)) -> Resul
         }
     }
     let (reference, text) = (reference.trim().to_owned(), text.trim().to_owned());
-    Ok(BankItem { date, amount_minor: *amount_minor, reference, text, document: String::new() })
+    Ok(BankItem { date, amount_minor: *amount_minor, reference, text, document: String::new(), matched: None })
 }

@@ -12,7 +12,8 @@ use crate::journal::Stamp;
 use crate::outcome::Stop;
 use crate::period::Period;
 use crate::post::incoming::{Incoming, plausible};
-use crate::records::CloseState;
+use crate::records::{CloseState, Decision};
+use crate::settings::Settings;
 use crate::settings::practice::SOFT_CLOSES_END;
 use crate::tables::{Closes, Ledger, Posted};
 
@@ -47,7 +48,8 @@ pub(crate) enum Standing {
 }
 
 impl Author {
-    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for a customer's details.
+    /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for a customer's details and a purchase
+    /// order's prices.
     pub(super) fn of(body: &EntryBody, document: Option<&Document>, standing: Standing) -> Result<Self, Reject> {
         let nobody = || Reject::new(Reason::MissingField, "nobody is named who hands this in").field("person");
         let Principal { kind, id } = body.principal.as_ref().ok_or_else(nobody)?;
@@ -65,7 +67,14 @@ impl Author {
             PrincipalKind::User | PrincipalKind::Insecure => Ok(Self { name: id.clone(), is_person: true, standing }),
             PrincipalKind::System => Ok(Self { name: format!("system/{id}"), is_person: false, standing }),
             PrincipalKind::Desk
-                if matches!(document, Some(Document::CustomerDetailsErased(_) | Document::CustomerDetailsSet(_))) =>
+                if matches!(
+                    document,
+                    Some(
+                        Document::CustomerDetailsErased(_)
+                            | Document::CustomerDetailsSet(_)
+                            | Document::PurchasePricesAgreed(_)
+                    )
+                ) =>
             {
                 Ok(Self { name: format!("desk/{id}"), is_person: false, standing })
             }
@@ -100,6 +109,18 @@ pub(super) struct Handed<'a> {
 }
 
 impl Handed<'_> {
+    /// Checks the second person, unless the business has none: its one person may pay any amount alone.
+    pub(super) fn check_second_or_alone(&self, settings: &Settings, first: &str, what: &str) -> Result<(), Reject> {
+        if settings.payables.payment_alone_minor == i64::MAX && self.author.is_person {
+            return Ok(());
+        }
+        self.author.check_second(first, what)
+    }
+
+    pub(super) fn decision(&self, note: String) -> Decision {
+        Decision { by: self.author.name.clone(), time_ms: self.time_ms(), note }
+    }
+
     pub(super) fn time_ms(&self) -> i64 {
         self.incoming.body.time_ms
     }

@@ -18,7 +18,7 @@ const MAX_TAXES: usize = 8;
 /// Currencies whose minor unit is out of use, so that suppliers round the tax of each line to whole units.
 const WHOLE_UNITS_ONLY: [&str; 4] = ["COP", "HUF", "IDR", "TWD"];
 /// Accounts whose amounts are no purchases: opening balances, wages, loans and taxes (VAT Notice 700/12, box 7).
-const NO_PURCHASES: [&str; 10] = [
+pub(super) const NO_PURCHASES: [&str; 10] = [
     "Equity:",
     "Expenses:Salaries",
     "Expenses:IncomeTax",
@@ -140,7 +140,8 @@ pub(super) fn post_charged<B: Ledger>(books: &mut B, invoice: &Invoice, postings
     let charged = recovered.clone().filter(|tax| tax.self_accounted.is_none());
     let mut taxes: Vec<Tax> = charged.map(|tax| signed(invoice, tax, 1)).collect();
     if books.settings().practice >= VAT_RETURNS {
-        let is_purchase = |line: &&InvoiceLine| !NO_PURCHASES.iter().any(|name| line.account.starts_with(name));
+        let is_purchase =
+            |line: &&InvoiceLine| !line.deposit && !NO_PURCHASES.iter().any(|name| line.account.starts_with(name));
         let net_minor: i64 = invoice.lines.iter().filter(is_purchase).map(|line| line.net_minor).sum();
         let untaxed_minor = (net_minor - recovered.map(|tax| tax.taxable_minor).sum::<i64>()).max(0);
         taxes.push(Tax { taxable_minor: invoice.sign() * untaxed_minor, ..Tax::default() });

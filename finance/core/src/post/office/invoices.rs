@@ -1,36 +1,31 @@
 //! Suppliers' invoices are entered, released by a second person, or rejected. `matching` compares them with receipts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, specified, stock_key};
+use stockmesh_proto::convert::currency;
 use stockmesh_proto::feed::v1::{
-    LandedCost, LandedCostBasis, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceRejected,
-    SupplierInvoiceReleased,
+    SupplierInvoiceHeld, SupplierInvoiceReceived, SupplierInvoiceRejected, SupplierInvoiceReleased,
 };
-use stockmesh_types::quantity::positive;
-use stockmesh_types::{BusinessDate, Currency, LegalEntity, NodeId, OrderId, PartyId, Reason, Reject, StockKey};
+use stockmesh_types::{BusinessDate, LegalEntity, NodeId, OrderId, PartyId, Reason, Reject, StockKey};
 
+use super::credit_notes::{check_credit_note, note_credit_note};
 use super::duplicates::normalised;
-use super::handed::{Handed, Offered, check_may_post, reason};
+use super::handed::{Handed, Offered, check_may_post, note, reason};
+use super::invoice_lines::lines;
 use super::invoice_taxes::taxes;
 use super::matching::match_invoice;
-use super::payments::may_pay_alone;
-use crate::accounts::{Role, check_manual, is_posted_to};
+use super::ordered_from::is_closed;
+use crate::accounts::{Role, is_posted_to};
 use crate::journal::Stamp;
-use crate::limits::INVOICE_LINES;
 use crate::post::incoming::{fingerprint, plausible};
 use crate::records::{
-    Block, BlockReason, Decision, Invoice, InvoiceLine, InvoiceState, Landed, LandedBasis, MAX_SEEN, SeenInvoice,
-    consigned_key, invoice_key, is_consigned, note_waiting, purchase_line_key,
+    Block, BlockReason, Decision, Invoice, InvoiceState, MAX_SEEN, SeenInvoice, consigned_key, invoice_key,
+    is_consigned, note_waiting,
 };
 use crate::settings::Settings;
 use crate::settings::practice::CONSIGNED_BILLS;
 use crate::tables::{Closes, Consignment, Costs, Documents, Nodes, Posted, Read, Suppliers};
 
-/// Receipts of a landed cost, at most.
-const MAX_RECEIPTS: usize = 64;
-/// The heaviest unit, grams.
-const MAX_UNIT_GRAMS: i64 = 10_000_000;
 /// Longest number of a supplier's invoice, characters.
 const MAX_NUMBER: usize = 40;
 
@@ -62,6 +57,7 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
     check_may_post(books, invoice.posting_date, &invoice.entity, &handed.author, "invoice.posting_date")?;
     check_replaced(&invoice, books.settings())?;
     find_consigned(books, &mut invoice)?;
+    let corrected = check_credit_note(books, &invoice)?;
     let seen = SeenInvoice {
         invoice_id: invoice.invoice_id.clone(),
         number: normalised(&invoice.invoice_number),
@@ -85,6 +81,7 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
     for (n, line) in invoice.lines.iter().enumerate().filter(|_| !invoice.credit) {
         let what = match &line.landed {
             Some(landed) => format!("a landed cost of {} receipts", landed.receipts.len()),
+            None if line.carriage => "carriage".to_owned(),
             None if line.account.is_empty() => continue,
             None => line.account.clone(),
         };
@@ -102,6 +99,9 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
     books.put_supplier(&invoice.supplier, supplier);
     books.put_document(key, fingerprint(&as_entered(fact)));
     let stamp = Stamp { effective: invoice.invoice_date, ..handed.stamp_on(invoice.posting_date) };
+    if let Some(corrected) = corrected {
+        note_credit_note(books, corrected, &invoice, 1);
+    }
     match_invoice(books, invoice, &stamp)?;
     Ok(Offered::Taken)
 }
@@ -114,11 +114,8 @@ pub(super) fn invoice_released<B: Costs + Closes + Suppliers>(
     let mut invoice = known_invoice(books, &fact.invoice_id, "invoice_id")?;
     let why = reason(&fact.reason, "reason")?;
     check_blocked(&invoice)?;
-    // Whoever may pay any amount alone has no second person.
-    if !may_pay_alone(books.settings(), handed, i64::MAX) {
-        handed.author.check_second(&invoice.received_by, &format!("invoice {}", invoice.invoice_id))?;
-    }
-    if !invoice.blocks.iter().any(|block| block.reason != BlockReason::NotReceived) {
+    handed.check_second_or_alone(books.settings(), &invoice.received_by, &format!("invoice {}", invoice.invoice_id))?;
+    if !invoice.is_releasable(is_closed(books, &invoice)?) {
         let message = format!(
             "invoice {} waits for goods: nobody can accept what has not arrived; it is posted when they are received",
             invoice.invoice_id
@@ -140,9 +137,39 @@ pub(super) fn invoice_rejected<B: Consignment + Suppliers>(
     handed: &Handed<'_>,
     fact: &SupplierInvoiceRejected,
 ) -> Posted<Offered, B> {
-    let mut invoice = known_invoice(books, &fact.invoice_id, "invoice_id")?;
-    let why = reason(&fact.reason, "reason")?;
+    let invoice = known_invoice(books, &fact.invoice_id, "invoice_id")?;
+    let decision = handed.decision(reason(&fact.reason, "reason")?);
     check_blocked(&invoice)?;
+    // Its credit notes wait for it, and have nothing to correct now.
+    for id in &invoice.credit_notes {
+        if let Some(credit) = books.invoice(id)? {
+            reject(books, credit, &decision)?;
+        }
+    }
+    if let Some(corrected) = books.invoice(&invoice.corrects)? {
+        note_credit_note(books, corrected, &invoice, -1);
+    }
+    reject(books, invoice, &decision)?;
+    Ok(Offered::Taken)
+}
+
+pub(super) fn invoice_held<B: Suppliers>(
+    books: &mut B,
+    handed: &Handed<'_>,
+    fact: &SupplierInvoiceHeld,
+) -> Posted<Offered, B> {
+    let (mut invoice, why) = (known_invoice(books, &fact.invoice_id, "invoice_id")?, note(&fact.reason, "reason")?);
+    if !why.is_empty() && (invoice.state != InvoiceState::Payable || invoice.credit) {
+        return Err(Reject::new(Reason::InvoiceNotPayable, "only an open bill can be put on hold")
+            .field("invoice_id")
+            .into());
+    }
+    invoice.hold = (!why.is_empty()).then(|| handed.decision(why));
+    books.put_invoice(invoice);
+    Ok(Offered::Taken)
+}
+
+fn reject<B: Consignment + Suppliers>(books: &mut B, mut invoice: Invoice, decision: &Decision) -> Read<(), B> {
     // The invoice that the supplier sends in its place is no duplicate of it.
     let mut supplier = books.supplier(&invoice.supplier)?;
     supplier.seen.retain(|seen| seen.invoice_id != invoice.invoice_id);
@@ -159,9 +186,9 @@ pub(super) fn invoice_rejected<B: Consignment + Suppliers>(
         }
     }
     invoice.state = InvoiceState::Rejected;
-    invoice.decision = Some(Decision { by: handed.author.name.clone(), time_ms: handed.time_ms(), note: why });
+    invoice.decision = Some(decision.clone());
     books.put_invoice(invoice);
-    Ok(Offered::Taken)
+    Ok(())
 }
 
 /// Finds the sold goods of lines about consigned goods, to match them.
@@ -247,7 +274,7 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings
         "" => BusinessDate::parse(&handed.incoming.body.business_date)?,
         text => day(text, "posting_date")?,
     };
-    let mut lines = lines(&fact.lines, &entity, currency, fact.credit_note)?;
+    let mut lines = lines(fact, &entity, currency)?;
     let own_country = settings.country_of(entity.as_str()).unwrap_or_default();
     let taxes = taxes(&fact.taxes, &mut lines, currency, (settings.practice, own_country))?;
     let charged = taxes.iter().filter(|tax| tax.self_accounted.is_none());
@@ -280,156 +307,11 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings
         difference_minor: 0,
         paid_minor: 0,
         reserved_minor: 0,
-    })
-}
-
-fn lines(
-    wire: &[SupplierInvoiceLine],
-    entity: &LegalEntity,
-    currency: Currency,
-    credit: bool,
-) -> Result<Vec<InvoiceLine>, Reject> {
-    let field = "invoice.lines";
-    if wire.is_empty() {
-        return Err(Reject::new(Reason::MissingField, "the invoice has no lines").field(field));
-    }
-    if wire.len() > INVOICE_LINES {
-        let message = format!(
-            "{} lines: an invoice has {INVOICE_LINES} at most; add up lines that are about the same",
-            wire.len()
-        );
-        return Err(Reject::new(Reason::TooManyLines, message).field(field));
-    }
-    let mut known = BTreeSet::new();
-    wire.iter()
-        .enumerate()
-        .map(|(n, wire)| {
-            let line =
-                line(wire, entity, currency, credit).map_err(|reject| reject.within(&format!("{field}[{n}]")))?;
-            if !line.purchase_line.is_empty() && !known.insert(line.purchase_line.clone()) {
-                let message = "the invoice has this purchase order line twice: add the two up";
-                return Err(Reject::new(Reason::DuplicateLine, message).field(format!("{field}[{n}]")));
-            }
-            Ok(line)
-        })
-        .collect()
-}
-
-/// Validates a landed cost without the books. The names of expected costs are checked where the settings are available.
-fn landed(wire: &LandedCost) -> Result<Landed, Reject> {
-    let LandedCost { basis, receipts, weights, replaces } = wire;
-    let basis = match specified::<LandedCostBasis>(*basis, "landed_cost.basis")? {
-        LandedCostBasis::Unspecified => {
-            return Err(Reject::new(Reason::UnspecifiedEnum, "the basis is not set").field("landed_cost.basis"));
-        }
-        LandedCostBasis::Value => LandedBasis::Value,
-        LandedCostBasis::Quantity => LandedBasis::Quantity,
-        LandedCostBasis::Weight => LandedBasis::Weight,
-    };
-    if receipts.is_empty() || receipts.len() > MAX_RECEIPTS {
-        let message = format!("{} receipts: a landed cost has 1 to {MAX_RECEIPTS}", receipts.len());
-        return Err(Reject::new(Reason::TooManyLines, message).field("landed_cost.receipts"));
-    }
-    let mut named = BTreeSet::new();
-    for (n, receipt) in receipts.iter().enumerate() {
-        let field = |part: &str| format!("landed_cost.receipts[{n}].{part}");
-        let node = NodeId::new(&receipt.node).map_err(|reject| reject.field(field("node")))?.to_string();
-        let id = OrderId::new(&receipt.receipt_id).map_err(|reject| reject.field(field("receipt_id")))?.to_string();
-        if !named.insert((node, id)) {
-            let message = "this receipt stands twice";
-            return Err(Reject::new(Reason::DuplicateLine, message).field(field("receipt_id")));
-        }
-    }
-    let mut unit_grams = BTreeMap::new();
-    for (n, LandedWeight { item, unit_grams: grams }) in weights.iter().enumerate() {
-        if basis != LandedBasis::Weight || !(1..=MAX_UNIT_GRAMS).contains(grams) {
-            let message = format!("weights are 1 to {MAX_UNIT_GRAMS} grams a unit, and given only to spread by weight");
-            return Err(Reject::new(Reason::InvalidValue, message).field(format!("landed_cost.weights[{n}]")));
-        }
-        unit_grams.insert(item.clone(), *grams);
-    }
-    let receipts = receipts.iter().map(|one| (one.node.clone(), one.receipt_id.clone())).collect();
-    Ok(Landed { basis, receipts, unit_grams, replaces: replaces.clone() })
-}
-
-fn line(
-    wire: &SupplierInvoiceLine,
-    entity: &LegalEntity,
-    currency: Currency,
-    credit: bool,
-) -> Result<InvoiceLine, Reject> {
-    let SupplierInvoiceLine {
-        purchase_order,
-        order_line,
-        stock_key: key,
-        quantity,
-        net_minor,
-        account,
-        landed_cost,
-        supplier_claim,
-    } = wire;
-    // A cost that was expected and will not be billed is one of 0.
-    let least = if landed_cost.is_some() && !credit { 0 } else { 1 };
-    if *net_minor < least {
-        let message = "the amount of a line is 0 or negative: what a supplier gives comes as a credit note";
-        return Err(Reject::new(Reason::AmountNegative, message).field("net_minor"));
-    }
-    if *net_minor > MAX_AMOUNT_MINOR {
-        let message = format!("an amount is {MAX_AMOUNT_MINOR} minor units at most");
-        return Err(Reject::new(Reason::AmountTooLarge, message).field("net_minor"));
-    }
-    let (net_minor, tax_in_cost_minor) = (*net_minor, 0);
-    let plain = InvoiceLine {
-        purchase_order: String::new(),
-        order_line: 0,
-        stock_key: None,
-        purchase_line: String::new(),
-        account: String::new(),
-        quantity: 0,
-        net_minor,
-        tax_in_cost_minor,
-        landed: None,
-        claim: false,
-    };
-    if landed_cost.is_some() || *supplier_claim {
-        let alone =
-            key.is_none() && account.is_empty() && purchase_order.is_empty() && *order_line == 0 && *quantity == 0;
-        if !alone || (landed_cost.is_some() && *supplier_claim) {
-            let message = "a line is goods, a landed cost, a claim or an expense: one of them";
-            return Err(Reject::new(Reason::InvalidValue, message).field("landed_cost"));
-        }
-        if *supplier_claim && !credit {
-            let message = "claims are settled by credit notes";
-            return Err(Reject::new(Reason::InvalidValue, message).field("supplier_claim"));
-        }
-        let landed = landed_cost.as_ref().map(landed).transpose()?;
-        return Ok(InvoiceLine { landed, claim: *supplier_claim, ..plain });
-    }
-    if credit && key.is_some() {
-        let message = "a credit note on goods names their receipts: as a landed cost, which it lowers";
-        return Err(Reject::new(Reason::InvalidValue, message).field("stock_key"));
-    }
-    if key.is_none() {
-        if !purchase_order.is_empty() || *order_line != 0 || *quantity != 0 {
-            let message = "goods of a purchase order need a stock key; an expense has no order, line or quantity";
-            return Err(Reject::new(Reason::MissingField, message).field("stock_key"));
-        }
-        check_manual(account).map_err(|reject| reject.field("account"))?;
-        return Ok(InvoiceLine { account: account.clone(), ..plain });
-    }
-    if !account.is_empty() {
-        return Err(Reject::new(Reason::InvalidValue, "goods go to stock, not to an account").field("account"));
-    }
-    let stock_key = stock_key(key, "stock_key")?;
-    let quantity = positive(*quantity, "quantity")?;
-    let purchase_line = purchase_line_key(entity, purchase_order, *order_line, &stock_key, currency);
-    Ok(InvoiceLine {
-        purchase_order: purchase_order.clone(),
-        order_line: *order_line,
-        stock_key: Some(stock_key),
-        purchase_line,
-        quantity,
-        ..plain
+        corrects: fact.corrects_invoice_id.clone(),
+        credit_notes: Vec::new(),
+        set_off_minor: 0,
+        deposit_minor: 0,
+        hold: None,
     })
 }
 

@@ -70,6 +70,7 @@ pub(super) fn journal_prepared<B: Closes + Documents + Ledger>(
         decision: None,
         entry_number: 0,
         reversed_by: String::new(),
+        is_approved_alone: false,
     };
     books.put_journal(journal);
     books.put_document(key, fingerprint(fact));
@@ -86,7 +87,8 @@ pub(super) fn journal_approved<B: Closes + Ledger>(
     if let Some(repeated) = decided_alike(&journal, handed, Approval::Posted)? {
         return Ok(repeated);
     }
-    handed.author.check_second(&journal.prepared_by, &format!("journal {}", journal.journal_id))?;
+    handed.check_second_or_alone(books.settings(), &journal.prepared_by, &format!("journal {}", journal.journal_id))?;
+    journal.is_approved_alone = journal.prepared_by == handed.author.name;
     let people = (&handed.author, journal.prepared_by.as_str());
     check_may_approve(books, journal.date, &journal.entity, people, "journal_id")?;
     let postings = journal.lines.iter().map(posting).collect();

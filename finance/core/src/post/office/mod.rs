@@ -6,11 +6,17 @@
 
 mod accruals;
 mod bank;
+mod bank_matches;
+mod bank_parts;
+mod claims;
 mod closing;
 mod corrected;
+mod credit_notes;
 mod currencies;
+mod deposits;
 mod duplicates;
 mod handed;
+mod invoice_lines;
 mod invoice_taxes;
 mod invoices;
 mod journals;
@@ -40,12 +46,13 @@ use super::requested_invoices::invoice_requested;
 use crate::books::Books;
 use crate::records::Records;
 use crate::tables::{Documents, Posted};
+pub use bank_matches::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED};
 pub use corrected::CORRECTION_RULES;
 pub use handed::Offered;
 pub(super) use handed::Standing;
 use handed::{Author, Handed};
 pub(super) use matching::{match_waiting, match_waiting_receipt, settle_consigned};
-pub(super) use ordered_from::purchase_order_placed;
+pub(super) use ordered_from::{purchase_order_closed, purchase_order_placed};
 
 pub(super) fn office_fact<R: Records>(
     books: &mut Books<R>,
@@ -96,6 +103,13 @@ pub(super) fn office_fact<R: Records>(
         Document::PayoutWithdrawn(document) => payout_withdrawals::payout_withdrawn(books, &handed, document)?,
         Document::BankStatementReceived(document) => bank::statement_received(books, &handed, document)?,
         Document::BankLineResolved(document) => bank::bank_line_resolved(books, &handed, document)?,
+        Document::BankLineMatched(document) => bank_matches::line_matched(books, &handed, document)?,
+        Document::BankLineUnmatched(document) => bank_matches::line_unmatched(books, &handed, document)?,
+        Document::BankStatementWithdrawn(document) => bank_matches::statement_withdrawn(books, &handed, document)?,
+        Document::BankOpeningBooked(document) => bank_matches::opening_booked(books, &handed, document)?,
+        Document::BankRuleSet(document) => bank_matches::rule_set(books, document)?,
+        Document::SupplierInvoiceHeld(document) => invoices::invoice_held(books, &handed, document)?,
+        Document::PurchasePricesAgreed(document) => ordered_from::prices_agreed(books, document)?,
         Document::VoucherRecorded(document) => vouchers::voucher_recorded(books, &handed, document)?,
         Document::VoucherApproved(document) => vouchers::voucher_approved(books, &handed, document)?,
         Document::VoucherRejected(document) => vouchers::voucher_rejected(books, &handed, document)?,

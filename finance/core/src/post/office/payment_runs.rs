@@ -13,7 +13,8 @@ use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_approve, note, open_day, reason};
 use super::payments::{
-    Due, cancel_payment, check_bank, draft, known_payment, may_pay_alone, read_lines, reserve, settle_payment,
+    Due, cancel_payment, check_bank, check_payable, draft, known_payment, may_pay_alone, read_lines, reserve,
+    settle_payment,
 };
 use crate::post::incoming::fingerprint;
 use crate::records::{Decision, Payment, PaymentRun, RunExport, RunState, payment_key, payment_run_key};
@@ -117,6 +118,10 @@ fn draft_all<B: Banking + Suppliers>(
         let (payee, field) = (books.payee(supplier)?, format!("run.lines[{}].invoice_id", dues[0].position));
         let payment =
             draft(handed, payment_id, date, &fact.bank, &payee, dues).map_err(|reject| reject.field(&field))?;
+        if payment.total_minor == 0 {
+            let message = format!("nothing is to be paid to {}: set its documents off instead", payee.name);
+            return Err(Reject::new(Reason::InvoiceNotPayable, message).field(field).into());
+        }
         if payment.account.is_none() {
             let message = format!("{} has no approved bank account in the books", payee.name);
             return Err(Reject::new(Reason::InvalidBankAccount, message).field(field).into());
@@ -193,7 +198,7 @@ fn checked_payments<B: Banking + Suppliers>(books: &mut B, run: &PaymentRun) -> 
     let mut payments = Vec::with_capacity(run.payment_ids.len());
     for payment_id in &run.payment_ids {
         let payment = known_payment(books, payment_id)?;
-        books.payee(&payment.supplier)?.check(&payment).map_err(|reject| reject.field("run_id"))?;
+        check_payable(books, &payment, "run_id")?;
         payments.push(payment);
     }
     Ok(payments)

@@ -123,7 +123,7 @@ pub(super) fn draft(
     dues: &[Due],
 ) -> Result<Payment, Reject> {
     let total_minor: i64 = dues.iter().map(|due| due.amount_minor).sum();
-    let Some(first) = dues.first().filter(|_| total_minor > 0) else {
+    let Some(first) = dues.first().filter(|_| total_minor >= 0) else {
         let message = "credit notes are taken off what is paid: name invoices of the supplier beside them";
         return Err(Reject::new(Reason::InvoiceNotPayable, message));
     };
@@ -173,7 +173,7 @@ pub(super) fn payment_approved<B: Banking + Closes + Ledger + Suppliers>(
         return Err(Reject::new(Reason::InvalidValue, message).field("payment_id").into());
     }
     handed.author.check_second(&payment.prepared_by, &format!("payment {}", payment.payment_id))?;
-    books.payee(&payment.supplier)?.check(&payment).map_err(|reject| reject.field("payment_id"))?;
+    check_payable(books, &payment, "payment_id")?;
     let people = (&handed.author, payment.prepared_by.as_str());
     check_may_approve(books, payment.date, &payment.entity, people, "payment_id")?;
     payment.decision = Some(Decision { by: handed.author.name.clone(), time_ms: handed.time_ms(), note });
@@ -226,10 +226,7 @@ pub(super) fn settle_payment<B: Banking + Ledger + Suppliers>(
     for line in &payment.lines {
         let mut invoice = known_invoice(books, &line.invoice_id, "payment_id")?;
         invoice.reserved_minor -= line.amount_minor;
-        invoice.paid_minor += line.amount_minor;
-        if invoice.paid_minor == invoice.total_minor {
-            invoice.state = InvoiceState::Paid;
-        }
+        invoice.settle(line.amount_minor);
         books.put_invoice(invoice);
     }
     let bank = format!("{}:{}", crate::accounts::BANK, payment.bank);
@@ -240,8 +237,11 @@ pub(super) fn settle_payment<B: Banking + Ledger + Suppliers>(
     let about = format!("{title} {} to supplier {}", payment.payment_id, payment.supplier);
     let stamp = handed.stamp_on(payment.date);
     let (entity, currency) = (payment.entity.clone(), payment.currency);
-    books.enter_postings(SUPPLIER_PAID.name, &entity, currency, &stamp, about, postings.into())?;
-    payment.entry_number = books.head().number;
+    // A set-off moves no money.
+    if payment.total_minor != 0 {
+        books.enter_postings(SUPPLIER_PAID.name, &entity, currency, &stamp, about, postings.into())?;
+        payment.entry_number = books.head().number;
+    }
     payment.state = Approval::Posted;
     books.put_payment(payment);
     Ok(())
@@ -276,6 +276,7 @@ fn decided_alike(payment: &Payment, handed: &Handed<'_>, state: Approval) -> Res
 /// Amount to pay on an invoice, minor units. `asked_minor` of 0 stands for the whole open amount.
 fn to_pay(invoice: &Invoice, asked_minor: i64) -> Result<i64, Reject> {
     let open_minor = invoice.open_minor();
+    check_not_held(invoice)?;
     if invoice.state == InvoiceState::Blocked || invoice.state == InvoiceState::Rejected {
         let message = format!("invoice {} is not posted: there is nothing to pay", invoice.invoice_id);
         return Err(Reject::new(Reason::InvoiceNotPayable, message));
@@ -292,4 +293,18 @@ fn to_pay(invoice: &Invoice, asked_minor: i64) -> Result<i64, Reject> {
         return Err(Reject::new(Reason::InvoiceNotPayable, message));
     }
     Ok(amount_minor)
+}
+
+fn check_not_held(invoice: &Invoice) -> Result<(), Reject> {
+    let held = |hold: &Decision| format!("bill {} is on hold: {}", invoice.invoice_number, hold.note);
+    invoice.hold.as_ref().map_or(Ok(()), |hold| Err(Reject::new(Reason::InvoiceNotPayable, held(hold))))
+}
+
+/// Checks that a pending payment may still be made: to its supplier and account, and for its bills.
+pub(super) fn check_payable<B: Suppliers>(books: &mut B, payment: &Payment, field: &str) -> Posted<(), B> {
+    books.payee(&payment.supplier)?.check(payment).map_err(|reject| reject.field(field))?;
+    for line in &payment.lines {
+        check_not_held(&known_invoice(books, &line.invoice_id, field)?).map_err(|reject| reject.field(field))?;
+    }
+    Ok(())
 }

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use stockmesh_proto::feed::v1::PayoutWithdrawn;
 
+use super::bank_matches::unmatch_document;
+use super::bank_parts::Reconciling;
 use super::handed::{Handed, Offered, check_may_post, reason};
 use super::payouts::{known_payout, on_account, paid_out, posting, postings};
 use crate::accounts::{BANK, Role, chart_line};
@@ -12,11 +14,11 @@ use crate::journal::Posting;
 use crate::records::{Decision, Exception, Mismatch, PaidOut, Payout, order_key, payout_key};
 use crate::rules::Rule;
 use crate::settle::Settled;
-use crate::tables::{Banking, Closes, Ledger, Posted, Read, Sales};
+use crate::tables::{Banking, Ledger, Posted, Read, Sales};
 
 static WITHDRAWN: Rule = Rule { name: "payout.withdrawn/1", title: "Withdrawn: payout", lines: &[] };
 
-pub(super) fn payout_withdrawn<B: Banking + Closes + Ledger + Sales>(
+pub(super) fn payout_withdrawn<B: Reconciling>(
     books: &mut B,
     handed: &Handed<'_>,
     fact: &PayoutWithdrawn,
@@ -24,13 +26,14 @@ pub(super) fn payout_withdrawn<B: Banking + Closes + Ledger + Sales>(
     let PayoutWithdrawn { payout_id, reason: why } = fact;
     let mut payout = known_payout(books, payout_id, "withdrawal.payout_id")?;
     let note = reason(why, "withdrawal.reason")?;
-    handed.author.check_second(&payout.received_by, &format!("payout {payout_id}"))?;
+    handed.check_second_or_alone(books.settings(), &payout.received_by, &format!("payout {payout_id}"))?;
     if payout.withdrawal.is_some() {
         return Ok(Offered::Repeated);
     }
     // The payout's own day, so that the right payout does not count twice at the bank in between.
     let day = books.open_day_from(&payout.entity, payout.date);
     check_may_post(books, day, &payout.entity, &handed.author, "withdrawal.payout_id")?;
+    unmatch_document(books, handed, &payout.statement_id, payout_id)?;
     let mut reversed = unsettle(books, &payout)?;
     reversed.extend(resolutions(&payout));
     reversed.extend(reopen_bank_line(books, &payout)?);

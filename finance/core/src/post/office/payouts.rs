@@ -72,7 +72,7 @@ pub(super) fn payout_resolved<B: Banking + Closes + Ledger>(
     let mut payout = known_payout(books, payout_id, "resolution.payout_id")?;
     let note = reason(why, "resolution.reason")?;
     check_manual(account).map_err(|reject| reject.field("resolution.account"))?;
-    handed.author.check_second(&payout.received_by, &format!("payout {payout_id}"))?;
+    handed.check_second_or_alone(books.settings(), &payout.received_by, &format!("payout {payout_id}"))?;
     let today = handed.incoming.body.business_date.clone();
     let day = books.open_day_from(&payout.entity, BusinessDate::parse(&today)?.max(payout.date));
     check_may_post(books, day, &payout.entity, &handed.author, "resolution.payout_id")?;

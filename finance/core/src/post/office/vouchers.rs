@@ -66,7 +66,7 @@ pub(super) fn voucher_approved<B: Banking + Closes + Customers + Documents + Led
     if let Some(repeated) = decided_alike(&voucher, handed, Approval::Posted)? {
         return Ok(repeated);
     }
-    handed.author.check_second(&voucher.recorded_by, &format!("voucher {}", voucher.voucher_id))?;
+    handed.check_second_or_alone(books.settings(), &voucher.recorded_by, &format!("voucher {}", voucher.voucher_id))?;
     let people = (&handed.author, voucher.recorded_by.as_str());
     check_may_approve(books, voucher.date, &voucher.entity, people, "voucher_id")?;
     let planned = plan_voucher(books, &voucher)?;

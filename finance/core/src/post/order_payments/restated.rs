@@ -61,7 +61,11 @@ pub(super) fn correct<B: Banking + Documents + Ledger + Nodes + Pools + Sales + 
                 enter(books, &of, &till, (&till.entity, account), -minor)?;
             }
         }
-        PaymentTender::Unspecified | PaymentTender::Card | PaymentTender::Terminal | PaymentTender::Exchange => {}
+        PaymentTender::Unspecified
+        | PaymentTender::Card
+        | PaymentTender::Terminal
+        | PaymentTender::Transfer
+        | PaymentTender::Exchange => {}
     }
     books.mark_changed_sale(&key);
     books.put_order_payments(payments);

@@ -2,8 +2,8 @@
 
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    BankLine, BankLineResolved, BankStatementReceived, PayoutLine, PayoutLineKind, PayoutLineResolved, PayoutReceived,
-    PayoutWithdrawn,
+    BankLine, BankLineMatched, BankLinePart, BankLineResolved, BankPartKind, BankStatementReceived, PayoutLine,
+    PayoutLineKind, PayoutLineResolved, PayoutReceived, PayoutWithdrawn,
 };
 
 pub fn paid_line(kind: PayoutLineKind, order: &str, amount_minor: i64, fee_minor: i64) -> PayoutLine {
@@ -64,4 +64,12 @@ pub fn resolved_bank(id: &str, line: u32, document: &str, account: &str) -> Docu
         account: account.into(),
         reason: "agreed".into(),
     })
+}
+
+pub fn bank_part(kind: BankPartKind, id: &str, amount_minor: i64) -> BankLinePart {
+    BankLinePart { kind: kind.into(), id: id.into(), amount_minor, ..BankLinePart::default() }
+}
+
+pub fn matched_line(id: &str, line: u32, parts: Vec<BankLinePart>) -> Document {
+    Document::BankLineMatched(BankLineMatched { statement_id: id.into(), line, parts, note: String::new() })
 }

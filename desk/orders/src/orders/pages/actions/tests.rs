@@ -1,9 +1,14 @@
 //! Tests the forms and previews of actions on an order.
 
-use crate::CAPABILITIES;
+use std::collections::BTreeMap;
+
+use kit::web::locale::Locale;
 use stockmesh_proto::common::v1::OrderAccount;
+use stockmesh_proto::desk::v1::OrderMoney;
 
 use super::*;
+use crate::CAPABILITIES;
+use crate::payments::Trail;
 
 #[test]
 fn a_form_comes_back_as_the_action_that_made_it() {

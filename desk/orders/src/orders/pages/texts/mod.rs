@@ -164,6 +164,7 @@ pub(crate) fn payment(kind: &str) -> &str {
         "account" => "By invoice",
         "cash" => "Cash",
         "terminal" => "Card, at a till",
+        "transfer" => "Bank transfer",
         "waived" => "Waived",
         other => other,
     }
@@ -261,6 +262,8 @@ kit::texts! {
     approve(amount: &str) = "Approve {amount}";
     reject(amount: &str) = "Reject refund of {amount}";
     at_till(due: &str) = "Record till payment: {due} due";
+    by_transfer(due: &str) = "Record bank transfer: {due} due";
+    transferred(amount: &str) = "{amount} counts as paid. Record it only if you have seen it arrive: matching its line under Bank does this by itself.";
     took(amount: &str, site: &str) = "{amount} counts as paid, and is in the till of {site}.";
     overpays(amount: &str) = "This is {amount} more than the customer owes, and has to be refunded.";
     need_not_pay(amount: &str) = "The customer need not pay {amount}. It lowers the price of the goods.";

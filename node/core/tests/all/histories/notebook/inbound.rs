@@ -158,6 +158,11 @@ impl Notebook {
             if !held.damaged {
                 self.fill_claim(&held.inbound, held.line, &held.key, units);
             }
+        } else if !held.inbound.starts_with("transfer/") {
+            let line = self.inbounds.get_mut(&held.inbound).and_then(|known| known.lines.get_mut(&held.line));
+            if let Some(line) = line.filter(|line| line.key == held.key) {
+                line.received = (line.received - units).max(0);
+            }
         }
         held.bunches = rest;
         if held.units() == 0 {

@@ -17,7 +17,7 @@ use stockmesh_types::{BusinessDate, Currency, Money};
 
 /// Accounting package that the file is for
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Layout {
+pub(crate) enum Layout {
     /// QuickBooks Online: Import data, Journal entries
     Quickbooks,
     /// Xero: Manual journals, Import
@@ -36,18 +36,24 @@ struct Target {
 
 /// The accountant's accounts, by the names of ours.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct AccountMap(BTreeMap<String, Target>);
+pub(crate) struct AccountMap(BTreeMap<String, Target>);
 
 /// Xero's tax rate name for a line without tax. Our entries post taxes to separate accounts.
 const NO_TAX: &str = "No VAT";
 
 /// Columns of the file that maps our accounts to the accountant's.
-pub(super) const COLUMNS: Columns =
+pub(crate) const COLUMNS: Columns =
     Columns { needed: &["account", "code"], optional: &["tax_rate"], numbers: &[], dates: &[] };
 
 impl AccountMap {
+    /// A mapping of accounts to codes.
+    pub(crate) fn of(pairs: impl Iterator<Item = (String, String)>) -> Self {
+        let pairs = pairs.filter(|(_, code)| !code.is_empty());
+        Self(pairs.map(|(account, code)| (account, Target { code, tax: NO_TAX.to_owned() })).collect())
+    }
+
     /// Reads the account mapping. An account's row also covers its sub-accounts, unless they have their own rows.
-    pub(super) fn read(table: &Table) -> Result<Self, Faults> {
+    pub(crate) fn read(table: &Table) -> Result<Self, Faults> {
         let mut accounts = BTreeMap::new();
         table.rows(|row| {
             let account = row.must("account", row.code("account"));
@@ -82,7 +88,7 @@ struct Booking<'a> {
 }
 
 /// Collects the entries of one month and currency, one by one. Their many postings merge into few lines, and only the lines are kept.
-pub(super) struct Bookings<'a> {
+pub(crate) struct Bookings<'a> {
     accounts: &'a AccountMap,
     all: Vec<Booking<'a>>,
     /// Accounts that the map lacks.
@@ -91,7 +97,7 @@ pub(super) struct Bookings<'a> {
 
 /// DATEV's numbers for the accountant and the client.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Parties {
+pub(crate) struct Parties {
     /// First month of the client's financial year, 1 to 12.
     pub year_first_month: u32,
     /// Beraternummer.
@@ -101,7 +107,7 @@ pub(super) struct Parties {
 }
 
 /// A file for an accountant.
-pub(super) struct Exported {
+pub(crate) struct Exported {
     pub bytes: Vec<u8>,
     /// Entries in it.
     pub entries: usize,
@@ -109,11 +115,11 @@ pub(super) struct Exported {
 
 impl<'a> Bookings<'a> {
     /// An empty collection that maps to these accounts.
-    pub(super) fn new(accounts: &'a AccountMap) -> Self {
+    pub(crate) fn new(accounts: &'a AccountMap) -> Self {
         Self { accounts, all: Vec::new(), missing: BTreeSet::new() }
     }
 
-    pub(super) fn add(&mut self, entry: &JournalEntry) -> Result<(), String> {
+    pub(crate) fn add(&mut self, entry: &JournalEntry) -> Result<(), String> {
         let date = BusinessDate::parse(&entry.posting_date).map_err(|reject| reject.message)?;
         let mut lines: Vec<(&Target, i64)> = Vec::new();
         for posting in &entry.postings {
@@ -132,7 +138,7 @@ impl<'a> Bookings<'a> {
     }
 
     /// Builds the file. Accounts missing from the map are all reported at once.
-    pub(super) fn export(self, layout: Layout, currency: Currency, parties: Parties) -> Result<Exported, String> {
+    pub(crate) fn export(self, layout: Layout, currency: Currency, parties: Parties) -> Result<Exported, String> {
         let Self { accounts: _, all, missing } = self;
         if !missing.is_empty() {
             let missing: Vec<String> = missing.into_iter().collect();

@@ -1,0 +1,82 @@
+//! The order that an action is about, with the amounts and words that all actions share.
+
+use std::collections::BTreeMap;
+
+use kit::web::flash::Flash;
+use kit::web::locale::Locale;
+use stockmesh_desk_core::effects::Standing;
+use stockmesh_desk_core::payments::unpaid_minor;
+use stockmesh_proto::coordinator::v1::PendingRefund;
+use stockmesh_proto::desk::v1::{OrderMoney, Payment};
+
+use super::texts as say;
+use crate::payments::{Leg, Trail};
+
+/// An order as its actions see it.
+pub struct Subject<'a> {
+    pub standing: &'a Standing,
+    /// The order's refunds that wait for a second person.
+    pub pending: &'a [PendingRefund],
+    /// Descriptions of items, by line.
+    pub goods: &'a BTreeMap<u32, String>,
+    /// Name of the customer; may be empty.
+    pub customer: &'a str,
+    /// The customer paid more than the order costs.
+    pub is_overpaid: bool,
+    /// The order's money, if the desk knows what was paid. A refund is then granted first and paid afterwards.
+    pub paid_here: Option<&'a OrderMoney>,
+    /// Amounts that somebody asked to waive.
+    pub waivers: &'a [Payment],
+    /// The goods that paid for the order, and the path that its refunds take.
+    pub trail: &'a Trail,
+    pub locale: &'a Locale,
+}
+
+impl Subject<'_> {
+    pub fn money(&self, minor: i64) -> String {
+        self.locale.money(minor, &self.standing.refunds.currency_code)
+    }
+
+    /// Amount that the customer has to pay now, minor units.
+    pub fn unpaid_minor(&self) -> i64 {
+        self.paid_here.map_or(0, unpaid_minor)
+    }
+
+    /// The part of `minor` for cancelled goods that the customer has paid, once goods for `more_minor` are cancelled too. The coordinator counts a
+    /// prepaid order as paid in full.
+    pub fn paid_part(&self, minor: i64, more_minor: i64) -> i64 {
+        let (Some(money), Some(account)) = (self.paid_here, self.standing.refunds.account) else { return minor };
+        let price_minor = account.charged_minor - account.cancelled_minor - more_minor;
+        minor.min(money.captured_minor - price_minor).max(0)
+    }
+
+    /// The warning that belongs to a release while the customer has not paid.
+    pub fn unpaid_warning(&self) -> Option<String> {
+        Some(self.unpaid_minor()).filter(|minor| *minor > 0).map(|minor| say::ships_unpaid(&self.money(minor)))
+    }
+
+    /// Ids of the order's refunds, granted or waiting.
+    pub fn refund_ids(&self) -> Vec<&str> {
+        let granted = self.standing.refunds.refunds.iter().map(|refund| refund.refund_id.as_str());
+        granted.chain(self.pending.iter().map(|refund| refund.refund_id.as_str())).collect()
+    }
+
+    /// A part of a refund of this order, by the number of its command.
+    pub(super) fn leg(&self, number: u64) -> Option<&Leg> {
+        self.trail.legs.iter().find(|leg| leg.command.number == number)
+    }
+
+    /// Answer for a refund that was committed.
+    pub(super) fn refunded(&self, minor: i64) -> Flash {
+        if minor == 0 {
+            return Flash::done(say::NOTHING_TO_REFUND);
+        }
+        let answer = Flash::done(say::done::granted(&self.money(minor)));
+        if self.paid_here.is_some() { answer.with(say::done::GOES_BACK) } else { answer }
+    }
+
+    /// Some units of a line, in words.
+    pub fn units(&self, line: u32, units: i64) -> String {
+        say::goods(units, &self.goods.get(&line).cloned().unwrap_or_else(|| format!("line {line}")))
+    }
+}

@@ -1,0 +1,277 @@
+//! Proposes a match for each open line of a bank account. Nothing is proposed for two lines.
+//!
+//! In order: a document with the line's amount, a rule, banked cash, card takings, and a guess from the text. Card takings arrive days late and less
+//! a fee, so many runs of days fit one line. The run wins whose fee is nearest to the usual one, and which leaves no earlier day behind.
+//!
+//! Must not know: where lines and open items come from, who accepts a proposal.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use stockmesh_types::{BusinessDate, Currency};
+
+use crate::accounts::{PAYMENT_FEES, VAT_DUE};
+use crate::records::{BankItem, BankPart, BankRule, MAX_CARD_FEE_PERCENT, PartKind};
+use crate::unbanked::{Unbanked, candidates, squeezed};
+
+/// Longest run of days in one payout, and longest wait for it after its last day.
+const MAX_RUN_DAYS: usize = 7;
+const MAX_LAG_DAYS: i64 = 10;
+/// Fees this far apart count as the same rate, parts per million.
+const SAME_FEE_PPM: i64 = 400;
+/// Up to so many sites, every subset is tried; with more, each alone and all together.
+const MAX_COMBINED_SITES: usize = 4;
+/// Largest amount that is guessed to be a bank charge.
+const MAX_CHARGE_MINOR: i64 = 5_000;
+
+const CARD_WORDS: &str = "ADYEN AMEX BARCLAYCARD CARD CARDNET CARDS CONCARDIS DOJO ELAVON EVO KARTENZAHLUNG MERCHANT NEXI PAYONE SQUARE STRIPE \
+                          SUMUP TAKEPAYMENTS TEYA TYL WORLDLINE WORLDPAY ZETTLE";
+const CASH_WORDS: &str = "BAREINZAHLUNG BRANCH CASH COUNTER EINZAHLUNG LODGEMENT POST TAKINGS";
+const CHARGE_WORDS: &str = "CHARGE CHARGES CHG ENTGELT FEE FEES";
+
+/// Something in the books that a bank line may settle.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OpenItem {
+    /// The part that settles all of it.
+    pub part: BankPart,
+    /// Kind of a document's record; empty for others.
+    pub document_kind: String,
+    /// Supplier, customer or provider; may be empty.
+    pub party: String,
+    /// The number that people know it by; may be empty.
+    pub number: String,
+    /// Day.
+    pub date: BusinessDate,
+}
+
+/// The best match of a line.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Proposal {
+    /// Parts, which add up to the line; empty: there is no proposal.
+    pub parts: Vec<BankPart>,
+    /// It may be accepted without a closer look.
+    pub is_clear: bool,
+    /// Text of the rule behind it; empty: none.
+    pub rule: String,
+}
+
+fn proposal(parts: Vec<BankPart>, is_clear: bool) -> Option<Proposal> {
+    Some(Proposal { parts, is_clear, rule: String::new() })
+}
+
+fn text_of(line: &BankItem) -> String {
+    format!("{} {}", line.reference, line.text)
+}
+
+fn has_word(line: &BankItem, words: &str) -> bool {
+    let text = text_of(line).to_uppercase();
+    text.split(|letter: char| !letter.is_alphabetic()).any(|word| words.split_whitespace().any(|known| known == word))
+}
+
+/// The words of a name that a bank would print: without the legal form, and no more than two.
+fn short_name(party: &str) -> String {
+    let is_form =
+        |word: &&str| ["LTD", "LIMITED", "PLC", "GMBH", "INC", "LLC", "THE"].contains(&squeezed(word).as_str());
+    party.split_whitespace().filter(|word| !is_form(word)).take(2).collect()
+}
+
+/// Open documents of one line's party that add up to it: those that it names, or else the oldest.
+fn several(line: &BankItem, items: &[&OpenItem]) -> Option<Proposal> {
+    let said = squeezed(&text_of(line));
+    let says = |text: &str| squeezed(text).len() > 2 && said.contains(&squeezed(text));
+    let of_parties = items.iter().filter(|item| matches!(item.part.kind, PartKind::Bill | PartKind::Invoice));
+    let mut of_party: Vec<_> = of_parties.clone().filter(|item| says(&short_name(&item.party))).collect();
+    of_party.sort_by_key(|item| item.date);
+    let named: Vec<_> = of_parties.filter(|item| says(&item.number)).collect();
+    let parts = |items: &[&&OpenItem]| items.iter().map(|item| item.part.clone()).collect::<Vec<_>>();
+    let fits = |items: &[&&OpenItem]| items.iter().map(|item| item.part.amount_minor).sum::<i64>() == line.amount_minor;
+    if fits(&named) {
+        return proposal(parts(&named), true);
+    }
+    if let Some(count) = (1..=of_party.len()).find(|count| fits(&of_party[..*count])) {
+        return proposal(parts(&of_party[..count]), false);
+    }
+    // A part payment of the one document that is named.
+    match named.as_slice() {
+        [one]
+            if one.part.amount_minor.signum() == line.amount_minor.signum()
+                && one.part.amount_minor.abs() > line.amount_minor.abs() =>
+        {
+            proposal(vec![BankPart { amount_minor: line.amount_minor, ..one.part.clone() }], false)
+        }
+        _ => None,
+    }
+}
+
+fn document(line: &BankItem, items: &[&OpenItem], currency: Currency) -> Option<Proposal> {
+    let said = squeezed(&text_of(line));
+    let same = items.iter().enumerate().filter(|(_, item)| item.part.amount_minor == line.amount_minor);
+    let documents = same.map(|(at, item)| Unbanked {
+        kind: at.to_string(),
+        id: if item.number.is_empty() || said.contains(&squeezed(&item.part.id)) {
+            &item.part.id
+        } else {
+            &item.number
+        }
+        .clone(),
+        party: short_name(&item.party),
+        // Bills and invoices may be paid at any age.
+        date: if item.part.kind == PartKind::Document { item.date } else { line.date },
+        amount_minor: item.part.amount_minor,
+    });
+    let best = candidates(line, &documents.collect::<Vec<_>>(), currency).into_iter().next()?;
+    let item = items[best.document.kind.parse::<usize>().ok()?];
+    proposal(vec![item.part.clone()], best.is_clear || item.document_kind == "transfer")
+}
+
+/// A line that names a party with open documents may pay those, whatever the rule says.
+fn by_rule(line: &BankItem, rules: &[BankRule], documents: &[&OpenItem]) -> Option<Proposal> {
+    let said = squeezed(&text_of(line));
+    let fits = |rule: &&BankRule| rule.incoming == (line.amount_minor > 0) && said.contains(&squeezed(&rule.text));
+    let rule = rules.iter().filter(fits).max_by_key(|rule| rule.text.len())?;
+    let part = BankPart {
+        tax_rate_ppm: rule.tax_rate_ppm,
+        ..BankPart::new(PartKind::Account, &rule.account, line.amount_minor)
+    };
+    let is_named = |item: &&OpenItem| {
+        Some(squeezed(&short_name(&item.party))).is_some_and(|name| name.len() > 2 && said.contains(&name))
+    };
+    Some(Proposal { parts: vec![part], is_clear: !documents.iter().any(is_named), rule: rule.text.clone() })
+}
+
+/// Cash from the site that the line names, or else from the one that holds most.
+fn cash(line: &BankItem, items: &[OpenItem], held: &mut BTreeMap<String, i64>) -> Option<Proposal> {
+    let sites: Vec<_> = items.iter().filter(|item| item.part.kind == PartKind::Cash).map(|item| &item.part).collect();
+    let said = squeezed(&text_of(line));
+    let is_named = |site: &BankPart| {
+        site.id
+            .split('-')
+            .any(|word| word.len() > 3 && !["store", "shop"].contains(&word) && said.contains(&squeezed(word)))
+    };
+    let left = |site: &BankPart| site.amount_minor - held.get(&site.id).copied().unwrap_or(0);
+    let able: Vec<_> = sites.iter().filter(|site| line.amount_minor > 0 && left(site) >= line.amount_minor).collect();
+    let site = able.iter().max_by_key(|site| (is_named(site), left(site))).filter(|_| has_word(line, CASH_WORDS))?;
+    let is_clear = sites.len() == 1 || (is_named(site) && sites.iter().filter(|site| is_named(site)).count() == 1);
+    *held.entry(site.id.clone()).or_default() += line.amount_minor;
+    proposal(vec![BankPart::new(PartKind::Cash, &site.id, line.amount_minor)], is_clear)
+}
+
+/// Card takings that a line may be, and their fee in parts per million.
+struct Run<'a> {
+    days: Vec<&'a OpenItem>,
+    fee_ppm: i64,
+    /// Sites whose previous open day is left behind.
+    skipped: i64,
+}
+
+fn runs<'a>(line: &BankItem, takings: &[&'a OpenItem]) -> Vec<Run<'a>> {
+    let age = |item: &OpenItem| line.date.days() - item.date.days();
+    let recent: Vec<&OpenItem> =
+        takings.iter().copied().filter(|item| (0..=MAX_LAG_DAYS + 7).contains(&age(item))).collect();
+    let sites = Vec::from_iter(recent.iter().map(|item| &item.part.id).collect::<BTreeSet<_>>());
+    let groups: Vec<Vec<&String>> = if sites.len() <= MAX_COMBINED_SITES {
+        let subset = |bits: usize| {
+            sites.iter().enumerate().filter(|(at, _)| bits >> at & 1 == 1).map(|(_, site)| *site).collect()
+        };
+        (1..1_usize << sites.len()).map(subset).collect()
+    } else {
+        sites.iter().map(|site| vec![*site]).chain([sites.clone()]).collect()
+    };
+    let mut found = Vec::new();
+    for group in groups.iter().filter(|_| line.amount_minor > 0) {
+        let own: Vec<&OpenItem> = recent.iter().copied().filter(|item| group.contains(&&item.part.id)).collect();
+        let dates = Vec::from_iter(own.iter().map(|item| item.date).collect::<BTreeSet<_>>());
+        for span in (1..=MAX_RUN_DAYS).flat_map(|length| dates.windows(length)) {
+            let days: Vec<&OpenItem> = own.iter().copied().filter(|item| span.contains(&item.date)).collect();
+            let gross: i64 = days.iter().map(|item| item.part.amount_minor).sum();
+            let (fee, has) =
+                (gross - line.amount_minor, |site: &&String| days.iter().any(|item| item.part.id == **site));
+            let is_timely = days.iter().any(|item| age(item) <= MAX_LAG_DAYS);
+            if fee >= 0 && fee * 100 <= gross * MAX_CARD_FEE_PERCENT && is_timely && group.iter().all(has) {
+                let is_behind = |item: &&&OpenItem| (1..=3).contains(&(span[0].days() - item.date.days()));
+                let skipped = own.iter().filter(is_behind).map(|item| &item.part.id).collect::<BTreeSet<_>>().len();
+                let fee_ppm = i64::try_from(i128::from(fee) * 1_000_000 / i128::from(gross)).unwrap_or(0);
+                found.push(Run { days, fee_ppm, skipped: i64::try_from(skipped).unwrap_or(0) });
+            }
+        }
+    }
+    found
+}
+
+/// The fee that most lines agree on, with their number. Each element holds the fees that one line may have.
+fn usual_fee(lines: &[Vec<i64>]) -> Option<(i64, usize)> {
+    let mut votes: BTreeMap<i64, BTreeSet<usize>> = BTreeMap::new();
+    for (at, fees) in lines.iter().enumerate() {
+        for step in fees.iter().map(|fee| fee / (SAME_FEE_PPM / 2)).flat_map(|step| [step, step + 1]) {
+            votes.entry(step * (SAME_FEE_PPM / 2)).or_default().insert(at);
+        }
+    }
+    votes.into_iter().map(|(fee, lines)| (fee, lines.len())).max_by_key(|(fee, count)| (*count, -fee))
+}
+
+fn cards(line: &BankItem, takings: &[&OpenItem], usual: Option<(i64, usize)>) -> Option<Proposal> {
+    let off = |run: &Run<'_>| usual.map_or(0, |(fee, _)| (run.fee_ppm - fee).abs());
+    let cost = |run: &Run<'_>| off(run).min(10_000) / SAME_FEE_PPM + 8 * run.skipped;
+    let mut runs = runs(line, takings);
+    runs.sort_by_key(|run| (cost(run), run.days.len()));
+    let (best, is_named) = (runs.first()?, has_word(line, CARD_WORDS));
+    let is_usual = best.fee_ppm == 0 || (off(best) <= SAME_FEE_PPM && usual.is_some_and(|(_, lines)| lines > 2));
+    let is_alone = runs.get(1).is_none_or(|second| cost(second) > cost(best) + 1);
+    let mut parts: Vec<BankPart> = best.days.iter().map(|item| item.part.clone()).collect();
+    let fee_minor = parts.iter().map(|part| part.amount_minor).sum::<i64>() - line.amount_minor;
+    parts.extend((fee_minor > 0).then(|| BankPart::new(PartKind::Account, PAYMENT_FEES, -fee_minor)));
+    proposal(parts, is_named && is_usual && is_alone).filter(|_| is_named || is_usual)
+}
+
+fn guess(line: &BankItem) -> Option<Proposal> {
+    let account = match line.amount_minor {
+        _ if has_word(line, "HMRC FINANZAMT") && has_word(line, "VAT UMSATZSTEUER") => VAT_DUE,
+        1.. if has_word(line, "INTEREST ZINSEN") => "Income:Interest",
+        minor if (-MAX_CHARGE_MINOR..0).contains(&minor) && has_word(line, CHARGE_WORDS) => "Expenses:BankCharges",
+        _ => return None,
+    };
+    proposal(vec![BankPart::new(PartKind::Account, account, line.amount_minor)], false)
+}
+
+/// A proposal for each line; the lines come oldest first. `earlier_fees` are the fees of matched card takings, in parts per million.
+#[must_use]
+pub fn propose(
+    lines: &[&BankItem],
+    items: &[OpenItem],
+    rules: &[BankRule],
+    earlier_fees: &[i64],
+    currency: Currency,
+) -> Vec<Proposal> {
+    let of = |wanted: fn(PartKind) -> bool| items.iter().filter(|item| wanted(item.part.kind)).collect::<Vec<_>>();
+    let mut documents = of(|kind| !matches!(kind, PartKind::CardTakings | PartKind::Cash));
+    let mut takings = of(|kind| kind == PartKind::CardTakings);
+    takings.retain(|item| item.part.date.is_some());
+    let take = |items: &mut Vec<&OpenItem>, found: &Option<Proposal>| {
+        let parts = found.iter().flat_map(|found| &found.parts);
+        items.retain(|item| {
+            !parts
+                .clone()
+                .any(|part| (part.kind, &part.id, part.date) == (item.part.kind, &item.part.id, item.part.date))
+        });
+    };
+    let (mut found, mut banked): (Vec<Option<Proposal>>, _) = (vec![None; lines.len()], BTreeMap::new());
+    // Clear matches come first, so that a mere equal amount takes no document from the line that names it.
+    for (line, found) in lines.iter().zip(&mut found) {
+        *found = document(line, &documents, currency).filter(|found| found.is_clear);
+        take(&mut documents, found);
+    }
+    for (line, found) in lines.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
+        *found = several(line, &documents)
+            .or_else(|| document(line, &documents, currency))
+            .or_else(|| by_rule(line, rules, &documents));
+        take(&mut documents, found);
+        *found = found.take().or_else(|| cash(line, items, &mut banked));
+    }
+    let left = lines.iter().zip(&found).filter(|(_, found)| found.is_none());
+    let fees = left.map(|(line, _)| runs(line, &takings).iter().map(|run| run.fee_ppm).collect());
+    let usual = usual_fee(&fees.chain(earlier_fees.iter().map(|fee| vec![*fee])).collect::<Vec<_>>());
+    for (line, found) in lines.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
+        *found = cards(line, &takings, usual).or_else(|| guess(line));
+        take(&mut takings, found);
+    }
+    found.into_iter().map(Option::unwrap_or_default).collect()
+}

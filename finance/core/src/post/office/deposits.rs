@@ -1,0 +1,70 @@
+//! Deposits on purchase orders. A deposit is paid like a bill, and stays an asset until bills of its order use it, whichever is posted first. So a
+//! payment run pays only the rest of a bill.
+
+use std::collections::BTreeSet;
+
+use crate::accounts::{Role, chart_line};
+use crate::journal::{Posting, Stamp};
+use crate::records::Invoice;
+use crate::tables::{Ledger, Read, Suppliers};
+
+const DEPOSIT_USED: &str = "supplier.deposit-used/1";
+
+/// The part of a deposit that is neither used nor credited.
+fn unused_minor(deposit: &Invoice) -> i64 {
+    deposit.total_minor - deposit.deposit_minor - deposit.lines.iter().map(|line| line.credited_minor).sum::<i64>()
+}
+
+/// Records a posted bill or deposit on its purchase orders, and deducts their unused deposits from their open bills.
+pub(super) fn use_deposits<B: Ledger + Suppliers>(books: &mut B, posted: &Invoice, stamp: &Stamp) -> Read<(), B> {
+    let orders = posted.lines.iter().map(|line| &line.purchase_order).filter(|id| !id.is_empty() && !posted.credit);
+    for order_id in orders.collect::<BTreeSet<_>>() {
+        let mut order = books.ordered_from(order_id)?.unwrap_or_default();
+        order.invoices.push(posted.invoice_id.clone());
+        let (party, mut open) = (books.payee(&posted.supplier)?, Vec::new());
+        for id in &order.invoices {
+            open.extend(
+                books
+                    .invoice(id)?
+                    .filter(|one| if one.is_deposit() { unused_minor(one) } else { one.open_minor() } > 0),
+            );
+        }
+        // The others are needed no more, so the list does not grow with the order's history.
+        order.invoices = open.iter().map(|one| one.invoice_id.clone()).collect();
+        books.put_ordered_from(order_id, order);
+        open.retain(|one| {
+            party.names().any(|name| *name == one.supplier)
+                && (&one.entity, one.currency) == (&posted.entity, posted.currency)
+        });
+        let (mut deposits, bills): (Vec<_>, Vec<_>) = open.into_iter().partition(Invoice::is_deposit);
+        for mut bill in bills {
+            for deposit in &mut deposits {
+                deduct(books, deposit, &mut bill, stamp)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn deduct<B: Ledger + Suppliers>(
+    books: &mut B,
+    deposit: &mut Invoice,
+    bill: &mut Invoice,
+    stamp: &Stamp,
+) -> Read<(), B> {
+    let minor = unused_minor(deposit).min(bill.open_minor());
+    if minor <= 0 {
+        return Ok(());
+    }
+    bill.settle(minor);
+    bill.deposit_minor += minor;
+    deposit.deposit_minor += minor;
+    let postings = [(Role::AccountsPayable, minor), (Role::SupplierDeposits, -minor)].map(|(role, amount_minor)| {
+        Posting { account: chart_line(role).name.to_owned(), amount_minor, ..Posting::default() }
+    });
+    let about = format!("Deposit {} deducted from invoice {}", deposit.invoice_number, bill.invoice_number);
+    books.enter_postings(DEPOSIT_USED, &bill.entity, bill.currency, stamp, about, postings.into())?;
+    books.put_invoice(bill.clone());
+    books.put_invoice(deposit.clone());
+    Ok(())
+}

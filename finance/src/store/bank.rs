@@ -1,0 +1,177 @@
+//! Queries of bank reconciliation: accounts, their statements, and the things that a line may settle.
+
+use rusqlite::params;
+use stockmesh_finance_core::accounts::BANK;
+use stockmesh_finance_core::records::{OfficeRecord, Statement};
+use stockmesh_finance_core::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED};
+use stockmesh_types::BusinessDate;
+
+use super::Reader;
+use super::read::date;
+use super::values::StoreError;
+
+/// Most open items of one kind.
+const MAX_ITEMS: i64 = 2_000;
+
+/// A bank account: legal entity, last segment, and currency code.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct BankKey {
+    pub entity: String,
+    pub bank: String,
+    pub currency: String,
+}
+
+/// A posted payment, payout, voucher or exchange of a bank account.
+pub(crate) struct BankDocument {
+    pub kind: String,
+    pub id: String,
+    pub party: String,
+    pub date: BusinessDate,
+    pub amount_minor: i64,
+}
+
+impl Reader {
+    /// Bank accounts with postings or statements, each with its balance in the books.
+    pub(crate) fn bank_accounts(&self) -> Result<Vec<(BankKey, i64)>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT entity, bank, currency, sum(minor) FROM ( \
+             SELECT entity, substr(name, length(?1) + 2) AS bank, currency, debit_minor - credit_minor AS minor FROM account \
+             WHERE name LIKE ?1 || ':%' UNION ALL SELECT state ->> 'entity', state ->> 'bank', state ->> 'currency', 0 FROM office \
+             WHERE kind = 'statement' AND state ->> 'withdrawal' IS NULL) GROUP BY 1, 2, 3 ORDER BY 1, 2, 3",
+        )?;
+        let rows = select.query_map([BANK], |row| {
+            Ok((BankKey { entity: row.get(0)?, bank: row.get(1)?, currency: row.get(2)? }, row.get(3)?))
+        })?;
+        Ok(rows.collect::<Result<_, _>>()?)
+    }
+
+    /// Visits an account's statements, latest first, while `visit` returns true. `only_needed` leaves out all but the open ones, the first and
+    /// the latest.
+    pub(crate) fn visit_statements(
+        &self,
+        key: &BankKey,
+        only_needed: bool,
+        mut visit: impl FnMut(Statement) -> bool,
+    ) -> Result<(), StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "WITH own AS (SELECT id, seq, open FROM office WHERE kind = 'statement' AND state ->> 'entity' = ?1 \
+             AND state ->> 'bank' = ?2 AND state ->> 'currency' = ?3 AND state ->> 'withdrawal' IS NULL) \
+             SELECT (SELECT state FROM office WHERE id = own.id) FROM own \
+             WHERE NOT ?4 OR open = 1 OR seq IN ((SELECT min(seq) FROM own), (SELECT max(seq) FROM own)) ORDER BY seq DESC",
+        )?;
+        let mut rows = select.query(params![key.entity, key.bank, key.currency, only_needed])?;
+        while let Some(row) = rows.next()? {
+            let OfficeRecord::Statement(statement) = serde_json::from_str(&row.get::<_, String>(0)?)? else { continue };
+            if !visit(statement) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// An account's documents: those on no statement, or else those before `banked_before` that are on one.
+    pub(crate) fn bank_documents(
+        &self,
+        key: &BankKey,
+        banked_before: Option<BusinessDate>,
+    ) -> Result<Vec<BankDocument>, StoreError> {
+        let banked = if banked_before.is_some() { "<> '' AND state ->> 'date' < ?4" } else { "= '' AND ?4 IS NULL" };
+        let mut select = self.connection().prepare_cached(&format!(
+            "SELECT kind, coalesce(state ->> 'payment_id', state ->> 'payout_id', state ->> 'voucher_id', state ->> 'exchange_id'), \
+             coalesce(state ->> 'provider', state ->> 'supplier', ''), state ->> 'date', \
+             iif(kind = 'payment', -1, 1) * coalesce(state ->> 'total_minor', state ->> 'bank_minor') FROM office \
+             WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') AND state ->> 'entity' = ?1 AND state ->> 'bank' = ?2 \
+             AND state ->> 'currency' = ?3 AND coalesce(state ->> 'statement_id', '') {banked} \
+             AND coalesce(state ->> 'state', 'posted') = 'posted' AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0 \
+             AND state ->> 'withdrawal' IS NULL ORDER BY state ->> 'date' DESC, id"
+        ))?;
+        let mut rows =
+            select.query(params![key.entity, key.bank, key.currency, banked_before.map(|day| day.to_string())])?;
+        let mut found = Vec::new();
+        while let Some(row) = rows.next()? {
+            let date = date(&row.get::<_, String>(3)?)?;
+            found.push(BankDocument {
+                kind: row.get(0)?,
+                id: row.get(1)?,
+                party: row.get(2)?,
+                date,
+                amount_minor: row.get(4)?,
+            });
+        }
+        Ok(found)
+    }
+
+    /// An account's balance before a day, with its opening entries whatever their date; and its manual journals after another day.
+    pub(crate) fn bank_postings(
+        &self,
+        key: &BankKey,
+        (before, after): (BusinessDate, BusinessDate),
+    ) -> Result<(i64, i64), StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT coalesce(sum(amount_minor) FILTER (WHERE posting_date < ?4 OR rule = ?6), 0), \
+             coalesce(sum(amount_minor) FILTER (WHERE posting_date > ?5 AND rule LIKE 'journal.%'), 0) \
+             FROM account CROSS JOIN posting ON posting.account = account.id AND line >= 0 CROSS JOIN entry ON entry.number = posting.entry \
+             WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3",
+        )?;
+        let name = format!("{BANK}:{}", key.bank);
+        let values = params![key.entity, name, key.currency, before.to_string(), after.to_string(), BANK_OPENED];
+        Ok(select.query_row(values, |row| Ok((row.get(0)?, row.get(1)?)))?)
+    }
+
+    /// The takings on a site's clearing account for each day since one, less refunds and before any payout.
+    pub(crate) fn takings_by_day(
+        &self,
+        key: &BankKey,
+        account: &str,
+        since: BusinessDate,
+    ) -> Result<Vec<(BusinessDate, i64)>, StoreError> {
+        // Imported receipts are posted after their day, and the day of a sale is UTC's, which may be ahead of the store's.
+        let mut select = self.connection().prepare_cached(
+            "SELECT min(effective_date, posting_date), sum(amount_minor) FROM account CROSS JOIN posting ON posting.account = account.id AND line >= 0 \
+             CROSS JOIN entry ON entry.number = posting.entry WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3 \
+             AND posting.entry >= (SELECT min(number) FROM entry INDEXED BY entry_by_day WHERE posting_date >= ?4) \
+             AND min(effective_date, posting_date) >= ?4 AND rule NOT IN (?5, ?6, 'bank.resolved/1', 'payout.resolved/1', 'till.card-paid/1', 'till.banked/1', 'journal.manual/1') \
+             GROUP BY 1 ORDER BY 1",
+        )?;
+        let mut rows = select.query(params![
+            key.entity,
+            account,
+            key.currency,
+            since.to_string(),
+            BANK_MATCHED,
+            BANK_UNMATCHED
+        ])?;
+        let mut found = Vec::new();
+        while let Some(row) = rows.next()? {
+            found.push((date(&row.get::<_, String>(0)?)?, row.get(1)?));
+        }
+        Ok(found)
+    }
+
+    /// Orders with an open amount on an account, and the day since which it is open; oldest first.
+    pub(crate) fn orders_open_on(
+        &self,
+        key: &BankKey,
+        account: &str,
+    ) -> Result<Vec<(String, i64, BusinessDate)>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT order_id, amount_minor, since FROM open_order WHERE entity = ?1 AND account = ?2 AND currency = ?3 \
+             ORDER BY since, order_id LIMIT ?4",
+        )?;
+        let (mut rows, mut found) = (select.query(params![key.entity, account, key.currency, MAX_ITEMS])?, Vec::new());
+        while let Some(row) = rows.next()? {
+            found.push((row.get(0)?, row.get(1)?, date(&row.get::<_, String>(2)?)?));
+        }
+        Ok(found)
+    }
+
+    /// Ids of the suppliers' invoices that are to be paid, oldest first.
+    pub(crate) fn payable_ids(&self, key: &BankKey) -> Result<Vec<String>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT state ->> 'invoice_id' FROM office WHERE kind = 'invoice' AND open = 1 AND state ->> 'state' = 'payable' \
+             AND state ->> 'entity' = ?1 AND state ->> 'currency' = ?2 ORDER BY seq LIMIT ?3",
+        )?;
+        let rows = select.query_map(params![key.entity, key.currency, MAX_ITEMS], |row| row.get(0))?;
+        Ok(rows.collect::<Result<_, _>>()?)
+    }
+}
