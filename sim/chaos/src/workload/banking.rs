@@ -13,6 +13,8 @@ use super::one_of;
 pub(super) struct Banking {
     /// Runs that await approval, and approved ones.
     runs: [Vec<String>; 2],
+    /// The latest approved run has not been exported.
+    awaits_export: bool,
     bills: Vec<SupplierInvoiceReceived>,
     payable: Vec<String>,
     /// Statements, each with the amount of its only line.
@@ -32,10 +34,12 @@ impl Banking {
             Document::PaymentRunApproved(run) => {
                 self.runs[0].retain(|id| *id != run.run_id);
                 self.runs[1].push(run.run_id.clone());
+                self.awaits_export = true;
             }
             Document::PaymentRunRejected(run) => {
                 self.runs.iter_mut().for_each(|ids| ids.retain(|id| *id != run.run_id))
             }
+            Document::PaymentRunExported(_) => self.awaits_export = false,
             Document::SupplierInvoiceReceived(bill) if !bill.credit_note => self.bills.push(bill.clone()),
             Document::BankStatementReceived(one) => {
                 self.lines.push((one.statement_id.clone(), one.closing_minor - one.opening_minor))
@@ -43,6 +47,15 @@ impl Banking {
             Document::BankStatementWithdrawn(one) => self.lines.retain(|(id, _)| *id != one.statement_id),
             _ => {}
         }
+    }
+
+    /// Whether a run is under way. The office is seldom at work, so it must prefer those to finish any.
+    pub(super) fn has_run(&self) -> bool {
+        !self.runs[0].is_empty() || (self.awaits_export && !self.runs[1].is_empty())
+    }
+
+    pub(super) fn has_payable(&self) -> bool {
+        !self.payable.is_empty()
     }
 
     /// The sum of the statements that stand.
@@ -58,13 +71,13 @@ impl Banking {
     ) -> Option<(&'static str, Document)> {
         let reason = "as agreed".to_owned();
         let run_at = |random: &mut StdRng, stage: usize| one_of(random, &self.runs[stage]).cloned();
-        Some(match random.random_range(0..16) {
+        Some(match random.random_range(0..if self.has_run() { 9 } else { 16 }) {
             0..8 if !self.runs[0].is_empty() => (
                 second,
                 Document::PaymentRunApproved(PaymentRunApproved { run_id: run_at(random, 0)?, note: String::new() }),
             ),
             // An exported run is downloaded again, too.
-            0..3 if !self.runs[1].is_empty() => {
+            step @ 0..8 if !self.runs[1].is_empty() && (self.awaits_export || step == 0) => {
                 (first, Document::PaymentRunExported(PaymentRunExported { run_id: self.runs[1].last()?.clone() }))
             }
             0..8 => {

@@ -135,15 +135,22 @@ pub(super) fn act(world: &mut World) -> Checked {
         // The person who begins a close, or asks for a month to be opened, is not the one who agrees.
         Some(document @ Document::PeriodReopenProposed(_)) => Some((PEOPLE[0], document)),
         Some(document) => Some((PEOPLE[1], document)),
+        None if world.chance(if desk.banking.has_run() {
+            900
+        } else if desk.banking.has_payable() {
+            600
+        } else {
+            150
+        }) =>
+        {
+            let day = LogTime(world.true_ms()).date().to_string();
+            let second = if world.chance(80) { PEOPLE[0] } else { PEOPLE[1] };
+            desk.banking.draw(&mut world.random, (day, number), (PEOPLE[0], second))
+        }
         None if world.chance(400) => {
             let today = LogTime(world.true_ms()).date();
             let second = if world.chance(80) { PEOPLE[0] } else { PEOPLE[1] };
             desk.treasury.draw(&mut world.random, today, number, (PEOPLE[0], second), &desk.orders)
-        }
-        None if world.chance(300) => {
-            let day = LogTime(world.true_ms()).date().to_string();
-            let second = if world.chance(80) { PEOPLE[0] } else { PEOPLE[1] };
-            desk.banking.draw(&mut world.random, (day, number), (PEOPLE[0], second))
         }
         None => draw(world, &desk, number),
     };
