@@ -1,5 +1,6 @@
 //! Bank statements on the page of a file: their balances and lines, and the columns that a person once chose for a bank's table.
 
+use kit::keys::hex;
 use kit::store::{Connection, columns, params};
 use kit::web::request::Visitor;
 use kit::web::{Cell, Table, card, facts};
@@ -89,13 +90,7 @@ fn kind() -> Option<&'static Kind> {
 fn headings(file: &[u8]) -> Option<String> {
     let table = file_columns::table(file, &kind()?.fields(), &Choices::default())?;
     let hash = ring::digest::digest(&ring::digest::SHA256, table.heading().join("\t").as_bytes());
-    Some(
-        hash.as_ref()
-            .iter()
-            .flat_map(|byte| [byte >> 4, byte & 15])
-            .filter_map(|digit| char::from_digit(digit.into(), 16))
-            .collect(),
-    )
+    Some(hex(hash.as_ref()))
 }
 
 /// Gives a new upload the columns of an earlier statement with the same headings.

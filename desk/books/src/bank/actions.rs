@@ -1,8 +1,7 @@
 //! Carries out the forms of the Bank pages. A form that is sent twice takes effect once.
 
-use std::fmt::Write as _;
-
 use desk_orders::payments::transfers;
+use kit::keys::hex;
 use kit::web::flash::{Flash, Undo};
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
@@ -38,10 +37,7 @@ pub fn worded(visitor: &Visitor, reject: Reject) -> Reject {
 /// The id of a document that a line gives rise to. It follows from the line, so a line that is matched again makes no second one.
 pub fn id_of(line: &Match, subject: &str) -> String {
     let hash = digest(&SHA256, format!("{} {} {subject}", line.statement, line.line).as_bytes());
-    hash.as_ref()[..12].iter().fold("bank-".to_owned(), |mut id, byte| {
-        let _ = write!(id, "{byte:02x}");
-        id
-    })
+    format!("bank-{}", hex(&hash.as_ref()[..12]))
 }
 
 /// Gives an order the payment that a matched line shows.
