@@ -149,7 +149,7 @@ def company(office: Owner) -> None:
 
     office.next_step("Approvals", "Choose approvals")
     office.inspect()
-    office.tick("one_person")
+    office.tick("approvals.style", "I work alone")
     office.save()
     office.told("Saved")
 

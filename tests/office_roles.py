@@ -24,7 +24,7 @@ NAVIGATION = {
     "merchandiser": f"today {STOCK} items prices promotions items/channels planning suppliers sales messages imports",
     "ar-clerk": f"{BOOKS} imports",
     "ap-clerk": f"purchase-orders suppliers {BOOKS} settings/connections imports",
-    "controller": f"today returns gift-cards {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/connections imports settings/retention settings/margin",
+    "controller": f"today returns gift-cards {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/connections imports settings/retention settings/audit settings/margin",
     "tax": BOOKS,
     "operator": f"today {STOCK} items items/channels setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit "
     "settings/machines settings/backups",

@@ -64,7 +64,7 @@ def refuse_bad_restores(shop: Shop, file: Path) -> None:
         ("passphrase is wrong", "another passphrase", [str(file), "--yes"]),
         ("damaged or cut short", PASSPHRASE, [str(cut), "--yes"]),
         ("give --yes", PASSPHRASE, [str(file)]),
-        ("give --last-invoice", PASSPHRASE, [str(file), "--yes"]),
+        ("is no invoice number", PASSPHRASE, [str(file), "--yes", "--last-invoice", "twelve"]),
     ]:
         said = shop.run("restore", *arguments, passphrase=passphrase, succeeds=False)
         expect(words in said and not shop.folder.exists(), f"expected {words!r} and no folder: {said}")

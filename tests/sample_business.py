@@ -69,13 +69,17 @@ class Shop:
     def settings(self, process: str) -> dict[str, Any]:
         return tomllib.loads((self.folder / "config" / f"{process}.toml").read_text())
 
-    def service(self, process: str, *arguments: str) -> str:
+    def verb(self, service: str, *arguments: str) -> str:
+        """A verb of a service's command line that needs no connection."""
+        return run([str(self.program), "service", service, *arguments], {})
+
+    def service(self, process: str, *arguments: str, succeeds: bool | None = True) -> str:
         """A verb of a service's command line, as the operator."""
         certificates = self.folder / "certificates"
         files = {"CA": "ca", "CERT": "operator", "KEY": "operator-key"}
         identity = self.identity or {f"STOCKMESH_TLS_{key}": str(certificates / f"{file}.pem") for key, file in files.items()}
         port = self.settings(process)["listen"].rpartition(":")[2]
-        return run([str(self.program), "service", process.split("-")[0], *arguments, "--address", f"127.0.0.1:{port}"], identity)
+        return run([str(self.program), "service", process.split("-")[0], *arguments, "--address", f"127.0.0.1:{port}"], identity, succeeds)
 
     def sell(self) -> None:
         sale = f"{self.item}=1@{self.price}"
@@ -102,11 +106,12 @@ class Shop:
             process.wait(TIMEOUT_SECONDS)
 
 
-def run(command: list[str], environment: dict[str, str], succeeds: bool = True) -> str:
+def run(command: list[str], environment: dict[str, str], succeeds: bool | None = True) -> str:
+    """`succeeds`: None if either outcome will do."""
     done = subprocess.run(
         command, env=os.environ | environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900, check=False
     )
-    expect((done.returncode == 0) == succeeds, f"{' '.join(command)}: exit status {done.returncode}\n{done.stdout}{done.stderr}")
+    expect(succeeds in (None, done.returncode == 0), f"{' '.join(command)}: exit status {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout if succeeds else done.stdout + done.stderr
 
 

@@ -29,6 +29,9 @@ pub struct Business {
     pub time_zone: String,
     /// Nothing waits for a second person.
     pub one_person: bool,
+    /// The other rules of approvals.
+    #[serde(default, skip_serializing_if = "Approvals::is_as_released")]
+    pub approvals: Approvals,
     /// Rules that a business from the simulator may lack.
     pub guards: Guards,
     /// Outgoing mail.
@@ -87,6 +90,60 @@ impl Address {
     #[must_use]
     pub fn is_taxed_by_region(&self) -> bool {
         matches!(self.country.as_str(), "US" | "CA")
+    }
+}
+
+/// The say of owners, and the thresholds that the services take from their settings. Amounts are minor units.
+///
+/// The default is what the services do without settings, which a business from before these rules keeps.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Approvals {
+    /// An owner never waits, and staff wait for an owner.
+    pub owner_decides: bool,
+    /// Change of a price that one person makes alone; `None`: any.
+    pub price_change_percent: Option<u32>,
+    /// Discount on an order.
+    pub order_discount_percent: u32,
+    /// Discount of an associate at a till.
+    pub till_discount_percent: u32,
+    /// Gift cards of one sale.
+    pub gift_card_minor: u32,
+    /// Payment or payment run.
+    pub payment_minor: i64,
+    /// Blocked bill that its author may release.
+    pub bill_minor: i64,
+    /// Units that an associate writes off in a day.
+    pub write_off_units: u32,
+    /// Difference of a drawer.
+    pub cash_difference_minor: u32,
+    /// Only owners change the accounts of people who approve.
+    pub owners_appoint: bool,
+    /// A delivery's surplus is accepted only in the office.
+    pub surplus_by_office: bool,
+}
+
+impl Default for Approvals {
+    fn default() -> Self {
+        Self {
+            owner_decides: false,
+            price_change_percent: None,
+            order_discount_percent: 0,
+            till_discount_percent: 20,
+            gift_card_minor: 200_000,
+            payment_minor: 0,
+            bill_minor: 0,
+            write_off_units: 5,
+            cash_difference_minor: 500,
+            owners_appoint: false,
+            surplus_by_office: false,
+        }
+    }
+}
+
+impl Approvals {
+    fn is_as_released(&self) -> bool {
+        *self == Self::default()
     }
 }
 
@@ -245,6 +302,12 @@ impl Business {
             currency: String::new(),
             time_zone: String::new(),
             one_person: false,
+            approvals: Approvals {
+                price_change_percent: Some(30),
+                owners_appoint: true,
+                surplus_by_office: true,
+                ..Approvals::default()
+            },
             guards: Guards { items: true, prices: true, purchases: true, gift_cards: true, taxes: true },
             mail: Mail::default(),
             payments: Provider::default(),

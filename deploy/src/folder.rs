@@ -13,6 +13,7 @@ use stockmesh_service::{DataFolder, DataFolderError};
 pub(crate) const LOCK: &str = "launcher.lock";
 pub(crate) const OWNER_LINK: &str = "owner-link";
 pub(crate) const OVERRIDES: &str = "settings";
+pub(crate) const RESTORE_LOG: &str = "restore-log";
 
 /// Absolute path of a business's folder.
 #[derive(Clone, Debug)]
@@ -81,6 +82,18 @@ impl Folder {
         self.0.join("data").join(process)
     }
 
+    /// All that a restore must not wind back: finance's arrivals, and the desk's lists and log. No backup holds or replaces it.
+    #[must_use]
+    pub fn restore_log(&self) -> PathBuf {
+        self.0.join(RESTORE_LOG)
+    }
+
+    /// Finance's part of the restore log.
+    #[must_use]
+    pub fn arrivals(&self) -> PathBuf {
+        self.restore_log().join("finance")
+    }
+
     /// Generated files with passwords and API keys.
     #[must_use]
     pub fn secrets(&self) -> PathBuf {
@@ -120,12 +133,16 @@ pub fn read(path: &Path) -> anyhow::Result<Option<String>> {
 /// # Errors
 /// The system's error, with the file's name.
 pub fn write(path: &Path, content: &str) -> anyhow::Result<()> {
+    write_bytes(path, content.as_bytes())
+}
+
+pub(crate) fn write_bytes(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     let replace = || {
         let folder = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
         make_private(folder)?;
         let partial = path.with_added_extension("partial");
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&partial)?;
-        file.write_all(content.as_bytes())?;
+        file.write_all(content)?;
         file.sync_all()?;
         fs::rename(&partial, path)?;
         File::open(folder)?.sync_all()

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use stockmesh_office_proto::v1::launcher_service_server::{LauncherService, LauncherServiceServer};
 use stockmesh_office_proto::v1::{
     AddBusinessSiteRequest, AddBusinessSiteResponse, BeginBackupRequest, BeginBackupResponse, BusinessProfile,
-    BusinessSite, GetBusinessRequest, GetBusinessResponse, UpdateBusinessRequest, UpdateBusinessResponse,
+    BusinessSite, GetBusinessRequest, GetBusinessResponse, StoreBackupsAtRequest, StoreBackupsAtResponse,
+    UpdateBusinessRequest, UpdateBusinessResponse,
 };
 use stockmesh_service::access::add_descriptors;
 use stockmesh_service::clock::now_ms;
@@ -131,6 +132,15 @@ impl LauncherService for Handlers {
         self.admit(request).map_err(refused)?;
         nightly::request(self.launcher.folder()).map_err(|error| refused(fault(&error)))?;
         Ok(Response::new(BeginBackupResponse {}))
+    }
+
+    async fn store_backups_at(
+        &self,
+        request: Request<StoreBackupsAtRequest>,
+    ) -> Result<Response<StoreBackupsAtResponse>, Status> {
+        let storage = self.admit(request).map_err(refused)?.storage;
+        crate::backup::storage::set(self.launcher.folder(), storage).await.map_err(refused)?;
+        Ok(Response::new(StoreBackupsAtResponse {}))
     }
 
     async fn update_business(

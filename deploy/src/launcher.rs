@@ -138,6 +138,7 @@ fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
     let is_new = !desk_data.join("desk.sqlite").exists();
     anyhow::ensure!(is_new || key_file.exists(), "{} is missing: put it back from a backup", key_file.display());
     folder::make_private(&desk_data)?;
+    folder::make_private(&folder.arrivals())?;
     let desk_key = stockmesh_desk::prices::public_key(&Keys::open(&key_file)?)?;
     let surroundings = Surroundings { folder: folder.clone(), desk_key, overrides: Overrides::read(folder)? };
     let processes = settings::generate(&business, &surroundings);
@@ -199,6 +200,7 @@ impl Launcher {
         if let Some(port) = port {
             page_ports::move_to(&mut business, port)?;
         }
+        crate::backup::drop_stale_log(&folder)?;
         let snapshot = prepare(&folder, business)?;
         let operator = security(&folder, OPERATOR)?;
         let supervisor = Supervisor::new(folder.clone(), program, operator.clone());

@@ -88,6 +88,7 @@ pub(crate) fn of_simulator(folder: &Folder) -> anyhow::Result<Option<Business>> 
     "GBP".clone_into(&mut business.currency);
     business.company = company(&finance);
     business.time_zone = desk.text("pages.time_zone");
+    business.approvals = crate::business::Approvals::default();
     business.guards = Guards {
         items: coordinator.is_on("items.governed"),
         prices: coordinator.is_on("prices.governed"),

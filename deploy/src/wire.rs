@@ -3,15 +3,15 @@
 //! Must not know: processes, files or other services.
 
 use stockmesh_office_proto::v1::{
-    BusinessCompany, BusinessMail, BusinessProfile, BusinessProvider, BusinessSite, LockedSetting,
-    UpdateBusinessRequest,
+    ApprovalRules, ApprovalStyle, BusinessCompany, BusinessMail, BusinessProfile, BusinessProvider, BusinessSite,
+    LockedSetting, UpdateBusinessRequest,
 };
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::time_zones;
 use stockmesh_types::{Country, Currency, NodeId, Reason, Reject};
 
-use crate::business::{Address, Business, Company, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
+use crate::business::{Address, Approvals, Business, Company, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
 use crate::launcher::Snapshot;
 use crate::supervisor::Health;
 
@@ -20,6 +20,7 @@ const MAX_NAME: usize = 60;
 const MAX_TEXT: usize = 100;
 const MAX_SECRET: usize = 1_000;
 const MAX_LINES: usize = 3;
+const MAX_THRESHOLD_MINOR: i64 = 1_000_000_000_000;
 
 fn invalid(field: &str, message: impl Into<String>) -> Reject {
     Reject::new(Reason::InvalidValue, message).field(field)
@@ -148,6 +149,57 @@ fn provider(entered: &BusinessProvider, stored: &Provider, real: &str) -> Result
     })
 }
 
+fn approvals(entered: ApprovalRules) -> Result<Approvals, Reject> {
+    if entered.style() == ApprovalStyle::Unspecified {
+        return Err(Reject::new(Reason::MissingField, "choose who approves").field("style"));
+    }
+    for (field, value, most) in [
+        ("price_change_percent", entered.price_change_percent.unwrap_or(0).into(), 1_000),
+        ("order_discount_percent", entered.order_discount_percent.into(), 100),
+        ("till_discount_percent", entered.till_discount_percent.into(), 100),
+        ("payment_minor", entered.payment_minor, MAX_THRESHOLD_MINOR),
+        ("bill_minor", entered.bill_minor, MAX_THRESHOLD_MINOR),
+    ] {
+        if !(0..=most).contains(&value) {
+            return Err(invalid(field, "this threshold is negative, or too large"));
+        }
+    }
+    Ok(Approvals {
+        owner_decides: entered.style() == ApprovalStyle::Owner,
+        price_change_percent: entered.price_change_percent,
+        order_discount_percent: entered.order_discount_percent,
+        till_discount_percent: entered.till_discount_percent,
+        gift_card_minor: entered.gift_card_minor,
+        payment_minor: entered.payment_minor,
+        bill_minor: entered.bill_minor,
+        write_off_units: entered.write_off_units,
+        cash_difference_minor: entered.cash_difference_minor,
+        owners_appoint: entered.owners_appoint,
+        surplus_by_office: entered.surplus_by_office,
+    })
+}
+
+fn approval_rules(one_person: bool, rules: Approvals) -> ApprovalRules {
+    let style = match (one_person, rules.owner_decides) {
+        (true, _) => ApprovalStyle::Alone,
+        (false, true) => ApprovalStyle::Owner,
+        (false, false) => ApprovalStyle::TwoPeople,
+    };
+    ApprovalRules {
+        style: style.into(),
+        price_change_percent: rules.price_change_percent,
+        order_discount_percent: rules.order_discount_percent,
+        till_discount_percent: rules.till_discount_percent,
+        gift_card_minor: rules.gift_card_minor,
+        payment_minor: rules.payment_minor,
+        bill_minor: rules.bill_minor,
+        write_off_units: rules.write_off_units,
+        cash_difference_minor: rules.cash_difference_minor,
+        owners_appoint: rules.owners_appoint,
+        surplus_by_office: rules.surplus_by_office,
+    }
+}
+
 /// The business after a request.
 pub(crate) fn updated(stored: &Business, request: UpdateBusinessRequest, now_ms: i64) -> Result<Business, Reject> {
     if request.base_version != stored.version {
@@ -169,6 +221,11 @@ pub(crate) fn updated(stored: &Business, request: UpdateBusinessRequest, now_ms:
         business.time_zone = request.time_zone;
     }
     business.one_person = request.one_person.unwrap_or(stored.one_person);
+    business.approvals.owner_decides &= !business.one_person;
+    if let Some(entered) = request.approvals {
+        business.approvals = approvals(entered).map_err(|reject| reject.within("approvals"))?;
+        business.one_person = entered.style() == ApprovalStyle::Alone;
+    }
     if let Some(entered) = &request.mail {
         business.mail = mail(entered, &stored.mail).map_err(|reject| reject.within("mail"))?;
     }
@@ -272,6 +329,7 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
         currency_code: business.currency,
         time_zone: business.time_zone,
         one_person: business.one_person,
+        approvals: Some(approval_rules(business.one_person, business.approvals)),
         mail: Some(BusinessMail {
             sender: mail.sender,
             reply_to: mail.reply_to,

@@ -74,6 +74,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &desk_base::backups::Backups,
     &alerts::Alerts,
     &desk_books::invoices::Invoices,
+    &desk_books::audit_trail::AuditTrail,
     &desk_orders::orders::pages::OrderPages,
     &desk_books::bookkeeping::Bookkeeping,
     &desk_books::bill_inbox::BillInbox,

@@ -51,6 +51,9 @@ pub struct Config {
     /// How the books are kept.
     #[serde(default)]
     pub accounting: Accounting,
+    /// The say of owners over approvals.
+    #[serde(default)]
+    pub approvals: stockmesh_service::access::approvals::ApprovalSettings,
     /// The company's identity provider. People who call through a desk need a token signed by the provider. None: the desk is trusted.
     #[serde(default)]
     pub identity_provider: Option<stockmesh_service::access::provider::ProviderSettings>,

@@ -6,6 +6,7 @@ use prost::Message as _;
 use stockmesh_finance_core::records::{OfficeRecord, Records as _};
 use stockmesh_finance_core::{Books, Fault, Offered, Source};
 use stockmesh_proto::entry::Head;
+use stockmesh_proto::feed::v1::ApprovalAuthority;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{EntryBody, OfficeFact};
@@ -22,8 +23,33 @@ pub struct Handed {
     pub request_id: String,
     /// Caller who submits the document.
     pub principal: Principal,
+    /// Their say over approvals.
+    pub authority: ApprovalAuthority,
     /// Document.
     pub document: Document,
+}
+
+/// The caller who submits a document.
+#[derive(Clone, Debug)]
+pub struct Author {
+    /// Their identity.
+    pub principal: Principal,
+    /// Their say over approvals.
+    pub authority: ApprovalAuthority,
+}
+
+impl From<Principal> for Author {
+    fn from(principal: Principal) -> Self {
+        Self { principal, authority: ApprovalAuthority::Unspecified }
+    }
+}
+
+impl Author {
+    /// Their document.
+    #[must_use]
+    pub fn hands(self, request_id: String, document: Document) -> Handed {
+        Handed { request_id, principal: self.principal, authority: self.authority, document }
+    }
 }
 
 /// The feed of a finance service's documents.
@@ -92,7 +118,7 @@ impl OfficeFeed {
         handed: Handed,
         batch: &mut Batch,
     ) -> Result<Result<(), Reject>, Fault<StoreError>> {
-        let Handed { request_id, principal, document } = handed;
+        let Handed { request_id, principal, authority, document } = handed;
         if let Err(reject) = check_names(books, &document).map_err(Fault::Records)? {
             return Ok(Err(reject));
         }
@@ -102,7 +128,7 @@ impl OfficeFeed {
             business_date: LogTime(time_ms).date().to_string(),
             principal: Some((&principal).into()),
             request_id,
-            fact: Some(Fact::OfficeFact(OfficeFact { document: Some(document) })),
+            fact: Some(Fact::OfficeFact(OfficeFact { document: Some(document), authority: authority.into() })),
             ..EntryBody::default()
         };
         let source = Source { feed: self.feed.clone(), seq: head.seq + 1 };

@@ -215,7 +215,7 @@ fn documents(reader: &Reader, wanted: &Wanted) -> Result<(Vec<Override>, bool), 
             if !(wanted.from_ms..wanted.before_ms).contains(&body.time_ms) {
                 continue;
             }
-            let Some(Fact::OfficeFact(OfficeFact { document: Some(document) })) = body.fact else { continue };
+            let Some(Fact::OfficeFact(OfficeFact { document: Some(document), .. })) = body.fact else { continue };
             let Some(said) = said(reader, document, (after, body.time_ms))? else { continue };
             if !wanted.entity.is_empty() && said.entity != wanted.entity {
                 continue;

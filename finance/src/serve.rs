@@ -102,7 +102,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     let reports = ReportServiceServer::new(Reports::new(readers.clone()));
     let metrics = MetricServiceServer::new(Metrics::new(readers.clone()));
     let backups = BackupServiceServer::new(Backups::new(readers.clone(), handle.clone(), config.data_dir.clone()));
-    let desk = Desk::new(readers, handle.clone());
+    let desk = Desk::new(readers, handle.clone()).with_approvals(config.approvals);
     let receivables = ReceivableServiceServer::new(Receivables::new(desk.clone()));
     let view = CoordinatorView::new(security.clone(), config.coordinator.clone());
     let billing =

@@ -30,6 +30,7 @@ use crate::arrivals::{ArrivalsError, Keeper, Record, Standing, Writing, catch_up
 use crate::checklist::checklist;
 use crate::corrections;
 use crate::fold::FoldError;
+use crate::office::Author;
 pub use crate::office::Handed;
 use crate::office::OfficeFeed;
 use crate::signing::Signer;
@@ -69,7 +70,7 @@ pub(crate) type Draft = Box<dyn FnOnce(&Reader) -> Result<Option<Document>, Stor
 /// A document that the writer computes, and its caller.
 struct Drafted {
     request_id: String,
-    principal: Principal,
+    author: Author,
     draft: Draft,
 }
 
@@ -168,25 +169,25 @@ impl WriterHandle {
     pub async fn hard_close(
         &self,
         request_id: String,
-        principal: Principal,
+        author: impl Into<Author>,
         entity: LegalEntity,
         period: Period,
     ) -> Result<(), Reject> {
         let draft: Draft =
             Box::new(move |reader| Ok(Some(Document::PeriodHardClosed(checklist(reader, &entity, period)?.draft))));
-        self.hand_in_drafted(request_id, principal, draft).await.map(drop)
+        self.hand_in_drafted(request_id, author.into(), draft).await.map(drop)
     }
 
     /// Computes a document and takes it into the books, with nothing posted in between. Returns the document.
     pub(crate) async fn hand_in_drafted(
         &self,
         request_id: String,
-        principal: Principal,
+        author: Author,
         draft: Draft,
     ) -> Result<Option<Document>, Reject> {
         let (reply, answer) = oneshot::channel();
         let gone = || Reject::new(Reason::ShuttingDown, "finance is going down: repeat with the same request id");
-        let request = Request::Drafted { drafted: Drafted { request_id, principal, draft }, reply };
+        let request = Request::Drafted { drafted: Drafted { request_id, author, draft }, reply };
         self.requests.send(request).await.map_err(|_| gone())?;
         answer.await.map_err(|_| gone())?
     }
@@ -347,7 +348,7 @@ impl State {
             values += document.layers.len() + document.accounts.len();
             let principal = Principal { kind: PrincipalKind::Finance, id: self.finance_id.clone() };
             let document = Document::StoredValuesCorrected(document);
-            if let Err(reject) = self.take(Handed { request_id: new_request_id(), principal, document }, &mut batch)? {
+            if let Err(reject) = self.take(Author::from(principal).hands(new_request_id(), document), &mut batch)? {
                 return Err(WriterFault::Thread(format!("a correction of stored values was refused: {reject}")));
             }
             refused = self.commit(batch)?.err();
@@ -438,11 +439,11 @@ impl State {
 
     /// Computes a document from the durable books, and takes it. A close also signs the chain's head. Called between two batches.
     fn take_drafted(&mut self, drafted: Drafted) -> Result<Result<Option<Document>, Reject>, WriterFault> {
-        let Drafted { request_id, principal, draft } = drafted;
+        let Drafted { request_id, author, draft } = drafted;
         let document = self.books.records().reader()?.snapshot(draft)?;
         let Some(document) = document else { return Ok(Ok(None)) };
         let mut batch = Batch { arrived_time_ms: now_ms(), ..Batch::default() };
-        if let Err(reject) = self.take(Handed { request_id, principal, document: document.clone() }, &mut batch)? {
+        if let Err(reject) = self.take(author.hands(request_id, document.clone()), &mut batch)? {
             return Ok(Err(reject));
         }
         if !batch.cursors.is_empty() {

@@ -62,6 +62,12 @@ pub struct Config {
     /// Additional reasons for returns and refunds, and changed terms for the default reasons.
     #[serde(default)]
     pub return_reasons: Vec<ReturnReasonRow>,
+    /// The say of owners over approvals.
+    #[serde(default)]
+    pub approvals: stockmesh_service::access::approvals::ApprovalSettings,
+    /// More than was ordered from a supplier is accepted only in the office, where it counts against the limit of purchases.
+    #[serde(default)]
+    pub surplus_by_office: bool,
     /// The nodes that this process hosts, 1 or more.
     pub nodes: Vec<NodeSettings>,
 }

@@ -154,7 +154,7 @@ async fn host(config: Config, security: Security) -> anyhow::Result<()> {
     tracing::info!(%address, nodes = hosted.len(), "serving");
     let reasons = stockmesh_service::reasons::ReturnReasons::with(&config.return_reasons)?;
     let api = NodeApi::new(hosted, security.clone()).with_settings(group).with_return_reasons(reasons);
-    let api = api.with_sites(sites_of(&config, &security, &stopping, &mut links));
+    let api = api.with_controls(&config).with_sites(sites_of(&config, &security, &stopping, &mut links));
     let api = with_gift_cards(api, &config, &security, &stopping, &mut links);
     let tokens = TokenCheck::of(config.identity_provider.as_ref())?;
     for settings in &config.nodes {

@@ -37,7 +37,7 @@ pub(super) struct Manifest {
 }
 
 /// Adds the files below `dir.join(prefix)`.
-fn list(dir: &Path, prefix: &str, entries: &mut Vec<String>) -> anyhow::Result<()> {
+pub(super) fn list(dir: &Path, prefix: &str, entries: &mut Vec<String>) -> anyhow::Result<()> {
     for name in names(&dir.join(prefix))? {
         let entry = format!("{prefix}{name}");
         if dir.join(&entry).is_dir() {

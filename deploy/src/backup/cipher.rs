@@ -47,6 +47,40 @@ fn key(passphrase: &str, salt: &[u8], costs: Costs) -> anyhow::Result<LessSafeKe
     Ok(LessSafeKey::new(key.map_err(|_| anyhow!("the key has a wrong length"))?))
 }
 
+/// Seals many small blocks, each under its name, by one key: deriving one takes long.
+pub(super) struct BlockKey {
+    key: LessSafeKey,
+    id: String,
+}
+
+impl BlockKey {
+    pub(super) fn new(passphrase: &str, salt: &str) -> anyhow::Result<Self> {
+        let key = key(passphrase, salt.as_bytes(), COSTS)?;
+        let tag = key.seal_in_place_separate_tag(nonce(0, Part::Header), Aad::empty(), &mut []);
+        let id = kit::keys::hex(&tag.map_err(|_| anyhow!("the key can't be used"))?.as_ref()[..4]);
+        Ok(Self { key, id })
+    }
+
+    /// Tells this key from that of another passphrase.
+    pub(super) fn id(&self) -> &str {
+        &self.id
+    }
+
+    pub(super) fn seal(&self, name: &str, mut block: Vec<u8>) -> anyhow::Result<Vec<u8>> {
+        let nonce = rand::random::<[u8; 12]>();
+        let sealed =
+            self.key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(name), &mut block);
+        sealed.map_err(|_| anyhow!("a block can't be encrypted"))?;
+        Ok([&nonce[..], &block].concat())
+    }
+
+    pub(super) fn open(&self, name: &str, mut sealed: Vec<u8>) -> anyhow::Result<Vec<u8>> {
+        let (nonce, block) = sealed.split_first_chunk_mut::<12>().with_context(|| format!("{name} is cut short"))?;
+        let opened = self.key.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::from(name), block);
+        Ok(opened.map_err(|_| anyhow!("{name} is damaged"))?.to_vec())
+    }
+}
+
 /// Encrypts what is written to it. The output is complete only after [`Self::finish`].
 pub(super) struct Encryptor<W> {
     output: W,

@@ -2,6 +2,10 @@
 //!
 //! Must not know: the steps of each.
 
+use super::bucket::Access;
+use super::log_copy::{self, Place};
+use super::restore::Source;
+use super::storage::{self, Storage};
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -18,7 +22,7 @@ use crate::process::ServiceKind;
 use crate::tell;
 
 const PASSPHRASE: &str = "STOCKMESH_PASSPHRASE";
-const MIN_PASSPHRASE: usize = 12;
+pub(super) const MIN_PASSPHRASE: usize = 12;
 
 #[derive(Args)]
 pub(crate) struct BackupArgs {
@@ -34,7 +38,7 @@ pub(crate) struct BackupArgs {
 
 #[derive(Args, Default)]
 pub(crate) struct RestoreArgs {
-    /// The backup
+    /// The backup, or the address of the storage that has it. Its keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the terminal
     pub(super) file: PathBuf,
     /// File whose first line is the passphrase; default: STOCKMESH_PASSPHRASE, or the terminal
     #[arg(long, value_name = "FILE")]
@@ -42,13 +46,13 @@ pub(crate) struct RestoreArgs {
     /// Accept the loss of work and erasures since the backup, without being asked
     #[arg(long)]
     pub(super) yes: bool,
-    /// Last invoice or credit note number that a customer got, without its prefix; 0: none. Needed unless the arrivals log survived
+    /// Last invoice or credit note number that a customer got, such as INV-1204; 0: none. Without it or the restore log, numbers skip ahead
     #[arg(long, value_name = "[ENTITY=]NUMBER")]
     pub(super) last_invoice: Vec<String>,
     /// Set finance's arrivals log aside, because it is damaged or begins after this backup
     #[arg(long)]
     pub(super) without_arrivals: bool,
-    /// Remains of the business in another folder, whose erasures and revocations are applied again
+    /// Remains of the business in another folder, whose restore log is applied
     #[arg(long, value_name = "FOLDER")]
     pub(super) survivor: Option<PathBuf>,
     /// Keep each site closed until people have recorded its later shipments and counts, and opened it
@@ -65,25 +69,29 @@ pub(super) fn prompt(question: &str, instead: &str) -> anyhow::Result<String> {
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-fn prompt_unseen(question: &str) -> anyhow::Result<String> {
+fn prompt_unseen(question: &str, instead: &str) -> anyhow::Result<String> {
     let stty = |mode: &str| std::process::Command::new("stty").arg(mode).status().is_ok_and(|ended| ended.success());
-    let instead = format!("--passphrase-file or {PASSPHRASE}");
-    ensure!(std::io::stdin().is_terminal() && stty("-echo"), "a passphrase is needed: give {instead}");
-    let answer = prompt(question, &instead);
+    ensure!(std::io::stdin().is_terminal() && stty("-echo"), "a {} is needed: give {instead}", question.to_lowercase());
+    let answer = prompt(question, instead);
     stty("echo");
     eprintln!();
     answer
 }
 
+pub(super) fn first_line(file: &Path) -> anyhow::Result<String> {
+    let text = folder::read(file)?.with_context(|| format!("the passphrase file {} is missing", file.display()))?;
+    Ok(text.lines().next().unwrap_or_default().to_owned())
+}
+
 fn passphrase(file: Option<&Path>, is_new: bool) -> anyhow::Result<String> {
     let passphrase = if let Some(file) = file {
-        let text = folder::read(file)?.with_context(|| format!("the passphrase file {} is missing", file.display()))?;
-        text.lines().next().unwrap_or_default().to_owned()
+        first_line(file)?
     } else if let Ok(passphrase) = std::env::var(PASSPHRASE) {
         passphrase
     } else {
-        let typed = prompt_unseen("Passphrase")?;
-        ensure!(!is_new || typed == prompt_unseen("Passphrase again")?, "the two passphrases differ");
+        let instead = format!("--passphrase-file or {PASSPHRASE}");
+        let typed = prompt_unseen("Passphrase", &instead)?;
+        ensure!(!is_new || typed == prompt_unseen("Passphrase again", &instead)?, "the two passphrases differ");
         typed
     };
     ensure!(
@@ -118,9 +126,15 @@ pub(crate) async fn backup(folder: &Folder, args: BackupArgs) -> anyhow::Result<
         "It holds the business's keys and customers, unencrypted: keep it safe."
     });
     if args.file.is_none() {
-        Outcome { good_ms, file, bytes, ..Outcome::default() }.save(folder)?;
+        let stored_ms = Outcome::read(folder).stored_ms;
+        Outcome { good_ms, file: file.clone(), bytes, stored_ms, ..Outcome::default() }.save(folder)?;
         policy.prune(folder, &prefix)?;
-        if policy.is_on_same_disk(folder) {
+        if let Some(storage) = Storage::read(folder)? {
+            let sent = storage.send(file.as_ref(), secret.as_deref(), &prefix, policy.keep_days).await;
+            sent.context("it is on this machine, but was not sent to the storage")?;
+            Outcome { stored_ms: good_ms, ..Outcome::read(folder) }.save(folder)?;
+            tell(format!("It is sent to {}.", storage.url));
+        } else if policy.is_on_same_disk(folder) {
             tell("It is on the business's own disk, so it is no protection against the loss of that disk.");
         }
     }
@@ -129,9 +143,41 @@ pub(crate) async fn backup(folder: &Folder, args: BackupArgs) -> anyhow::Result<
 
 pub(crate) async fn restore(folder: &Folder, args: RestoreArgs) -> anyhow::Result<bool> {
     require_owner(folder)?;
-    let archive = Archive::open(&args.file, || passphrase(args.passphrase_file.as_deref(), false));
-    let archive = archive.with_context(|| format!("nothing was restored from {}", args.file.display()))?;
-    super::restore::restore(folder, archive, &args).await
+    let parent = folder.root().ancestors().skip(1).find(|dir| dir.is_dir()).unwrap_or(folder.root());
+    let fetched = tempfile::tempdir_in(parent).or_else(|_| tempfile::tempdir())?;
+    let source = read_source(&args, fetched.path()).await;
+    let source = source.with_context(|| format!("nothing was restored from {}", args.file.display()))?;
+    super::restore::restore(folder, source, &args).await
+}
+
+/// Opens the backup, and fetches the copy of the restore log that lies beside it. `dir` takes what is fetched.
+async fn read_source(args: &RestoreArgs, dir: &Path) -> anyhow::Result<Source> {
+    let given = args.file.to_string_lossy();
+    let (file, name, place) = if given.starts_with("https://") || given.starts_with("http://") {
+        let variable = |name: &str| std::env::var(name);
+        let access = Access {
+            id: variable("AWS_ACCESS_KEY_ID").or_else(|_| prompt("Access key ID", "AWS_ACCESS_KEY_ID"))?,
+            secret: variable("AWS_SECRET_ACCESS_KEY")
+                .or_else(|_| prompt_unseen("Secret access key", "AWS_SECRET_ACCESS_KEY"))?,
+            region: variable("AWS_REGION").unwrap_or_default(),
+        };
+        let (file, bucket) = storage::fetch(&given, access, dir).await?;
+        (file, given.into_owned(), Place::Bucket(Box::new(bucket)))
+    } else {
+        let file = std::path::absolute(&args.file)?;
+        (file.clone(), file.display().to_string(), Place::Folder(file.parent().unwrap_or(&file).to_owned()))
+    };
+    let mut secret = None;
+    let mut archive =
+        Archive::open(&file, || Ok(secret.insert(passphrase(args.passphrase_file.as_deref(), false)?).clone()))?;
+    let (prefix, copy) =
+        (policy::prefix_of(archive.text("files/certificates/ca.pem")?.as_bytes(), "main"), dir.join("copy"));
+    let has_copy = log_copy::fetch(&place, &prefix, secret.as_deref(), &copy).await.unwrap_or_else(|error| {
+        tell(format!("The copy of the restore log is of no use: {error:#}"));
+        false
+    });
+    let is_stored = matches!(place, Place::Bucket(_));
+    Ok(Source { archive, name, bytes: file.metadata()?.len(), is_stored, log_copy: has_copy.then_some(copy) })
 }
 
 pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {

@@ -6,20 +6,25 @@
 //!            ── upgrade          ├── services      the processes found in the folder, their verbs and clients
 //!            ── check ───────────┘
 //!   nightly ── policy                              schedule, retention, the last outcome
+//!           ── log_copy ── storage ── bucket       copies of backups and of the restore log, off the machine
 //! ```
 //!
 //! All of it goes by the folder, so it works beside a running launcher, without one, and on a joined machine.
 //! Must not know: the formats of the services' own snapshots.
 
 mod archive;
+mod bucket;
 mod check;
 mod cipher;
 pub(crate) mod commands;
+mod log_copy;
 pub(crate) mod nightly;
 mod policy;
 mod recover;
 mod restore;
 mod services;
+pub(crate) mod storage;
+mod survivors;
 mod take;
 pub(crate) mod upgrade;
 
@@ -39,6 +44,8 @@ const PROGRAM: &str = "/proc/self/exe";
 const SCRATCH: &str = "scratch";
 /// File that exists while a restore is unfinished.
 const RESTORING: &str = "restoring";
+/// Start of the names of folders that a restore has moved away.
+const SET_ASIDE: &str = "set-aside-";
 /// Folders that a backup holds whole.
 const KEPT_FOLDERS: [&str; 4] = ["certificates", "config", "secrets", "settings"];
 
@@ -84,4 +91,13 @@ fn remove(path: &Path) -> anyhow::Result<()> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         removed => removed.with_context(|| format!("{} can't be removed", path.display())),
     }
+}
+
+/// Sets aside a restore log that an earlier release has run beside, after a rollback: the books have gone another way since.
+pub(crate) fn drop_stale_log(folder: &Folder) -> anyhow::Result<()> {
+    let settings = crate::folder::read(&folder.config(crate::settings::DESK))?;
+    if settings.is_some_and(|text| !text.contains("erased")) && folder.restore_log().exists() {
+        restore::set_aside(folder.root(), &[crate::folder::RESTORE_LOG.to_owned()])?;
+    }
+    Ok(())
 }

@@ -13,7 +13,8 @@ use tokio::process::Command;
 
 use super::policy::{HOUR_MS, Outcome, Policy};
 use super::services::{found, hosted, run, text};
-use super::{PROGRAM, remove, shown_time, upgrade};
+use super::storage::Storage;
+use super::{PROGRAM, log_copy, remove, shown_time, upgrade};
 use crate::folder::{self, Folder};
 use crate::tell;
 
@@ -45,6 +46,13 @@ pub(crate) fn request(folder: &Folder) -> anyhow::Result<()> {
 
 /// Takes backups while the services run. Returns only for an upgrade, with the new program.
 pub(crate) async fn attend(folder: &Folder) -> PathBuf {
+    tokio::select! {
+        program = take_when_due(folder) => program,
+        never = log_copy::follow(folder) => match never {},
+    }
+}
+
+async fn take_when_due(folder: &Folder) -> PathBuf {
     let stored = Outcome::read(folder);
     let begun = if stored.covered_ms() == 0 { Outcome { since_ms: now_ms(), ..stored }.save(folder) } else { Ok(()) };
     // That tells a waiting `stockmesh upgrade` that the services have started.
@@ -80,8 +88,8 @@ fn is_due(folder: &Folder, now_ms: i64) -> bool {
     let zone = processes
         .iter()
         .find_map(|one| text(one, "pages.time_zone").or(hosted(one, "time_zone").and_then(toml::Value::as_str)));
-    policy.nightly
-        && outcome.covered_ms() < policy.last_due_ms(zone.unwrap_or_default(), now_ms)
+    let is_unsent = outcome.stored_ms < outcome.good_ms && Storage::read(folder).is_ok_and(|storage| storage.is_some());
+    (is_unsent || (policy.nightly && outcome.covered_ms() < policy.last_due_ms(zone.unwrap_or_default(), now_ms)))
         && now_ms - outcome.failure_ms >= HOUR_MS
 }
 
@@ -106,8 +114,13 @@ pub(crate) fn status(folder: &Folder) -> BackupStatus {
         outcome.failure = format!("{error:#}");
         Policy::default()
     });
-    let covered_ms = outcome.covered_ms();
+    let (covered_ms, copies) = (outcome.covered_ms(), log_copy::standing());
     BackupStatus {
+        storage: Storage::read(folder).ok().flatten().map(Storage::without_secrets),
+        stored_time_ms: outcome.stored_ms,
+        log_copied_time_ms: copies.copied_ms,
+        copy_failure: copies.failure,
+        copy_failure_time_ms: copies.failure_ms,
         nightly: policy.nightly,
         hour: policy.hour.into(),
         keep_days: policy.keep_days.into(),
@@ -130,11 +143,17 @@ pub(crate) fn report(status: &BackupStatus) -> bool {
         0 => tell(format!("No backup has been written to {} yet.", status.folder)),
         time_ms => tell(format!("Last good backup: {}, {}", shown_time(time_ms), status.good_file)),
     }
+    if let Some(storage) = status.storage.as_ref().filter(|_| status.stored_time_ms > 0) {
+        tell(format!("Last backup in the storage: {}, {}", shown_time(status.stored_time_ms), storage.url));
+    }
+    if !status.copy_failure.is_empty() {
+        tell(format!("The restore log is not being copied: {}", status.copy_failure));
+    }
     if !status.nightly {
         tell("Nightly backups are off.");
-    } else if status.same_disk {
+    } else if status.same_disk && status.stored_time_ms == 0 {
         tell(
-            "Backups are on the business's own disk, so they are no protection against its loss. Set folder in settings/backup.toml.",
+            "Backups are on the business's own disk, so they are no protection against its loss. Set up a storage in Settings, Backups.",
         );
     }
     problem(status).map(tell).is_none()

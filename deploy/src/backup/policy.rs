@@ -56,6 +56,10 @@ impl Policy {
         folder.root().join(self.folder.as_deref().unwrap_or("backups".as_ref()))
     }
 
+    pub(super) fn has_own_folder(&self) -> bool {
+        self.folder.is_some()
+    }
+
     /// The folder for a new backup. The operator's is never created: its disk may not be mounted.
     pub(super) fn ready_dir(&self, folder: &Folder) -> anyhow::Result<PathBuf> {
         let dir = self.dir(folder);
@@ -92,11 +96,19 @@ impl Policy {
 pub(super) fn prefix(services: &Services) -> anyhow::Result<String> {
     let authority = std::fs::read(services.folder.certificates().join("ca.pem"))?;
     let machine = services.processes.first().filter(|_| !services.is_main()).map_or("main", |first| &first.name);
-    Ok(format!("stockmesh-{}-{machine}-", hex(&digest(&SHA256, &authority).as_ref()[..4])))
+    Ok(prefix_of(&authority, machine))
+}
+
+pub(super) fn main_prefix(folder: &Folder) -> anyhow::Result<String> {
+    Ok(prefix_of(&std::fs::read(folder.certificates().join("ca.pem"))?, "main"))
+}
+
+pub(super) fn prefix_of(authority: &[u8], machine: &str) -> String {
+    format!("stockmesh-{}-{machine}-", hex(&digest(&SHA256, authority).as_ref()[..4]))
 }
 
 /// Keeps the newest backups, and the last of each of the latest days that have one. So a long outage expires nothing.
-fn expired<'a>(sorted: &'a [String], prefix: &str, keep_days: u16) -> Vec<&'a str> {
+pub(super) fn expired<'a>(sorted: &'a [String], prefix: &str, keep_days: u16) -> Vec<&'a str> {
     let (mut days, mut count, mut expired) = (BTreeSet::new(), 0, Vec::new());
     for name in sorted.iter().rev() {
         let Some((stamp, ending)) = name.strip_prefix(prefix).and_then(|rest| rest.split_at_checked(15)) else {
@@ -127,6 +139,8 @@ pub(super) struct Outcome {
     pub good_ms: i64,
     pub file: String,
     pub bytes: u64,
+    /// Start of the newest backup in the storage.
+    pub stored_ms: i64,
     /// Empty: the last attempt succeeded.
     pub failure: String,
     pub failure_ms: i64,

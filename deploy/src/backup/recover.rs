@@ -27,11 +27,15 @@ const TOLD_EVERY: Duration = Duration::from_secs(15);
 /// A node's default for `rules.devices_ahead_seconds`.
 const DEVICES_AHEAD_SECONDS: i64 = 300;
 
+/// The wait of a site that needs nothing but time. It is told once for all sites.
+const OPENS_LATER: &str = "opens later";
+
 /// Opens all sites of this machine side by side. With `audit`, people open them.
 pub(super) async fn recover(services: &Services, audit: bool) -> anyhow::Result<()> {
     tell("Recovering the sites. If this is interrupted, the same command continues it.");
     let mut closed: Vec<&ProcessSettings> = services.of(ServiceKind::Node).collect();
     let (mut recovered, mut next_line) = (BTreeMap::new(), Instant::now() + 3 * POLL);
+    let mut is_told = false;
     loop {
         let (mut waits, mut still_closed) = (Vec::new(), Vec::new());
         for node in closed {
@@ -39,6 +43,15 @@ pub(super) async fn recover(services: &Services, audit: bool) -> anyhow::Result<
                 Ok(None) => {
                     tell(format!("  {} is open", node_id(node)));
                     continue;
+                }
+                Ok(Some(wait)) if wait == OPENS_LATER => {
+                    if !std::mem::replace(&mut is_told, true) {
+                        let ahead = hosted(node, "rules.devices_ahead_seconds").and_then(toml::Value::as_integer);
+                        let seconds = ahead.unwrap_or(DEVICES_AHEAD_SECONDS);
+                        tell(format!(
+                            "  The sites open in {seconds} seconds, so that a till whose clock is ahead can't book a sale twice."
+                        ));
+                    }
                 }
                 Ok(Some(wait)) => waits.push(format!("{} {wait}", node_id(node))),
                 // A restored group refuses much until it has its reports.
@@ -97,9 +110,12 @@ async fn advance(
         Ok(_) => Ok(None),
         Err(status) if known_reason(&status) == Some(Reason::Recovering) => {
             let ahead = hosted(process, "rules.devices_ahead_seconds").and_then(toml::Value::as_integer);
-            let left = ahead.unwrap_or(DEVICES_AHEAD_SECONDS).unsigned_abs().checked_sub(waited.as_secs());
-            let left = left.ok_or_else(|| refused(status))?;
-            Ok(Some(format!("opens within {left} s, so that a till whose clock is ahead can't book a sale twice")))
+            ahead
+                .unwrap_or(DEVICES_AHEAD_SECONDS)
+                .unsigned_abs()
+                .checked_sub(waited.as_secs())
+                .ok_or_else(|| refused(status))?;
+            Ok(Some(OPENS_LATER.to_owned()))
         }
         Err(status) => Err(refused(status)),
     }

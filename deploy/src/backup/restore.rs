@@ -3,12 +3,12 @@
 //! Until the services first start, a repeated restore begins anew. After that it continues: other machines may know the new incarnation and epochs.
 //! Must not know: the format of the file.
 
+use super::survivors::{self, Log, is_survivor};
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
-use stockmesh_service::certs::RevocationList;
 use stockmesh_service::clock::now_ms;
 use toml::{Table, Value};
 
@@ -17,21 +17,40 @@ use super::commands::{RestoreArgs, prompt};
 use super::policy::Outcome;
 use super::services::{self, Services, node_id, text};
 use super::{
-    KEPT_FOLDERS, RESTORING, SCRATCH, check, names, nightly, recover, remove, shown_time, stamp, take, upgrade,
+    KEPT_FOLDERS, RESTORING, SCRATCH, SET_ASIDE, check, names, nightly, recover, remove, shown_time, stamp, take,
+    upgrade,
 };
 use crate::business::Business;
 use crate::folder::{self, Folder, OVERRIDES, OWNER_LINK, make_private};
 use crate::join::{is_joined, site_process};
 use crate::process::ServiceKind;
-use crate::settings::{DESK, ProcessSettings, lookup};
+use crate::settings::{ProcessSettings, lookup};
 use crate::{launcher, tell};
 
-const SET_ASIDE: &str = "set-aside-";
-/// The desk's lists of erased customers and revoked access, which it applies at each start.
-const LISTS: [&str; 2] = ["erased.txt", "erased.access.txt"];
+/// A backup, and what lay beside it.
+pub(super) struct Source {
+    pub archive: Archive,
+    /// Its path or address.
+    pub name: String,
+    pub bytes: u64,
+    /// It comes from the storage.
+    pub is_stored: bool,
+    /// Folder with the copy of the restore log.
+    pub log_copy: Option<PathBuf>,
+}
+
+/// The answers about invoice numbers.
+#[derive(Default)]
+struct Numbers {
+    /// `ENTITY=NUMBER` for each issuer whose last number a person gave.
+    given: Vec<String>,
+    /// Numbers that the other issuers skip unless their log is whole: 1,000, and one for each second since the backup.
+    skipped: i64,
+}
 
 /// Restores, and returns whether orders, stock and books agree.
-pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &RestoreArgs) -> anyhow::Result<bool> {
+pub(super) async fn restore(folder: &Folder, source: Source, args: &RestoreArgs) -> anyhow::Result<bool> {
+    let Source { mut archive, name: file, bytes, is_stored, log_copy } = source;
     let _alone = folder.lock().context("stop Stockmesh first")?;
     let (marker, time_ms) = (folder.root().join(RESTORING), archive.manifest.time_ms);
     let placed = format!("The stores are those of the backup of {time_ms}.\n");
@@ -45,22 +64,34 @@ pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &Restor
             args.survivor.as_ref().is_none_or(|path| is_survivor(path, &authority)),
             "--survivor names no folder of this business"
         );
-        confirm(folder, time_ms, &survivors(folder, args, &authority)?, args.yes)?;
+        let others: Vec<&Path> = args.survivor.iter().chain(&log_copy).map(PathBuf::as_path).collect();
+        let log = survivors::log_since(&survivors::find(folder, &others, &authority)?, time_ms);
+        confirm(folder, time_ms, log, args.yes)?;
         let finance = processes.iter().find(|process| process.kind == ServiceKind::Finance);
-        let numbers = finance.map(|finance| invoice_numbers(finance, args)).transpose()?.unwrap_or_default();
-        let (file, bytes) = (std::path::absolute(&args.file)?.display().to_string(), fs::metadata(&args.file)?.len());
+        let given = finance.map(|finance| invoice_numbers(folder, finance, log, args)).transpose()?.unwrap_or_default();
+        let numbers = Numbers { given, skipped: (1_000 + (now_ms() - time_ms).max(0) / 1_000).min(9_999_999) };
 
         let scratch = folder.root().join(SCRATCH);
         remove(&scratch)?;
         archive.unpack(&scratch).with_context(|| format!("{} can't be written", scratch.display()))?;
         folder::write(&marker, "The stores are not in place yet.\n")?;
-        install(folder, &scratch.join("files"))?;
-        salvage(folder, &survivors(folder, args, &authority)?, &authority)?;
+        install(folder, &scratch.join("files"), is_survivor(folder.root(), &authority))?;
+        survivors::salvage(folder, &survivors::find(folder, &others, &authority)?, &authority)?;
         let services = configure(folder, processes)?;
-        restore_stores(&services, &scratch.join("snapshots"), &numbers, args.without_arrivals).await?;
+        restore_stores(
+            &services,
+            &scratch.join("snapshots"),
+            &numbers,
+            log,
+            args.without_arrivals || log == Log::Diverged,
+        )
+        .await?;
+        skip_receipt_series(&services, time_ms)?;
         upgrade::record(folder)?;
-        Outcome { good_ms: time_ms, file, bytes, ..Outcome::default() }.save(folder)?;
+        Outcome { good_ms: time_ms, file, bytes, stored_ms: if is_stored { time_ms } else { 0 }, ..Outcome::default() }
+            .save(folder)?;
         folder::write(&marker, &placed)?;
+        survivors::note_restore(folder, now_ms())?;
         remove(&scratch)?;
     }
     let services = Services::new(folder, services::found(folder)?)?;
@@ -72,6 +103,9 @@ pub(super) async fn restore(folder: &Folder, mut archive: Archive, args: &Restor
     // A second restore of the same file would reuse this one's incarnation, so the next start takes a new backup.
     nightly::request(folder)?;
     remove(&marker)?;
+    if services.is_main() {
+        tell("Today lists what a person must now check. Payment files to suppliers may wait for that.");
+    }
     tell(format!(
         "Restored as of {}. Start it with: stockmesh up --data {}",
         shown_time(time_ms),
@@ -132,39 +166,31 @@ fn move_paths(value: &mut Value, from: &str, to: &Path) {
     }
 }
 
-/// Whether a folder may be this business's. One that has lost its certificates may.
-fn is_survivor(path: &Path, authority: &str) -> bool {
-    let own = fs::read_to_string(path.join("certificates/ca.pem")).unwrap_or_default();
-    path.is_dir() && (own == authority || !own.contains("END CERTIFICATE"))
-}
-
-/// Folders that may hold erasures and revocations from after the backup.
-fn survivors(folder: &Folder, args: &RestoreArgs, authority: &str) -> anyhow::Result<Vec<PathBuf>> {
-    let root = folder.root();
-    let set_aside = names(root)?.into_iter().filter(|name| name.starts_with(SET_ASIDE)).map(|name| root.join(name));
-    let all = set_aside.chain([root.to_owned()]).chain(args.survivor.clone());
-    Ok(all.filter(|path| is_survivor(path, authority)).collect())
-}
-
-fn confirm(folder: &Folder, time_ms: i64, survivors: &[PathBuf], is_confirmed: bool) -> anyhow::Result<()> {
+fn confirm(folder: &Folder, time_ms: i64, log: Log, is_confirmed: bool) -> anyhow::Result<()> {
     tell(format!("The backup is whole, and holds everything up to {}.", shown_time(time_ms)));
     if folder.root().join("data").exists() {
         tell(format!("- The business in {} is moved to a folder {SET_ASIDE}TIME there.", folder.root().display()));
     }
-    tell(
-        "- Later work is lost, unless the arrivals log or another machine has it. Goods that were sold since may be offered again, and orders that have shipped may ship again: count the stock and check open orders, or give --audit.",
-    );
-    // A desk that never erased or revoked anything has no list.
-    let has_survived = |desk: &PathBuf| LISTS.iter().chain(&["desk.sqlite"]).any(|file| desk.join(file).exists());
-    let desks: Vec<PathBuf> = survivors.iter().map(|path| path.join("data").join(DESK)).filter(has_survived).collect();
-    for desk in &desks {
-        tell(format!("- Erasures and revoked access that are listed in {} are applied again.", desk.display()));
-    }
-    if desks.is_empty() && !is_joined(folder) {
-        tell(
-            "- Customers who were erased since come back, and so do closed accounts and old passwords, unless the desk keeps its list `erased` on another disk. Erase and close them again, or name what is left of the old folder with --survivor.",
-        );
-    }
+    tell(match log {
+        _ if is_joined(folder) => "- Later work is lost, unless the main machine has it.",
+        Log::Whole => {
+            "- The restore log has survived: the books, sales and orders come back whole, and nothing is paid, numbered or revived twice. \
+             Other entries in the office since the backup are lost."
+        }
+        Log::Copy => {
+            "- A copy of the restore log is applied. It may lack its last seconds, so numbers skip ahead, and payment files wait for a check."
+        }
+        Log::Diverged => {
+            "- This backup is older than the last restore, so all sales, orders and bookings since it are lost. A later backup would keep them. \
+             Count the stock and check open orders. Numbers skip ahead, and payment files wait for a check."
+        }
+        Log::Lost => {
+            "- There is no restore log, so later work is lost. Goods that were sold since may be offered again, and orders that have shipped \
+             may ship again: count the stock and check open orders, or give --audit. Numbers skip ahead, and payment files wait for a check. \
+             Customers who were erased since come back, and so do closed accounts and old passwords. If anything is left of the old folder, \
+             name it with --survivor."
+        }
+    });
     ensure!(is_confirmed || prompt("Restore? Type yes", "--yes")? == "yes", "nothing was changed");
     Ok(())
 }
@@ -181,10 +207,22 @@ fn segments(dir: &Path) -> anyhow::Result<Vec<String>> {
     Ok(names(dir)?.into_iter().filter(|name| dir.join(name).is_file()).collect())
 }
 
-/// `ENTITY=NUMBER` for each issuer of invoices. Only the arrivals log or a person knows the numbers that were issued after the backup.
-fn invoice_numbers(finance: &ProcessSettings, args: &RestoreArgs) -> anyhow::Result<Vec<String>> {
-    let has_log =
-        !args.without_arrivals && arrivals(finance).is_some_and(|dir| segments(&dir).is_ok_and(|all| !all.is_empty()));
+/// Whether finance's arrivals log lacks nothing. One that the operator has put elsewhere is taken as whole if it is there.
+fn has_all_arrivals(folder: &Folder, finance: &ProcessSettings, log: Log) -> bool {
+    match arrivals(finance).filter(|dir| *dir != folder.arrivals()) {
+        Some(dir) => segments(&dir).is_ok_and(|all| !all.is_empty()),
+        None => log == Log::Whole,
+    }
+}
+
+/// `ENTITY=NUMBER` for each issuer of invoices whose last number a person knows.
+fn invoice_numbers(
+    folder: &Folder,
+    finance: &ProcessSettings,
+    log: Log,
+    args: &RestoreArgs,
+) -> anyhow::Result<Vec<String>> {
+    let asks = !args.yes && (args.without_arrivals || log == Log::Diverged || !has_all_arrivals(folder, finance, log));
     let issuers = lookup(&finance.table, "accounting.invoicing").and_then(Value::as_table);
     let issuers: Vec<&String> = issuers.into_iter().flat_map(Table::keys).collect();
     let answers: Vec<_> = args.last_invoice.iter().map(|given| given.split_once('=').unwrap_or(("", given))).collect();
@@ -199,24 +237,40 @@ fn invoice_numbers(finance: &ProcessSettings, args: &RestoreArgs) -> anyhow::Res
         let answer_for = |name: &str| answers.iter().rfind(|answer| answer.0 == name);
         let given = match answer_for(entity).or(answer_for("")) {
             Some((_, given)) => (*given).to_owned(),
-            None if has_log => continue,
-            None => {
-                tell(
-                    "No invoice number may be issued twice. If you are not sure of the last one, give a higher number: a gap can be explained.",
-                );
-                prompt(&format!("Last invoice or credit note number of {entity}, or 0"), "--last-invoice NUMBER")?
-            }
+            None if !asks => continue,
+            None => prompt(&format!("Last invoice or credit note number of {entity}; empty skips ahead"), "--yes")?,
         };
-        let number: u64 =
-            given.parse().ok().with_context(|| format!("{given:?} is no number: give it without its prefix"))?;
+        if given.trim().is_empty() {
+            continue;
+        }
+        let prefix = text(finance, &format!("accounting.invoicing.{entity}.prefix")).unwrap_or_default();
+        let number = printed_number(&given, prefix)
+            .with_context(|| format!("{given:?} is no invoice number, such as {prefix}1204"))?;
         // Finance takes 0 for no answer.
         numbers.push(format!("{entity}={}", number.max(1)));
     }
     Ok(numbers)
 }
 
+/// The number in an invoice's name, with or without its prefix.
+fn printed_number(given: &str, prefix: &str) -> Option<u64> {
+    let given = given.trim().to_uppercase();
+    given.strip_prefix(&prefix.to_uppercase()).unwrap_or(&given).trim().parse().ok()
+}
+
+/// A device may have drawn its series of receipt numbers after the backup. Few do in an hour.
+fn skip_receipt_series(services: &Services, time_ms: i64) -> anyhow::Result<()> {
+    for node in services.of(ServiceKind::Node) {
+        let journal = services.folder.data(&node.name).join(format!("{}.receipts", node_id(node)));
+        if journal.exists() {
+            stockmesh_node::floor::receipts::skip_series(&journal, 10 + (now_ms() - time_ms).max(0) / 3_600_000)?;
+        }
+    }
+    Ok(())
+}
+
 /// Moves these entries of a folder into a new folder inside it.
-fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
+pub(super) fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
     if entries.is_empty() {
         return Ok(());
     }
@@ -231,8 +285,8 @@ fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
     Ok(File::open(&aside)?.sync_all()?)
 }
 
-/// Replaces the launcher's files in the folder by the backup's. Backups, logs and mails stay.
-fn install(folder: &Folder, files: &Path) -> anyhow::Result<()> {
+/// Replaces the launcher's files in the folder by the backup's. Backups, logs and mails stay, and the restore log unless it is another business's.
+fn install(folder: &Folder, files: &Path, is_same_business: bool) -> anyhow::Result<()> {
     let (root, mut new) = (folder.root(), names(files)?);
     let mut old = names(root)?;
     if is_joined(folder) {
@@ -240,8 +294,14 @@ fn install(folder: &Folder, files: &Path) -> anyhow::Result<()> {
         old.retain(|name| name == "data");
     } else {
         // State that the backup lacks goes too: it would mark the folder as a sample that may be deleted.
+        // The storage may have been set up, or its keys changed, after the backup.
+        if is_same_business && old.iter().any(|name| name == super::storage::FILE) {
+            new.retain(|name| name != super::storage::FILE);
+            old.retain(|name| name != super::storage::FILE);
+        }
         old.retain(|name| {
             new.contains(name)
+                || (name == folder::RESTORE_LOG && !is_same_business)
                 || KEPT_FOLDERS.contains(&name.as_str())
                 || ["data", "ports", OWNER_LINK].contains(&name.as_str())
                 || Path::new(name).extension().is_some_and(|ending| ending == "json" || ending == "partial")
@@ -252,37 +312,6 @@ fn install(folder: &Folder, files: &Path) -> anyhow::Result<()> {
         fs::rename(files.join(&name), root.join(&name))?;
     }
     Ok(File::open(root)?.sync_all()?)
-}
-
-/// Adds the erasures and revocations that survived, and takes the newest list of revoked certificates.
-fn salvage(folder: &Folder, survivors: &[PathBuf], authority: &str) -> anyhow::Result<()> {
-    let read = |path: &Path| fs::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    for list in LISTS {
-        let mut lines = std::collections::BTreeSet::new();
-        for path in survivors.iter().map(|root| root.join("data").join(DESK).join(list)).filter(|path| path.exists()) {
-            let content =
-                read(&path).with_context(|| format!("{} can't be read: repair or remove it", path.display()))?;
-            // A line that was cut short was never answered, and a garbled one would keep the desk from starting.
-            let is_whole = |line: &&str| {
-                line.ends_with('\n') && line.split_once(' ').is_some_and(|(time, _)| time.parse::<i64>().is_ok())
-            };
-            let garbled = content.split_inclusive('\n').filter(|line| !is_whole(line)).count();
-            if garbled > 0 {
-                tell(format!("{garbled} damaged lines of {} are not applied.", path.display()));
-            }
-            lines.extend(content.split_inclusive('\n').filter(is_whole).map(str::to_owned));
-        }
-        if !lines.is_empty() {
-            folder::write(&folder.data(DESK).join(list), &lines.into_iter().collect::<String>())?;
-        }
-    }
-    let lists = survivors.iter().filter_map(|root| read(&root.join("certificates/ca.crl")).ok());
-    let number =
-        |list: &String| RevocationList::from_pem(list.as_bytes(), authority.as_bytes()).ok().map(|list| list.number());
-    match lists.filter_map(|list| Some((number(&list)?, list))).max() {
-        Some((_, newest)) => folder::write(&folder.certificates().join("ca.crl"), &newest),
-        None => Ok(()),
-    }
 }
 
 /// Writes the settings of the processes that the restored machine runs.
@@ -312,7 +341,8 @@ fn configure(folder: &Folder, mut processes: Vec<ProcessSettings>) -> anyhow::Re
 async fn restore_stores(
     services: &Services,
     snapshots: &Path,
-    numbers: &[String],
+    numbers: &Numbers,
+    log: Log,
     without_arrivals: bool,
 ) -> anyhow::Result<()> {
     // Finance comes first: only it may ask for more.
@@ -323,7 +353,7 @@ async fn restore_stores(
             let paths = [snapshots.join(snapshot_name(process)), folder.config(name), folder.data(name)];
             let paths = paths.map(|path| path.display().to_string());
             let [file, config, data] = paths.each_ref().map(String::as_str);
-            let mut verb = match kind {
+            let verb = match kind {
                 ServiceKind::Finance => vec!["restore", "--file", file, "--config", config],
                 ServiceKind::Coordinator => vec!["cluster", "restore", "--file", file, "--config", config],
                 ServiceKind::Desk => vec!["restore", file, "--config", config],
@@ -332,18 +362,51 @@ async fn restore_stores(
                 }
             };
             if kind == ServiceKind::Finance {
-                if let Some(dir) = arrivals(process) {
-                    make_private(&dir).with_context(|| format!("{} can't be made: mount its disk", dir.display()))?;
-                    if without_arrivals {
-                        set_aside(&dir, &segments(&dir)?)?;
-                    }
-                }
-                verb.extend(numbers.iter().flat_map(|number| ["--last-invoice", number.as_str()]));
+                restore_books(services, process, &verb, numbers, (log, without_arrivals)).await?;
+            } else {
+                services.verb(process, &verb).await?;
             }
-            services.verb(process, &verb).await?;
         }
     }
     Ok(())
+}
+
+/// Restores the books with as many arrivals as can be used. If some may be missing, invoice numbers skip ahead, and the desk is told.
+async fn restore_books(
+    services: &Services,
+    finance: &ProcessSettings,
+    verb: &[&str],
+    numbers: &Numbers,
+    (log, mut without_arrivals): (Log, bool),
+) -> anyhow::Result<()> {
+    let (folder, skipped) = (&services.folder, numbers.skipped.to_string());
+    let dir = arrivals(finance).unwrap_or_else(|| folder.arrivals());
+    make_private(&dir).with_context(|| format!("{} can't be made: mount its disk", dir.display()))?;
+    loop {
+        if without_arrivals {
+            set_aside(&dir, &segments(&dir)?)?;
+        }
+        let mut verb = verb.to_vec();
+        verb.extend(numbers.given.iter().flat_map(|number| ["--last-invoice", number.as_str()]));
+        if segments(&dir)?.is_empty() || !has_all_arrivals(folder, finance, log) {
+            survivors::doubt(folder)?;
+            verb.extend(["--skip-invoices", &skipped]);
+        }
+        match services.verb(finance, &verb).await {
+            // The launcher's own log reaches back two backups, and an older one must be restorable too.
+            Err(error)
+                if !without_arrivals
+                    && dir == folder.arrivals()
+                    && format!("{error:#}").contains("--without-arrivals") =>
+            {
+                tell(
+                    "The books' part of the restore log does not fit this backup. Their later documents are lost, and invoice numbers skip ahead.",
+                );
+                without_arrivals = true;
+            }
+            outcome => return outcome,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -354,16 +417,23 @@ mod tests {
     fn erasures_survive_a_restore_over_the_folder_and_its_state_does_not() {
         let dir = tempfile::tempdir().unwrap();
         let (folder, files) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("files"));
-        let list = folder.data(DESK).join(LISTS[0]);
+        let list = folder.data("desk").join(survivors::LISTS[0]);
         folder::write(&list, "1 ann\n2 ben\n3 cu").unwrap();
         folder::write(&files.join("data/desk/erased.txt"), "1 ann\n").unwrap();
         let stale = ["sample.partial", "sample.json"].map(|name| folder.root().join(name));
         stale.iter().try_for_each(|file| folder::write(file, "")).unwrap();
-        install(&folder, &files).unwrap();
+        install(&folder, &files, true).unwrap();
         assert!(!stale.iter().any(|file| file.exists()));
-        let all = survivors(&folder, &RestoreArgs::default(), "").unwrap();
-        salvage(&folder, &all, "").unwrap();
-        assert_eq!(fs::read_to_string(list).unwrap(), "1 ann\n2 ben\n");
-        assert_eq!(fs::read_to_string(all[0].join("data/desk/erased.txt")).unwrap(), "1 ann\n2 ben\n3 cu");
+        let all = survivors::find(&folder, &[], "").unwrap();
+        survivors::salvage(&folder, &all, "").unwrap();
+
+        assert_eq!(fs::read_to_string(folder.restore_log().join("erased.txt")).unwrap(), "1 ann\n2 ben\n");
+        assert_eq!(fs::read_to_string(all[1].join("data/desk/erased.txt")).unwrap(), "1 ann\n2 ben\n3 cu");
+    }
+
+    #[test]
+    fn an_invoices_number_is_taken_as_it_is_printed() {
+        let numbers = ["INV-2027-1", " inv-2027-000012", "12", "CN-12"].map(|given| printed_number(given, "INV-2027-"));
+        assert_eq!(numbers, [Some(1), Some(12), Some(12), None]);
     }
 }

@@ -53,7 +53,8 @@ const TIME_ZONE: &str = "Europe/London";
 /// Marker file: the folder holds a sample that nobody could sign in to yet.
 const UNFINISHED: &str = "sample.partial";
 /// Entries of the folder that a set-up makes.
-const GENERATED: [&str; 11] = [
+const GENERATED: [&str; 12] = [
+    folder::RESTORE_LOG,
     sign_in::FILE,
     "business.json",
     OWNER_LINK,

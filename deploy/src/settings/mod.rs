@@ -16,7 +16,7 @@ use toml::{Table, Value};
 
 pub use overrides::{Locked, Overrides};
 
-use crate::business::{Address, Business, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
+use crate::business::{Address, Approvals, Business, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
 use crate::certificates::{paths, principal};
 use crate::folder::Folder;
 use crate::join::fleet::Replica;
@@ -144,6 +144,13 @@ impl ProcessSettings {
         }
     }
 
+    /// Leaves a value out that is the service's default, so that a machine of an earlier release takes the file.
+    fn set_unless<T: PartialEq + Into<Value>>(&mut self, key: &str, value: T, usual: &T) {
+        if value != *usual {
+            self.set(key, value);
+        }
+    }
+
     fn set_path(&mut self, key: &str, path: &Path) {
         self.set(key, path.display().to_string());
     }
@@ -206,6 +213,11 @@ impl Generator<'_> {
         }
     }
 
+    fn owners(&self, process: &mut ProcessSettings) {
+        process.set_unless("approvals.one_person", self.business.one_person, &false);
+        process.set_unless("approvals.owner_decides", self.business.approvals.owner_decides, &false);
+    }
+
     fn coordinator(&self, id: u32, port: u16) -> ProcessSettings {
         let group = principal(PrincipalKind::Coordinator, &GROUP.to_string());
         let mut process = self.process(&replica_name(id.into()), ServiceKind::Coordinator, port, group);
@@ -241,9 +253,16 @@ impl Generator<'_> {
         process.set("coordinator", replicas(self.business));
         process.set("desk", vec![local(machine.desk_port)]);
         process.set_text(&format!("accounting.functional_currencies.{legal_entity}"), currency);
-        if self.business.one_person {
-            process.set("accounting.payables.payment_alone_minor", i64::MAX);
-        }
+        process.set_path("arrivals_dir", &self.surroundings.folder.arrivals());
+        self.owners(&mut process);
+        let Business { one_person, approvals, .. } = self.business;
+        process.set_unless(
+            "accounting.payables.payment_alone_minor",
+            if *one_person { i64::MAX } else { approvals.payment_minor },
+            &0,
+        );
+        process.set_unless("accounting.payables.bill_alone_minor", approvals.bill_minor, &0);
+        process.set_unless("accounting.payables.parts_add_up", approvals.payment_minor > 0, &false);
         if !company.name.is_empty() {
             let address = &company.address;
             let street = address.lines.join(", ");
@@ -277,13 +296,30 @@ impl Generator<'_> {
         let mut hosted = Table::new();
         insert(&mut hosted, "id", site.id.as_str());
         insert(&mut hosted, "time_zone", time_zone.as_str());
+        let (rules, usual) = (self.business.approvals, Approvals::default());
+        for (key, value, usual) in [
+            ("rules.correction_units", rules.write_off_units, usual.write_off_units),
+            ("rules.cash_difference_minor", rules.cash_difference_minor, usual.cash_difference_minor),
+        ] {
+            if value != usual {
+                insert(&mut hosted, key, value);
+            }
+        }
         process.set("nodes", vec![Value::Table(hosted)]);
+        self.owners(&mut process);
+        process.set_unless("surplus_by_office", rules.surplus_by_office, &false);
         self.pages(&mut process, "floor", floor_port);
         if site.kind == SiteKind::Store {
             let Address { country, region, .. } = &site.address;
             let taxed_by =
                 if site.address.is_taxed_by_region() { format!("{country}-{region}") } else { country.clone() };
             process.set("floor.counter.currency", currency.as_str());
+            process.set_unless(
+                "floor.counter.discount_percent",
+                rules.till_discount_percent,
+                &usual.till_discount_percent,
+            );
+            process.set_unless("floor.counter.gift_cards_minor", rules.gift_card_minor, &usual.gift_card_minor);
             process.set("floor.counter.tax_jurisdiction", taxed_by);
             process.set_text("floor.counter.postal_code", &site.address.postal_code);
             let company = &self.business.company;
@@ -300,7 +336,7 @@ impl Generator<'_> {
     }
 
     fn desk(&self) -> ProcessSettings {
-        let Business { company, time_zone, one_person, guards, payments, carrier, sites, machine, .. } = self.business;
+        let Business { company, time_zone, approvals, guards, payments, carrier, sites, machine, .. } = self.business;
         let mut process =
             self.process(DESK, ServiceKind::Desk, machine.desk_port, principal(PrincipalKind::Desk, MAIN));
         process.set("id", MAIN);
@@ -320,7 +356,7 @@ impl Generator<'_> {
             },
         );
         for (key, is_on) in [
-            ("approvals.one_person", *one_person),
+            ("approvals.owners_appoint", approvals.owners_appoint),
             ("items.governed", guards.items),
             ("prices.governed", guards.prices),
             ("purchases.governed", guards.purchases),
@@ -329,6 +365,12 @@ impl Generator<'_> {
             if is_on {
                 process.set(key, true);
             }
+        }
+        self.owners(&mut process);
+        process.set_path("erased", &self.surroundings.folder.restore_log().join("erased.txt"));
+        process.set_unless("prices.discount_percent", approvals.order_discount_percent, &0);
+        if let Some(percent) = approvals.price_change_percent {
+            process.set("prices.second_person_percent", percent);
         }
         self.mail(&mut process);
         self.provider(&mut process, "payments", "provider", payments);

@@ -18,7 +18,18 @@ const WIRING: [&str; 8] =
     ["listen", "data_dir", "customer_key", "tls", "launcher", "replica_id", "pages.listen", "floor.listen"];
 
 /// Keys that override a field of the business, with `*` for one segment.
-const FIELDS: [(&str, &str); 27] = [
+const FIELDS: [(&str, &str); 38] = [
+    ("nodes.rules.correction_units", "approvals.write_off_units"),
+    ("nodes.rules.cash_difference_minor", "approvals.cash_difference_minor"),
+    ("approvals.owner_decides", "approvals.style"),
+    ("approvals.owners_appoint", "approvals.owners_appoint"),
+    ("prices.second_person_percent", "approvals.price_change_percent"),
+    ("prices.discount_percent", "approvals.order_discount_percent"),
+    ("accounting.payables.payment_alone_minor", "approvals.payment_minor"),
+    ("accounting.payables.bill_alone_minor", "approvals.bill_minor"),
+    ("floor.counter.discount_percent", "approvals.till_discount_percent"),
+    ("floor.counter.gift_cards_minor", "approvals.gift_card_minor"),
+    ("surplus_by_office", "approvals.surplus_by_office"),
     ("pages.time_zone", "time_zone"),
     ("approvals.one_person", "one_person"),
     ("mail.from", "mail.sender"),
@@ -175,6 +186,12 @@ fn leaves(table: &Table) -> Vec<(String, &Value)> {
         match value {
             Value::Table(inner) => {
                 found.extend(leaves(inner).into_iter().map(|(rest, value)| (format!("{key}.{rest}"), value)));
+            }
+            Value::Array(nodes) if key == "nodes" => {
+                let inner = nodes.iter().filter_map(Value::as_table).flat_map(leaves);
+                found.extend(
+                    inner.filter(|(rest, _)| rest != "id").map(|(rest, value)| (format!("nodes.{rest}"), value)),
+                );
             }
             _ => found.push((key.clone(), value)),
         }

@@ -2,6 +2,7 @@
 //!
 //! Must not know: posting rules, shops and partners.
 
+pub mod audit_trail;
 pub mod bank;
 pub mod bill_inbox;
 pub mod bookkeeping;

@@ -47,6 +47,9 @@ pub fn check_password(name: &str, password: &str) -> Result<(), Reject> {
     if letters.len() < 5 || password.to_lowercase().contains(&name.to_lowercase()) {
         return weak("it is the name, or few different characters: take four words".to_owned());
     }
+    if crate::common_passwords::is_common(password) {
+        return weak("this is among the first passwords that anybody would try: take four unrelated words".to_owned());
+    }
     Ok(())
 }
 

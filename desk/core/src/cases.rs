@@ -114,6 +114,8 @@ pub enum Document<'a> {
     Plan(&'a str),
     /// The backups of the business.
     Backups,
+    /// A check after a restore.
+    Restore,
     /// A machine that joined the business.
     Machine,
     /// None, or one without a page.
@@ -142,6 +144,7 @@ impl<'a> Document<'a> {
             ("bank_accounts", &[supplier, _]) => Self::BankAccount(supplier),
             ("planning", _) => Self::Plan(id.split_once(' ').map_or(id, |(_site, item)| item)),
             ("backups", _) => Self::Backups,
+            ("restore", _) => Self::Restore,
             ("machines", _) => Self::Machine,
             _ => Self::Other,
         }

@@ -18,6 +18,7 @@ pub mod api;
 pub mod bank_accounts;
 pub mod bundles;
 pub mod cases;
+pub mod common_passwords;
 pub mod customer_portal;
 pub mod customers;
 pub mod data_migration;

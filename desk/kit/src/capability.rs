@@ -3,6 +3,7 @@
 //! It registers everything through [`Capability`]. `docs/develop/desk.md` explains how to add one.
 
 use std::sync::Arc;
+use stockmesh_office_proto::v1::AuditEntry;
 
 use axum::Router;
 use futures::future::BoxFuture;
@@ -16,8 +17,9 @@ use tonic::service::RoutesBuilder;
 use crate::config::{Config, Section};
 use crate::jobs::Task;
 use crate::keys::Keys;
+use crate::restore_log::{Entry, Replay};
 use crate::store::views::View;
-use crate::store::{Arrived, Connection, StoreError};
+use crate::store::{Arrived, Connection, Stop, StoreError};
 use crate::web::page::Destination;
 use crate::web::request::Visitor;
 use crate::web::service_client::ServiceClient;
@@ -63,6 +65,31 @@ pub trait Capability: Send + Sync {
     /// may be serving, so unfinished work is left to a [`cleanup_task`](crate::fleet::cleanup_task).
     fn recover(&self, _connection: &Connection, _config: &Config, _keys: &Keys) -> Result<(), StartError> {
         Ok(())
+    }
+
+    /// Applies an entry of the [restore log](crate::restore_log) that a restore has lost. It gets those of all capabilities. A refusal skips the entry.
+    fn replay(&self, _with: &Replay<'_>, _entry: &Entry) -> Result<(), Stop> {
+        Ok(())
+    }
+
+    /// Makes things safe after a restore whose log may lack the steps `since` a time, given in words, and asks people for their checks.
+    fn assume_worst(&self, _with: &Replay<'_>, _since: &str) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// The present name of an audit entry's subject; `None`: it is not this capability's, or not for this viewer.
+    fn audit_name(
+        &self,
+        _connection: &Connection,
+        _viewer: &ServiceClient,
+        _entry: &AuditEntry,
+    ) -> Result<Option<String>, StoreError> {
+        Ok(None)
+    }
+
+    /// Some subjects of audit entries that a search for `text` means.
+    fn audit_subjects(&self, _connection: &Connection, _text: &str) -> Result<Vec<String>, StoreError> {
+        Ok(Vec::new())
     }
 
     /// Prepares a standby's machine to become the desk. After an error it stays a standby.

@@ -272,6 +272,12 @@ impl Config {
     pub fn erased(&self) -> PathBuf {
         self.erased.clone().unwrap_or_else(|| self.data_dir.join("erased.txt"))
     }
+
+    /// The folder of the [restore log](crate::restore_log), beside the list of erasures.
+    #[must_use]
+    pub fn restore_log(&self) -> PathBuf {
+        self.erased().with_file_name("desk-log")
+    }
 }
 
 impl Settings for Config {

@@ -24,6 +24,7 @@ pub mod jobs;
 pub mod keys;
 pub mod problems;
 pub mod readers;
+pub mod restore_log;
 pub mod rpc;
 pub mod serve;
 pub mod standby;

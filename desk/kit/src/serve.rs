@@ -154,6 +154,7 @@ pub(crate) fn open_desk(
         capability.recover(store.connection(), config, &keys).map_err(ServeError::Capability)?;
         known_sites.extend(capability.sites(store.connection())?);
     }
+    crate::restore_log::recover(store.connection(), config, &keys)?;
     exclusive.map(|transaction| transaction.commit()).transpose()?;
     sites.replace(known_sites);
     let (changes, mut log) = (Arc::new(Changes::new(&config.data_dir)), None);

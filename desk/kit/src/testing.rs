@@ -182,7 +182,7 @@ impl Connection {
             .unwrap();
     }
 
-    /// A throwaway database that has only the tables of these migrations.
+    /// A throwaway database that has only the tables of these migrations, and of the restore log.
     pub fn in_memory(migrations: &[&str]) -> Self {
         let connection = match server() {
             Some(url) => {
@@ -194,7 +194,10 @@ impl Connection {
             }
             None => Self::of_sqlite(rusqlite::Connection::open_in_memory().unwrap()),
         };
-        migrations.iter().for_each(|sql| connection.execute_batch(sql).unwrap());
+        migrations
+            .iter()
+            .chain(&[crate::restore_log::MIGRATION])
+            .for_each(|sql| connection.execute_batch(sql).unwrap());
         connection
     }
 }

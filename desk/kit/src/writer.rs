@@ -15,6 +15,7 @@ use stockmesh_types::{Reason, Reject};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::jobs::take_enqueued;
+use crate::restore_log;
 use crate::store::{Checkpoints, Connection, FILE_NAME, Location, Purpose, Stop, Store, StoreError, outlast_outage};
 
 /// Queue length. When the queue is full, callers wait before submitting more work.
@@ -207,6 +208,15 @@ fn write(
             attempt(connection, work.change)
         });
         let outcomes: Result<Vec<_>, _> = outcomes.collect();
+        let outcomes =
+            match outcomes.map(|outcomes| (restore_log::flush(connection, store.restore_log.as_deref()), outcomes)) {
+                Ok((Ok(()), outcomes)) => Ok(outcomes),
+                Ok((Err(Stop::Reject(refusal)), _)) => {
+                    refuse(replies.into_iter(), &refusal);
+                    continue;
+                }
+                Ok((Err(Stop::Fault(error)), _)) | Err(error) => Err(error),
+            };
         match outcomes.and_then(|outcomes| transaction.commit().map(|()| outcomes)) {
             Ok(outcomes) => {
                 committed(connection.changes() != changes_before, take_enqueued());

@@ -199,6 +199,11 @@ impl Names {
                 Reference::new("Forecast", address("/planning/item", &[("item", item), ("site", node)]), PLAN)
             }
             Document::Backups => Reference::new("Backups", desk_base::backups::ADDRESS, desk_base::backups::SHOW),
+            Document::Restore => Reference::new(
+                "Checks after a restore",
+                desk_base::backups::checks::ADDRESS,
+                desk_base::backups::checks::LIST,
+            ),
             Document::Machine => Reference::new("Machines", desk_base::machines::ADDRESS, desk_base::machines::SHOW),
             Document::Connection => Reference::new("Connections", "/settings/connections", CONNECTIONS),
             Document::PartnerStock { .. } | Document::Payment { .. } | Document::Parcel | Document::Other => {

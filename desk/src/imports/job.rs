@@ -168,6 +168,7 @@ pub fn has_site_columns(kind: &Kind, mapping: &Mapping) -> bool {
 }
 
 async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Result<(), Failure> {
+    let rows = recognise::count_rows(&draft.file).map_err(Failure::usage)?;
     statements::recall(visitor, draft).await?;
     let kind = match draft.plan.kind {
         Some(kind) => kind,
@@ -179,6 +180,9 @@ async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Res
         }
     };
     draft.plan.kind = Some(kind);
+    if recognise::is_of_items(kind) {
+        recognise::check_item_rows(rows).map_err(Failure::usage)?;
+    }
     if !kind.is_open_to(&visitor.client()) {
         return Err(Failure::usage(say::not_yours(kind.name)));
     }

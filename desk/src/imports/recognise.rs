@@ -14,6 +14,8 @@ use super::columns::{self, has};
 use super::kinds::{KINDS, Kind, Reader};
 use super::texts as say;
 
+const HEAD_BYTES: usize = 256 << 10;
+const MAX_ITEM_ROWS: usize = 200_000;
 const NAME: &str = "title|name|product name|item name|product|style name|description";
 const RATES: &[Field] = &[Field::text("currency", "").required(), Field::number("rate", "").required()];
 
@@ -114,12 +116,48 @@ fn best_fit(opened: &Opened) -> Option<Result<Reader, &'static str>> {
         .map(|(_, found)| found)
 }
 
+/// The first lines of a long text, which tell its kind as well as all would. Workbooks and UTF-16 can't be cut at a byte.
+fn head(file: &[u8]) -> &[u8] {
+    let start = file.get(..HEAD_BYTES).filter(|start| !start.starts_with(b"PK") && !start.contains(&0));
+    start.and_then(|start| start.iter().rposition(|byte| *byte == b'\n')).map_or(file, |end| &file[..=end])
+}
+
+/// Counts the rows of a table, and refuses one that has too many columns or too long a cell. Any other document has none.
+pub fn count_rows(file: &[u8]) -> Result<usize, String> {
+    let start = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file).trim_ascii_start();
+    if ["<", "{", "[", "ISA", "UNA", "UNB", "%PDF"].iter().any(|begins| start.starts_with(begins.as_bytes())) {
+        return Ok(0);
+    }
+    // The file's own reader names any other fault.
+    Opened::read(file.to_vec()).map_or(Ok(0), |opened| opened.count_rows().map_err(|fault| fault.to_string()))
+}
+
+pub fn is_of_items(kind: &Kind) -> bool {
+    matches!(
+        kind.reader,
+        Reader::Products
+            | Reader::Migration(MoveTable::Items)
+            | Reader::Prices
+            | Reader::Minimums
+            | Reader::SupplierPrices
+    )
+}
+
+/// Refuses a table that can't be within the limit of items. Exports add rows for pictures, so the items are counted again once they are read.
+pub fn check_item_rows(rows: usize) -> Result<(), String> {
+    if rows > MAX_ITEM_ROWS {
+        Err(format!("The file has {rows} rows, and may have 100,000 items. Import it in parts."))
+    } else {
+        Ok(())
+    }
+}
+
 /// The kind of a file, or why there is none. `sites` are their names and ids.
 pub fn kind(file: &[u8], currency: Option<Currency>, sites: &[String]) -> Result<&'static Kind, String> {
     let reader = match stockmesh_formats::read(file.to_vec(), &Kept::default(), currency) {
         Ok(understood) => of_content(&understood.content),
         Err(unread) => {
-            let found = Opened::read(file.to_vec()).map(|opened| of_table(file, &opened, sites));
+            let found = Opened::read(head(file).to_vec()).map(|opened| of_table(head(file), &opened, sites));
             match (found, unread) {
                 (Ok(Some(Ok(reader))), Unread::Unknown(_)) => reader,
                 // A known format with faults must not pass for a bank's own table.

@@ -226,7 +226,7 @@ pub async fn prices(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure>
     let checked = prices::file::checked(&mut sheet, true, check).await?;
     outcome.add_table(&sheet.matched, &sheet.faults);
     let Some((wanted, mut change)) = checked else { return Ok(()) };
-    outcome.note(prices::limit(desk.config.get::<prices::Settings>().limit_ppm()));
+    outcome.note(prices::limit(&job.visitor.client()));
     let pending = prices::waiting(desk, PENDING_CHANGES).await?;
     let is_pending =
         pending.iter().any(|one| one.differing == change.differing && one.differences == change.differences);

@@ -130,6 +130,7 @@ async fn show(visitor: Visitor) -> Reply {
         in_time(crate::setup::pointer(visitor)),
     );
 
+    let backups = in_time(desk_base::backups::warning(visitor)).await;
     let comparable = summary.as_ref().filter(|summary| summary.late_start().is_none());
     let compared = comparable.and_then(|summary| Some((summary.now.net_minor, summary.last_year?.net_minor)));
     let title = match compared {
@@ -147,6 +148,7 @@ async fn show(visitor: Visitor) -> Reply {
     };
     let main = html! {
         @if let Ok(pointer) = &setup { (pointer) }
+        @if let Ok(warning) = &backups { (warning) }
         @if let Some(summary) = &summary { (summary.notices()) }
         div.thirds.packed { (chart) (late) (margin) (best_sellers) (low) (owed) (cash) (vat_due) (value) (to_ship) (incoming) (approvals) }
     };

@@ -4,6 +4,7 @@
 
 use std::fmt::Display;
 use std::time::Duration;
+use stockmesh_office_proto::v1::{ApprovalRules, ApprovalStyle};
 
 use desk_base::{launcher, people};
 use kit::Desk;
@@ -54,7 +55,7 @@ impl Part {
             Self::Company => {
                 request.company.is_some() || !request.currency_code.is_empty() || !request.time_zone.is_empty()
             }
-            Self::Approvals => request.one_person.is_some(),
+            Self::Approvals => request.one_person.is_some() || request.approvals.is_some(),
             Self::Mail => request.mail.is_some(),
             Self::Payments => request.payments.is_some(),
             Self::Carrier => request.carrier.is_some(),
@@ -107,7 +108,7 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
     let address = company.address.unwrap_or_default();
     let or = |text: String, usual: &str| if text.is_empty() { usual.to_owned() } else { text };
     let provider = |provider: Option<BusinessProvider>| or(provider.unwrap_or_default().name, NONE);
-    vec![
+    let mut values = vec![
         ("company.name", company.name),
         ("company.address.country_code", address.country_code),
         ("company.address.lines", address.lines.join("\n")),
@@ -129,7 +130,14 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
         ("mail.user", mail.user),
         ("payments.name", provider(business.payments.clone())),
         ("carrier.name", provider(business.carrier.clone())),
-    ]
+    ];
+    values.extend(super::approvals_page::values(business));
+    values
+}
+
+/// Whether a request has one person work alone; `None`: it leaves that as it is.
+fn is_alone(rules: Option<ApprovalRules>, one_person: Option<bool>) -> Option<bool> {
+    rules.map(|rules| rules.style() == ApprovalStyle::Alone).or(one_person)
 }
 
 /// The business as a request wants it, before the launcher has checked and tidied the values.
@@ -140,7 +148,8 @@ fn wanted(before: &BusinessProfile, request: UpdateBusinessRequest) -> BusinessP
         company: request.company.or(before.company),
         currency_code: or(request.currency_code, before.currency_code),
         time_zone: or(request.time_zone, before.time_zone),
-        one_person: request.one_person.unwrap_or(before.one_person),
+        one_person: is_alone(request.approvals, request.one_person).unwrap_or(before.one_person),
+        approvals: request.approvals.or(before.approvals),
         mail: request.mail.or(before.mail),
         payments: request.payments.or(before.payments),
         carrier: request.carrier.or(before.carrier),
@@ -201,8 +210,14 @@ pub async fn change(client: &ServiceClient, request: UpdateBusinessRequest) -> R
     if request.base_version != before.version {
         return Err(Reject::new(Reason::RevisionChanged, say::CHANGED_MEANWHILE));
     }
-    if request.one_person == Some(true) && !before.one_person {
-        if desk.config.get::<Option<people::provider::Settings>>().is_some() {
+    let has_provider = desk.config.get::<Option<people::provider::Settings>>().is_some();
+    if has_provider && request.approvals.is_some_and(|rules| rules.style() == ApprovalStyle::Owner) {
+        let message =
+            "People sign in by your identity provider, so the office can't tell an owner once they have signed out.";
+        return Err(Reject::new(Reason::NotAllowed, message));
+    }
+    if is_alone(request.approvals, request.one_person) == Some(true) && !before.one_person {
+        if has_provider {
             return Err(Reject::new(Reason::NotAllowed, say::HAS_PROVIDER).field("one_person"));
         }
         let name = client.person();

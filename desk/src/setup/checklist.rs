@@ -94,6 +94,8 @@ pub async fn get(client: &ServiceClient) -> Result<GetSetupResponse, Reject> {
     let company = company.join(" · ");
     let approvals = if desk.config.get::<kit::approvals::Settings>().one_person {
         Ok(say::WORKS_ALONE)
+    } else if desk.config.get::<kit::approvals::Settings>().owner_decides {
+        Ok(say::OWNER_DECIDES)
     } else if approvers > 1 || desk.config.get::<Option<people::provider::Settings>>().is_some() {
         Ok(say::HAS_SECOND)
     } else {

@@ -64,7 +64,6 @@ const SORT_CODE: Field =
 const ACCOUNT: Field = Field::text("company.account_number", say::ACCOUNT_NUMBER).optional().max_length(10);
 const CURRENCY: Field = Field::text("currency_code", say::CURRENCY).optional().max_length(3).hint(say::CURRENCY_HINT);
 const ZONE: Field = Field::text("time_zone", say::TIME_ZONE).optional().datalist("zones").hint(say::TIME_ZONE_HINT);
-const ALONE: Field = Field::checkbox("one_person", say::ALONE).hint(say::ALONE_HINT);
 
 const SENDER: Field = Field::text("mail.sender", say::SENDER).optional().hint(say::SENDER_HINT);
 const REPLY_TO: Field = Field::text("mail.reply_to", say::REPLY_TO).optional();
@@ -91,7 +90,7 @@ fn fields(part: Part) -> Vec<Field<'static>> {
         Part::Company => {
             [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, SORT_CODE, ACCOUNT, CURRENCY, ZONE]).collect()
         }
-        Part::Approvals => vec![ALONE],
+        Part::Approvals => Vec::new(),
         Part::Mail => vec![SENDER, REPLY_TO, SERVER, PORT, TLS, USER, PASSWORD],
         Part::Payments => PAYMENTS.into(),
         Part::Carrier => CARRIER.into(),
@@ -99,7 +98,7 @@ fn fields(part: Part) -> Vec<Field<'static>> {
 }
 
 pub fn routes(router: Router<Arc<Desk>>) -> Router<Arc<Desk>> {
-    Part::ALL.into_iter().fold(router, |router, part| {
+    Part::ALL.into_iter().filter(|part| *part != Part::Approvals).fold(router, |router, part| {
         let handlers = get(move |visitor: Visitor| show(part, visitor));
         let handlers = handlers.post(move |visitor: Visitor, form: Form| submit(part, visitor, form));
         router.route(&format!("{ADDRESS}/{}", part.word()), handlers)
@@ -127,12 +126,12 @@ async fn page(part: Part, visitor: &Visitor, business: &BusinessProfile, editor:
     // If a service is down, the launcher still refuses a late change.
     let has_traded = part == Part::Company && launcher::has_traded(&visitor.desk).await.unwrap_or(false);
     let (allowed, (title, help, _)) = (part.check(&visitor.client()), say::step(part.word()));
-    let (may, has_test) = (allowed.is_ok(), !matches!(part, Part::Company | Part::Approvals));
+    let (may, has_test) = (allowed.is_ok(), part != Part::Company);
     let inputs = html! { div.body {
         @for field in fields(part) { (input(editor, &field, business, has_traded, may)) }
         @match part {
             Part::Company => { datalist id="zones" { @for country in COUNTRIES { option value=(country.time_zone) {} } } }
-            Part::Approvals => { p { (say::ALONE_RULES) } }
+            Part::Approvals => {}
             Part::Mail => { @if may { (editor.field(&RECIPIENT)) } }
             Part::Payments => { p.quiet { (say::events_at(&business.desk_url, "payments")) } }
             Part::Carrier => { p.quiet { (say::events_at(&business.desk_url, "shipping")) } }
@@ -188,7 +187,7 @@ fn read(part: Part, editor: &Editor) -> Result<UpdateBusinessRequest, Reject> {
             request.company =
                 Some(BusinessCompany { name, address: Some(address), vat_number, iban, sort_code, account_number });
         }
-        Part::Approvals => request.one_person = Some(editor.is_ticked(&ALONE)),
+        Part::Approvals => {}
         Part::Mail => {
             request.mail = Some(BusinessMail {
                 sender: editor.text(&SENDER)?,

@@ -3,6 +3,7 @@
 //! The launcher keeps the business, and the coordinator keeps rates and limits. This capability checks roles and writes the audit log.
 //! Must not know: settings files, or how services restart.
 
+mod approvals_page;
 mod change;
 mod checklist;
 mod forms;
@@ -34,6 +35,7 @@ pub use pages::pointer;
 pub struct Setup;
 
 const ADDRESS: &str = "/setup";
+const APPROVALS: &str = "/setup/approvals";
 const SITES: &str = "/setup/sites";
 const TAX: &str = "/setup/tax";
 const RATE: &str = "/setup/tax/rate";
@@ -50,6 +52,21 @@ const SET_RATES: &str = "stockmesh.coordinator.v1.BusinessSettingsService/SetBus
 impl Capability for Setup {
     fn name(&self) -> &'static str {
         "setup"
+    }
+
+    fn screen<'a>(
+        &self,
+        client: &'a kit::web::service_client::ServiceClient,
+        method: &str,
+        request: &[u8],
+    ) -> Option<kit::Screening<'a>> {
+        let is_set =
+            method == "stockmesh.coordinator.v1.BusinessSettingsService/SetBusinessSettings" && client.may(method);
+        let request: stockmesh_proto::coordinator::v1::SetBusinessSettingsRequest =
+            prost::Message::decode(Some(request).filter(|_| is_set)?).ok()?;
+        let sets_limits =
+            request.settings.is_some_and(|set| set.refund_limits.is_some() || set.daily_refund_limits.is_some());
+        sets_limits.then(|| Box::pin(async { client.check_threshold() }) as kit::Screening<'a>)
     }
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
@@ -69,6 +86,7 @@ impl Capability for Setup {
         let router = Router::new()
             .route(ADDRESS, get(pages::show))
             .route(WAIT, get(pages::wait))
+            .route(APPROVALS, get(approvals_page::show).post(approvals_page::save))
             .route(SITES, get(sites::show).post(sites::submit))
             .route(TAX, get(tax_pages::list).post(tax_pages::add_usual))
             .route(RATE, get(tax_pages::edit).post(tax_pages::save))

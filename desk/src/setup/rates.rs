@@ -184,6 +184,9 @@ impl Tables {
         if seen != self.version {
             return Err(Reject::new(Reason::RevisionChanged, say::CHANGED_MEANWHILE));
         }
+        if !(per_order.is_empty() && daily.is_empty()) {
+            client.check_threshold()?;
+        }
         let settings = BusinessSettings {
             tax_rates: (!rates.is_empty()).then_some(TaxRateTable { rows: after.rates }),
             refund_limits: (!per_order.is_empty()).then_some(RefundLimitTable { rows: after.per_order }),

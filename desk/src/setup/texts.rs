@@ -19,7 +19,8 @@ pub const NO_LAUNCHER: &str =
 
 pub const NO_COMPANY: &str = "Name, country, currency and time zone";
 pub const WORKS_ALONE: &str = "You work alone";
-pub const HAS_SECOND: &str = "A second person approves changes";
+pub const OWNER_DECIDES: &str = "The owner decides";
+pub const HAS_SECOND: &str = "A second person approves above each threshold";
 pub const NO_SECOND: &str = "Changes would wait for a second person";
 pub const NO_RATES: &str = "No tax rates yet";
 pub const NO_SITES: &str = "A warehouse or a store";
@@ -85,9 +86,6 @@ pub const NOT_PROPOSED: &str = "Enter this yourself: there is no proposal for yo
 pub const FIXED: &str = "Fixed: prices, orders or the books use it.";
 
 pub const ALONE: &str = "I work alone";
-pub const ALONE_HINT: &str = "You approve your own changes of items, prices and suppliers, purchases, bills, payments, waivers and risky returns. Each is recorded.";
-pub const ALONE_RULES: &str = "This needs a business in which nobody else can approve, or could in the last 7 days. Associates may work for you. \
-    Turn it off before you add a manager, buyer or other approver under People. Journals and differences in counts still need a second person.";
 pub const HAS_PROVIDER: &str = "People sign in by your identity provider, so others may be able to approve.";
 
 pub const SENDER: &str = "Sender";
@@ -191,7 +189,7 @@ texts! {
     is_down(service: &str, why: &str) = "{service} is down, and Stockmesh keeps trying to start it: {why}";
     restarted(service: &str, times: u32, why: &str) = "{service} failed and was restarted (failures: {times}): {why}";
     was_undone(why: &str) = "A change of the set-up was undone, because {why}";
-    not_alone(names: &str) = "\"{ALONE}\" is on, although several people can approve: {names}. Turn it off.";
+    not_alone(names: &str) = "\"{ALONE}\" is on, although several people can approve: {names}. Choose another way under Approvals.";
     ungoverned(replica: u64, kinds: &str) = "Coordinator {replica} takes changes of {kinds} without approval. Turn on governed {kinds} in its settings file.";
 }
 
@@ -221,7 +219,7 @@ pub fn limited(role: &str) -> &'static str {
 pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
     match name {
         "company" => ("Company", "Invoices and receipts name your company as you enter it here. Its country proposes the currency and the time zone.", "Enter company"),
-        "approvals" => ("Approvals", "New items and larger changes of prices wait for a second person. Say that you work alone, or add a colleague under People.", "Choose approvals"),
+        "approvals" => ("Approvals", "Choose who approves, and how much one person may do alone.", "Choose approvals"),
         "tax" => ("Tax rates", "Each country that you sell in needs its rates. The usual ones of the UK and the EU are ready.", "Choose tax rates"),
         "sites" => ("Sites", "Add each place that holds stock. Each gets a floor for handhelds, and a store gets a till.", "Add sites"),
         "items" => ("Items, prices and stock", "Upload the spreadsheet that you have, with names, prices, costs and quantities. You see a preview first.", "Import spreadsheet"),

@@ -110,6 +110,11 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::GiftCardUncovered => {
             ("Ask the store about the sale", "If nobody pays the amount, write it off on the page Gift cards.")
         }
+        Code::RestoreUnchecked => ("Make the check", "Then mark it as checked, under Checks after a restore."),
+        Code::LimitExceeded => (
+            "Compare the receipt with the money that came",
+            "If the sale is wrong, void it at the till. Then somebody else than the cashier marks it as resolved, which frees its gift cards.",
+        ),
         Code::SupplierChangedOrder => ("Accept or decline the change", "The order stands as it is until you accept."),
         Code::InvoiceMismatch
         | Code::DuplicateInvoice

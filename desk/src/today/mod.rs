@@ -80,6 +80,6 @@ impl Capability for Today {
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
-        vec![kit::approvals::Source::fetched(&transfers::KIND, transfers::pending(client))]
+        vec![kit::approvals::Source::fetched(&transfers::KIND, transfers::pending(client)).by_role()]
     }
 }

@@ -24,7 +24,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let amount = refund.amount.clone().unwrap_or_default();
     let money = |minor| locale.money(minor, &amount.currency_code);
     let by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
-    let is_own = by.and_then(principal).is_some_and(|by| !client.is_second_to(&by));
+    let is_own = by.and_then(principal).is_some_and(|by| !client.is_second_by_role(&by));
     let order = html! {
         @if client.may(desk_orders::orders::pages::FIND) { a href={ "/orders/" (encoded(&refund.order_id)) } { (refund.order_id) } }
         @else { (refund.order_id) }

@@ -185,6 +185,8 @@ const RAISED: &[(ExceptionCode, &str)] = &[
     (ExceptionCode::BankAccountChanged, "Supplier's bank account changed"),
     (ExceptionCode::SupplierChangedOrder, "Supplier changed an order"),
     (ExceptionCode::GiftCardUncovered, "Gift card did not cover a sale"),
+    (ExceptionCode::RestoreUnchecked, "Check after a restore"),
+    (ExceptionCode::LimitExceeded, "A till went beyond a limit"),
 ];
 
 /// Name of an exception code.

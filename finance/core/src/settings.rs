@@ -260,8 +260,27 @@ pub struct Payables {
     pub quantity_tolerance_ppm: u32,
     /// Largest payment that one person may make, minor units. Larger payments need two people.
     pub payment_alone_minor: i64,
+    /// A blocked invoice of up to this total may be released by the person who entered it, minor units.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub bill_alone_minor: i64,
+    /// Earlier payments of an invoice count towards `payment_alone_minor`, so that one person can't pay it in parts.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub parts_add_up: bool,
     /// Days within which a receipt must be invoiced. An overdue receipt with no waiting invoice blocks a close.
     pub invoice_days: u32,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
+fn is_zero(minor: &i64) -> bool {
+    *minor == 0
+}
+
+impl Payables {
+    /// Whether the author of a blocked invoice with this total may release it.
+    #[must_use]
+    pub fn is_small_bill(&self, total_minor: i64) -> bool {
+        (1..=self.bill_alone_minor).contains(&total_minor.saturating_abs())
+    }
 }
 
 impl Default for Payables {
@@ -272,6 +291,8 @@ impl Default for Payables {
             price_tolerance_minor: 0,
             quantity_tolerance_ppm: 0,
             payment_alone_minor: 0,
+            bill_alone_minor: 0,
+            parts_add_up: false,
             invoice_days: 30,
         }
     }

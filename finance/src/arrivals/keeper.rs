@@ -65,7 +65,7 @@ impl Keeper {
     /// See [`ArrivalsError`].
     pub fn start(dir: &Path, finance_id: &str, books: PathBuf) -> Result<Self, ArrivalsError> {
         if on_one_disk(dir, &books) {
-            tracing::warn!(dir = %dir.display(), "the second place of arrivals is on the disk of the books: both are lost with it");
+            tracing::info!(dir = %dir.display(), "the second place of arrivals is on the disk of the books: both are lost with it");
         }
         let reader = open_reader(&books)?;
         let begin = match Log::read_end(dir, finance_id)? {

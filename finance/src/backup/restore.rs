@@ -84,6 +84,8 @@ pub struct Restore<'a> {
     pub arrivals: Option<&'a Path>,
     /// The last numbers issued to people.
     pub numbers: Vec<NumbersContinued>,
+    /// Invoice numbers to skip for each entity that `numbers` does not name; 0: none.
+    pub skipped_invoices: u64,
     /// Person who states the numbers.
     pub principal: Principal,
 }
@@ -187,6 +189,7 @@ fn make(
         }
     };
     books.records().judge_again(true)?;
+    let asked = &with_skipped(&books.records().reader()?, asked)?;
     if !replayed.is_proven {
         need_numbers(&books.records().reader()?, asked)?;
     }
@@ -242,6 +245,19 @@ fn invoices(reader: &Reader) -> Result<BTreeMap<String, u64>, StoreError> {
     }
 }
 
+/// The request with a last number for each issuer of invoices that it skips numbers for.
+fn with_skipped<'a>(reader: &Reader, asked: &Restore<'a>) -> Result<Restore<'a>, StoreError> {
+    let (mut known, mut asked) = (invoices(reader)?, asked.clone());
+    for entity in asked.settings.invoicing.keys() {
+        known.entry(entity.to_string()).or_default();
+    }
+    known.retain(|entity, _| !asked.numbers.iter().any(|said| said.entity == *entity && said.last_invoice > 0));
+    for (entity, last) in known.into_iter().filter(|_| asked.skipped_invoices > 0) {
+        asked.numbers.push(NumbersContinued { entity, last_invoice: last + asked.skipped_invoices, last_journal: 0 });
+    }
+    Ok(asked)
+}
+
 /// Requires the last invoice number of every present or former issuer of invoices.
 fn need_numbers(reader: &Reader, asked: &Restore<'_>) -> Result<(), RestoreError> {
     let mut writers: Vec<String> = invoices(reader)?.into_keys().collect();
@@ -265,6 +281,7 @@ fn continue_numbers(
     for numbers in &asked.numbers {
         let head = batch.cursors.get(office.feed()).copied().unwrap_or(known);
         let handed = Handed {
+            authority: stockmesh_proto::feed::v1::ApprovalAuthority::Unspecified,
             request_id: new_request_id(),
             principal: asked.principal.clone(),
             document: Document::NumbersContinued(numbers.clone()),

@@ -53,6 +53,9 @@ pub(super) struct RestoreArgs {
     /// Last invoice or credit note number issued to customers, without its prefix; may be given for several entities
     #[arg(long, value_name = "ENTITY=NUMBER", value_parser = number)]
     last_invoice: Vec<(String, u64)>,
+    /// Skip this many invoice numbers for each entity that --last-invoice does not name
+    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..10_000_000))]
+    skip_invoices: u64,
     /// Last manual journal number issued; may be given for several entities
     #[arg(long, value_name = "ENTITY=NUMBER", value_parser = number)]
     last_journal: Vec<(String, u64)>,
@@ -139,7 +142,7 @@ pub(super) fn run_restore(args: RestoreArgs, output: OutputFormat) -> ExitCode {
         Err(failure) => return failure.report(output),
     };
     let Config { id, data_dir, arrivals_dir, accounting, .. } = config;
-    let RestoreArgs { file, without_arrivals, last_invoice, last_journal, person, .. } = args;
+    let RestoreArgs { file, without_arrivals, last_invoice, skip_invoices, last_journal, person, .. } = args;
     let arrivals = arrivals_dir.as_deref().filter(|_| !without_arrivals);
     if file.is_none() && arrivals.is_none() {
         return usage(output, &"give --file: only a second place of arrivals can stand in for a backup");
@@ -164,6 +167,7 @@ pub(super) fn run_restore(args: RestoreArgs, output: OutputFormat) -> ExitCode {
         settings: accounting.settings(),
         arrivals,
         numbers,
+        skipped_invoices: skip_invoices,
         principal: Principal { kind: PrincipalKind::User, id: person },
     };
     match restore(asked, |step| hint!("{step} …")) {

@@ -3,13 +3,17 @@
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::OfficeRecord;
+use stockmesh_proto::feed::v1::ApprovalAuthority;
 use stockmesh_proto::feed::v1::office_fact::Document;
+use stockmesh_proto::finance::v1::SupplierPayment;
+use stockmesh_service::access::approvals::ApprovalSettings;
 use stockmesh_service::page::{decode_token, encode_token};
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{LegalEntity, OrderId, Principal, PrincipalKind, Reason, Reject};
+use stockmesh_types::{LegalEntity, OrderId, Principal, PrincipalKind, Reason, Reject, Role, RoleGrant};
 use tonic::{Request, Status};
 
 use super::readers::{Readers, refused};
+use crate::office::Author;
 use crate::store::{Among, OfficeRow, Reader, StoreError};
 use crate::writer::{Draft, Handed, WriterHandle};
 
@@ -21,17 +25,53 @@ const MAY_WRITE: [PrincipalKind; 2] = [PrincipalKind::User, PrincipalKind::Syste
 pub struct Desk {
     pub(super) readers: Readers,
     writer: WriterHandle,
+    approvals: ApprovalSettings,
 }
 
 impl Desk {
     /// Uses the books' readers and writer.
     #[must_use]
     pub fn new(readers: Readers, writer: WriterHandle) -> Self {
-        Self { readers, writer }
+        Self { readers, writer, approvals: ApprovalSettings::default() }
     }
 
-    /// The submitting principal. `person` is used if authentication is off.
-    pub(super) fn author<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
+    /// Gives owners this say.
+    #[must_use]
+    pub fn with_approvals(self, approvals: ApprovalSettings) -> Self {
+        Self { approvals, ..self }
+    }
+
+    /// The submitting caller. `person` is used if authentication is off.
+    pub(super) fn author<T>(&self, request: &Request<T>, person: &str) -> Result<Author, Status> {
+        let authority = match self.approvals.decides_alone(&*self.readers.credentials(request)?) {
+            true => ApprovalAuthority::Owner,
+            false if self.approvals.owner_decides => ApprovalAuthority::Staff,
+            false => ApprovalAuthority::Unspecified,
+        };
+        Ok(Author { principal: self.principal(request, person)?, authority })
+    }
+
+    /// Cuts suppliers' account numbers down to their ends, for callers who read the books and pay nobody.
+    pub(super) fn hide_accounts<'a, T>(
+        &self,
+        request: &Request<T>,
+        payments: impl Iterator<Item = &'a mut SupplierPayment>,
+    ) -> Result<(), Status> {
+        let roles = &self.readers.credentials(request)?.roles;
+        let needs_them = |grant: &RoleGrant| matches!(grant.role, Role::ApClerk | Role::Controller | Role::Auditor);
+        if roles.is_empty() || roles.iter().any(needs_them) {
+            return Ok(());
+        }
+        for details in payments.filter_map(|payment| payment.account.as_mut()?.details.as_mut()) {
+            for number in [&mut details.iban, &mut details.account_number] {
+                let hidden = number.chars().count().saturating_sub(4);
+                *number = number.chars().enumerate().map(|(at, digit)| if at < hidden { '•' } else { digit }).collect();
+            }
+        }
+        Ok(())
+    }
+
+    fn principal<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
         let caller = self.readers.caller(request)?;
         caller.require(&MAY_WRITE).map_err(refused)?;
         let principal = caller.principals.iter().find(|one| MAY_WRITE.contains(&one.kind));
@@ -49,19 +89,14 @@ impl Desk {
     }
 
     /// The author of a document that a desk may also submit in its own name.
-    pub(super) fn author_or_desk<T>(&self, request: &Request<T>, person: &str) -> Result<Principal, Status> {
+    pub(super) fn author_or_desk<T>(&self, request: &Request<T>, person: &str) -> Result<Author, Status> {
         let desk = self.readers.caller(request)?.principals.iter().find(|one| one.kind == PrincipalKind::Desk).cloned();
-        desk.map_or_else(|| self.author(request, person), Ok)
+        desk.map_or_else(|| self.author(request, person), |desk| Ok(desk.into()))
     }
 
     /// Takes a document into the books.
-    pub(super) async fn hand_in(
-        &self,
-        request_id: String,
-        principal: Principal,
-        document: Document,
-    ) -> Result<(), Status> {
-        self.writer.hand_in(Handed { request_id, principal, document }).await.map_err(refused)
+    pub(super) async fn hand_in(&self, request_id: String, author: Author, document: Document) -> Result<(), Status> {
+        self.writer.hand_in(author.hands(request_id, document)).await.map_err(refused)
     }
 
     /// Takes a document into the books, and returns its record under `key`. A dry run makes the same checks, and keeps nothing.
@@ -83,16 +118,16 @@ impl Desk {
     pub(super) async fn hard_close(
         &self,
         request_id: String,
-        principal: Principal,
+        author: Author,
         entity: LegalEntity,
         period: Period,
     ) -> Result<(), Status> {
-        self.writer.hard_close(request_id, principal, entity, period).await.map_err(refused)
+        self.writer.hard_close(request_id, author, entity, period).await.map_err(refused)
     }
 
     /// Takes a document that the writer computes from the books, and returns it.
-    pub(super) async fn hand_in_drafted(&self, principal: Principal, draft: Draft) -> Result<Option<Document>, Status> {
-        self.writer.hand_in_drafted(new_request_id(), principal, draft).await.map_err(refused)
+    pub(super) async fn hand_in_drafted(&self, author: Author, draft: Draft) -> Result<Option<Document>, Status> {
+        self.writer.hand_in_drafted(new_request_id(), author, draft).await.map_err(refused)
     }
 
     /// Reads a record, either just submitted or requested by a reader.

@@ -33,7 +33,6 @@ use super::readers::{as_of_day, check_currency, day_range, refused, today};
 use crate::coordinator_view::CoordinatorView;
 use crate::dues::supplier_balances;
 use crate::store::{Among, DocumentFilter, Reader, StoreError};
-use crate::writer::Handed;
 
 /// The service of payables.
 #[derive(Clone)]
@@ -62,7 +61,8 @@ impl Payables {
                         })
                     };
                     let is_releasable = invoice.is_releasable(invoice.is_of_closed_orders(order)?);
-                    Ok(Some(SupplierInvoice { is_releasable, ..wire_invoice(invoice) }))
+                    let is_within_threshold = reader.present_settings()?.payables.is_small_bill(invoice.total_minor);
+                    Ok(Some(SupplierInvoice { is_releasable, is_within_threshold, ..wire_invoice(invoice) }))
                 };
                 self.desk.readers.read(read).await
             }
@@ -184,6 +184,7 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         credited_minor: set_off_minor,
         deposit_minor,
         is_releasable,
+        is_within_threshold: false,
     }
 }
 
@@ -312,7 +313,7 @@ impl PayableService for Payables {
         let own_country = settings.country_of(&invoice.entity).unwrap_or_default();
         invoice.tax_difference = self.coordinator.tax_difference(&invoice, own_country).await;
         let key = invoice_key(&invoice.invoice_id);
-        let handed = Handed { request_id, principal: author, document: Document::SupplierInvoiceReceived(invoice) };
+        let handed = author.hands(request_id, Document::SupplierInvoiceReceived(invoice));
         let invoice = match self.desk.receive(handed, key, dry_run).await? {
             Some(OfficeRecord::Invoice(invoice)) => Some(wire_invoice(invoice)),
             _ => None,
@@ -498,7 +499,8 @@ impl PayableService for Payables {
         request: Request<ListPaymentsRequest>,
     ) -> Result<Response<ListPaymentsResponse>, Status> {
         self.desk.readers.allow_with_desk(&request)?;
-        let ListPaymentsRequest { page_size: size, page_token, state, supplier, newest_first } = request.into_inner();
+        let ListPaymentsRequest { page_size: size, page_token, state, supplier, newest_first } =
+            request.get_ref().clone();
         let size = page_size(size).map_err(refused)?;
         let state = match known::<PaymentState>(state)? {
             PaymentState::Unspecified => "",
@@ -511,7 +513,8 @@ impl PayableService for Payables {
             OfficeRecord::Payment(payment) => Some(wire_payment(payment)),
             _ => None,
         };
-        let (payments, next_page_token) = self.desk.list("payment", &page_token, size, wanted.into(), of).await?;
+        let (mut payments, next_page_token) = self.desk.list("payment", &page_token, size, wanted.into(), of).await?;
+        self.desk.hide_accounts(&request, payments.iter_mut())?;
         Ok(Response::new(ListPaymentsResponse { payments, next_page_token }))
     }
 }

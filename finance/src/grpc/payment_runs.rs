@@ -151,7 +151,9 @@ impl PaymentRunService for PaymentRuns {
         request: Request<wire::GetPaymentRunRequest>,
     ) -> Reply<wire::GetPaymentRunResponse> {
         self.desk.readers.allow_with_desk(&request)?;
-        let run = self.run(&request.into_inner().run_id).await?;
+        let mut run = self.run(&request.get_ref().run_id).await?;
+        let payments = run.iter_mut().flat_map(|run| &mut run.payments).filter_map(|one| one.payment.as_mut());
+        self.desk.hide_accounts(&request, payments)?;
         Ok(Response::new(wire::GetPaymentRunResponse { run }))
     }
 

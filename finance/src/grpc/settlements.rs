@@ -25,7 +25,6 @@ use super::bank_lines::Wanted;
 use super::desk::Desk;
 use super::readers::refused;
 use crate::store::Among;
-use crate::writer::Handed;
 
 /// The service of settlements.
 #[derive(Clone)]
@@ -221,7 +220,7 @@ impl SettlementService for Settlements {
         let ReceivePayoutRequest { request_id, payout, person: _, dry_run } = request.into_inner();
         let payout = required(&payout, "payout").map_err(refused)?.clone();
         let key = payout_key(&payout.payout_id);
-        let handed = Handed { request_id, principal: author, document: Document::PayoutReceived(payout) };
+        let handed = author.hands(request_id, Document::PayoutReceived(payout));
         let payout = match self.desk.receive(handed, key, dry_run).await? {
             Some(OfficeRecord::Payout(payout)) => Some(wire_payout(payout)),
             _ => None,
@@ -306,7 +305,7 @@ impl SettlementService for Settlements {
         let ReceiveBankStatementRequest { request_id, statement, person: _, dry_run } = request.into_inner();
         let statement = required(&statement, "statement").map_err(refused)?.clone();
         let key = statement_key(&statement.statement_id);
-        let handed = Handed { request_id, principal: author, document: Document::BankStatementReceived(statement) };
+        let handed = author.hands(request_id, Document::BankStatementReceived(statement));
         let statement = match self.desk.receive(handed, key, dry_run).await? {
             Some(OfficeRecord::Statement(statement)) => Some(wire_statement(statement)),
             _ => None,

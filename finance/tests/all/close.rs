@@ -54,7 +54,12 @@ impl<'a> Office<'a> {
 
     fn hand(&mut self, person: &str, document: Document) -> Result<(), Reason> {
         self.requests += 1;
-        let handed = Handed { request_id: request_id(self.requests), principal: user(person), document };
+        let handed = Handed {
+            authority: stockmesh_proto::feed::v1::ApprovalAuthority::Unspecified,
+            request_id: request_id(self.requests),
+            principal: user(person),
+            document,
+        };
         self.runtime.block_on(self.handle.hand_in(handed)).map_err(|reject| reject.reason)
     }
 

@@ -45,7 +45,12 @@ impl Books {
     fn hand(&mut self, person: &str, document: Document) {
         self.requests += 1;
         let principal = Principal { kind: PrincipalKind::User, id: person.into() };
-        let handed = Handed { request_id: request_id(self.requests), principal, document };
+        let handed = Handed {
+            authority: stockmesh_proto::feed::v1::ApprovalAuthority::Unspecified,
+            request_id: request_id(self.requests),
+            principal,
+            document,
+        };
         self.runtime.block_on(self.handle.hand_in(handed)).unwrap();
     }
 

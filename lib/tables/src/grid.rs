@@ -7,7 +7,7 @@
 use crate::fault::Fault;
 
 /// A size in bytes that no spreadsheet cell can reach. A quoted text of this length is taken as unclosed.
-const MAX_CELL_BYTES: usize = 4 * 32_768;
+pub(crate) const MAX_CELL_BYTES: usize = 4 * 32_768;
 
 /// Maximum file size in bytes, because offsets are stored in 32 bits.
 const MAX_BYTES: usize = 2 << 30;

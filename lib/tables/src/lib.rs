@@ -32,6 +32,7 @@ mod near;
 mod number;
 mod row;
 mod schema;
+mod size;
 mod table;
 pub mod typed;
 mod unmapped;

@@ -15,6 +15,7 @@ use crate::heading::{Heading, plain};
 use crate::number::{self, Mark, NumberStyle};
 use crate::row::Row;
 use crate::schema::Content;
+use crate::size::Size;
 use crate::workbook;
 
 /// The columns of a table. Names are compared by letters and digits only, ignoring case. `UnitPrice|Price` accepts either name.
@@ -102,6 +103,19 @@ enum Cells {
 }
 
 impl Opened {
+    /// Counts the rows of the text, or of the longest sheet, without reading any.
+    ///
+    /// # Errors
+    /// More than 2,000 filled columns, or a cell of more than 128 KiB.
+    pub fn count_rows(&self) -> Result<usize, Fault> {
+        match &self.0 {
+            Cells::Text(text) => Size::of_text(text).check(),
+            Cells::Book(sheets) => {
+                sheets.iter().try_fold(0, |most, sheet| Ok(Size::of_grid(&sheet.grid).check()?.max(most)))
+            }
+        }
+    }
+
     /// Opens a file.
     ///
     /// # Errors

@@ -24,6 +24,17 @@ pub struct Context {
     pub standing: Standing,
     /// The request; `None` for commands of a feed or of the node itself, which are exactly-once by other means.
     pub request: Option<RequestStamp>,
+    /// The shell's findings about limits that the core does not know.
+    pub checks: Checks,
+}
+
+/// Findings about a command that need the price list, or the caller's way in.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Checks {
+    /// The limit that a sale or a pay-out exceeds, in words. It is booked, and raises an exception.
+    pub excess: Option<String>,
+    /// The caller may not accept more than was ordered from a supplier.
+    pub surplus_needs_office: bool,
 }
 
 /// Writes that must become durable together, and the answer that may leave afterwards.

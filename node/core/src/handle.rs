@@ -57,6 +57,9 @@ impl NodeState {
         corrections::judge(context, &command, &mut draft)?;
         backdate(&mut draft, &command, happened);
         let answer = command.execute(context, &mut draft)?;
+        if let Some(excess) = &context.checks.excess {
+            draft.report_excess(&context.principal, excess);
+        }
         draft.settle();
         draft.clear_away();
         draft.count_cash();

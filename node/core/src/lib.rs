@@ -55,7 +55,7 @@ pub use cell::Cell;
 pub use change::{Change, CorruptValue};
 pub use command::Command;
 pub use documents::{Document, DocumentKind};
-pub use effects::{Answer, Context, Effects};
+pub use effects::{Answer, Checks, Context, Effects};
 pub use fold::{Fold, FoldError};
 pub use item::Item;
 pub use keys::Key;

@@ -4,6 +4,8 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;
 use stockmesh_types::{Principal, PrincipalKind, Reason, Reject, Role, is_person, is_second_person};
 
+use crate::Context;
+
 /// Authority of a caller over stock at this site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
@@ -11,6 +13,8 @@ pub enum Standing {
     Routine,
     /// A person responsible for the site's stock.
     Manager,
+    /// An owner who needs no second person.
+    Owner,
     /// A person or system that works with the stock.
     Associate,
     /// A person who deals with suppliers, and decides only about receipts that differ from their order.
@@ -41,20 +45,24 @@ impl Standing {
     }
 }
 
-/// Whether the caller is among the people who took the first step.
-pub(crate) fn gave_first_word(first: &[common::Principal], caller: &Principal) -> bool {
+/// Whether the caller is among the people who took the first step, and needs somebody else for the second.
+pub(crate) fn gave_first_word(first: &[common::Principal], context: &Context) -> bool {
+    let caller = &context.principal;
     let same = |first: &Principal| first == caller || (is_person(caller) && !is_second_person(first, caller));
-    *caller != Principal::insecure() && first.iter().filter_map(convert::principal).any(|first| same(&first))
+    context.standing != Standing::Owner
+        && *caller != Principal::insecure()
+        && first.iter().filter_map(convert::principal).any(|first| same(&first))
 }
 
 /// Refuses a decision about `what` by the person who took the first step, and by callers that are not persons.
 ///
 /// # Errors
 /// [`Reason::ReviewerCounted`].
-pub(crate) fn require_second_person(first: &[common::Principal], caller: &Principal, what: &str) -> Result<(), Reject> {
+pub(crate) fn require_second_person(first: &[common::Principal], context: &Context, what: &str) -> Result<(), Reject> {
+    let caller = &context.principal;
     let why = if !is_person(caller) {
         format!("{caller} is no person")
-    } else if gave_first_word(first, caller) {
+    } else if gave_first_word(first, context) {
         format!("{caller} {what}")
     } else {
         return Ok(());

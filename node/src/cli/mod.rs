@@ -193,6 +193,8 @@ impl ServeArgs {
             None => Config {
                 listen: replaced.listen.ok_or_else(|| missing("--listen"))?,
                 metrics_listen: None,
+                approvals: stockmesh_service::access::approvals::ApprovalSettings::default(),
+                surplus_by_office: false,
                 data_dir: replaced.data_dir.clone().ok_or_else(|| missing("--data-dir"))?,
                 group: Group(1),
                 coordinator: Vec::new(),

@@ -27,6 +27,7 @@ pub(super) fn request<T>(credentials: &Arc<Credentials>, path: &str, message: T)
     let site = judge(path, credentials).map_err(|reject| to_status(&reject))?;
     let mut request = Request::new(message);
     request.extensions_mut().insert(site);
+    request.extensions_mut().insert(crate::grpc::controls::FromOffice);
     request.extensions_mut().insert::<Arc<Caller>>(Arc::clone(&credentials.caller));
     request.extensions_mut().insert::<Arc<Credentials>>(Arc::clone(credentials));
     Ok(request)

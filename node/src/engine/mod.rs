@@ -277,7 +277,14 @@ impl Engine {
     ) -> Result<Head, Reject> {
         let mut cursor = self.cursor(feed)?;
         let principal = Principal { kind: PrincipalKind::Coordinator, id: self.state.identity().group.to_string() };
-        let context = Context { now, business_date, principal, standing: Standing::Routine, request: None };
+        let context = Context {
+            now,
+            business_date,
+            principal,
+            standing: Standing::Routine,
+            request: None,
+            checks: stockmesh_node_core::Checks::default(),
+        };
         for entry in entries {
             let mut next = cursor;
             let Some(body) = next.accept(feed, entry).map_err(chain_reject)? else { continue };

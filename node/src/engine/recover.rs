@@ -66,7 +66,14 @@ pub struct Beginning {
 impl Engine {
     fn own_context(&self, now: LogTime, business_date: BusinessDate) -> Context {
         let principal = Principal { kind: PrincipalKind::Node, id: self.state.identity().node.to_string() };
-        Context { now, business_date, principal, standing: Standing::Routine, request: None }
+        Context {
+            now,
+            business_date,
+            principal,
+            standing: Standing::Routine,
+            request: None,
+            checks: stockmesh_node_core::Checks::default(),
+        }
     }
 
     /// Replays the node's own entries that other services kept, into the open group. Skips entries that the store already has.

@@ -233,7 +233,8 @@ fn differs(floor: &Floor, person: &Person, drawer: &Drawer, at: &str) -> (Markup
     let t = person.texts;
     let count = drawer.counted.clone().unwrap_or_default();
     let by = principal_text(count.counted_by.as_ref());
-    let is_second = floor.may(person, SIGNS) && !same_person(&by, person.name());
+    let is_second =
+        floor.may(person, SIGNS) && (!same_person(&by, person.name()) || floor.api.decides_alone(&person.credentials));
     let main = html! {
         (outcome(t, &count))
         p { (t.second_signs) }

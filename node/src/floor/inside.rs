@@ -39,6 +39,8 @@ pub struct Inside {
     pub step: Option<Step>,
     /// Second person who approved the request's prices.
     pub agreed: Option<Agreed>,
+    /// The limit that a sale exceeds by the floor's own check; `None`: the floor has made none.
+    pub(crate) excess: Option<crate::grpc::controls::Excess>,
 }
 
 impl Service<Request<Body>> for Inside {
@@ -65,6 +67,9 @@ impl Service<Request<Body>> for Inside {
         }
         if let Some(agreed) = self.agreed.clone() {
             extensions.insert::<Agreed>(agreed);
+        }
+        if let Some(excess) = self.excess.clone() {
+            extensions.insert(excess);
         }
         Service::call(&mut self.routes, request).boxed()
     }

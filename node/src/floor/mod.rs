@@ -234,7 +234,13 @@ impl Floor {
     /// The node's methods, for one request of a person.
     #[must_use]
     pub fn inside(&self, person: &Person, step: Option<crate::engine::handhelds::Step>) -> Inside {
-        Inside { routes: self.routes.clone(), credentials: Arc::clone(&person.credentials), step, agreed: None }
+        Inside {
+            routes: self.routes.clone(),
+            credentials: Arc::clone(&person.credentials),
+            step,
+            agreed: None,
+            excess: None,
+        }
     }
 
     /// Whether a person may call a method at their site. Each page or button requires the permission for one method.

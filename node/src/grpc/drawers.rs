@@ -124,7 +124,8 @@ impl NodeApi {
 }
 
 impl DrawerService for NodeApi {
-    async fn move_cash(&self, r: Request<MoveCashRequest>) -> Result<Response<MoveCashResponse>, Status> {
+    async fn move_cash(&self, mut r: Request<MoveCashRequest>) -> Result<Response<MoveCashResponse>, Status> {
+        self.judge_pay_out(&mut r)?;
         boxed_change_method!(self, r, CashMoved)
     }
 

@@ -6,6 +6,7 @@
 
 mod asking;
 mod bundles;
+pub(crate) mod controls;
 mod counter_returns;
 mod drawers;
 mod figures;
@@ -55,6 +56,7 @@ use stockmesh_types::{ItemId, NodeId, OrderId, PrincipalKind, Reason, Reject, Re
 use tonic::service::Routes;
 use tonic::{Extensions, Request, Response, Status};
 
+use self::controls::Controls;
 use crate::actor::{By, NodeHandle};
 use crate::backup::folder::bytes_of;
 use crate::business_settings::GroupSettings;
@@ -141,6 +143,7 @@ pub struct NodeApi {
     return_reasons: Arc<ReturnReasons>,
     sites: Sites,
     gift_cards: GiftCards,
+    controls: Controls,
 }
 
 /// Requests that change something.
@@ -252,6 +255,7 @@ impl NodeApi {
         Self {
             nodes: Arc::new(nodes),
             gift_cards: GiftCards::default(),
+            controls: Controls::default(),
             security,
             settings: GroupSettings::default(),
             return_reasons: Arc::default(),
@@ -335,8 +339,8 @@ impl NodeApi {
         // A certificate may name a person and the system at which they work: the person answers for what is done.
         let person = caller.principals.iter().find(|principal| principal.kind == PrincipalKind::User);
         let principal = person.unwrap_or(caller.principal()).clone();
-        let standing = Standing::of(&principal, &roles);
-        Ok((hosted, id, By { principal, standing, step: connection.get::<Step>().cloned() }))
+        let (standing, checks) = self.controls.judge(Standing::of(&principal, &roles), connection);
+        Ok((hosted, id, By { principal, standing, step: connection.get::<Step>().cloned(), checks }))
     }
 
     /// Dry run: answers as if a receipt were booked, and books nothing.
@@ -350,7 +354,7 @@ impl NodeApi {
             let id = RequestId::new(&body.request_id).map_err(|reject| reject.field("request_id"))?;
             Ok((hosted, by, parse::receive(body, id)?))
         };
-        let (hosted, By { principal, standing, step: _ }, command) =
+        let (hosted, By { principal, standing, step: _, checks }, command) =
             prepared().map_err(|reject: Reject| to_status(&reject))?;
         let checked = hosted.node.read(move |view| {
             let context = Context {
@@ -359,6 +363,7 @@ impl NodeApi {
                 principal,
                 standing,
                 request: None,
+                checks,
             };
             view.state.check(&context, command, view.archive)
         });

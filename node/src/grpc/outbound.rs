@@ -112,12 +112,16 @@ impl NodeApi {
 impl CounterService for NodeApi {
     async fn sell(&self, mut r: Request<SellRequest>) -> Answered<SellResponse> {
         r.get_mut().details = self.sealed(&r, r.get_ref().details.as_ref()).await?;
+        let (currency, details) = (r.get_ref().currency_code.clone(), r.get_ref().details.clone());
+        Box::pin(self.judge_sale(&mut r, &currency, details.as_ref())).await?;
         let SellRequest { currency_code, details, .. } = r.get_ref();
         self.paying(&r, (currency_code, details.as_ref()), Box::pin(self.sell_or_recall(&r))).await
     }
 
     async fn record_sale(&self, mut r: Request<RecordSaleRequest>) -> Answered<RecordSaleResponse> {
         r.get_mut().details = self.sealed(&r, r.get_ref().details.as_ref()).await?;
+        let (currency, details) = (r.get_ref().currency_code.clone(), r.get_ref().details.clone());
+        Box::pin(self.judge_sale(&mut r, &currency, details.as_ref())).await?;
         let RecordSaleRequest { currency_code, details, require_cover, .. } = r.get_ref();
         self.paying(&r, (currency_code, details.as_ref().filter(|_| *require_cover)), Box::pin(self.record(&r))).await
     }

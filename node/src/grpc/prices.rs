@@ -63,7 +63,7 @@ pub(super) struct Overrides {
     prices: SitePrices,
     sale_id: String,
     offer: Offer,
-    found: Vec<PriceOverride>,
+    pub found: Vec<PriceOverride>,
 }
 
 impl Overrides {

@@ -7,7 +7,7 @@
 
 use stockmesh_node_core::command::Command;
 use stockmesh_node_core::recovery::WelcomeWork;
-use stockmesh_node_core::{Answer, Archive, Context, NodeState, RequestStamp, Standing};
+use stockmesh_node_core::{Answer, Archive, Checks, Context, NodeState, RequestStamp, Standing};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::FeedEntry;
 use stockmesh_types::{FeedId, LogTime, Principal, Reason, Reject};
@@ -49,12 +49,14 @@ pub struct By {
     pub standing: Standing,
     /// The handheld step that the request carries out; `None`: the request is not from a handheld.
     pub step: Option<Step>,
+    /// Findings about limits that the core does not know.
+    pub checks: Checks,
 }
 
 /// For the node itself, and for callers who are authorised elsewhere.
 impl From<Principal> for By {
     fn from(principal: Principal) -> Self {
-        Self { principal, standing: Standing::Routine, step: None }
+        Self { principal, standing: Standing::Routine, step: None, checks: Checks::default() }
     }
 }
 
@@ -237,7 +239,7 @@ impl Forming {
                 question.refusal(read_only())
             }
             Question::Recover { step, reply } => release(reply, self.recover(engine, reason, step)),
-            Question::Command { by: By { principal, standing, step }, request, command, reply } => {
+            Question::Command { by: By { principal, standing, step, checks }, request, command, reply } => {
                 // A command without a request is one that the shell gives on the way.
                 let step = step.filter(|_| request.is_some());
                 let context = Context {
@@ -246,6 +248,7 @@ impl Forming {
                     principal,
                     standing,
                     request,
+                    checks,
                 };
                 let answer = match reason {
                     None => engine.handle_step(&context, *command, step.as_ref()),

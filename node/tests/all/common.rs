@@ -179,7 +179,14 @@ pub fn stamp(n: u64) -> RequestStamp {
 
 pub fn context(request: Option<RequestStamp>) -> Context {
     let now = LogTime(NOON);
-    Context { now, business_date: now.date(), principal: Principal::insecure(), standing: Standing::Routine, request }
+    Context {
+        now,
+        business_date: now.date(),
+        principal: Principal::insecure(),
+        standing: Standing::Routine,
+        request,
+        checks: stockmesh_node_core::Checks::default(),
+    }
 }
 
 pub fn receipt(id: &str, item: &str, quantity: i64) -> Command {

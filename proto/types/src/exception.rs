@@ -106,6 +106,8 @@ exceptions! {
     36 BankAccountChanged "BANK_ACCOUNT_CHANGED" Warning "controller" "a person, once the supplier has confirmed the account",
     37 SupplierChangedOrder "SUPPLIER_CHANGED_ORDER" Warning "buyer" "the buyer's decision: accept or decline",
     38 GiftCardUncovered "GIFT_CARD_UNCOVERED" Warning "controller" "a top-up of the card, a void of the sale, or a write-off",
+    39 RestoreUnchecked "RESTORE_UNCHECKED" Critical "controller" "a person who has made the check",
+    40 LimitExceeded "LIMIT_EXCEEDED" Warning "store manager" "a manager who had no hand in it",
 }
 
 impl ExceptionCode {

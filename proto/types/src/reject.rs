@@ -471,6 +471,7 @@ reasons! {
     3837 ExchangeCreditShort "EXCHANGE_CREDIT_SHORT" FailedPrecondition "The return has less exchange credit left.",
     3838 RefundTenderDiffers "REFUND_TENDER_DIFFERS" FailedPrecondition "The sale received less in this tender than the refund pays.",
     3839 GiftCardSpent "GIFT_CARD_SPENT" FailedPrecondition "A gift card of the sale was spent, so the sale can't be voided.",
+    3840 RestoreUnchecked "RESTORE_UNCHECKED" FailedPrecondition "This waits until a person has made a check after the restore.",
     3821 PromotionNotGranted "PROMOTION_NOT_GRANTED" FailedPrecondition "The node did not grant these promotions to this sale.",
 }
 

@@ -251,7 +251,7 @@ impl Ledger {
             business_date: day_of(document, time_ms),
             principal: Some(principal),
             request_id: request_id.clone(),
-            fact: Some(Fact::OfficeFact(OfficeFact { document: Some(document.clone()) })),
+            fact: Some(Fact::OfficeFact(OfficeFact { document: Some(document.clone()), ..OfficeFact::default() })),
             ..EntryBody::default()
         };
         // The feed has the encoded document.

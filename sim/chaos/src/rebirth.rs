@@ -171,7 +171,14 @@ fn node_settles(world: &mut World, n: usize) -> Checked {
         site.reporting = None;
         let now = site.now(now_ms);
         let principal = Principal { kind: PrincipalKind::Node, id: name };
-        let context = Context { now, business_date: now.date(), principal, standing: Standing::Routine, request: None };
+        let context = Context {
+            now,
+            business_date: now.date(),
+            principal,
+            standing: Standing::Routine,
+            request: None,
+            checks: stockmesh_node_core::Checks::default(),
+        };
         let Some(engine) = &mut site.engine else { return Ok(()) };
         let met = engine.handle(&context, Command::MeetIncarnation(Incarnation(present)));
         note(&mut world.counts.node, "MeetIncarnation", met.err().map(|reject| reject.reason));

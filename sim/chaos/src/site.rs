@@ -306,6 +306,7 @@ impl Site {
             principal: Principal::insecure(),
             standing: Standing::Routine,
             request,
+            checks: stockmesh_node_core::Checks::default(),
         }
     }
 

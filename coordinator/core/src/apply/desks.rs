@@ -133,6 +133,7 @@ impl Tx<'_> {
             return;
         };
         let fact = ExceptionRaised {
+            exceeded_by: None,
             exception_id: number.to_string(),
             code: i32::try_from(incident.code).unwrap_or_default(),
             stock_key: incident.stock_key.clone(),

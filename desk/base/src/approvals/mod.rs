@@ -32,7 +32,11 @@ impl Capability for Approvals {
     }
 
     fn recover(&self, connection: &Connection, config: &Config, _: &Keys) -> Result<(), StartError> {
-        Ok(config.get::<Settings>().store(connection)?)
+        if config.get::<Settings>().store(connection)? {
+            // An owner's badge says whether they decide alone.
+            crate::people::badges::changed(connection)?;
+        }
+        Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

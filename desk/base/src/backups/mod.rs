@@ -1,11 +1,15 @@
-//! The launcher's backups: their state, a backup on request, and an exception when one fails or is overdue.
+//! The launcher's backups: their state and storage, a backup on request, an exception when one fails, and the checks after a restore.
 //!
 //! Must not know: how a backup is taken.
 
+pub mod checks;
 mod pages;
+mod storage;
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use stockmesh_office_proto::v1::restore_check_service_server::RestoreCheckServiceServer;
+use stockmesh_office_proto::v1::{SetBackupStorageRequest, SetBackupStorageResponse};
 
 use axum::Router;
 use futures::FutureExt;
@@ -63,9 +67,33 @@ async fn back_up(client: &ServiceClient) -> Result<(), Reject> {
     client.desk.writer.run(move |connection| Ok(audit::record(connection, &by, "backup.started", "")?)).await
 }
 
+/// A copy that fails for a moment is no problem.
+fn copy_problem(status: &BackupStatus) -> Option<Problem> {
+    let text = format!("The restore log is not being copied: {}", status.copy_failure);
+    let problem = Problem::delivery("log".to_owned(), text, status.copy_failure_time_ms);
+    (!status.copy_failure.is_empty() && problem.is_lasting(now_ms())).then_some(problem)
+}
+
+/// Whether no backup is anywhere but on the business's own disk.
+fn is_at_risk(status: &BackupStatus) -> bool {
+    status.same_disk && status.stored_time_ms == 0
+}
+
+/// The warning on the Overview, for people who can end it.
+pub async fn warning(visitor: &kit::web::request::Visitor) -> Result<maud::Markup, Reject> {
+    let status = if visitor.client().may(BACK_UP) { status(&visitor.desk).await? } else { None };
+    Ok(match status.as_ref().map(|status| (problem(status), is_at_risk(status))) {
+        Some((Some(problem), _)) => {
+            kit::web::notice(kit::web::Tone::Stop, maud::html! { a href=(ADDRESS) { (problem.text) } })
+        }
+        Some((None, true)) => pages::at_risk(visitor),
+        _ => maud::html! {},
+    })
+}
+
 fn problem(status: &BackupStatus) -> Option<Problem> {
     let text = match (status.failure.as_str(), status.overdue) {
-        ("", false) => return None,
+        ("", false) => return copy_problem(status),
         ("", true) => "The nightly backup is overdue".to_owned(),
         (failure, _) => format!("The backup failed: {failure}"),
     };
@@ -86,6 +114,11 @@ impl BusinessBackupService for Handlers {
         back_up(&client).await.map_err(refused)?;
         reply(BackUpNowResponse {})
     }
+
+    async fn set_backup_storage(&self, request: Request<SetBackupStorageRequest>) -> Reply<SetBackupStorageResponse> {
+        storage::set(&self.0.client(&request)?, request.into_inner().storage).await.map_err(refused)?;
+        reply(SetBackupStorageResponse {})
+    }
 }
 
 impl Capability for Backups {
@@ -100,6 +133,7 @@ impl Capability for Backups {
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(BusinessBackupServiceServer::new(Handlers(desk.into())));
+        routes.add_service(RestoreCheckServiceServer::new(checks::Handlers(desk.into())));
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
@@ -111,7 +145,7 @@ impl Capability for Backups {
         let last = desk.get::<LastStatus>().0.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let source =
             |status: BackupStatus| Source::new("backups", SHOW, move |_, _| Ok(problem(&status).into_iter().collect()));
-        last.map(source).into_iter().collect()
+        last.map(source).into_iter().chain([checks::source()]).collect()
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

@@ -9,17 +9,57 @@ use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Head, Reply, Tone, card, facts, notice, post_form};
-use maud::html;
+use maud::{Markup, html};
+use stockmesh_office_proto::v1::BackupStatus;
 
-use super::{ADDRESS, BACK_UP, SHOW, back_up, problem, status};
+use super::{ADDRESS, BACK_UP, SHOW, back_up, checks, is_at_risk, problem, status, storage};
 
 pub const BACKUPS: &str = "Backups";
 pub const BY_OPERATOR: &str = "The operator of this installation backs up each service separately.";
-const SAME_DISK: &str = "Backups are on the same disk as the business, so they are no protection against a lost disk. \
-    Copy them elsewhere, or name a folder on another disk in the file settings/backup.toml.";
 
 pub fn routes(desk: &Arc<Desk>) -> Router {
-    Router::new().route(ADDRESS, get(show).post(start)).with_state(Arc::clone(desk))
+    Router::new()
+        .route(ADDRESS, get(show).post(start))
+        .route(storage::ADDRESS, get(storage::show).post(storage::save))
+        .route(storage::DOWNLOAD, get(storage::download))
+        .route(checks::ADDRESS, get(checks::show).post(checks::confirm))
+        .with_state(Arc::clone(desk))
+}
+
+pub fn at_risk(visitor: &Visitor) -> Markup {
+    notice(
+        Tone::Care,
+        html! {
+            b { "Backups are on the business's own disk." } " If that disk is lost, they are lost with it. "
+            @if storage::require_owner(&visitor.client()).is_ok() { a href=(storage::ADDRESS) { "Set up a storage" } }
+            @else { "An owner can set up a storage." }
+        },
+    )
+}
+
+fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Markup {
+    let Some(saved) = &status.storage else { return html! {} };
+    let time = |time_ms: i64| {
+        if time_ms > 0 {
+            visitor.locale.time(time_ms)
+        } else {
+            html! { "Not yet" }
+        }
+    };
+    let details = facts(&[
+        ("Address", &saved.url),
+        ("Encrypted", &"Yes, by your passphrase"),
+        ("Last backup sent", &time(status.stored_time_ms)),
+        ("Payments, numbers and revoked access sent up to", &time(status.log_copied_time_ms)),
+        ("Last fault", &status.copy_failure),
+    ]);
+    card(
+        "Off this machine",
+        html! {
+            (details)
+            p.body.quiet { "If this machine is lost, a restore on another one takes only the address, the two keys and the passphrase." }
+        },
+    )
 }
 
 async fn show(visitor: Visitor) -> Reply {
@@ -41,13 +81,14 @@ async fn show(visitor: Visitor) -> Reply {
         ("Size", &size),
         ("New backups go to", &status.folder),
         ("Kept", &kept),
-        ("Encrypted", &if status.encrypted { "Yes" } else { "No" }),
+        ("Encrypted on this machine", &if status.encrypted { "Yes" } else { "No" }),
     ]);
     let main = html! {
         @if status.running { (notice(Tone::Info, html! { "A backup is being taken. " a href=(ADDRESS) { "Refresh" } })) }
         @else if let Some(problem) = problem(&status) { (notice(Tone::Stop, problem.text)) }
-        @if status.same_disk { (notice(Tone::Care, SAME_DISK)) }
+        @if is_at_risk(&status) && status.storage.is_none() { (at_risk(&visitor)) }
         (card("Orders, stock, books, customers and keys", details))
+        (storage_card(&visitor, &status))
     };
     let line = if status.nightly {
         format!("A backup is taken and checked every day at {:02}:00.", status.hour)
@@ -55,6 +96,10 @@ async fn show(visitor: Visitor) -> Reply {
         "Nightly backups are off.".to_owned()
     };
     let button = html! {
+        @if storage::require_owner(&visitor.client()).is_ok() {
+            @if has_one { a.button href=(storage::DOWNLOAD) { "Download" } }
+            a.button href=(storage::ADDRESS) { "Storage" }
+        }
         @if visitor.client().may(BACK_UP) && !status.running { (post_form(ADDRESS, &[], html! { button.main { "Back up now" } })) }
     };
     let mut page = visitor.page(Head::new(BACKUPS).line(line).actions(button), main);

@@ -53,7 +53,7 @@ pub fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Appr
         quantity: matter.quantity,
         requester: principal_text(requesters.first().copied()),
         requested_time_ms: matter.time_ms,
-        is_own: requesters.iter().copied().filter_map(principal).any(|by| !client.is_second_to(&by)),
+        is_own: requesters.iter().copied().filter_map(principal).any(|by| !client.is_second_by_role(&by)),
         link: format!("{PAGE}?node={}&kind={}&id={}", encoded(node), matter.kind, encoded(&matter.id)),
         ..Approval::default()
     }
@@ -65,5 +65,5 @@ async fn pending(client: &ServiceClient, kind: &Kind) -> Result<Vec<Approval>, R
 }
 
 pub(super) fn sources(client: &ServiceClient) -> Vec<Source<'_>> {
-    [&REFUNDS, &COUNTS, &LOSSES].map(|kind| Source::fetched(kind, pending(client, kind))).into()
+    [&REFUNDS, &COUNTS, &LOSSES].map(|kind| Source::fetched(kind, pending(client, kind)).by_role()).into()
 }

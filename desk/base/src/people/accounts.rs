@@ -2,6 +2,7 @@
 //!
 //! Must not know: pages, and the messages of requests.
 
+use super::second_factor;
 use std::sync::Arc;
 
 use kit::Desk;
@@ -97,6 +98,9 @@ impl Manager {
             let message = "only an owner may appoint an owner, or change an account that has all roles";
             return Err(Reject::new(Reason::NotAllowed, message).into());
         }
+        if has_other_owner && !by_owner {
+            super::approvers::check_appointment(connection, before, after)?;
+        }
         let change = AccountChange {
             before: before.map_or_else(AccountState::default, AccountRow::state),
             after: after.state(),
@@ -167,7 +171,8 @@ impl Edit<'_> {
         if (ends_temporary || after.closed) && tables::end_temporary(connection, &after.name)? {
             revocations.push(Revocation::Temporary);
         }
-        self.revoke(&after.name, &revocations)
+        self.revoke(&after.name, &revocations)?;
+        Ok(revoked::log_secret(self.connection, before, after)?)
     }
 
     fn log(&self, action: &str, name: &str) -> Result<(), Stop> {
@@ -313,6 +318,10 @@ pub async fn update(
             }
             (after.salt, after.secret) = (salt, secret);
             edit.log("password.changed", &name)?;
+            // The way back for an owner who has lost phone and recovery codes.
+            if edit.manager.is_owner.is_none() {
+                second_factor::remove(edit.connection, &edit.manager.by, &name)?;
+            }
         }
         if !roles.is_empty() {
             check_roles(&roles, before.system)?;
@@ -336,6 +345,19 @@ pub async fn reset_password(desk: &Arc<Desk>, manager: &Manager, name: String) -
         let after = AccountRow { salt: Vec::new(), secret: Vec::new(), ..before.clone() };
         edit.save("password.reset", &before, &after, true)?;
         edit.link(&name)
+    });
+    work.await
+}
+
+/// Removes the second factor of a person who has lost it, and ends their sessions.
+pub async fn reset_second_factor(desk: &Arc<Desk>, manager: &Manager, name: String) -> Result<(), Reject> {
+    let work = manager.run(desk, move |edit| {
+        let account = edit.open_account(&name, false)?;
+        if edit.manager.is(&account) {
+            return Err(Reject::new(Reason::NotAllowed, "change your own second factor on your account's page").into());
+        }
+        second_factor::remove(edit.connection, &edit.manager.by, &name)?;
+        Ok(tables::put(edit.connection, &account)?)
     });
     work.await
 }

@@ -2,10 +2,10 @@
 //!
 //! Must not know: any kind of approval.
 
-use kit::approvals::approves_alone;
+use kit::approvals::{has_one_person, owners_appoint};
 use kit::store::{Connection, Stop, StoreError, audit, params};
 use stockmesh_desk_core::accounts::AccountRole;
-use stockmesh_types::{Principal, Reason, Reject, Role, same_person};
+use stockmesh_types::{Principal, Reason, Reject, Role, is_person, same_person};
 
 use super::tables::{self, AccountRow};
 
@@ -61,6 +61,23 @@ pub fn check_alone(connection: &Connection, name: &str, now_ms: i64) -> Result<(
     Ok(())
 }
 
+/// Refuses somebody who is no owner the access of a person who approves. Anybody who manages accounts may still close one.
+pub(super) fn check_appointment(
+    connection: &Connection,
+    before: Option<&AccountRow>,
+    after: &AccountRow,
+) -> Result<(), Stop> {
+    let decides = |account: &AccountRow| {
+        has_approving_role(account)
+            || (!account.system && account.grants().iter().any(|grant| grant.role == Role::ApClerk))
+    };
+    if !after.closed && (decides(after) || before.is_some_and(decides)) && owners_appoint(connection)? {
+        let message = "only an owner may give, change or reset the access of a person who approves";
+        return Err(Reject::new(Reason::NotAllowed, message).into());
+    }
+    Ok(())
+}
+
 /// Refuses a second approver while the first approves alone.
 pub(super) fn check_newcomer(
     connection: &Connection,
@@ -69,8 +86,8 @@ pub(super) fn check_newcomer(
     after: &AccountRow,
 ) -> Result<(), Stop> {
     let is_new = can_approve(after) && !before.is_some_and(can_approve);
-    if is_new && approves_alone(connection, by)? && !approvers(connection)?.is_empty() {
-        let message = "with these roles the person could approve changes: first turn off \"I work alone\" under Set-up";
+    if is_new && is_person(by) && has_one_person(connection)? && !approvers(connection)?.is_empty() {
+        let message = "with these roles the person could approve changes: first choose \"The owner decides\" under Set-up, Approvals";
         return Err(Reject::new(Reason::NotAllowed, message).into());
     }
     Ok(())
@@ -121,7 +138,7 @@ mod tests {
         tables::put(&connection, &person("ann", "owner", false)).unwrap();
         let is_taken = |role: &str| check_newcomer(&connection, &owner(), None, &person("ben", role, false)).is_ok();
         assert!(is_taken("buyer"));
-        kit::approvals::Settings { one_person: true }.store(&connection).unwrap();
+        kit::approvals::Settings { one_person: true, ..Default::default() }.store(&connection).unwrap();
         assert_eq!([is_taken("buyer"), is_taken("associate")], [false, true]);
     }
 }

@@ -97,6 +97,19 @@ pub(crate) fn take_back(connection: &Connection, name: &str) -> Result<bool, Sto
     Ok(taken)
 }
 
+/// A site knows an owner who decides alone by all their roles.
+fn badge_roles(
+    connection: &Connection,
+    node: &NodeId,
+    account: &tables::AccountRow,
+) -> Result<Vec<String>, StoreError> {
+    let is_owner = account.roles.contains(&stockmesh_desk_core::accounts::AccountRole::Owner);
+    if is_owner && kit::approvals::approves_alone(connection, &account.principal())? {
+        return Ok(account.grants().iter().map(ToString::to_string).collect());
+    }
+    Ok(roles_at(node, account.grants()))
+}
+
 /// The roles that apply at a node, as written on a badge.
 fn roles_at(node: &NodeId, grants: Vec<RoleGrant>) -> Vec<String> {
     let here = grants.into_iter().filter(|grant| grant.node.as_ref().is_none_or(|of| of == node));
@@ -113,7 +126,7 @@ fn roles_at(node: &NodeId, grants: Vec<RoleGrant>) -> Vec<String> {
 pub fn credentials(connection: &Connection, node: &NodeId, name: String) -> Result<Credentials, StoreError> {
     let has_badge = has(connection, &name)?;
     let account = tables::account(connection, &name)?.filter(|account| has_badge && !account.closed);
-    let roles = roles_at(node, account.map(|account| account.grants()).unwrap_or_default());
+    let roles = account.map(|account| badge_roles(connection, node, &account)).transpose()?.unwrap_or_default();
     let caller = Arc::new(Caller { principals: vec![Principal { kind: PrincipalKind::User, id: name }] });
     Ok(Credentials { caller, roles: roles.iter().filter_map(|role| RoleGrant::parse(role)).collect() })
 }
@@ -136,7 +149,7 @@ pub fn of_node(
         let Some(account) = tables::account(connection, &badge.name)?.filter(|account| !account.closed) else {
             continue;
         };
-        let roles = roles_at(node, account.grants());
+        let roles = badge_roles(connection, node, &account)?;
         if !roles.is_empty() {
             badges.push(SiteBadge { roles, ..badge });
         }

@@ -1,6 +1,5 @@
 //! gRPC methods for accounts and the audit log. `AccountService` takes an operator's certificate; the other two are also offered as JSON.
 
-use kit::Desk;
 use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
 use kit::store::{Connection, StoreError, audit};
 use stockmesh_office_proto::v1::audit_service_server::AuditService;
@@ -183,9 +182,21 @@ fn position(token: &str) -> Result<Option<(i64, u64)>, Reject> {
 }
 
 /// A page of the audit log. Pages call this as well.
-pub async fn audit_entries(desk: &Desk, request: ListAuditEntriesRequest) -> Result<ListAuditEntriesResponse, Reject> {
-    let ListAuditEntriesRequest { by, action, subject, from_time_ms, until_time_ms, page_size: size, page_token } =
-        request;
+pub async fn audit_entries(
+    client: &kit::web::service_client::ServiceClient,
+    request: ListAuditEntriesRequest,
+) -> Result<ListAuditEntriesResponse, Reject> {
+    let (desk, viewer) = (&client.desk, client.clone());
+    let ListAuditEntriesRequest {
+        by,
+        action,
+        subject,
+        from_time_ms,
+        until_time_ms,
+        page_size: size,
+        page_token,
+        search,
+    } = request;
     let size = page_size(size)?;
     let before = position(&page_token)?.or((until_time_ms != 0).then_some((until_time_ms, 0)));
     let read = move |connection: &Connection| {
@@ -197,7 +208,7 @@ pub async fn audit_entries(desk: &Desk, request: ListAuditEntriesRequest) -> Res
             account.map_or_else(|| format!("user/{by}"), |account| account.principal().to_string())
         };
         let filter = audit::Filter { by, action, subject, from_ms: from_time_ms, before };
-        Ok(audit::find(connection, &filter, size + 1)?)
+        Ok(super::audit_log::find(connection, &viewer, filter, search.trim(), size + 1)?)
     };
     let mut entries = desk.readers.read(read).await?;
     let next_page_token = cut_page(ENTRIES, &mut entries, size, |last| format!("{} {}", last.time_ms, last.number));
@@ -206,6 +217,6 @@ pub async fn audit_entries(desk: &Desk, request: ListAuditEntriesRequest) -> Res
 
 impl AuditService for Handlers {
     async fn list_audit_entries(&self, request: Request<ListAuditEntriesRequest>) -> Reply<ListAuditEntriesResponse> {
-        reply(audit_entries(&self.0, request.into_inner()).await.map_err(refused)?)
+        reply(audit_entries(&self.0.client(&request)?, request.into_inner()).await.map_err(refused)?)
     }
 }

@@ -7,16 +7,20 @@
 
 mod accounts;
 mod approvers;
+mod audit_log;
 pub mod badges;
 mod deferred;
 mod grpc;
 mod pages;
 pub mod provider;
 pub(crate) mod revoked;
+mod second_factor;
 pub mod sessions;
 mod tables;
 mod texts;
+mod totp;
 
+use kit::restore_log::{Entry, Replay, checks};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -80,6 +84,7 @@ CREATE TABLE temporary_secret (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX temporary_secret_of ON temporary_secret (name, until_ms);
 ",
+    second_factor::MIGRATION,
 ];
 
 /// Deletes old failed sign-ins, even if no new one comes.
@@ -136,5 +141,19 @@ impl Capability for People {
 
     fn destinations(&self) -> &'static [Destination] {
         pages::DESTINATIONS
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        revoked::replay(with.connection, entry)?;
+        Ok(second_factor::replay(with.connection, entry)?)
+    }
+
+    fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), kit::store::StoreError> {
+        with.connection.execute_batch("DELETE FROM session; DELETE FROM temporary_secret")?;
+        let text = format!(
+            "Accounts, passwords, badges, keys and links that were revoked since {since} may work again, and erased customers may be back. \
+             Revoke and erase them again"
+        );
+        checks::add(with.connection, "access", &text)
     }
 }

@@ -1,14 +1,17 @@
 //! The list of revoked access, kept beside the desk's file so that a restored backup reopens nothing.
 //!
 //! Each revocation stands in the list and in the action log, under the same time. A file whose log lacks one is older than it, and the desk applies
-//! it again. The list holds no secrets and grants nothing: a password, key or badge that was replaced since the backup has to be given anew.
+//! it again. The list holds no secrets and grants nothing. The hash of a new password or key is in the restore log; without that, it has to be
+//! given anew, as a badge always has.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use kit::config::Config;
+use kit::keys::{from_hex, hex};
+use kit::restore_log::{self, Entry};
 use kit::store::lists::{ListError, append, read};
-use kit::store::{Connection, StoreError, audit};
+use kit::store::{Connection, StoreError, audit, params};
 use stockmesh_desk_core::accounts::AccountRole;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Principal;
@@ -18,6 +21,8 @@ use super::tables::{self, AccountRow};
 
 /// Action that logs a revocation.
 pub(super) const ACTION: &str = "access.revoked";
+/// Kind of a new password or key in the restore log.
+const SECRET: &str = "account secret";
 
 /// Access that an account lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,6 +116,27 @@ pub(super) fn record(
     let subjects: Vec<String> = revocations.iter().map(|revocation| revocation.subject(name)).collect();
     subjects.iter().try_for_each(|subject| audit::record_at(connection, time_ms, by, ACTION, subject))?;
     append(list, &subjects, time_ms)
+}
+
+/// Puts a new password's or key's hash into the restore log. Otherwise a restore would lock out an owner who has changed theirs.
+pub(super) fn log_secret(connection: &Connection, before: &AccountRow, after: &AccountRow) -> Result<(), StoreError> {
+    if before.secret == after.secret || after.secret.is_empty() {
+        return Ok(());
+    }
+    restore_log::record(connection, SECRET, &(&after.name, hex(&after.salt), hex(&after.secret)))
+}
+
+/// Sets a password or key again, unless the list has revoked it since.
+pub(super) fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    let Some((name, salt, secret)) = entry.of::<(String, String, String)>(SECRET) else { return Ok(()) };
+    let sql = "SELECT 1 FROM action WHERE subject = ?1 AND action = ?2 AND time_ms > ?3";
+    let is_revoked = connection.exists(sql, params![Revocation::Password.subject(&name), ACTION, entry.time_ms])?;
+    match (tables::account(connection, &name)?, from_hex(&salt).zip(from_hex(&secret))) {
+        (Some(account), Some((salt, secret))) if !is_revoked => {
+            tables::put(connection, &AccountRow { salt, secret, ..account })
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Atomically applies the listed revocations that the file lacks, and returns them. Those that only the file has are added to the list: a copy that

@@ -1,6 +1,7 @@
 //! Authentication: turns names and passwords into sessions, and sessions and keys into principals with roles. The delay grows with each
 //! failed attempt.
 
+use super::second_factor;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -47,13 +48,18 @@ pub fn hash_random(secret: &str) -> Vec<u8> {
 /// The limit on hashing, and the signed tokens of signed-in people.
 pub struct SignInState {
     hashing: Arc<Semaphore>,
+    proving: tokio::sync::Mutex<()>,
     /// The identity provider's tokens by name, with their expiry. Sessions also store them, encrypted.
     tokens: Mutex<BTreeMap<String, (Arc<str>, i64)>>,
 }
 
 impl Default for SignInState {
     fn default() -> Self {
-        Self { hashing: Arc::new(Semaphore::new(AT_ONCE)), tokens: Mutex::default() }
+        Self {
+            hashing: Arc::new(Semaphore::new(AT_ONCE)),
+            proving: tokio::sync::Mutex::default(),
+            tokens: Mutex::default(),
+        }
     }
 }
 
@@ -217,19 +223,42 @@ pub(super) async fn verify(
     Ok(account)
 }
 
-/// Signs a person in; gives the token that their browser keeps.
+/// Checks the password of a person who signs in, and returns their account's name.
 ///
 /// # Errors
 /// `WRONG_PASSWORD`, `TOO_MANY_ATTEMPTS`.
-pub(crate) async fn sign_in(desk: &Arc<Desk>, name: &str, password: &str, from: IpAddr) -> Result<String, Reject> {
+pub(crate) async fn check_password(
+    desk: &Arc<Desk>,
+    name: &str,
+    password: &str,
+    from: IpAddr,
+) -> Result<String, Reject> {
     let Some(account) = verify(desk, name, password, Some(from)).await? else {
         tracing::warn!(%from, "wrong password");
         return Err(wrong());
     };
-    begin_for(desk, account.name).await
+    Ok(account.name)
 }
 
-/// Begins a session for a person who has just proved or set their password.
+/// Checks a person's second factor. Wrong codes delay further ones, as wrong passwords do.
+pub(super) async fn check_code(desk: &Arc<Desk>, name: &str, typed: &str) -> Result<(), Reject> {
+    let who = [format!("code {}", name.to_lowercase())];
+    // One at a time, so that many guesses at once count as many.
+    let _alone = desk.get::<SignInState>().proving.lock().await;
+    check_attempts(desk, &who).await?;
+    let (keys, by, typed) =
+        (desk.keys.clone(), Principal { kind: PrincipalKind::User, id: name.to_owned() }, typed.to_owned());
+    let is_right =
+        desk.writer.run(move |connection| Ok(second_factor::prove(connection, &keys, &by, &typed, now_ms())?)).await?;
+    note_attempt(desk, &who, is_right).await?;
+    if !is_right {
+        log_failure(desk, name.to_owned()).await;
+        return Err(second_factor::wrong_code());
+    }
+    Ok(())
+}
+
+/// Begins a session for a person who has proved their password, and their second factor if they need one.
 pub(super) async fn begin_for(desk: &Desk, name: String) -> Result<String, Reject> {
     begin(desk, name, None, None).await
 }

@@ -8,7 +8,7 @@ use stockmesh_proto::desk::v1::Account;
 /// Each role with its name and what it may do, in the order of the form.
 #[rustfmt::skip]
 pub const ROLES: [(&str, &str, &str); 17] = [
-    ("owner", "Owner", "Does everything that any role of people may do. A second person still approves their own requests."),
+    ("owner", "Owner", "Does everything that any role of people may do. Approvals under Set-up say whether they need a second person."),
     ("shop", "Web shop", "Reads availability, items and prices, and places, follows and refunds orders. Sees no costs, purchases or customer lists."),
     ("order-router", "Order router", "Does all that a web shop does, holds orders, and also reads purchase costs and all customers."),
     ("point-of-sale", "Till", "Sells, takes orders and gives small refunds."),
@@ -64,6 +64,10 @@ pub const THEN_PERSON: &str = "Next you get their password link, and can issue a
 pub const THEN_SYSTEM: &str = "Next you see its key, once.";
 pub const ADDED: &str = "Account added";
 
+pub const RESET_FACTOR: &str = "Reset second factor";
+pub const RESET_FACTOR_EFFECT: &str =
+    "For a lost phone. They are signed out, and their password alone signs them in, until they add a new one.";
+pub const FACTOR_RESET: &str = "Second factor reset";
 pub const ROLES_TITLE: &str = "Roles";
 pub const SAVE_ROLES: &str = "Save roles";
 pub const SIGNS_OUT: &str = "Saving signs them out everywhere.";
@@ -154,7 +158,6 @@ pub const SUBJECT: &str = "Subject";
 pub const CHANGES: &str = "Changes";
 pub const FROM: &str = "From";
 pub const UNTIL: &str = "Until";
-pub const UNKNOWN: &str = "Unknown";
 
 texts! {
     signs_in_as(name: &str) = "You sign in as {name}.";

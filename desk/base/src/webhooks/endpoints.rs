@@ -1,11 +1,15 @@
 //! Tables of endpoints, and each endpoint's position in the log.
 
+use kit::restore_log::{self, Entry};
 use std::collections::BTreeMap;
 
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::webhooks::{Lane, Line};
 
 use crate::people::Shop;
+
+const ROTATED: &str = "webhook secret";
+const REMOVED: &str = "webhook removed";
 
 /// Tables of endpoints.
 pub const MIGRATION: &str = "
@@ -111,13 +115,23 @@ pub fn put(connection: &Connection, endpoint: &Endpoint) -> Result<(), StoreErro
 /// Replaces an endpoint's secret. The old secret also signs until the given time. The sender keeps running, since it reads the secrets for each
 /// event.
 pub fn put_secret(connection: &Connection, id: &str, secret: &[u8], old_until_ms: i64) -> Result<(), StoreError> {
+    restore_log::record(connection, ROTATED, &(id, kit::keys::hex(secret), old_until_ms))?;
     let sql = "UPDATE webhook SET old_secret = secret, secret = ?2, old_until_ms = ?3 WHERE id = ?1";
     connection.execute(sql, params![id, secret, old_until_ms])
 }
 
 pub fn delete(connection: &Connection, id: &str) -> Result<bool, StoreError> {
+    restore_log::record(connection, REMOVED, &id)?;
     put_lanes(connection, id, &BTreeMap::new())?;
     Ok(connection.execute_count("DELETE FROM webhook WHERE id = ?1", params![id])? > 0)
+}
+
+/// Removes a webhook again, or replaces its secret again. The log has the secret as it is stored, encrypted.
+pub fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    if let Some((id, secret, old_until_ms)) = entry.of::<(String, String, i64)>(ROTATED) {
+        return put_secret(connection, &id, &kit::keys::from_hex(&secret).unwrap_or_default(), old_until_ms);
+    }
+    entry.of::<String>(REMOVED).map_or(Ok(()), |id| delete(connection, &id).map(drop))
 }
 
 pub fn lanes(connection: &Connection, id: &str) -> Result<BTreeMap<String, Lane>, StoreError> {

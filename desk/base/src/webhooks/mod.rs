@@ -20,6 +20,7 @@ mod products;
 mod send;
 mod sign;
 
+use kit::restore_log::{Entry, Replay};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -116,5 +117,9 @@ impl Capability for Webhooks {
 
     fn problems(&self, _: &Desk) -> Vec<Source> {
         vec![Source::deliveries(problems)]
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        Ok(endpoints::replay(with.connection, entry)?)
     }
 }

@@ -58,7 +58,9 @@ fn decision(visitor: &Visitor, bill: &Bill) -> Markup {
     };
     decisions::card(
         visitor,
-        if bill.record.is_releasable {
+        if bill.record.is_releasable && bill.record.is_within_threshold {
+            &decisions::SMALL_BILL
+        } else if bill.record.is_releasable {
             &decisions::BILL
         } else if bill.document.credit_note {
             &decisions::EARLY_CREDIT_NOTE

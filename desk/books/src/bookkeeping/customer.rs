@@ -162,11 +162,11 @@ fn proposal(visitor: &Visitor, account: &Account, balance: &CustomerBalance, pro
     let new_terms = say::terms(proposed.payment_days, &locale.money(proposed.credit_limit_minor, &account.currency));
     let reject = html! { div.row {
         (Editor::new(locale).field(&decisions::REASON))
-        button { @if is_own { (say::WITHDRAW) } @else { (say::REJECT) } }
+        button { @if client.is(by) { (say::WITHDRAW) } @else { (say::REJECT) } }
     } };
     html! { (Change {
         title: say::NEW_TERMS,
-        by: html! { (say::submitted_by(by)) @if is_own { " " (say::YOURS) } },
+        by: html! { (say::submitted_by(by)) @if is_own { " " (client.waits_for(say::YOURS)) } },
         differences: html! { p.body { del { (terms(locale, balance)) } br; ins { (new_terms) } } },
         reason: &balance.proposal_reason,
         actions: html! {

@@ -37,6 +37,7 @@ pub(super) struct Decision {
 enum Approval {
     Plain,
     WithReason,
+    WithinThreshold,
     /// It is posted by itself, as this text tells.
     Impossible(&'static str),
 }
@@ -50,6 +51,8 @@ pub(super) const BILL: Decision = Decision {
     method: "stockmesh.finance.v1.PayableService/ReleaseInvoice",
     approval: Approval::WithReason,
 };
+/// A bill that anybody with the role releases, its author too.
+pub(super) const SMALL_BILL: Decision = Decision { approval: Approval::WithinThreshold, ..BILL };
 /// A bill that came before its goods.
 pub(super) const EARLY_BILL: Decision = Decision { approval: Approval::Impossible(say::AFTER_GOODS), ..BILL };
 pub(super) const EARLY_CREDIT_NOTE: Decision = Decision { approval: Approval::Impossible(say::AFTER_BILL), ..BILL };
@@ -80,16 +83,17 @@ pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has
         let content = html! { div.row { @if needs_reason { (Editor::new(&visitor.locale).field(&REASON)) } (button) } };
         post_form(ADDRESS, &[("kind", kind.name), ("id", id), ("do", does)], content)
     };
-    let needs_reason = kind.approval == Approval::WithReason;
+    let needs_reason = matches!(kind.approval, Approval::WithReason | Approval::WithinThreshold);
     let verb = if needs_reason { say::RELEASE } else { say::APPROVE };
     let note = match kind.approval {
         Approval::Impossible(note) => note,
-        _ if !may_approve => say::YOURS,
+        Approval::WithinThreshold => "",
+        _ if !may_approve => client.waits_for(say::YOURS),
         _ => "",
     };
     let actions = html! {
         @if client.may(kind.method) {
-            (form("reject", true, html! { button { @if is_own { (say::WITHDRAW) } @else { (say::REJECT) } } }))
+            (form("reject", true, html! { button { @if client.is(by) { (say::WITHDRAW) } @else { (say::REJECT) } } }))
             @if note.is_empty() { (form("approve", needs_reason, html! { button.main autofocus[has_focus] { (verb) " " (amount) } })) }
         }
     };

@@ -32,6 +32,7 @@ mod suspense;
 mod texts;
 mod wording;
 
+use kit::restore_log::Replay;
 use std::sync::Arc;
 
 use axum::Router;
@@ -132,5 +133,16 @@ impl Capability for Bookkeeping {
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
         approvals::sources(client)
+    }
+
+    fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), kit::store::StoreError> {
+        let text = format!(
+            "Payment files wait for this check. Import your bank statements since {since}, and match the payments to suppliers. Stop every bank account that was stopped or replaced since"
+        );
+        kit::restore_log::checks::add(with.connection, runs::file::PAYMENTS, &text)
+    }
+
+    fn screen<'a>(&self, client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<kit::Screening<'a>> {
+        runs::file::screen(client, method, request)
     }
 }

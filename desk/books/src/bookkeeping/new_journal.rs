@@ -41,7 +41,7 @@ fn sides(amounts: impl Iterator<Item = i64>) -> [i64; 2] {
     })
 }
 
-async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<(), Reject> {
+async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<&'static str, Reject> {
     let mut journal = JournalPrepared {
         journal_id: document_id("JNL", &request_id),
         reason: editor.text(&REASON)?,
@@ -63,8 +63,17 @@ async fn save(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<
         return Err(Reject::new(Reason::InvalidValue, say::unbalanced(&difference)));
     }
     let client = visitor.client();
+    let (journal_id, approval_id) = (journal.journal_id.clone(), stockmesh_service::request::new_request_id());
     let message = PrepareJournalRequest { request_id, journal: Some(journal), person: client.person() };
-    ask!(client, finance, JournalServiceClient::prepare_journal, message).await.map(drop).map_err(plain)
+    let prepared = ask!(client, finance, JournalServiceClient::prepare_journal, message).await.map_err(plain)?.journal;
+    if !client.decides_alone() {
+        return Ok(say::JOURNAL_PREPARED);
+    }
+    // A form that is sent twice finds its journal posted.
+    if prepared.is_some_and(|journal| journal.state() == stockmesh_proto::finance::v1::JournalState::Pending) {
+        super::decisions::approve(&client, "journal", approval_id, journal_id, String::new()).await.map_err(plain)?;
+    }
+    Ok("Journal posted")
 }
 
 pub(super) async fn show(visitor: Visitor) -> Reply {
@@ -82,7 +91,7 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
     let editor = Editor::submitted(&visitor.locale, &form).with_lines("lines", &ACCOUNT);
     if editor.is_saved() {
         match save(&visitor, &editor, form.request()?).await {
-            Ok(()) => return Ok(visitor.finish(journals::ADDRESS, Ok(Flash::done(say::JOURNAL_PREPARED)))),
+            Ok(done) => return Ok(visitor.finish(journals::ADDRESS, Ok(Flash::done(done)))),
             Err(reject) => editor.refuse(reject),
         }
     }
@@ -107,7 +116,8 @@ fn render(visitor: &Visitor, editor: &Editor, chart: &Chart) -> Response {
             (editor.picker(say::PICK_ACCOUNT, &chart.hits(locale, editor.search_text())))
             @if debits != 0 || credits != 0 { footer { (say::sides(&locale.money(debits, &currency), &locale.money(credits, &currency))) } }
         }))
-        (editor.savebar(say::JOURNAL_NOTE, say::PREPARE_JOURNAL))
+        @let (note, button) = visitor.client().announce((say::JOURNAL_NOTE, say::PREPARE_JOURNAL), "Post journal");
+        (editor.savebar(note, button))
     };
     visitor.page(Head::new(say::NEW_JOURNAL), editor.form(ADDRESS, content))
 }

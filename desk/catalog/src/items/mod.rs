@@ -57,7 +57,7 @@ pub use submit::submit;
 pub use submit::{propose, submit_with_author};
 pub use tax_classes::{tax_classes, tax_country, tax_table};
 pub use thumbnails::thumbnail;
-pub use thumbnails::{shrink, store_thumbnail, thumbnail_by_hash, thumbnail_hash};
+pub use thumbnails::{check_picture, shrink, store_thumbnail, thumbnail_by_hash, thumbnail_hash};
 
 /// The method whose callers see products.
 pub const SHOW: &str = "stockmesh.office.v1.ProductService/ListProducts";

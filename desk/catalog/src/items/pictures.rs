@@ -17,6 +17,7 @@ pub fn add_picture(connection: &Connection, content: &[u8]) -> Result<String, St
         return Err(refuse("a picture has at most 3 MiB").into());
     }
     let media_type = picture_type(content).ok_or_else(|| refuse("a picture is a JPEG, PNG, WebP or GIF file"))?;
+    super::thumbnails::check_picture(content).map_err(|why| refuse(&why))?;
     let picture_id = hex(digest(&SHA256, content).as_ref());
     let sql = "INSERT INTO item_picture (picture_id, media_type, content) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
     connection.execute(sql, params![picture_id, media_type, content])?;

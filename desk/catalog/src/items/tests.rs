@@ -255,7 +255,7 @@ fn a_draft_that_is_edited_after_the_request_is_not_published() {
 #[test]
 fn one_person_approves_at_once_when_the_business_says_so() {
     let office = Office::new(true);
-    kit::approvals::Settings { one_person: true }.store(office.connection()).unwrap();
+    kit::approvals::Settings { one_person: true, ..Default::default() }.store(office.connection()).unwrap();
     let change = office.change(ANN, vec![single("MUG", "active")]).unwrap();
     assert_eq!((change.applied, change.deciders), (1, vec!["user/ann".to_owned()]));
     kit::approvals::Settings::default().store(office.connection()).unwrap();

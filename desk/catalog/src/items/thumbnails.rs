@@ -22,10 +22,32 @@ CREATE INDEX item_thumbnail_by_hash ON item_thumbnail (hash);
 const SIDE: u32 = 192;
 const QUALITY: u8 = 80;
 const MAX_SIDE: u32 = 10_000;
+/// A camera's 24 megapixels pass.
+const MAX_PIXELS: u64 = 25_000_000;
 const MAX_DECODED_BYTES: u64 = 128 << 20;
+
+/// Refuses a picture that has too many pixels, or is cut short. It reads only the header and the end.
+pub fn check_picture(content: &[u8]) -> Result<(), String> {
+    let size = ImageReader::new(Cursor::new(content))
+        .with_guessed_format()
+        .ok()
+        .and_then(|reader| reader.into_dimensions().ok());
+    if let Some((width, height)) = size.filter(|(width, height)| u64::from(*width) * u64::from(*height) > MAX_PIXELS) {
+        return Err(format!("the picture has {width} × {height} pixels, and may have 25 million"));
+    }
+    // Cameras append data to a JPEG, so its end marker need only follow its last scan.
+    let after = |marker: &[u8]| content.windows(marker.len()).rposition(|part| part == marker);
+    let is_cut = match content {
+        [0xFF, 0xD8, ..] => after(&[0xFF, 0xDA]).is_some_and(|scan| after(&[0xFF, 0xD9]).is_none_or(|end| end < scan)),
+        [0x89, b'P', b'N', b'G', ..] => after(b"IDAT").is_some() && after(b"IEND").is_none(),
+        _ => false,
+    };
+    if is_cut { Err("the picture is cut short: save or download it again".to_owned()) } else { Ok(()) }
+}
 
 /// A picture as a JPEG of at most `side` pixels a side.
 pub fn shrink(content: &[u8], side: u32) -> ImageResult<Vec<u8>> {
+    check_picture(content).map_err(std::io::Error::other)?;
     let mut limits = Limits::default();
     (limits.max_image_width, limits.max_image_height) = (Some(MAX_SIDE), Some(MAX_SIDE));
     limits.max_alloc = Some(MAX_DECODED_BYTES);

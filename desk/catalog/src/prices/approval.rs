@@ -31,7 +31,7 @@ fn amounts(price: &Price) -> String {
     texts::with_tax(&amounts.join(", "), price.taxes_inside, price.tax_ppm)
 }
 
-fn field_change(difference: &PriceDifference) -> Option<FieldChange> {
+pub(super) fn field_change(difference: &PriceDifference) -> Option<FieldChange> {
     let price = difference.after.as_ref().or(difference.before.as_ref())?;
     let parts = [&price.item, &price.channel, &price.customer_group, &price.country_code, &price.currency_code]
         .map(String::as_str);

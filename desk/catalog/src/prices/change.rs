@@ -1,6 +1,8 @@
 //! Changes of the price list: previewed, applied at once, or kept until a second person decides.
 
+use futures::future::BoxFuture;
 use std::sync::Arc;
+use stockmesh_pricing::Price;
 
 use kit::Desk;
 use kit::approvals::{self, Decision};
@@ -19,6 +21,22 @@ use super::{Settings, catalog, holds, tables, texts, today};
 pub const SHOWN: usize = 200;
 /// Maximum length of a reason, in characters.
 const MAX_REASON: usize = 200;
+
+/// A resource that promotions provide: whether setting and withdrawing these prices takes a started promotion below the minimum margin.
+pub struct MarginCheck(pub fn(&Desk, Vec<Price>, Vec<Price>) -> Undercut<'_>);
+type Undercut<'a> = BoxFuture<'a, Result<bool, Reject>>;
+
+/// Writes each changed price to the audit log, under its item.
+fn log(connection: &Connection, by: &Principal, changed: &[Changed]) -> Result<(), StoreError> {
+    let (time_ms, by) = (now_ms(), by.to_string());
+    for one in changed {
+        let item = one.after.as_ref().or(one.before.as_ref()).map_or("", |price| price.item.as_str());
+        let Some(mut change) = super::approval::field_change(&one.into()) else { continue };
+        change.field = change.field.replacen(item, "price", 1);
+        audit::record_values(connection, time_ms, &by, "price.changed", item, &[change])?;
+    }
+    Ok(())
+}
 
 fn check(request: &ChangePricesRequest) -> Result<(), Reject> {
     let ChangePricesRequest { request_id, reason, prices, withdrawn, check_only, .. } = request;
@@ -72,8 +90,7 @@ fn look(connection: &Connection, wanted: &Wanted) -> Result<(Vec<Changed>, Appro
 /// Index of a withdrawn price that is not in the list.
 fn gone(connection: &Connection, wanted: &Wanted) -> Result<Option<usize>, StoreError> {
     let list = tables::list_of(connection, wanted.withdrawn.iter().map(|price| price.item.as_str()))?;
-    let is_gone =
-        |price: &stockmesh_pricing::Price| !list.of_item(&price.item).iter().any(|known| known.is_same(price));
+    let is_gone = |price: &Price| !list.of_item(&price.item).iter().any(|known| known.is_same(price));
     Ok(wanted.withdrawn.iter().position(is_gone))
 }
 
@@ -89,13 +106,14 @@ fn check_withdrawn(connection: &Connection, wanted: &Wanted) -> Result<(), Stop>
     }
 }
 
-/// Makes a change, or keeps it for a second person.
+/// Makes a change, or keeps it for a second person. `loses_margin`: with it, a started promotion would sell below the minimum margin.
 pub(super) fn take(
     connection: &Connection,
     request: &ChangePricesRequest,
     wanted: &Wanted,
     by: &Principal,
     limit_ppm: Option<u32>,
+    loses_margin: bool,
 ) -> Result<PriceChange, Stop> {
     if let Some(known) = tables::find(connection, &request.request_id)? {
         if known.digest != tables::digest_of(request) || known.change.by != by.to_string() {
@@ -106,7 +124,7 @@ pub(super) fn take(
     }
     check_withdrawn(connection, wanted)?;
     let (changed, approved) = look(connection, wanted)?;
-    let waits = needs_second(&changed, limit_ppm);
+    let waits = loses_margin || needs_second(&changed, limit_ppm);
     let state = if waits { PriceChangeState::Waiting } else { PriceChangeState::Done };
     let change = told(request, by, state, &changed);
     // The history has the differences of a change that is done.
@@ -125,7 +143,11 @@ pub(super) fn take(
         let is_first = |one: &Changed| one.after.as_ref().is_some_and(|price| approved.is_first(price));
         tables::approve(connection, changed.iter().filter(|one| limit_ppm.is_none() || is_first(one)))?;
         holds::look_again(connection)?;
-        audit::record(connection, by, "prices.changed", &request.request_id)?;
+        let summary = format!("Change of {}", texts::prices(change.differing));
+        let values: [(&str, &dyn std::fmt::Display, &dyn std::fmt::Display); 2] =
+            [(audit::SUMMARY, &"", &summary), ("reason", &"", &change.reason)];
+        audit::record_changes(connection, by, "prices.changed", &request.request_id, &values)?;
+        log(connection, by, &changed)?;
     }
     Ok(change)
 }
@@ -177,8 +199,12 @@ pub async fn change(
     }
     let limit_ppm = desk.config.get::<Settings>().limit_ppm();
     let today = today(desk);
+    // Otherwise a promotion could pass its check at a price that is then taken back.
+    let check_margins = desk.get::<MarginCheck>().0;
+    let loses_margin =
+        limit_ppm.is_some() && check_margins(desk, wanted.prices.clone(), wanted.withdrawn.clone()).await?;
     let take = move |connection: &Connection| {
-        let change = take(connection, &request, &wanted, &by, limit_ppm)?;
+        let change = take(connection, &request, &wanted, &by, limit_ppm, loses_margin)?;
         if change.state() == PriceChangeState::Waiting && approvals::approves_alone(connection, &by)? {
             return decide(connection, &change.change_id, true, &by, today);
         }
@@ -201,7 +227,7 @@ fn read_again(connection: &Connection, kept: &[u8], today: BusinessDate) -> Resu
     if let Some((at, reject)) = faults.first() {
         return Err(outdated(*at, &reject.message).into());
     }
-    let is_over = |price: &stockmesh_pricing::Price| price.period.until.is_some_and(|until| until < today);
+    let is_over = |price: &Price| price.period.until.is_some_and(|until| until < today);
     if let Some(at) = wanted.prices.iter().position(is_over) {
         return Err(outdated(at, &format!("the last day of {} is over", wanted.prices[at].item)).into());
     }
@@ -252,6 +278,7 @@ pub(super) fn decide(
     let (changed, _) = look(connection, &wanted)?;
     approvals::decide(connection, &RULES, change_id, Decision::Approve, by)?;
     tables::put(connection, known.number, &changed)?;
+    log(connection, by, &changed)?;
     tables::approve(connection, &changed)?;
     change.state = PriceChangeState::Done.into();
     change.differing = u32::try_from(changed.len()).unwrap_or(u32::MAX);

@@ -21,6 +21,7 @@ use stockmesh_service::Cluster;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
 use stockmesh_types::Backoff;
+use stockmesh_types::Principal;
 
 use super::{Settings, bundles, day_of, discounts, tables, tax_rates};
 
@@ -84,9 +85,25 @@ pub fn note_of(connection: &Connection, order_id: &str) -> Result<Option<String>
     connection.optional("SELECT note FROM price_hold WHERE order_id = ?1", params![order_id])
 }
 
+/// The author of an order whose lines all come from owners who decide alone.
+fn deciding_owner(
+    connection: &Connection,
+    facts: &[stockmesh_desk_core::story::Told],
+) -> Result<Option<Principal>, StoreError> {
+    let mut found = None;
+    for placed in facts.iter().filter(|told| matches!(told.body.fact, Some(Fact::OrderPlaced(_)))) {
+        match placed.body.principal.as_ref().and_then(stockmesh_proto::convert::principal) {
+            Some(by) if kit::approvals::is_deciding_owner(connection, &by)? => found = Some(by),
+            _ => return Ok(None),
+        }
+    }
+    Ok(found)
+}
+
 /// Compares the lines that no quote explains with the list: with the prices of the customer's group and country, or with the general ones.
 pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Verdict, StoreError> {
-    let Some(mut held) = HeldOrder::of(&order_facts::facts(connection, order_id)?) else {
+    let facts = order_facts::facts(connection, order_id)?;
+    let Some(mut held) = HeldOrder::of(&facts) else {
         return Ok(Verdict::Leave("the desk does not know what was ordered".to_owned()));
     };
     // The coordinator counts the parts.
@@ -107,7 +124,11 @@ pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Ver
             Scope { channel: &held.order.channel, group: &group, country: country_of(&held.order) }.key();
         verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
     }
-    Ok(if matches!(verdict, Verdict::Approve(_)) { Verdict::Approve(placed_lines) } else { verdict })
+    Ok(if matches!(verdict, Verdict::Approve(_)) || deciding_owner(connection, &facts)?.is_some() {
+        Verdict::Approve(placed_lines)
+    } else {
+        verdict
+    })
 }
 
 /// Outcome of a verdict.
@@ -123,7 +144,13 @@ pub enum Told {
 pub fn finish(connection: &Connection, job: &Job, told: &Told) -> Result<(), StoreError> {
     match told {
         _ if !job.is_current(connection)? => Ok(()),
-        Told::Gone => forget_one(connection, &job.key),
+        Told::Gone => {
+            if let Some(by) = deciding_owner(connection, &order_facts::facts(connection, &job.key)?)? {
+                let alone = [("second person", &"" as _, &"none, decided alone" as _)];
+                kit::store::audit::record_changes(connection, &by, "order.prices_approved", &job.key, &alone)?;
+            }
+            forget_one(connection, &job.key)
+        }
         Told::Left(note) => connection.update("price_hold", &["order_id"], columns! { order_id: job.key, note }),
     }
 }

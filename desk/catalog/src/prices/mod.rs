@@ -60,6 +60,7 @@ use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
 pub use basket::{Buyer, Buyers};
+pub(crate) use change::MarginCheck;
 pub use change::change as change_list;
 pub use current::{CurrentPrices, usual_currency};
 pub use grpc::waiting;

@@ -170,9 +170,10 @@ pub fn changed(number: u32) -> String {
     if number == 0 { "The list has these prices already".to_owned() } else { format!("{} changed", prices(number)) }
 }
 
-pub fn limit(limit_ppm: Option<u32>) -> String {
-    match limit_ppm {
-        Some(ppm) => format!("A change of more than {} needs a second person's approval.", rate(ppm)),
+pub fn limit(client: &kit::web::service_client::ServiceClient) -> String {
+    let approver = if client.needs_owner() { "an owner" } else { "a second person" };
+    match client.desk.config.get::<super::Settings>().limit_ppm().filter(|_| !client.decides_alone()) {
+        Some(ppm) => format!("A change of more than {} needs {approver}'s approval.", rate(ppm)),
         None => "Changes apply without approval.".to_owned(),
     }
 }

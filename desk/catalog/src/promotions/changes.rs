@@ -3,6 +3,7 @@
 use kit::approvals::{self, Decision, Kind, Request, Rules};
 use kit::store::{Connection, Stop, audit, params};
 use kit::web::locale::Locale;
+use std::fmt::Display;
 use stockmesh_desk_core::promotions::{after, invalid, wrong_state};
 use stockmesh_office_proto::v1::{
     AddDiscountCodesRequest, DecidePromotionRequest, PromotionAction as Action, PromotionPlan, PromotionRecord,
@@ -14,6 +15,8 @@ use stockmesh_types::{Principal, Reason, Reject, is_person};
 use super::records::{self, StoredPromotion};
 use super::{DECIDE, FIGURES, codes, link};
 
+/// Kind of a pause or an end in the restore log.
+pub const STOPPED: &str = "promotion stopped";
 /// Promotions that are scheduled, running or paused at once. Each site holds them all.
 const MAX_STARTED: usize = 1_000;
 
@@ -73,12 +76,7 @@ fn put_in_force(
 ) -> Result<(), Stop> {
     let old = record.plan.replace(plan.clone()).unwrap_or_default();
     if record.state() != State::Draft {
-        let values: [(&str, &dyn std::fmt::Display, &dyn std::fmt::Display); 3] = [
-            ("budget_minor", &old.budget_minor, &plan.budget_minor),
-            ("max_uses", &old.max_uses, &plan.max_uses),
-            ("max_uses_per_customer", &old.max_uses_per_customer, &plan.max_uses_per_customer),
-        ];
-        return Ok(audit::record_changes(connection, &actor.by, "promotion.changed", &record.promotion_id, &values)?);
+        return Ok(log(connection, actor, "promotion.changed", &record.promotion_id, [&old, &plan])?);
     }
     let sql = "SELECT count(*) FROM promotion WHERE stage IN (?1, ?2) AND until_ms > ?3";
     let started: usize = connection.one(sql, params![i32::from(State::Running), i32::from(State::Paused), now_ms()])?;
@@ -87,7 +85,38 @@ fn put_in_force(
         return Err(Reject::new(Reason::TooManyDocuments, message).into());
     }
     record.set_state(State::Running);
-    Ok(audit::record(connection, &actor.by, "promotion.started", &record.promotion_id)?)
+    Ok(log(connection, actor, "promotion.started", &record.promotion_id, [&PromotionPlan::default(), &plan])?)
+}
+
+fn log(
+    connection: &Connection,
+    actor: &Actor,
+    action: &str,
+    id: &str,
+    plans: [&PromotionPlan; 2],
+) -> Result<(), kit::store::StoreError> {
+    let [before, after] = plans.map(|plan| {
+        let rule = plan.rule.clone().unwrap_or_default();
+        let money = |minor| if minor > 0 { actor.locale.money(minor, &rule.currency_code) } else { String::new() };
+        let count = |uses: i64| if uses > 0 { uses.to_string() } else { String::new() };
+        let percent = if rule.percent_ppm > 0 {
+            kit::web::locale::percent(rule.percent_ppm.into(), 1_000_000)
+        } else {
+            String::new()
+        };
+        [
+            percent,
+            money(rule.amount_minor),
+            money(plan.budget_minor),
+            count(plan.max_uses),
+            count(plan.max_uses_per_customer),
+        ]
+    });
+    let fields =
+        ["percent", "amount", "budget", "uses", "uses per customer"].into_iter().zip(before.iter().zip(&after));
+    let values: Vec<(&str, &dyn Display, &dyn Display)> =
+        fields.map(|(field, (old, new))| (field, old as _, new as _)).collect();
+    audit::record_changes(connection, &actor.by, action, id, &values)
 }
 
 /// Replaces any plan that waits. A started promotion goes on with its old plan while the new one waits.
@@ -174,6 +203,26 @@ fn propose(
     Ok(())
 }
 
+/// Decides, unless the margins are no longer those of the request. The request then gets the present `findings`, and waits on.
+pub fn decide_as_seen(
+    connection: &Connection,
+    actor: &Actor,
+    request: &DecidePromotionRequest,
+    findings: Option<Request>,
+) -> Result<Result<PromotionRecord, Reject>, Stop> {
+    let stored = records::get(connection, &request.promotion_id)?;
+    if let Some(findings) = findings {
+        check_version(&stored.record, request.expected_version)?;
+        approvals::check(connection, &APPROVAL, &stored.approval, Decision::Approve, &actor.by)?;
+        if approvals::revise(connection, &APPROVAL, &stored.approval, &findings)? {
+            records::put(connection, &actor.locale, stored)?;
+            let message = "the margins have changed since this was requested: look at them again";
+            return Ok(Err(Reject::new(Reason::RevisionChanged, message).field("expected_version")));
+        }
+    }
+    decide(connection, actor, request).map(Ok)
+}
+
 pub fn decide(
     connection: &Connection,
     actor: &Actor,
@@ -211,6 +260,9 @@ pub fn step(
         return Ok(Some(stored.record));
     }
     audit::record(connection, &actor.by, event, promotion_id)?;
+    if matches!(action, Action::Pause | Action::End) {
+        kit::restore_log::record(connection, STOPPED, &(promotion_id, action == Action::End))?;
+    }
     let Some(state) = state else {
         connection.execute("DELETE FROM promotion_code WHERE promotion_id = ?1", params![promotion_id])?;
         connection.execute("DELETE FROM promotion_batch WHERE promotion_id = ?1", params![promotion_id])?;

@@ -13,6 +13,8 @@ use stockmesh_types::{Principal, Reason, Reject};
 use super::live::raise_version;
 use super::records;
 
+/// Kind of a withdrawn code in the restore log.
+pub const WITHDRAWN: &str = "code withdrawn";
 /// Codes of one promotion.
 const MAX_CODES: usize = 1_000_000;
 /// Codes without a limit. Each till holds them all.
@@ -113,5 +115,6 @@ pub fn withdraw(connection: &Connection, by: &Principal, promotion_id: &str, typ
         return Err(invalid("code", "the promotion has no such code").into());
     }
     raise_version(connection)?;
+    kit::restore_log::record(connection, WITHDRAWN, &(promotion_id, &code))?;
     Ok(audit::record(connection, by, "promotion.code_withdrawn", &format!("{promotion_id}: {code}"))?)
 }

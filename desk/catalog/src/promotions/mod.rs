@@ -20,10 +20,12 @@ mod taxes;
 
 use kit::approvals::Source;
 use kit::config::Config;
+use kit::restore_log::{Entry, Replay};
 use kit::store::{Connection, StoreError};
 use kit::web::request::address;
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, StartError, TypeMap};
+use stockmesh_office_proto::v1::PromotionAction;
 
 pub use codes::{code, open_codes};
 pub use costs::{SupplierCost, UnitCost, minimum_margin_percent, set_minimum_margin, unit_costs};
@@ -129,5 +131,30 @@ impl Capability for Promotions {
 
     fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<Source<'a>> {
         vec![Source::stored(&changes::APPROVAL)]
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        if let Some((id, code)) = entry.of::<(String, String)>(codes::WITHDRAWN) {
+            return codes::withdraw(with.connection, &with.by, &id, &code);
+        }
+        let Some((id, has_ended)) = entry.of::<(String, bool)>(changes::STOPPED) else { return Ok(()) };
+        let actor = changes::Actor {
+            by: with.by.clone(),
+            may_decide: false,
+            locale: kit::web::locale::Locale::new(with.config),
+        };
+        let action = if has_ended { PromotionAction::End } else { PromotionAction::Pause };
+        changes::step(with.connection, &actor, &id, action).map(drop)
+    }
+
+    fn audit_name(
+        &self,
+        connection: &kit::store::Connection,
+        _: &kit::web::service_client::ServiceClient,
+        entry: &stockmesh_office_proto::v1::AuditEntry,
+    ) -> Result<Option<String>, kit::store::StoreError> {
+        let (id, rest) = entry.subject.split_once(':').unwrap_or((&entry.subject, ""));
+        let found = if entry.action.starts_with("promotion.") { records::find(connection, id)? } else { None };
+        Ok(found.map(|stored| format!("{}{rest}", records::latest_rule(&stored.record).name)))
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! A feed is streamed a page at a time. A failure breaks the connection, so that nobody takes a part for the whole.
 
+use kit::restore_log::{self, Entry};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -76,6 +77,18 @@ pub fn all(connection: &Connection) -> Result<Vec<Feed>, StoreError> {
     connection.all("SELECT * FROM channel_feed ORDER BY channel, currency", params![])
 }
 
+/// Kind of a revoked address in the restore log: channel, currency, and the new salt unless the feed was removed.
+const REVOKED: &str = "product feed";
+
+pub fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    let Some((channel, currency, salt)) = entry.of::<(String, String, String)>(REVOKED) else { return Ok(()) };
+    if salt.is_empty() {
+        return connection
+            .execute("DELETE FROM channel_feed WHERE channel = ?1 AND currency = ?2", params![channel, currency]);
+    }
+    connection.update("channel_feed", &["channel", "currency"], columns! { channel, currency, salt })
+}
+
 /// Creates or changes a feed; `None`: it was removed.
 pub fn set(connection: &Connection, by: &Principal, request: SetProductFeedRequest) -> Result<Option<Feed>, Stop> {
     let SetProductFeedRequest { request_id, channel, currency_code, link, renew, remove } = request;
@@ -93,6 +106,7 @@ pub fn set(connection: &Connection, by: &Principal, request: SetProductFeedReque
         let sql = "DELETE FROM channel_feed WHERE channel = ?1 AND currency = ?2";
         if connection.execute_count(sql, params![channel, currency])? > 0 {
             audit::record(connection, by, "product_feed.removed", &subject)?;
+            restore_log::record(connection, REVOKED, &(channel, currency, ""))?;
         }
         return Ok(None);
     }
@@ -104,6 +118,7 @@ pub fn set(connection: &Connection, by: &Principal, request: SetProductFeedReque
     }
     if renew {
         feed.salt = request_id;
+        restore_log::record(connection, REVOKED, &(&feed.channel, &feed.currency, &feed.salt))?;
     }
     let Feed { channel, currency, link, salt, items, fetched_ms } = &feed;
     let is_address =

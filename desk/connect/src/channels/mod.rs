@@ -20,6 +20,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 
+use kit::restore_log::{Entry, Replay};
 use std::sync::Arc;
 
 use axum::Router;
@@ -141,5 +142,9 @@ impl Capability for Channels {
 
     fn fill<'a>(&self, visitor: &'a Visitor, slot: &'a Slot) -> Option<Filling<'a>> {
         Some(Box::pin(pages::card(visitor, &slot.downcast_ref::<ItemChannelsSlot>()?.product_id)))
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        Ok(feed::replay(with.connection, entry)?)
     }
 }

@@ -11,12 +11,13 @@ use stockmesh_office_proto::v1::{Purchase, PurchaseAssessment, PurchaseLimits, P
 use stockmesh_proto::convert::required;
 use stockmesh_proto::desk::v1::HeldGoods;
 use stockmesh_proto::finance::v1::KnownExchangeRate;
-use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
+use stockmesh_types::{BusinessDate, Currency, Money, Principal, Reason, Reject, is_person, same_person};
 
 use super::pricing::{Price, check_amount};
 use super::{line_of, value_minor};
 
 const MAX_RATES: usize = 50;
+const MAX_BUYERS: usize = 50;
 /// Significant digits of a cross rate.
 const RATE_DIGITS: u32 = 6;
 
@@ -48,6 +49,16 @@ pub fn check(limits: &PurchaseLimits) -> Result<(), Reject> {
     if limits.rates.len() > MAX_RATES {
         return Err(Reject::new(Reason::TooManyLines, format!("enter at most {MAX_RATES} rates")).field("rates"));
     }
+    if limits.buyers.len() > MAX_BUYERS {
+        return Err(Reject::new(Reason::TooManyLines, format!("enter at most {MAX_BUYERS} people")).field("buyers"));
+    }
+    for (at, buyer) in limits.buyers.iter().enumerate() {
+        check_amount(buyer.minor, &format!("buyers[{at}].minor"))?;
+        if buyer.name.trim().is_empty() || limits.buyers[..at].iter().any(|other| same_person(&other.name, &buyer.name))
+        {
+            return Err(Reject::new(Reason::DuplicateLine, "name each person once").field(format!("buyers[{at}].name")));
+        }
+    }
     let mut seen = BTreeSet::from([own.code()]);
     for (at, rate) in limits.rates.iter().enumerate() {
         let (code, field) = (&rate.currency_code, format!("rates[{at}]"));
@@ -61,6 +72,16 @@ pub fn check(limits: &PurchaseLimits) -> Result<(), Reject> {
         }
     }
     Ok(())
+}
+
+/// The limits as they apply to one person.
+#[must_use]
+pub fn of_buyer(mut limits: PurchaseLimits, by: &Principal) -> PurchaseLimits {
+    let own = limits.buyers.iter().find(|buyer| is_person(by) && same_person(&buyer.name, &by.id));
+    if let Some((limit, own)) = limits.limit.as_mut().zip(own) {
+        limit.minor = own.minor;
+    }
+    limits
 }
 
 /// The latest cross rate up to today, from finance's rates against its base currency.

@@ -81,8 +81,11 @@ fn placed(lines: &[PurchaseLineEntry]) -> (Purchase, PurchaseOrder) {
 
 /// A limit of 5,000 CNY.
 fn allowance(earlier_minor: i64) -> Allowance {
-    let limits =
-        PurchaseLimits { limit: Some(wire::Money { currency_code: "CNY".into(), minor: 500_000 }), rates: Vec::new() };
+    let limits = PurchaseLimits {
+        buyers: Vec::new(),
+        limit: Some(wire::Money { currency_code: "CNY".into(), minor: 500_000 }),
+        rates: Vec::new(),
+    };
     Allowance { limits, market_rate: None, earlier_minor, is_supplier_approved: true }
 }
 

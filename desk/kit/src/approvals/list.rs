@@ -21,6 +21,7 @@ pub struct Source<'a> {
     /// `None`: the desk has the records.
     fetch: Option<BoxFuture<'a, Result<Vec<Approval>, Reject>>>,
     may_decide: bool,
+    is_by_role: bool,
 }
 
 /// Selects approvals.
@@ -67,7 +68,7 @@ impl<'a> Source<'a> {
     /// A kind whose records the desk keeps.
     #[must_use]
     pub fn stored(rules: &'static Rules) -> Self {
-        Self { kind: &rules.kind, fetch: None, may_decide: true }
+        Self { kind: &rules.kind, fetch: None, may_decide: true, is_by_role: false }
     }
 
     /// Narrows who decides, for kinds that share one method.
@@ -76,12 +77,18 @@ impl<'a> Source<'a> {
         Self { may_decide, ..self }
     }
 
+    /// Marks a kind that staff with a higher limit decide, also where owners decide everything else.
+    #[must_use]
+    pub fn by_role(self) -> Self {
+        Self { is_by_role: true, ..self }
+    }
+
     /// A kind that another service keeps. `pending` runs only for callers who may see the kind. The kit fills in `kind`, `state` and `has_role`.
     pub fn fetched(
         kind: &'static Kind,
         pending: impl Future<Output = Result<Vec<Approval>, Reject>> + Send + 'a,
     ) -> Self {
-        Self { kind, fetch: Some(Box::pin(pending)), may_decide: true }
+        Self { kind, fetch: Some(Box::pin(pending)), may_decide: true, is_by_role: false }
     }
 
     async fn read(self, readers: &Readers, viewer: &Principal, query: &Query) -> Result<Vec<Approval>, Reject> {
@@ -126,8 +133,13 @@ fn visible((kind, may_decide): (&Kind, bool), approval: Approval, credentials: &
 ///
 /// # Errors
 /// `INVALID_VALUE` for an unknown kind.
-pub async fn list(client: &ServiceClient, query: &Query) -> Result<Listing, Reject> {
-    let sources = client.desk.config.capabilities.iter().flat_map(|capability| capability.approvals(client)).collect();
+pub async fn list<'a>(client: &'a ServiceClient, query: &Query) -> Result<Listing, Reject> {
+    let sources = client.desk.config.capabilities.iter().flat_map(|capability| capability.approvals(client));
+    let narrow = |source: Source<'a>| {
+        let may_decide = source.may_decide && (source.is_by_role || !client.needs_owner());
+        source.decidable_if(may_decide)
+    };
+    let sources = sources.map(narrow).collect();
     join(sources, &client.desk.readers, client.credentials(), query).await
 }
 

@@ -14,8 +14,8 @@ mod settings;
 mod tests;
 
 pub use list::{Listing, Query, Source, list, position};
-pub use record::{Decision, Request, Rules, adopt, check, decide, request};
-pub use settings::{Settings, approves_alone};
+pub use record::{Decision, Request, Rules, adopt, check, decide, request, revise};
+pub use settings::{Settings, approves_alone, has_one_person, is_deciding_owner, needs_owner, owners_appoint};
 
 /// A kind of approval, and the methods whose callers see it.
 #[derive(Debug)]

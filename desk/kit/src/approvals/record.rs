@@ -4,10 +4,11 @@
 
 use stockmesh_office_proto::v1::{Approval, ApprovalState, FieldChange};
 use stockmesh_proto::common::v1::Money;
+use stockmesh_proto::convert::money_text;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, Reason, Reject, is_person, is_second_person};
 
-use super::{Kind, approves_alone};
+use super::{Kind, approves_alone, needs_owner};
 use crate::store::{Connection, Row, Stop, StoreError, audit, columns, params, to_json};
 
 /// Rules of a kind that waits at the desk.
@@ -63,7 +64,7 @@ pub enum Decision {
 pub fn request(connection: &Connection, rules: &Rules, request: &Request, by: &Principal) -> Result<(), StoreError> {
     let time_ms = now_ms();
     adopt(connection, rules, request, &by.to_string(), time_ms)?;
-    audit::record_at(connection, time_ms, by, rules.requested, &request.subject)
+    log(connection, time_ms, by, (rules, rules.requested), &request.subject)
 }
 
 /// Records a pending approval that an earlier release has audited already. `requester`: `kind/id`.
@@ -82,6 +83,14 @@ pub fn adopt(
         amount_minor: minor, reason, requester, requested_ms, state: i32::from(ApprovalState::Pending),
     };
     connection.insert("approval", row)
+}
+
+/// Gives a pending approval the summary and values of `request`, and returns whether they differ from those that it had.
+pub fn revise(connection: &Connection, rules: &Rules, subject: &str, request: &Request) -> Result<bool, StoreError> {
+    let changes: Vec<_> =
+        request.changes.iter().map(|FieldChange { field, before, after }| [field, before, after]).collect();
+    let sql = "UPDATE approval SET summary = ?3, changes = ?4 WHERE kind = ?1 AND subject = ?2 AND (summary <> ?3 OR changes <> ?4)";
+    Ok(connection.execute_count(sql, params![rules.kind.name, subject, request.summary, to_json(&changes)?])? > 0)
 }
 
 /// Refuses what [`decide`] would refuse, and changes nothing.
@@ -106,6 +115,9 @@ pub fn check(
     let needs_second = decision != Decision::Reject || !rules.rejects_alone;
     if needs_second && !is_second(&requester, by) && !approves_alone(connection, by)? {
         return Err(refuse(Reason::SamePerson, &format!("was requested by {requester}: another person decides")));
+    }
+    if decision != Decision::Reject && needs_owner(connection, by)? {
+        return Err(Reject::new(Reason::NotAllowed, "this waits for an owner").field(rules.field).into());
     }
     if matches!(decision, Decision::ApproveVersion(version) if version != base_version) {
         return Err(refuse(Reason::RevisionChanged, "is based on an earlier version: reject it, and request it anew"));
@@ -132,7 +144,27 @@ pub fn decide(
     let (kind, decided_ms) = (rules.kind.name, now_ms());
     let row = columns! { kind, subject, state: i32::from(state), decider: by.to_string(), decided_ms };
     connection.update("approval", &["kind", "subject"], row)?;
-    Ok(audit::record_at(connection, decided_ms, by, action, subject)?)
+    Ok(log(connection, decided_ms, by, (rules, action), subject)?)
+}
+
+/// Writes a step to the audit log, with the change in words and its values.
+fn log(
+    connection: &Connection,
+    time_ms: i64,
+    by: &Principal,
+    (rules, action): (&Rules, &str),
+    subject: &str,
+) -> Result<(), StoreError> {
+    let sql = "SELECT * FROM approval WHERE kind = ?1 AND subject = ?2";
+    let found = connection.optional_with(sql, params![rules.kind.name, subject], |row| from_row(row, by, false))?;
+    let Approval { summary, amount, mut changes, is_own, .. } = found.unwrap_or_default();
+    let value = |field: &str, after: String| FieldChange { field: field.to_owned(), before: String::new(), after };
+    changes.insert(0, value(audit::SUMMARY, summary));
+    changes.extend(amount.map(|amount| value("amount", money_text(amount.minor, &amount.currency_code))));
+    if is_own && action == rules.approved {
+        changes.push(value("second person", "none, decided alone".to_owned()));
+    }
+    audit::record_values(connection, time_ms, &by.to_string(), action, subject, &changes)
 }
 
 fn is_second(requester: &str, by: &Principal) -> bool {

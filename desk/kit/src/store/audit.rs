@@ -22,12 +22,14 @@ CREATE INDEX action_by_kind ON action (action, time_ms);
 CREATE INDEX action_by_subject ON action (subject, time_ms);
 ";
 
+/// Field of an entry whose value describes its subject, which is then only an id.
+pub const SUMMARY: &str = "summary";
 /// Time within which [`tally`] counts in one entry.
 const TALLY_MS: i64 = 3_600_000;
 /// Age at which tallied entries are deleted.
 const TALLY_KEPT_MS: i64 = 90 * 24 * 3_600_000;
 
-from_row! { |row| AuditEntry { number, time_ms, by, action, subject, times, changes: changes(row.json("changes")?) } }
+from_row! { |row| AuditEntry { number, time_ms, by, action, subject, times, changes: changes(row.json("changes")?), subject_name: String::new() } }
 
 fn changes(stored: Vec<[String; 3]>) -> Vec<FieldChange> {
     stored.into_iter().map(|[field, before, after]| FieldChange { field, before, after }).collect()
@@ -50,6 +52,19 @@ pub fn record_changes(
     let changed: Vec<[String; 3]> = texts.filter(|[_, before, after]| before != after).collect();
     let (time_ms, by, changes) = (now_ms(), by.to_string(), to_json(&changed)?);
     connection.insert("action", columns! { time_ms, by, action, subject, changes })
+}
+
+/// Logs an action with values as they are. `by`: `kind/id`.
+pub fn record_values(
+    connection: &Connection,
+    time_ms: i64,
+    by: &str,
+    action: &str,
+    subject: &str,
+    values: &[FieldChange],
+) -> Result<(), StoreError> {
+    let changes: Vec<_> = values.iter().map(|FieldChange { field, before, after }| [field, before, after]).collect();
+    connection.insert("action", columns! { time_ms, by, action, subject, changes: to_json(&changes)? })
 }
 
 /// Logs an action under the time that another record of it has.

@@ -4,7 +4,7 @@
 //! parameters, also in SQL that is built at run time.
 //! Must not know: any table.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 use super::postgres::Session;
 use super::{FromRow, Row, StoreError, ToValue, sqlite};
@@ -52,15 +52,17 @@ pub struct Connection {
     pub(super) backend: Backend,
     /// Open transactions and savepoints.
     pub(super) depth: Cell<u32>,
+    /// Entries of the restore log that the open transaction has made.
+    pub(crate) unlogged: RefCell<Vec<String>>,
 }
 
 impl Connection {
     pub(crate) fn of_sqlite(file: rusqlite::Connection) -> Self {
-        Self { backend: Backend::Sqlite(file), depth: Cell::new(0) }
+        Self { backend: Backend::Sqlite(file), depth: Cell::new(0), unlogged: RefCell::default() }
     }
 
     pub(crate) fn of_postgres(session: Session) -> Self {
-        Self { backend: Backend::Postgres(Box::new(session)), depth: Cell::new(0) }
+        Self { backend: Backend::Postgres(Box::new(session)), depth: Cell::new(0), unlogged: RefCell::default() }
     }
 
     pub(crate) fn postgres(&self) -> Option<&Session> {

@@ -115,6 +115,7 @@ pub fn restore(file: &Path, dir: &Path) -> Result<(), LocalError> {
             std::fs::remove_file(&beside).map_err(io(&beside))?;
         }
     }
+    crate::restore_log::mark_restored(dir)?;
     std::fs::rename(&partial, &target).map_err(io(&target))?;
     sync(&target)
 }

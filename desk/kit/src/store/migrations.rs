@@ -66,6 +66,11 @@ CREATE INDEX job_failing ON job (failed_ms, id) WHERE failed_ms IS NOT NULL;
 CREATE TABLE approval_one_person (id INTEGER NOT NULL PRIMARY KEY) STRICT;
 ",
     crate::fleet::MIGRATION,
+    crate::restore_log::MIGRATION,
+    "
+-- The further settings of `[approvals]` that are on.
+CREATE TABLE approval_setting (name TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+",
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -158,7 +163,9 @@ mod tests {
 
     #[test]
     fn a_changed_migration_is_refused_by_name_before_a_later_one_runs() {
-        let connection = Connection::in_memory(MIGRATIONS);
+        let connection = Connection::in_memory(&Vec::from_iter(
+            MIGRATIONS.iter().copied().filter(|sql| *sql != crate::restore_log::MIGRATION),
+        ));
         let run = |list: &[&str]| migrate(&connection, Path::new("desk.sqlite"), "toys", list);
         let (first, second) = ("CREATE TABLE toy (a TEXT)", "ALTER TABLE toy ADD COLUMN b TEXT");
         assert_eq!([run(&[first]).unwrap(), run(&[first, second]).unwrap()], [true, false]);
@@ -182,6 +189,9 @@ mod tests {
             .unwrap();
         let fleet = "DROP TABLE desk_lease; DROP TABLE desk_peer; DROP TABLE desk_stash; DROP TABLE desk_key";
         store.connection().execute_batch(fleet).unwrap();
+        let restores = "DROP TABLE restore_entry; DROP TABLE restore_state; DROP TABLE number_series; \
+                        DROP TABLE restore_check; DROP TABLE approval_setting";
+        store.connection().execute_batch(restores).unwrap();
         let backfill = "DROP TABLE backfill; DROP TABLE backfill_feed; DROP TABLE backfill_digest";
         store.connection().execute_batch(backfill).unwrap();
         let search = "DROP TABLE search_record; DROP TABLE search_word; DROP TABLE search_backfill";

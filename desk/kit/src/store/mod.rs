@@ -193,6 +193,8 @@ pub struct Store {
     location: Location,
     /// Applied migrations, when the store was opened.
     migrations: u64,
+    /// Folder of the restore log; `None`: none is written.
+    pub(crate) restore_log: Option<PathBuf>,
     _lock: DataFolder,
 }
 
@@ -221,7 +223,8 @@ impl Store {
                 file.display()
             )));
         }
-        Self::open_at(&location, &config.data_dir, Some(&config.id), config.capabilities)
+        let store = Self::open_at(&location, &config.data_dir, Some(&config.id), config.capabilities)?;
+        Ok(Self { restore_log: Some(config.restore_log()), ..store })
     }
 
     /// Opens or creates the SQLite file in `dir`, and applies new migrations.
@@ -256,7 +259,7 @@ impl Store {
         migrate(&transaction, &path, capabilities)?;
         let migrations = count_migrations(&transaction)?;
         transaction.commit()?;
-        Ok(Self { connection, location: location.clone(), migrations, _lock: lock })
+        Ok(Self { connection, location: location.clone(), migrations, restore_log: None, _lock: lock })
     }
 
     /// Atomically makes everything anew that follows from facts, and returns their number.

@@ -46,12 +46,33 @@ pub(super) type VisitorSlot = Arc<OnceLock<Visitor>>;
 #[derive(Clone)]
 struct RefusalMessage(String);
 
+/// The name of the file that a response has the browser save.
+fn saved_name(response: &Response) -> Option<String> {
+    let disposition = response.headers().get("content-disposition")?.to_str().ok()?;
+    Some(disposition.strip_prefix("attachment; filename=")?.trim_matches('"').to_owned())
+}
+
+/// Every download passes here, so none lacks its entry. The query is left out, because a search may name a customer.
+async fn log_export(visitor: &Visitor, name: String) -> Result<(), Reject> {
+    let (by, path) = (visitor.credentials.caller.principal().clone(), visitor.path.clone());
+    let log = move |connection: &crate::store::Connection| {
+        Ok(crate::store::audit::record_changes(connection, &by, "file.exported", &name, &[("page", &"", &path)])?)
+    };
+    visitor.desk.writer.run(log).await
+}
+
 /// Shows a refusal within the shell if the visitor is signed in, so that navigation and search stay at hand.
 pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
     let slot = VisitorSlot::default();
     request.extensions_mut().insert(Arc::clone(&slot));
     let mut response = next.run(request).await;
     super::flash::keep(&mut response).await;
+    if let Some(visitor) = slot.get()
+        && let Some(name) = saved_name(&response)
+        && let Err(reject) = log_export(visitor, name).await
+    {
+        return refuse(Wants::Page, &reject);
+    }
     match (response.extensions().get(), slot.get()) {
         (Some(RefusalMessage(message)), Some(visitor)) => {
             let (heading, content) = refusal_parts(&visitor.locale.with_site_names(message));

@@ -101,10 +101,69 @@ impl ServiceClient {
         &self.credentials
     }
 
-    /// Whether the person may act as the second person for `first`. Nobody approves their own request.
+    /// Whether the person may act as the second person for `first`, given the role.
     #[must_use]
     pub fn is_second_to(&self, first: &Principal) -> bool {
+        self.is_second_by_role(first) && !self.needs_owner()
+    }
+
+    /// The same for refunds and at sites, where staff decide within their limits. Only an owner who decides alone approves their own request.
+    #[must_use]
+    pub fn is_second_by_role(&self, first: &Principal) -> bool {
         is_second_person(first, self.credentials.caller.principal())
+            || self.approvals().decides_alone(&self.credentials)
+    }
+
+    /// Whether only owners approve, and the person is none.
+    #[must_use]
+    pub fn needs_owner(&self) -> bool {
+        self.approvals().owner_decides && !self.approvals().decides_alone(&self.credentials)
+    }
+
+    /// Whether the person is an owner who needs no second person.
+    #[must_use]
+    pub fn decides_alone(&self) -> bool {
+        self.approvals().decides_alone(&self.credentials)
+    }
+
+    /// The sentence that says whom this person's change waits for: `usual`, which is about a second person, unless owners decide.
+    #[must_use]
+    pub fn waits_for<'a>(&self, usual: &'a str) -> &'a str {
+        if self.needs_owner() { "It waits for an owner." } else { usual }
+    }
+
+    /// The note and the button of a form whose change waits: `usual` ones, unless owners decide.
+    #[must_use]
+    pub fn announce<'a>(&self, usual: (&'a str, &'a str), verb: &'a str) -> (&'a str, &'a str) {
+        if self.decides_alone() {
+            ("You decide alone, so it takes effect at once.", verb)
+        } else {
+            (self.waits_for(usual.0), usual.1)
+        }
+    }
+
+    /// Whether this principal is the person.
+    #[must_use]
+    pub fn is(&self, principal: &str) -> bool {
+        stockmesh_types::same_person(
+            principal.strip_prefix("user/").unwrap_or(principal),
+            &self.credentials.caller.principal().id,
+        )
+    }
+
+    /// Refuses staff a change of a threshold, where only owners approve.
+    pub fn check_threshold(&self) -> Result<(), Reject> {
+        if self.needs_owner() {
+            return Err(Reject::new(
+                stockmesh_types::Reason::NotAllowed,
+                "the owner decides here, so only an owner changes a threshold",
+            ));
+        }
+        Ok(())
+    }
+
+    fn approvals(&self) -> &crate::approvals::Settings {
+        self.desk.config.get()
     }
 
     /// Like `is_second_to`, for a name as finance writes it: `dana`, `system/erp`.

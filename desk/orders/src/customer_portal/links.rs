@@ -4,6 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use desk_base::people::sessions::hash_random;
 use kit::keys::Keys;
+use kit::restore_log::{self, Entry, Replay};
 use kit::store::{Connection, StoreError, columns, params};
 
 pub const MIGRATION: &str = "
@@ -16,6 +17,7 @@ CREATE TABLE order_link (
 ) STRICT, WITHOUT ROWID;
 ";
 
+const REPLACED: &str = "order link";
 /// Bytes of a token.
 const BYTES: usize = 24;
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -53,9 +55,17 @@ pub fn replace_link(
     days: u32,
     now_ms: i64,
 ) -> Result<u64, StoreError> {
-    let number = known(connection, order_id)?.map_or(1, |(number, _)| number + 1);
-    put(connection, keys, order_id, number, now_ms + i64::from(days) * DAY_MS)?;
+    let last = known(connection, order_id)?.map_or(0, |(number, _)| number);
+    let number = restore_log::draw(connection, &format!("link of {order_id}"), last.cast_signed())?.cast_unsigned();
+    let ends_ms = now_ms + i64::from(days) * DAY_MS;
+    put(connection, keys, order_id, number, ends_ms)?;
+    restore_log::record(connection, REPLACED, &(order_id, number, ends_ms))?;
     Ok(number)
+}
+
+pub fn replay(with: &Replay<'_>, entry: &Entry) -> Result<(), StoreError> {
+    let Some((order_id, number, ends_ms)) = entry.of::<(String, u64, i64)>(REPLACED) else { return Ok(()) };
+    put(with.connection, with.keys, &order_id, number, ends_ms)
 }
 
 fn put(connection: &Connection, keys: &Keys, order_id: &str, number: u64, ends_ms: i64) -> Result<(), StoreError> {

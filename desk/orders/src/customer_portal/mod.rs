@@ -7,6 +7,7 @@ pub(crate) mod links;
 pub mod pages;
 pub(crate) mod returns;
 
+use kit::restore_log::{Entry, Replay};
 use std::sync::Arc;
 
 use desk_base::mail::Mail;
@@ -52,5 +53,9 @@ impl Capability for CustomerPortal {
 
     fn migrations(&self) -> &'static [&'static str] {
         &[links::MIGRATION, returns::MIGRATION]
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        Ok(links::replay(with, entry)?)
     }
 }

@@ -121,6 +121,19 @@ impl Capability for Customers {
     fn status(&self, connection: &Connection, status: &mut GetDeskStatusResponse) -> Result<(), StoreError> {
         status.take_over.as_mut().map_or(Ok(()), |last| failover::add_losses(connection, last))
     }
+
+    fn audit_name(
+        &self,
+        connection: &kit::store::Connection,
+        viewer: &kit::web::service_client::ServiceClient,
+        entry: &stockmesh_office_proto::v1::AuditEntry,
+    ) -> Result<Option<String>, kit::store::StoreError> {
+        if !entry.action.starts_with("customer.") || !viewer.may("stockmesh.desk.v1.CustomerService/GetCustomer") {
+            return Ok(None);
+        }
+        let found = tables::get(connection, &viewer.desk.keys, &entry.subject)?;
+        Ok(found.map(|customer| customer.details.name))
+    }
 }
 
 fn buyer(connection: &Connection, reference: &str) -> Result<Buyer, StoreError> {

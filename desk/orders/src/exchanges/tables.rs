@@ -179,7 +179,10 @@ pub fn next_id(connection: &Connection, order_id: &str, request: &str) -> Result
             return Ok(format!("x-{request}"));
         }
         // Refused exchanges are deleted: there may be fewer than the highest number says.
-        if !connection.exists("SELECT 1 FROM exchange WHERE new_order = ?1", params![id])? {
+        // After a restore, only the facts know an exchange's order.
+        if !connection.exists("SELECT 1 FROM exchange WHERE new_order = ?1", params![id])?
+            && desk_base::order_facts::facts(connection, &id)?.is_empty()
+        {
             return Ok(id);
         }
         number += 1;
@@ -268,40 +271,46 @@ mod tests {
         }
     }
 
+    const CAPABILITIES: kit::Capabilities = &[&desk_base::order_facts::OrderFacts, &crate::exchanges::Exchanges];
+
     #[test]
     fn an_exchange_is_found_by_either_order_and_goes_on_when_its_goods_are_inspected() {
-        let connection = Connection::in_memory(MIGRATIONS);
-        assert_eq!(next_id(&connection, "o-1", "r").unwrap(), "o-1-x1");
+        let dir = tempfile::tempdir().unwrap();
+        let store = kit::store::Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        assert_eq!(next_id(connection, "o-1", "r").unwrap(), "o-1-x1");
         let waits = exchange("r-1", "o-1-x1", Step::Return);
-        put(&connection, &waits).unwrap();
-        put(&connection, &exchange("r-2", "o-1-x2", Step::Done)).unwrap();
-        assert_eq!(of_request(&connection, "r-1").unwrap(), Some(waits.clone()));
-        assert_eq!(next_id(&connection, "o-1", "r").unwrap(), "o-1-x3");
-        assert_eq!(next_id(&connection, &"o".repeat(62), "r").unwrap(), "x-r", "ids have an end");
-        let found = |order: &str| of_order(&connection, order).unwrap().len();
+        put(connection, &waits).unwrap();
+        put(connection, &exchange("r-2", "o-1-x2", Step::Done)).unwrap();
+        assert_eq!(of_request(connection, "r-1").unwrap(), Some(waits.clone()));
+        assert_eq!(next_id(connection, "o-1", "r").unwrap(), "o-1-x3");
+        assert_eq!(next_id(connection, &"o".repeat(62), "r").unwrap(), "x-r", "ids have an end");
+        let found = |order: &str| of_order(connection, order).unwrap().len();
         assert_eq!((found("o-1"), found("o-1-x2"), found("o-2")), (2, 1, 0));
-        assert!(due(&connection, 1_000, 10).unwrap().is_empty());
-        goods_inspected(&connection, "o-1").unwrap();
-        assert_eq!(due(&connection, 1_000, 10).unwrap(), [ExchangeRow { next_ms: 0, ..waits }]);
-        remove(&connection, "r-1").unwrap();
-        assert!(due(&connection, 1_000, 10).unwrap().is_empty());
+        assert!(due(connection, 1_000, 10).unwrap().is_empty());
+        goods_inspected(connection, "o-1").unwrap();
+        assert_eq!(due(connection, 1_000, 10).unwrap(), [ExchangeRow { next_ms: 0, ..waits }]);
+        remove(connection, "r-1").unwrap();
+        assert!(due(connection, 1_000, 10).unwrap().is_empty());
     }
 
     /// Two clicks on one button, and an exchange that was refused beside another one.
     #[test]
     fn one_request_begins_one_exchange_and_none_takes_the_place_of_another() {
-        let connection = Connection::in_memory(MIGRATIONS);
-        let begin = |request: &str| begin(&connection, exchange(request, "", Step::Place)).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let store = kit::store::Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        let begin = |request: &str| begin(connection, exchange(request, "", Step::Place)).unwrap();
         let (first, is_new) = begin("r-1");
         assert_eq!((first.order.order_id.as_str(), is_new), ("o-1-x1", true));
         assert_eq!(begin("r-1"), (first, false));
         assert_eq!(begin("r-2").0.order.order_id, "o-1-x2");
-        remove(&connection, "r-1").unwrap();
+        remove(connection, "r-1").unwrap();
         assert_eq!(begin("r-3").0.order.order_id, "o-1-x3");
-        assert!(of_request(&connection, "r-2").unwrap().is_some());
+        assert!(of_request(connection, "r-2").unwrap().is_some());
         let moved = exchange("r-3", "o-1-x1", Step::Pay);
-        put(&connection, &moved).unwrap();
-        assert_eq!(of_request(&connection, "r-3").unwrap(), Some(moved), "a request has one row");
+        put(connection, &moved).unwrap();
+        assert_eq!(of_request(connection, "r-3").unwrap(), Some(moved), "a request has one row");
     }
 
     #[test]

@@ -56,6 +56,9 @@ pub fn hold(connection: &Connection, keys: &Keys, request: &HoldCardsRequest) ->
         let own_minor: Option<i64> = connection.optional(sql, params![node, sale_id, for_void, card])?;
         let (own_minor, mut known) = (own_minor.unwrap_or(0), stored(connection, &card)?.ok_or_else(unknown)?);
         known.held_minor -= own_minor;
+        if *for_void {
+            known.frozen_minor = 0;
+        }
         match known.check_covers(currency_code, asked_minor) {
             Err(short) if *for_void => {
                 let message =

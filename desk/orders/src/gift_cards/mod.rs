@@ -7,12 +7,14 @@
 //! Must not know: the payments of orders, the books.
 
 pub(crate) mod entries;
+mod freezes;
 mod grpc;
 mod holds;
 mod pages;
 #[cfg(test)]
 mod tests;
 
+use kit::restore_log::{self, Entry, Replay};
 use std::sync::Arc;
 
 use axum::Router;
@@ -91,7 +93,11 @@ CREATE INDEX gift_card_hold_card ON gift_card_hold (card);
 -- 1: a till made the card, and no import has named it. Its entries are its whole history.
 ALTER TABLE gift_card ADD COLUMN from_till INTEGER NOT NULL DEFAULT 0;
 ",
+    freezes::MIGRATION,
 ];
+
+/// Kind of an order's payment or refund in the restore log.
+const OF_ORDER: &str = "gift card of order";
 
 /// `[gift_cards]` in the settings.
 #[derive(Clone, Debug, Default, serde::Deserialize)]
@@ -152,7 +158,7 @@ impl Capability for GiftCards {
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
-        participant.strip_prefix("node/").is_some_and(|node| !card_moves(node, fact).is_empty())
+        participant.strip_prefix("node/").is_some_and(|node| freezes::uses(fact) || !card_moves(node, fact).is_empty())
     }
 
     /// Nodes are upgraded before the desk, and may have sold cards meanwhile.
@@ -162,9 +168,15 @@ impl Capability for GiftCards {
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         let Some(node) = arrived.participant.strip_prefix("node/") else { return Ok(()) };
-        card_moves(node, arrived.fact)
-            .iter()
-            .try_for_each(|moved| entries::add(connection, moved, None, arrived.body.time_ms))
+        for moved in card_moves(node, arrived.fact) {
+            entries::add(connection, &moved, None, arrived.body.time_ms)?;
+            connection.update(
+                "gift_card_entry",
+                &["id"],
+                kit::store::columns! { id: moved.id, request_id: arrived.body.request_id },
+            )?;
+        }
+        freezes::apply(connection, node, arrived)
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
@@ -187,6 +199,17 @@ impl Capability for GiftCards {
 
     fn problems(&self, _: &Desk) -> Vec<Source> {
         vec![Source::new("gift_cards", pages::GET, entries::problems)]
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        Ok(replay(with.connection, entry)?)
+    }
+
+    fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), kit::store::StoreError> {
+        let text = format!(
+            "Gift cards and single-use codes that were spent since {since} may work again, and newer cards may be unknown. Compare them with receipts and your shop's orders"
+        );
+        kit::restore_log::checks::add(with.connection, "gift_cards", &text)
     }
 }
 
@@ -231,13 +254,15 @@ struct StoredCard {
     held_minor: i64,
     /// Amounts that tills took beyond the balance.
     owed_minor: i64,
+    /// Part of the balance that waits for a manager.
+    frozen_minor: i64,
 }
 
-from_row! { StoredCard { program, currency, balance_minor, expires_on, site, held_minor, owed_minor } }
+from_row! { |row| StoredCard { program, currency, balance_minor, expires_on, site, held_minor, owed_minor, frozen_minor: 0 } }
 
 impl StoredCard {
     fn available_minor(&self) -> i64 {
-        (self.balance_minor - self.held_minor - self.owed_minor).max(0)
+        (self.balance_minor - self.held_minor - self.owed_minor - self.frozen_minor).max(0)
     }
 
     fn money(&self, minor: i64) -> Money {
@@ -249,7 +274,10 @@ impl StoredCard {
             return Ok(());
         }
         let left = money_text(self.available_minor(), &self.currency);
-        let message = format!("the gift card has {left}, and {} is asked for", money_text(minor, currency_code));
+        let mut message = format!("the gift card has {left}, and {} is asked for", money_text(minor, currency_code));
+        if self.frozen_minor > 0 {
+            message = format!("{message}; {} more wait for a manager", money_text(self.frozen_minor, &self.currency));
+        }
         Err(Reject::new(Reason::GiftCardShort, message).field("amount"))
     }
 }
@@ -259,7 +287,8 @@ fn stored(connection: &Connection, card: &[u8]) -> Result<Option<StoredCard>, St
                (SELECT coalesce(-sum(amount_minor), 0) FROM gift_card_entry WHERE card = ?1 AND state IN ('new', 'uncovered') \
                AND amount_minor < 0 AND gift_card_entry.currency = gift_card.currency) AS owed_minor \
                FROM gift_card WHERE number = ?1";
-    connection.optional(sql, params![card])
+    let Some(known) = connection.optional(sql, params![card])? else { return Ok(None) };
+    Ok(Some(StoredCard { frozen_minor: freezes::frozen_minor(connection, card)?, ..known }))
 }
 
 /// Finds a card by the hash of its number. The result does not include the number.
@@ -306,6 +335,7 @@ pub(crate) fn note_order(
     amount_minor: i64,
 ) -> Result<(), StoreError> {
     let Some(StoredCard { currency, .. }) = stored(connection, card)? else { return Ok(()) };
+    restore_log::record(connection, OF_ORDER, &(kit::keys::hex(card), &id, order_id, amount_minor))?;
     let (document, cause) = (order_id.to_owned(), entries::ORDER.to_owned());
     entries::add(
         connection,
@@ -313,4 +343,30 @@ pub(crate) fn note_order(
         Some(card),
         now_ms(),
     )
+}
+
+/// Takes an order's payment off its card again. A refund follows only such a payment: the desk repeats the refunds of those that it still has.
+fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    let Some((card, id, order_id, minor)) = entry.of::<(String, String, String, i64)>(OF_ORDER) else { return Ok(()) };
+    let card = kit::keys::from_hex(&card).unwrap_or_default();
+    let sql = "SELECT 1 FROM gift_card_entry WHERE card = ?1 AND document = ?2 AND request_id = 'restored'";
+    if minor > 0 && !connection.exists(sql, params![card, order_id])? {
+        return Ok(());
+    }
+    // A card that a till sold after the backup is yet to come, with its sale.
+    let currency = stored(connection, &card)?.map(|known| known.currency);
+    let Some(currency) = currency else {
+        let text = format!(
+            "Order {order_id} was paid by a gift card that is newer than the backup. The card may show that amount again"
+        );
+        return restore_log::checks::add(connection, "gift_cards", &text);
+    };
+    put_back(connection, &card, &currency, minor)?;
+    note_order(connection, &card, id.clone(), &order_id, minor)?;
+    connection.update("gift_card_entry", &["id"], kit::store::columns! { id, request_id: "restored" })?;
+    let (verb, amount) = (if minor < 0 { "paid" } else { "got back" }, money_text(minor.abs(), &currency));
+    let text = format!(
+        "The customer of order {order_id} {verb} {amount} by gift card. The card shows that, and the order does not: don't take it twice"
+    );
+    restore_log::checks::add(connection, "gift_cards", &text)
 }

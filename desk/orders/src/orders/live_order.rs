@@ -64,7 +64,7 @@ pub async fn refund_approvals(client: &ServiceClient) -> Result<Vec<Approval>, R
             amount: refund.amount,
             requester: principal_text(by),
             requested_time_ms: refund.created_time_ms,
-            is_own: by.and_then(principal).is_some_and(|by| !client.is_second_to(&by)),
+            is_own: by.and_then(principal).is_some_and(|by| !client.is_second_by_role(&by)),
             link: format!("/today/refund?id={}", encoded(&refund.refund_id)),
             subject: refund.refund_id,
             ..Approval::default()

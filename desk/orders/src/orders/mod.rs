@@ -37,6 +37,6 @@ impl Capability for Orders {
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
-        vec![kit::approvals::Source::fetched(&live_order::REFUNDS, live_order::refund_approvals(client))]
+        vec![kit::approvals::Source::fetched(&live_order::REFUNDS, live_order::refund_approvals(client)).by_role()]
     }
 }

@@ -40,6 +40,7 @@ mod tests;
 pub mod transfers;
 mod waivers;
 
+use kit::restore_log::Replay;
 use std::sync::Arc;
 
 use axum::Router;
@@ -372,5 +373,12 @@ impl Capability for Payments {
 
     fn problems(&self, _: &Desk) -> Vec<kit::problems::Source> {
         problems::sources()
+    }
+
+    fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), kit::store::StoreError> {
+        let text = format!(
+            "Compare orders, card payments and refunds since {since} with your shop, your payment provider and the drawers. Enter the missing ones"
+        );
+        kit::restore_log::checks::add(with.connection, "customers", &text)
     }
 }

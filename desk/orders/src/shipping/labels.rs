@@ -105,6 +105,9 @@ fn open(
         }
         return Ok(parcel);
     }
+    let advice =
+        "These orders got a label after the backup. Their parcels are not tracked here: don't buy a second label";
+    kit::restore_log::note(connection, advice, order_id.as_str())?;
     let mut parcel = Parcel {
         node: node.clone(),
         shipment_id: shipment_id.to_string(),

@@ -35,7 +35,10 @@ pub fn summary(visitor: &Visitor, preview: &ProductImportPreview) -> Markup {
         figure(say::PRICES, preview.prices),
     ]);
     let owners = preview.awaited_owners.join(" and ");
-    let is_alone = visitor.desk.config.get::<kit::approvals::Settings>().one_person;
+    let is_alone = {
+        let approvals = visitor.desk.config.get::<kit::approvals::Settings>();
+        approvals.one_person || approvals.decides_alone(&visitor.credentials)
+    };
     let limit_ppm = visitor.desk.config.get::<prices::Settings>().limit_ppm();
     let content = html! {
         (counts)
@@ -48,7 +51,7 @@ pub fn summary(visitor: &Visitor, preview: &ProductImportPreview) -> Markup {
             (row(say::NEW_CATEGORIES, "", common::number(locale, preview.new_categories)))
             (row(say::PICTURES, "", common::number(locale, preview.pictures)))
         }
-        @if preview.prices > 0 && limit_ppm.is_some() && !is_alone { footer { small { (say::PRICES) ": " (prices::limit(limit_ppm)) } } }
+        @if preview.prices > 0 && limit_ppm.is_some() && !is_alone { footer { small { (say::PRICES) ": " (prices::limit(&visitor.client())) } } }
     };
     html! {
         @if !owners.is_empty() && !is_alone { (notice(Tone::Care, say::needs_approval(&owners))) }

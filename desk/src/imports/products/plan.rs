@@ -279,6 +279,8 @@ fn read(
     let settings = sheet::Settings { currency, sites, stock_site, roles, keep_other_columns, make_skus };
     let refuse = |message: String| invalid(message).field("content");
     let opened = Opened::read(file).map_err(|fault| refuse(fault.to_string()))?;
+    let rows = opened.count_rows().map_err(|fault| refuse(fault.to_string()))?;
+    crate::imports::recognise::check_item_rows(rows).map_err(refuse)?;
     let sheet = sheet::read(opened, &settings).map_err(|faults| refuse(faults.to_string()))?;
     for (at, sheet::Column { heading, role, samples }) in sheet.columns.iter().enumerate().take(MAX_COLUMNS) {
         let examples = samples.iter().map(|sample| shortened(sample)).collect::<Vec<_>>().join(" · ");

@@ -23,9 +23,10 @@ pub const GET: &str = "stockmesh.office.v1.StockCountService/GetStockCount";
 /// Kind of the page tokens.
 const PAGES: &str = "stock-counts";
 
-fn for_viewer(mut count: StockCount, viewer: &Credentials) -> StockCount {
+fn for_viewer(mut count: StockCount, viewer: &Credentials, is_alone: bool) -> StockCount {
     let person = viewer.caller.principal();
-    count.is_own = count.counters.iter().filter_map(principal).any(|counter| !is_second_person(&counter, person));
+    count.is_own =
+        !is_alone && count.counters.iter().filter_map(principal).any(|counter| !is_second_person(&counter, person));
     count.has_role = may(viewer, REVIEW_COUNT, &count.node);
     let is_in_review = count.state() == CountState::InReview;
     // A counter may be sent to count again.
@@ -68,7 +69,8 @@ pub(crate) fn list(
     let mut counts = tables::counts(connection, &filter, before, size + 1)?;
     let key = |last: &StockCount| format!("{} {} {}", last.requested_time_ms, last.node, last.count_id);
     let next_page_token = cut_page(PAGES, &mut counts, size, key);
-    let counts = counts.into_iter().map(|count| for_viewer(count, viewer)).collect();
+    let is_alone = kit::approvals::is_deciding_owner(connection, viewer.caller.principal())?;
+    let counts = counts.into_iter().map(|count| for_viewer(count, viewer, is_alone)).collect();
     let is_incomplete = backfills(connection)?.iter().any(|backfill| backfill.capability == NAME);
     Ok(ListStockCountsResponse { counts, next_page_token, is_incomplete })
 }
@@ -86,7 +88,7 @@ pub(crate) fn get(
         let message = "the site has not reported such a count: a new one takes a moment to appear";
         return Err(Reject::new(Reason::UnknownCount, message).field("count_id").into());
     };
-    let count = for_viewer(count, viewer);
+    let count = for_viewer(count, viewer, kit::approvals::is_deciding_owner(connection, viewer.caller.principal())?);
     let mut lines = tables::lines(connection, node, count_id)?;
     if count.hides_expected {
         for line in &mut lines {

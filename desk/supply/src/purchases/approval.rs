@@ -38,7 +38,7 @@ pub fn assess(
                WHERE supplier_id IN (SELECT reference FROM supplier_reference WHERE supplier_id = ?1) AND day >= ?2";
     let earlier: Vec<i64> = connection.all(sql, params![supplier.supplier_id, actor.today.days()])?;
     let allowance = Allowance {
-        limits: limits::in_force(connection, actor)?,
+        limits: rules::of_buyer(limits::in_force(connection, actor)?, &actor.by),
         market_rate: actor.market_rate,
         earlier_minor: earlier.into_iter().fold(0, i64::saturating_add),
         is_supplier_approved: supplier.state() == SupplierState::Active,
@@ -48,6 +48,9 @@ pub fn assess(
 
 /// Whether the actor can approve what waits, given the role.
 pub fn may_approve(connection: &Connection, actor: &Actor, order: &Purchase) -> Result<bool, StoreError> {
+    if approvals::needs_owner(connection, &actor.by)? {
+        return Ok(false);
+    }
     let is_first = states::needs_two_approvals(order) && is_person(&actor.by);
     Ok(is_first || states::is_independent(order, &actor.by) || approvals::approves_alone(connection, &actor.by)?)
 }
@@ -109,7 +112,7 @@ pub fn seek_with(
     approvals::request(connection, &RULES, &request, &actor.by)?;
     if approvals::approves_alone(connection, &actor.by)? {
         close_request(connection, actor, order, Decision::Approve)?;
-        commit(connection, actor, order, "The business has one person.")?;
+        commit(connection, actor, order, "Decided alone.")?;
     }
     Ok(())
 }
@@ -149,13 +152,13 @@ pub fn accept_surplus(
     let assessment = assess(connection, &actor, &order, &after)?;
     // An amendment replaces the authors.
     order.authors.push(order.created_by.clone());
-    let is_second = states::is_independent(&order, by) || approvals::approves_alone(connection, by)?;
+    let is_second = (states::is_independent(&order, by) && !approvals::needs_owner(connection, by)?)
+        || approvals::approves_alone(connection, by)?;
     if assessment.verdict() != PurchaseVerdict::WithinLimit && !is_second {
         let why = verdict_text(&actor.locale, &after, &assessment);
-        let message = format!(
-            "this surplus increases the order, so a person who did not write it must accept it. {}",
-            why.trim_end_matches('.')
-        );
+        let who = if approvals::needs_owner(connection, by)? { "an owner" } else { "a person who did not write it" };
+        let message =
+            format!("this surplus increases the order, so {who} must accept it. {}", why.trim_end_matches('.'));
         return Err(Reject::new(Reason::SamePerson, message).into());
     }
     Ok(add_to_day(connection, &actor, &order, assessment)?)
@@ -195,6 +198,9 @@ pub fn decide(
         states::reject(order, &actor.by)?;
         close_request(connection, actor, order, Decision::Reject)?;
         return Ok(note(connection, actor, &order.purchase_order_id, summary, &request.reason)?);
+    }
+    if approvals::needs_owner(connection, &actor.by)? {
+        return Err(Reject::new(Reason::NotAllowed, "this waits for an owner").field(RULES.field).into());
     }
     if !may_approve(connection, actor, order)? {
         let message = "only a person who has neither written nor submitted this can approve it";

@@ -1,5 +1,6 @@
 //! The approval limit and its exchange rates, which only two people can change.
 
+use kit::web::service_client::ServiceClient;
 use std::collections::BTreeSet;
 
 use kit::Desk;
@@ -50,7 +51,17 @@ pub(super) fn in_force(connection: &Connection, actor: &Actor) -> Result<Purchas
     let currency_code: String = first.unwrap_or_else(|| actor.locale.currency().to_owned());
     let unit_minor = Currency::new(&currency_code).map_or(0, |currency| 10_i64.pow(currency.exponent()));
     let limit = Money { currency_code, minor: i64::from(actor.default_limit) * unit_minor };
-    Ok(PurchaseLimits { limit: Some(limit), rates: Vec::new() })
+    Ok(PurchaseLimits { limit: Some(limit), ..PurchaseLimits::default() })
+}
+
+/// The limits in force, each as its name and its value in words.
+pub async fn in_words(client: &ServiceClient) -> Result<Vec<FieldChange>, Reject> {
+    let actor = Actor::of(client);
+    let read = move |connection: &Connection| {
+        let limits = PurchaseLimits { rates: Vec::new(), ..in_force(connection, &actor)? };
+        Ok(differences(&actor.locale, &PurchaseLimits::default(), &limits))
+    };
+    client.desk.readers.read(read).await
 }
 
 /// The limits in force, and the change that waits.
@@ -75,6 +86,13 @@ pub fn differences(locale: &Locale, before: &PurchaseLimits, after: &PurchaseLim
             found.map(|(rate, limit)| format!("{} {}", rate.rate, limit.currency_code)).unwrap_or_default()
         };
         changes.push(FieldChange { field: format!("1 {code}"), before: rate(before), after: rate(after) });
+    }
+    for name in before.buyers.iter().chain(&after.buyers).map(|buyer| &buyer.name).collect::<BTreeSet<_>>() {
+        let own = |of: &PurchaseLimits| {
+            let found = of.buyers.iter().find(|buyer| buyer.name == *name).zip(of.limit.as_ref());
+            found.map(|(buyer, limit)| locale.money(buyer.minor, &limit.currency_code)).unwrap_or_default()
+        };
+        changes.push(FieldChange { field: format!("Limit of {name}"), before: own(before), after: own(after) });
     }
     changes.retain(|change| change.before != change.after);
     changes

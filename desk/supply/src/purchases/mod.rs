@@ -12,7 +12,7 @@ pub mod commands;
 pub mod documents;
 mod grpc;
 mod history;
-pub(crate) mod limits;
+pub mod limits;
 pub(crate) mod list;
 pub mod pages;
 pub(crate) mod quotes;
@@ -179,6 +179,19 @@ impl Capability for Purchases {
     fn problems(&self, _: &Desk) -> Vec<problems::Source> {
         // Exceptions of this source link to the order.
         vec![problems::Source::new("po", GET, sync::refusals)]
+    }
+
+    fn audit_subjects(
+        &self,
+        connection: &kit::store::Connection,
+        text: &str,
+    ) -> Result<Vec<String>, kit::store::StoreError> {
+        let mut found = Vec::new();
+        for id in crate::suppliers::matching(connection, text)? {
+            let sql = "SELECT id FROM purchase INDEXED BY purchase_supplier WHERE supplier_id = ?1 ORDER BY created_ms DESC LIMIT 50";
+            found.extend(connection.all::<String, _>(sql, kit::store::params![id])?);
+        }
+        Ok(found)
     }
 }
 

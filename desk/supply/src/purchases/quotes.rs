@@ -46,6 +46,7 @@ pub fn read(
     let mut quotes = Quotes::new();
     for item in catalog::names(connection, items)?.into_keys() {
         let recent = connection.optional(sql, params![item, actor.now_ms - RECENT_MS, supplier_id, currency_code])?;
+        let recent = if recent.is_some() { recent } else { likely_price(connection, &item, currency_code)? };
         let mut offer = suppliers::offer(connection, supplier_id, &item)?.unwrap_or_default();
         if offer.currency_code != *currency_code {
             offer.prices.clear();
@@ -53,6 +54,21 @@ pub fn read(
         quotes.insert(item, Quote { prices: prices(&offer, actor.today), supplier_item: offer.supplier_sku, recent });
     }
     Ok(quotes)
+}
+
+/// The least that an item counts at if the supplier has not sold it lately: half of its last price from any supplier, or else a tenth of its
+/// selling price. Otherwise one buyer could order anything at a penny.
+fn likely_price(connection: &Connection, item: &str, currency_code: &str) -> Result<Option<Price>, StoreError> {
+    let sql = "SELECT line.quantity * 2 AS quantity, line.cost_minor FROM purchase_line AS line INDEXED BY purchase_line_item \
+               CROSS JOIN purchase ON purchase.id = line.order_id \
+               WHERE line.item = ?1 AND line.expected > 0 AND purchase.approved_ms > 0 AND purchase.currency_code = ?2 \
+               ORDER BY line.until_ms DESC LIMIT 1";
+    if let Some(bought) = connection.optional(sql, params![item, currency_code])? {
+        return Ok(Some(bought));
+    }
+    let list = desk_catalog::prices::list_of(connection, [item])?;
+    let selling = list.of_item(item).iter().filter(|price| price.currency.code() == currency_code);
+    Ok(selling.map(|price| price.each_minor(1)).min().map(|cost_minor| Price { quantity: 10, cost_minor }))
 }
 
 pub(super) fn items_of(order: &Purchase) -> Vec<String> {

@@ -1,5 +1,6 @@
 //! The tables of purchase orders. An order is one message, with columns for whatever lists and planning select by.
 
+use kit::restore_log;
 use kit::store::search::{Index, Words};
 use kit::store::{Connection, Stop, StoreError, columns, params};
 use prost::Message;
@@ -152,8 +153,10 @@ pub fn of_supplier(
 /// The next number that no order has.
 pub fn next_id(connection: &Connection) -> Result<String, StoreError> {
     loop {
-        let sql = "UPDATE purchase_progress SET last_number = last_number + 1 RETURNING last_number";
-        let id = format!("PO-{}", connection.one::<i64, _>(sql, params![])?);
+        let last = connection.one("SELECT last_number FROM purchase_progress", params![])?;
+        let number = restore_log::draw(connection, "purchase order", last)?;
+        connection.execute("UPDATE purchase_progress SET last_number = ?1", params![number])?;
+        let id = format!("PO-{number}");
         let sql = "SELECT 1 FROM purchase WHERE id = ?1 UNION ALL SELECT 1 FROM purchase_receipt WHERE order_id = ?1";
         if !connection.exists(sql, params![id])? {
             return Ok(id);

@@ -19,6 +19,8 @@ use stockmesh_types::{PartyId, Principal, Reason, Reject, RequestId, is_person};
 use super::records::{self, changeable, existing, put, wrong_state};
 use super::{DECIDE, READ, address, offers};
 
+/// Kind of a block in the restore log.
+pub(super) const BLOCKED: &str = "supplier blocked";
 const MAX_SUPPLIERS: i64 = 20_000;
 
 pub static RULES: Rules = Rules {
@@ -258,6 +260,7 @@ pub fn block(connection: &Connection, by: &Principal, id: &str, reason: &str) ->
     if stored.block_reason == reason {
         return Ok(stored);
     }
+    kit::restore_log::record(connection, BLOCKED, &(id, reason))?;
     log(connection, by, "supplier.block", id, &[difference("Reason", &stored.block_reason, reason)])?;
     Ok(put(connection, Supplier { state: State::Blocked.into(), block_reason: reason.to_owned(), ..stored })?)
 }

@@ -11,6 +11,7 @@ pub mod offers;
 pub mod pages;
 mod records;
 
+use kit::restore_log::{Entry, Replay};
 use std::sync::Arc;
 
 use kit::approvals::Source;
@@ -114,4 +115,41 @@ impl Capability for Suppliers {
     fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<Source<'a>> {
         vec![Source::stored(&changes::RULES)]
     }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        let Some((id, reason)) = entry.of::<(String, String)>(changes::BLOCKED) else { return Ok(()) };
+        changes::block(with.connection, &with.by, &id, &reason).map(drop)
+    }
+
+    fn audit_name(
+        &self,
+        connection: &kit::store::Connection,
+        _: &kit::web::service_client::ServiceClient,
+        entry: &stockmesh_office_proto::v1::AuditEntry,
+    ) -> Result<Option<String>, kit::store::StoreError> {
+        if !["supplier.", "bill.", "supplier_payment."].iter().any(|kind| entry.action.starts_with(kind)) {
+            return Ok(None);
+        }
+        let (id, item) = entry.subject.split_once(' ').unwrap_or((&entry.subject, ""));
+        Ok(resolve(connection, id)?.map(|supplier| format!("{} {item}", supplier.name).trim_end().to_owned()))
+    }
+
+    fn audit_subjects(
+        &self,
+        connection: &kit::store::Connection,
+        text: &str,
+    ) -> Result<Vec<String>, kit::store::StoreError> {
+        let mut found = Vec::new();
+        for id in matching(connection, text)? {
+            found.extend(references(connection, &id)?);
+        }
+        Ok(found)
+    }
+}
+
+/// Ids of the first suppliers whose names contain a text.
+pub(crate) fn matching(connection: &kit::store::Connection, text: &str) -> Result<Vec<String>, kit::store::StoreError> {
+    let text = text.to_lowercase();
+    let named = choices(connection)?.into_iter().filter(|(_, name)| name.to_lowercase().contains(&text));
+    Ok(named.map(|(id, _)| id).take(10).collect())
 }

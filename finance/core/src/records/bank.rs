@@ -81,9 +81,12 @@ impl From<BankPart> for BankLinePart {
 }
 
 /// The amount of a match that one person could not post by other documents either, minor units: bills that are paid, prepayments that release
-/// goods, and accounts, except a usual fee on card takings.
+/// goods, and accounts, except a usual fee on card takings. A line that bills alone make up counts for nothing: the bank has paid exactly those.
 #[must_use]
 pub fn judged_minor(parts: &[BankPart]) -> i64 {
+    if parts.iter().all(|part| part.kind == PartKind::Bill) {
+        return 0;
+    }
     let sum = |of: &dyn Fn(&BankPart) -> bool| {
         parts.iter().filter(|part| of(part)).map(|part| part.amount_minor.saturating_abs()).fold(0, i64::saturating_add)
     };

@@ -96,7 +96,12 @@ impl Keeper {
     pub fn offer(&mut self, person: &str, document: Document) -> Result<(), Reject> {
         self.flush();
         self.requests += 1;
-        let handed = Handed { request_id: request_id(self.requests), principal: user(person), document };
+        let handed = Handed {
+            authority: stockmesh_proto::feed::v1::ApprovalAuthority::Unspecified,
+            request_id: request_id(self.requests),
+            principal: user(person),
+            document,
+        };
         self.runtime.block_on(self.handle.as_ref().unwrap().hand_in(handed))
     }
 

@@ -98,6 +98,7 @@ pub fn undisturbed(dir: &Path, steps: &[Step]) {
     let mut chains = Chains::default();
     for step in steps {
         let hand = |request: u64, person: &str, document| Handed {
+            authority: stockmesh_proto::feed::v1::ApprovalAuthority::Unspecified,
             request_id: request_id(request),
             principal: Principal { kind: PrincipalKind::Insecure, id: person.into() },
             document,

@@ -9,6 +9,7 @@
 //! Must not know: the content of requests. If a role applies at one node only, the method's handler receives a [`Site`] and compares it with the node
 //! of the request.
 
+pub mod approvals;
 mod desk;
 pub mod provider;
 mod refunds;

@@ -163,7 +163,8 @@ impl SignDrawerCount {
         };
         let first = count.counted_by.as_ref().and_then(stockmesh_proto::convert::principal);
         let second = &context.principal;
-        if !is_person(second) || first.is_some_and(|first| !is_second_person(&first, second)) {
+        let is_first = first.is_some_and(|first| !is_second_person(&first, second));
+        if !is_person(second) || (is_first && context.standing != crate::Standing::Owner) {
             let message =
                 format!("{} counted the drawer, or is no person: somebody else signs the difference", second.id);
             return Err(Reject::new(Reason::SamePerson, message));

@@ -31,9 +31,14 @@ impl ResolveException {
                 format!("exception {exception} holds {} units in receiving: accept or refuse them", held.quantity);
             return Err(Reject::new(Reason::ExceptionHolds, message).field("exception_id"));
         }
+        if let Some(first) =
+            draft.open_exception(exception)?.raised.as_ref().and_then(|raised| raised.exceeded_by.clone())
+        {
+            require_second_person(&[first], context, "went beyond the limit")?;
+        }
         match (draft.open_exception(exception)?.loss.clone(), found) {
             (Some(loss), Some(found)) => {
-                require_second_person(loss.reported_by.as_slice(), &context.principal, "reported the loss")?;
+                require_second_person(loss.reported_by.as_slice(), context, "reported the loss")?;
                 losses::decide(draft, exception, &loss, found)?;
                 draft.settle();
             }

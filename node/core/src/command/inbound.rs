@@ -223,8 +223,15 @@ pub struct ResolveReceiptDifference {
 }
 
 impl ResolveReceiptDifference {
-    pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
+    pub(super) fn execute(self, context: &crate::Context, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
         let Self { exception, quantity, decision, reference } = self;
+        if context.checks.surplus_needs_office && decision == ReceiptDecision::Accept {
+            let held = draft.open_exception(exception)?.held.as_ref();
+            if held.is_some_and(|held| !held.damaged && held.inbound_id.starts_with("po/")) {
+                let message = "more than was ordered is accepted in the office, under Held goods";
+                return Err(Reject::new(Reason::NotAllowed, message).field("decision"));
+            }
+        }
         let (key, held) = decide(draft, exception, quantity, decision, reference)?;
         draft.settle();
         let level = Some(draft.level(&key));

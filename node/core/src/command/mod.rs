@@ -270,7 +270,7 @@ impl Command {
             Self::ReviewCount(command) => command.execute(context, draft),
             Self::CancelCount(command) => command.execute(context, draft),
             Self::CloseInbound(command) => command.execute(context, draft),
-            Self::ResolveReceiptDifference(command) => command.execute(draft),
+            Self::ResolveReceiptDifference(command) => command.execute(context, draft),
             Self::ReverseReceipt(command) => command.execute(draft),
             Self::RecallUnits(command) => command.execute(draft),
             Self::Sell(command) => command.execute(context, draft),

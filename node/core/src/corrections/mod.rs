@@ -61,7 +61,7 @@ pub(crate) fn judge(context: &Context, command: &Command, draft: &mut Draft<'_>)
             check_free(command, draft, stock_key)?;
         }
     }
-    if context.standing == Standing::Manager {
+    if matches!(context.standing, Standing::Manager | Standing::Owner) {
         return Ok(());
     }
     match effect {
@@ -150,7 +150,7 @@ fn check_free(command: &Command, draft: &Draft<'_>, stock_key: &StockKey) -> Res
 fn counted_by_others(context: &Context, draft: &Draft<'_>, stock_key: &StockKey) -> Result<(), Reject> {
     for at in draft.state().site().lines_counting(stock_key) {
         let Some(line) = draft.site.count_lines.get(at) else { continue };
-        if gave_first_word(&line.counters, &context.principal) {
+        if gave_first_word(&line.counters, context) {
             let message = format!(
                 "{} counted {stock_key} in {count}, which is open: somebody else decides about it (`count review {count}`), or corrects \
                  the stock",

@@ -4,7 +4,7 @@
 
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{ExceptionRaised, ExceptionResolved};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{ExceptionCode, Principal, Reason, Reject};
 
 use super::Draft;
 use crate::site::count_hold::held_by;
@@ -14,6 +14,30 @@ use crate::site::{Exception, ExceptionId, HeldUnits};
 impl Draft<'_> {
     /// Raises an exception, and records the fact. `held` is the units in receiving that wait for its decision.
     pub(crate) fn raise(&mut self, raise: Raise<'_>, held: Option<HeldUnits>) -> ExceptionId {
+        self.raise_against(raise, held, None)
+    }
+
+    /// Raises an exception if the command has booked a sale or moved cash. The caller can't close it.
+    pub(crate) fn report_excess(&mut self, by: &Principal, description: &str) {
+        let document = self.facts.iter().find_map(|fact| match fact {
+            Fact::SoldAtCounter(sale) => Some(("sale", sale.sale_id.clone())),
+            Fact::SaleRecorded(recorded) => Some(("sale", recorded.sale.as_ref()?.sale_id.clone())),
+            Fact::CashMoved(moved) => Some(("drawer", moved.drawer.clone())),
+            _ => None,
+        });
+        if let Some((document_kind, document_id)) = &document {
+            let (code, description) = (ExceptionCode::LimitExceeded, description.to_owned());
+            let raise = Raise { code, stock_key: None, quantity: 0, document_kind, document_id, line: 0, description };
+            self.raise_against(raise, None, Some(by));
+        }
+    }
+
+    fn raise_against(
+        &mut self,
+        raise: Raise<'_>,
+        held: Option<HeldUnits>,
+        exceeded_by: Option<&Principal>,
+    ) -> ExceptionId {
         let id = ExceptionId(self.issue());
         let Raise { code, stock_key, quantity, document_kind, document_id, line, description } = raise;
         let raised = ExceptionRaised {
@@ -26,6 +50,7 @@ impl Draft<'_> {
             document_id: document_id.to_owned(),
             line,
             description,
+            exceeded_by: exceeded_by.map(Into::into),
         };
         let record = Exception { raised: Some(raised.clone()), raised_time_ms: self.meta.time.0, held, loss: None };
         self.site.exceptions.put(id, record);

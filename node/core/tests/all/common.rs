@@ -94,7 +94,14 @@ impl TestNode {
     pub fn context(&self, request: Option<RequestStamp>) -> Context {
         let now = LogTime(self.now);
         let (principal, standing) = (self.principal.clone(), self.standing);
-        Context { now, business_date: now.date(), principal, standing, request }
+        Context {
+            checks: stockmesh_node_core::Checks::default(),
+            now,
+            business_date: now.date(),
+            principal,
+            standing,
+            request,
+        }
     }
 
     /// Handles a command and keeps its writes. Checks that a reject changed nothing.

@@ -146,6 +146,14 @@ pub fn copy_journal(from: &Path, to: &Path) -> rusqlite::Result<()> {
     copy.execute("DELETE FROM mail", []).map(drop)
 }
 
+/// Moves a restored journal's series of receipt numbers past those that devices may have drawn since its backup.
+///
+/// # Errors
+/// SQLite's.
+pub fn skip_series(journal: &Path, skipped: i64) -> rusqlite::Result<()> {
+    Connection::open(journal)?.execute("UPDATE state SET series = series + ?1", [skipped]).map(drop)
+}
+
 impl Journal {
     pub fn open(path: &Path) -> anyhow::Result<Self> {
         let file = Arc::new(Mutex::new(side_file::open::<anyhow::Error>(path, &KIND)?));

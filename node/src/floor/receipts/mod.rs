@@ -40,7 +40,7 @@ use journal::select;
 use layout::Letterhead;
 
 pub use entry::number_of;
-pub use journal::copy_journal;
+pub use journal::{copy_journal, skip_series};
 pub use pages::actions;
 pub(super) use pages::answer;
 

@@ -170,7 +170,9 @@ export function askManager(why, subject, then) {
   const approve = async () => {
     if (!pin.value) return pin.focus();
     const fields = Object.entries({ ...subject, badge: badge.value, pin: pin.value });
-    pin.value = '';
+    // After a refusal, the next scan is a badge again.
+    badge.value = pin.value = '';
+    badge.focus();
     const { proof, said } = await need('/agree', fields);
     close();
     say('fine', t('till_approved', { name: said }));

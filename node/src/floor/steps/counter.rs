@@ -16,6 +16,7 @@ use crate::floor::inside::Inside;
 use crate::floor::till::basket::{self, Review, sku};
 use crate::floor::till::returns::OwnSale;
 use crate::floor::till::tenders::{self, check_drawer, check_loads};
+use crate::grpc::controls::Excess;
 use crate::prices::Basket;
 
 /// Override reason for a price that no longer matches the list.
@@ -60,7 +61,8 @@ async fn sell_free_units(doing: &Doing<'_>, inside: Inside, request: SellRequest
     sold
 }
 
-/// Books a sale at the amounts that the customer saw. It is checked only while the cashier waits: otherwise the customer has left with the goods.
+/// Books a sale at the amounts that the customer saw. It is refused only while the cashier waits: otherwise the customer has left with the goods,
+/// and a sale beyond a limit raises an exception.
 pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
     let Doing { floor, person, form, made_ms: sold_time_ms, .. } = *doing;
     let (node, request_id) = (doing.site(), doing.request_id.clone());
@@ -90,7 +92,11 @@ pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
         if priced.as_shown && form.get("why").is_empty() { AS_SHOWN } else { form.get("why") }.to_owned();
     let currency_code = floor.prices(&person.node).currency()?.to_string();
     let details = Some(SaleDetails { tenders, gift_cards: tenders::loads(form)?, customer_id: entered.customer_id });
-    let (inside, tender) = (Inside { agreed: review.agreed, ..doing.node() }, 0);
+    let excess = review.lacks_approval.then(|| {
+        let (name, cut) = (person.name(), stockmesh_proto::convert::money_text(priced.cut_minor, &currency_code));
+        format!("{name} took {cut} off, or typed a price, without a manager's approval")
+    });
+    let (inside, tender) = (Inside { agreed: review.agreed, excess: Some(Excess(excess)), ..doing.node() }, 0);
     if waits && !is_settled && form.get("anyway") != "yes" {
         let request = SellRequest {
             node,

@@ -67,7 +67,8 @@ pub(super) async fn review(visit: Visit) -> Result<Response, Reject> {
     };
     let (title, mut goods, exception, lines) = visit.look(REVIEW, look).await?;
     visit.describe(goods.iter_mut().collect()).await;
-    let is_own = lines.iter().filter_map(|line| line.counter.as_ref()).any(|counter| counter.id == visit.person.name());
+    let is_own = !visit.floor.api.decides_alone(&visit.person.credentials)
+        && lines.iter().filter_map(|line| line.counter.as_ref()).any(|counter| counter.id == visit.person.name());
     let differing: Vec<_> = lines.iter().zip(&goods).filter(|(line, _)| line.variance != 0 && !line.booked).collect();
     let main = html! {
         section.plate { h1 { (title) } p { (t.n(t.inbound.differences, differing.len())) } }

@@ -46,7 +46,7 @@ pub(super) async fn stock_elsewhere(floor: &Floor, node: &NodeId, item: &str) ->
 /// Runs a command that a repeat does not change, in the name of the person who made a finding.
 async fn run(hosted: &Hosted, person: &str, command: Command) -> Result<(), Reject> {
     let principal = Principal { kind: PrincipalKind::User, id: person.to_owned() };
-    hosted.node.command(By { principal, standing: Standing::Associate, step: None }, None, command).await.map(drop)
+    hosted.node.command(By { standing: Standing::Associate, ..By::from(principal) }, None, command).await.map(drop)
 }
 
 pub async fn set_barcode(hosted: &Hosted, person: &str, found: &FoundBarcode, attached: bool) -> Result<(), Reject> {

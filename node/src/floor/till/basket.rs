@@ -95,7 +95,7 @@ pub(in crate::floor) struct Review {
     goods: Vec<CodeEntry>,
     /// Subject of a manager's approval: the sale, and the prices of its unlisted goods.
     subject: String,
-    lacks_approval: bool,
+    pub lacks_approval: bool,
     pub agreed: Option<Agreed>,
 }
 

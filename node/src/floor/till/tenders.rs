@@ -9,7 +9,7 @@ use axum::response::Response;
 use serde_json::{Value, json};
 use stockmesh_node_core::site::scan;
 use stockmesh_node_core::{Document, DocumentKind};
-use stockmesh_proto::feed::v1::{GiftCardLoad, GiftCardRef, TenderKind, TenderPart};
+use stockmesh_proto::feed::v1::{GiftCardLoad, GiftCardRef, SaleDetails, TenderKind, TenderPart};
 use stockmesh_proto::node::v1::GetGiftCardBalanceRequest;
 use stockmesh_types::{OrderId, Reason, Reject};
 
@@ -18,6 +18,7 @@ use crate::floor::Floor;
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::floor::texts::filled;
+use crate::grpc::controls::sold_cards_minor;
 use crate::writer::View;
 
 const PREFIX: &str = "TENDER_KIND_";
@@ -83,18 +84,17 @@ pub(super) fn most_loaded_minor(floor: &Floor) -> i64 {
     floor.settings.counter.as_ref().map_or(0, |counter| counter.gift_cards_minor.into())
 }
 
-/// Checks the cards that a sale puts money onto. Credit that an exchange leaves over is the customer's already, and has no ceiling.
+/// Checks the cards that a sale puts money onto.
 pub(in crate::floor) async fn check_loads(floor: &Floor, person: &Person, form: &Form) -> Result<(), Reject> {
-    let (t, loads, most) = (person.texts, loads(form)?, most_loaded_minor(floor));
-    let is_exchange = entered(form, 0)?.iter().any(|part| part.kind() == TenderKind::Exchange);
-    let sold = loads.iter().filter(|load| !(load.store_credit && is_exchange));
-    if sold.map(|load| load.amount_minor).fold(0, i64::saturating_add) > most {
+    let details = SaleDetails { tenders: entered(form, 0)?, gift_cards: loads(form)?, ..SaleDetails::default() };
+    let (t, most) = (person.texts, most_loaded_minor(floor));
+    if sold_cards_minor(&details) > most {
         let amount = t.money(most, floor.prices(&person.node).currency()?.code());
         return Err(
             Reject::new(Reason::InvalidValue, filled(t.till.till_cards_at_most, &[("amount", &amount)])).field("load")
         );
     }
-    check_cards(floor, person, loads.into_iter().filter_map(|load| load.card).collect()).await
+    check_cards(floor, person, details.gift_cards.into_iter().filter_map(|load| load.card).collect()).await
 }
 
 /// Refuses to put money onto an item's barcode, with which anybody could spend it.

@@ -118,6 +118,7 @@ impl<'a> World<'a> {
             principal: Principal::insecure(),
             standing: Standing::Routine,
             request,
+            checks: stockmesh_node_core::Checks::default(),
         }
     }
 

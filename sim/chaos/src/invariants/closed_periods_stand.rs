@@ -29,7 +29,7 @@ pub(in super::super) fn balances(records: &MemoryRecords, entity: &str, period: 
 pub(super) fn at_rest(world: &mut World) -> Checked {
     let mut closed: BTreeMap<(String, String), PeriodHardClosed> = BTreeMap::new();
     for arrived in &world.ledger.posted {
-        let Some(Fact::OfficeFact(OfficeFact { document: Some(document) })) = &arrived.body.fact else { continue };
+        let Some(Fact::OfficeFact(OfficeFact { document: Some(document), .. })) = &arrived.body.fact else { continue };
         match document {
             Document::PeriodHardClosed(fact) => {
                 closed.insert((fact.entity.clone(), fact.period.clone()), fact.clone());

@@ -522,7 +522,9 @@ impl Payments {
         }
         let claims = claims_of(facts, &self.kept, order_id)?;
         let awaits_bank = paid.payments.iter().any(Payment::has_open_dispute);
-        if let Some(grant) = left_unpaid(&claims, &paid.commands).filter(|_| !awaits_bank) {
+        // The desk withholds a refund as far as the customer owes for the same order.
+        let is_owed_to_customer = money(order_id, Some(&claims), &paid.payments, &paid.commands).owed_minor < 0;
+        if let Some(grant) = left_unpaid(&claims, &paid.commands).filter(|_| is_owed_to_customer && !awaits_bank) {
             return Some(format!("{grant:?} is not paid, though {:?} hold money for it", claims.sources));
         }
         let too_much = claims.grants.iter().find_map(|grant| {

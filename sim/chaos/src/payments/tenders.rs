@@ -59,7 +59,10 @@ pub(in super::super) fn move_cards_in(ledger: &mut Ledger, now_ms: i64) -> Check
         business_date: date,
         principal: Some(Principal { kind: PrincipalKind::User.into(), id: "ann".to_owned() }),
         request_id: request_id(now_ms, u64::from(u32::MAX)),
-        fact: Some(Fact::OfficeFact(OfficeFact { document: Some(Document::VoucherRecorded(voucher)) })),
+        fact: Some(Fact::OfficeFact(OfficeFact {
+            document: Some(Document::VoucherRecorded(voucher)),
+            ..OfficeFact::default()
+        })),
         ..EntryBody::default()
     };
     let (feed, mut head) =

@@ -61,7 +61,7 @@ impl Desk {
         }
         for arrived in &world.ledger.posted {
             match &arrived.body.fact {
-                Some(Fact::OfficeFact(OfficeFact { document: Some(document) })) => desk.hear(document),
+                Some(Fact::OfficeFact(OfficeFact { document: Some(document), .. })) => desk.hear(document),
                 Some(Fact::OrderPlaced(placed)) => {
                     desk.orders.extend(placed.order.as_ref().map(|order| order.order_id.clone()));
                 }

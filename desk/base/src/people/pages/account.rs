@@ -32,6 +32,7 @@ struct AccountView {
     may_change: bool,
     /// One of its roles applies at a site, so a badge is of use.
     works_at_a_site: bool,
+    has_second_factor: bool,
 }
 
 async fn load(visitor: &Visitor) -> Result<AccountView, Reject> {
@@ -50,8 +51,15 @@ async fn load(visitor: &Visitor) -> Result<AccountView, Reject> {
             AccountRole::Grant(grant) => grant.role.is_of_a_site(),
         };
         let works_at_a_site = account.roles.iter().any(is_at_a_site);
+        let has_second_factor = crate::people::second_factor::find(connection, &name)?.is_some();
         let history = audit::find(connection, &audit::Filter { subject: name, ..audit::Filter::default() }, HISTORY)?;
-        Ok(AccountView { account: message(connection, account)?, history, may_change, works_at_a_site })
+        Ok(AccountView {
+            account: message(connection, account)?,
+            history,
+            may_change,
+            works_at_a_site,
+            has_second_factor,
+        })
     };
     visitor.desk.readers.read(read).await
 }
@@ -77,6 +85,7 @@ fn actions(visitor: &Visitor, view: &AccountView) -> Markup {
             @if account.old_key_until_time_ms > 0 { (plain("revoke-key", say::REVOKE_KEY, say::REVOKE_KEY_EFFECT)) }
         } @else {
             @if !is_own { (plain("reset", reset, say::RESET_EFFECT)) }
+            @if !is_own && view.has_second_factor { (plain("reset-factor", say::RESET_FACTOR, say::RESET_FACTOR_EFFECT)) }
             @if view.works_at_a_site { (form("badge", badge, badge_fields)) }
             @if account.has_badge { (plain("revoke-badge", say::REVOKE_BADGE, say::REVOKE_BADGE_EFFECT)) }
         }
@@ -103,6 +112,7 @@ async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
     let details = facts(&[
         (say::KIND, &say::kind(account)),
         (say::SIGNS_IN, &say::ways(account)),
+        (super::second_factor::TITLE, &if view.has_second_factor { "Authenticator app" } else { "" }),
         (say::LINK_UNTIL, &time(account.link_until_time_ms)),
         (say::OLD_KEY_UNTIL, &time(account.old_key_until_time_ms)),
         (say::LAST_ACTIVE, &time(account.last_action_time_ms)),
@@ -167,6 +177,10 @@ async fn carry_out(
         "reset" => {
             let path = accounts::reset_password(desk, manager, name).await?;
             (say::LINK_MADE, Some(Secret::link(&path, headers)))
+        }
+        "reset-factor" => {
+            accounts::reset_second_factor(desk, manager, name).await?;
+            (say::FACTOR_RESET, None)
         }
         "rotate" => {
             // The field offers only numbers.

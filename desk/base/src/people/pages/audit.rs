@@ -20,6 +20,7 @@ use crate::people::sessions::{FAILED, SIGNED_IN};
 const KINDS: &str = "kinds";
 
 const SUBJECT: Field = Field::text("subject", say::SUBJECT);
+const SEARCH: Field = Field::search("q", "Supplier, item or person");
 const BY: Field = Field::text("by", say::WHO);
 const ACTION: Field = Field::text("action", say::ACTION).datalist(KINDS);
 const FROM: Field = Field::date("from", say::FROM);
@@ -27,7 +28,7 @@ const UNTIL: Field = Field::date("until", say::UNTIL);
 /// Each view but the first is named after its kind of action.
 const LIST: List = List {
     views: &[("all", say::ALL, ""), (SIGNED_IN, say::SIGN_INS, ""), (FAILED, say::FAILED_SIGN_INS, "")],
-    filters: &[(BY, ""), (ACTION, ""), (SUBJECT, ""), (FROM, ""), (UNTIL, "")],
+    filters: &[(SEARCH, ""), (BY, ""), (ACTION, ""), (SUBJECT, ""), (FROM, ""), (UNTIL, "")],
     empty: say::AUDIT_EMPTY,
 };
 
@@ -35,7 +36,7 @@ const LIST: List = List {
 pub fn actor(entry: &AuditEntry) -> String {
     match Principal::parse(&entry.by) {
         Some(Principal { kind: PrincipalKind::User | PrincipalKind::System, id }) => id,
-        Some(Principal { kind: PrincipalKind::Desk, .. }) => say::UNKNOWN.to_owned(),
+        Some(Principal { kind: PrincipalKind::Desk, .. }) => "Stockmesh".to_owned(),
         _ => entry.by.clone(),
     }
 }
@@ -82,12 +83,18 @@ fn table(locale: &Locale) -> Table<'_, AuditEntry> {
         .column(Column::new(say::ACTION, "action"), move |entry| {
             Cell::text(&entry.action).shown(html! { (say::label(&entry.action)) }).link(only(&ACTION, &entry.action))
         })
-        .column(Column::new(say::SUBJECT, "subject"), move |entry| match entry.subject.as_str() {
-            "" => Cell::default(),
-            subject => Cell::text(subject).shown(html! { (with_names(locale, subject)) }).link(only(&SUBJECT, subject)),
+        .column(Column::new(say::SUBJECT, "subject"), move |entry| {
+            match (entry.subject.as_str(), entry.subject_name.as_str()) {
+                ("", _) => Cell::default(),
+                (subject, "") => {
+                    Cell::text(subject).shown(html! { (with_names(locale, subject)) }).link(only(&SUBJECT, subject))
+                }
+                (subject, name) => Cell::text(subject).shown(html! { (name) }).link(only(&SUBJECT, subject)),
+            }
         })
         .column(Column::new(say::CHANGES, "changes").class("full"), changed)
         .column(Column::export_only("times"), |entry| Cell::number(entry.times))
+        .column(Column::export_only("subject_name"), |entry| Cell::text(&entry.subject_name))
 }
 
 /// The beginning of a day in the time zone of the pages.
@@ -96,7 +103,8 @@ fn midnight(desk: &Desk, day: Option<Date>) -> Option<i64> {
     Some(day?.to_zoned(zone.unwrap_or(TimeZone::UTC)).ok()?.timestamp().as_millisecond())
 }
 
-async fn load(desk: &Desk, selection: Selection) -> Result<Batch<AuditEntry>, Reject> {
+async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<AuditEntry>, Reject> {
+    let desk = &visitor.desk;
     let action = match (selection.view, selection.get(&ACTION)) {
         ("all", action) | (action, "") => action,
         (view, action) if view == action => action,
@@ -106,13 +114,14 @@ async fn load(desk: &Desk, selection: Selection) -> Result<Batch<AuditEntry>, Re
     let request = ListAuditEntriesRequest {
         by: selection.get(&BY).to_owned(),
         action: action.to_owned(),
+        search: selection.get(&SEARCH).to_owned(),
         subject: selection.get(&SUBJECT).to_owned(),
         from_time_ms: midnight(desk, from).unwrap_or(0),
         until_time_ms: midnight(desk, until.and_then(|day| day.tomorrow().ok())).unwrap_or(0),
         page_size: i32::try_from(selection.size).unwrap_or(i32::MAX),
         page_token: selection.page_token.clone(),
     };
-    let answer = audit_entries(desk, request).await?;
+    let answer = audit_entries(&visitor.client(), request).await?;
     Ok(Batch { rows: answer.entries, next_page_token: answer.next_page_token })
 }
 
@@ -120,9 +129,9 @@ pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW_AUDIT)?;
     let list = LIST.open(&visitor, table(&visitor.locale))?;
     if list.is_export() {
-        return list.export("audit-log", |selection| load(&visitor.desk, selection)).await;
+        return list.export("audit-log", |selection| load(&visitor, selection)).await;
     }
-    let batch = load(&visitor.desk, list.selection()).await?;
+    let batch = load(&visitor, list.selection()).await?;
     let kinds = visitor.desk.readers.read(|connection| Ok(audit::kinds(connection)?)).await?;
     let main = html! {
         (list.card(&batch, html! {}))

@@ -71,6 +71,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let may_add = visitor.client().may(CHANGE);
     let actions = html! {
         (export_menu(&visitor))
+        a.button href=(super::second_factor::ROLES) { (super::second_factor::TITLE) }
         @if may_add {
             a.button href=(address(NEW, &[("kind", "system")])) { (say::ADD_SYSTEM) }
             a.button.main href=(NEW) { (say::ADD_PERSON) }

@@ -7,6 +7,7 @@ mod new;
 mod password;
 mod reveal;
 mod roles;
+mod second_factor;
 mod sign_in;
 mod welcome;
 
@@ -60,6 +61,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(AUDIT, get(audit::show))
         .with_state(Arc::clone(desk))
         .merge(sign_in::routes(desk))
+        .merge(second_factor::routes(desk))
 }
 
 fn account_address(name: &str) -> String {

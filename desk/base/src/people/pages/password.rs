@@ -8,7 +8,7 @@ use axum::response::{AppendHeaders, IntoResponse, Response};
 use kit::Desk;
 use kit::store::Connection;
 use kit::web::flash::Flash;
-use kit::web::page::{bare, redirect};
+use kit::web::page::bare;
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Head, Reply, Tone, card, notice, post_form};
@@ -58,7 +58,12 @@ pub async fn show_own(visitor: Visitor) -> Reply {
     } else {
         card(say::PASSWORD, html! { p.body { (say::NO_PASSWORD) } })
     };
-    let main = html! { div.split.even { (password) (card(say::OWN_ROLES, roles::list(&visitor.locale, &held))) } };
+    let factor = if has_password {
+        super::second_factor::own_card(&visitor).await?
+    } else {
+        html! {}
+    };
+    let main = html! { div.split.even { div.stack { (password) (factor) } (card(say::OWN_ROLES, roles::list(&visitor.locale, &held))) } };
     Ok(visitor.page(Head::new(say::OWN_ACCOUNT).line(say::signs_in_as(visitor.name())), main))
 }
 
@@ -102,15 +107,15 @@ pub async fn open_link(State(desk): State<Arc<Desk>>, uri: Uri) -> Reply {
     Ok(link_page(&desk, query.get("token"), None).await?)
 }
 
-async fn set(desk: &Arc<Desk>, form: &Form) -> Result<String, Reject> {
+async fn set(desk: &Arc<Desk>, form: &Form) -> Result<Response, Reject> {
     let password = new_password(form)?;
     let name = accounts::use_link(desk, form.get("token").to_owned(), password).await?;
-    sessions::begin_for(desk, name).await
+    super::second_factor::after_password(desk, name, "/", false).await
 }
 
 pub async fn use_link(State(desk): State<Arc<Desk>>, form: Form) -> Reply {
     Ok(match set(&desk, &form).await {
-        Ok(token) => (AppendHeaders([session_cookie(&desk, &token)]), redirect("/")).into_response(),
+        Ok(response) => response,
         Err(reject) => link_page(&desk, form.get("token"), Some(reject)).await?,
     })
 }

@@ -16,7 +16,7 @@ use maud::{Markup, html};
 use stockmesh_types::{Reason, Reject};
 
 use crate::people::provider::{Begun, DONE, FLOW_S, Provider};
-use crate::people::sessions::{SESSION_MS, sign_in, sign_in_vouched, sign_out};
+use crate::people::sessions::{SESSION_MS, check_password, sign_in_vouched, sign_out};
 
 /// Cookie of a sign-in that is under way at the provider.
 const FLOW: &str = "desk_sign_in";
@@ -97,8 +97,12 @@ async fn ask(State(desk): State<Arc<Desk>>, request: Request) -> Response {
 async fn enter(State(desk): State<Arc<Desk>>, From(from): From, form_of: Form) -> Response {
     let (name, password) = (form_of.get("name"), form_of.get("password"));
     let then = path(form_of.get("then"));
-    match sign_in(&desk, name, password, from).await {
-        Ok(token) => (AppendHeaders([session_cookie(&desk, &token)]), redirect(then)).into_response(),
+    let entered = async {
+        super::second_factor::after_password(&desk, check_password(&desk, name, password, from).await?, then, false)
+            .await
+    };
+    match entered.await {
+        Ok(response) => response,
         Err(wrong) => refused(&desk, &Shown { wrong: Some(&wrong), name, then }),
     }
 }

@@ -1,10 +1,12 @@
 //! Hands out the bank file of a run.
 
+use super::payees::Payees;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::bank_accounts::{Batch, PainVersion};
 use stockmesh_office_proto::v1::payment_file_service_server::PaymentFileService;
 use stockmesh_office_proto::v1::{DownloadPaymentFileRequest, DownloadPaymentFileResponse, PaymentFileFormat};
+use stockmesh_proto::finance::v1::PaymentRun;
 use stockmesh_proto::finance::v1::PostPaymentRunRequest;
 use stockmesh_proto::finance::v1::payment_run_service_client::PaymentRunServiceClient;
 use stockmesh_service::request::new_request_id;
@@ -13,6 +15,37 @@ use tonic::Request;
 
 use super::payees::{is_open, load_run};
 use super::texts;
+
+/// Kind of the check after a restore that payment files wait for.
+pub(in crate::bookkeeping) const PAYMENTS: &str = "payments";
+
+async fn check_restore(client: &ServiceClient) -> Result<(), Reject> {
+    if client.desk.readers.read(|connection| Ok(kit::restore_log::checks::is_open(connection, PAYMENTS)?)).await? {
+        let message = "the bank may have paid these bills before the restore: a controller first makes the check of payments on Today";
+        return Err(Reject::new(Reason::RestoreUnchecked, message));
+    }
+    Ok(())
+}
+
+/// The desk's checks before a run is posted: it knows of a restore, and of a new bank account before finance does.
+async fn check_payable(client: &ServiceClient, run: &PaymentRun, payees: &Payees) -> Result<(), Reject> {
+    check_restore(client).await?;
+    run.payments.iter().flat_map(|one| &one.payment).try_for_each(|payment| payees[&payment.supplier].check(payment))
+}
+
+/// Makes the same checks for a run that is posted in JSON, without a file.
+pub(in crate::bookkeeping) fn screen<'a>(
+    client: &'a ServiceClient,
+    method: &str,
+    request: &[u8],
+) -> Option<kit::Screening<'a>> {
+    let is_post = method == "stockmesh.finance.v1.PaymentRunService/PostPaymentRun" && client.may(method);
+    let PostPaymentRunRequest { run_id, .. } = prost::Message::decode(Some(request).filter(|_| is_post)?).ok()?;
+    Some(Box::pin(async move {
+        let (run, payees) = load_run(client, &run_id).await?;
+        if is_open(&run) { check_payable(client, &run, &payees).await } else { Ok(()) }
+    }))
+}
 
 pub(super) async fn download(
     client: &ServiceClient,
@@ -32,9 +65,9 @@ pub(super) async fn download(
     if is_open(&run) {
         let batch = Batch::of(&run)?;
         version.map_or(Ok(()), |_| batch.check_addresses())?;
-        for payment in run.payments.iter().flat_map(|one| &one.payment) {
-            payees[&payment.supplier].check(payment)?;
-        }
+        check_payable(client, &run, &payees).await?;
+    } else {
+        check_restore(client).await?;
     }
     // A new request id each time: only one download is ever the first.
     let message = PostPaymentRunRequest { request_id: new_request_id(), run_id: run.run_id, person: client.person() };

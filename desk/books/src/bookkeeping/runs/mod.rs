@@ -2,7 +2,7 @@
 //!
 //! Finance keeps the runs, so a desk that is restored from a backup still knows which files were handed out.
 
-mod file;
+pub(super) mod file;
 mod new;
 mod paid;
 mod payees;

@@ -50,11 +50,20 @@ impl Payee {
         if self.is_blocked {
             return Err(Reject::new(Reason::SupplierNotActive, texts::blocked(&self.name)));
         }
-        if payment.account.as_ref().is_some_and(|pinned| pinned.details != self.account) {
+        if payment
+            .account
+            .as_ref()
+            .is_some_and(|pinned| pinned.details != self.account && !is_hidden(pinned.details.as_ref()))
+        {
             return Err(Reject::new(Reason::BankAccountChanged, texts::differs(&self.name)));
         }
         Ok(())
     }
+}
+
+/// Finance hides most of an account's number from people who pay nobody.
+fn is_hidden(details: Option<&BankDetails>) -> bool {
+    details.is_some_and(|details| details.iban.contains('•') || details.account_number.contains('•'))
 }
 
 pub(super) async fn load(desk: &Desk, references: BTreeSet<String>) -> Result<Payees, Reject> {

@@ -85,7 +85,7 @@ fn next_step(visitor: &Visitor, run: &PaymentRun, has_problems: bool) -> Markup 
         PaymentRunState::Rejected | PaymentRunState::Unspecified => return html! {},
         _ if has_problems => html! { p { (texts::HAS_PROBLEMS) } },
         PaymentRunState::Pending if !visitor.client().is_second_to_named(&run.prepared_by) => {
-            html! { p { (say::YOURS) } }
+            html! { p { (visitor.client().waits_for(say::YOURS)) } }
         }
         PaymentRunState::Pending => {
             html! { p { (texts::CHECK) } (form("approve", html! { button.main { (say::APPROVE) " " (total) } })) }

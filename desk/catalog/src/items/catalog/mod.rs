@@ -67,6 +67,27 @@ impl Capability for Catalog {
         let hits = Box::pin(hits(&visitor.desk, text, Among::Items));
         visitor.client().may(FIND).then(|| Search { group: GROUP, all: address("/items", &[("q", text)]), hits })
     }
+
+    fn audit_name(
+        &self,
+        connection: &kit::store::Connection,
+        _: &kit::web::service_client::ServiceClient,
+        entry: &stockmesh_office_proto::v1::AuditEntry,
+    ) -> Result<Option<String>, kit::store::StoreError> {
+        if !["price.", "item.", "proposal."].iter().any(|kind| entry.action.starts_with(kind)) {
+            return Ok(None);
+        }
+        let name = names(connection, [entry.subject.clone()])?.remove(&entry.subject);
+        Ok(name.map(|name| format!("{name} ({})", entry.subject)))
+    }
+
+    fn audit_subjects(
+        &self,
+        connection: &kit::store::Connection,
+        text: &str,
+    ) -> Result<Vec<String>, kit::store::StoreError> {
+        Ok(INDEX.find(connection, text, 50)?.into_iter().map(|(item, _)| item).collect())
+    }
 }
 
 /// Like [`names`], and fetches new items first if one is missing. For texts that are written once, such as mails.

@@ -12,7 +12,7 @@ use stockmesh_types::{Currency, Reason, Reject};
 
 use super::{CHANGE, amounts, apply, currency};
 use crate::items::catalog::{Among, pick_among, variant_names};
-use crate::prices::{Settings, tables, texts as say, today};
+use crate::prices::{tables, texts as say, today};
 
 pub const ADDRESS: &str = "/prices/change";
 
@@ -118,7 +118,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
             } }
         }
         (card(say::ITEMS, html! { (editor.lines_table(lines)) (editor.picker(say::PICK, &hits)) }))
-        (editor.savebar(&say::limit(visitor.desk.config.get::<Settings>().limit_ppm()), say::CHANGE))
+        (editor.savebar(&say::limit(&visitor.client()), say::CHANGE))
     };
     Ok(visitor.page(Head::new(say::CHANGE), editor.form(ADDRESS, content)))
 }

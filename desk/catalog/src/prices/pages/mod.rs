@@ -126,10 +126,10 @@ async fn waiting(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
                 },
                 reason: &change.reason,
                 actions: html! {
-                    @if is_own(change) { span.quiet { (say::YOURS) } }
+                    @if is_own(change) { span.quiet { (client.waits_for(say::YOURS)) } }
                     @if client.may(CHANGE) {
                         (post_form("/prices/act", &[("change", &change.change_id), ("item", item)], html! {
-                            button name="do" value="reject" { @if is_own(change) { (say::WITHDRAW_CHANGE) } @else { (say::REJECT) } }
+                            button name="do" value="reject" { @if client.is(&change.by) { (say::WITHDRAW_CHANGE) } @else { (say::REJECT) } }
                             @if !is_own(change) && outdated[at].is_none() {
                                 button.main[main == Some(at)] name="do" value="approve" { (say::APPROVE) }
                             }

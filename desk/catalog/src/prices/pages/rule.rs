@@ -15,7 +15,7 @@ use stockmesh_types::{Reason, Reject};
 use super::form::{CHANNEL, COUNTRY, CURRENCY, FROM, GROUP, REASON, UNTIL, read_currency};
 use super::{CHANGE, flash, item_address};
 use crate::items::{self, catalog};
-use crate::prices::{Settings, markets, rule, texts as say, usual_currency};
+use crate::prices::{markets, rule, texts as say, usual_currency};
 
 pub const ADDRESS: &str = "/prices/rule";
 
@@ -145,7 +145,7 @@ async fn preview(visitor: &Visitor, editor: &Editor, answer: &ChangePricesByRule
             (card(say::PREVIEW_TITLE, content))
         }
         (hidden(&[(SHOWN.name, &answer.digest)]))
-        (editor.savebar(&say::limit(visitor.desk.config.get::<Settings>().limit_ppm()), &say::change(answer.differing)))
+        (editor.savebar(&say::limit(&visitor.client()), &say::change(answer.differing)))
     })
 }
 

@@ -18,7 +18,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::form::{CHANNEL, CURRENCY, INSIDE, REASON, read_currency};
 use super::{CHANGE, currency, differences};
-use crate::prices::{Settings, change, file, texts as say};
+use crate::prices::{change, file, texts as say};
 
 pub const ADDRESS: &str = "/prices/file";
 /// Previewed changes, by id and person.
@@ -114,7 +114,7 @@ pub async fn preview(visitor: Visitor, upload: Upload) -> Reply {
         (card(&say::would_change(found.differing, found.unchanged), html! {
             @if found.differing > 0 { (differences(&visitor.locale, &found)) }
             footer {
-                small { @for note in sheet.matched.notes() { (note) br; } (say::limit(visitor.desk.config.get::<Settings>().limit_ppm())) }
+                small { @for note in sheet.matched.notes() { (note) br; } (say::limit(&visitor.client())) }
                 (post_form("/prices/act", &[("change", &request.request_id)], buttons))
             }
         }))

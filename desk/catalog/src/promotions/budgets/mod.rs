@@ -14,6 +14,7 @@ mod uses;
 
 use kit::config::Config;
 use kit::keys::Keys;
+use kit::restore_log::{Entry, Replay};
 use kit::store::{Connection, StoreError};
 use kit::{Capability, StartError};
 use stockmesh_pricing::budgets::{Pool, Shortage};
@@ -26,7 +27,7 @@ pub(crate) use uses::code_uses;
 pub struct Budgets;
 
 /// One use of a promotion. An order has at most one for each promotion.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Claim {
     pub promotion_id: String,
     /// Normalised; may be empty.
@@ -116,5 +117,10 @@ impl Capability for Budgets {
 
     fn recover(&self, connection: &Connection, _: &Config, _: &Keys) -> Result<(), StartError> {
         Ok(tables::pause_if_restored(connection, now_ms())?)
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        uses::replay(with.connection, entry)?;
+        Ok(orders::replay(with.connection, entry)?)
     }
 }

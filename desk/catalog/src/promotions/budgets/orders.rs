@@ -1,10 +1,14 @@
 //! Orders' claims: reserved at the checkout, committed with the order, released if there is none or it is cancelled.
 
+use kit::restore_log::{self, Entry};
 use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_pricing::budgets::Quota;
 
 use super::tables::{change_pool, policy, pool};
 use super::{Claim, Refusal, uses};
+
+/// Kind of an order's claims in the restore log.
+const SPENT: &str = "budget spent";
 
 /// Refusals, by promotion.
 type Refusals = Vec<(String, Refusal)>;
@@ -69,7 +73,19 @@ pub fn reserve(connection: &Connection, order_id: &str, claims: &[Claim], now_ms
 
 /// Counts the claims of an order that exists, reserved or not. Safe to repeat.
 pub fn commit(connection: &Connection, order_id: &str, claims: &[Claim]) -> Result<(), StoreError> {
+    for claim in claims {
+        let limits = crate::promotions::limits(connection, &claim.promotion_id)?.unwrap_or_default();
+        if limits.budget_minor.is_some() || limits.uses.is_some() {
+            restore_log::record(connection, SPENT, &(order_id, claims))?;
+            break;
+        }
+    }
     replace(connection, order_id, claims, true)
+}
+
+pub(super) fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    let Some((order_id, claims)) = entry.of::<(String, Vec<Claim>)>(SPENT) else { return Ok(()) };
+    replace(connection, &order_id, &claims, true)
 }
 
 /// Frees an order's claims, reserved or committed. Safe to repeat.

@@ -1,9 +1,13 @@
 //! Uses of codes and of customers. An order or a sale counts once against each.
 
+use kit::restore_log::{self, Entry};
 use kit::store::{Connection, StoreError, params};
 
 use super::{Claim, Refusal};
 use crate::promotions;
+
+/// Kind of a use, or its release, in the restore log.
+const USED: &str = "promotion use";
 
 fn code_counter(code: &str) -> String {
     format!("code {code}")
@@ -47,11 +51,15 @@ pub(super) fn refusal(connection: &Connection, holder: &str, claim: &Claim) -> R
 
 pub(super) fn add(connection: &Connection, holder: &str, claim: &Claim) -> Result<(), StoreError> {
     for counter in counters(claim) {
-        let sql = "INSERT INTO budget_use (holder, counter) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
-        if connection.execute_count(sql, params![holder, counter])? > 0 {
-            let sql = "INSERT INTO budget_counter (counter, uses) VALUES (?1, 1) \
-                       ON CONFLICT (counter) DO UPDATE SET uses = budget_counter.uses + 1";
-            connection.execute(sql, params![counter])?;
+        let is_new = set(connection, holder, &counter, true)?;
+        let is_limited = if counter == code_counter(&claim.code) {
+            promotions::code(connection, &claim.code)?.is_some_and(|code| code.uses.is_some())
+        } else {
+            promotions::limits(connection, &claim.promotion_id)?
+                .is_some_and(|limits| limits.uses_per_customer.is_some())
+        };
+        if is_new && is_limited {
+            restore_log::record(connection, USED, &(holder, counter, true))?;
         }
     }
     Ok(())
@@ -62,8 +70,29 @@ pub(super) fn retain(connection: &Connection, holder: &str, kept: &[Claim]) -> R
     let kept: Vec<String> = kept.iter().flat_map(counters).collect();
     let held: Vec<String> = connection.all("SELECT counter FROM budget_use WHERE holder = ?1", params![holder])?;
     for counter in held.into_iter().filter(|counter| !kept.contains(counter)) {
-        connection.execute("DELETE FROM budget_use WHERE holder = ?1 AND counter = ?2", params![holder, counter])?;
-        connection.execute("UPDATE budget_counter SET uses = uses - 1 WHERE counter = ?1", params![counter])?;
+        set(connection, holder, &counter, false)?;
+        restore_log::record(connection, USED, &(holder, counter, false))?;
     }
     Ok(())
+}
+
+/// Counts or releases one use, and returns whether that is a change.
+fn set(connection: &Connection, holder: &str, counter: &str, is_used: bool) -> Result<bool, StoreError> {
+    let (sql, change) = if is_used {
+        ("INSERT INTO budget_use (holder, counter) VALUES (?1, ?2) ON CONFLICT DO NOTHING", 1_i64)
+    } else {
+        ("DELETE FROM budget_use WHERE holder = ?1 AND counter = ?2", -1)
+    };
+    let is_change = connection.execute_count(sql, params![holder, counter])? > 0;
+    if is_change {
+        let sql = "INSERT INTO budget_counter (counter, uses) VALUES (?1, ?2) \
+                   ON CONFLICT (counter) DO UPDATE SET uses = budget_counter.uses + ?2";
+        connection.execute(sql, params![counter, change])?;
+    }
+    Ok(is_change)
+}
+
+pub(super) fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    let Some((holder, counter, is_used)) = entry.of::<(String, String, bool)>(USED) else { return Ok(()) };
+    set(connection, &holder, &counter, is_used).map(drop)
 }

@@ -170,7 +170,18 @@ pub async fn decide(
     request: wire::DecidePromotionRequest,
 ) -> Result<wire::DecidePromotionResponse, Reject> {
     let (actor, lock) = (actor(client), client.desk.lock(LOCK).await?);
-    let decided = lock.writer().run(move |connection| changes::decide(connection, &actor, &request)).await?;
+    let id = request.promotion_id.clone();
+    let waiting = client.desk.readers.read(move |connection| Ok(records::get(connection, &id)?.record.waiting)).await?;
+    let mut findings = None;
+    // Prices, costs or other promotions may have changed since the approver's figures were made.
+    if let Some(plan) = waiting.filter(|_| request.approve) {
+        let rule = Rule::read(&plan.rule.unwrap_or_default())?;
+        if let Clearance::Low(low) = clearance(&client.desk, rule, plan.budget_minor).await? {
+            findings = Some(*low);
+        }
+    }
+    let decide = move |connection: &Connection| changes::decide_as_seen(connection, &actor, &request, findings);
+    let decided = lock.writer().run(decide).await??;
     Ok(wire::DecidePromotionResponse { promotion: Some(decided) })
 }
 

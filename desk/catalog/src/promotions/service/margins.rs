@@ -1,9 +1,11 @@
 //! The margin check: each item at the lowest price that a promotion can leave of it, against its cost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::promotions::UnitCost;
 
 use kit::Desk;
-use kit::store::{Connection, StoreError};
+use kit::store::Connection;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::promotions::days_of;
 use stockmesh_desk_core::promotions::margin::{Reduced, Shelf, can_stack, lowest, margin_ppm};
@@ -52,16 +54,14 @@ fn is_replaced(list: &PriceList, price: &Price, first: BusinessDate) -> bool {
 
 /// An item's worst case in each of its currencies.
 fn worst_cases(
-    connection: &Connection,
     (own, others): (&Rule, &[Rule]),
-    target: &Target,
+    (target, list): (&Target, &PriceList),
     rates: &TaxRates,
     first: BusinessDate,
-) -> Result<Vec<WorstCase>, StoreError> {
+) -> Vec<WorstCase> {
     let (item, mut cases) = (target.item.as_str(), Vec::new());
-    let list = prices::list_of(connection, [item])?;
     for price in
-        list.of_item(item).iter().filter(|price| meets(own.terms(), price, first) && !is_replaced(&list, price, first))
+        list.of_item(item).iter().filter(|price| meets(own.terms(), price, first) && !is_replaced(list, price, first))
     {
         let (regular_minor, included_tax_ppm) = (price.each_minor(1), rates.included_ppm(price, &target.tax_class));
         let break_minor = price.steps.iter().map(|step| step.each_minor).fold(regular_minor, i64::min);
@@ -89,7 +89,7 @@ fn worst_cases(
     }
     cases.sort_by_key(|case| (case.row.currency_code.clone(), case.net_micros));
     cases.dedup_by(|case, lower| case.row.currency_code == lower.row.currency_code);
-    Ok(cases)
+    cases
 }
 
 /// Codes of currencies and countries are compared as text from here on.
@@ -101,20 +101,75 @@ pub fn normalise(rule: &mut Promotion) {
     }
 }
 
+/// Paused promotions count, because they are resumed without a check.
+fn started(connection: &Connection) -> Result<Vec<Rule>, kit::store::Stop> {
+    let mut rules = Vec::new();
+    for stage in [PromotionState::Running, PromotionState::Paused] {
+        for rule in records::unexpired(connection, stage)? {
+            rules.push(promotions::compile(&rule)?);
+        }
+    }
+    Ok(rules)
+}
+
+fn is_low(net_micros: i128, cost: Option<UnitCost>, minimum_percent: u32) -> bool {
+    let margin = cost.and_then(|cost| margin_ppm(net_micros, cost));
+    net_micros == 0 || margin.is_some_and(|ppm| ppm < i64::from(minimum_percent) * 10_000)
+}
+
+/// Whether a change of prices lowers what a started promotion leaves of an item, to below the minimum margin.
+pub async fn is_undercut(desk: &Desk, set: Vec<Price>, withdrawn: Vec<Price>) -> Result<bool, Reject> {
+    if desk.readers.read(started).await?.is_empty() {
+        return Ok(false);
+    }
+    let today = prices::today(desk);
+    let rates = TaxRates::load(desk, &[], today).await?;
+    let read = move |connection: &Connection| {
+        let items: BTreeSet<&str> = set.iter().chain(&withdrawn).map(|price| price.item.as_str()).collect();
+        let (rules, before) = (started(connection)?, prices::list_of(connection, items.iter().copied())?);
+        let (mut after, mut lowered) = (before.clone(), BTreeMap::<String, Vec<WorstCase>>::new());
+        withdrawn.iter().for_each(|price| drop(after.withdraw(price)));
+        set.iter().for_each(|price| drop(after.set(price.clone())));
+        for item in items {
+            let target = targets::target(connection, item)?;
+            for own in
+                rules.iter().filter(|own| own.level() != Level::Delivery && own.targets(item, &target.categories))
+            {
+                let others = Vec::from_iter(rules.iter().filter(|other| can_stack(own, other)).cloned());
+                let first = BusinessDate::from_days(today.days().max(days_of(own.terms()).start));
+                let [old, new] =
+                    [&before, &after].map(|list| worst_cases((own, &others), (&target, list), &rates, first));
+                for case in new {
+                    let currency = case.row.currency_code.clone();
+                    // An item's first price is no cut.
+                    if old.iter().any(|old| old.row.currency_code == currency && old.net_micros > case.net_micros) {
+                        lowered.entry(currency).or_default().push(case);
+                    }
+                }
+            }
+        }
+        Ok((lowered, promotions::minimum_margin_percent(connection)?))
+    };
+    let (lowered, minimum_percent) = desk.readers.read(read).await?;
+    for (currency, cases) in lowered {
+        let costs =
+            promotions::unit_costs(desk, cases.iter().map(|case| case.row.item.clone()).collect(), &currency).await?;
+        if cases.iter().any(|case| is_low(case.net_micros, costs.get(&case.row.item).copied(), minimum_percent)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 pub async fn check(desk: &Desk, own: Rule) -> Result<GetPromotionMarginsResponse, Reject> {
     let first = BusinessDate::from_days(prices::today(desk).days().max(days_of(own.terms()).start));
     let rates = TaxRates::load(desk, &own.terms().countries, first).await?;
     let read = move |connection: &Connection| {
-        // Paused promotions count, because they are resumed without a check.
-        let mut others = Vec::new();
-        for stage in [PromotionState::Running, PromotionState::Paused] {
-            for rule in records::unexpired(connection, stage)? {
-                others.extend(Some(promotions::compile(&rule)?).filter(|other| can_stack(&own, other)));
-            }
-        }
+        let others = Vec::from_iter(started(connection)?.into_iter().filter(|other| can_stack(&own, other)));
         let (mut by_currency, mut without_price) = (BTreeMap::<String, Vec<WorstCase>>::new(), 0);
         for target in if own.level() == Level::Delivery { Vec::new() } else { targets::targets(connection, &own)? } {
-            let cases = worst_cases(connection, (&own, &others), &target, &rates, first)?;
+            let list = prices::list_of(connection, [target.item.as_str()])?;
+            let cases = worst_cases((&own, &others), (&target, &list), &rates, first);
             without_price += i64::from(cases.is_empty());
             cases
                 .into_iter()
@@ -131,8 +186,7 @@ pub async fn check(desk: &Desk, own: Rule) -> Result<GetPromotionMarginsResponse
             let cost = costs.get(&row.item).copied();
             [row.regular_margin_ppm, row.margin_ppm] =
                 [regular_net_micros, net_micros].map(|net| margin_ppm(net, cost?));
-            row.is_low =
-                net_micros == 0 || row.margin_ppm.is_some_and(|ppm| ppm < i64::from(found.minimum_percent) * 10_000);
+            row.is_low = is_low(net_micros, cost, found.minimum_percent);
             found.checked += 1;
             found.low += i64::from(row.is_low);
             found.without_cost += i64::from(cost.is_none());
@@ -157,6 +211,7 @@ pub async fn set_minimum(
     client: &ServiceClient,
     request: SetMinimumMarginRequest,
 ) -> Result<SetMinimumMarginResponse, Reject> {
+    client.check_threshold()?;
     let by = client.credentials().caller.principal().clone();
     client.desk.writer.run(move |connection| promotions::set_minimum_margin(connection, &by, request.percent)).await?;
     Ok(SetMinimumMarginResponse {})

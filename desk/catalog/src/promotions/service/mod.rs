@@ -51,4 +51,11 @@ impl Capability for PromotionMethods {
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(PromotionServiceServer::new(grpc::Handlers(desk.into())));
     }
+
+    fn open(&self, _: &kit::config::Config, resources: &mut kit::TypeMap) -> Result<(), kit::StartError> {
+        resources.insert(crate::prices::MarginCheck(|desk, set, withdrawn| {
+            Box::pin(margins::is_undercut(desk, set, withdrawn))
+        }));
+        Ok(())
+    }
 }

@@ -1,5 +1,6 @@
 //! Numbers an entered order, and places it once.
 
+use kit::restore_log;
 use std::sync::Arc;
 
 use desk_base::mail::Mail;
@@ -73,10 +74,12 @@ fn take_number(
     }
     let last: Option<i64> =
         connection.optional("SELECT number FROM entered_order ORDER BY number DESC LIMIT 1", params![])?;
-    let mut number = last.map_or(FIRST_NUMBER, |last| last + 1);
+    let mut number = restore_log::draw(connection, "order", last.unwrap_or(FIRST_NUMBER - 1))?;
     while is_used(&order_id(number))? {
-        number += 1;
+        number = restore_log::draw(connection, "order", number)?;
     }
+    let advice = "These orders were entered after the backup. Enter their customers and payments again, or the whole order if it is missing";
+    restore_log::note(connection, advice, &order_id(number))?;
     let sql = "INSERT INTO entered_order (number, form_id, digest) VALUES (?1, ?2, ?3)";
     connection.execute(sql, params![number, form_id, digest])?;
     Ok((order_id(number), false))

@@ -98,7 +98,7 @@ fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, 
         let amount = subject.money(refund.amount.as_ref().map_or(0, |amount| amount.minor));
         let title = format!("{}. {}", say::waits(&amount), say::asked_by(&principal_text(by)));
         // The person who asked for it may withdraw it, and never approves it.
-        if by.and_then(principal).is_some_and(|by| !client.is_second_to(&by)) {
+        if by.and_then(principal).is_some_and(|by| !client.is_second_by_role(&by)) {
             actions.push((title, Action::Reject(refund.refund_id.clone())));
         } else {
             actions.push((title, Action::Approve(refund.refund_id.clone())));

@@ -1,6 +1,10 @@
 //! Dispatches: each sending of a revision of an order. Only an order's latest dispatch is delivered, so an old revision never follows a newer one.
 
+use kit::restore_log;
+use std::fmt::Display;
 use std::sync::Arc;
+use stockmesh_desk_core::purchases::total_minor;
+use stockmesh_proto::convert::money_text;
 
 use desk_base::mail::Mail;
 use kit::Desk;
@@ -181,6 +185,15 @@ impl Dispatch {
             "purchase_dispatch",
             columns! { order_id, number, request_id, revision, sender, by_hand, control, message, created_ms },
         )?;
+        let (supplier, total) = (suppliers::name(connection, &order.supplier_id)?, total_minor(order));
+        let advice = "These purchase orders went out after the backup, and are missing or outdated here. Don't order their goods twice";
+        restore_log::note(
+            connection,
+            advice,
+            &format!("{order_id} to {supplier} ({})", money_text(total, &order.currency_code)),
+        )?;
+        let sent = [("supplier", &"" as &dyn Display, &supplier as &dyn Display), ("revision", &"", revision)];
+        kit::store::audit::record_changes(connection, &self.sender, "purchase.sent", order_id, &sent)?;
         // Also after sending by hand: a job that keeps failing then ends.
         Ok(queue().enqueue(connection, order_id, &())?)
     }

@@ -97,6 +97,7 @@ async fn checked(desk: &Desk, letterhead: Letterhead) -> Result<Letterhead, Reje
         return Err(invalid("email", say::NO_EMAIL));
     }
     if !letterhead.logo.is_empty() {
+        items::check_picture(&letterhead.logo).map_err(|why| invalid("logo", &why))?;
         let picture = Some(std::mem::take(&mut letterhead.logo)).filter(|picture| picture.len() <= MAX_LOGO_BYTES);
         let jpeg = tokio::task::spawn_blocking(move || items::shrink(&picture?, LOGO_PIXELS).ok()).await;
         letterhead.logo = jpeg.ok().flatten().ok_or_else(|| invalid("logo", say::NO_PICTURE))?;

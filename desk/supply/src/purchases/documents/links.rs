@@ -6,6 +6,7 @@ use desk_base::launcher;
 use desk_base::mail::Mail;
 use desk_base::people::sessions::hash_random;
 use kit::Desk;
+use kit::restore_log::{self, Entry};
 use kit::store::{Connection, StoreError, columns, params};
 use serde::Deserialize;
 use stockmesh_office_proto::v1::Purchase;
@@ -25,6 +26,7 @@ CREATE TABLE supplier_link (
 
 /// How long a link outlasts its order, so that the invoice can still be uploaded.
 const AFTER_CLOSE_MS: i64 = 30 * 24 * 3_600_000;
+const REPLACED: &str = "supplier link";
 const SECRET_BYTES: usize = 24;
 
 /// The table `[supplier_pages]`.
@@ -72,7 +74,14 @@ pub fn order_of(connection: &Connection, desk: &Desk, given: &str) -> Result<Opt
 
 /// Revokes an order's link. A new one takes its place.
 pub(super) fn replace(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    connection.upsert("supplier_link", &["order_id"], columns! { order_id, salt: new_request_id() })
+    let salt = new_request_id();
+    restore_log::record(connection, REPLACED, &(order_id, &salt))?;
+    connection.upsert("supplier_link", &["order_id"], columns! { order_id, salt })
+}
+
+pub(super) fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
+    let Some((order_id, salt)) = entry.of::<(String, String)>(REPLACED) else { return Ok(()) };
+    connection.upsert("supplier_link", &["order_id"], columns! { order_id, salt })
 }
 
 /// The desk's URL for outsiders, if the settings give one.

@@ -16,6 +16,7 @@ mod pages;
 mod pdf;
 pub(crate) mod texts;
 
+use kit::restore_log::{Entry, Replay};
 use std::sync::Arc;
 
 use axum::Router;
@@ -77,5 +78,16 @@ impl Capability for PurchaseDocuments {
             .route(pages::ACT, post(pages::act))
             .route(letterhead::ADDRESS, get(letterhead::show).post(letterhead::save))
             .with_state(Arc::clone(desk))
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        Ok(links::replay(with.connection, entry)?)
+    }
+
+    fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), kit::store::StoreError> {
+        let text = format!(
+            "Ask your suppliers for the purchase orders that they got since {since}, before you order again. Enter the missing ones, and mark them as sent by hand"
+        );
+        kit::restore_log::checks::add(with.connection, "purchases", &text)
     }
 }

@@ -63,7 +63,7 @@ pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Markup 
                 span hidden { button disabled {} }
                 span { input name=(REASON.name) maxlength="200" aria-label=(say::REASON) placeholder=(say::REASON); }
             }
-            button name="do" value="reject" { @if is_second { (say::REJECT) } @else { (say::WITHDRAW) } }
+            button name="do" value="reject" { @if is_second || !order.authors.iter().any(|author| visitor.client().is(author)) { (say::REJECT) } @else { (say::WITHDRAW) } }
             @if is_second && after.is_ok() { button.main name="do" value="approve" { (say::APPROVE) } }
         }
     };
@@ -75,7 +75,7 @@ pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Markup 
         reason: order.amendment.as_ref().map_or("", |amendment| &amendment.reason),
         actions: html! {
             @if states::needs_two_approvals(order) { span.quiet { (say::TWO_APPROVALS) } }
-            @else if !is_second || !may_decide { span.quiet { (say::SOMEBODY_ELSE) } }
+            @else if !is_second || !may_decide { span.quiet { (visitor.client().waits_for(say::SOMEBODY_ELSE)) } }
             @if may_decide { (form(order, buttons)) }
         },
     };

@@ -26,7 +26,7 @@ use stockmesh_office_proto::v1::Purchase;
 use stockmesh_types::Reject;
 
 use self::texts as say;
-use crate::purchases::{self, ADDRESS, DECIDE, GET, LIST, ORDER_ADDRESS};
+use crate::purchases::{self, ADDRESS, DECIDE, LIST, ORDER_ADDRESS};
 use crate::suppliers;
 
 const DESTINATIONS: &[Destination] = &[Destination {
@@ -71,8 +71,8 @@ impl Capability for PurchasePages {
 
     fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
         let client = visitor.client();
-        let all = address(if client.may(LIST) { ADDRESS } else { "/incoming" }, &[("q", text)]);
-        client.may(GET).then(|| Search { group: say::TITLE, all, hits: Box::pin(hits(visitor, text.to_owned())) })
+        let all = address(ADDRESS, &[("q", text)]);
+        client.may(LIST).then(|| Search { group: say::TITLE, all, hits: Box::pin(hits(visitor, text.to_owned())) })
     }
 }
 

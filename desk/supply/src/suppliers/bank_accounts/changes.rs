@@ -4,6 +4,7 @@
 
 use kit::approvals::{self, Decision, Kind, Rules};
 use kit::problems::Problem;
+use kit::restore_log::{self, Entry};
 use kit::store::{Connection, Stop, StoreError, audit, params};
 use stockmesh_desk_core::bank_accounts::{checked, display};
 use stockmesh_office_proto::v1::{BankAccountChange, BankAccountState as State, FieldChange, Supplier, SupplierState};
@@ -26,6 +27,7 @@ pub(super) const RULES: Rules = Rules {
     approved: "bank_account.approved",
     rejected: "bank_account.rejected",
 };
+const STOPPED: &str = "bank account stopped";
 pub(super) const MAX_NOTE: usize = 500;
 
 type Outcome = Result<BankAccountChange, Stop>;
@@ -63,7 +65,36 @@ fn note(text: &str, field: &str) -> Result<String, Stop> {
 fn save(connection: &Connection, change: BankAccountChange, state: State) -> Outcome {
     let change = BankAccountChange { state: state.into(), ..change };
     tables::put(connection, &change)?;
+    if matches!(state, State::Replaced | State::Withdrawn | State::Rejected) {
+        restore_log::record(connection, STOPPED, &change.change_id)?;
+    } else if state == State::Approved {
+        let advice = "The bank accounts of these suppliers changed after the backup. Confirm each with its supplier, and enter it again";
+        restore_log::note(connection, advice, &suppliers::name(connection, &change.supplier_id)?)?;
+    }
     Ok(change)
+}
+
+/// Stops an account again that a restore has brought back.
+pub(super) fn replay(connection: &Connection, entry: &Entry, by: &Principal) -> Result<(), Stop> {
+    let Some(change_id) = entry.of::<String>(STOPPED) else { return Ok(()) };
+    let reason = "It was stopped after the backup";
+    match tables::find(connection, &change_id)?.map(|change| change.state()) {
+        Some(State::Approved) => withdraw(connection, &change_id, reason, by).map(drop),
+        Some(State::Pending) => reject(connection, &change_id, reason, by).map(drop),
+        _ => Ok(()),
+    }
+}
+
+/// Writes a change of the account in use to the audit log, under its supplier.
+fn log(
+    connection: &Connection,
+    by: &Principal,
+    supplier_id: &str,
+    [before, after]: [Option<&BankAccountChange>; 2],
+) -> Result<(), StoreError> {
+    let [before, after] =
+        [before, after].map(|change| change.map(|change| display(&details(change))).unwrap_or_default());
+    audit::record_changes(connection, by, "supplier.bank_account", supplier_id, &[(say::ACCOUNT, &before, &after)])
 }
 
 /// A stored `kind/id` without its kind.
@@ -138,7 +169,9 @@ pub(super) fn approve(connection: &Connection, change_id: &str, by: &Principal) 
     // Finance takes only a later approval, and the clock may have stepped back.
     let earlier = tables::history(connection, &change.supplier_id)?;
     let decided_time_ms = earlier.iter().map(|earlier| earlier.decided_time_ms + 1).fold(now_ms(), i64::max);
-    if let Some(old) = tables::in_use(connection, &change.supplier_id)? {
+    let old = tables::in_use(connection, &change.supplier_id)?;
+    log(connection, by, &change.supplier_id, [old.as_ref(), Some(&change)])?;
+    if let Some(old) = old {
         save(connection, old, State::Replaced)?;
     }
     save(connection, BankAccountChange { decided_by: by.to_string(), decided_time_ms, ..change }, State::Approved)
@@ -166,6 +199,7 @@ pub(super) fn verify(connection: &Connection, change_id: &str, how: &str, by: &P
 pub(super) fn withdraw(connection: &Connection, change_id: &str, reason: &str, by: &Principal) -> Outcome {
     let (change, reason) = (in_state(connection, change_id, State::Approved)?, note(reason, "reason")?);
     audit::record(connection, by, "bank_account.withdrawn", change_id)?;
+    log(connection, by, &change.supplier_id, [Some(&change), None])?;
     save(connection, BankAccountChange { reason, ..change }, State::Withdrawn)
 }
 

@@ -12,6 +12,7 @@ mod page;
 mod tables;
 mod texts;
 
+use kit::restore_log::{Entry, Replay};
 use std::sync::Arc;
 
 use axum::Router;
@@ -84,5 +85,20 @@ impl Capability for BankAccounts {
 
     fn problems(&self, _: &Desk) -> Vec<problems::Source> {
         vec![problems::Source::new("bank_accounts", READ, changes::unverified)]
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        changes::replay(with.connection, entry, &with.by)
+    }
+
+    fn audit_name(
+        &self,
+        connection: &kit::store::Connection,
+        _: &kit::web::service_client::ServiceClient,
+        entry: &stockmesh_office_proto::v1::AuditEntry,
+    ) -> Result<Option<String>, kit::store::StoreError> {
+        let change =
+            if entry.action.starts_with("bank_account.") { tables::find(connection, &entry.subject)? } else { None };
+        change.map(|change| super::name(connection, &change.supplier_id)).transpose()
     }
 }

@@ -47,7 +47,7 @@ async fn load(visitor: &Visitor, supplier_id: &str) -> Result<Accounts, Reject> 
             supplier: changes::known_supplier(connection, &id)?,
             history: tables::history(connection, &id)?,
             sharing: sharing.collect::<Result<_, _>>()?,
-            may_approve: has_role && is_second(pending.as_ref())?,
+            may_approve: has_role && is_second(pending.as_ref())? && !kit::approvals::needs_owner(connection, &by)?,
             may_verify: has_role && is_second(in_use.as_ref())?,
             in_use,
             pending,
@@ -112,7 +112,7 @@ fn pending_card(visitor: &Visitor, accounts: &Accounts, change: &BankAccountChan
         html! { (say::ENTERED_BY) " " (person(&change.requested_by)) ", " (locale.time(change.requested_time_ms)) };
     let differences = differences(visitor, accounts.in_use.as_ref().map(details).unwrap_or_default(), account.clone());
     html! {
-        @if client.may(APPROVE) { (notice(Tone::Info, if accounts.may_approve { say::CALL } else { say::YOURS })) }
+        @if client.may(APPROVE) { (notice(Tone::Info, if accounts.may_approve { say::CALL } else { client.waits_for(say::YOURS) })) }
         @if !accounts.sharing.is_empty() { (notice(Tone::Care, say::shared(&accounts.sharing.join(", ")))) }
         @if !seat.is_empty() && seat != account.country_code {
             (notice(Tone::Care, say::other_country(&locale.country(&account.country_code), &locale.country(seat))))
@@ -162,7 +162,8 @@ async fn render(visitor: &Visitor, refused: Option<Editor>) -> Reply {
         @if let Some(editor) = &editor {
             (editor.form(&link(supplier_id), html! {
                 (web::card(say::NEW_ACCOUNT, fields::render(editor)))
-                (editor.savebar(say::SUBMIT_NOTE, say::SUBMIT))
+                @let (note, button) = visitor.client().announce((say::SUBMIT_NOTE, say::SUBMIT), "Save");
+                (editor.savebar(note, button))
             }))
         } @else { (in_use_card(visitor, &accounts)) }
         @if !history.is_empty() {

@@ -37,8 +37,8 @@ pub fn change_card(visitor: &Visitor, supplier: &Supplier, change: &SupplierChan
             (form(html! { button name="do" value="reject" { "Reject" } }))
             (form(html! { button.main name="do" value="approve" { "Approve" } }))
         } @else {
-            small { "Waits for another buyer or a controller." }
-            @if client.may(EDIT) { (form(html! { button name="do" value="withdraw" { "Withdraw" } })) }
+            small { (client.waits_for("Waits for another buyer or a controller.")) }
+            @if client.may(EDIT) { (form(html! { button name="do" value="withdraw" { @if client.is(&change.requester) { "Withdraw" } @else { "Reject" } } })) }
         }
     };
     let table = Table::<FieldChange>::new().column("Field", |one| Cell::text(&one.field)).column("Value", |one| {
@@ -74,7 +74,7 @@ pub fn flash(outcome: &Outcome) -> Flash {
     if outcome.change_id.is_empty() {
         return Flash::done("Saved");
     }
-    Flash { tone: Tone::Care, ..Flash::done("Waiting for approval").with("The values below need a second person.") }
+    Flash { tone: Tone::Care, ..Flash::done("Waiting for approval").with("The values below need approval.") }
 }
 
 fn run(connection: &Connection, actor: &Actor, form: &Form) -> Result<Flash, Stop> {

@@ -31,7 +31,7 @@ const REGION: Field = Field::text("region", "County or state").optional().path("
 const COUNTRY: Field = Field::country("country", "Country").optional().path("address.country_code");
 const PHONE: Field = Field::text("phone", "Phone").optional().hint("The number to call when bank details change.");
 const EMAIL: Field = Field::text("order_email", "E-mail for orders").optional();
-const IBAN: Field = Field::text("iban", "IBAN").optional().path("account.iban").hint("Finance approves it separately.");
+const IBAN: Field = Field::text("iban", "IBAN").optional().path("account.iban").hint("It is approved separately.");
 const BIC: Field = Field::text("bic", "BIC").optional().path("account.bic").hint("Needed outside SEPA.");
 const CURRENCY: Field = Field::text("currency_code", "Currency").max_length(3);
 const PAYMENT_DAYS: Field = Field::number("payment_days", "Days to pay", 0, MAX_DAYS);
@@ -209,7 +209,8 @@ fn page(visitor: &Visitor, stored: &Supplier, editor: &Editor, has_similar: bool
             div.stack { (card("Terms", html! { div.body { (terms) } })) }
         }
         @if is_new || stored.state() == SupplierState::Unapproved {
-            (editor.savebar("You can order from this supplier once it is approved.", "Submit for approval"))
+            @let (note, button) = visitor.client().announce(("You can order from this supplier once it is approved.", "Submit for approval"), "Add supplier");
+            (editor.savebar(note, button))
         } @else {
             (editor.savebar("A new name, VAT number, address, phone, e-mail, currency or payment term needs approval.", "Save"))
         }

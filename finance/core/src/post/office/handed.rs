@@ -1,11 +1,12 @@
 //! A document submitted by a person or system: its author, and its allowed posting dates.
 //!
-//! Segregation of duties is decided here, not by the API: the author of a document may not approve it, and systems
-//! approve nothing.
+//! Segregation of duties is decided here, not by the API: the author of a document may not approve it, unless they are an owner who
+//! decides alone, and systems approve nothing.
 
 use stockmesh_proto::common::v1::{Principal, PrincipalKind};
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::feed::v1::office_fact::Document;
+use stockmesh_proto::feed::v1::{ApprovalAuthority, OfficeFact};
 use stockmesh_types::{BusinessDate, LegalEntity, Reason, Reject, same_person};
 
 use crate::journal::Stamp;
@@ -35,6 +36,7 @@ pub(super) struct Author {
     pub name: String,
     pub is_person: bool,
     pub standing: Standing,
+    pub authority: ApprovalAuthority,
 }
 
 /// Origin of a document. Earlier releases compared people's names letter by letter. Documents that they accepted are still accepted when the books
@@ -50,7 +52,8 @@ pub(crate) enum Standing {
 impl Author {
     /// Reads the author of a document: a person, a system, finance itself for its own corrections, or a desk for a customer's details and a purchase
     /// order's prices.
-    pub(super) fn of(body: &EntryBody, document: Option<&Document>, standing: Standing) -> Result<Self, Reject> {
+    pub(super) fn of(body: &EntryBody, fact: &OfficeFact, standing: Standing) -> Result<Self, Reject> {
+        let (document, authority) = (fact.document.as_ref(), fact.authority());
         let nobody = || Reject::new(Reason::MissingField, "nobody is named who hands this in").field("person");
         let Principal { kind, id } = body.principal.as_ref().ok_or_else(nobody)?;
         if id.is_empty() {
@@ -62,10 +65,12 @@ impl Author {
             return Err(Reject::new(Reason::NotAllowed, message).field("person"));
         }
         match kind {
-            PrincipalKind::Finance => Ok(Self { name: format!("finance/{id}"), is_person: false, standing }),
+            PrincipalKind::Finance => Ok(Self { name: format!("finance/{id}"), is_person: false, standing, authority }),
             // Where nobody is authenticated, the request's word counts.
-            PrincipalKind::User | PrincipalKind::Insecure => Ok(Self { name: id.clone(), is_person: true, standing }),
-            PrincipalKind::System => Ok(Self { name: format!("system/{id}"), is_person: false, standing }),
+            PrincipalKind::User | PrincipalKind::Insecure => {
+                Ok(Self { name: id.clone(), is_person: true, standing, authority })
+            }
+            PrincipalKind::System => Ok(Self { name: format!("system/{id}"), is_person: false, standing, authority }),
             PrincipalKind::Desk
                 if matches!(
                     document,
@@ -76,7 +81,7 @@ impl Author {
                     )
                 ) =>
             {
-                Ok(Self { name: format!("desk/{id}"), is_person: false, standing })
+                Ok(Self { name: format!("desk/{id}"), is_person: false, standing, authority })
             }
             PrincipalKind::Unspecified | PrincipalKind::Node | PrincipalKind::Coordinator | PrincipalKind::Desk => {
                 Err(Reject::new(Reason::NotAllowed, "documents come from people and their systems").field("person"))
@@ -89,6 +94,13 @@ impl Author {
         if !self.is_person {
             let message = format!("{} may not approve {what}: a person must", self.name);
             return Err(Reject::new(Reason::NotAllowed, message).field("person"));
+        }
+        match self.authority {
+            ApprovalAuthority::Owner => return Ok(()),
+            ApprovalAuthority::Staff => {
+                return Err(Reject::new(Reason::NotAllowed, format!("{what} waits for an owner")).field("person"));
+            }
+            ApprovalAuthority::Unspecified => {}
         }
         let same = match self.standing {
             Standing::New => same_person(&self.name, first),

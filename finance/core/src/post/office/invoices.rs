@@ -114,7 +114,11 @@ pub(super) fn invoice_released<B: Costs + Closes + Suppliers>(
     let mut invoice = known_invoice(books, &fact.invoice_id, "invoice_id")?;
     let why = reason(&fact.reason, "reason")?;
     check_blocked(&invoice)?;
-    handed.check_second_or_alone(books.settings(), &invoice.received_by, &format!("invoice {}", invoice.invoice_id))?;
+    let is_small = books.settings().payables.is_small_bill(invoice.total_minor);
+    if !(is_small && handed.author.is_person) {
+        let what = format!("invoice {}", invoice.invoice_id);
+        handed.check_second_or_alone(books.settings(), &invoice.received_by, &what)?;
+    }
     if !invoice.is_releasable(is_closed(books, &invoice)?) {
         let message = format!(
             "invoice {} waits for goods: nobody can accept what has not arrived; it is posted when they are received",

@@ -64,7 +64,7 @@ pub(super) fn office_fact<R: Records>(
     if !participant.starts_with("office/") {
         return Err(Reject::new(Reason::NotAllowed, format!("a document came from {participant}")).into());
     }
-    let author = Author::of(incoming.body, fact.document.as_ref(), standing)?;
+    let author = Author::of(incoming.body, fact, standing)?;
     let handed = Handed { incoming, author };
     let request = format!("request:{}", incoming.body.request_id);
     let content = content_of(fact, &handed.author);
@@ -152,11 +152,11 @@ fn content_of(fact: &OfficeFact, author: &Author) -> [u8; 32] {
         // The service adds the date, and a repeat may come after midnight.
         Some(Document::CustomerDetailsSet(set)) => {
             let undated = Document::CustomerDetailsSet(CustomerDetailsSet { date: String::new(), ..set.clone() });
-            hasher.update(OfficeFact { document: Some(undated) }.encode_to_vec());
+            hasher.update(OfficeFact { document: Some(undated), ..OfficeFact::default() }.encode_to_vec());
         }
         Some(Document::SupplierInvoiceReceived(invoice)) => {
             let entered = Document::SupplierInvoiceReceived(invoices::as_entered(invoice));
-            hasher.update(OfficeFact { document: Some(entered) }.encode_to_vec());
+            hasher.update(OfficeFact { document: Some(entered), ..OfficeFact::default() }.encode_to_vec());
         }
         Some(Document::InvoiceRequested(InvoiceRequested { sale_id, node, .. })) => {
             hasher.update(format!("invoice of {sale_id} at {node}"));

@@ -13,8 +13,8 @@ use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_approve, note, open_day, reason};
 use super::payments::{
-    Due, cancel_payment, check_bank, check_payable, draft, known_payment, may_pay_alone, read_lines, reserve,
-    settle_payment,
+    Due, cancel_payment, check_bank, check_payable, draft, earlier_minor, known_payment, may_pay_alone, read_lines,
+    reserve, settle_payment,
 };
 use crate::post::incoming::fingerprint;
 use crate::records::{Decision, Payment, PaymentRun, RunExport, RunState, payment_key, payment_run_key};
@@ -43,13 +43,14 @@ pub(super) fn run_prepared<B: Banking + Closes + Documents + Ledger + Suppliers>
     let total_minor = dues.iter().try_fold(0_i64, |sum, due| sum.checked_add(due.amount_minor));
     let total_minor =
         total_minor.ok_or_else(|| Reject::new(Reason::InvalidValue, "the total is too large").field("run.lines"))?;
+    let judged_minor = total_minor.saturating_add(earlier_minor(books.settings(), &dues));
     let mut by_supplier: BTreeMap<String, Vec<Due>> = BTreeMap::new();
     for due in dues {
         by_supplier.entry(books.payee(&due.invoice.supplier)?.supplier).or_default().push(due);
     }
     let payments = draft_all(books, handed, fact, date, &by_supplier)?;
     let state =
-        if may_pay_alone(books.settings(), handed, total_minor) { RunState::Approved } else { RunState::Pending };
+        if may_pay_alone(books.settings(), handed, judged_minor) { RunState::Approved } else { RunState::Pending };
     books.put_payment_run(PaymentRun {
         seq: handed.seq(),
         run_id: fact.run_id.clone(),

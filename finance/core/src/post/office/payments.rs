@@ -47,9 +47,10 @@ pub(super) fn payment_prepared<B: Banking + Closes + Documents + Ledger + Suppli
     let date = open_day(books, &fact.date, &dues[0].invoice.entity, &handed.author, "payment.date")?;
     let payment = draft(handed, payment_id.to_string(), date, &fact.bank, &payee, &dues)
         .map_err(|reject| reject.field("payment.lines"))?;
+    let judged_minor = payment.total_minor.saturating_add(earlier_minor(books.settings(), &dues));
     reserve(books, dues);
     books.put_document(key, fingerprint(fact));
-    if may_pay_alone(books.settings(), handed, payment.total_minor) {
+    if may_pay_alone(books.settings(), handed, judged_minor) {
         settle_payment(books, payment, handed)?;
     } else {
         books.put_payment(payment);
@@ -73,8 +74,17 @@ pub(super) fn check_bank(bank: &str) -> Result<(), Reject> {
     Err(Reject::new(Reason::InvalidValue, message).field("bank"))
 }
 
+/// The earlier payments of these invoices, if they count towards the limit of one person.
+pub(super) fn earlier_minor(settings: &Settings, dues: &[Due]) -> i64 {
+    let counted = dues.iter().filter(|due| settings.payables.parts_add_up && due.amount_minor > 0);
+    counted
+        .map(|due| due.invoice.paid_minor.saturating_add(due.invoice.reserved_minor).max(0))
+        .fold(0, i64::saturating_add)
+}
+
 pub(super) fn may_pay_alone(settings: &Settings, handed: &Handed<'_>, total_minor: i64) -> bool {
-    total_minor <= settings.payables.payment_alone_minor && handed.author.is_person
+    let is_owner = handed.author.authority == stockmesh_proto::feed::v1::ApprovalAuthority::Owner;
+    (is_owner || total_minor <= settings.payables.payment_alone_minor) && handed.author.is_person
 }
 
 /// Reads 1 to `max` lines of one legal entity and currency. `document` is "payment" or "run".

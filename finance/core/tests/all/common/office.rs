@@ -27,7 +27,7 @@ pub fn document_body(principal: Principal, request_id: String, document: Documen
         business_date: DATE.into(),
         principal: Some(principal),
         request_id,
-        fact: Some(Fact::OfficeFact(OfficeFact { document: Some(document) })),
+        fact: Some(Fact::OfficeFact(OfficeFact { document: Some(document), ..OfficeFact::default() })),
         ..EntryBody::default()
     }
 }

@@ -119,7 +119,7 @@ impl ReviewCount {
         in_state(draft, id, &[CountState::InReview])?;
         let lines = lines_of(draft, id);
         let counters: Vec<_> = lines.iter().flat_map(|(_, line)| line.counters.iter().cloned()).collect();
-        require_second_person(&counters, &context.principal, &format!("counted lines of {id}"))?;
+        require_second_person(&counters, context, &format!("counted lines of {id}"))?;
         let count = match decision {
             api::CountDecision::Recount | api::CountDecision::Unspecified => {
                 count_again(draft, id, lines, &named)?;
@@ -182,7 +182,7 @@ impl CancelCount {
         // A difference does not go away with the count of its counter.
         let lines = lines_of(draft, id);
         let differs = lines.iter().filter(|(_, line)| variance(line) != 0);
-        if differs.into_iter().any(|(_, line)| gave_first_word(&line.counters, &context.principal)) {
+        if differs.into_iter().any(|(_, line)| gave_first_word(&line.counters, context)) {
             let message = format!(
                 "{} counted lines of {id} that differ: another person must decide about them",
                 context.principal

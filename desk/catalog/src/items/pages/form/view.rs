@@ -275,7 +275,8 @@ pub async fn render(
         None => review::approvers_of(visitor, likely_field(visitor, sheet)).await?,
     };
     let currency = Some(prices::usual_currency(visitor).await?).filter(|_| visitor.client().may(CHANGE_PRICES));
-    let has_price_limit = visitor.desk.config.get::<prices::Settings>().limit_ppm().is_some();
+    let has_price_limit =
+        visitor.desk.config.get::<prices::Settings>().limit_ppm().is_some() && !visitor.client().decides_alone();
     let is_partial = typed.has("partial");
     let may_have_parts = typed.has("was-parts") || typed.has("mixed-parts") || !typed.is_published();
     let parts_table = Table::<Entries>::new()
@@ -288,7 +289,7 @@ pub async fn render(
             @if !typed.has("has_terms") { (editor.field(&Field::checkbox("taxes_inside", "Prices include tax"))) }
             p.quiet {
                 "Prices are for all channels, and don’t wait for the item’s approval."
-                @if has_price_limit { " A large change of price needs a second person." }
+                @if has_price_limit { " A large change of price needs approval." }
             }
         } }
     };

@@ -1,0 +1,277 @@
+//! A client of S3-compatible storage: the few calls that backups need, signed by Signature Version 4.
+//!
+//! Must not know: what the objects hold.
+
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::{Read as _, Write as _};
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+use axum::http::{Request, StatusCode, Uri};
+use kit::http::{Client, Response, is_secured};
+use kit::keys::hex;
+use ring::digest::{SHA256, digest};
+use ring::hmac;
+use stockmesh_service::clock::now_ms;
+
+use super::utc;
+
+/// Bytes of a large file in one request. An upload has at most 10,000 parts.
+const PART: u64 = 16 << 20;
+const TIMEOUT: Duration = Duration::from_secs(600);
+
+/// An access key.
+pub(super) struct Access {
+    pub id: String,
+    pub secret: String,
+    /// Empty: the one in the address.
+    pub region: String,
+}
+
+/// A folder of a bucket.
+pub(super) struct Bucket {
+    client: Client,
+    /// Scheme and authority.
+    origin: String,
+    host: String,
+    /// `/bucket`; empty if the host names the bucket.
+    root: String,
+    /// Empty, or ends with a slash.
+    prefix: String,
+    access: Access,
+}
+
+fn escaped(text: &str, keeps_slash: bool) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || (keeps_slash && byte == b'/');
+    text.bytes()
+        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
+        .collect()
+}
+
+fn sha256(bytes: &[u8]) -> String {
+    hex(digest(&SHA256, bytes).as_ref())
+}
+
+/// The header `Authorization`. `target`: path and sorted query, both escaped. `headers` are sorted, and include `x-amz-date`.
+fn authorization(access: &Access, method: &str, (path, query): (&str, &str), headers: &[(&str, &str)]) -> String {
+    let header = |name: &str| headers.iter().find(|header| header.0 == name).map_or("", |header| header.1);
+    let (time, names) = (header("x-amz-date"), headers.iter().map(|header| header.0).collect::<Vec<_>>().join(";"));
+    let lines: String = headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
+    let request = format!("{method}\n{path}\n{query}\n{lines}\n{names}\n{}", header("x-amz-content-sha256"));
+    let scope = format!("{}/{}/s3/aws4_request", &time[..8], access.region);
+    let text = format!("AWS4-HMAC-SHA256\n{time}\n{scope}\n{}", sha256(request.as_bytes()));
+    let sign = |key: Vec<u8>, part: &str| {
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), part.as_bytes()).as_ref().to_vec()
+    };
+    let signature = scope.split('/').chain([text.as_str()]).fold(format!("AWS4{}", access.secret).into_bytes(), sign);
+    format!("AWS4-HMAC-SHA256 Credential={}/{scope},SignedHeaders={names},Signature={}", access.id, hex(&signature))
+}
+
+/// The texts of all elements with a name.
+fn elements(response: &Response, name: &str) -> Vec<String> {
+    let text = String::from_utf8_lossy(&response.body);
+    let Ok(document) = roxmltree::Document::parse(&text) else { return Vec::new() };
+    let named = document.descendants().filter(|node| node.tag_name().name() == name);
+    named.filter_map(|node| node.text().map(str::to_owned)).collect()
+}
+
+fn complaint(response: &Response) -> anyhow::Error {
+    let first = |name| elements(response, name).into_iter().next().unwrap_or_default();
+    match first("Code").as_str() {
+        "SignatureDoesNotMatch" => anyhow!("the storage refuses the secret access key"),
+        "InvalidAccessKeyId" => anyhow!("the storage does not know this access key ID"),
+        "NoSuchBucket" => anyhow!("the storage has no such bucket: create it there first"),
+        "AccessDenied" => anyhow!("this key may not list, read, write and delete there"),
+        "RequestTimeTooSkewed" => anyhow!("this machine's clock is wrong, so the storage refuses it"),
+        "AuthorizationHeaderMalformed" | "PermanentRedirect" => {
+            anyhow!("the bucket is in another region {}", first("Region"))
+        }
+        "" => anyhow!("the server answers {}, and seems to be no S3-compatible storage", response.status),
+        code => anyhow!("the storage answers {code}: {:.200}", first("Message")),
+    }
+}
+
+impl Bucket {
+    pub(super) fn new(url: &str, mut access: Access) -> anyhow::Result<Self> {
+        let shape = "write the address like https://s3.eu-west-2.amazonaws.com/my-bucket/shop";
+        let uri: Uri = url.parse().ok().context(shape)?;
+        let (scheme, host) = uri.scheme_str().zip(uri.authority()).context(shape)?;
+        ensure!(!url.contains(['@', '?', '#', '%']), shape);
+        ensure!(is_secured(url), "the address must begin with https://");
+        let (labels, path) = (host.host().split('.').collect::<Vec<_>>(), uri.path().trim_matches('/'));
+        let at = labels.iter().position(|label| *label == "s3");
+        let (root, folder) = if at.is_some_and(|at| at > 0) {
+            (String::new(), path)
+        } else {
+            let (bucket, folder) = path.split_once('/').unwrap_or((path, ""));
+            ensure!(!bucket.is_empty(), "the address lacks its bucket: {shape}");
+            (format!("/{bucket}"), folder)
+        };
+        if access.region.is_empty() {
+            let named = at.and_then(|at| labels.get(at + 1)).filter(|label| label.contains('-'));
+            named.copied().unwrap_or("us-east-1").clone_into(&mut access.region);
+        }
+        let (origin, client) = Client::for_server(&format!("{scheme}://{host}"), &[], None, None)?;
+        let client = client.with_timeout(TIMEOUT).with_max_bytes(2 * PART as usize);
+        let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
+        Ok(Self { client, origin, host: host.to_string(), root, prefix, access })
+    }
+
+    /// `name`: `None` for the bucket itself. `query` is sorted.
+    async fn send(
+        &self,
+        (method, name): (&str, Option<&str>),
+        query: &[(&str, &str)],
+        range: Option<String>,
+        body: Vec<u8>,
+    ) -> anyhow::Result<Response> {
+        let key = name.map(|name| format!("{}{name}", self.prefix)).unwrap_or_default();
+        let path = format!("{}/{}", self.root, escaped(&key, true));
+        let query =
+            query.iter().map(|(name, value)| format!("{name}={}", escaped(value, false))).collect::<Vec<_>>().join("&");
+        let (hash, time) = (sha256(&body), utc(now_ms(), "%Y%m%dT%H%M%SZ"));
+        let headers = [("host", self.host.as_str()), ("x-amz-content-sha256", &hash), ("x-amz-date", &time)];
+        let signed = authorization(&self.access, method, (&path, &query), &headers);
+        let url = format!("{}{path}{}{query}", self.origin, if query.is_empty() { "" } else { "?" });
+        let mut request = Request::builder().method(method).uri(url).header("authorization", signed);
+        for (name, value) in headers.into_iter().chain(range.as_deref().map(|range| ("range", range))) {
+            request = request.header(name, value);
+        }
+        if method == "PUT" || method == "POST" {
+            request = request.header("content-length", body.len());
+        }
+        Ok(self.client.send(request.body(body).context("a key has a character that it can't have")?).await?)
+    }
+
+    async fn call(
+        &self,
+        target: (&str, Option<&str>),
+        query: &[(&str, &str)],
+        body: Vec<u8>,
+    ) -> anyhow::Result<Response> {
+        let response = self.send(target, query, None, body).await?;
+        // The end of an upload may fail after its status has gone out.
+        let has_failed =
+            !response.status.is_success() || (target.0 == "POST" && !elements(&response, "Code").is_empty());
+        if has_failed { Err(complaint(&response)) } else { Ok(response) }
+    }
+
+    pub(super) async fn put(&self, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
+        self.call(("PUT", Some(name)), &[], content).await.map(drop)
+    }
+
+    pub(super) async fn get(&self, name: &str) -> anyhow::Result<Vec<u8>> {
+        Ok(self.call(("GET", Some(name)), &[], Vec::new()).await?.body)
+    }
+
+    pub(super) async fn delete(&self, name: &str) -> anyhow::Result<()> {
+        self.call(("DELETE", Some(name)), &[], Vec::new()).await.map(drop)
+    }
+
+    /// The sorted names that begin with `start`. Without `is_deep`, those in folders below it are left out.
+    pub(super) async fn list(&self, start: &str, is_deep: bool) -> anyhow::Result<Vec<String>> {
+        let (prefix, mut names, mut token) = (format!("{}{start}", self.prefix), Vec::new(), None::<String>);
+        loop {
+            let mut query = Vec::from_iter(token.as_deref().map(|token| ("continuation-token", token)));
+            query.extend((!is_deep).then_some(("delimiter", "/")));
+            query.extend([("list-type", "2"), ("prefix", prefix.as_str())]);
+            let page = self.call(("GET", None), &query, Vec::new()).await?;
+            names.extend(
+                elements(&page, "Key").iter().filter_map(|key| key.strip_prefix(&self.prefix)).map(str::to_owned),
+            );
+            token = elements(&page, "NextContinuationToken").pop();
+            if token.is_none() {
+                names.sort();
+                return Ok(names);
+            }
+        }
+    }
+
+    /// Sends a file of any size. The object appears only once it is whole.
+    pub(super) async fn upload(&self, name: &str, file: &File) -> anyhow::Result<()> {
+        let begun = self.call(("POST", Some(name)), &[("uploads", "")], Vec::new()).await?;
+        let id = elements(&begun, "UploadId").pop().context("the storage takes no uploads in parts")?;
+        let size = PART.max(file.metadata()?.len().div_ceil(10_000));
+        let sent = async {
+            let mut parts = String::new();
+            for number in 1..=10_000 {
+                let mut part = Vec::new();
+                if file.take(size).read_to_end(&mut part)? == 0 {
+                    break;
+                }
+                let answer = self
+                    .call(("PUT", Some(name)), &[("partNumber", &number.to_string()), ("uploadId", &id)], part)
+                    .await?;
+                let tag = answer.headers.get("etag").and_then(|tag| tag.to_str().ok()).unwrap_or_default();
+                write!(parts, "<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>")?;
+            }
+            let body = format!("<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>");
+            self.call(("POST", Some(name)), &[("uploadId", &id)], body.into_bytes()).await.map(drop)
+        };
+        let outcome = sent.await;
+        if outcome.is_err() {
+            // Its parts would be charged for. The first error says more than this one could.
+            let _ = self.call(("DELETE", Some(name)), &[("uploadId", &id)], Vec::new()).await;
+        }
+        outcome
+    }
+
+    /// Fetches an object of any size.
+    pub(super) async fn download(&self, name: &str, mut file: &File) -> anyhow::Result<()> {
+        for start in (0..).step_by(PART as usize) {
+            let part = self
+                .send(("GET", Some(name)), &[], Some(format!("bytes={start}-{}", start + PART - 1)), Vec::new())
+                .await?;
+            match part.status {
+                StatusCode::RANGE_NOT_SATISFIABLE => break,
+                status if status.is_success() => file.write_all(&part.body)?,
+                _ => bail!(complaint(&part)),
+            }
+            if part.status != StatusCode::PARTIAL_CONTENT || (part.body.len() as u64) < PART {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn access() -> Access {
+        let (id, secret) = ("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY");
+        Access { id: id.into(), secret: secret.into(), region: String::new() }
+    }
+
+    #[test]
+    fn the_signature_is_that_of_amazons_example() {
+        let empty = sha256(b"");
+        let headers = [
+            ("host", "examplebucket.s3.amazonaws.com"),
+            ("x-amz-content-sha256", &empty),
+            ("x-amz-date", "20130524T000000Z"),
+        ];
+        let signed = authorization(
+            &Access { region: "us-east-1".into(), ..access() },
+            "GET",
+            ("/", "max-keys=2&prefix=J"),
+            &headers,
+        );
+        assert!(signed.ends_with("34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"), "{signed}");
+    }
+
+    #[test]
+    fn an_address_names_its_bucket_in_the_path_or_in_the_host() {
+        for (url, parts) in [
+            ("https://s3.eu-west-2.amazonaws.com/shop/a/b/", ["/shop", "a/b/", "eu-west-2"]),
+            ("https://shop.s3.eu-central-003.backblazeb2.com", ["", "", "eu-central-003"]),
+            ("http://127.0.0.1:8333/shop", ["/shop", "", "us-east-1"]),
+        ] {
+            let bucket = Bucket::new(url, access()).unwrap();
+            assert_eq!([bucket.root, bucket.prefix, bucket.access.region], parts);
+        }
+        assert!(Bucket::new("http://storage.example/shop", access()).is_err());
+    }
+}

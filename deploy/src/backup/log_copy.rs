@@ -1,0 +1,338 @@
+//! Copies the restore log to the places where backups go, within seconds, and fetches such a copy for a restore.
+//!
+//! The log's files only grow, so each is kept as blocks, of which only the last is ever sent again:
+//!
+//! | name | content |
+//! |---|---|
+//! | `PREFIXlog/GENERATION/PATH/BLOCK` | up to 256 KiB of a file. With a passphrase: a nonce, and the block sealed under its name |
+//! | `PREFIXlog/GENERATION/complete` | written once every file was sent |
+//!
+//! A restore begins a new generation, because it may rewrite files. Generations sort by age.
+//! Must not know: the content of the files.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, UNIX_EPOCH};
+
+use anyhow::{Context as _, ensure};
+use kit::keys::hex;
+use ring::digest::{SHA256, digest};
+use stockmesh_service::clock::now_ms;
+
+use super::bucket::Bucket;
+use super::cipher::BlockKey;
+use super::policy::{self, Outcome, Policy};
+use super::storage::Storage;
+use super::{SET_ASIDE, archive, names, remove, stamp};
+use crate::folder::{self, Folder, RESTORE_LOG};
+
+const BLOCK: u64 = 256 << 10;
+const POLL: Duration = Duration::from_secs(2);
+/// A longer round is begun anew, with what it has sent.
+const ROUND: Duration = Duration::from_secs(60);
+const COMPLETE: &str = "complete";
+/// Folder in the log for the generation's name, and for what each place has.
+pub(super) const PROGRESS: &str = "copies";
+
+/// How the copies stand.
+#[derive(Clone, Default)]
+pub(super) struct Standing {
+    pub copied_ms: i64,
+    pub failure: String,
+    pub failure_ms: i64,
+}
+
+static STANDING: Mutex<Option<Standing>> = Mutex::new(None);
+
+pub(super) fn standing() -> Standing {
+    STANDING.lock().unwrap_or_else(PoisonError::into_inner).clone().unwrap_or_default()
+}
+
+/// A place that keeps backups.
+pub(super) enum Place {
+    Folder(PathBuf),
+    Bucket(Box<Bucket>),
+}
+
+impl Place {
+    async fn put(&self, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
+        match self {
+            Self::Bucket(bucket) => bucket.put(name, content).await,
+            Self::Folder(dir) => {
+                ensure!(dir.is_dir(), "the folder {} is missing: mount its disk", dir.display());
+                folder::write_bytes(&dir.join(name), &content)
+            }
+        }
+    }
+
+    async fn get(&self, name: &str) -> anyhow::Result<Vec<u8>> {
+        match self {
+            Self::Bucket(bucket) => bucket.get(name).await,
+            Self::Folder(dir) => Ok(fs::read(dir.join(name))?),
+        }
+    }
+
+    async fn delete(&self, name: &str) -> anyhow::Result<()> {
+        match self {
+            Self::Bucket(bucket) => bucket.delete(name).await,
+            Self::Folder(dir) => {
+                let file = dir.join(name);
+                remove(&file)?;
+                // Fails at the first folder that is not empty.
+                let _ = file.ancestors().skip(1).take_while(|parent| parent != dir).try_for_each(fs::remove_dir);
+                Ok(())
+            }
+        }
+    }
+
+    /// The sorted names below a folder, which ends with a slash.
+    async fn list(&self, below: &str) -> anyhow::Result<Vec<String>> {
+        let mut all = Vec::new();
+        match self {
+            Self::Bucket(bucket) => all = bucket.list(below, true).await?,
+            Self::Folder(dir) => archive::list(dir, below, &mut all)?,
+        }
+        all.retain(|name| !name.ends_with(".partial"));
+        Ok(all)
+    }
+}
+
+/// A file's identity, and the bytes of it that a place has.
+type Sent = BTreeMap<String, (String, u64)>;
+
+struct Copy {
+    place: Place,
+    /// `PREFIXlog/GENERATION/`.
+    base: String,
+    key: Option<BlockKey>,
+    progress: PathBuf,
+    sent: Sent,
+    is_complete: bool,
+    is_tidy: bool,
+}
+
+/// The files to copy, by their paths in the business's folder. Revoked certificates belong to the log too.
+fn files(folder: &Folder) -> anyhow::Result<Vec<String>> {
+    let mut all = vec!["certificates/ca.crl".to_owned()];
+    archive::list(folder.root(), &format!("{RESTORE_LOG}/"), &mut all)?;
+    let is_own = |part: &str| {
+        [PROGRESS, kit::restore_log::WHOLE].contains(&part) || part.starts_with(SET_ASIDE) || part.ends_with(".partial")
+    };
+    all.retain(|path| !path.split('/').any(is_own));
+    Ok(all)
+}
+
+impl Copy {
+    async fn open(folder: &Folder, (address, place): (&str, Place), passphrase: Option<&str>) -> anyhow::Result<Self> {
+        let dir = folder.restore_log().join(PROGRESS);
+        let generation = match folder::read(&dir.join("generation"))? {
+            Some(generation) => generation,
+            None => format!("{}-{}", stamp(now_ms()), hex(&rand::random::<[u8; 8]>())),
+        };
+        folder::write(&dir.join("generation"), &generation)?;
+        // Another passphrase must not be mixed into a copy that exists.
+        let probe = passphrase.map(|passphrase| BlockKey::new(passphrase, &generation)).transpose()?;
+        let base = format!(
+            "{}log/{generation}-{}/",
+            policy::main_prefix(folder)?,
+            probe.as_ref().map_or("plain", BlockKey::id)
+        );
+        let progress = dir.join(hex(&digest(&SHA256, format!("{address} {base}").as_bytes()).as_ref()[..8]));
+        let there = place.list(&base).await?;
+        let sent =
+            folder::read(&progress)?.filter(|_| !there.is_empty()).and_then(|text| serde_json::from_str(&text).ok());
+        let is_complete = there.contains(&format!("{base}{COMPLETE}"));
+        Ok(Self { place, base, key: probe, progress, sent: sent.unwrap_or_default(), is_complete, is_tidy: false })
+    }
+
+    async fn forget(&mut self, path: &str) -> anyhow::Result<()> {
+        for name in self.place.list(&format!("{}{path}/", self.base)).await?.iter().rev() {
+            self.place.delete(name).await?;
+        }
+        self.sent.remove(path);
+        Ok(())
+    }
+
+    async fn send(&mut self, folder: &Folder, path: &str) -> anyhow::Result<()> {
+        let Ok(mut file) = File::open(folder.root().join(path)) else { return Ok(()) };
+        let about = file.metadata()?;
+        let born = about.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok()).unwrap_or_default();
+        let identity = format!("{} {}", about.ino(), born.as_nanos());
+        if self.sent.get(path).is_some_and(|(known, length)| *known != identity || *length > about.len()) {
+            self.forget(path).await?;
+        }
+        let mut length = self.sent.get(path).map_or(0, |(_, length)| *length);
+        while length < about.len() {
+            let (number, mut block) = (length / BLOCK, Vec::new());
+            file.seek(SeekFrom::Start(number * BLOCK))?;
+            ensure!((&file).take(BLOCK).read_to_end(&mut block)? as u64 > length % BLOCK, "{path} has shrunk");
+            let name = format!("{}{path}/{number:08}", self.base);
+            length = number * BLOCK + block.len() as u64;
+            let content = if let Some(key) = &self.key { key.seal(&name, block)? } else { block };
+            self.place.put(&name, content).await?;
+            self.sent.insert(path.to_owned(), (identity.clone(), length));
+        }
+        Ok(())
+    }
+
+    /// Sends what is new. `has_newest_backup`: the place no longer needs what the log has dropped.
+    async fn follow(&mut self, folder: &Folder, has_newest_backup: bool) -> anyhow::Result<()> {
+        let (before, files) = (self.sent.clone(), files(folder)?);
+        for path in &files {
+            self.send(folder, path).await?;
+        }
+        if !self.is_complete {
+            self.place.put(&format!("{}{COMPLETE}", self.base), Vec::new()).await?;
+            self.is_complete = true;
+        }
+        if has_newest_backup {
+            for path in before.keys().filter(|path| !files.contains(path)) {
+                self.forget(path).await?;
+            }
+        }
+        if has_newest_backup && !self.is_tidy {
+            let log = self.base.split_inclusive('/').next().unwrap_or_default();
+            // The mark of an old generation goes first.
+            let mut old = self.place.list(log).await?;
+            old.retain(|name| {
+                !name.starts_with(&self.base) && name[log.len()..].get(..15) <= self.base[log.len()..].get(..15)
+            });
+            old.sort_by_key(|name| !name.ends_with(COMPLETE));
+            for name in old {
+                self.place.delete(&name).await?;
+            }
+            self.is_tidy = true;
+        }
+        if self.sent == before { Ok(()) } else { folder::write(&self.progress, &serde_json::to_string(&self.sent)?) }
+    }
+}
+
+/// The open copies, by the settings that they were opened with.
+#[derive(Default)]
+struct Copies {
+    of_folder: Option<((PathBuf, Option<String>), Copy)>,
+    of_storage: Option<(Storage, Copy)>,
+}
+
+impl Copies {
+    async fn follow_folder(&mut self, folder: &Folder) -> anyhow::Result<bool> {
+        let policy = Policy::read(folder)?;
+        if !policy.has_own_folder() {
+            return Ok(false);
+        }
+        let secret = policy.passphrase_file.as_deref().map(super::commands::first_line).transpose()?;
+        let wanted = (policy.dir(folder), secret);
+        if self.of_folder.as_ref().is_none_or(|(known, _)| *known != wanted) {
+            let place = (&*wanted.0.to_string_lossy(), Place::Folder(wanted.0.clone()));
+            self.of_folder = Some((wanted.clone(), Copy::open(folder, place, wanted.1.as_deref()).await?));
+        }
+        let Some((_, copy)) = &mut self.of_folder else { return Ok(false) };
+        copy.follow(folder, true).await.map(|()| true)
+    }
+
+    async fn follow_storage(&mut self, folder: &Folder) -> anyhow::Result<bool> {
+        let Some(storage) = Storage::read(folder)? else { return Ok(false) };
+        if self.of_storage.as_ref().is_none_or(|(known, _)| *known != storage) {
+            let place = (storage.url.as_str(), Place::Bucket(Box::new(storage.bucket()?)));
+            let copy = Copy::open(folder, place, Some(&storage.passphrase)).await?;
+            self.of_storage = Some((storage, copy));
+        }
+        let (Some((_, copy)), outcome) = (&mut self.of_storage, Outcome::read(folder)) else { return Ok(false) };
+        copy.follow(folder, outcome.stored_ms > 0 && outcome.stored_ms >= outcome.good_ms).await.map(|()| true)
+    }
+}
+
+/// Keeps the copies up to date for as long as the launcher runs.
+pub(super) async fn follow(folder: &Folder) -> std::convert::Infallible {
+    let mut copies = Copies::default();
+    loop {
+        let begun_ms = now_ms();
+        let here = copies.follow_folder(folder).await;
+        let away =
+            tokio::time::timeout(ROUND, copies.follow_storage(folder)).await.context("the storage is slow").flatten();
+        let before = standing();
+        let after = match (here, away) {
+            (Ok(here), Ok(away)) => {
+                Standing { copied_ms: if here || away { begun_ms } else { 0 }, ..Standing::default() }
+            }
+            (Err(error), _) | (_, Err(error)) => {
+                let failure_ms = if before.failure.is_empty() { begun_ms } else { before.failure_ms };
+                Standing { failure: format!("{error:#}"), failure_ms, ..before }
+            }
+        };
+        *STANDING.lock().unwrap_or_else(PoisonError::into_inner) = Some(after);
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+/// Writes the newest copy in a place into `dir`, laid out like the business's folder. Returns whether there is one.
+pub(super) async fn fetch(place: &Place, prefix: &str, passphrase: Option<&str>, dir: &Path) -> anyhow::Result<bool> {
+    let log = format!("{prefix}log/");
+    let all = place.list(&log).await?;
+    for base in all.iter().rev().filter_map(|name| name.strip_suffix(COMPLETE)) {
+        let Some((generation, id)) = base[log.len()..].trim_end_matches('/').rsplit_once('-') else { continue };
+        let key =
+            passphrase.filter(|_| id != "plain").map(|passphrase| BlockKey::new(passphrase, generation)).transpose()?;
+        if key.as_ref().map_or("plain", BlockKey::id) != id {
+            continue;
+        }
+        for name in all.iter().filter(|name| name.starts_with(base)) {
+            let Some((path, number)) = name[base.len()..].rsplit_once('/') else { continue };
+            ensure!(
+                Path::new(path).components().all(|part| matches!(part, Component::Normal(_))),
+                "{name} is no part of a log"
+            );
+            let (file, block) = (dir.join(path), place.get(name).await?);
+            folder::make_private(file.parent().unwrap_or(dir))?;
+            let mut file = fs::OpenOptions::new().create(true).append(true).open(file)?;
+            ensure!(
+                number.parse::<u64>().ok().map(|number| number * BLOCK) == Some(file.metadata()?.len()),
+                "a part before {name} is missing"
+            );
+            file.write_all(&if let Some(key) = &key { key.open(name, block)? } else { block })?;
+        }
+        return Ok(!names(dir)?.is_empty());
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_copy_follows_files_that_grow_or_are_replaced_and_never_counts_as_whole() {
+        for passphrase in [None, Some("a passphrase")] {
+            let dir = tempfile::tempdir().unwrap();
+            let (folder, disk) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("disk"));
+            let [grows, replaced, whole] =
+                ["finance/1", "erased.txt", "desk-log/whole"].map(|name| folder.restore_log().join(name));
+            folder::write(&folder.certificates().join("ca.pem"), "ca").unwrap();
+            folder::make_private(&disk).unwrap();
+            for (file, content) in
+                [(&grows, "a".repeat(300_000)), (&replaced, "b".repeat(300_000)), (&whole, "x".to_owned())]
+            {
+                folder::write(file, &content).unwrap();
+            }
+            for _ in 0..2 {
+                let mut copy = Copy::open(&folder, ("disk", Place::Folder(disk.clone())), passphrase).await.unwrap();
+                copy.follow(&folder, true).await.unwrap();
+                fs::OpenOptions::new().append(true).open(&grows).unwrap().write_all(&vec![b'c'; 250_000]).unwrap();
+                folder::write(&replaced, "short").unwrap();
+                copy.follow(&folder, true).await.unwrap();
+            }
+            let (back, prefix) = (dir.path().join("back"), policy::main_prefix(&folder).unwrap());
+            assert!(fetch(&Place::Folder(disk.clone()), &prefix, passphrase, &back).await.unwrap());
+            let fetched = |file: &Path| fs::read(back.join(file.strip_prefix(folder.root()).unwrap())).ok();
+            assert!([&grows, &replaced].iter().all(|file| fetched(file) == fs::read(file).ok()));
+            assert_eq!(fetched(&whole), None);
+            let other =
+                fetch(&Place::Folder(disk), &prefix, Some("another one"), &dir.path().join("other")).await.unwrap();
+            assert_eq!(other, passphrase.is_none());
+        }
+    }
+}

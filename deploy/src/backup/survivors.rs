@@ -1,0 +1,123 @@
+//! What is left of a business beside its backup: the restore log or a copy of it, lists of erasures, and revoked certificates.
+//!
+//! Must not know: the stores.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use stockmesh_service::certs::RevocationList;
+
+use super::{SET_ASIDE, archive, log_copy, names, remove};
+use crate::folder::{self, Folder, RESTORE_LOG};
+use crate::settings::DESK;
+use crate::tell;
+
+/// The desk's lists of erased customers and revoked access, which it applies at each start.
+pub(super) const LISTS: [&str; 2] = ["erased.txt", "erased.access.txt"];
+
+/// File in the log with the time of the last restore.
+const RESTORED: &str = "restored-at";
+
+/// How much of the restore log there is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Log {
+    Whole,
+    /// It may lack its end.
+    Copy,
+    /// It has gone through a restore since the backup. Sites and coordinator would begin the same epochs again, so the books can't keep theirs.
+    Diverged,
+    Lost,
+}
+
+fn whole_mark(root: &Path) -> PathBuf {
+    root.join(RESTORE_LOG).join("desk-log").join(kit::restore_log::WHOLE)
+}
+
+/// Tells the desk that steps may be missing, so that it assumes the worst.
+pub(super) fn doubt(folder: &Folder) -> anyhow::Result<()> {
+    remove(&whole_mark(folder.root()))
+}
+
+/// Whether a folder may be this business's. One that has lost its certificates may.
+pub(super) fn is_survivor(path: &Path, authority: &str) -> bool {
+    let own = fs::read_to_string(path.join("certificates/ca.pem")).unwrap_or_default();
+    path.is_dir() && (own == authority || !own.contains("END CERTIFICATE"))
+}
+
+/// Folders that may hold what came after the backup, the best first.
+pub(super) fn find(folder: &Folder, others: &[&Path], authority: &str) -> anyhow::Result<Vec<PathBuf>> {
+    let root = folder.root();
+    let set_aside =
+        names(root)?.into_iter().rev().filter(|name| name.starts_with(SET_ASIDE)).map(|name| root.join(name));
+    let all = [root].into_iter().chain(others.iter().copied()).map(Path::to_owned).chain(set_aside);
+    Ok(all.filter(|path| is_survivor(path, authority)).collect())
+}
+
+/// The survivor with the best log.
+fn best_log(survivors: &[PathBuf]) -> (Log, Option<&PathBuf>) {
+    if let Some(root) = survivors.iter().find(|root| whole_mark(root).exists()) {
+        return (Log::Whole, Some(root));
+    }
+    let has_entries = |root: &&PathBuf| names(&root.join(RESTORE_LOG).join("finance")).is_ok_and(|all| !all.is_empty());
+    let root = survivors.iter().find(has_entries);
+    (if root.is_some() { Log::Copy } else { Log::Lost }, root)
+}
+
+/// How much of the log is of use to a backup of this time.
+pub(super) fn log_since(survivors: &[PathBuf], backup_ms: i64) -> Log {
+    let (log, root) = best_log(survivors);
+    let restored = root.and_then(|root| fs::read_to_string(root.join(RESTORE_LOG).join(RESTORED)).ok());
+    if restored.and_then(|text| text.trim().parse::<i64>().ok()).is_some_and(|time_ms| time_ms > backup_ms) {
+        Log::Diverged
+    } else {
+        log
+    }
+}
+
+pub(super) fn note_restore(folder: &Folder, now_ms: i64) -> anyhow::Result<()> {
+    folder::write(&folder.restore_log().join(RESTORED), &format!("{now_ms}\n"))
+}
+
+/// Puts the best log in place, with all erasures and revocations that survived, and the newest list of revoked certificates.
+pub(super) fn salvage(folder: &Folder, survivors: &[PathBuf], authority: &str) -> anyhow::Result<()> {
+    let read = |path: &Path| fs::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let mut lists = Vec::new();
+    for list in LISTS {
+        let mut lines = std::collections::BTreeSet::new();
+        let places = survivors.iter().flat_map(|root| [root.join("data").join(DESK), root.join(RESTORE_LOG)]);
+        for path in places.map(|dir| dir.join(list)).filter(|path| path.exists()) {
+            let content =
+                read(&path).with_context(|| format!("{} can't be read: repair or remove it", path.display()))?;
+            // A line that was cut short was never answered, and a garbled one would keep the desk from starting.
+            let is_whole = |line: &&str| {
+                line.ends_with('\n') && line.split_once(' ').is_some_and(|(time, _)| time.parse::<i64>().is_ok())
+            };
+            let garbled = content.split_inclusive('\n').filter(|line| !is_whole(line)).count();
+            if garbled > 0 {
+                tell(format!("{garbled} damaged lines of {} are not applied.", path.display()));
+            }
+            lines.extend(content.split_inclusive('\n').filter(is_whole).map(str::to_owned));
+        }
+        lists.push((list, lines.into_iter().collect::<String>()));
+    }
+    if let Some(root) = best_log(survivors).1.filter(|root| *root != folder.root()) {
+        // The log counts only once it is complete.
+        let partial = folder.restore_log().with_added_extension("partial");
+        remove(&partial)?;
+        archive::copy(&root.join(RESTORE_LOG), &partial)?;
+        remove(&folder.restore_log())?;
+        fs::rename(&partial, folder.restore_log())?;
+    }
+    remove(&folder.restore_log().join(log_copy::PROGRESS))?;
+    for (list, lines) in lists.into_iter().filter(|(_, lines)| !lines.is_empty()) {
+        folder::write(&folder.restore_log().join(list), &lines)?;
+    }
+    let lists = survivors.iter().filter_map(|root| read(&root.join("certificates/ca.crl")).ok());
+    let number =
+        |list: &String| RevocationList::from_pem(list.as_bytes(), authority.as_bytes()).ok().map(|list| list.number());
+    match lists.filter_map(|list| Some((number(&list)?, list))).max() {
+        Some((_, newest)) => folder::write(&folder.certificates().join("ca.crl"), &newest),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,91 @@
+//! Counts a table's rows, columns and longest cell in one pass, so that a file beyond the limits is refused before any work.
+//!
+//! Must not know: headings.
+
+use crate::fault::Fault;
+use crate::grid::{Grid, MAX_CELL_BYTES};
+
+const MAX_COLUMNS: usize = 2_000;
+const SEPARATORS: [u8; 4] = *b",;\t|";
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Size {
+    rows: usize,
+    columns: usize,
+    cell_bytes: usize,
+}
+
+impl Size {
+    /// The separator is not known yet, so each of the usual ones ends a cell.
+    pub fn of_text(text: &str) -> Self {
+        let end = if text.contains('\n') { b'\n' } else { b'\r' };
+        let (mut size, mut counts) = (Self::default(), [0_usize; SEPARATORS.len()]);
+        let (mut cell_bytes, mut is_quoted, mut is_filled, mut previous) = (0, false, false, end);
+        for byte in text.bytes().chain([end]) {
+            let separator = SEPARATORS.iter().position(|one| *one == byte);
+            if byte == b'"' && (is_quoted || cell_bytes == 0 || previous == b'"') {
+                is_quoted = !is_quoted;
+            }
+            // A quote that is never closed spoils only its own line.
+            is_quoted &= cell_bytes < MAX_CELL_BYTES / 2;
+            previous = byte;
+            if is_quoted || (byte != end && separator.is_none()) {
+                cell_bytes += 1;
+                is_filled |= !byte.is_ascii_whitespace();
+                continue;
+            }
+            size.cell_bytes = size.cell_bytes.max(std::mem::take(&mut cell_bytes));
+            if let Some(at) = separator {
+                counts[at] += 1;
+                // Spreadsheets pad rows with separators, so only filled cells count.
+                counts[at] -= usize::from(!is_filled);
+            } else {
+                let filled = std::mem::take(&mut counts).into_iter().max().unwrap_or(0) + usize::from(is_filled);
+                size.columns = size.columns.max(filled);
+                size.rows += usize::from(filled > 0);
+            }
+            is_filled = false;
+        }
+        size
+    }
+
+    pub fn of_grid(grid: &Grid) -> Self {
+        let rows = || (0..grid.len()).map(|row| grid.row(row).filter(|cell| !cell.is_empty()));
+        Self {
+            rows: grid.len(),
+            columns: rows().map(Iterator::count).max().unwrap_or(0),
+            cell_bytes: rows().flatten().map(str::len).max().unwrap_or(0),
+        }
+    }
+
+    /// Returns the rows.
+    pub fn check(self) -> Result<usize, Fault> {
+        if self.columns > MAX_COLUMNS {
+            return Err(Fault::file(format!("it has {} columns, and a table has at most {MAX_COLUMNS}", self.columns)));
+        }
+        if self.cell_bytes > MAX_CELL_BYTES {
+            return Err(Fault::file(format!("one of its cells has more than {} KiB", MAX_CELL_BYTES >> 10)));
+        }
+        Ok(self.rows)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quoted_line_breaks_and_padding_are_neither_rows_nor_columns() {
+        let size = Size::of_text("sku,name,,,,\r\nA,\"two\nlines, \"\"so\"\", long\",,,,\r\n,,,,,\r\nB,5\" nail\r\n");
+        assert_eq!((size.rows, size.columns), (3, 2));
+    }
+
+    #[test]
+    fn a_table_beyond_a_limit_is_refused_by_that_limit() {
+        let refusal = |text: String| Size::of_text(&text).check().unwrap_err().to_string();
+        assert!(refusal("a,".repeat(20_000)).contains("20000 columns"));
+        for quote in ["", "\""] {
+            assert!(refusal(format!("sku,name\nA,{quote}{}{quote}", "x".repeat(1 << 20))).contains("128 KiB"));
+        }
+    }
+}

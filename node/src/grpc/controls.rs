@@ -1,0 +1,145 @@
+//! Limits that hold for every caller, whether the floor, a till's own program or a file sends the request.
+//!
+//! Money that has changed hands is always booked. Beyond a limit it raises an exception, and the desk keeps the gift cards of that request from
+//! being spent until somebody else has closed it.
+//! Must not know: pages.
+
+use std::sync::Arc;
+
+use stockmesh_node_core::{Checks, Standing};
+use stockmesh_proto::convert::money_text;
+use stockmesh_proto::feed::v1::{SaleDetails, TenderKind};
+use stockmesh_proto::node::v1::MoveCashRequest;
+use stockmesh_service::access::approvals::ApprovalSettings;
+use stockmesh_service::principal::Credentials;
+use stockmesh_service::status::to_status;
+use stockmesh_types::{Role, is_person};
+use tonic::{Extensions, Request, Status};
+
+use super::NodeApi;
+use super::bundles::SaleRequest;
+use super::prices::Entered;
+use crate::config::Config;
+
+/// Marks a request that carries out a decision of the office.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FromOffice;
+
+/// The limit that a request exceeds, in words. The floor sets it for every sale, because only the floor knows a manager's approval.
+#[derive(Clone, Debug)]
+pub(crate) struct Excess(pub Option<String>);
+
+#[derive(Clone, Copy, Debug)]
+struct TillLimits {
+    discount_percent: u8,
+    gift_cards_minor: u32,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Controls {
+    approvals: ApprovalSettings,
+    surplus_by_office: bool,
+    /// `None`: the settings describe no till.
+    till: Option<TillLimits>,
+}
+
+impl Controls {
+    pub fn judge(self, standing: Standing, connection: &Extensions) -> (Standing, Checks) {
+        let is_owner = connection.get::<Arc<Credentials>>().is_some_and(|caller| self.approvals.decides_alone(caller));
+        let checks = Checks {
+            excess: connection.get::<Excess>().and_then(|excess| excess.0.clone()),
+            surplus_needs_office: self.surplus_by_office && !is_owner && connection.get::<FromOffice>().is_none(),
+        };
+        (if is_owner { Standing::Owner } else { standing }, checks)
+    }
+}
+
+/// Gift cards that a sale sells. Credit that an exchange leaves over is the customer's already.
+pub(crate) fn sold_cards_minor(details: &SaleDetails) -> i64 {
+    let is_exchange = details.tenders.iter().any(|part| part.kind() == TenderKind::Exchange);
+    let sold = details.gift_cards.iter().filter(|load| !(load.store_credit && is_exchange));
+    sold.map(|load| load.amount_minor).fold(0, i64::saturating_add)
+}
+
+fn note(extensions: &mut Extensions, findings: impl Iterator<Item = String>) {
+    let text = findings.collect::<Vec<_>>().join(". ");
+    extensions.insert(Excess((!text.is_empty()).then_some(text)));
+}
+
+impl NodeApi {
+    /// With the limits of these settings.
+    #[must_use]
+    pub fn with_controls(self, config: &Config) -> Self {
+        let counter = config.floor.as_ref().and_then(|floor| floor.counter.as_ref());
+        let till = counter
+            .map(|of| TillLimits { discount_percent: of.discount_percent, gift_cards_minor: of.gift_cards_minor });
+        Self {
+            controls: Controls { approvals: config.approvals, surplus_by_office: config.surplus_by_office, till },
+            ..self
+        }
+    }
+
+    /// Whether a person signs their own counts.
+    pub(crate) fn decides_alone(&self, credentials: &Credentials) -> bool {
+        self.controls.approvals.decides_alone(credentials)
+    }
+
+    /// Notes in a sale's request the limits that it exceeds.
+    pub(super) async fn judge_sale<R: SaleRequest>(
+        &self,
+        request: &mut Request<R>,
+        currency: &str,
+        details: Option<&SaleDetails>,
+    ) -> Result<(), Status>
+    where
+        for<'a> Entered<'a>: From<&'a R>,
+    {
+        let Some(till) = self.controls.till else { return Ok(()) };
+        let node = request.get_ref().node();
+        let (_, _, by) = self.admit(request, node).map_err(|reject| to_status(&reject))?;
+        let (name, money) = (&by.principal.id, |minor| money_text(minor, currency));
+        let discount = if let Some(Excess(of_floor)) = request.extensions().get() {
+            of_floor.clone()
+        } else {
+            let roles = self.roles(request, node)?;
+            let overrides = self.overrides(request, request.get_ref().into()).await?;
+            let cuts = overrides.found.iter().map(|line| (line.listed_minor.saturating_sub(line.charged_minor), line));
+            let cut_minor = cuts.clone().map(|(cut, _)| cut.max(0)).fold(0, i64::saturating_add);
+            // A till's own program gives its own offers, which the node can't tell from discounts.
+            let is_deep = is_person(&by.principal)
+                && !roles.contains(&Role::StoreManager)
+                && cuts.clone().any(|(cut, line)| {
+                    (i128::from(cut) - 1) * 100 >= i128::from(line.listed_minor) * i128::from(till.discount_percent)
+                });
+            let limit = self.refund_limits().of(&roles, false);
+            (is_deep || limit.is_some_and(|limit| cut_minor > limit.minor_in(currency)))
+                .then(|| format!("{name} took {} off without a manager's approval", money(cut_minor)))
+        };
+        let (cards_minor, most) = (details.map_or(0, sold_cards_minor), i64::from(till.gift_cards_minor));
+        let cards = (cards_minor > most).then(|| {
+            format!(
+                "{name} sold gift cards of {}, and one sale may have {}. They can't be spent until this is closed",
+                money(cards_minor),
+                money(most)
+            )
+        });
+        note(request.extensions_mut(), discount.into_iter().chain(cards));
+        Ok(())
+    }
+
+    /// Notes in a pay-out's request that it exceeds the caller's limit for kept goods.
+    pub(super) fn judge_pay_out(&self, request: &mut Request<MoveCashRequest>) -> Result<(), Status> {
+        let MoveCashRequest { node, amount, .. } = request.get_ref();
+        let Some(amount) = amount.as_ref().filter(|_| self.controls.till.is_some()) else { return Ok(()) };
+        let (_, _, by) = self.admit(request, node).map_err(|reject| to_status(&reject))?;
+        let (roles, currency, out_minor) =
+            (self.roles(request, node)?, &amount.currency_code, amount.minor.saturating_neg());
+        let limit = self.refund_limits().of(&roles, false).filter(|_| !roles.contains(&Role::StoreManager));
+        let excess = limit.map(|limit| limit.minor_in(currency)).filter(|limit| out_minor > *limit).map(|limit| {
+            let [out, limit] = [out_minor, limit].map(|minor| money_text(minor, currency));
+            format!("{} took {out} out of the drawer, and may take {limit} alone", by.principal.id)
+        });
+        note(request.extensions_mut(), excess.into_iter());
+        Ok(())
+    }
+}
