@@ -130,6 +130,7 @@ fn a_run_takes_two_people_and_is_posted_once_at_its_export() {
     office.report(supplier("knits", 2, "NEW"));
     office.take("bob", export());
     assert_eq!((office.paid_minor(), office.pinned("R-1")), (1_000 - 200 + 500, details("KNITS")));
+    assert_eq!(office.desk.offer(&mut office.ledger, "bob", approval()), Ok(Offered::Repeated));
     assert_eq!(office.refusal("bob", rejection()), Reason::PaymentDecided);
     assert_eq!(office.refusal("bob", rejected_payment("R-1")), Reason::PaymentDecided);
 }

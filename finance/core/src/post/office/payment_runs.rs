@@ -212,9 +212,10 @@ fn known_run<B: Banking>(books: &mut B, run_id: &str) -> Posted<PaymentRun, B> {
     Ok(books.payment_run(run_id)?.ok_or_else(unknown)?)
 }
 
-/// The same person's same decision changes nothing. Any other second decision is refused.
+/// The same person's same decision changes nothing, also after the export. Any other second decision is refused.
 fn decided_again(run: &PaymentRun, handed: &Handed<'_>, state: RunState) -> Result<Offered, Reject> {
-    let is_same = run.state == state && run.decision.as_ref().is_some_and(|decision| decision.by == handed.author.name);
+    let stands = run.state == state || (run.state, state) == (RunState::Exported, RunState::Approved);
+    let is_same = stands && run.decision.as_ref().is_some_and(|decision| decision.by == handed.author.name);
     if is_same { Ok(Offered::Repeated) } else { Err(wrong_state(run)) }
 }
 
