@@ -38,18 +38,18 @@ const COMPLETE: &str = "complete";
 /// Folder in the log for the generation's name, and for what each place has.
 pub(super) const PROGRESS: &str = "copies";
 
-/// How the copies stand.
+/// State of the copies.
 #[derive(Clone, Default)]
-pub(super) struct Standing {
+pub(super) struct CopyStatus {
     pub copied_ms: i64,
     pub failure: String,
     pub failure_ms: i64,
 }
 
-static STANDING: Mutex<Option<Standing>> = Mutex::new(None);
+static STATUS: Mutex<Option<CopyStatus>> = Mutex::new(None);
 
-pub(super) fn standing() -> Standing {
-    STANDING.lock().unwrap_or_else(PoisonError::into_inner).clone().unwrap_or_default()
+pub(super) fn status() -> CopyStatus {
+    STATUS.lock().unwrap_or_else(PoisonError::into_inner).clone().unwrap_or_default()
 }
 
 /// A place that keeps backups.
@@ -254,17 +254,17 @@ pub(super) async fn follow(folder: &Folder) -> std::convert::Infallible {
         let here = copies.follow_folder(folder).await;
         let away =
             tokio::time::timeout(ROUND, copies.follow_storage(folder)).await.context("the storage is slow").flatten();
-        let before = standing();
+        let before = status();
         let after = match (here, away) {
             (Ok(here), Ok(away)) => {
-                Standing { copied_ms: if here || away { begun_ms } else { 0 }, ..Standing::default() }
+                CopyStatus { copied_ms: if here || away { begun_ms } else { 0 }, ..CopyStatus::default() }
             }
             (Err(error), _) | (_, Err(error)) => {
                 let failure_ms = if before.failure.is_empty() { begun_ms } else { before.failure_ms };
-                Standing { failure: format!("{error:#}"), failure_ms, ..before }
+                CopyStatus { failure: format!("{error:#}"), failure_ms, ..before }
             }
         };
-        *STANDING.lock().unwrap_or_else(PoisonError::into_inner) = Some(after);
+        *STATUS.lock().unwrap_or_else(PoisonError::into_inner) = Some(after);
         tokio::time::sleep(POLL).await;
     }
 }

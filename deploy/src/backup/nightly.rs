@@ -114,7 +114,7 @@ pub(crate) fn status(folder: &Folder) -> BackupStatus {
         outcome.failure = format!("{error:#}");
         Policy::default()
     });
-    let (covered_ms, copies) = (outcome.covered_ms(), log_copy::standing());
+    let (covered_ms, copies) = (outcome.covered_ms(), log_copy::status());
     BackupStatus {
         storage: Storage::read(folder).ok().flatten().map(Storage::without_secrets),
         stored_time_ms: outcome.stored_ms,

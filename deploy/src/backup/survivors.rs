@@ -1,4 +1,4 @@
-//! What is left of a business beside its backup: the restore log or a copy of it, lists of erasures, and revoked certificates.
+//! The remains of a business beside its backup: the restore log or a copy of it, lists of erasures, and revoked certificates.
 //!
 //! Must not know: the stores.
 
