@@ -130,6 +130,7 @@ def restore_at_rest(shop: Shop, work: Path) -> None:
     quiet = work / "quiet.backup"
     with shop.up():
         office = Office(shop)
+        office.make_checks()
         eventually("the simulated carrier", office.undelivered)
         pages: dict[str, list[str]] = {}
 
@@ -153,6 +154,7 @@ def restore_at_rest(shop: Shop, work: Path) -> None:
     restore(shop, quiet)
     with shop.up():
         office = Office(shop)
+        office.make_checks()
         eventually("pages after the restore", lambda: office.differences(pages))
         print(f"ok: {len(pages)} pages say what they said", flush=True)
         office.order("AFTER-1")

@@ -161,6 +161,10 @@ class Office:
         eventually("the backup", lambda: self.backups()["running"])
         return self.backups()
 
+    def make_checks(self) -> None:
+        for check in self.call("/v1/RestoreCheckService/ListRestoreChecks", {})["checks"]:
+            self.call("/v1/RestoreCheckService/ConfirmRestoreCheck", {"number": check["number"]})
+
     def crawl(self) -> dict[str, list[str]]:
         """The text of a few pages of each kind that links reach."""
         waiting, seen, kinds = deque(["/overview"]), {"/overview"}, Counter[str]()
