@@ -522,8 +522,13 @@ impl Payments {
         }
         let claims = claims_of(facts, &self.kept, order_id)?;
         let awaits_bank = paid.payments.iter().any(Payment::has_open_dispute);
-        // The desk withholds a refund as far as the customer owes for the same order.
-        let is_owed_to_customer = money(order_id, Some(&claims), &paid.payments, &paid.commands).owed_minor < 0;
+        // The desk withholds a refund as far as the customer owes for the same order. Returned goods count only once their refund is granted.
+        let granted_minor: i64 =
+            claims.grants.iter().filter(|grant| !grant.cancelled).map(|grant| grant.amount_minor).sum();
+        let ungranted_minor =
+            claims.account.allowed_minor + claims.account.returned_minor - granted_minor - claims.paid_at_sites_minor;
+        let owed_minor = money(order_id, Some(&claims), &paid.payments, &paid.commands).owed_minor;
+        let is_owed_to_customer = owed_minor + ungranted_minor.max(0) < 0;
         if let Some(grant) = left_unpaid(&claims, &paid.commands).filter(|_| is_owed_to_customer && !awaits_bank) {
             return Some(format!("{grant:?} is not paid, though {:?} hold money for it", claims.sources));
         }
