@@ -26,7 +26,7 @@ fn seen(minor: i64) -> Option<wire::LinePrice> {
 }
 
 /// A prepaid order of `units` at a displayed total price, with delivery for 3.99.
-fn delivered(id: &str, units: i64, minor: i64) -> wire::Order {
+pub(super) fn delivered(id: &str, units: i64, minor: i64) -> wire::Order {
     let mut order = order(id, Backorder, &[("A", units)]);
     order.lines[0].price = seen(minor);
     order.payment_terms = wire::PaymentTerms::Prepaid.into();
@@ -100,7 +100,7 @@ fn standing(state: &State, id: &str) -> api::GetRefundsResponse {
     state.refunds(&OrderId::new(id).unwrap()).unwrap()
 }
 
-fn charges_cancelled(world: &World) -> usize {
+pub(super) fn charges_cancelled(world: &World) -> usize {
     world.sent("finance/main").iter().filter(|fact| matches!(fact, Fact::OrderChargesCancelled(_))).count()
 }
 

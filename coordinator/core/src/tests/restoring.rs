@@ -13,6 +13,7 @@ use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_types::{ChainHash, LogTime, OrderId, Reason, Reject};
 
+use super::accounts::{charges_cancelled, delivered};
 use super::audit::audit;
 use super::holds::place_held;
 use super::recovery::{open, say};
@@ -372,6 +373,23 @@ fn a_refund_of_a_till_waits_for_the_reports() {
     world.settle();
     ask(&mut world).unwrap();
     assert_eq!(answers(&world), [""], "it is approved");
+}
+
+#[test]
+fn charges_are_cancelled_once_wherever_the_tail_ends() {
+    for lost in [0, 1] {
+        let mut before = World::with(1, 1);
+        before.place(&delivered("o", 2, 1_998)).unwrap();
+        let (backup, known) = (before.state.clone(), before.emitted["finance/main"].len() as u64);
+        before.write(Kind::CancelOrder(log::CancelOrder { order_id: "o".into(), ..Default::default() })).unwrap();
+        let tail = before.emitted.get_mut("finance/main").unwrap();
+        tail.truncate(tail.len() - lost);
+        assert_eq!(charges_cancelled(&before), 1 - lost);
+        let mut world = reborn(&backup, &[]);
+        world.run(ledger(&before, known, true)).unwrap();
+        assert_eq!(charges_cancelled(&world), lost);
+        audit(&world.state);
+    }
 }
 
 /// A second person approved a refund after the backup.

@@ -23,6 +23,9 @@ use crate::validate::MAX_LINES;
 /// Entries of one command.
 const MAX_ENTRIES: usize = 256;
 
+/// From this feature level on, a restored group cancels charges whose cancellation was lost.
+const LOST_CHARGES_LEVEL: u32 = 6;
+
 impl Tx<'_> {
     pub(crate) fn report_ledger(&mut self, command: &ReportLedger) -> Result<Answer, Stop> {
         let feed = FeedId::from(required(&command.feed, "feed")?);
@@ -82,6 +85,7 @@ impl Tx<'_> {
         ledger.cursor = cursor;
         self.effects.until_level_4(&cursor.hash.0);
         if command.last {
+            self.cancel_lost_charges(&facts);
             let ends = command.head.as_ref().map_or(cursor.seq, |head| head.seq);
             if ends < ledger.acknowledged {
                 let description = format!(
@@ -186,6 +190,22 @@ impl Tx<'_> {
             return Ok(());
         }
         self.grow_order(order, &Order { lines: body.lines, charges: body.charges, ..added.clone() }, &lines)
+    }
+
+    /// A tail may end within one command's facts: after an order's last cancelled line, and before its charges.
+    fn cancel_lost_charges(&mut self, facts: &[Fact]) {
+        if self.state.feature_level() < LOST_CHARGES_LEVEL {
+            return;
+        }
+        let mut untold = std::collections::BTreeSet::new();
+        for fact in facts {
+            match fact {
+                Fact::OrderLineCancelled(cancelled) => untold.insert(&cancelled.order_id),
+                Fact::OrderChargesCancelled(cancelled) => untold.remove(&cancelled.order_id),
+                _ => false,
+            };
+        }
+        self.emptied.extend(untold.into_iter().filter_map(|id| self.state.orders.by_id(id)));
     }
 
     /// Restores a cumulative cancellation as it was sent: units leave the order. Cancellations by a node's answer are accounted for when the node
