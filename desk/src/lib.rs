@@ -49,6 +49,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &desk_orders::orders::list::OrderList,
     &desk_orders::orders::import::Files,
     &desk_base::sales::Sales,
+    &desk_orders::receipts::Receipts,
     &desk_orders::gift_cards::GiftCards,
     &desk_base::mail::OutgoingMail,
     &desk_orders::customer_portal::CustomerPortal,

@@ -72,6 +72,17 @@ impl Sites {
         std::iter::once(self.name(node)).chain(lines.unwrap_or_default()).collect()
     }
 
+    /// The sender of a parcel: the company, and then the site's address.
+    #[must_use]
+    pub fn sender(&self, node: &str) -> Vec<String> {
+        let company = self.read().by_node.get(node).map(|site| site.company.clone());
+        company
+            .filter(|name| !name.is_empty() && *name != self.name(node))
+            .into_iter()
+            .chain(self.address(node))
+            .collect()
+    }
+
     /// The desk, if the process has one.
     #[must_use]
     pub fn desk(&self) -> Option<&Cluster> {

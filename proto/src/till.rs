@@ -11,6 +11,20 @@ pub fn paid_minor(price: &LinePrice) -> i64 {
     taxes.iter().fold(net, |sum, tax| sum.saturating_add(tax.tax_minor)).max(0)
 }
 
+/// The number that a till prints for a document's id: `3-0042` for `till-1.3-0042.k7fq`. An id of another form is its own number.
+#[must_use]
+pub fn receipt_number(id: &str) -> &str {
+    let mut parts = id.split('.');
+    parts.nth(1).filter(|number| parse_receipt_number(number).is_some() && parts.next().is_some()).unwrap_or(id)
+}
+
+/// Series and count of a receipt's number, as people type it: `3-0042`, `3 42`.
+#[must_use]
+pub fn parse_receipt_number(text: &str) -> Option<(u32, u32)> {
+    let (series, count) = text.split_once(['-', ' '])?;
+    Some((series.trim().parse().ok()?, count.trim().parse().ok()?))
+}
+
 /// Sum of tenders, minor units.
 #[must_use]
 pub fn sum_minor<'a>(parts: impl IntoIterator<Item = &'a TenderPart>) -> i64 {

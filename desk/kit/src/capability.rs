@@ -165,6 +165,11 @@ pub trait Capability: Send + Sync {
         &[]
     }
 
+    /// One line on the page of settings about its destination with this path.
+    fn purpose(&self, _path: &str) -> Option<&'static str> {
+        None
+    }
+
     /// The work that waits for the visitor at one of its destinations; `None`: that has no count. It is called at most every ten seconds for each
     /// person, and after each of their forms, so it must read little.
     fn waiting<'a>(&self, _visitor: &'a Visitor, _path: &str) -> Option<Counting<'a>> {

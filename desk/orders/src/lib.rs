@@ -10,6 +10,7 @@ pub mod gift_cards;
 pub mod messages;
 pub mod orders;
 pub mod payments;
+pub mod receipts;
 pub mod retention;
 pub mod returns;
 pub mod shipping;

@@ -117,6 +117,9 @@ fn words(decision: &Decision) -> (String, String) {
         Some(about @ About::Receiving(of)) => (format!("exception {}", of.exception_id), summary(about)),
         Some(about @ About::Exception(of)) => (format!("exception {}", of.exception_id), summary(about)),
         Some(about @ About::HeldStock(_)) => ("held goods".to_owned(), summary(about)),
+        Some(about @ About::Correction(of)) => {
+            (format!("item {}", of.stock_key.as_ref().map_or("", |key| key.item.as_str())), summary(about))
+        }
         Some(About::Loss(of)) => (format!("loss {}", of.exception_id), format!("{} found", of.found)),
         Some(About::Stock(of)) => (format!("opening stock {}", of.receipt_id), "book".to_owned()),
         Some(About::Cash(_) | About::CheckedCount(_)) | None => Default::default(),

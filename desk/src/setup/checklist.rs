@@ -3,6 +3,7 @@
 //! Must not know: pages.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use desk_base::{launcher, mail, people};
 use desk_orders::payments::provider;
@@ -41,7 +42,7 @@ fn stored(connection: &Connection) -> Result<Stored, StoreError> {
 
 /// A step with its note, which is `Ok` once the step is done.
 fn step(name: &str, state: Result<&str, &str>) -> SetupStep {
-    let skippable = matches!(name, "limits" | "mail" | "payments" | "carrier");
+    let skippable = matches!(name, "limits" | "mail" | "payments" | "carrier" | "shop");
     let (Ok(note) | Err(note)) = state;
     SetupStep { name: name.to_owned(), done: state.is_ok(), skippable, note: note.to_owned() }
 }
@@ -102,15 +103,27 @@ pub async fn get(client: &ServiceClient) -> Result<GetSetupResponse, Reject> {
         Err(say::NO_SECOND)
     };
     let sites = say::sites(business.sites.len());
+    let network = super::dispatch::Network::load(client).await?;
+    let undated = network.undated().map(|site| say::undated(&locale.site(site)));
+    let dispatch = if business.sites.is_empty() {
+        Err(say::NO_SITES)
+    } else {
+        undated.as_deref().map_or(Ok(say::HAS_DISPATCH), Err)
+    };
+    let shared = Arc::clone(desk);
+    let shops = desk.readers.read(move |connection| Ok(desk_connect::shops::all(connection, &shared.config)?)).await?;
+    let shops = kit::web::texts::names(shops.keys().map(String::as_str));
     let mut steps = vec![
         step("company", if has_company { Ok(company.as_str()) } else { Err(say::NO_COMPANY) }),
         step("approvals", approvals),
         tax,
         step("sites", if business.sites.is_empty() { Err(say::NO_SITES) } else { Ok(sites.as_str()) }),
+        step("dispatch", dispatch),
         step("items", lacks.map_or(Ok(say::HAS_ITEMS), Err)),
         step("staff", if has_badge { Ok(say::HAS_BADGE) } else { Err(say::NO_BADGE) }),
         limits,
     ];
     steps.extend(connections(desk));
+    steps.push(step("shop", if shops.is_empty() { Err(say::NO_SHOP) } else { Ok(shops.as_str()) }));
     Ok(GetSetupResponse { steps, business: Some(business) })
 }

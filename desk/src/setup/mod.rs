@@ -6,6 +6,7 @@
 mod approvals_page;
 mod change;
 mod checklist;
+mod dispatch;
 mod forms;
 mod grpc;
 mod limits_page;
@@ -37,6 +38,7 @@ pub struct Setup;
 const ADDRESS: &str = "/setup";
 const APPROVALS: &str = "/setup/approvals";
 const SITES: &str = "/setup/sites";
+const DISPATCH: &str = "/setup/dispatch";
 const TAX: &str = "/setup/tax";
 const RATE: &str = "/setup/tax/rate";
 const LIMITS: &str = "/setup/limits";
@@ -88,6 +90,7 @@ impl Capability for Setup {
             .route(WAIT, get(pages::wait))
             .route(APPROVALS, get(approvals_page::show).post(approvals_page::save))
             .route(SITES, get(sites::show).post(sites::submit))
+            .route(DISPATCH, get(dispatch::show).post(dispatch::save))
             .route(TAX, get(tax_pages::list).post(tax_pages::add_usual))
             .route(RATE, get(tax_pages::edit).post(tax_pages::save))
             .route(LIMITS, get(limits_page::show).post(limits_page::save));

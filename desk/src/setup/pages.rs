@@ -21,7 +21,7 @@ use super::{ADDRESS, CHANGE, SHOW, SITES, WAIT, change, checklist, sites, texts 
 pub const VERSION: Field = Field::hidden("version");
 const SHOW_PEOPLE: &str = "stockmesh.office.v1.PeopleService/ListPeople";
 
-/// The office's only script. A page that reloads by itself would meet a closed port, and stay on the browser's error page.
+/// A page that reloads by itself would meet a closed port, and stay on the browser's error page.
 const SCRIPT: &str = "const next = document.getElementById('next').href;
 const ask = async () => {
   const answer = await fetch(next, { redirect: 'manual' }).catch(() => null);
@@ -35,6 +35,7 @@ fn link(visitor: &Visitor, step: &SetupStep) -> Option<String> {
     match step.name.as_str() {
         "items" => visitor.client().may(items::SUBMIT).then(|| "/items/import".to_owned()),
         "staff" => visitor.client().may(SHOW_PEOPLE).then(|| "/settings/people".to_owned()),
+        "shop" => Some("/settings/connections".to_owned()),
         name => Some(format!("{ADDRESS}/{name}")),
     }
 }

@@ -222,6 +222,8 @@ pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
         "approvals" => ("Approvals", "Choose who approves, and how much one person may do alone.", "Choose approvals"),
         "tax" => ("Tax rates", "Each country that you sell in needs its rates. The usual ones of the UK and the EU are ready.", "Choose tax rates"),
         "sites" => ("Sites", "Add each place that holds stock. Each gets a floor for handhelds, and a store gets a till.", "Add sites"),
+        "dispatch" => ("Dispatch days", "Say when each site sends orders out. Each order then gets its day, and late ones show on Today.", "Set dispatch days"),
+        "shop" => ("Web shop", "Connect Shopify, so that it sells from the same stock and its orders arrive here.", "Connect web shop"),
         "items" => ("Items, prices and stock", "Upload the spreadsheet that you have, with names, prices, costs and quantities. You see a preview first.", "Import spreadsheet"),
         "staff" => ("Staff and badges", "A badge and a PIN open the floors and tills. Open your own name under People, and issue yourself a badge: it works at every site.", "Open People"),
         "limits" => ("Refund limits", "A refund above a role's limit waits for somebody with a higher one. Owners and controllers have no limit.", "Set limits"),
@@ -229,4 +231,22 @@ pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
         "payments" => ("Payments", "With Stripe, customers pay by a link. Keep a provider until its payments are settled: refunds go back through it.", "Connect payments"),
         _ => ("Carrier", "With EasyPost, packing buys the label, and parcels are tracked.", "Connect carrier"),
     }
+}
+
+pub const DISPATCH_DAYS: &str = "Dispatch days";
+pub const SHIP_CUT_OFF: &str = "Ships the same day if ordered by";
+pub const SHIP_HINT: &str = "Leave it empty if this site sends no parcels.";
+pub const PICKUP_CUT_OFF: &str = "Pickup the same day if ordered by";
+pub const PICKUP_HINT: &str = "Leave it empty if customers can't pick up here.";
+pub const DELIVERY: &str = "Delivery";
+pub const TRANSIT_DAYS: &str = "Days from dispatch to delivery";
+pub const DISPATCH_EFFECT: &str = "New orders get their day from these times.";
+pub const SITES_FIRST: &str = "Add a site first.";
+pub const NO_CUT_OFF: &str = "no site would ship or hand over an order: enter at least one time";
+pub const HAS_DISPATCH: &str = "Orders get a day";
+pub const NO_SHOP: &str = "No web shop is connected";
+
+kit::texts! {
+    no_days(site: &str) = "{site} has no dispatch day: tick at least one";
+    undated(site: &str) = "Orders at {site} get no day";
 }

@@ -7,12 +7,14 @@ use std::sync::Arc;
 use stockmesh_node_core::Key;
 use stockmesh_proto::common::v1::{Condition, UnitGroup};
 use stockmesh_proto::convert::specified;
+use stockmesh_proto::feed::v1::StockCorrection;
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{
     CheckedCountReview, CountCancellation, CountRequest, CountReview, ExceptionResolution, HeldStock, HeldStockAction,
     HeldStockDecision, LossDecision, MoveReason, OpeningStock, OpeningStockLine, ReceiptKind, ReceiptLine,
     ReceivingDecision, RefundDecision,
 };
+use stockmesh_proto::node::v1::AdjustStockRequest;
 use stockmesh_proto::node::v1::count_service_server::CountService;
 use stockmesh_proto::node::v1::exception_service_server::ExceptionService;
 use stockmesh_proto::node::v1::inbound_service_server::InboundService;
@@ -33,6 +35,7 @@ use super::local::request;
 use super::{LocalNode, guards};
 
 const RESOLVE_EXCEPTION: &str = "stockmesh.node.v1.ExceptionService/ResolveException";
+const LOSS_WAITS: &str = "the loss is above the daily limit, so the units are set aside until a manager confirms it";
 /// Resolution of a loss without a note.
 const DECIDED: &str = "decided in the office";
 
@@ -164,6 +167,17 @@ impl LocalNode {
             About::HeldStock(decision) => {
                 let message = movement(node, request_id, decision).map_err(refused)?;
                 api.move_stock(request(credentials, "stockmesh.node.v1.StockService/MoveStock", message)?).await?;
+            }
+            About::Correction(StockCorrection { stock_key, seen, quantity, reason, reference }) => {
+                let delta = quantity.saturating_sub(seen);
+                let message =
+                    AdjustStockRequest { node, request_id, stock_key, delta, reason, reference, ..Default::default() };
+                let answer = api
+                    .adjust_stock(request(credentials, "stockmesh.node.v1.NodeService/AdjustStock", message)?)
+                    .await?;
+                if !answer.get_ref().exception_id.is_empty() {
+                    return Ok(Executed { count_ids: Vec::new(), remark: LOSS_WAITS.to_owned() });
+                }
             }
             About::Stock(OpeningStock { receipt_id, reference, lines }) => {
                 let kind = ReceiptKind::OpeningStock.into();

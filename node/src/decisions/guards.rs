@@ -1,6 +1,7 @@
 //! Refuses a decision whose subject has changed since the person in the office looked at it. A decision can be a day old when it arrives.
 //!
-//! The check is a read just before the command. Only a whole recount between the two could pass it unnoticed.
+//! The check is a read just before the command. A sale between the two is kept, because a correction is booked as a difference.
+//! Only a whole recount could pass unnoticed.
 //! Must not know: who may decide.
 
 use stockmesh_node_core::site::{Condition, CountId, Exception, ExceptionId};
@@ -17,6 +18,14 @@ pub(crate) fn check(view: &View<'_>, about: &About) -> Result<(), Reject> {
     match about {
         About::CheckedCount(checked) => check_count(view, checked),
         About::HeldStock(decision) => check_stock(view, decision),
+        About::Correction(correction) => {
+            let key = convert::stock_key(&correction.stock_key, "stock_key")?;
+            let now = view.state.cell(&key).map_or(0, |cell| cell.units(Condition::Sellable));
+            if now == correction.seen {
+                return Ok(());
+            }
+            Err(Reject::new(Reason::RevisionChanged, format!("{now} units are sellable now, not {}", correction.seen)))
+        }
         About::Receiving(decision) => {
             let held = open_exception(view, &decision.exception_id)?.held.as_ref().map_or(0, |held| held.quantity);
             if held == decision.held {

@@ -136,7 +136,7 @@ pub(super) async fn packing_slip(
             }
             [name, sku, line.quantity.to_string(), if line.later > 0 { line.later.to_string() } else { String::new() }]
         };
-        let (from, goods) = (api.sites().address(&body.node), parcel.lines.iter().map(cells).collect());
+        let (from, goods) = (api.sites().sender(&body.node), parcel.lines.iter().map(cells).collect());
         let content = Slip { order_id: order.to_string(), to, from, goods }.to_pdf();
         return Ok(PrintPackingSlipResponse { content_type: "application/pdf".to_owned(), content });
     }
@@ -219,7 +219,7 @@ pub(super) async fn label(api: &NodeApi, request: &Request<CreateLabelRequest>) 
             node: node.to_string(),
             weight_grams: *weight_grams,
         };
-        let drawn = || label.draw(&api.sites().address(node.as_str()));
+        let drawn = || label.draw(&api.sites().sender(node.as_str()));
         let (content_type, content) = match format {
             DocumentFormat::Zpl => {
                 let content = if zpl.is_empty() { drawn().to_zpl().into_bytes() } else { zpl };

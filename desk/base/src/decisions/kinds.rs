@@ -6,6 +6,7 @@ use std::fmt;
 
 use stockmesh_proto::convert::{self, required, short_text, specified};
 use stockmesh_proto::feed::v1::site_decision::About;
+use stockmesh_proto::feed::v1::{AdjustReason, StockCorrection};
 use stockmesh_proto::feed::v1::{
     CheckedCountReview, CountRequest, CountScope, HeldStock, HeldStockAction, HeldStockDecision, ReceiptDecision,
 };
@@ -16,6 +17,7 @@ pub const REQUEST_COUNT: &str = "stockmesh.node.v1.CountService/RequestCount";
 pub const REVIEW_COUNT: &str = "stockmesh.node.v1.CountService/ReviewCount";
 pub const RESOLVE_EXCEPTION: &str = "stockmesh.node.v1.ExceptionService/ResolveException";
 pub(crate) const RESOLVE_RECEIVING: &str = "stockmesh.node.v1.InboundService/ResolveReceiptDifference";
+pub const ADJUST_STOCK: &str = "stockmesh.node.v1.NodeService/AdjustStock";
 pub(crate) const MOVE_STOCK: &str = "stockmesh.node.v1.StockService/MoveStock";
 
 /// Longest note or reference that a node takes, in characters.
@@ -34,6 +36,8 @@ pub enum Subject<'a> {
     Exception(&'a str),
     /// Quarantined or damaged units, whatever their quantity.
     Stock(&'a HeldStock),
+    /// The sellable units of an item.
+    Item(&'a str),
 }
 
 impl fmt::Display for Subject<'_> {
@@ -42,6 +46,7 @@ impl fmt::Display for Subject<'_> {
             Self::Refund(id) => write!(formatter, "refund/{id}"),
             Self::Count(id) => write!(formatter, "count/{id}"),
             Self::NewCount(id) => write!(formatter, "new-count/{id}"),
+            Self::Item(id) => write!(formatter, "item/{id}"),
             Self::Exception(id) => write!(formatter, "exception/{id}"),
             Self::Stock(HeldStock { stock_key, condition, lot, bin, serial, quantity: _ }) => {
                 let key = convert::stock_key(stock_key, "stock_key").map(|key| key.to_string()).unwrap_or_default();
@@ -64,6 +69,7 @@ pub(super) fn subject<'a>(about: &'a About, decision_id: &'a str) -> Option<Subj
         About::Receiving(receiving) => Subject::Exception(&receiving.exception_id),
         About::Exception(resolution) => Subject::Exception(&resolution.exception_id),
         About::HeldStock(decision) => Subject::Stock(decision.stock.as_ref()?),
+        About::Correction(correction) => Subject::Item(&correction.stock_key.as_ref()?.item),
         About::Stock(_) | About::Cash(_) => return None,
     })
 }
@@ -79,6 +85,7 @@ pub(super) fn method(about: &About) -> Option<&'static str> {
         About::Loss(_) | About::Exception(_) => RESOLVE_EXCEPTION,
         About::Receiving(_) => RESOLVE_RECEIVING,
         About::HeldStock(_) => MOVE_STOCK,
+        About::Correction(_) => ADJUST_STOCK,
         About::Stock(_) => "stockmesh.node.v1.NodeService/ReceiveStock",
         // Only a payment sends its cash to a site.
         About::Cash(_) => return None,
@@ -95,6 +102,7 @@ pub(super) fn level(about: &About) -> u32 {
         | About::Receiving(_)
         | About::HeldStock(_)
         | About::Exception(_) => 1,
+        About::Correction(_) => 2,
     }
 }
 
@@ -118,6 +126,15 @@ pub(super) fn check(about: &About) -> Result<(), Reject> {
             convert::check_stock_key(&stock.stock_key, "stock.stock_key")?;
             check_quantity(*quantity, stock.quantity)?;
             specified::<HeldStockAction>(*action, "action")?;
+            short_text(reference, MAX_NOTE, "reference")
+        }
+        About::Correction(StockCorrection { stock_key, seen, quantity, reason, reference }) => {
+            convert::check_stock_key(stock_key, "stock_key")?;
+            if *quantity < 0 || *seen < 0 || quantity == seen {
+                let message = "quantity and seen must differ, and be at least 0";
+                return Err(Reject::new(Reason::InvalidValue, message).field("quantity"));
+            }
+            specified::<AdjustReason>(*reason, "reason")?;
             short_text(reference, MAX_NOTE, "reference")
         }
         About::Exception(resolution) => {

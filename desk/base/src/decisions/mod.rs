@@ -47,7 +47,7 @@ use crate::outbox::{self, Links};
 pub use tables::{all_matters, decision};
 
 const DECIDE: &str = "stockmesh.desk.v1.DecisionService/Decide";
-/// Decision level of a node that knows every kind of this build.
+/// Decision level that the pages of counts, held goods and exceptions need.
 const LEVEL: u32 = 1;
 /// How long a decision may take to reach its site.
 const LASTS_MS: i64 = 24 * 3_600_000;
@@ -95,7 +95,7 @@ fn check_level(connection: &Connection, node: &str, needed: u32) -> Result<(), S
     Ok(())
 }
 
-/// The reason why a site does not take every kind of decision, as a sentence; `None`: it does.
+/// The reason why a site does not take the decisions of counts, held goods and exceptions, as a sentence; `None`: it does.
 pub fn site_problem(connection: &Connection, node: &str) -> Result<Option<String>, StoreError> {
     match check_level(connection, node, LEVEL) {
         Ok(()) => Ok(None),

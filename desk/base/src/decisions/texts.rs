@@ -95,6 +95,7 @@ pub fn summary(about: &About) -> String {
         }
         About::HeldStock(decision) => held_stock(decision),
         About::Exception(resolution) => format!("Mark as resolved: {}", resolution.resolution),
+        About::Correction(correction) => format!("Adjust from {} to {}", correction.seen, correction.quantity),
         About::Stock(_) => "Book opening stock".to_owned(),
         About::Cash(_) => "Expect the cash of an order".to_owned(),
     }

@@ -14,6 +14,7 @@ use kit::web::service_client::{ServiceClient, ask, is_down, refusal, soon};
 use stockmesh_office_proto::v1::{
     GetSiteResponse, SetSiteDetailsRequest, SetSiteHoursRequest, SiteProfile, SiteStatus,
 };
+use stockmesh_proto::coordinator::v1::SiteTerms;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::{Collection, GetNetworkDataRequest, ListNodesRequest, NetworkData, Node};
@@ -156,11 +157,14 @@ pub async fn profile(desk: &Desk, node: &str) -> Result<SiteProfile, Reject> {
     Ok(with_contact(desk, site))
 }
 
-/// Collections of the entry that names a site, or else of the entry for its kind.
-pub fn collections(data: &NetworkData, site: &SiteProfile) -> Vec<Collection> {
+/// A site's terms in the network data: those that name it, or else those of its kind.
+pub fn terms_of<'a>(data: &'a NetworkData, site: &SiteProfile) -> Option<&'a SiteTerms> {
     let named = data.sites.iter().find(|terms| terms.nodes.contains(&site.node));
-    let terms = named.or_else(|| data.sites.iter().find(|terms| terms.kinds.contains(&site.kind)));
-    terms.map(|terms| terms.collections.clone()).unwrap_or_default()
+    named.or_else(|| data.sites.iter().find(|terms| terms.kinds.contains(&site.kind)))
+}
+
+pub fn collections(data: &NetworkData, site: &SiteProfile) -> Vec<Collection> {
+    terms_of(data, site).map(|terms| terms.collections.clone()).unwrap_or_default()
 }
 
 pub async fn get(client: &ServiceClient, node: &str) -> Result<GetSiteResponse, Reject> {

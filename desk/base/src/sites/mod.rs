@@ -26,7 +26,7 @@ use stockmesh_office_proto::v1::site_directory_service_server::SiteDirectoryServ
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
 
-pub use directory::{heard_from, known, list, nodes};
+pub use directory::{heard_from, known, list, nodes, terms_of};
 pub use tables::{all as profiles, concerns, get as profile, has_orders};
 pub use texts::status as status_words;
 

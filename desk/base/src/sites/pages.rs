@@ -121,7 +121,7 @@ async fn show(Path(node): Path<String>, visitor: Visitor) -> Reply {
         (say::KIND, &say::kind(site.kind())),
         (say::ADDRESS, &rules::written_address(&site)),
         (say::TIME_ZONE, &time_zone),
-        (say::ENTITY, &site.legal_entity),
+        (say::ENTITY, &business.company.as_ref().map_or(&site.legal_entity, |company| &company.name)),
         (say::LAST_CONTACT, &contact),
     ]);
     let hours_link =
@@ -133,7 +133,7 @@ async fn show(Path(node): Path<String>, visitor: Visitor) -> Reply {
     let main = html! {
         @if !meaning.is_empty() { (notice(tone, meaning)) }
         div.split {
-            div.stack { (card_with(say::HOURS, hours_link, hours(&site))) (card(say::CARRIERS, carriers)) }
+            div.stack { (card_with(say::HOURS, hours_link, hours(&site))) (card_with(say::CARRIERS, html! { @if client.may(SET_DETAILS) { (more("/setup/dispatch", say::EDIT_DISPATCH)) } }, carriers)) }
             div.stack { (card(say::DETAILS, details)) }
         }
     };

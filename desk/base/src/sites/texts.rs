@@ -100,3 +100,5 @@ pub fn collection_days(weekdays: &[u32]) -> String {
     let days: Vec<&str> = days.map(|(_, name)| &name[..3]).collect();
     if days.is_empty() { "Every working day".to_owned() } else { days.join(", ") }
 }
+
+pub const EDIT_DISPATCH: &str = "Edit dispatch days";

@@ -33,6 +33,8 @@ pub struct Track {
     pub scans: Vec<Scan>,
     /// Open exception, for people; empty: none.
     pub problem: String,
+    /// A person gave the number, and no carrier reports scans.
+    pub is_by_hand: bool,
 }
 
 /// Adds tracking data to a story. `today`: the local day (YYYY-MM-DD), used to find late parcels; empty: no parcel counts as late.
@@ -81,7 +83,8 @@ fn follow(parcel: &mut StoryParcel, track: &Track, today: &str) {
         parcel.promised_date = if *expected_date == promised { String::new() } else { promised.clone() };
         parcel.delivery_date.clone_from(expected_date);
     }
-    parcel.late = !today.is_empty() && !promised.is_empty() && promised.as_str() < today;
+    // Nobody reports the delivery of a parcel whose number was typed in.
+    parcel.late = !track.is_by_hand && !today.is_empty() && !promised.is_empty() && promised.as_str() < today;
 }
 
 fn event(parcel: &StoryParcel, track: &Track, scan: &Scan, words: &Words<'_>) -> StoryEvent {

@@ -1,6 +1,7 @@
 //! The state of a form between requests: typed entries, repeating lines, and the refusal that marks a field.
 //!
-//! The browser holds all state. Each button submits the whole form, and the answer shows all entries again.
+//! The browser holds all state. Each button submits the whole form, and the answer shows all entries again. `office.js` does the same
+//! in the background while somebody types in a form with lines.
 //! Must not know: the meaning of a field.
 
 use std::collections::BTreeMap;
@@ -85,6 +86,20 @@ impl Entries {
     /// As [`Self::text`]. An empty optional field is refused too: look at [`Self::get`] first.
     pub fn money(&self, field: &Field<'_>, currency_code: &str) -> Result<i64, Reject> {
         self.shared.locale.read_money(&self.text(field)?, currency_code).map_err(|reject| self.blame(field, reject))
+    }
+
+    /// The value of a time field as a minute of the day, 1 to 1,440; 0 for an empty optional one.
+    ///
+    /// # Errors
+    /// As [`Self::text`].
+    pub fn minute(&self, field: &Field<'_>) -> Result<u32, Reject> {
+        let text = self.text(field)?;
+        match text.split_once(':').map(|(hour, minute)| (hour.parse::<u32>(), minute.parse::<u32>())) {
+            Some((Ok(0), Ok(0))) => Ok(24 * 60),
+            Some((Ok(hour @ ..24), Ok(minute @ ..60))) => Ok(hour * 60 + minute),
+            _ if text.is_empty() => Ok(0),
+            _ => Err(self.blame(field, Reject::new(Reason::InvalidValue, texts::not_a_time(field.label)))),
+        }
     }
 
     /// Whether a checkbox is ticked.
@@ -313,6 +328,11 @@ impl Editor {
 
     /// The search box that adds lines, with the hits for [`Self::search_text`]. Hits that are lines already are left out.
     pub fn picker(&self, label: &str, hits: &[Hit]) -> Markup {
+        self.picker_with(label, html! {}, hits)
+    }
+
+    /// Like [`Self::picker`], with more choices above the hits.
+    pub fn picker_with(&self, label: &str, choices: Markup, hits: &[Hit]) -> Markup {
         let new: Vec<&Hit> = hits.iter().filter(|hit| self.lines.iter().all(|line| line.key != hit.key)).collect();
         // The box is ready for the next search once its last hit is added.
         let text = if new.is_empty() && !self.raw(ADD).is_empty() { "" } else { self.search_text() };
@@ -321,11 +341,12 @@ impl Editor {
                 div.joined {
                     span.search {
                         (Icon::SEARCH)
-                        input type="search" name=(FIND) value=(text) maxlength="200" aria-label=(label) placeholder=(label)
+                        input type="search" name=(FIND) value=(text) maxlength="200" autocomplete="off" aria-label=(label) placeholder=(label)
                             autofocus[self.raw("do") == FIND || !self.raw("remove").is_empty()];
                     }
                     button name="do" value=(FIND) { (texts::FIND) }
                 }
+                (choices)
                 @if !new.is_empty() {
                     ul.rows {
                         @for hit in new {
@@ -368,7 +389,7 @@ impl Editor {
                 }))
             }
             // Unfinished lines must not keep the browser from adding or removing others.
-            form.stack method="post" action=(action) enctype=[has_file.then_some("multipart/form-data")] novalidate[has_lines] {
+            form.stack method="post" action=(action) enctype=[has_file.then_some("multipart/form-data")] novalidate[has_lines] data-live[has_lines && !has_file] {
                 (hidden(&[("request", &request)]))
                 // Enter presses a form's first button.
                 @if has_lines { button.unseen name="do" value="update" tabindex="-1" { (texts::UPDATE) } }

@@ -25,6 +25,7 @@ pub(super) enum Kind<'a> {
     },
     Money,
     Date,
+    Time,
     Choice(&'a [(&'a str, &'a str)]),
     /// `None`: any known site.
     Site(Option<&'a [String]>),
@@ -112,6 +113,11 @@ impl<'a> Field<'a> {
     /// A day. A list's SQL gets it as days since 1970-01-01.
     pub const fn date(name: &'a str, label: &'a str) -> Self {
         Self::new(name, label, Kind::Date)
+    }
+
+    /// A time of day, `14:30`.
+    pub const fn time(name: &'a str, label: &'a str) -> Self {
+        Self::new(name, label, Kind::Time)
     }
 
     /// One of several values, each with its label.
@@ -293,6 +299,7 @@ impl<'a> Field<'a> {
             Kind::Search => ("search", None),
             Kind::Number { .. } => ("number", None),
             Kind::Money => ("text", Some("decimal")),
+            Kind::Time => ("time", None),
             Kind::Date => ("date", None),
             Kind::Upload { .. } => ("file", None),
         };

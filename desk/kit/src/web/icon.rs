@@ -45,6 +45,7 @@ impl Icon {
     pub const JOURNAL: Self = Self("M4 15.5v-11a2 2 0 0 1 2-2h10v11H6a2 2 0 0 0 0 4h10v-4M7.5 6.5h5");
     pub const RETENTION: Self = Self("M2.5 3.5h15v4h-15zM4 7.5v9h12v-9M8 11h4");
     pub const AUDIT: Self = Self("M10 2.5l6.5 2.3v5c0 3.7-2.6 6.3-6.5 7.7-3.9-1.4-6.5-4-6.5-7.7v-5zM7.3 10l2 2 3.5-4");
+    pub const SETTINGS: Self = Self("M3 6h7.5M14.5 6H17M3 14h2.5M9.5 14H17M10.5 6a2 2 0 1 0 4 0a2 2 0 1 0 -4 0M5.5 14a2 2 0 1 0 4 0a2 2 0 1 0 -4 0");
     pub const SETUP: Self = Self("M4.5 17.5V3H16l-2.5 3.7L16 10.5H4.5");
     pub const BOX: Self = Self("M5 3h10a2 2 0 0 1 2 2v10a2 2 0 0 1-2 2H5a2 2 0 0 1-2-2V5a2 2 0 0 1 2-2M7 10h6");
     pub const EXPORT: Self = Self("M10 3v9.5M6.3 9l3.7 3.7L13.7 9M3 12.5V17h14v-4.5");

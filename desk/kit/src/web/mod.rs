@@ -16,6 +16,7 @@ mod icon;
 mod list;
 pub mod locale;
 mod names;
+mod navigation;
 pub mod page;
 mod period;
 pub mod problem;
@@ -37,7 +38,10 @@ mod wording;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::middleware::{from_fn, map_request_with_state};
+use axum::extract::Request;
+use axum::http::{Method, StatusCode};
+use axum::middleware::{Next, from_fn, map_request_with_state};
+use axum::response::Response;
 use axum::routing::get;
 use stockmesh_service::web::{Headers, PageTls, PageTlsError};
 use stockmesh_types::{Reason, Reject};
@@ -73,12 +77,15 @@ use crate::config::Pages;
 const HEADERS: Headers = &[
     (
         "content-security-policy",
-        "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+        "default-src 'none'; script-src 'self'; connect-src 'self'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
     ),
     ("x-content-type-options", "nosniff"),
     ("referrer-policy", "same-origin"),
     ("cache-control", "no-store"),
 ];
+
+const SCRIPT_HEADERS: [(&str, &str); 2] =
+    [("content-type", "text/javascript; charset=utf-8"), ("cache-control", "max-age=31536000, immutable")];
 
 /// Everything that is served.
 pub fn router(desk: &Arc<Desk>) -> Router {
@@ -91,14 +98,29 @@ pub fn router(desk: &Arc<Desk>) -> Router {
         .route("/", get(home))
         .route("/healthz", get(balancer::health))
         .route(search::SEARCH_PATH, get(search::show))
+        .route("/search/suggestions", get(search::suggest))
+        .route(navigation::SETTINGS_PATH, get(navigation::settings))
         .with_state(Arc::clone(desk))
         .route(&page::STYLE_PATH, style("max-age=31536000, immutable"))
         .route("/style.css", style("no-cache"))
+        .route(&page::SCRIPT_PATH, get(|| async { (SCRIPT_HEADERS, page::SCRIPT) }))
         .fallback(problem::nothing_there);
     let all = desk.config.capabilities.iter().fold(own, |router, capability| router.merge(capability.pages(desk)));
-    let all = all.layer(from_fn(problem::in_shell));
+    let all = all.layer(from_fn(back_from_form)).layer(from_fn(problem::in_shell));
     let balancers: Arc<[_]> = desk.config.pages.iter().flat_map(|pages| pages.balancers.clone()).collect();
     if balancers.is_empty() { all } else { all.layer(map_request_with_state(balancers, balancer::name_client)) }
+}
+
+/// Back and reload may ask for an address that only takes a form. They get the page above it.
+async fn back_from_form(request: Request, next: Next) -> Response {
+    let is_visit = request.method() == Method::GET
+        && request.headers().get("accept").is_some_and(|accept| accept.as_bytes().starts_with(b"text/html"));
+    let above = request.uri().path().rsplit_once('/').map(|(above, _)| format!("/{}", above.trim_start_matches('/')));
+    let response = next.run(request).await;
+    match above.filter(|_| is_visit && response.status() == StatusCode::METHOD_NOT_ALLOWED) {
+        Some(above) => page::redirect(&above),
+        None => response,
+    }
 }
 
 /// Everyone begins on the first page that is theirs.

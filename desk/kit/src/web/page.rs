@@ -11,6 +11,7 @@ use ring::digest::{SHA256, digest};
 use stockmesh_service::access::judge;
 pub use stockmesh_service::text::sentence;
 
+use super::navigation::{self, SETTINGS, SETTINGS_PATH};
 use super::request::Visitor;
 use super::search::{SEARCH_PATH, searches};
 use super::{Icon, texts};
@@ -19,10 +20,15 @@ use crate::Capabilities;
 pub(super) const STYLE: &str = concat!(include_str!("office.css"), include_str!("additions.css"));
 
 /// Address of the stylesheet. It changes with the content, so browsers may cache it for good.
-pub(super) static STYLE_PATH: LazyLock<String> = LazyLock::new(|| {
-    let hash = digest(&SHA256, STYLE.as_bytes());
-    format!("/style-{:012x}.css", hash.as_ref()[..6].iter().fold(0, |all, byte| (all << 8) | u64::from(*byte)))
-});
+pub(super) static STYLE_PATH: LazyLock<String> = LazyLock::new(|| hashed_path("style", STYLE, "css"));
+
+pub(super) const SCRIPT: &str = include_str!("office.js");
+pub(super) static SCRIPT_PATH: LazyLock<String> = LazyLock::new(|| hashed_path("office", SCRIPT, "js"));
+
+fn hashed_path(name: &str, content: &str, extension: &str) -> String {
+    let hash = digest(&SHA256, content.as_bytes());
+    format!("/{name}-{:012x}.{extension}", hash.as_ref()[..6].iter().fold(0, |all, byte| (all << 8) | u64::from(*byte)))
+}
 
 /// An entry of the navigation.
 #[derive(Debug)]
@@ -33,7 +39,7 @@ pub struct Destination {
     pub title: &'static str,
     /// Icon before the text.
     pub icon: Icon,
-    /// Heading above neighbouring entries with the same group; may be empty.
+    /// Heading above neighbouring entries with the same group; may be empty. The group `Settings` has a page of its own.
     pub group: &'static str,
     /// Only visitors who may call this method see the entry: `package.Service/Method`.
     pub method: &'static str,
@@ -84,13 +90,16 @@ impl Visitor {
     #[must_use]
     pub fn page(&self, head: Head, content: Markup) -> Response {
         let Head { title, badges, line, actions } = head;
-        let parent = self.destination().filter(|destination| destination.path != self.path);
+        let parent = self.destination().and_then(|destination| match destination.path == self.path {
+            true => (destination.group == SETTINGS).then_some((SETTINGS_PATH, SETTINGS)),
+            false => Some((destination.path, destination.title)),
+        });
         let main = html! {
             div.head {
                 div {
                     div.row {
-                        @if let Some(parent) = parent {
-                            nav.crumb aria-label=(texts::BREADCRUMB) { a href=(parent.path) { (parent.title) } (Icon::RIGHT) }
+                        @if let Some((path, name)) = parent {
+                            nav.crumb aria-label=(texts::BREADCRUMB) { a href=(path) { (name) } (Icon::RIGHT) }
                         }
                         h1 { (title) } " " (badges)
                     }
@@ -114,7 +123,7 @@ impl Visitor {
     }
 
     /// The destination that the current page belongs to.
-    fn destination(&self) -> Option<&'static Destination> {
+    pub(super) fn destination(&self) -> Option<&'static Destination> {
         let contains =
             |path| self.path.strip_prefix(path).is_some_and(|rest: &str| rest.is_empty() || rest.starts_with('/'));
         self.destinations()
@@ -123,9 +132,6 @@ impl Visitor {
     }
 
     fn shell(&self, title: &str, main: &Markup) -> Response {
-        let destinations: Vec<&Destination> = self.destinations().collect();
-        let current = self.destination().map(|destination| destination.path);
-        let counts = self.counts();
         let groups: Vec<&str> = searches(self, "").iter().map(|search| search.group).collect();
         let initials: String = self.name().chars().take(2).flat_map(char::to_uppercase).collect();
         let body = html! {
@@ -137,7 +143,8 @@ impl Visitor {
                     form.search role="search" action=(SEARCH_PATH) {
                         (Icon::SEARCH)
                         input type="search" name="q" value=[(self.path == SEARCH_PATH).then(|| self.query.get("q"))] maxlength="200"
-                            aria-label=(texts::SEARCH) placeholder=(texts::search_in(&groups));
+                            aria-label=(texts::SEARCH) placeholder=(texts::search_in(&groups)) autocomplete="off";
+                        div.suggestions {}
                     }
                 }
                 details.menu.me.last {
@@ -155,19 +162,10 @@ impl Visitor {
                 button.closer.bare popovertarget="side" popovertargetaction="hide" {
                     (texts::PRODUCT) span.unseen { (texts::CLOSE_MENU) } (Icon::CROSS)
                 }
-                @for group in destinations.chunk_by(|one, next| one.group == next.group) {
-                    @let heading = Some(group[0].group).filter(|heading| !heading.is_empty());
-                    @if let Some(heading) = heading { p { (heading) } }
-                    ul aria-label=[heading] {
-                        @for Destination { path, title, icon, .. } in group {
-                            li { a href=(path) aria-current=[(Some(*path) == current).then_some("page")] {
-                                (icon) (title) @if let Some(waiting) = counts.get(*path) { (waiting) }
-                            } }
-                        }
-                    }
-                }
+                (navigation::entries(self))
             }
             main id="main" { (main) }
+            script type="module" src=(*SCRIPT_PATH) {}
         };
         document(texts::PRODUCT, title, None, &body)
     }

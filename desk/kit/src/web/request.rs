@@ -62,6 +62,12 @@ impl<S: Sync> FromRequestParts<S> for From {
 #[derive(Clone, Default)]
 pub struct Form(pub(super) Vec<(String, String)>);
 
+impl FromIterator<(String, String)> for Form {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(fields: I) -> Self {
+        Self(fields.into_iter().collect())
+    }
+}
+
 impl Form {
     /// Fields of a URL's query.
     #[must_use]

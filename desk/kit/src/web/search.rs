@@ -2,6 +2,7 @@
 //!
 //! Must not know: any capability.
 
+use axum::response::{Html, IntoResponse};
 use futures::future::{BoxFuture, join_all};
 use maud::html;
 use stockmesh_types::Reject;
@@ -10,7 +11,7 @@ use super::page::redirect;
 use super::problem::for_people;
 use super::request::Visitor;
 use super::service_client::soon;
-use super::{Field, Head, Reply, Tone, notice, row, texts};
+use super::{Field, Head, Reply, Tone, link_row, notice, row, texts};
 
 pub(super) const SEARCH_PATH: &str = "/search";
 /// Hits that a group shows. A search returns one more if it can, to tell that there are more.
@@ -60,6 +61,22 @@ fn identified<'a>(text: &str, groups: &[&'a [Hit]]) -> Option<&'a Hit> {
     let is_word = text.chars().all(char::is_alphabetic);
     let in_any_case = hits.iter().find(|hit| !is_word && hit.key.eq_ignore_ascii_case(text));
     hits.iter().find(|hit| hit.key == text).or(in_any_case)
+}
+
+/// The first hits of each group, for the list below the search box.
+pub(super) async fn suggest(visitor: Visitor) -> Reply {
+    const IN_GROUP: usize = 4;
+    let text = visitor.query.get("q").trim();
+    Field::search("q", texts::SEARCH).check(text)?;
+    let running = searches(&visitor, text).into_iter().filter(|_| text.chars().count() > 1);
+    let found =
+        join_all(running.map(|search| async move { (search.group, soon(search.hits).await.unwrap_or_default()) }))
+            .await;
+    let list = html! { div.suggestions { @for (group, hits) in found.iter().filter(|(_, hits)| !hits.is_empty()) {
+        p { (group) }
+        ul.rows { @for hit in hits.iter().take(IN_GROUP) { (link_row(&hit.href, &hit.title, &hit.note, "")) } }
+    } } };
+    Ok(Html(list.into_string()).into_response())
 }
 
 pub(super) async fn show(visitor: Visitor) -> Reply {

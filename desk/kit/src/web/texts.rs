@@ -29,6 +29,8 @@ pub(super) const BREADCRUMB: &str = "Breadcrumb";
 pub(super) const ACCOUNT: &str = "Account";
 pub(super) const SIGNED_IN_AS: &str = "Signed in as";
 pub(super) const LATE: &str = "late";
+pub(super) const WAITING: &str = "waiting";
+pub(super) const NO_SETTINGS: &str = "Your roles have no settings.";
 pub(super) const SIGN_OUT: &str = "Sign out";
 pub(super) const SEARCH: &str = "Search";
 pub(super) const SEARCH_HINT: &str =
@@ -134,6 +136,7 @@ texts! {
     likely(low: &str, high: &str) = "likely {low} to {high}";
     week_of(day: &str, value: &str) = "Week of {day}: {value}";
     and_last_year(text: &str, before: &str) = "{text}, last year {before}";
+    not_a_time(label: &str) = "{label} must be a time, written like 14:30";
     not_a_date(label: &str) = "{label} must be a date, written like 2026-12-31";
 }
 

@@ -1,13 +1,17 @@
-//! The page of gift cards: one card with its history, the latest cards, and the amounts that no card covers.
+//! Pages of gift cards: their list, one card with its history, and the amounts that no card covers.
 //!
 //! A number is sent by POST and never shown again, so it stays out of addresses, logs and the browser's history.
 
-use kit::store::{from_row, params};
+use crate::receipts;
+use axum::response::Response;
+use kit::store::{FromRow, Row, from_row, params};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
-use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, card, facts, post_form};
+use kit::web::texts::count;
+use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Selection, Table, card, export_menu, facts, post_form};
 use maud::{Markup, html};
 use stockmesh_desk_core::gift_cards::{LOAD_VOIDED, LOADED, SPEND_VOIDED};
+use stockmesh_proto::till::receipt_number;
 use stockmesh_types::Reject;
 
 use super::entries::{self, EXPIRED, Entry, ORDER};
@@ -22,43 +26,69 @@ const WRITE_OFF: &str = "stockmesh.desk.v1.GiftCardService/WriteOffGiftCardAmoun
 const NUMBER: Field =
     Field::text("number", "Card number").hint("Scan or type the number of a gift card or store credit.");
 
-/// Money that a till put onto a card, with the card's present balance.
-struct Load {
+const CARD: Field = Field::hidden("card");
+const ENDING: Field = Field::search("q", "Last four characters");
+const CARDS: List = List {
+    views: &[
+        ("open", "With balance", "balance_minor > 0"),
+        ("spent", "Used up", "balance_minor <= 0"),
+        ("all", "All", ""),
+    ],
+    filters: &[(ENDING, "lower(ending) LIKE ? ESCAPE '!'")],
+    empty: "No gift card has a balance. Tills sell gift cards, and give store credit.",
+};
+
+/// A card, by its first entry. An imported card has none until it is used.
+struct ListedCard {
+    number: i64,
     time_ms: i64,
     node: String,
-    document: String,
     ending: String,
     program: String,
     currency: String,
-    amount_minor: i64,
     balance_minor: i64,
+    expires_on: String,
 }
 
-from_row! { Load { time_ms, node, document, ending, program, currency, amount_minor, balance_minor } }
+from_row! { ListedCard { number, time_ms, node, ending, program, currency, balance_minor, expires_on } }
+
+const LISTED_CARDS: &str = "(SELECT entry.number AS number, time_ms, node, program, gift_card.currency AS currency, balance_minor, expires_on, \
+    (SELECT max(ending) FROM gift_card_entry AS other WHERE other.card = entry.card) AS ending \
+    FROM gift_card_entry AS entry JOIN gift_card ON gift_card.number = entry.card \
+    WHERE NOT EXISTS (SELECT 1 FROM gift_card_entry AS earlier WHERE earlier.card = entry.card AND earlier.number < entry.number)) AS card";
 
 fn kind(program: &str) -> &'static str {
     if program == STORE_CREDIT { "Store credit" } else { "Gift card" }
 }
 
-/// A site with the number on its receipt: `3-0042` for `till-1.3-0042.k7fq`.
-fn receipt(node: &str, document: &str) -> Cell {
-    let is_number = |part: &&str| part.split_once('-').is_some_and(|(series, _)| series.parse::<u32>().is_ok());
-    Cell::site(node).note(format!("Receipt {}", document.split('.').nth(1).filter(is_number).unwrap_or(document)))
+fn receipt(visitor: &Visitor, node: &str, document: &str) -> Cell {
+    let cell = Cell::text(format!("Receipt {}", receipt_number(document))).note(visitor.locale.site(node));
+    if visitor.client().may_at(receipts::LIST, node) { cell.link(receipts::link(node, document)) } else { cell }
 }
 
-async fn latest(visitor: &Visitor) -> Result<Markup, Reject> {
-    let sql = "SELECT time_ms, node, document, ending, program, gift_card.currency AS currency, amount_minor, balance_minor \
-               FROM gift_card_entry JOIN gift_card ON gift_card.number = gift_card_entry.card \
-               WHERE state = 'booked' AND amount_minor > 0 AND cause <> ?1 ORDER BY gift_card_entry.number DESC LIMIT 50";
-    let loads: Vec<Load> =
-        visitor.desk.readers.read(move |connection| Ok(connection.all(sql, params![ORDER])?)).await?;
-    let table = Table::<Load>::new()
-        .column(Column::page_only("Card"), |load| Cell::text(format!("…{}", load.ending)).note(kind(&load.program)))
-        .column(Column::page_only("Time"), |load| Cell::time(load.time_ms))
-        .column(Column::page_only("Where"), |load| receipt(&load.node, &load.document))
-        .column(Column::page_only("Amount"), |load| Cell::money(load.amount_minor, &load.currency))
-        .column(Column::page_only("Balance now"), |load| Cell::money(load.balance_minor, &load.currency));
-    Ok(html! { @if !loads.is_empty() { (card("Recently sold or credited", table.render(&visitor.locale, &loads))) } })
+fn name(program: &str, ending: &str) -> String {
+    if ending.is_empty() { kind(program).to_owned() } else { format!("{} …{ending}", kind(program)) }
+}
+
+fn cards_table() -> Table<'static, ListedCard> {
+    Table::<ListedCard>::new()
+        .column(Column::new("Card", "card"), |card| {
+            Cell::text(name(&card.program, &card.ending)).link(format!("{ADDRESS}?card={}", card.number))
+        })
+        .column(Column::new("Issued", "issued").sort("number"), |card| Cell::time(card.time_ms))
+        .column(Column::new("Site", "site"), |card| Cell::site(&card.node))
+        .column(Column::new("Valid until", "valid_until"), |card| Cell::day(&card.expires_on))
+        .column(Column::new("Balance", "balance"), |card| Cell::money(card.balance_minor, &card.currency))
+}
+
+/// The balances of all cards, imported ones too.
+async fn outstanding(visitor: &Visitor) -> Result<Markup, Reject> {
+    let sql = "SELECT currency, count(*) AS cards, sum(balance_minor) AS minor FROM gift_card WHERE balance_minor > 0 GROUP BY currency ORDER BY currency";
+    let sum = |row: &Row<'_>| Ok((row.get::<String>("currency")?, row.get::<i64>("cards")?, row.get::<i64>("minor")?));
+    let sums = visitor.desk.readers.read(move |connection| Ok(connection.all_with(sql, params![], sum)?)).await?;
+    Ok(html! { @for (currency, cards, minor) in &sums {
+        (visitor.locale.money(*minor, currency)) " outstanding on " (count(*cards, "card", "cards")) ". "
+    } })
 }
 
 fn event(entry: &Entry) -> Cell {
@@ -76,25 +106,24 @@ fn event(entry: &Entry) -> Cell {
     }
 }
 
-fn table<'a>() -> Table<'a, Entry> {
+fn table(visitor: &Visitor) -> Table<'_, Entry> {
     Table::<Entry>::new()
         .column(Column::page_only("Time"), |entry| Cell::time(entry.time_ms))
         .column(Column::page_only("Event"), event)
         .column(Column::page_only("Where"), |Entry { moved, .. }| match moved.cause.as_str() {
             ORDER => Cell::text(format!("Order {}", moved.document)),
             EXPIRED => Cell::text(""),
-            _ => receipt(&moved.node, &moved.document),
+            _ => receipt(visitor, &moved.node, &moved.document),
         })
         .column(Column::page_only("Amount"), |entry| Cell::money(entry.moved.amount_minor, &entry.moved.currency))
 }
 
-async fn look_up(visitor: &Visitor, number: &str) -> Result<Markup, Reject> {
-    let key = hash(&visitor.desk.keys, number);
+/// The page of the card that is stored under `key`.
+async fn card_page(visitor: &Visitor, key: Vec<u8>, ending: &str) -> Result<Response, Reject> {
     let read = visitor.desk.readers.read(move |connection| {
         Ok((stored(connection, &key)?.ok_or_else(unknown)?, entries::of_card(connection, &key)?))
     });
     let ((known, history), locale) = (read.await?, &visitor.locale);
-    let kind = kind(&known.program);
     let last_day =
         if known.expires_on.is_empty() { "No expiry date".to_owned() } else { locale.day(&known.expires_on) };
     let details = facts(&[
@@ -102,13 +131,25 @@ async fn look_up(visitor: &Visitor, number: &str) -> Result<Markup, Reject> {
         ("Available now", &locale.money(known.available_minor(), &known.currency)),
         ("Valid until", &last_day),
     ]);
-    Ok(html! {
-        (card(&format!("{kind} {}", shown(number)), details))
-        @if !history.is_empty() { (card("History", table().render(locale, &history))) }
-    })
+    let content = html! { div.split {
+        div.stack { (card("History", html! { @if history.is_empty() { p.empty { "Not used here yet." } } @else { (table(visitor).render(locale, &history)) } })) }
+        div.stack { (card("Details", details)) }
+    } };
+    let all = html! { a.button href=(ADDRESS) { "All gift cards" } };
+    Ok(visitor.page(Head::new(name(&known.program, ending)).actions(all), content))
 }
 
-async fn page(visitor: &Visitor, refusal: Option<Reject>, found: Markup) -> Reply {
+async fn page(visitor: &Visitor, refusal: Option<Reject>) -> Reply {
+    let list = CARDS.open(visitor, cards_table())?.sorted_by("-issued")?;
+    let load = |selection: Selection| {
+        visitor.desk.readers.read(move |connection| {
+            selection.select(connection, LISTED_CARDS, &["number"], |row| ListedCard::from_row(row).map(Some))
+        })
+    };
+    if list.is_export() {
+        return list.export("gift-cards", load).await;
+    }
+    let (cards, outstanding) = (load(list.selection()).await?, outstanding(visitor).await?);
     let mut uncovered = Vec::new();
     if visitor.client().may(WRITE_OFF) {
         uncovered = visitor.desk.readers.read(|connection| Ok(entries::in_state(connection, "uncovered")?)).await?;
@@ -117,7 +158,7 @@ async fn page(visitor: &Visitor, refusal: Option<Reject>, found: Markup) -> Repl
     if let Some(reject) = refusal {
         editor.refuse(reject);
     }
-    let table = table().column(Column::page_only("Action"), |entry| {
+    let table = table(visitor).column(Column::page_only("Action"), |entry| {
         Cell::markup(post_form(
             WRITE_OFF_ADDRESS,
             &[("entry", &entry.number.to_string())],
@@ -125,24 +166,31 @@ async fn page(visitor: &Visitor, refusal: Option<Reject>, found: Markup) -> Repl
         ))
     });
     let fields = html! { div.body { (editor.field(&NUMBER)) button.main { "Look up" } } };
-    let main = html! { div.narrow.stack {
-        (editor.form(ADDRESS, card("Find a card", fields)))
+    let main = html! {
         @if !uncovered.is_empty() { (card("Amounts that no card covers", table.render(&visitor.locale, &uncovered))) }
-        (found)
-    } };
-    Ok(visitor.page(Head::new(TITLE), main))
+        div.split { (list.card(&cards, html! {})) (editor.form(ADDRESS, card("Find a card", fields))) }
+    };
+    Ok(visitor.page(Head::new(TITLE).line(outstanding).actions(export_menu(visitor)), main))
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(GET)?;
-    page(&visitor, None, latest(&visitor).await?).await
+    let Some(entry) = visitor.query.number::<i64>(CARD.name) else { return page(&visitor, None).await };
+    let sql = "SELECT card, (SELECT max(ending) FROM gift_card_entry AS other WHERE other.card = entry.card) AS ending \
+               FROM gift_card_entry AS entry WHERE number = ?1 AND card IS NOT NULL";
+    let card = |row: &Row<'_>| Ok((row.get::<Vec<u8>>("card")?, row.get::<String>("ending")?));
+    let found =
+        visitor.desk.readers.read(move |connection| Ok(connection.optional_with(sql, params![entry], card)?)).await?;
+    let (key, ending) = found.ok_or_else(unknown)?;
+    Ok(card_page(&visitor, key, &ending).await?)
 }
 
 pub async fn find(visitor: Visitor, form: Form) -> Reply {
     visitor.may(GET)?;
-    match look_up(&visitor, form.get(NUMBER.name)).await {
-        Ok(found) => page(&visitor, None, found).await,
-        Err(reject) => page(&visitor, Some(reject), html! {}).await,
+    let number = form.get(NUMBER.name);
+    match card_page(&visitor, hash(&visitor.desk.keys, number), shown(number).trim_start_matches('…')).await {
+        Ok(found) => Ok(found),
+        Err(reject) => page(&visitor, Some(reject)).await,
     }
 }
 

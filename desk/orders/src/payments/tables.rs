@@ -290,6 +290,9 @@ pub fn add_under(connection: &Connection, new: &New<'_>, key: &str) -> Result<()
         order_id, payment_id, verb: verb.word(), amount_minor, last, cause, step: step.word(), key, reference: "",
         attempts: 0, next_ms: now_ms, trouble: "", created_ms: now_ms,
     };
+    if verb.pays_back() {
+        crate::returns::refund_changed(connection, order_id)?;
+    }
     connection.insert("payment_command", row)
 }
 
@@ -297,6 +300,9 @@ pub fn add_under(connection: &Connection, new: &New<'_>, key: &str) -> Result<()
 pub fn update_command(connection: &Connection, command: &Command) -> Result<(), StoreError> {
     let Command { number, step, key, reference, attempts, next_ms, trouble, amount_minor, .. } = command;
     let row = columns! { number, step: step.word(), key, reference, attempts, next_ms, trouble, amount_minor };
+    if command.verb.pays_back() {
+        crate::returns::refund_changed(connection, &command.order_id)?;
+    }
     connection.update("payment_command", &["number"], row)
 }
 

@@ -6,7 +6,7 @@
 //!   authorisations, read from the coordinator ───┴─ tables::refresh ────▶ all rows of that order, from its facts
 //! ```
 //!
-//! Must not know: payments, and how exchanges are arranged.
+//! Must not know: how refunds are paid, and how exchanges are arranged.
 
 mod authorisations;
 pub(crate) mod changes;
@@ -44,6 +44,8 @@ use crate::orders::list::methods::today;
 
 pub(crate) use list_page::order_card;
 pub(crate) use risk_card::{order_risk_card, risk_card, risk_effects};
+
+pub(crate) use tables::refund_changed;
 
 pub(crate) const AUTHORISE: &str = "stockmesh.coordinator.v1.RefundService/AuthoriseReturn";
 const REFUND: &str = "stockmesh.coordinator.v1.RefundService/RequestRefund";

@@ -16,6 +16,7 @@ use super::{GET, GET_CUSTOMER, GET_ORDER, REFUND, changes, methods, order_risk_c
 use crate::customer_portal::returns::reasons;
 use crate::orders::forms::order_address;
 use crate::orders::texts::{ITEM, QUANTITY};
+use crate::receipts;
 
 const CANCEL: &str = "stockmesh.coordinator.v1.RefundService/CancelReturnAuthorisation";
 const STOCK: &str = "stockmesh.office.v1.StockLevelService/ListStockLevels";
@@ -57,7 +58,12 @@ fn next_step(visitor: &Visitor, one: &ListedReturn, names: &Names) -> Markup {
     let confirmation = html! { div.stack { p { (say::CANCEL_EFFECT) } div { button { (say::CANCEL) } } } };
     let content = html! {
         div.body { div.stack {
-            p { (say::next_step(one.state())) }
+            @if step == 2 && to_refund(one).is_empty() {
+                p { (say::TO_PAY) }
+                @if client.may(GET_ORDER) { div { a.button.main href=(order_address(&one.order_id)) { (say::SEE_ORDER) } } }
+            } @else {
+                p { (say::next_step(one.state())) }
+            }
             @if client.may(REFUND) && client.may(GET_ORDER) {
                 @for (line, (units, item)) in to_refund(one) {
                     div { a.button.main href=(refund(line, units)) { (say::refund(&format!("{units} × {}", name(names, item)))) } }
@@ -100,7 +106,15 @@ fn goods(visitor: &Visitor, one: &ListedReturn, names: &Names, reasons: &[Return
 fn details(visitor: &Visitor, one: &ListedReturn) -> Markup {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let link = |may: bool, href: String, text: &str| html! { @if may { a href=(href) { (text) } } @else { (text) } };
-    let order = link(client.may(GET_ORDER) && !one.order_id.is_empty(), order_address(&one.order_id), &purchase(one));
+    let order = if one.sale_id.is_empty() {
+        link(client.may(GET_ORDER) && !one.order_id.is_empty(), order_address(&one.order_id), &purchase(one))
+    } else {
+        link(
+            client.may_at(receipts::LIST, &one.sale_node),
+            receipts::link(&one.sale_node, &one.sale_id),
+            &purchase(one),
+        )
+    };
     let is_known = client.may(GET_CUSTOMER) && !one.customer_name.is_empty();
     let customer = link(is_known, format!("/customers/{}", encoded(&one.customer_id)), &one.customer_name);
     let site = if one.node.is_empty() { say::ANY_SITE.to_owned() } else { locale.site(&one.node) };

@@ -94,8 +94,31 @@ pub(super) fn refresh(connection: &Connection, order_id: &str, today: BusinessDa
     for old in connection.all_with(sql, params![order_id], body)? {
         count(connection, &old, -1)?;
     }
-    let rows = of_order(&facts(connection, order_id)?, &authorisations(connection, order_id)?, today);
+    let (mut facts, authorisations) = (facts(connection, order_id)?, authorisations(connection, order_id)?);
+    let mut rows = of_order(&facts, &authorisations, today);
+    let sql = "SELECT cause FROM payment_command \
+               WHERE order_id = ?1 AND verb IN ('refund', 'forward') AND step != 'done' AND amount_minor > 0";
+    let unpaid: Vec<String> = if rows.is_empty() { Vec::new() } else { connection.all(sql, params![order_id])? };
+    if !unpaid.is_empty() {
+        // A refund that is granted and not paid keeps its units, so that nobody grants it again. Its money does not count yet.
+        let is_unpaid = |id: &str| unpaid.iter().any(|cause| cause.split(' ').nth(1) == Some(id));
+        facts.retain(
+            |told| !matches!(&told.body.fact, Some(Fact::RefundCommitted(refund)) if is_unpaid(&refund.refund_id)),
+        );
+        for (row, paid) in rows.iter_mut().zip(of_order(&facts, &authorisations, today)) {
+            if row.state() == ListedReturnState::Done && row.refunded != paid.refunded {
+                row.set_state(ListedReturnState::ToRefund);
+            }
+            (row.refunded, row.refunded_time_ms) = (paid.refunded, paid.refunded_time_ms);
+        }
+    }
     rows.iter().try_for_each(|row| put(connection, row))
+}
+
+/// Has an order's returns built anew, because the payment of a refund has begun or moved on.
+pub(crate) fn refund_changed(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+    let sql = "INSERT INTO order_return_queue (order_id) SELECT DISTINCT order_id FROM return_row WHERE order_id = ?1 ON CONFLICT DO NOTHING";
+    connection.execute(sql, params![order_id])
 }
 
 /// The latest return with an id.

@@ -52,7 +52,7 @@ pub const ID_TOO_LONG: &str = "the document's id is too long";
 
 kit::texts! {
     title(number: &str) = "{RETURN} {number}";
-    till_sale(sale: &str) = "Till sale {sale}";
+    till_sale(sale: &str) = "Receipt {}", stockmesh_proto::till::receipt_number(sale);
     of_customer(name: &str) = "Returns of {name}.";
     standing(expected: &str, to_inspect: &str, to_refund: &str) = "{expected} expected, {to_inspect} to inspect, {to_refund} to refund";
     refund(goods: &str) = "Refund {goods}";
@@ -143,3 +143,6 @@ pub fn sent_before(state: ReturnReviewState) -> &'static str {
         _ => "another request with the same id waits for approval",
     }
 }
+
+pub const TO_PAY: &str = "The refund is approved, and has yet to be paid.";
+pub const SEE_ORDER: &str = "Open the order";

@@ -6,7 +6,7 @@ use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelService;
 use stockmesh_proto::desk::v1::{
     CloseParcelProblemRequest, CloseParcelProblemResponse, ListParcelsRequest, ListParcelsResponse, Parcel,
-    VoidParcelRequest, VoidParcelResponse,
+    SetParcelTrackingRequest, SetParcelTrackingResponse, VoidParcelRequest, VoidParcelResponse,
 };
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_types::{Principal, Reason, Reject};
@@ -14,7 +14,7 @@ use tonic::{Request, Status};
 
 use super::carrier::Gateway;
 use super::tables::{self, State};
-use super::tracking;
+use super::{by_hand, tracking};
 
 /// Kind of the list's page tokens.
 const PARCELS: &str = "parcels";
@@ -59,6 +59,17 @@ impl ParcelService for Handlers {
         let request = request.into_inner();
         let size = page_size(request.page_size).map_err(refused)?;
         reply(self.0.read(move |connection, _| list(connection, &request, size)).await?)
+    }
+
+    async fn set_parcel_tracking(
+        &self,
+        request: Request<SetParcelTrackingRequest>,
+    ) -> Reply<SetParcelTrackingResponse> {
+        let (by, request) = (self.0.by(&request)?, request.into_inner());
+        let set = self.0.write(move |connection, _| {
+            Ok(tables::view(connection, by_hand::set_tracking(connection, &by, request)?)?)
+        });
+        reply(SetParcelTrackingResponse { parcel: Some(set.await?) })
     }
 
     async fn void_parcel(&self, request: Request<VoidParcelRequest>) -> Reply<VoidParcelResponse> {

@@ -14,6 +14,7 @@
 //! The rules are in `stockmesh_desk_core::shipping`. Tables hold no names: labels are fetched from the carrier when they are wanted.
 //! Must not know: customers.
 
+pub(crate) mod by_hand;
 pub mod carrier;
 mod grpc;
 mod labels;

@@ -263,7 +263,7 @@ pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, Sto
     for parcel in connection.all::<Parcel, _>(sql, params![order_id])? {
         let is_open = is_in_trouble(connection, parcel.number)?;
         let problem = problem(&parcel).filter(|_| is_open).map(|(_, text)| text).unwrap_or_default();
-        let scans = scans(connection, parcel.number)?;
+        let (scans, is_by_hand) = (scans(connection, parcel.number)?, parcel.provider == super::by_hand::BY_HAND);
         let Parcel { node, shipment_id, carrier, tracking, url, delivery, delivery_ms, expected_date, .. } = parcel;
         tracks.push(Track {
             node,
@@ -276,6 +276,7 @@ pub fn tracks(connection: &Connection, order_id: &str) -> Result<Vec<Track>, Sto
             expected_date,
             scans,
             problem,
+            is_by_hand,
         });
     }
     Ok(tracks)

@@ -7,6 +7,8 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
     CounterSaleLine, EntryBody, GiftCardLoad, SaleUnits, SoldAtCounter, TenderKind, TenderPart,
 };
+pub(super) use stockmesh_proto::till::parse_receipt_number as parse_number;
+pub use stockmesh_proto::till::receipt_number as number_of;
 use stockmesh_types::{Charge, NodeId, share};
 
 use crate::items::SoldBundle;
@@ -66,20 +68,6 @@ pub(in crate::floor) struct Entry {
     /// The returned goods were sold at another site.
     #[prost(bool, tag = "16")]
     pub sold_elsewhere: bool,
-}
-
-/// The receipt number in a document's id: `3-0042` in `till-1.3-0042.k7fq`. An id of another form is its own number.
-#[must_use]
-pub fn number_of(id: &str) -> &str {
-    let mut parts = id.split('.');
-    let number = parts.nth(1).filter(|number| parse_number(number).is_some() && parts.next().is_some());
-    number.unwrap_or(id)
-}
-
-/// Series and count of a number, as people type it: `3-0042`, `3 42`.
-pub(super) fn parse_number(text: &str) -> Option<(u32, u32)> {
-    let (series, count) = text.split_once(['-', ' '])?;
-    Some((series.trim().parse().ok()?, count.trim().parse().ok()?))
 }
 
 pub(super) fn charge(line: &CounterSaleLine) -> Charge {

@@ -1,5 +1,6 @@
 //! A customer's details in forms and on pages.
 
+use kit::Desk;
 use kit::web::locale::Locale;
 use kit::web::{Editor, Field, Tone, facts, notice};
 use maud::{Markup, html};
@@ -34,10 +35,20 @@ impl AddressFields {
         html! { (editor.field(street)) div.fields { @for field in rest { (editor.field(field)) } } }
     }
 
-    /// The address; `None`: all its fields are empty.
+    /// Proposes the country of the business's sites.
+    pub async fn with_usual_country(&self, desk: &Desk, editor: Editor) -> Result<Editor, Reject> {
+        let sites = desk.readers.read(|connection| Ok(desk_base::sites::profiles(connection)?)).await?;
+        let country = sites
+            .into_iter()
+            .find_map(|site| Some(site.details?.address?.country_code).filter(|code| !code.is_empty()));
+        Ok(editor.with(&self.0[4], country.unwrap_or_default()))
+    }
+
+    /// The address; `None`: it has at most a country.
     pub fn read(&self, editor: &Editor) -> Result<Option<PostalAddress>, Reject> {
         let [street, city, region, postal_code, country] = &self.0;
-        if self.0.iter().all(|field| editor.get(field).is_empty()) {
+        // The form proposes a country.
+        if [street, city, region, postal_code].iter().all(|field| editor.get(field).is_empty()) {
             return Ok(None);
         }
         if let Some(field) = [street, city, country].into_iter().find(|field| editor.get(field).is_empty()) {
@@ -82,6 +93,12 @@ pub fn read(editor: &Editor) -> Result<CustomerDetails, Reject> {
     Ok(CustomerDetails { address: HOME.read(editor)?, ..details })
 }
 
+/// Whether the desk drew a customer's id, so that nobody knows the customer by it.
+fn is_generated(id: &str) -> bool {
+    id.strip_prefix("c-")
+        .is_some_and(|rest| rest.len() >= 16 && rest.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-'))
+}
+
 pub fn details(customer: &Customer, locale: &Locale) -> Markup {
     let details = customer.details.clone().unwrap_or_default();
     facts(&[
@@ -89,9 +106,12 @@ pub fn details(customer: &Customer, locale: &Locale) -> Markup {
         (say::EMAIL, &details.email),
         (say::PHONE, &details.phone),
         (say::ADDRESS, &say::address(&details, locale)),
-        (say::NUMBER, &customer.customer_id),
+        (say::NUMBER, &Some(customer.customer_id.as_str()).filter(|id| !is_generated(id)).unwrap_or_default()),
         (say::GROUP, &customer.group),
-        (say::ALSO, &customer.merged.join(", ")),
+        (
+            say::ALSO,
+            &Vec::from_iter(customer.merged.iter().map(String::as_str).filter(|id| !is_generated(id))).join(", "),
+        ),
     ])
 }
 

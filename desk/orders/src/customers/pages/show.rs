@@ -129,6 +129,7 @@ pub(super) async fn show(Path(id): Path<String>, visitor: Visitor) -> Reply {
     currencies.insert(locale.currency());
     let (risk, on_account) = tokio::join!(returns::risk_card(&visitor, &id), credit_card(&visitor, &id, &currencies));
     let group = super::edit::group_card(&visitor, customer.as_ref()).await?;
+    let receipts = crate::receipts::customer_card(&visitor, &id).await?;
     let content = html! {
         @if customer.is_none() { (notice(Tone::Neutral, say::NO_DETAILS)) }
         @if orders.incomplete { (notice(Tone::Care, say::INCOMPLETE)) }
@@ -142,7 +143,8 @@ pub(super) async fn show(Path(id): Path<String>, visitor: Visitor) -> Reply {
             }
         }
         div.split {
-            div.stack { (orders_card(&visitor, &id, &orders.orders)) (returns_card(&visitor, &id, &returned)) }
+            div.stack { (orders_card(&visitor, &id, &orders.orders))
+                (receipts) (returns_card(&visitor, &id, &returned)) }
             div.stack {
                 @if let Some(customer) = &customer { (card(say::DETAILS, fields::details(customer, locale))) }
                 (on_account) (group) (risk)
@@ -151,7 +153,7 @@ pub(super) async fn show(Path(id): Path<String>, visitor: Visitor) -> Reply {
     };
     let head = match &customer {
         Some(customer) => Head::new(say::name(customer)).actions(actions(&visitor, &id)),
-        None => Head::new(id.as_str()),
+        None => Head::new(say::CUSTOMER),
     };
     Ok(visitor.page(head, content))
 }

@@ -58,8 +58,10 @@ async fn blank(visitor: &Visitor, markets: &Markets) -> Result<Editor, Reject> {
         .with(&PAYMENT, draft::PREPAID)
         .with(&CHANNEL, draft::PHONE)
         .with(&CURRENCY, usual.or(markets.currencies.first()).cloned().unwrap_or_default());
+    let editor = draft::SHIP_TO.with_usual_country(&visitor.desk, editor).await?;
     let id = visitor.query.get(CUSTOMER.name);
     if id.is_empty() {
+        let editor = customers::pages::fields::HOME.with_usual_country(&visitor.desk, editor).await?;
         return Ok(editor.with(&IS_NEW, "yes").with(&CUSTOMER, records::new_reference()?));
     }
     let known = records::get(&visitor.desk, id.to_owned()).await?;

@@ -17,6 +17,7 @@ mod reviews;
 mod show;
 mod subject;
 pub mod texts;
+mod tracking_form;
 mod view;
 
 use std::sync::Arc;
@@ -74,6 +75,7 @@ impl Capability for OrderPages {
             .route("/orders/{id}/close", post(cards::close_problem))
             .route("/orders/{id}/return", post(return_form::submit))
             .route(crate::returns::reviews::PAGE, get(review_page::show).post(review_page::submit))
+            .route("/orders/{id}/tracking", get(tracking_form::show).post(tracking_form::submit))
             .route("/orders/{id}/amend", post(amend::submit))
             .route("/orders/{id}/do", get(action_forms::preview).post(action_forms::submit))
             .with_state(Stories::new(desk))

@@ -17,6 +17,7 @@ use stockmesh_types::Terms;
 
 use super::OrderInvoicesSlot;
 use super::actions::Subject;
+use super::tracking_form;
 use super::view::OrderView;
 use super::{GET, action_forms, cards, list, money, review_page, texts as say, with_money};
 use crate::orders::history::Stories;
@@ -46,6 +47,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     let (notes, returned) =
         (cards::notes(&visitor, &story.order_id).await?, returns::order_card(&visitor, &story.order_id).await?);
     let discounts = cards::discounts(&visitor, story).await?;
+    let editable = tracking_form::editable(&visitor, story).await?;
     let has_shipped = story.lines.iter().any(|line| line.left > 0);
     let risk = if has_shipped {
         returns::order_risk_card(&visitor, &story.order_id, Vec::new()).await
@@ -88,7 +90,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
                 section.plate { h2 { (say::SAY) } p { (locale.with_site_names(summary(story, subject.as_ref()))) } }
                 (cards::lines(&visitor, story, order))
                 (discounts)
-                (parcels(locale, story))
+                (parcels(locale, story, &editable))
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
                 @if !link.0.is_empty() { (card(say::AWAITING_PAYMENT, html! { div.body { (link) } })) }
                 (invoices)
@@ -176,7 +178,7 @@ fn goods(units: &[StoryUnits]) -> Cell {
     )
 }
 
-fn parcels(locale: &Locale, story: &OrderStory) -> Markup {
+fn parcels(locale: &Locale, story: &OrderStory, editable: &BTreeSet<(String, String)>) -> Markup {
     let backorder = |line: &StoryLine| {
         let (item, description) = (line.item.clone(), line.description.clone());
         let units = vec![StoryUnits { item, description, quantity: line.waiting, ..StoryUnits::default() }];
@@ -191,12 +193,18 @@ fn parcels(locale: &Locale, story: &OrderStory) -> Markup {
             "" => Cell::site(&parcel.node),
             site => Cell::site(&parcel.node).note(say::short_at(&locale.site(site))),
         })
-        .column(say::TRACKING, tracking);
+        .column(say::TRACKING, |parcel| {
+            let is_editable = editable.contains(&(parcel.node.clone(), parcel.shipment_id.clone()));
+            tracking(parcel, is_editable.then(|| tracking_form::link(&story.order_id, parcel)))
+        });
     html! { @if !rows.is_empty() { (card(say::PARCELS, table.render(locale, &rows))) } }
 }
 
-fn tracking(parcel: &StoryParcel) -> Cell {
+fn tracking(parcel: &StoryParcel, edit: Option<String>) -> Cell {
     if parcel.tracking.is_empty() {
+        if let Some(href) = &edit {
+            return Cell::markup(html! { a.button href=(href) { (say::ADD_TRACKING) } });
+        }
         let is_posted = parcel.state != BACKORDERED && !parcel.fetched_by_customer;
         return Cell::markup(html! { @if is_posted { small { (say::NO_TRACKING) } } });
     }
@@ -205,7 +213,8 @@ fn tracking(parcel: &StoryParcel) -> Cell {
             span { a href=(parcel.tracking_url) rel="noreferrer" { (parcel.tracking) } }
         } @else { (parcel.tracking) }
     };
-    Cell::markup(number).note(&parcel.carrier)
+    Cell::markup(html! { (number) @if let Some(href) = &edit { " " a.more href=(href) { (say::EDIT_TRACKING) } } })
+        .note(&parcel.carrier)
 }
 
 fn parcel_status(locale: &Locale, parcel: &StoryParcel) -> Markup {

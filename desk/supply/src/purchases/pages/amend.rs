@@ -40,6 +40,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     visitor.may(AMEND)?;
+    let form = crate::stock::pages::size_grid::applied(&form);
     let (order, submitted) =
         (load(&visitor).await?, Editor::submitted(&visitor.locale, &form).with_lines(LINES, &ITEM));
     let sheet = Sheet::read(&visitor, &submitted, &order.supplier_id, &order.node, order.clone()).await?;

@@ -57,6 +57,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     visitor.may(SAVE)?;
+    let form = crate::stock::pages::size_grid::applied(&form);
     let submitted = Editor::submitted(&visitor.locale, &form).with_lines(LINES, &ITEM);
     let sheet = sheet_of(&visitor, &submitted).await?;
     let (editor, submit) = (sheet.filled_in(&form, &submitted), form.get("do") == "submit");

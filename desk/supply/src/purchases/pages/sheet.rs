@@ -17,6 +17,7 @@ use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
 use super::components::{per_unit, totals};
 use super::texts as say;
 use crate::purchases::{self, Actor, limits, quotes};
+use crate::stock::pages::size_grid::SizeGrid;
 use crate::stock::pages::{ItemFacts, item_cell};
 use crate::suppliers;
 
@@ -103,6 +104,7 @@ pub struct Sheet {
     items: ItemFacts,
     /// SKUs for the picker: the matches, or else the supplier's first items.
     offered: Vec<String>,
+    grid: SizeGrid,
 }
 
 impl Sheet {
@@ -135,7 +137,8 @@ impl Sheet {
         };
         let (supplier, quotes, offered) = desk.readers.read(read).await?;
         let items = ItemFacts::read(desk, quotes.keys().cloned().collect(), vec![site.to_owned()]).await?;
-        Ok(Self { supplier, standing, site: site.to_owned(), locale, quotes, items, offered })
+        let grid = SizeGrid::read(desk, editor, &offered).await?;
+        Ok(Self { supplier, standing, site: site.to_owned(), locale, quotes, items, offered, grid })
     }
 
     fn currency(&self) -> &str {
@@ -165,13 +168,11 @@ impl Sheet {
         per_unit(price.cost_minor, price.quantity, self.currency())
     }
 
-    /// The submitted form, with the usual price in each line that has no cost of its own.
+    /// The submitted form, after [`size_grid::applied`](crate::stock::pages::size_grid::applied), with the usual price in each line that has no cost of its own.
     pub fn filled_in(&self, form: &Form, submitted: &Editor) -> Editor {
         let mut editor = Editor::submitted(&self.locale, form);
         let kept = submitted.lines().len().saturating_sub(usize::from(!form.get("add").is_empty()));
         for (at, line) in submitted.lines().iter().enumerate().take(kept).filter(|(_, line)| !is_overridden(line)) {
-            // The form still has the line that is being removed.
-            let at = at + usize::from(form.number("remove").is_some_and(|removed: usize| removed <= at));
             let cost = self.usual_price(line).map(|price| self.unit(price)).unwrap_or_default();
             editor = with_line_value(with_line_value(editor, at, &COST, cost.clone()), at, &FILLED_IN, cost);
         }
@@ -249,7 +250,8 @@ impl Sheet {
             html! { @if units > 0 { " " small { (say::size(editor.lines().len(), &self.locale.number(units))) } } };
         let hits: Vec<Hit> = self.offered.iter().map(|item| self.hit(item)).collect();
         let content = html! {
-            (editor.lines_table(table)) (editor.picker(say::PICK, &hits)) (editor.field(&VERSION))
+            (self.grid.render(editor))
+            (editor.lines_table(table)) (editor.picker_with(say::PICK, self.grid.offers(), &hits)) (editor.field(&VERSION))
             @for line in editor.lines() { (line.field(&NUMBER)) (line.field(&FILLED_IN)) }
         };
         card_with(say::ITEMS, size, content)

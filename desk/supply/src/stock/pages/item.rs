@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use super::adjust;
 use desk_base::decisions::held_goods;
 use desk_base::decisions::kinds::REQUEST_COUNT;
+use desk_base::decisions::kinds::Subject;
+use desk_base::decisions::statuses;
 use desk_base::sales::{report, today};
 use desk_catalog::items::{self, catalog};
 use desk_catalog::prices;
+use kit::web::Column;
 use kit::web::fill_slot;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
@@ -19,6 +23,7 @@ use stockmesh_office_proto::v1::{
     GetStockHistoryRequest, GetStockHistoryResponse, ListIncomingStockRequest, ListStockLevelsRequest,
     SetStockMinimumsRequest, StockMinimum, StockPosition, StockQuantities,
 };
+use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject};
 
 use super::StockNoteSlot;
@@ -31,6 +36,8 @@ pub const ADDRESS: &str = "/stock/item";
 const GET_PLAN: &str = "stockmesh.office.v1.PlanningService/GetItemPlan";
 /// Incoming lines and movements on this page. Their lists have the rest.
 const SHOWN: i32 = 10;
+/// How long the outcome of an adjustment stays on the page.
+const NOTICE_MS: i64 = 10 * 60_000;
 /// Longest chart.
 const MAX_DAYS: i64 = 3_660;
 
@@ -135,9 +142,16 @@ fn sites_table(visitor: &Visitor, stock: &StockRow) -> Markup {
     let mut rows: Vec<StockRow> = stock.sites.iter().map(row).collect();
     rows.sort_by(|one, other| one.name.cmp(&other.name));
     let table = Table::<StockRow>::new().column(say::SITE, |row| Cell::text(&row.name));
+    let (mut table, adjustable) = (stock_columns(table, locale, "", true), adjust::sites(visitor));
+    if !adjustable.is_empty() {
+        table = table.column(Column::page_only("").class("thin"), move |row| {
+            let link = html! { a.more href=(adjust::link(&row.item, &row.position.node)) { (say::ADJUST) span.unseen { " " (row.name) } } };
+            if adjustable.contains(&row.position.node) { Cell::markup(link) } else { Cell::default() }
+        });
+    }
     html! {
         @if rows.is_empty() { div.empty { p { (say::NEVER_STOCKED) } } }
-        @else { (stock_columns(table, locale, "", true).render_with_totals(locale, &rows, &[row(&stock.position)])) }
+        @else { (table.render_with_totals(locale, &rows, &[row(&stock.position)])) }
     }
 }
 
@@ -243,6 +257,7 @@ fn related(visitor: &Visitor, item: &str, site: &str) -> Markup {
         client.may(GET_PLAN).then(|| (at("/planning/item", "item"), say::FORECAST)),
         may(held_goods::LIST).then(|| (at("/held-goods", "item"), say::HELD_GOODS)),
         client.may(new_transfer::CREATE).then(|| (at(new_transfer::ADDRESS, "key"), say::NEW_TRANSFER)),
+        (!adjust::sites(visitor).is_empty()).then(|| (adjust::link(item, site), say::ADJUST_STOCK)),
         may(REQUEST_COUNT).then(|| (at(NEW_COUNT, "key"), say::NEW_COUNT)),
     ];
     menu(say::MORE, &links.into_iter().flatten().collect::<Vec<_>>())
@@ -255,6 +270,11 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let incoming = incoming_card(visitor, &stock.item, site).await?;
     let movements = movements::latest(visitor, &stock.item, site, SHOWN).await?;
     let note = fill_slot(visitor, &StockNoteSlot { item: stock.item.clone() }).await?;
+    let mut sent = statuses::load(visitor, "", Subject::Item(&stock.item).to_string()).await?;
+    sent.retain(|one| {
+        statuses::is_pending(one) || one.decision.as_ref().is_some_and(|made| now_ms() - made.time_ms < NOTICE_MS)
+    });
+    let gaps = html! { (gaps) (statuses::notices(visitor, &sent)) @if sent.iter().any(statuses::is_pending) { template data-waits {} } };
     let (tone, text) = status(&stock.position);
     let head = Head::new(title(&stock))
         .badges(badge(tone, text))

@@ -2,6 +2,7 @@
 //!
 //! Must not know: the tables of stock, or the rules of its figures.
 
+mod adjust;
 mod components;
 mod incoming;
 mod item;
@@ -10,6 +11,7 @@ mod minimums;
 mod movements;
 mod new_transfer;
 mod search;
+pub(crate) mod size_grid;
 mod texts;
 mod transfer;
 mod transfers;
@@ -67,6 +69,7 @@ impl Capability for StockPages {
             .route(levels::ADDRESS, get(levels::show))
             .route(item::ADDRESS, get(item::show).post(item::submit))
             .route(movements::ADDRESS, get(movements::show))
+            .route(adjust::ADDRESS, get(adjust::show).post(adjust::submit))
             .route(minimums::ADDRESS, get(minimums::show).post(minimums::submit))
             .route(incoming::ADDRESS, get(incoming::show))
             .route(transfers::ADDRESS, get(transfers::show).post(transfers::submit))

@@ -6,6 +6,7 @@ use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, card_wi
 use maud::{Markup, html};
 use stockmesh_desk_core::stock::{PURCHASE_ORDER, TRANSFER};
 use stockmesh_office_proto::v1::{ListStockMovementsRequest, StockMovement};
+use stockmesh_proto::till::receipt_number;
 use stockmesh_types::Reject;
 
 use super::components::{SITE, page_size, variant};
@@ -15,6 +16,8 @@ use crate::{counts, purchases};
 
 pub const ADDRESS: &str = "/stock/movements";
 const GET_ORDER: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
+const LIST_RECEIPTS: &str = "stockmesh.office.v1.TillReceiptService/ListTillReceipts";
+const SALE: &str = "sale";
 const GET_RETURN: &str = "stockmesh.office.v1.ReturnListService/GetListedReturn";
 const LIST: List = List { views: &[], filters: &[], empty: say::NO_MOVEMENTS };
 
@@ -83,11 +86,17 @@ async fn load(
     let movements = answer.movements;
     let read = move |connection: &Connection| {
         let mut rows = Vec::new();
-        for movement in movements {
+        for mut movement in movements {
+            if movement.kind == "sold" && movement.reference.is_empty() {
+                (movement.reference_kind, movement.reference) = (SALE.to_owned(), movement.document.clone());
+            }
             let (id, site) = (movement.reference.as_str(), movement.node.as_str());
             let href = match movement.reference_kind.as_str() {
                 _ if !has_links => None,
                 "order" if client.may(GET_ORDER) => Some(format!("/orders/{}", encoded(id))),
+                SALE if client.may_at(LIST_RECEIPTS, site) => {
+                    Some(address("/receipts/receipt", &[("site", site), ("id", id)]))
+                }
                 "return" if client.may(GET_RETURN) => Some(address("/returns/return", &[("id", id)])),
                 "count" if client.may_at(counts::views::GET, site) => {
                     Some(address("/counts/count", &[("site", site), ("id", id)]))
@@ -97,6 +106,9 @@ async fn load(
                 PURCHASE_ORDER => purchases::find(connection, id)?.map(|_| purchases::link(id)),
                 _ => None,
             };
+            if movement.reference_kind == SALE {
+                movement.reference = format!("Receipt {}", receipt_number(&movement.reference));
+            }
             rows.push(MovementRow { movement, href });
         }
         Ok(rows)

@@ -11,9 +11,10 @@ use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{CreateTransferRequest, Transfer, TransferLine};
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
+use stockmesh_types::{BusinessDate, MAX_QUANTITY, Reason, Reject};
 
 use super::components::{ItemFacts, active_sites, coming_date, item_cell};
+use super::size_grid::{self, SizeGrid};
 use super::texts as say;
 use super::transfer::{self, EXPECTED};
 
@@ -27,6 +28,9 @@ const SOURCE: Field = Field::site("source_node", say::FROM);
 const DESTINATION: Field = Field::site("destination_node", say::TO);
 const ITEM: Field = Field::hidden("item");
 const QUANTITY: Field = Field::number("quantity", say::QUANTITY, 1, MAX_QUANTITY);
+
+/// Days until a transfer is expected, unless somebody says otherwise.
+const USUAL_DAYS: i64 = 2;
 
 /// A number such as `TR-261214-3F9A2`. It is random rather than the next, so that two open forms don't suggest the same.
 fn suggested_number(visitor: &Visitor) -> String {
@@ -42,6 +46,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let source = if destination == site { "" } else { site };
     let editor = Editor::new(&visitor.locale)
         .with(&NUMBER, suggested_number(&visitor))
+        .with(&EXPECTED, BusinessDate::from_days(today(&visitor.desk).days() + USUAL_DAYS).to_string())
         .with(&SOURCE, source)
         .with(&DESTINATION, destination)
         .with_keys(LINES, &ITEM, visitor.query.all("key"))
@@ -51,7 +56,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     visitor.may(CREATE)?;
-    let editor = Editor::submitted(&visitor.locale, &form).with_lines(LINES, &ITEM);
+    let editor = Editor::submitted(&visitor.locale, &size_grid::applied(&form)).with_lines(LINES, &ITEM);
     if editor.is_saved() {
         let request_id = form.request()?;
         match save(&visitor, &editor, request_id).await {
@@ -106,6 +111,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
     let items: Vec<String> = editor.lines().iter().map(|line| line.get(&ITEM).to_owned()).collect();
     let facts = &ItemFacts::read(&visitor.desk, items, sites.to_vec()).await?;
     let hits = catalog::pick(&visitor.desk, editor.search_text()).await?;
+    let grid = SizeGrid::read(&visitor.desk, editor, &Vec::from_iter(hits.iter().map(|hit| hit.key.clone()))).await?;
     let labels = sites.each_ref().map(|site| say::available_at(&visitor.locale.site(site)));
     let mut lines =
         Table::<Entries>::new().column(say::ITEM, move |line| item_cell(line.get(&ITEM), facts.name(line.get(&ITEM))));
@@ -119,7 +125,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
         html! { @if !editor.lines().is_empty() { button.last name="do" value="update" { (say::SHOW_AVAILABLE) } } };
     let content = html! {
         (card(say::DETAILS, html! { div.body { div.fields { @for field in &fields { (editor.field(field)) } } } }))
-        (card_with(say::ITEMS, update, html! { (editor.lines_table(lines)) (editor.picker(say::PICK, &hits)) }))
+        (card_with(say::ITEMS, update, html! { (grid.render(editor)) (editor.lines_table(lines)) (editor.picker_with(say::PICK, grid.offers(), &hits)) }))
         (editor.savebar(say::REQUEST_EFFECT, say::REQUEST_TRANSFER))
     };
     Ok(visitor.page(Head::new(say::NEW_TRANSFER), editor.form(ADDRESS, content)))

@@ -209,3 +209,26 @@ texts! {
     cancel_effect(site: &str, number: i64) = "{site} is asked to keep {}. Units that have left stay in transit.", units(number);
     call_back_effect(site: &str, number: i64) = "{site} then expects {} back, and ships no more. This can't be undone.", units(number);
 }
+
+pub const ENTER_BY_SIZE: &str = "Enter by size";
+pub const GRID_DONE: &str = "Done";
+
+pub const ADJUST: &str = "Adjust";
+pub const ADJUST_STOCK: &str = "Adjust stock";
+pub const NEW_QUANTITY: &str = "New quantity";
+pub const NEW_QUANTITY_HINT: &str =
+    "Units that can be sold, including those picked for orders. Leave damaged units out.";
+pub const ADJUST_REASON: &str = "Reason";
+pub const ADJUST_REASONS: [(&str, &str); 4] =
+    [("count", "Correction"), ("damage", "Damaged"), ("loss", "Lost or stolen"), ("found", "Found")];
+pub const ADJUST_NOTE: &str = "Note";
+pub const ADJUST_EFFECT: &str = "The difference is booked at cost. Damaged units move to Held goods.";
+pub const SAME_QUANTITY: &str = "that is the quantity now: enter the new one";
+pub const MUST_FALL: &str = "damage and loss lower the quantity: enter the units that are left";
+pub const MUST_RISE: &str = "found units raise the quantity: enter the new total";
+
+kit::texts! {
+    variants(number: usize) = "{number} variants";
+    sellable_at(site: &str) = "At {site} now";
+    changed_meanwhile(units: i64) = "the quantity has changed to {units} meanwhile: check yours, and save again";
+}

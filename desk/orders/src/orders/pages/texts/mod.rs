@@ -60,6 +60,8 @@ pub(crate) fn goods(quantity: i64, name: &str) -> String {
 
 pub(crate) const PARCELS: &str = "Parcels";
 pub(crate) const TRACKING: &str = "Tracking";
+pub(crate) const ADD_TRACKING: &str = "Add tracking";
+pub(crate) const EDIT_TRACKING: &str = "Edit";
 pub(crate) const NO_TRACKING: &str = "No tracking number yet";
 pub(crate) const BACKORDERED: &str = "Backordered";
 pub(crate) const PREPARING: &str = "Preparing";

@@ -1,0 +1,255 @@
+// The office's script. Every page works without it; with it, forms and searches follow the typing. It computes nothing: it sends the
+// request that a button would send, and merges the answer into the page.
+
+const PAUSE_MS = 250;
+const DRAFT = `draft ${location.pathname}${location.search}`;
+const FIELDS = 'input, select, textarea';
+
+/** @typedef {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} Field */
+
+/** @param {Node} node */
+function keyOf(node) {
+  return node instanceof Element ? `${node.nodeName} ${node.getAttribute('name')} ${node.classList[0]}` : node.nodeName;
+}
+
+/** @param {Field} field */
+function valueOf(field) {
+  return field instanceof HTMLInputElement && ['checkbox', 'radio'].includes(field.type) ? String(field.checked) : field.value;
+}
+
+/** The values at the time of a request. @param {Element} root */
+function snapshot(root) {
+  const fields = /** @type {NodeListOf<Field>} */ (root.querySelectorAll(FIELDS));
+  return new Map([...fields].map((field) => [field, valueOf(field)]));
+}
+
+/**
+ * Gives a field the server's value, unless the person has typed since the request, or has just emptied it.
+ * @param {Field} field @param {Field} fresh @param {string} typed @param {string | undefined} sent
+ */
+function updateValue(field, fresh, typed, sent) {
+  const hasFocus = field === document.activeElement;
+  const isTheirs = (sent !== undefined && typed !== sent) || (hasFocus && typed === '');
+  const value = isTheirs ? typed : valueOf(fresh);
+  if (value === valueOf(field)) return;
+  if (field instanceof HTMLInputElement && ['checkbox', 'radio'].includes(field.type)) {
+    field.checked = value === 'true';
+    return;
+  }
+  field.value = value;
+  if (hasFocus && field instanceof HTMLInputElement) field.select();
+}
+
+/**
+ * Makes `old` like `fresh`. Elements stay where they can, so that the focus, an open list and a click in progress survive.
+ * @param {Node} old @param {Node} fresh @param {Map<Field, string>} sent
+ */
+function merge(old, fresh, sent) {
+  if (!(old instanceof Element && fresh instanceof Element)) {
+    if (old.nodeValue !== fresh.nodeValue) old.nodeValue = fresh.nodeValue;
+    return;
+  }
+  const field = old.matches(FIELDS) ? /** @type {Field} */ (old) : null;
+  const typed = field ? valueOf(field) : '';
+  const copy = field ? /** @type {Field} */ (fresh.cloneNode(true)) : null;
+  for (const name of new Set([...old.getAttributeNames(), ...fresh.getAttributeNames()])) {
+    const value = fresh.getAttribute(name);
+    if (name === 'open' || value === old.getAttribute(name)) continue;
+    if (value === null) old.removeAttribute(name);
+    else old.setAttribute(name, value);
+  }
+  let next = old.firstChild;
+  for (const child of [...fresh.childNodes]) {
+    let match = next;
+    // A text must not skip elements to find its like.
+    while (match && keyOf(match) !== keyOf(child)) match = child instanceof Element ? match.nextSibling : null;
+    if (!match) {
+      old.insertBefore(child, next);
+      continue;
+    }
+    while (next && next !== match) next = removeAndGoOn(next);
+    merge(match, child, sent);
+    next = match.nextSibling;
+  }
+  while (next) next = removeAndGoOn(next);
+  if (field && copy) updateValue(field, copy, typed, sent.get(field));
+}
+
+/** @param {ChildNode} node */
+function removeAndGoOn(node) {
+  const next = node.nextSibling;
+  node.remove();
+  return next;
+}
+
+/** @type {AbortController | undefined} */
+let running;
+let timer = 0;
+
+/** Drops the request that is planned or under way. */
+function cancel() {
+  clearTimeout(timer);
+  running?.abort();
+  document.body.removeAttribute('aria-busy');
+}
+
+/** @param {() => unknown} work */
+function afterPause(work) {
+  cancel();
+  document.body.setAttribute('aria-busy', 'true');
+  timer = setTimeout(work, PAUSE_MS);
+}
+
+/**
+ * Fetches a page, and merges the element that `selector` names. Returns false if the browser has to ask by itself, and show why.
+ * @param {string} address @param {URLSearchParams | null} body @param {string} selector
+ */
+async function load(address, body, selector = 'main') {
+  cancel();
+  const own = (running = new AbortController());
+  const old = /** @type {Element} */ (document.querySelector(selector));
+  const sent = snapshot(old);
+  document.body.setAttribute('aria-busy', 'true');
+  try {
+    const answer = await fetch(address, { method: body ? 'POST' : 'GET', body, signal: own.signal, redirect: 'error' });
+    const fresh = new DOMParser().parseFromString(await answer.text(), 'text/html').querySelector(selector);
+    if (!answer.ok || !fresh) return false;
+    const focused = document.activeElement?.getAttribute('name');
+    merge(old, fresh, sent);
+    if (focused && document.activeElement === document.body) document.getElementsByName(focused)[0]?.focus();
+    return true;
+  } catch {
+    return own.signal.aborted;
+  } finally {
+    if (!own.signal.aborted) document.body.removeAttribute('aria-busy');
+  }
+}
+
+/** @param {HTMLFormElement} form @param {HTMLElement | null} button */
+function entries(form, button = null) {
+  return new URLSearchParams([...new FormData(form, button)].map(([name, value]) => [name, String(value)]));
+}
+
+/** @param {HTMLFormElement} form */
+function actionOf(form) {
+  // A field that is named `action` hides the property.
+  return form.getAttribute('action') ?? '';
+}
+
+// A line is being added or removed. Typing must not cancel that.
+let isActing = false;
+let hasTyped = false;
+let isSaving = false;
+
+/** @param {HTMLFormElement} form @param {URLSearchParams} values */
+function update(form, values = entries(form)) {
+  values.set('do', 'update');
+  return load(actionOf(form), values);
+}
+
+/** @param {HTMLFormElement} form @param {HTMLButtonElement} button */
+async function act(form, button) {
+  [isActing, hasTyped] = [true, false];
+  // A removal renumbers the lines, so a value that is typed meanwhile would land in another line.
+  form.inert = button.name === 'remove';
+  const isDone = await load(actionOf(form), entries(form, button));
+  [isActing, form.inert] = [false, false];
+  if (!isDone) {
+    form.removeAttribute('data-live');
+    form.requestSubmit(button);
+    return;
+  }
+  /** @type {HTMLElement | null} */ (form.querySelector('[autofocus]'))?.focus();
+  if (hasTyped) afterPause(() => update(form));
+}
+
+/** @param {HTMLFormElement} form */
+async function filter(form) {
+  const address = `${actionOf(form)}?${entries(form)}`;
+  if (await load(address, null)) history.replaceState(null, '', address);
+}
+
+/** @param {Event} event */
+function follow(event) {
+  const field = /** @type {Field} */ (event.target);
+  const form = field.form;
+  if (!form) return;
+  // Names and notes count once they are complete.
+  const isAtOnce = field.matches('[type=search], [type=number], [inputmode], [name=q]');
+  if (isAtOnce !== (event.type === 'input')) return;
+  if (form.hasAttribute('data-live')) {
+    hasTyped = true;
+    if (!isActing) afterPause(() => update(form));
+  } else if (form.matches('.top form.search')) {
+    afterPause(() => load(`/search/suggestions?${entries(form)}`, null, '.suggestions'));
+  } else if (form.matches('.filters form.search, form.chooser') && field.name === 'q') {
+    afterPause(() => filter(form));
+  }
+}
+
+addEventListener('input', follow);
+addEventListener('change', follow);
+
+addEventListener('submit', (event) => {
+  const form = /** @type {HTMLFormElement} */ (event.target);
+  const button = /** @type {HTMLButtonElement | null} */ (event.submitter);
+  const stays = button && (['add', 'remove', 'grid'].includes(button.name) || ['update', 'find'].includes(button.value));
+  if (isActing || (stays && form.hasAttribute('data-live'))) {
+    event.preventDefault();
+    if (button && !isActing) act(form, button);
+    return;
+  }
+  cancel();
+  isSaving = form.hasAttribute('data-live');
+  if (actionOf(form) === '/sign-out') sessionStorage.clear();
+});
+
+// The second click of a double click would act on whatever has moved under the pointer.
+addEventListener('click', (event) => {
+  if (event.detail > 1 && /** @type {Element} */ (event.target).closest('form[method=post] button')) event.preventDefault();
+});
+
+addEventListener('keydown', (event) => {
+  const found = [...document.querySelectorAll('.top [type=search], .suggestions a')];
+  const at = found.indexOf(/** @type {Element} */ (event.target));
+  const to = { ArrowDown: at + 1, ArrowUp: at - 1, Escape: 0 }[event.key];
+  if (at < 0 || to === undefined || !found[to]) return;
+  if (at > 0 || to > 0) event.preventDefault();
+  /** @type {HTMLElement} */ (found[to]).focus();
+});
+
+/** @returns {HTMLFormElement | null} */
+function liveForm() {
+  return document.querySelector('form[data-live]');
+}
+
+// An unsaved form stays in its tab, for a reload and for Back. It keeps its request id, so it still takes effect only once.
+addEventListener('pagehide', () => {
+  const form = liveForm();
+  if (form && !isSaving) sessionStorage.setItem(DRAFT, String(entries(form)));
+  else sessionStorage.removeItem(DRAFT);
+});
+
+function start() {
+  document.documentElement.classList.add('live');
+  // A page that answered a form becomes an ordinary one, which Back and reload fetch without sending the form again.
+  history.replaceState(null, '', location.href);
+  const [visit] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType('navigation'));
+  const [form, draft] = [liveForm(), sessionStorage.getItem(DRAFT)];
+  if (form && draft && ['reload', 'back_forward'].includes(visit?.type)) update(form, new URLSearchParams(draft));
+}
+
+/** Fetches a page again while it waits for a site, until somebody works in it. */
+async function awaitSite() {
+  let isUsed = false;
+  for (const kind of ['pointerdown', 'keydown']) addEventListener(kind, () => (isUsed = true), { once: true });
+  // The figures follow a moment after the site's answer.
+  for (let round = 0, last = 20; round < last; round += 1) {
+    await new Promise((resume) => setTimeout(resume, 1_500));
+    if (isUsed || !(await load(location.href, null))) return;
+    if (!document.querySelector('[data-waits]')) last = Math.min(last, round + 3);
+  }
+}
+
+start();
+if (document.querySelector('[data-waits]')) awaitSite();

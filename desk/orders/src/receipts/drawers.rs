@@ -1,0 +1,78 @@
+//! The list of drawer counts: what each drawer should have held, and what was counted.
+
+use kit::web::request::Visitor;
+use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, badge, export_menu, period_picker};
+use maud::html;
+use stockmesh_office_proto::v1::SiteDrawerCount;
+use stockmesh_proto::feed::v1::DrawerCounted;
+
+use super::list_page::{SITE, in_period, siblings};
+use super::tables::{self, expected_minor};
+use super::{LIST_COUNTS, texts as say};
+
+const PAGE: List = List {
+    views: &[("all", "All", ""), ("differences", "Over or short", "difference_minor != 0")],
+    filters: &[(SITE, "")],
+    empty: say::NO_COUNTS,
+};
+
+fn of(row: &SiteDrawerCount, cell: impl Fn(&DrawerCounted) -> Cell) -> Cell {
+    row.count.as_ref().map(cell).unwrap_or_default()
+}
+
+fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
+    let amount = |minor: fn(&DrawerCounted) -> i64| {
+        move |row: &SiteDrawerCount| of(row, |count| Cell::money(minor(count), &count.currency_code))
+    };
+    let wide = |label, name| Column::new(label, name).class("wide-only");
+    Table::<SiteDrawerCount>::new()
+        .column(Column::new("Time", "time").sort("time_ms"), |row| of(row, |count| Cell::time(count.counted_time_ms)))
+        .column(Column::new("Site", "site"), |row| {
+            of(row, |count| Cell::site(&row.node).note(say::till(&count.drawer)))
+        })
+        .column(Column::export_only("till"), |row| of(row, |count| Cell::text(&count.drawer)))
+        .column(Column::new("Counted by", "counted_by"), |row| {
+            of(row, |count| {
+                let signed = count.signed_by.as_ref().map(|person| say::signed_by(&person.id));
+                Cell::text(count.counted_by.as_ref().map_or("", |person| &person.id)).note(signed.unwrap_or_default())
+            })
+        })
+        .column(wide("Float", "float"), amount(|count| count.float_minor))
+        .column(wide("Cash sales", "sales"), amount(|count| count.sales_minor))
+        .column(wide("Refunds", "refunds"), amount(|count| -count.refunds_minor))
+        .column(wide("Paid in", "paid_in"), amount(|count| count.paid_in_minor))
+        .column(wide("Paid out", "paid_out"), amount(|count| -count.paid_out_minor))
+        .column(Column::new("Expected", "expected"), amount(expected_minor))
+        .column(Column::new("Counted", "counted"), amount(|count| count.counted_minor))
+        .column(Column::new("Difference", "difference"), |row| {
+            of(row, |count| {
+                let (cell, size) = (
+                    Cell::money(row.difference_minor, &count.currency_code),
+                    visitor.locale.money(row.difference_minor.abs(), &count.currency_code),
+                );
+                match row.difference_minor {
+                    0 => cell,
+                    1.. => cell.shown(badge(Tone::Care, &format!("{size} over"))),
+                    _ => cell.shown(badge(Tone::Stop, &format!("{size} short"))),
+                }
+            })
+        })
+}
+
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(LIST_COUNTS)?;
+    let (visitor, client) = (&visitor, &visitor.client());
+    let list = PAGE.open(visitor, table(visitor))?.sorted_by("-time")?;
+    let chosen = list.selection();
+    let site = chosen.get(&SITE);
+    let load = |selection| async move { tables::counts(client, site, in_period(visitor, selection)?).await };
+    if list.is_export() {
+        return list.export("drawer-counts", load).await;
+    }
+    let batch = load(list.selection()).await?;
+    let content = html! { (siblings(visitor, 1)) (list.card(&batch, html! {})) };
+    Ok(visitor.page(
+        Head::new(say::DRAWER_COUNTS).actions(html! { (period_picker(visitor, "")) (export_menu(visitor)) }),
+        content,
+    ))
+}

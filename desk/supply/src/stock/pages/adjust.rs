@@ -1,0 +1,108 @@
+//! The form that sets an item's sellable units at one site. It carries the figure that the person saw, so a sale meanwhile is not overwritten.
+
+use desk_base::decisions;
+use desk_base::decisions::kinds::{ADJUST_STOCK, MAX_NOTE};
+use kit::web::request::{Form, Visitor, address};
+use kit::web::{Editor, Field, Head, Reply, card, facts, link_row};
+use maud::html;
+use stockmesh_office_proto::v1::StockPosition;
+use stockmesh_proto::common::v1::{Grade, StockKey};
+use stockmesh_proto::feed::v1::site_decision::About;
+use stockmesh_proto::feed::v1::{AdjustReason, StockCorrection};
+use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
+
+use super::components::{StockRow, units};
+use super::{item, texts as say};
+
+pub const ADDRESS: &str = "/stock/adjust";
+
+const SEEN: Field = Field::hidden("seen");
+const QUANTITY: Field = Field::number("quantity", say::NEW_QUANTITY, 0, MAX_QUANTITY).hint(say::NEW_QUANTITY_HINT);
+const REASON: Field = Field::choice("reason", say::ADJUST_REASON, &say::ADJUST_REASONS);
+const NOTE: Field = Field::text("reference", say::ADJUST_NOTE).optional().max_length(MAX_NOTE);
+
+pub fn link(item: &str, site: &str) -> String {
+    address(ADDRESS, &[("item", item), ("site", site)])
+}
+
+/// The sites at which the visitor may adjust stock from the office.
+pub fn sites(visitor: &Visitor) -> Vec<String> {
+    let mut sites = visitor.open_sites(ADJUST_STOCK);
+    sites.retain(|site| decisions::may(&visitor.credentials, ADJUST_STOCK, site));
+    sites
+}
+
+/// Sellable units at a site, without those of other grades and owners.
+fn sellable(stock: &StockRow, site: &str) -> i64 {
+    let others = |position: &StockPosition| {
+        position.parts.iter().map(|part| part.quantities.unwrap_or_default().sellable).sum::<i64>()
+    };
+    stock
+        .sites
+        .iter()
+        .find(|position| position.node == site)
+        .map_or(0, |position| units(position).sellable - others(position))
+}
+
+fn page(visitor: &Visitor, stock: &StockRow, site: &str, editor: Editor) -> Reply {
+    let (locale, now) = (&visitor.locale, sellable(stock, site));
+    let editor = editor.with(&SEEN, now.to_string());
+    let fields = html! {
+        (facts(&[(&say::sellable_at(&locale.site(site)), &locale.number(now))]))
+        div.body { @for field in [SEEN, QUANTITY, REASON, NOTE] { (editor.field(&field)) } }
+    };
+    let content = html! { div.narrow { (card(item::title(stock), fields)) } (editor.savebar(say::ADJUST_EFFECT, say::ADJUST_STOCK)) };
+    Ok(visitor.page(Head::new(say::ADJUST_STOCK), editor.form(&link(&stock.item, site), content)))
+}
+
+pub async fn show(visitor: Visitor) -> Reply {
+    visitor.may(ADJUST_STOCK)?;
+    let ((stock, _), sites) = (item::find(&visitor).await?, sites(&visitor));
+    match sites.iter().find(|site| sites.len() == 1 || *site == visitor.query.get("site")) {
+        Some(site) => page(&visitor, &stock, site, Editor::new(&visitor.locale)),
+        None => {
+            let rows = html! { ul.rows { @for site in &sites {
+                (link_row(&link(&stock.item, site), visitor.locale.site(site), "", visitor.locale.number(sellable(&stock, site))))
+            } } };
+            Ok(visitor.page(Head::new(say::ADJUST_STOCK), html! { div.narrow { (card(item::title(&stock), rows)) } }))
+        }
+    }
+}
+
+fn read(editor: &Editor, item: &str) -> Result<StockCorrection, Reject> {
+    let seen: i64 = editor.get(&SEEN).parse().unwrap_or(0);
+    let quantity = editor.number(&QUANTITY)?;
+    let refuse = |why: &str| Err(Reject::new(Reason::InvalidValue, why).field(QUANTITY.name));
+    let reason = match editor.text(&REASON)?.as_str() {
+        _ if quantity == seen => return refuse(say::SAME_QUANTITY),
+        "damage" | "loss" if quantity > seen => return refuse(say::MUST_FALL),
+        "found" if quantity < seen => return refuse(say::MUST_RISE),
+        "damage" => AdjustReason::Damage,
+        "loss" => AdjustReason::Loss,
+        "found" => AdjustReason::Found,
+        _ => AdjustReason::Count,
+    };
+    let stock_key = Some(StockKey { item: item.to_owned(), grade: Grade::New.into(), ..StockKey::default() });
+    Ok(StockCorrection { stock_key, seen, quantity, reason: reason.into(), reference: editor.text(&NOTE)? })
+}
+
+pub async fn submit(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(ADJUST_STOCK)?;
+    let ((stock, _), site) = (item::find(&visitor).await?, visitor.query.get("site"));
+    let editor = Editor::submitted(&visitor.locale, &form);
+    let send = async {
+        let (correction, id, now) = (read(&editor, &stock.item)?, form.request()?, sellable(&stock, site));
+        // A repeat finds the figure that its first sending has set.
+        if ![correction.seen, correction.quantity].contains(&now) {
+            return Err(Reject::new(Reason::RevisionChanged, say::changed_meanwhile(now)).field(QUANTITY.name));
+        }
+        decisions::send(&visitor.client(), site, &id, About::Correction(correction)).await
+    };
+    match send.await {
+        Ok(_) => Ok(kit::web::page::redirect(&item::link(&stock.item))),
+        Err(reject) => {
+            editor.refuse(reject);
+            page(&visitor, &stock, site, editor)
+        }
+    }
+}
