@@ -36,7 +36,7 @@ pub(crate) fn number(text: &str) -> Result<Decimal, String> {
     let digits = text.trim().trim_start_matches('+');
     let plain = digits.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'-'));
     let value = Decimal::from_str_exact(digits).ok().filter(|_| plain);
-    value.map(|value| value.normalize()).ok_or_else(|| format!("{text:?} is no number"))
+    value.map(|value| value.normalize()).ok_or_else(|| format!("{text:?} is not a number"))
 }
 
 /// Parts per million of a percentage like `7` or `5.5`.
@@ -46,7 +46,7 @@ pub(crate) fn number(text: &str) -> Result<Decimal, String> {
 pub(crate) fn percent(text: &str) -> Result<u32, String> {
     let ppm = number(text)?.checked_mul(Decimal::from(10_000)).unwrap_or(Decimal::MAX).normalize();
     let whole = u32::try_from(ppm).ok().filter(|whole| *whole <= 1_000_000 && ppm.scale() == 0);
-    whole.ok_or_else(|| format!("{text:?} is no percentage from 0 to 100"))
+    whole.ok_or_else(|| format!("{text:?} is not a percentage from 0 to 100"))
 }
 
 /// Formats an amount for display.

@@ -10,9 +10,6 @@ use crate::x12::is_x12;
 /// Leading bytes that are searched for a declared encoding.
 const HEADER: usize = 400;
 
-/// The note on a text whose encoding was guessed.
-pub(crate) const GUESSED: &str = "its letters beyond A to Z were read as Windows-1252: names may show others";
-
 /// Decoded text.
 pub(crate) struct Decoded {
     pub text: String,
@@ -38,17 +35,9 @@ pub(crate) fn text(bytes: Vec<u8>) -> Result<Decoded, Fault> {
         return Ok(Decoded { text: text.into_owned(), not_utf8: None });
     }
     let text = WINDOWS_1252.decode_without_bom_handling(&bytes).0.into_owned();
-    // UTF-8 with a damaged byte would have all of its other letters changed.
-    let is_damaged = bytes.utf8_chunks().next().is_some_and(|chunk| !chunk.valid().is_ascii());
-    let is_binary =
-        text.contains(|letter: char| letter.is_ascii_control() && !letter.is_whitespace() && letter != '\0');
-    let may_be_table = !is_damaged && !is_binary && !text.trim_start().starts_with('<');
-    match stockmesh_tables::text(bytes) {
-        Ok(text) => Ok(Decoded { text, not_utf8: None }),
-        // A fault without a line names a binary format.
-        Err(fault) if is_mt940(&text) || is_x12(&text) || (may_be_table && fault.line > 0) => {
-            Ok(Decoded { text, not_utf8: Some(fault) })
-        }
+    match stockmesh_tables::guessed_text(bytes) {
+        Ok((text, not_utf8)) => Ok(Decoded { text, not_utf8 }),
+        Err(fault) if is_mt940(&text) || is_x12(&text) => Ok(Decoded { text, not_utf8: Some(fault) }),
         Err(fault) => Err(fault),
     }
 }

@@ -194,11 +194,11 @@ fn recognise(bytes: Vec<u8>, kept: &Kept, options: &Options, handlings: &mut Han
         match (table(Opened::read(text.into_bytes())?, kept, options, handlings), &decoded.not_utf8) {
             // Parcels would go to misspelt names and addresses.
             (Ok(Understood { content: Content::Orders(_), .. }), Some(fault)) => return Err(fault.clone().into()),
-            (Err(unread), Some(_)) => return Err(unread.with_remark(decode::GUESSED)),
+            (Err(unread), Some(_)) => return Err(unread.with_remark(stockmesh_tables::GUESSED_LETTERS)),
             (read, _) => read?,
         }
     };
-    understood.notes.extend(decoded.not_utf8.map(|_| decode::GUESSED.to_owned()));
+    understood.notes.extend(decoded.not_utf8.map(|_| stockmesh_tables::GUESSED_LETTERS.to_owned()));
     Ok(understood)
 }
 

@@ -1,10 +1,15 @@
 //! Decodes the bytes of a file as text. A byte order mark or zero bytes reveal the encoding.
 //!
-//! Text in an old code page is refused: a wrong guess would change its letters.
+//! Excel saves plain CSV in Windows-1252, so tables fall back to that, with a note. Other text in an old code page is refused: a wrong guess would
+//! change its letters.
 
+use encoding_rs::WINDOWS_1252;
 use unicode_normalization::UnicodeNormalization;
 
 use crate::fault::Fault;
+
+/// The note on a text whose encoding was guessed.
+pub const GUESSED_LETTERS: &str = "the file is not UTF-8, and was read as Windows-1252: check names that have accents";
 
 /// Signatures of binary files, each with advice for the user.
 const NO_TEXT: [(&[u8], &str); 4] = [
@@ -40,6 +45,24 @@ pub fn text(bytes: Vec<u8>) -> Result<String, Fault> {
     // Some systems write an accent as a letter of its own: names would differ that look alike.
     let has_accents = text.chars().any(|character| matches!(character, '\u{300}'..='\u{36f}'));
     Ok(if has_accents { text.nfc().collect() } else { text })
+}
+
+/// Like [`text`], but reads a table that is not UTF-8 as Windows-1252. The fault that [`text`] gives then comes with the text.
+///
+/// # Errors
+/// The file is empty, is not text, or is damaged UTF-8.
+pub fn guessed_text(bytes: Vec<u8>) -> Result<(String, Option<Fault>), Fault> {
+    // UTF-8 with a damaged byte would have all of its other letters changed.
+    let is_legacy =
+        bytes.utf8_chunks().next().is_some_and(|start| !start.invalid().is_empty() && start.valid().is_ascii());
+    let is_binary = |byte: &u8| byte.is_ascii_control() && !char::from(*byte).is_whitespace() && *byte != 0;
+    let guess = (is_legacy && !bytes.iter().any(is_binary))
+        .then(|| WINDOWS_1252.decode_without_bom_handling(&bytes).0.into_owned());
+    match (text(bytes), guess) {
+        // A fault without a line names a binary format. XML declares its encoding.
+        (Err(fault), Some(guess)) if fault.line > 0 && !guess.trim_start().starts_with('<') => Ok((guess, Some(fault))),
+        (read, _) => Ok((read?, None)),
+    }
 }
 
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Fault> {

@@ -226,7 +226,7 @@ impl<'de> Deserialize<'de> for Day {
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Day, A::Error> {
                 match map.next_entry::<String, String>()? {
                     Some((_, text)) => self.visit_str(&text),
-                    None => Err(A::Error::custom("it is no date like 2026-12-31")),
+                    None => Err(A::Error::custom("it is not a date like 2026-12-31")),
                 }
             }
         }
@@ -321,10 +321,10 @@ mod tests {
             assert_eq!(read(text), full(), "{text}");
         }
         for (text, wrong) in [
-            (r#"{"pears": 1.5}"#, "\"1.5\" is no whole number"),
+            (r#"{"pears": 1.5}"#, "\"1.5\" is not a whole number"),
             (r#"{"pears": -1}"#, "-1 is below 0"),
             (r#"{"pears": null}"#, "invalid type: null, expected a whole number"),
-            (r#"{"pears": "some"}"#, "\"some\" is no number"),
+            (r#"{"pears": "some"}"#, "\"some\" is not a number"),
         ] {
             let told = read(text).unwrap_err();
             assert!(told.contains(wrong), "{told}");

@@ -82,7 +82,22 @@ impl Row<'_> {
         let is_exact = self.table.place(column).is_some_and(|at| self.table.grid().is_exact(self.row, at));
         self.read(column, |text| {
             let typed = if is_exact { number::exact(text) } else { number::read(text) };
-            value(text, typed.ok_or_else(|| format!("{} is no number", shown(text)))?)
+            value(text, typed.ok_or_else(|| format!("{} is not a number", shown(text)))?)
+        })
+    }
+
+    /// Like [`Self::number`], and refuses an amount whose heading names another currency.
+    fn money<T>(
+        &self,
+        column: &str,
+        currency: Currency,
+        value: impl FnOnce(&str, Typed) -> Result<T, String>,
+    ) -> Option<T> {
+        self.number(column, |text, typed| {
+            if typed::names_other_currency(self.table.heading_of(column), currency) {
+                return Err(format!("the heading names another currency than {currency}"));
+            }
+            value(text, typed)
         })
     }
 
@@ -168,14 +183,14 @@ impl Row<'_> {
     #[must_use]
     pub fn price(&self, column: &str, currency: Currency) -> Option<Decimal> {
         let style = self.table.number_style();
-        self.number(column, |text, typed| typed::price_of(text, typed, style, currency))
+        self.money(column, currency, |text, typed| typed::price_of(text, typed, style, currency))
     }
 
     /// Reads an amount in major units, and returns minor units.
     #[must_use]
     pub fn amount(&self, column: &str, currency: Currency) -> Option<i64> {
         let style = self.table.number_style();
-        self.number(column, |text, typed| typed::amount_of(text, typed, style, currency))
+        self.money(column, currency, |text, typed| typed::amount_of(text, typed, style, currency))
     }
 
     /// Like [`Self::amount`], where a mark may stand beside the number, as in `9.90 DR`. `mark` gives the meaning of the marks that it knows.
@@ -187,7 +202,7 @@ impl Row<'_> {
         mark: impl FnOnce(&str) -> Option<T>,
     ) -> Option<(i64, Option<T>)> {
         let style = self.table.number_style();
-        self.number(column, |text, mut typed| {
+        self.money(column, currency, |text, mut typed| {
             let mark = mark(&typed.beside);
             if mark.is_some() {
                 typed.beside.clear();
@@ -238,7 +253,7 @@ impl Row<'_> {
         let day = self.day(date);
         let of_day = self.read(time, |text| match date::timed(&format!("day {text}")) {
             Some(("day", of_day)) => Ok(of_day),
-            _ => Err(format!("{} is no time like 09:15", shown(text))),
+            _ => Err(format!("{} is not a time like 09:15", shown(text))),
         });
         Some(day?.days() * 86_400_000 + of_day?)
     }

@@ -1,7 +1,7 @@
 //! Matches the headings of other systems' tables to our fields.
 //!
 //! Unknown columns are passed over, and named in a note. A near miss of a field that the file lacks is refused, because passing it over would drop
-//! values that the user meant to import.
+//! values that the user meant to import. So is a column that changes the meaning of rows (see [`Qualifier`]).
 //!
 //! Must not know: the fields of any particular table.
 
@@ -12,6 +12,7 @@ use crate::fault::{Fault, Faults};
 use crate::grid::Grid;
 use crate::heading::plain;
 use crate::near::is_typo;
+use crate::qualifier::{self, Qualifier};
 use crate::table::{Columns, Opened, Table};
 
 /// Content of a column. Numbers and days reveal the file's notation.
@@ -29,6 +30,9 @@ pub struct Field {
     aliases: &'static str,
     fallbacks: &'static str,
     near_misses: &'static str,
+    vague: &'static str,
+    qualifiers: &'static [Qualifier],
+    names_totals: bool,
     /// Fields of one group give the same value in different ways.
     group: &'static str,
     pub(crate) content: Content,
@@ -37,7 +41,18 @@ pub struct Field {
 
 impl Field {
     const fn new(name: &'static str, aliases: &'static str, content: Content) -> Self {
-        Self { name, aliases, fallbacks: "", near_misses: "", group: name, content, is_required: false }
+        Self {
+            name,
+            aliases,
+            fallbacks: "",
+            near_misses: "",
+            vague: "",
+            qualifiers: &[],
+            names_totals: false,
+            group: name,
+            content,
+            is_required: false,
+        }
     }
 
     /// A field of text, codes or words.
@@ -74,6 +89,30 @@ impl Field {
     #[must_use]
     pub const fn near(self, near_misses: &'static str) -> Self {
         Self { near_misses, ..self }
+    }
+
+    /// Sets those of the name and the aliases that yield to the others: beside `SKU`, `Item` holds a name.
+    #[must_use]
+    pub const fn vague(self, vague: &'static str) -> Self {
+        Self { vague, ..self }
+    }
+
+    /// Sets the kinds of column that change the meaning of this one. A file that has both is refused unless both are read.
+    #[must_use]
+    pub const fn qualified_by(self, qualifiers: &'static [Qualifier]) -> Self {
+        Self { qualifiers, ..self }
+    }
+
+    /// Declares that `Total` in this column is no code, but marks a row of totals.
+    #[must_use]
+    pub const fn naming_totals(self) -> Self {
+        Self { names_totals: true, ..self }
+    }
+
+    /// Whether a heading yields to the field's others.
+    #[must_use]
+    pub fn is_vague(&self, heading: &str) -> bool {
+        listed(self.vague).any(|vague| vague == plain(heading))
     }
 
     /// Declares the field an alternative to `other`: if the file has either, it lacks neither.
@@ -136,7 +175,8 @@ pub struct Choices {
     pub columns: Vec<(String, String)>,
     /// Order of day and month, where no date reveals it.
     pub dates: Option<DateOrder>,
-    /// Takes the first of two columns for one field, and goes on without a chosen column. Both become [`Matched::warnings`] instead of faults.
+    /// Takes the first of two columns for one field, and goes on without a chosen column. Both become [`Matched::warnings`] instead of faults,
+    /// and so does an unread column that changes the meaning of rows.
     pub is_lenient: bool,
 }
 
@@ -184,12 +224,19 @@ struct FieldHeadings {
     chosen: Option<String>,
 }
 
+impl FieldHeadings {
+    fn precise_names(&self) -> Vec<String> {
+        self.names.iter().filter(|name| !self.field.is_vague(name)).cloned().collect()
+    }
+}
+
 /// The fields of a kind of table.
 #[derive(Clone, Debug)]
 pub struct Schema {
     wanted: Vec<FieldHeadings>,
     dates: Option<DateOrder>,
     is_lenient: bool,
+    notes_qualifiers: bool,
 }
 
 /// The cells of a heading row, while they are given to fields.
@@ -235,7 +282,7 @@ impl Schema {
             };
             (one.names, one.fallbacks, one.chosen) = (listed(heading).collect(), Vec::new(), Some(heading.clone()));
         }
-        Ok(Self { wanted, dates: choices.dates, is_lenient: choices.is_lenient })
+        Ok(Self { wanted, dates: choices.dates, is_lenient: choices.is_lenient, notes_qualifiers: choices.is_lenient })
     }
 
     fn change(mut self, fields: &[&str], change: impl FnMut(&mut FieldHeadings)) -> Self {
@@ -255,6 +302,12 @@ impl Schema {
         self.change(fields, |one| {
             (one.names, one.fallbacks, one.chosen, one.field.is_required) = (Vec::new(), Vec::new(), None, false);
         })
+    }
+
+    /// Makes warnings of unread columns that change the meaning of rows, for a format that always has some.
+    #[must_use]
+    pub fn noting_qualifiers(self) -> Self {
+        Self { notes_qualifiers: true, ..self }
     }
 
     /// Also accepts the headings of these fields with the currency's code behind them: `Price (GBP)`.
@@ -322,6 +375,12 @@ impl Schema {
         if !self.is_lenient {
             faults.append(&mut warnings);
         }
+        let present = || self.wanted.iter().zip(&places).filter_map(|(one, at)| Some((one.field, (*at)?)));
+        let qualifiers = present().flat_map(|(field, _)| field.qualifiers).chain(Qualifier::OF_ROWS);
+        let qualifiers: Vec<Qualifier> = qualifiers.copied().collect();
+        let questions = headings.left().filter_map(|at| qualifier::question(&grid, row, at, &qualifiers));
+        let asked = if self.notes_qualifiers { &mut warnings } else { &mut faults };
+        asked.extend(questions);
         if !faults.is_empty() {
             return Err(Faults(faults));
         }
@@ -335,7 +394,8 @@ impl Schema {
         let bound = fields().map(|(field, at)| (field.name.to_owned(), at, field.content));
         let bound = bound.chain(claimed.iter().map(|at| (at.to_string(), Some(*at), Content::Number))).collect();
         let claimed = claimed.iter().map(|at| (at.to_string(), text(*at))).collect();
-        let table = Table::of_fields(grid, row, bound);
+        let mut table = Table::of_fields(grid, row, bound);
+        present().filter(|(field, _)| field.names_totals).for_each(|(_, at)| table.drop_totals(at));
         let table = match self.dates {
             Some(order) => table.usually(order),
             None => table,
@@ -356,7 +416,7 @@ impl Schema {
         for is_chosen in [true, false] {
             for (one, place) in self.wanted.iter().zip(&mut places) {
                 if one.chosen.is_some() == is_chosen {
-                    *place = headings.take(&one.names);
+                    *place = headings.take(&one.precise_names()).or_else(|| headings.take(&one.names));
                 }
             }
         }
@@ -399,7 +459,8 @@ impl Schema {
                 let chosen = one.chosen.as_ref().filter(|_| !is_required)?;
                 return Some(format!("column {chosen} is missing: this line must name it"));
             };
-            let second = headings.texts[headings.find(&one.names)?];
+            let rivals = if one.field.is_vague(first) { one.names.clone() } else { one.precise_names() };
+            let second = headings.texts[headings.find(&rivals)?];
             let matters = is_required || content != Content::Text || plain(first) == plain(second);
             matters.then(|| {
                 format!("columns {first:?} and {second:?} can both be {name}: put # before the other one's name")

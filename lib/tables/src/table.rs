@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use rust_decimal::Decimal;
 use stockmesh_types::BusinessDate;
 use stockmesh_types::text::abridged;
 
@@ -12,7 +13,7 @@ use crate::decode;
 use crate::fault::{Fault, Faults};
 use crate::grid::Grid;
 use crate::heading::{Heading, plain};
-use crate::number::{self, Mark, NumberStyle};
+use crate::number::{self, Digits, Mark, NumberStyle};
 use crate::row::Row;
 use crate::schema::Content;
 use crate::size::Size;
@@ -94,7 +95,10 @@ pub struct Table {
 
 /// A text file or workbook whose table is not identified yet.
 #[derive(Debug)]
-pub struct Opened(Cells);
+pub struct Opened {
+    cells: Cells,
+    is_guessed: bool,
+}
 
 #[derive(Debug)]
 enum Cells {
@@ -108,7 +112,7 @@ impl Opened {
     /// # Errors
     /// More than 2,000 filled columns, or a cell of more than 128 KiB.
     pub fn count_rows(&self) -> Result<usize, Fault> {
-        match &self.0 {
+        match &self.cells {
             Cells::Text(text) => Size::of_text(text).check(),
             Cells::Book(sheets) => {
                 sheets.iter().try_fold(0, |most, sheet| Ok(Size::of_grid(&sheet.grid).check()?.max(most)))
@@ -130,15 +134,16 @@ impl Opened {
     /// The file is neither text nor a workbook, or reading was cancelled.
     pub fn read_until(bytes: Vec<u8>, is_cancelled: &dyn Fn() -> bool) -> Result<Self, Fault> {
         if bytes.starts_with(workbook::BEGINS) {
-            return Ok(Self(Cells::Book(workbook::sheets(&bytes, is_cancelled)?)));
+            return Ok(Self { cells: Cells::Book(workbook::sheets(&bytes, is_cancelled)?), is_guessed: false });
         }
-        Ok(Self(Cells::Text(decode::text(bytes)?)))
+        let (text, not_utf8) = decode::guessed_text(bytes)?;
+        Ok(Self { cells: Cells::Text(text), is_guessed: not_utf8.is_some() })
     }
 
     /// The first row, for people.
     #[must_use]
     pub fn first_row(&self) -> String {
-        match &self.0 {
+        match &self.cells {
             Cells::Text(text) => {
                 text.lines().find(|line| !line.trim().is_empty()).unwrap_or_default().trim().to_owned()
             }
@@ -185,7 +190,7 @@ impl Columns<'_> {
     /// Whether a file holds such a table, among other columns.
     #[must_use]
     pub fn fit(&self, opened: &Opened) -> bool {
-        match &opened.0 {
+        match &opened.cells {
             Cells::Text(text) => self.separator(text).1,
             Cells::Book(sheets) => sheets.iter().any(|sheet| self.is_in(&sheet.grid)),
         }
@@ -201,7 +206,7 @@ impl Columns<'_> {
 
     /// The cells of the text, or of the sheet that holds such a table.
     pub(crate) fn grid_of(&self, opened: Opened) -> Result<Grid, Faults> {
-        let text = match opened.0 {
+        let text = match opened.cells {
             Cells::Text(text) => text,
             Cells::Book(mut sheets) => {
                 let found: Vec<usize> = (0..sheets.len()).filter(|at| self.is_in(&sheets[*at].grid)).collect();
@@ -222,7 +227,9 @@ impl Columns<'_> {
             Some(separator) => (separator, first.len() + usize::from(text[first.len()..].starts_with('\n'))),
             None => (self.separator(&text).0, 0),
         };
-        Ok(Grid::split(text, separator, from, if from > 0 { 2 } else { 1 })?)
+        let mut grid = Grid::split(text, separator, from, if from > 0 { 2 } else { 1 })?;
+        grid.is_guessed = opened.is_guessed;
+        Ok(grid)
     }
 
     fn table(&self, grid: Grid, among_others: bool) -> Result<Table, Faults> {
@@ -257,7 +264,7 @@ impl Table {
             rows: Vec::with_capacity(grid.len()),
             numbers: NumberStyle::default(),
             dates: None,
-            notes: Vec::new(),
+            notes: Vec::from_iter(grid.is_guessed.then(|| decode::GUESSED_LETTERS.to_owned())),
             grid,
         }
     }
@@ -330,6 +337,46 @@ impl Table {
             }
         }
         self.faults.sort_by_key(|fault| fault.line);
+    }
+
+    /// Takes out the rows that have a word for a total in the cell `label`, where a code belongs. One that adds up the rows since the last total, or
+    /// all above it, is left out. Any other is a fault.
+    pub(crate) fn drop_totals(&mut self, label: usize) {
+        let Self { grid, rows, typed: (columns, _), numbers: style, faults, notes, .. } = self;
+        let is_total = |row: usize| {
+            let text = grid.cell(row, label);
+            !text.contains(|letter: char| letter.is_ascii_digit()) && TOTALS.contains(&plain(text).as_str())
+        };
+        if !rows.iter().any(|row| is_total(*row)) {
+            return;
+        }
+        let value =
+            |row: usize, at: usize| number::read(grid.cell(row, at))?.reading.resolve(*style, Digits::Measure(3)).ok();
+        // For each column: the sum since the last total, and the sum of all rows.
+        let (mut sums, mut dropped) = (vec![[Decimal::ZERO; 2]; columns.len()], Vec::new());
+        rows.retain(|&row| {
+            let values = columns.iter().map(|at| value(row, *at)).zip(&mut sums);
+            if !is_total(row) {
+                values.for_each(|(value, sums)| *sums = sums.map(|sum| sum.saturating_add(value.unwrap_or_default())));
+                return true;
+            }
+            let mut adds_up = false;
+            for (value, sums) in values {
+                adds_up |= value.is_some_and(|value| sums.contains(&value));
+                sums[0] = Decimal::ZERO;
+            }
+            if adds_up {
+                dropped.push(grid.line(row));
+            } else {
+                let message = "it looks like a total, but is not the sum of the rows above: correct or delete it";
+                faults.push(Fault::line(grid.line(row), message));
+            }
+            false
+        });
+        faults.sort_by_key(|fault| fault.line);
+        notes.extend(
+            dropped.first().map(|line| format!("rows of totals left out: {} (first: line {line})", dropped.len())),
+        );
     }
 
     /// Finds a non-empty field under an unnamed column.
@@ -492,6 +539,11 @@ impl Table {
         let known = self.places.iter().find(|(name, _)| name == column && (self.has_fields || name.contains('|')));
         let at = known.and_then(|(_, place)| *place);
         abridged(at.map_or(column, |at| self.grid.cell(self.heading, at))).into_owned()
+    }
+
+    /// The file's heading of a column; empty if it has none.
+    pub(crate) fn heading_of(&self, column: &str) -> &str {
+        self.place(column).map_or("", |at| self.grid.cell(self.heading, at))
     }
 
     pub(crate) fn grid(&self) -> &Grid {

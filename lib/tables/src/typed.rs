@@ -90,6 +90,17 @@ fn scaled(value: Decimal, exponent: u32) -> Option<i64> {
     if value.scale() == exponent { i64::try_from(value.mantissa()).ok() } else { None }
 }
 
+/// Whether a heading has the sign of another currency, or ends with the code of one: `Price €`, `Price (EUR)`.
+pub(crate) fn names_other_currency(heading: &str, currency: Currency) -> bool {
+    let is_other = |codes: &str| codes.split(' ').all(|code| code != currency.code());
+    let mut signs = heading.matches(|letter: char| letter == '$' || !(letter.is_ascii() || letter.is_alphabetic()));
+    let last = heading.trim_end_matches([')', ']']).rsplit([' ', '(', '[', '_']).next().unwrap_or_default();
+    // As a heading, or at its end, `ALL` is a word.
+    let may_be_code = last.len() == 3 && last != "ALL" && last.bytes().all(|byte| byte.is_ascii_uppercase());
+    signs.any(|sign| SIGNS.iter().any(|(known, codes)| *known == sign && is_other(codes)))
+        || (may_be_code && Currency::new(last).is_ok_and(|named| named != currency && named.is_known()))
+}
+
 /// Reads an amount in major units. A currency sign or code beside the amount must match `currency`.
 pub(crate) fn price_of(text: &str, typed: Typed, style: NumberStyle, currency: Currency) -> Result<Decimal, String> {
     let Typed { reading, beside } = typed;
@@ -99,7 +110,7 @@ pub(crate) fn price_of(text: &str, typed: Typed, style: NumberStyle, currency: C
         || sign.eq_ignore_ascii_case(currency.code())
         || SIGNS.iter().any(|(known, codes)| *known == sign && is_of(codes));
     if !fits {
-        return Err(format!("{} is no amount in {currency}", shown(text)));
+        return Err(format!("{} is not an amount in {currency}", shown(text)));
     }
     let value = reading.resolve(style, Digits::Money(currency.digits()));
     value.map(|value| value.normalize()).map_err(|why| format!("{} {why}", shown(text)))
@@ -118,13 +129,13 @@ pub(crate) fn amount_of(text: &str, typed: Typed, style: NumberStyle, currency: 
 /// Reads a number with up to `decimals` decimals, scaled to an integer in units of the last decimal.
 pub(crate) fn decimal_of(text: &str, typed: Typed, style: NumberStyle, decimals: u32) -> Result<i64, String> {
     if !typed.beside.is_empty() {
-        return Err(format!("{} is no number alone", shown(text)));
+        return Err(format!("{} is not a plain number", shown(text)));
     }
     let value =
         typed.reading.resolve(style, Digits::Measure(decimals)).map_err(|why| format!("{} {why}", shown(text)))?;
     if value.normalize().scale() > decimals {
         return Err(match decimals {
-            0 => format!("{} is no whole number", shown(text)),
+            0 => format!("{} is not a whole number", shown(text)),
             _ => format!("{} has more than {decimals} decimals", shown(text)),
         });
     }
@@ -134,7 +145,7 @@ pub(crate) fn decimal_of(text: &str, typed: Typed, style: NumberStyle, decimals:
 /// A number with all of its decimals.
 pub(crate) fn exact_of(text: &str, typed: Typed, style: NumberStyle) -> Result<Decimal, String> {
     if !typed.beside.is_empty() {
-        return Err(format!("{} is no number alone", shown(text)));
+        return Err(format!("{} is not a plain number", shown(text)));
     }
     let value = typed.reading.resolve(style, Digits::Measure(28)).map_err(|why| format!("{} {why}", shown(text)))?;
     Ok(value.normalize())
@@ -157,7 +168,7 @@ pub(crate) fn measure_of(
     let whole = value.checked_mul(Decimal::from(each)).filter(Decimal::is_integer);
     whole.and_then(|whole| whole.to_i64()).ok_or_else(|| {
         let unit = if measure == Measure::Mass { "grams" } else { "cubic centimetres" };
-        format!("{} is no whole number of {unit}", shown(text))
+        format!("{} is not a whole number of {unit}", shown(text))
     })
 }
 
@@ -174,7 +185,7 @@ pub(crate) fn percent_of(text: &str, typed: Typed, style: NumberStyle) -> Result
 }
 
 fn no_percentage(text: &str) -> String {
-    format!("{} is no percentage from 0 to 100 with up to 4 decimals, like 7.25", shown(text))
+    format!("{} is not a percentage from 0 to 100 with up to 4 decimals, like 7.25", shown(text))
 }
 
 /// Parses an amount in major units into minor units: `1200.50`, `1,200.50`, `£12`, `-3`.
@@ -183,7 +194,7 @@ fn no_percentage(text: &str) -> String {
 /// The text is not an amount in this currency, or is ambiguous.
 pub fn amount(text: &str, currency: Currency) -> Result<i64, String> {
     let typed = number::read(text)
-        .ok_or_else(|| format!("{} is no amount in {currency}: write it like 1200.50", shown(text)))?;
+        .ok_or_else(|| format!("{} is not an amount in {currency}: write it like 1200.50", shown(text)))?;
     amount_of(text, typed, NumberStyle::default(), currency)
 }
 
@@ -192,7 +203,7 @@ pub fn amount(text: &str, currency: Currency) -> Result<i64, String> {
 /// # Errors
 /// The text is not a whole number, or is ambiguous.
 pub fn whole(text: &str) -> Result<i64, String> {
-    let typed = number::read(text).ok_or_else(|| format!("{} is no number", shown(text)))?;
+    let typed = number::read(text).ok_or_else(|| format!("{} is not a number", shown(text)))?;
     decimal_of(text, typed, NumberStyle::default(), 0)
 }
 
@@ -239,7 +250,7 @@ pub(crate) fn no_day(text: &str) -> String {
             let date = BusinessDate::from_days(serial - 25_569);
             format!("{} is a spreadsheet's number of a day, perhaps {date}: format the column as a date", shown(text))
         }
-        None => format!("{} is no date like 2026-12-31", shown(text)),
+        None => format!("{} is not a date like 2026-12-31", shown(text)),
     }
 }
 
@@ -296,7 +307,7 @@ pub fn code(text: &str) -> Result<String, String> {
     });
     if shortened {
         let why = "a spreadsheet shortened it: format the column as text, and enter the code again";
-        return Err(format!("{} is no code any more: {why}", shown(text)));
+        return Err(format!("{} is not a code any more: {why}", shown(text)));
     }
     Ok(text.to_owned())
 }

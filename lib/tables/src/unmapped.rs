@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use crate::fault::{Fault, Faults};
 use crate::grid::Grid;
 use crate::heading::LOOKED_AT;
+use crate::qualifier::{self, Qualifier};
 use crate::schema::Content;
 use crate::table::{Columns, Opened, Table};
 
@@ -39,6 +40,12 @@ impl Unmapped {
     /// Cells of a column that are not empty, from the top.
     pub fn values(&self, at: usize) -> impl Iterator<Item = &str> {
         (self.heading + 1..self.grid.len()).map(move |row| self.grid.cell(row, at)).filter(|cell| !cell.is_empty())
+    }
+
+    /// The question to ask before a column is left unread, if it changes the meaning of rows in one of these ways.
+    #[must_use]
+    pub fn question(&self, at: usize, qualifiers: &[Qualifier]) -> Option<Fault> {
+        qualifier::question(&self.grid, self.heading, at, qualifiers)
     }
 
     /// Maps the columns: the name by which rows read each, its position if the file has it, and whether it holds numbers.

@@ -448,7 +448,7 @@ mod tests {
     fn a_mapping_that_does_not_fit_says_what_is_missing() {
         for (from, to, want) in [
             ("\"SKU\"", "\"Article\"", "column Article is missing"),
-            ("\"19\"", "\"nineteen\"", "is no percentage"),
+            ("\"19\"", "\"nineteen\"", "is not a percentage"),
             ("\"EUR\"", "\"euro\"", "currency"),
             ("regime", "regimen", "regimen"),
         ] {

@@ -3,7 +3,7 @@
 //! Must not know: the meaning of values.
 
 use stockmesh_sheets::fields::{CURRENCY, ITEM, ITEMS, PRICES, SITE, STOCK, TAX_PERCENT, UNITS};
-use stockmesh_tables::Field;
+use stockmesh_tables::{Field, Qualifier};
 
 use super::Kind;
 
@@ -38,7 +38,9 @@ const PURCHASE_ORDERS: &[Field] = &[
     ITEM,
     UNITS,
     Field::number("value", "cost|total cost|amount|line value|wert"),
-    Field::number("unit_cost", "unit price|price|purchase price|einkaufspreis|ek").instead_of("value"),
+    Field::number("unit_cost", "unit price|price|purchase price|einkaufspreis|ek")
+        .qualified_by(Qualifier::OF_PRICES)
+        .instead_of("value"),
     CURRENCY,
 ];
 const ORDERS: &[Field] = &[
@@ -51,7 +53,9 @@ const ORDERS: &[Field] = &[
     Field::day("date", "order date|ordered|placed|created|created at|auftragsdatum|date commande"),
     ITEM,
     UNITS,
-    Field::number("price", "unit price|price each|preis|einzelpreis|prix").required(),
+    Field::number("price", "unit price|price each|preis|einzelpreis|prix")
+        .qualified_by(Qualifier::OF_PRICES)
+        .required(),
     TAX_PERCENT,
     Field::text("payment", "payment terms|paid|payment status|zahlung"),
     Field::number("delivery", "delivery charge|shipping|shipping cost|postage|versandkosten|port"),

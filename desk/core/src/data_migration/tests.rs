@@ -216,7 +216,7 @@ fn stock_with_a_column_for_each_site_makes_the_same_documents() {
     assert_eq!(steps, expected);
     assert!(told(&report)[0].contains("look at it | columns of numbers that are not read: York;"), "{report:?}");
     let bad_rows = report.bad_rows();
-    assert_eq!(bad_rows[1].1.lines().nth(1), Some("4,\"Warehouse: \"\"x\"\" is no number\",C,x,,,1.00"));
+    assert_eq!(bad_rows[1].1.lines().nth(1), Some("4,\"Warehouse: \"\"x\"\" is not a number\",C,x,,,1.00"));
 }
 
 /// Every table, saved in some hundred different formats, yields the same rows or a refusal that names both possible readings.

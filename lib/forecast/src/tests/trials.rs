@@ -74,3 +74,9 @@ fn a_backtest_does_not_see_ahead() {
     assert!(outcomes.iter().all(|outcome| outcome.sold + outcome.lost == 728 && outcome.lost > 600));
     assert_eq!(outcomes.iter().find(|outcome| outcome.rule == Rule::Cover(1.0)).unwrap().lost, 700);
 }
+
+#[test]
+fn sites_that_differ_only_in_case_are_one_series() {
+    let trial = read(&sales(&[10, 12, 11, 9]).replacen("A,x", "a,x", 2), 28);
+    assert_eq!(trial.series().iter().map(|series| series.site.as_str()).collect::<Vec<_>>(), ["a"]);
+}

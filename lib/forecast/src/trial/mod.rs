@@ -6,13 +6,13 @@ mod sales;
 use std::collections::BTreeMap;
 
 pub use backtest::{Outcome, Rule};
-use stockmesh_tables::{Choices, Faults, Field, Opened, Row, Schema, Table, csv_field};
+use stockmesh_tables::{Choices, Faults, Field, Opened, Row, Schema, Spellings, Table, csv_field};
 use stockmesh_types::BusinessDate;
 
 use crate::{Arrival, Calendar, Forecast, Model, Position, Series, Target, order};
 
 const SITE: Field = Field::text("site", "").or_else("store|location|warehouse|node").required();
-const ITEM: Field = Field::text("item", "").or_else("sku|product|article").required();
+const ITEM: Field = Field::text("item", "").or_else("sku|product|article").naming_totals().required();
 const DATE: Field = Field::day("date", "").or_else("day|week|due").required();
 const UNITS: Field = Field::number("units", "quantity|qty").required();
 const CATEGORY: Field = Field::text("category", "");
@@ -52,8 +52,8 @@ struct Key {
 }
 
 impl Key {
-    fn of(row: &Row<'_>) -> Self {
-        Self { site: row.must("site", row.code("site")), item: row.must("item", row.code("item")) }
+    fn of(row: &Row<'_>, sites: &mut Spellings) -> Self {
+        Self { site: sites.first(&row.must("site", row.code("site"))), item: row.must("item", row.code("item")) }
     }
 
     fn line(&self) -> Line {
@@ -117,6 +117,7 @@ pub struct Trial {
     /// The day after the last period, since 1970.
     end: i64,
     lines: BTreeMap<Key, Line>,
+    sites: Spellings,
     notes: Notes,
 }
 
@@ -137,7 +138,7 @@ pub struct Plan {
 
 impl Trial {
     fn line(&mut self, row: &Row<'_>) -> &mut Line {
-        self.lines.entry(Key::of(row)).or_insert_with_key(Key::line)
+        self.lines.entry(Key::of(row, &mut self.sites)).or_insert_with_key(Key::line)
     }
 
     /// Reads this morning's stock: `site,item,units`.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_tables::{Fault, Faults, Field, Row};
+use stockmesh_tables::{Fault, Faults, Field, Row, Spellings};
 use stockmesh_types::BusinessDate;
 
 use super::{CATEGORY, DATE, ITEM, Key, Line, Notes, SITE, Trial, UNITS, table};
@@ -42,6 +42,7 @@ struct Reader {
     /// Days with units, each with its first line.
     days: BTreeMap<i64, u64>,
     holidays: BTreeSet<Holiday>,
+    sites: Spellings,
     notes: Notes,
 }
 
@@ -53,7 +54,7 @@ impl Trial {
     pub fn read(bytes: Vec<u8>, today: Option<BusinessDate>) -> Result<Self, Faults> {
         let mut reader = Reader::default();
         table(bytes, &FIELDS, &mut reader.notes)?.rows(|row| reader.add(row))?;
-        let Reader { series, days, holidays, mut notes } = reader;
+        let Reader { series, days, holidays, sites, mut notes } = reader;
         let grain = grain(&days)?;
         let step = grain.days();
         // A row with a mistyped year must not turn the unknown days before today into days without sales.
@@ -76,13 +77,19 @@ impl Trial {
             (key, line)
         };
         let lines = series.into_iter().map(line).collect();
-        Ok(Self { calendar: Calendar { grain, today, holidays: holidays.into_iter().collect() }, end, lines, notes })
+        Ok(Self {
+            calendar: Calendar { grain, today, holidays: holidays.into_iter().collect() },
+            end,
+            lines,
+            sites,
+            notes,
+        })
     }
 }
 
 impl Reader {
     fn add(&mut self, row: &Row<'_>) {
-        let (key, units) = (Key::of(row), super::units(row));
+        let (key, units) = (Key::of(row, &mut self.sites), super::units(row));
         let Some(date) = row.must("date", row.day("date").map(Some)) else { return };
         let in_stock = row.yes("in_stock") != Some(false) && row.yes("out_of_stock") != Some(true);
         let price =

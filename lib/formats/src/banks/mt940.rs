@@ -132,7 +132,7 @@ fn signed(text: &str) -> Option<(i64, &str)> {
 /// `C260131EUR1000,00`: day, currency, minor units.
 fn balance(field: &Field<'_>) -> Result<(BusinessDate, Currency, i64), Fault> {
     let text = field.text.first().copied().unwrap_or_default();
-    let wrong = || Fault::line(field.line, format!("{text:?} is no balance like C260131EUR1000,00"));
+    let wrong = || Fault::line(field.line, format!("{text:?} is not a balance like C260131EUR1000,00"));
     let (sign, rest) = signed(text).ok_or_else(wrong)?;
     let (date, code) = (day(rest).ok_or_else(wrong)?, rest.get(6..9).ok_or_else(wrong)?);
     let currency = Currency::entered(code).map_err(|reject| Fault::line(field.line, reject.message))?;
@@ -184,7 +184,7 @@ fn statement(fields: &[Field<'_>]) -> Result<Statement, Fault> {
 /// `2601310131D9,N192NONREF//17`: value date, booking date, mark, amount, kind, references.
 fn entry(field: &Field<'_>, currency: Currency) -> Result<Entry, Fault> {
     let text = field.text.first().copied().unwrap_or_default();
-    let wrong = || Fault::line(field.line, format!("{text:?} is no entry like 2601310131D9,50NTRFNONREF"));
+    let wrong = || Fault::line(field.line, format!("{text:?} is not an entry like 2601310131D9,50NTRFNONREF"));
     let value = value_day(text).ok_or_else(wrong)?;
     // Blanks stand where the day of booking could.
     let rest = text[6..].trim_start();
@@ -299,11 +299,11 @@ mod tests {
             |entry: &str, closing: &str| read(&format!(":20:X\n:60F:C260101EUR1,\n:61:{entry}\n:62F:{closing}\n"));
         for (entry, closing, wrong) in [
             ("260101D1,N", "C260101EUR1,", "line 4: the statement ends at 1.00 EUR"),
-            ("26011D1,N", "C260101EUR1,", "line 3: \"26011D1,N\" is no entry like"),
-            ("260101X1,N", "C260101EUR1,", "line 3: \"260101X1,N\" is no entry like"),
+            ("26011D1,N", "C260101EUR1,", "line 3: \"26011D1,N\" is not an entry like"),
+            ("260101X1,N", "C260101EUR1,", "line 3: \"260101X1,N\" is not an entry like"),
             ("260101D1,005N", "C260101EUR1,", "line 3: \"1.005\" has more than 2 decimals"),
             ("260101D1,N", "C260101USD0,", "line 4: the closing balance is in USD"),
-            ("260101D1,N", "260101EUR0,", "line 4: \"260101EUR0,\" is no balance like"),
+            ("260101D1,N", "260101EUR0,", "line 4: \"260101EUR0,\" is not a balance like"),
         ] {
             let told = with(entry, closing).unwrap_err();
             assert!(told.starts_with(wrong), "{told}");

@@ -53,7 +53,7 @@ fn day(tag: &Tag<'_>) -> Result<BusinessDate, Fault> {
     let digits = value.get(..8).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
     let date = digits.map(|digits| format!("{}-{}-{}", &digits[..4], &digits[4..6], &digits[6..]));
     let date = date.and_then(|date| BusinessDate::parse(&date).ok());
-    date.ok_or_else(|| Fault::line(tag.line, format!("{}: {value:?} is no date like 20260131", tag.name)))
+    date.ok_or_else(|| Fault::line(tag.line, format!("{}: {value:?} is not a date like 20260131", tag.name)))
 }
 
 /// An entry while its elements are read.
@@ -265,7 +265,7 @@ mod tests {
         for (from, to, wrong) in [
             ("<DTPOSTED>20260105120000[-5:EST]", "", "line 3: the entry has no day (DTPOSTED)"),
             ("<TRNAMT>-6,60", "", "line 3: the entry has no amount (TRNAMT)"),
-            ("<TRNAMT>-6,60", "<TRNAMT>$6", "line 3: \"$6\" is no number"),
+            ("<TRNAMT>-6,60", "<TRNAMT>$6", "line 3: \"$6\" is not a number"),
             ("<NAME>", "<CURRENCY><CURSYM>USD</CURRENCY><NAME>", "line 3: the entry is in USD, which is not"),
         ] {
             let text = text("20260131").replace(from, to);

@@ -217,7 +217,7 @@ fn fill(order: &mut ShopOrder, segments: &[Segment], sender: &str, kept: &Kept) 
 fn goods(segment: &Segment, currency: Currency, kept: &Kept) -> Result<ShopLine, String> {
     let (unit, basis) = (segment.at(3), segment.at(5));
     let quantity: Option<i64> = segment.at(2).parse().ok().filter(|quantity| *quantity > 0);
-    let quantity = quantity.ok_or_else(|| format!("{:?} is no number of units", segment.at(2)))?;
+    let quantity = quantity.ok_or_else(|| format!("{:?} is not a number of units", segment.at(2)))?;
     let pairs = (6..segment.elements.len()).step_by(2).map(|place| (segment.at(place), segment.at(place + 1)));
     let numbers: Vec<(&str, &str)> = pairs.filter(|(_, number)| !number.is_empty()).collect();
     let is_pieces = PIECES.contains(&unit);
@@ -293,7 +293,7 @@ mod tests {
             ("*0*P*", "*0*T*", "line 1: it is marked as a test"),
             ("*SA*", "*BE*", "line 4: it is a blanket order"),
             ("*SA*", "*IN*", "line 4: it confirms or copies"),
-            ("N3*Box 1", "DTM*037*March", "line 7: \"March\" is no date"),
+            ("N3*Box 1", "DTM*037*March", "line 7: \"March\" is not a date"),
             ("BEG*00", "BEG*01", "line 4: it changes, repeats or cancels"),
             (
                 "*CA*",
@@ -301,7 +301,7 @@ mod tests {
                 "line 15: 0028: it is counted in CT; say which item one of them is with --item \"0028 CT=ITEM\"",
             ),
             ("*PE*VN", "*TP*VN", "line 13: the basis of its price, TP, is not read"),
-            ("*3*EA", "*1.5*EA", "line 13: \"1.5\" is no number of units"),
+            ("*3*EA", "*1.5*EA", "line 13: \"1.5\" is not a number of units"),
             ("25.69", "25.70", "line 17: its total is 25.70 USD, and its lines come to 25.69 USD"),
             ("CTT*2", "CTT*3", "line 16: it has 2 lines of goods, and says 3"),
             ("PER*DC*Jo*TE*555", "TXI*ST*1", "line 12: it has taxes"),

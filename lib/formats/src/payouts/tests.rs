@@ -316,7 +316,7 @@ fn a_withdrawal_of_money_from_before_the_export_is_doubted() {
 #[test]
 fn a_damaged_row_is_refused_with_its_one_cause() {
     for (text, why) in [
-        (SHOPIFY.replace("10.00", "n/a"), "line 2, Amount: \"n/a\" is no number"),
+        (SHOPIFY.replace("10.00", "n/a"), "line 2, Amount: \"n/a\" is not a number"),
         (STRIPE.replace("10.00", ""), "line 2, Amount: it is empty"),
         (SHOPIFY.replace(",77,", ",77.0,"), "line 2, Payout ID: 77.0 was rewritten as a decimal number"),
         (SHOPIFY.replace("Type", "a"), "it is a list of Shopify's transactions that lacks Type"),

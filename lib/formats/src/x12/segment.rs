@@ -58,7 +58,7 @@ impl Segment {
         }
         let read = number(text).ok().filter(|value| value.scale() == 0).and_then(|value| i64::try_from(value).ok());
         let whole = read.filter(|units| *units >= 0);
-        whole.map(Some).ok_or_else(|| self.wrong(format!("{text:?} is no number of units")))
+        whole.map(Some).ok_or_else(|| self.wrong(format!("{text:?} is not a number of units")))
     }
 
     /// Reads the product ids from element `from` on. Each follows its qualifier, but a barcode may stand alone.
@@ -121,7 +121,7 @@ pub(crate) fn day(segment: &Segment, place: usize) -> Result<BusinessDate, Fault
     let digits = Some(text).filter(|text| text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_digit()));
     let date = digits.map(|digits| format!("{}-{}-{}", &digits[..4], &digits[4..6], &digits[6..]));
     let date = date.and_then(|date| BusinessDate::parse(&date).ok());
-    date.ok_or_else(|| segment.wrong(format!("{text:?} is no date like 20260131")))
+    date.ok_or_else(|| segment.wrong(format!("{text:?} is not a date like 20260131")))
 }
 
 #[cfg(test)]
@@ -157,7 +157,7 @@ mod tests {
         let of = |text: &str| segment(&format!("W07*{text}")).units(1).map_err(|fault| fault.to_string());
         assert_eq!((of(""), of("12"), of("12.0"), of("0")), (Ok(None), Ok(Some(12)), Ok(Some(12)), Ok(Some(0))));
         for wrong in ["1.5", "-1", "x", "99999999999999999999"] {
-            assert_eq!(of(wrong), Err(format!("line 7: {wrong:?} is no number of units")));
+            assert_eq!(of(wrong), Err(format!("line 7: {wrong:?} is not a number of units")));
         }
     }
 }

@@ -341,7 +341,7 @@ mod tests {
             (left, "945", "W06*F*A~", "line 2: the 945 has no goods (W12)"),
             (left, "945", "W06*F*A~\nW12*CC*1*1**CA**VN*M~", "line 4: it is counted in CA"),
             (left, "945", "W06*F*A~\nW12*CC*1***EA**VN*M~", "line 4: it does not say how many units left"),
-            (left, "945", "W06*F*A~\nW12*CC*1*-1**EA**VN*M~", "line 4: \"-1\" is no number of units"),
+            (left, "945", "W06*F*A~\nW12*CC*1*-1**EA**VN*M~", "line 4: \"-1\" is not a number of units"),
             (left, "945", "W06*F*A~\nW12*CC*1*1**EA~", "line 4: the goods have no number"),
             (came, "944", "W17*X*20260105*R~", "line 3: it lists exceptions alone"),
             (

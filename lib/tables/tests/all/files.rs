@@ -158,10 +158,10 @@ fn everything_wrong_with_the_rows_is_told_at_once() {
     let text = "item,weight_grams,track_lots\nA,heavy,maybe\nB,350\nC,1.5,yes\nD,1,yes,red\n\"E,1,yes\nTotal,3,\nF,350 lb,no\n";
     let lines = [
         "8 problems",
-        "line 2, weight_grams: \"heavy\" is no number",
+        "line 2, weight_grams: \"heavy\" is not a number",
         "line 2, track_lots: \"maybe\" is neither yes nor no",
         "line 3: it has 2 fields, and the heading 3",
-        "line 4, weight_grams: \"1.5\" is no whole number of grams",
+        "line 4, weight_grams: \"1.5\" is not a whole number of grams",
         "line 5: it has 4 fields, and the heading 3: text with a comma stands in quotes",
         "line 6: a quote opens here and is not closed before the next separator",
         "line 7: it adds up the rows above: delete it",
@@ -270,10 +270,10 @@ fn bad_rows_are_written_so_that_they_can_be_imported_again() {
         table.bad_rows(&table.sorted(|row| row.exact("price")).1)
     };
     let written = bad_rows("SKU;RRP;Note\nA;1,50;\nB;free;=1+1\nC;\"2;\n");
-    let expected = "\u{feff}#line;#cause;SKU;RRP;Note\r\n3;\"RRP: \"\"free\"\" is no number\";B;free;'=1+1\r\n\
+    let expected = "\u{feff}#line;#cause;SKU;RRP;Note\r\n3;\"RRP: \"\"free\"\" is not a number\";B;free;'=1+1\r\n\
                     4;a quote opens here and is not closed before the next separator;\"C;\"\"2;\"\r\n";
     assert_eq!(written, expected);
-    assert_eq!(bad_rows(&written).lines().nth(1), Some("2;\"RRP: \"\"free\"\" is no number\";B;free;'=1+1"));
+    assert_eq!(bad_rows(&written).lines().nth(1), Some("2;\"RRP: \"\"free\"\" is not a number\";B;free;'=1+1"));
 }
 
 #[test]
@@ -283,5 +283,5 @@ fn a_day_and_a_time_may_stand_apart() {
     let table = matched(text, &Choices::default()).unwrap().table;
     let (good, faults) = table.sorted(|row| row.split_moment_ms("until", "time").map(|ms| ms / 60_000 - 24 * 60));
     assert_eq!(good, [(2, Some(555)), (3, Some(780)), (4, Some(555)), (5, Some(555))]);
-    assert_eq!(Faults(faults).to_string(), "line 6, time: \"noon\" is no time like 09:15");
+    assert_eq!(Faults(faults).to_string(), "line 6, time: \"noon\" is not a time like 09:15");
 }
