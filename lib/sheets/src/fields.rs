@@ -4,14 +4,19 @@
 //! price. A new heading for one of these would have a booked file booked again, so it is listed as a near miss. Other new headings are fallbacks,
 //! which never displace a column that was read before.
 
-use stockmesh_tables::Field;
+use stockmesh_tables::{Field, Qualifier};
 
 const ITEM_ALIASES: &str = "sku|item number|item no|item id|item code|article|article number|article no|product code|stock code|artikel|\
                             artikelnummer|artikelnr|référence|code article";
 
+/// Beside a column of SKUs, these hold the item's name.
+const VAGUE_ITEM: &str = "item|article|artikel";
+
 /// An item's number.
 pub const ITEM: Field = Field::text("item", ITEM_ALIASES)
     .or_else("variant sku|product sku|item sku|sku code|sku id|internal reference|product id|product number|part number|part no|code")
+    .vague(VAGUE_ITEM)
+    .naming_totals()
     .required();
 /// A quantity of goods.
 pub const UNITS: Field = Field::number(
@@ -67,6 +72,7 @@ pub const PRICES: &[Field] = &[
         "retail price|sales price|selling price|unit price|rrp|preis|verkaufspreis|vk|vk preis|vk brutto|bruttopreis|prix|prix ttc",
     )
     .or_else("variant price|regular price|sell price|sale price|list price|msrp")
+    .qualified_by(Qualifier::OF_PRICES)
     .required(),
     CURRENCY,
     Field::text("channel", "sales channel|price group"),
@@ -85,12 +91,14 @@ pub const STOCK: &[Field] = &[
     SITE,
     ITEM,
     UNITS,
-    Field::number("value", "stock value|total cost|total value|cost value|lagerwert|wert|valeur"),
+    Field::number("value", "stock value|total cost|total value|cost value|lagerwert|wert|valeur")
+        .qualified_by(Qualifier::OF_AMOUNTS),
     Field::number(
         "unit_cost",
         "cost|cost price|unit value|average cost|purchase price|einstandspreis|ek|ek preis|coût",
     )
     .or_else("cost per item|cost per unit|avg cost|standard cost|buying price")
+    .qualified_by(&[Qualifier::Currency, Qualifier::PriceUnit])
     .instead_of("value"),
     CURRENCY,
     Field::text("condition", "state|quality"),
@@ -111,9 +119,9 @@ pub const RECEIPTS: &[Field] = &[
         .required(),
     Field::day("time", "").or_else("timestamp|date time|transaction time|sale time"),
     Field::day("date", "").or_else("transaction date|sale date|invoice date|day").instead_of("time"),
-    Field::text("item", ITEM_ALIASES).or_else("barcode|ean|gtin|upc|product id").required(),
+    Field::text("item", ITEM_ALIASES).or_else("barcode|ean|gtin|upc|product id").vague(VAGUE_ITEM).naming_totals().required(),
     Field::number("quantity", "qty|units|pieces|menge|quantité").required(),
-    Field::number("paid", "total|amount").or_else("line total|total amount|total price").required(),
+    Field::number("paid", "total|amount").or_else("line total|total amount|total price").qualified_by(Qualifier::OF_AMOUNTS).required(),
     CURRENCY,
     // A till's column "VAT" is an amount more often than a rate.
     Field::number("tax_percent", "vat rate|vat percent|tax rate"),

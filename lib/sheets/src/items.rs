@@ -395,13 +395,13 @@ mod tests {
             (
                 &sample!("items-three-bad-rows-one-named.csv")[..],
                 &[
-                    "line 2, weight_grams: \"heavy\" is no number",
-                    "line 4, weight_grams: \"1.5\" is no whole number of grams",
+                    "line 2, weight_grams: \"heavy\" is not a number",
+                    "line 4, weight_grams: \"1.5\" is not a whole number of grams",
                 ][..],
             ),
             (
                 sample!("items-barcode-shortened-by-excel.csv"),
-                &["line 2, scan_codes: \"4.00638E+12\" is no code any more"],
+                &["line 2, scan_codes: \"4.00638E+12\" is not a code any more"],
             ),
             (sample!("items-open-quote-swallows-rows.csv"), &["line 2: a quote opens here"]),
             (

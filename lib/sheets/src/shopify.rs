@@ -53,7 +53,7 @@ pub(crate) fn fits(opened: &Opened) -> bool {
 
 /// Finds the columns, except those of the `ignored` fields.
 pub(crate) fn columns(opened: Opened, options: &Options, ignored: &[&str]) -> Result<Matched, Faults> {
-    Schema::new(FIELDS, &options.choices)?.ignoring(ignored).read(opened)
+    Schema::new(FIELDS, &options.choices)?.ignoring(ignored).noting_qualifiers().read(opened)
 }
 
 /// Counts the rows that have each of the codes that `read` finds.

@@ -3,6 +3,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use stockmesh_tables::Spellings;
 use stockmesh_types::gtin::{is_gtin, lookup_code};
 
 use super::group::Group;
@@ -129,7 +130,12 @@ pub(super) fn accept(groups: Vec<Group>, problems: &mut Problems<'_>) -> Vec<Pro
     let mut products: Vec<Product> = groups.into_iter().filter_map(|group| good_rows(group, &bad, problems)).collect();
     let mut variants: Vec<&mut Variant> = products.iter_mut().flat_map(|product| &mut product.variants).collect();
     mend_barcodes(&mut variants, problems);
+    // After SKUs are made, so that a variant's SKU does not depend on the other rows.
+    let mut spellings: BTreeMap<String, Spellings> = BTreeMap::new();
     for variant in variants {
+        for (name, value) in &mut variant.options {
+            *value = spellings.entry(name.to_lowercase()).or_default().first(value);
+        }
         if variant.weight_grams.is_none() {
             problems.warn(variant.line, "", "the variant has no weight: if it is new, it gets the default weight");
         }

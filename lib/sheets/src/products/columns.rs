@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use stockmesh_tables::{Columns, Fault, Faults, Field, Opened, Table, Unmapped, typed};
+use stockmesh_tables::{Columns, Fault, Faults, Field, Opened, Qualifier, Table, Unmapped, typed};
 
 use super::rows::{STATUSES, is_blank, site_named};
+use super::shops::{self, WooType};
 use super::{Settings, Site};
 use crate::fields::{ITEMS, PRICES, STOCK, UNITS};
 use crate::sheet::plain;
@@ -28,12 +29,17 @@ const FIELDS: &[(&str, &str, &str)] = &[
         "long description|body html|description|product description|item description|beschreibung",
     ),
     ("description", "Product name", "product name|name|item name|title|style name"),
-    ("brand", "Brand", "brand|brand name|vendor|manufacturer|marke|marque"),
+    ("brand", "Brand", "brand|brands|brand name|vendor|manufacturer|marke|marque"),
     ("department", "Department", "department|dept"),
     ("category", "Category", "category|product category|categories|product group|kategorie|warengruppe|catégorie"),
     ("subcategory", "Subcategory", "subcategory"),
+    ("row_type", "Type in WooCommerce", "type"),
+    ("shop_id", "ID in WooCommerce", "id"),
     ("type", "Category, if there is no other", "product type|type"),
     ("status", "Status", "status|lifecycle|active"),
+    ("published", "Published (1, 0 or -1)", "published"),
+    ("archived", "Archived (yes or no)", "archived"),
+    ("discontinued", "Discontinued (yes or no)", "discontinued"),
     ("tax_class", "Tax class", "vat class|tax category|vat code|tax code|vat|tax"),
     ("taxable", "Is taxed (yes or no)", "variant taxable|taxable|charge tax|tax status"),
     ("customs_code", "Customs code", "customs code|hs code|variant hs code|commodity code|tariff code|zolltarifnummer"),
@@ -44,17 +50,17 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("weight_unit", "Weight unit", ""),
     ("currency", "Currency", ""),
     ("site", "Site of the quantity", ""),
-    ("option1_name", "Option 1 name", "option1 name"),
-    ("option1_value", "Option 1 value", "option1 value"),
-    ("option2_name", "Option 2 name", "option2 name"),
-    ("option2_value", "Option 2 value", "option2 value"),
-    ("option3_name", "Option 3 name", "option3 name"),
-    ("option3_value", "Option 3 value", "option3 value"),
+    ("option1_name", "Option 1 name", "option1 name|option name 1|attribute 1 name"),
+    ("option1_value", "Option 1 value", "option1 value|option value 1|attribute 1 values"),
+    ("option2_name", "Option 2 name", "option2 name|option name 2|attribute 2 name"),
+    ("option2_value", "Option 2 value", "option2 value|option value 2|attribute 2 values"),
+    ("option3_name", "Option 3 name", "option3 name|option name 3|attribute 3 name"),
+    ("option3_value", "Option 3 value", "option3 value|option value 3|attribute 3 values"),
     ("gift_card", "Gift card (left out)", "gift card"),
     ("tracker", "Stock is tracked", "variant inventory tracker|inventory tracker"),
     ("price", "Price", "price|selling price|sell price|retail|sell"),
     ("compare_at", "Compare-at price", "compare at price|variant compare at price|was price"),
-    ("unit_cost", "Unit cost", "buy price|buy"),
+    ("unit_cost", "Unit cost", "buy price|buy|default unit cost|cost of goods|supplier price"),
     ("tax_percent", "Tax rate", ""),
     ("units", "Quantity in stock", "opening stock|soh"),
     ("case_units", "Units per case", "units per case|case size|case qty|case quantity"),
@@ -62,10 +68,32 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("weight_kg", "Weight in kg", ""),
     ("weight_lb", "Weight in lb", ""),
     ("weight_oz", "Weight in oz", ""),
+    ("supplier", "Supplier", "supplier|supplier name|main supplier|default vendor name|lieferant|fournisseur"),
+    (
+        "supplier_sku",
+        "Supplier’s SKU",
+        "supplier sku|supplier item number|supplier part number|supplier ref|supplier code|vendor sku|default vendor code",
+    ),
+    (
+        "order_pack",
+        "Units in the supplier’s pack",
+        "pack size|pack qty|pack quantity|units per pack|order multiple|vpe",
+    ),
+    ("minimum_order", "Minimum order, in units", "moq|minimum order|min order|minimum order quantity|min order qty"),
+    ("lead_time", "Lead time", "lead time|lead time days|lead days|lieferzeit"),
+    ("minimum_stock", "Minimum stock", MINIMUM_HEADINGS),
+    ("site_minimum", "Minimum stock at the site in the heading", ""),
+    ("tax_switch", "Has the tax in the heading (yes or no)", ""),
 ];
 
-const NUMBERS: &str =
-    "price|compare_at|unit_cost|tax_percent|units|case_units|weight_grams|weight_kg|weight_lb|weight_oz";
+const MINIMUM_HEADINGS: &str =
+    "minimum stock|min stock|reorder point|reorder level|low stock amount|stock alert count|mindestbestand|minimum|min";
+const MINIMUM: Field = Field::number("minimum_stock", MINIMUM_HEADINGS);
+/// Fields that several columns may hold. Rows read them by position.
+const REPEATED: &str = "site_minimum|tax_switch";
+
+const NUMBERS: &str = "price|compare_at|unit_cost|tax_percent|units|case_units|weight_grams|weight_kg|weight_lb|weight_oz|\
+                       order_pack|minimum_order|minimum_stock|site_minimum";
 const PICTURES: &str =
     "image|images|imagesrc|imageurl|imagelink|productimageurl|picture|pictures|pictureurl|photo|photourl|bild";
 const SIZES: &str = "xxs|xs|s|m|l|xl|xxl|xxxl|2xl|3xl|4xl|5xl|small|medium|large|xss|sm|ml|lxl|os|onesize";
@@ -79,7 +107,7 @@ const WITHOUT_TAX: &str = "exvat|excvat|exclvat|excludingvat|extax|excltax";
 const OPTIONS: [(&str, &str); 3] = [
     ("Colour", "colour|color|colourname|colorname|colourway|farbe|couleur"),
     ("Size", "size|größe|grösse|taille"),
-    ("Variant", "variant|variation|variantname|option"),
+    ("Variant", "variant|variation|variantname|variationname|option"),
 ];
 
 /// The meaning of a column. It displays as a key for forms.
@@ -87,7 +115,7 @@ const OPTIONS: [(&str, &str); 3] = [
 pub enum Role {
     /// Not imported.
     Ignored,
-    /// A field that only one column can hold. [`Role::all`] lists them.
+    /// A field. Most can be held by one column only. [`Role::all`] lists them.
     Field(&'static str),
     /// Values of the option that the heading names.
     Option,
@@ -118,7 +146,7 @@ impl Role {
     }
 
     fn is_unique(&self) -> bool {
-        matches!(self, Self::Field(_) | Self::Stock(_))
+        matches!(self, Self::Stock(_)) || matches!(self, Self::Field(name) if !is_among(REPEATED, name))
     }
 }
 
@@ -199,6 +227,13 @@ fn is_plausible(field: &str, Column { heading, samples, .. }: &Column, settings:
                 || samples.iter().all(|text| text.contains(char::is_numeric) || !text.contains(char::is_lowercase))
         }
         "status" => samples.iter().all(|text| typed::word(text, &STATUSES).is_ok()),
+        "row_type" => samples.iter().any(|text| WooType::of(text).is_some_and(|kind| kind != WooType::Unstocked)),
+        "published" => !samples.is_empty() && samples.iter().all(|text| shops::published(text).is_some()),
+        "archived" | "discontinued" => samples.iter().all(|text| typed::yes(text).is_ok()),
+        // A pack size may be "250 g", and a minimum order "£150".
+        "order_pack" | "minimum_order" | "minimum_stock" => {
+            samples.iter().all(|text| is_blank(text) || typed::whole(text).is_ok())
+        }
         "site" => name != "location" || samples.iter().any(|text| site_named(&settings.sites, text).is_some()),
         "units" => name != "instock" || samples.iter().any(|text| typed::whole(text).is_ok()),
         // "VAT" is an amount as often as a rate.
@@ -229,6 +264,12 @@ fn is_size(column: &Column) -> bool {
     (is_number || is_among(SIZES, &plain(size))) && holds_quantities(column)
 }
 
+/// The site of a heading such as `Minimum Leeds`.
+pub(super) fn site_of_minimum<'a>(heading: &str, sites: &'a [Site]) -> Option<&'a Site> {
+    let names = |name: &String| plain(heading) != plain(name) && MINIMUM.is_qualified_by(heading, name);
+    sites.iter().find(|site| names(&site.name) || names(&site.id))
+}
+
 /// The role that a heading has whatever the other columns are.
 fn evident_role(column: &Column, sites: &[Site]) -> Option<Role> {
     let heading = column.heading.as_str();
@@ -237,6 +278,10 @@ fn evident_role(column: &Column, sites: &[Site]) -> Option<Role> {
         Some(Role::Ignored)
     } else if let Some(site) = sites.iter().find(is_site).filter(|_| holds_quantities(column)) {
         Some(Role::Stock(site.id.clone()))
+    } else if site_of_minimum(heading, sites).is_some() {
+        Some(Role::Field("site_minimum"))
+    } else if shops::tax_rate(heading).is_some() {
+        Some(Role::Field("tax_switch"))
     } else if known_option(heading).is_some() {
         Some(Role::Option)
     } else {
@@ -251,6 +296,9 @@ fn guess(columns: &[Column], fields: &[(&'static str, Vec<String>)], settings: &
     };
     let mut roles: Vec<Option<Role>> = columns.iter().enumerate().map(first).collect();
     for &(field, ref headings) in fields {
+        if field == "shop_id" && !roles.contains(&Some(Role::Field("row_type"))) {
+            continue;
+        }
         let fits = |at: &usize| roles[*at].is_none() && is_plausible(field, &columns[*at], settings);
         let found = headings.iter().find_map(|heading| (0..names.len()).filter(|at| names[*at] == *heading).find(fits));
         if let Some(at) = found.filter(|_| !roles.contains(&Some(Role::Field(field)))) {
@@ -277,12 +325,13 @@ fn guess(columns: &[Column], fields: &[(&'static str, Vec<String>)], settings: &
     roles
 }
 
-/// Finds the table and maps its columns. Rows read a field by its name, and any other column by its position.
-pub(super) fn map(opened: Opened, settings: &Settings) -> Result<(Vec<Column>, Table), Faults> {
+/// Finds the table and maps its columns. Rows read a field by its name, and any other column by its position. The faults are questions
+/// about unread columns that change the meaning of rows.
+pub(super) fn map(opened: Opened, settings: &Settings) -> Result<(Vec<Column>, Table, Vec<Fault>), Faults> {
     let fields: Vec<(&'static str, Vec<String>)> =
         FIELDS.iter().map(|&(name, _, own)| (name, headings(name, own, settings))).collect();
     let known: Vec<String> = fields.iter().map(|(_, headings)| headings.join("|")).collect();
-    let optional: Vec<&str> = known.iter().map(String::as_str).collect();
+    let optional: Vec<&str> = known.iter().map(String::as_str).filter(|headings| !headings.is_empty()).collect();
     // The first four fields identify a product, and any of them will do.
     let identity = optional[..4].join("|");
     let unmapped = Unmapped::find(
@@ -296,29 +345,45 @@ pub(super) fn map(opened: Opened, settings: &Settings) -> Result<(Vec<Column>, T
     };
     let mut columns: Vec<Column> = unmapped.headings().into_iter().enumerate().map(column).collect();
     let roles = guess(&columns, &fields, settings);
+    let has = |field: &'static str| roles.contains(&Some(Role::Field(field)));
+    let mut qualifiers = Qualifier::OF_ROWS.to_vec();
+    qualifiers.extend(Qualifier::OF_PRICES.iter().filter(|_| has("price") || has("unit_cost")));
+    // Beside its status, Shopify's "Published" only says whether the online store shows a product.
+    let is_unread =
+        |at: &usize| roles[*at].is_none() && !(has("status") && plain(&columns[*at].heading) == "published");
+    let questions = (0..roles.len()).filter(is_unread).filter_map(|at| unmapped.question(at, &qualifiers)).collect();
     let mut mapped = Vec::new();
     for (at, (column, role)) in columns.iter_mut().zip(roles).enumerate() {
         let is_kept = settings.keep_other_columns && !column.samples.is_empty();
         column.role = role.unwrap_or(if is_kept { Role::Attribute } else { Role::Ignored });
         match column.role {
             Role::Ignored => {}
+            Role::Field(name) if is_among(REPEATED, name) => {
+                mapped.push((at.to_string(), Some(at), is_among(NUMBERS, name)))
+            }
             Role::Field(name) => mapped.push((name.to_owned(), Some(at), is_among(NUMBERS, name))),
             _ => mapped.push((at.to_string(), Some(at), matches!(column.role, Role::Size | Role::Stock(_)))),
         }
     }
     let absent = FIELDS.iter().filter(|(name, ..)| heading_of(&columns, name).is_none());
     mapped.extend(absent.map(|&(name, ..)| (name.to_owned(), None, false)));
-    Ok((columns, unmapped.map(mapped)))
+    Ok((columns, unmapped.map(mapped), questions))
 }
 
 /// Roles with which no row can be read.
-pub(super) fn mistakes(columns: &[Column]) -> Vec<Fault> {
+pub(super) fn mistakes(columns: &[Column], sites: &[Site]) -> Vec<Fault> {
     let mut mistakes = Vec::new();
     if ["item", "style", "description"].into_iter().all(|field| heading_of(columns, field).is_none()) {
         mistakes.push(Fault::file("no column holds the SKU, style number or product name: choose one"));
     }
     let (mut roles, mut options) = (BTreeSet::new(), BTreeSet::new());
     for Column { heading, role, .. } in columns {
+        if *role == Role::Field("site_minimum") && site_of_minimum(heading, sites).is_none() {
+            mistakes.push(Fault::file(format!("column {heading} names no site: head it like “Minimum Leeds”")));
+        }
+        if *role == Role::Field("tax_switch") && shops::tax_rate(heading).is_none() {
+            mistakes.push(Fault::file(format!("column {heading} names no rate: head it like “Tax - VAT (20%)”")));
+        }
         let is_second = !roles.insert(role) && role.is_unique();
         if is_second || (*role == Role::Option && !options.insert(known_option(heading).unwrap_or(heading))) {
             mistakes.push(Fault::file(format!(

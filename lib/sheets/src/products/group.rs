@@ -279,7 +279,7 @@ pub(super) fn group(entries: Vec<Entry>, layout: &Layout<'_>, problems: &mut Pro
     for mut rows in gather(entries, problems) {
         let line = rows[0].product.line;
         if rows.iter().any(|row| row.is_gift_card) {
-            problems.warn(line, "", "a gift card is no stock, and is passed over");
+            problems.warn(line, "", "a gift card has no stock, and is left out");
             continue;
         }
         let first = &rows[0].product;

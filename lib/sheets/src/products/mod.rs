@@ -1,4 +1,5 @@
-//! Reads the one spreadsheet that a retailer has, or Shopify's product export: products with their variants, prices and opening stock.
+//! Reads the one spreadsheet that a retailer has, or the product export of Shopify, WooCommerce or Square: products with their variants,
+//! prices, opening stock and suppliers.
 //!
 //! ```text
 //!   Opened -- columns --> a role for each column -- rows --> entries -- group --> products -- checks --> ProductSheet
@@ -8,16 +9,21 @@
 //!
 //! Must not know: which products exist.
 
+mod buying;
 mod checks;
 mod columns;
 mod group;
 mod html;
 mod rows;
 #[cfg(test)]
+mod shop_tests;
+mod shops;
+#[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 
+pub use buying::BuyingTerms;
 pub use columns::{Column, Role};
 use rust_decimal::Decimal;
 use stockmesh_proto::common::v1::{Pack, ScanCode};
@@ -196,16 +202,32 @@ impl Problems<'_> {
 /// # Errors
 /// The file is empty, or several of its sheets hold such a table.
 pub fn read(opened: Opened, settings: &Settings) -> Result<ProductSheet, Faults> {
-    let (columns, table) = columns::map(opened, settings)?;
-    let mut problems = Problems { columns: &columns, faults: columns::mistakes(&columns), warnings: BTreeMap::new() };
-    let mut products = Vec::new();
+    read_with_buying(opened, settings).map(|(sheet, _)| sheet)
+}
+
+/// Like [`read`], with the buying terms of the variants that have any, by SKU.
+///
+/// # Errors
+/// As for [`read`].
+pub fn read_with_buying(
+    opened: Opened,
+    settings: &Settings,
+) -> Result<(ProductSheet, BTreeMap<String, BuyingTerms>), Faults> {
+    let (columns, table, questions) = columns::map(opened, settings)?;
+    let mut problems =
+        Problems { columns: &columns, faults: columns::mistakes(&columns, &settings.sites), warnings: BTreeMap::new() };
+    let (mut products, mut terms) = (Vec::new(), BTreeMap::new());
     if problems.faults.is_empty() {
         let layout = rows::Layout::new(&columns, settings);
-        let entries = rows::read(&table, &layout, &mut problems);
+        let mut entries = rows::read(&table, &layout, &mut problems);
+        let by_line = entries.iter_mut().map(|entry| (entry.product.line, std::mem::take(&mut entry.buying))).collect();
         let groups = group::group(entries, &layout, &mut problems);
+        let of_variants = buying::of_variants(&groups, &by_line);
         products = checks::accept(groups, &mut problems);
+        terms = buying::by_sku(of_variants, &mut problems);
     }
     let (faults, warnings) = problems.finish();
+    let warnings = [questions, warnings].concat();
     let prices_include_tax = columns::heading_of(&columns, "price").and_then(columns::includes_tax);
-    Ok(ProductSheet { columns, products, faults, warnings, prices_include_tax, table })
+    Ok((ProductSheet { columns, products, faults, warnings, prices_include_tax, table }, terms))
 }

@@ -6,7 +6,9 @@ use rust_decimal::Decimal;
 use stockmesh_proto::common::v1::Pack;
 use stockmesh_tables::{Row, Table};
 
-use super::columns::{Column, Role, bare, heading_of, is_among, known_option};
+use super::buying::{self, BuyingTerms};
+use super::columns::{Column, Role, bare, heading_of, is_among, known_option, site_of_minimum};
+use super::shops::{self, WooRow};
 use super::{Problems, Product, Settings, Site, Status, Variant, html};
 use crate::sheet::plain;
 use crate::{items, shopify};
@@ -42,6 +44,8 @@ pub(super) struct Layout<'a> {
     pub has_variants: bool,
     /// Rows name their options, as Shopify's do. Their empty cells are never merged ones.
     pub is_export: bool,
+    is_woocommerce: bool,
+    is_square: bool,
     has_sites: bool,
     has_tracker: bool,
     weight_heading: String,
@@ -50,6 +54,9 @@ pub(super) struct Layout<'a> {
     stock: Vec<NamedColumn>,
     pictures: Vec<NamedColumn>,
     attributes: Vec<NamedColumn>,
+    pub minimums: Vec<NamedColumn>,
+    /// Columns that say whether a tax applies, each with its rate in parts per million.
+    taxes: Vec<(String, u32)>,
 }
 
 impl<'a> Layout<'a> {
@@ -72,11 +79,21 @@ impl<'a> Layout<'a> {
             Role::Option | Role::Size | Role::Stock(_) => true,
             Role::Ignored | Role::Picture | Role::Attribute => false,
         };
+        let minimums = named(|role| *role == Role::Field("site_minimum")).into_iter();
+        let taxes = named(|role| *role == Role::Field("tax_switch")).into_iter();
+        let is_square =
+            columns.iter().any(|column| column.role == Role::Option && plain(&column.heading) == "variationname");
         Self {
             settings,
+            is_woocommerce: heading_of(columns, "row_type").is_some(),
+            is_square,
+            minimums: minimums
+                .filter_map(|(at, heading)| Some((at, site_of_minimum(&heading, &settings.sites)?.id.clone())))
+                .collect(),
+            taxes: taxes.filter_map(|(at, heading)| Some((at, shops::tax_rate(&heading)?))).collect(),
             has_skus: columns.iter().any(|column| column.role == Role::Field("item") && !column.samples.is_empty()),
             has_variants: columns.iter().any(is_of_variant),
-            is_export: heading_of(columns, "option1_value").is_some(),
+            is_export: is_square || heading_of(columns, "option1_value").is_some(),
             has_sites: heading_of(columns, "site").is_some(),
             has_tracker: heading_of(columns, "tracker").is_some(),
             weight_heading: plain(heading_of(columns, "weight_grams").unwrap_or_default()),
@@ -99,6 +116,8 @@ pub(super) struct Entry {
     /// Id of the site that the row names; may be empty.
     pub site: String,
     pub is_gift_card: bool,
+    pub buying: BuyingTerms,
+    pub woo: Option<WooRow>,
     /// The row above could not be split into cells, so its product is unknown.
     pub follows_broken_row: bool,
 }
@@ -117,7 +136,7 @@ pub(super) fn site_named<'a>(sites: &'a [Site], text: &str) -> Option<&'a Site> 
 }
 
 /// The text of a cell, on one line.
-fn text(row: &Row<'_>, column: &str) -> Option<String> {
+pub(super) fn text(row: &Row<'_>, column: &str) -> Option<String> {
     let text = row.has(column).then(|| row.text(column)).filter(|text| !is_blank(text))?;
     Some(text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
@@ -127,7 +146,11 @@ fn code(row: &Row<'_>, column: &str) -> Option<String> {
 }
 
 /// Reads a number that can't be below 0.
-fn unsigned<T: Default + PartialOrd>(row: &Row<'_>, column: &str, read: impl FnOnce(&str) -> Option<T>) -> Option<T> {
+pub(super) fn unsigned<T: Default + PartialOrd>(
+    row: &Row<'_>,
+    column: &str,
+    read: impl FnOnce(&str) -> Option<T>,
+) -> Option<T> {
     let number = text(row, column).and_then(|_| read(column))?;
     if number < T::default() {
         row.wrong(column, "it is below 0");
@@ -142,14 +165,17 @@ fn addresses(row: &Row<'_>, column: &str, problems: &mut Problems<'_>) -> Vec<St
     let words = text.split([' ', '|']).filter(|word| word.starts_with("https://") || word.starts_with("http://"));
     let found: Vec<String> = words.map(|word| word.trim_end_matches([',', ';']).to_owned()).collect();
     if found.is_empty() {
-        problems.warn(row.line(), "", "a picture is no web address, and is left out");
+        problems.warn(row.line(), "", "a picture is not a web address, and is left out");
     }
     found
 }
 
-fn category(row: &Row<'_>) -> Option<Vec<String>> {
+fn category(row: &Row<'_>, layout: &Layout<'_>) -> Option<Vec<String>> {
     let path = |columns: &[&str]| {
-        let cells: Vec<String> = columns.iter().filter_map(|column| text(row, column)).collect();
+        let one = |cell: String| {
+            if layout.is_woocommerce || layout.is_square { shops::deepest_category(&cell) } else { cell }
+        };
+        let cells: Vec<String> = columns.iter().filter_map(|column| text(row, column)).map(one).collect();
         let names = cells.iter().flat_map(|cell| cell.split(['>', '»'])).map(str::trim);
         let path: Vec<String> = names.filter(|name| !["", "Uncategorized"].contains(name)).map(str::to_owned).collect();
         (!path.is_empty()).then_some(path)
@@ -162,28 +188,49 @@ fn is_untaxed(row: &Row<'_>) -> bool {
     text(row, "taxable").is_some_and(|text| is_among("false|no|n|0|none|shipping", &text.to_lowercase()))
 }
 
+fn tax_ppm(row: &Row<'_>, layout: &Layout<'_>) -> Option<u32> {
+    let switched = layout.taxes.iter().filter_map(|(column, rate)| Some(if row.yes(column)? { *rate } else { 0 }));
+    let stated = text(row, "tax_percent").and_then(|_| row.percent("tax_percent"));
+    stated.or(switched.reduce(u32::saturating_add)).or(is_untaxed(row).then_some(0))
+}
+
+fn status(row: &Row<'_>) -> Option<Status> {
+    let published = text(row, "published").and_then(|text| {
+        let status = shops::published(&text);
+        if status.is_none() {
+            row.wrong("published", "it must be 1, 0 or -1");
+        }
+        status
+    });
+    let is = |column: &str| text(row, column).and_then(|_| row.yes(column)) == Some(true);
+    let marked = is("archived").then_some(Status::Ended).or(is("discontinued").then_some(Status::PhasingOut));
+    marked.or(text(row, "status").and_then(|_| row.word("status", &STATUSES))).or(published)
+}
+
 fn customs_code(row: &Row<'_>) -> Option<String> {
     let digits = code(row, "customs_code")?.replace([' ', '.'], "");
     if !(5..=12).contains(&digits.len()) || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-        row.wrong("customs_code", "it is no customs code of 6 to 12 digits, like 6110 20 91");
+        row.wrong("customs_code", "it is not a customs code of 6 to 12 digits, like 6110 20 91");
     }
     // Spreadsheets drop the zero of chapters 01 to 09.
     Some(if matches!(digits.len(), 5 | 7) { format!("0{digits}") } else { digits })
 }
 
 fn product(row: &Row<'_>, layout: &Layout<'_>, problems: &mut Problems<'_>) -> Product {
+    // WooCommerce writes a line break as two characters.
+    let details = if layout.is_woocommerce { row.text("details").replace("\\n", "\n") } else { row.text("details") };
     Product {
         line: row.line(),
         style: code(row, "style"),
         name: text(row, "description"),
         brand: text(row, "brand"),
-        category: category(row),
-        description: Some(html::plain_text(&row.text("details"))).filter(|text| !is_blank(text)),
+        category: category(row, layout),
+        description: Some(html::plain_text(&details)).filter(|text| !is_blank(text)),
         pictures: layout.pictures.iter().flat_map(|(column, _)| addresses(row, column, problems)).collect(),
         tax_class: text(row, "tax_class").map(|class| class.to_lowercase()),
         customs_code: customs_code(row),
         origin: text(row, "origin").and_then(|_| row.country("origin")).map(|country| country.code().to_owned()),
-        status: text(row, "status").and_then(|_| row.word("status", &STATUSES)),
+        status: status(row),
         ..Product::default()
     }
 }
@@ -222,9 +269,12 @@ fn variant(row: &Row<'_>, layout: &Layout<'_>, problems: &mut Problems<'_>) -> V
         barcodes: items::scan_codes(row, "barcode"),
         packs: items::pairs(row, "packs", |name, base_units| Pack { name, base_units }).or(case),
         weight_grams: weight_grams(row, layout, problems),
-        price_minor: amount("price"),
+        // Square's till asks for a price that is "variable".
+        price_minor: text(row, "price")
+            .filter(|price| !price.eq_ignore_ascii_case("variable"))
+            .and_then(|_| amount("price")),
         compare_at_minor: amount("compare_at").filter(|minor| *minor > 0),
-        tax_ppm: text(row, "tax_percent").and_then(|_| row.percent("tax_percent")).or(is_untaxed(row).then_some(0)),
+        tax_ppm: tax_ppm(row, layout),
         cost: unsigned::<Decimal>(row, "unit_cost", |column| row.price(column, currency)),
         picture: addresses(row, "variant_picture", problems).into_iter().next(),
         attributes: layout
@@ -244,6 +294,11 @@ fn quantity(row: &Row<'_>, column: &str, problems: &mut Problems<'_>) -> Option<
     (units >= 0).then_some(units)
 }
 
+/// The site of quantities that name none.
+fn default_site(Settings { sites, stock_site, .. }: &Settings) -> Option<String> {
+    stock_site.clone().or_else(|| (sites.len() == 1).then(|| sites[0].id.clone()))
+}
+
 /// The quantity of a column that names no site, at the row's site.
 fn stock_of_row(
     row: &Row<'_>,
@@ -252,16 +307,15 @@ fn stock_of_row(
     problems: &mut Problems<'_>,
 ) -> BTreeMap<String, i64> {
     let Some(units) = quantity(row, column, problems) else { return BTreeMap::new() };
-    let Settings { sites, stock_site, .. } = layout.settings;
     let site = if layout.has_sites {
         let name = row.text("site");
-        let site = site_named(sites, &name);
+        let site = site_named(&layout.settings.sites, &name);
         if site.is_none() {
             row.wrong("site", format!("no site is called {name:?}"));
         }
         site.map(|site| site.id.clone())
     } else {
-        let site = stock_site.clone().or_else(|| (sites.len() == 1).then(|| sites[0].id.clone()));
+        let site = default_site(layout.settings);
         if site.is_none() {
             problems.warn(row.line(), "", "a quantity names no site, and is left out until you choose one");
         }
@@ -284,8 +338,23 @@ fn entry(row: &Row<'_>, layout: &Layout<'_>, problems: &mut Problems<'_>) -> Ent
         variant.stock = stock_of_row(row, "units", layout, problems);
     }
     let site = text(row, "site").and_then(|name| site_named(&layout.settings.sites, &name));
-    let site = site.map(|site| site.id.clone()).unwrap_or_default();
-    Entry { product, variant, sizes, site, is_gift_card: row.yes("gift_card") == Some(true), follows_broken_row: false }
+    let site = site.map(|site| site.id.clone());
+    // A minimum is for the row's site, or else for those at which the row has a quantity.
+    let mut sites: Vec<String> =
+        site.clone().map_or_else(|| variant.stock.keys().cloned().collect(), |site| vec![site]);
+    if sites.is_empty() && !layout.has_sites {
+        sites.extend(default_site(layout.settings));
+    }
+    Entry {
+        product,
+        variant,
+        sizes,
+        site: site.unwrap_or_default(),
+        is_gift_card: row.yes("gift_card") == Some(true),
+        buying: buying::read(row, layout, &sites, problems),
+        woo: shops::woo_row(row),
+        follows_broken_row: false,
+    }
 }
 
 /// Reads all rows. Bad ones are kept, because the rows below them may need their product.
@@ -300,5 +369,10 @@ pub(super) fn read(table: &Table, layout: &Layout<'_>, problems: &mut Problems<'
         }
     }
     problems.faults.extend(faults);
+    if layout.is_woocommerce {
+        shops::reshape_woocommerce(&mut entries, problems);
+    } else if layout.is_square {
+        shops::reshape_square(&mut entries);
+    }
     entries
 }

@@ -4,7 +4,7 @@ use super::*;
 
 const SHOPIFY: &str = include_str!("../../samples/shopify.csv");
 
-fn settings() -> Settings {
+pub(super) fn settings() -> Settings {
     let site = |id: &str, name: &str| Site { id: id.to_owned(), name: name.to_owned() };
     Settings {
         currency: Currency::new("GBP").unwrap(),
@@ -16,12 +16,12 @@ fn settings() -> Settings {
     }
 }
 
-fn sheet(file: impl AsRef<[u8]>, settings: &Settings) -> ProductSheet {
+pub(super) fn sheet(file: impl AsRef<[u8]>, settings: &Settings) -> ProductSheet {
     read(Opened::read(file.as_ref().to_vec()).unwrap(), settings).unwrap()
 }
 
 /// Each variant as `name|SKU|options|price|stock`.
-fn listed(sheet: &ProductSheet) -> Vec<String> {
+pub(super) fn listed(sheet: &ProductSheet) -> Vec<String> {
     let mut lines = Vec::new();
     for product in &sheet.products {
         for Variant { sku, options, price_minor, stock, .. } in &product.variants {
@@ -36,7 +36,7 @@ fn listed(sheet: &ProductSheet) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_told(problems: &[Fault], expected: &[&str]) {
+pub(super) fn assert_told(problems: &[Fault], expected: &[&str]) {
     let told = Faults(problems.to_vec()).to_string();
     assert!(expected.iter().all(|part| told.contains(*part)), "{told}");
 }
@@ -92,7 +92,7 @@ fn both_versions_of_shopifys_export_give_the_same_products() {
         "Fern soap|SOAP-1||450|leeds=0",
     ];
     assert_eq!(listed(&file), expected);
-    assert_told(&file.warnings, &["a gift card is no stock", "a quantity is below 0"]);
+    assert_told(&file.warnings, &["a gift card has no stock", "a quantity is below 0"]);
     let heading = "URL handle,Title,Description,Vendor,Product category,Type,Option1 name,Option1 value,Option2 name,Option2 value,SKU,\
                    Weight value (grams),Inventory quantity,Price,Compare-at price,Barcode,Product image URL,Gift card,Weight unit for display,\
                    Cost per item,Status";
@@ -133,10 +133,10 @@ fn what_the_file_does_not_say_has_no_value() {
 #[test]
 fn bad_rows_are_named_with_their_columns_and_left_out() {
     for (rows, expected) in [
-        ("A,Tee,S,TBC,,", "line 2, Price: \"TBC\" is no number"),
-        ("A,Tee,S,€5,,", "is no amount in GBP"),
+        ("A,Tee,S,TBC,,", "line 2, Price: \"TBC\" is not a number"),
+        ("A,Tee,S,€5,,", "is not an amount in GBP"),
         ("A,Tee,S,-5,,", "line 2, Price: it is below 0"),
-        ("A,Tee,S,5,5.01E+12,", "line 2, EAN: \"5.01E+12\" is no code any more"),
+        ("A,Tee,S,5,5.01E+12,", "line 2, EAN: \"5.01E+12\" is not a code any more"),
         (",Tee,S,5,,", "line 2, SKU: it is empty"),
         ("A,Tee,S,5,,1\nA,Cap,M,5,,1", "line 2, SKU: the same SKU, A, stands in line 3"),
         ("A,Tee,S,5,,\nB,Tee,s,5,,", "line 3: the same product with the same options stands in line 2"),
