@@ -8,7 +8,7 @@ use rust_decimal::Decimal;
 use stockmesh_pricing::price::check_channel;
 use stockmesh_sheets::fields::{CURRENCY, ITEM, SITE};
 use stockmesh_sheets::stock::minor_of;
-use stockmesh_tables::{Choices, Fault, Faults, Field, Matched, Opened, Row, Schema};
+use stockmesh_tables::{Choices, Columns, Fault, Faults, Field, Matched, Opened, Qualifier, Row, Schema};
 use stockmesh_types::{BusinessDate, Currency, ItemId, MAX_QUANTITY, NodeId, Reject};
 
 use super::{Books, Detail, Figures, Position, Sums};
@@ -22,20 +22,72 @@ pub const FIELDS: &[Field] = &[
     SITE.or_else("pos location name|location name|store name|site name"),
     Field::text("channel", "sales channel|kanal|canal"),
     Field::number("units", "quantity|qty|pieces|menge|quantité")
-        .or_else("units sold|quantity sold|qty sold|net quantity|net items sold|items sold")
+        .or_else("units sold|quantity sold|qty sold|net quantity|net items sold|items sold|quantity refund")
         .required(),
     // These headings often include taxes, which would overstate last year.
     Field::number("net", "net amount|net sales|netto|nettoumsatz|montant ht")
         .or_else("net revenue|net value|sales value")
+        .qualified_by(Qualifier::OF_AMOUNTS)
         .near("amount|total|sales|revenue|total sales|gross sales|line total|umsatz"),
-    Field::number("unit_price", "").or_else("net price|price").instead_of("net"),
-    Field::number("cost", "total cost|cost of goods sold|cost of sales|cogs|wareneinsatz"),
+    Field::number("unit_price", "").or_else("price").qualified_by(Qualifier::OF_PRICES).instead_of("net"),
+    Field::number("paid_price", "")
+        .or_else("net price")
+        .qualified_by(&[Qualifier::Currency, Qualifier::PriceUnit])
+        .instead_of("net"),
+    // A plain "Discount" may be a percentage, or that of one unit or of the whole order.
+    Field::number("line_discount", ""),
+    Field::number("cost", "total cost|cost of goods sold|cost of sales|cogs|wareneinsatz")
+        .or_else("cost of goods|line cost"),
     Field::number("unit_cost", "cost price|cost per item|cost per unit").instead_of("cost"),
     CURRENCY,
     Field::text("order", "order id|order name|order number|receipt")
         .or_else("receipt number|invoice number|invoice no|transaction id|basket id"),
+    Field::text("status", "order status").or_else("financial status"),
+    Field::text("kind", "event type").or_else("transaction type"),
 ];
 
+/// Headings of WooCommerce's orders, as the plugin Advanced Order Export writes them.
+const WOOCOMMERCE: [&str; 3] = ["order number", "order status", "item cost"];
+
+/// The meaning of a row's status or kind.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RowKind {
+    Sale,
+    Return,
+    /// Never paid, or paid back in full.
+    Void,
+}
+
+const ROW_KINDS: [(&str, RowKind); 25] = [
+    ("sale", RowKind::Sale),
+    ("order", RowKind::Sale),
+    ("payment", RowKind::Sale),
+    ("paid", RowKind::Sale),
+    ("partially refunded", RowKind::Sale),
+    ("processing", RowKind::Sale),
+    ("complete", RowKind::Sale),
+    ("completed", RowKind::Sale),
+    ("shipped", RowKind::Sale),
+    ("delivered", RowKind::Sale),
+    ("fulfilled", RowKind::Sale),
+    ("active", RowKind::Sale),
+    ("refund", RowKind::Return),
+    ("return", RowKind::Return),
+    ("refunded", RowKind::Void),
+    ("cancelled", RowKind::Void),
+    ("canceled", RowKind::Void),
+    ("void", RowKind::Void),
+    ("voided", RowKind::Void),
+    ("failed", RowKind::Void),
+    ("pending", RowKind::Void),
+    ("pending payment", RowKind::Void),
+    ("on hold", RowKind::Void),
+    ("draft", RowKind::Void),
+    ("trash", RowKind::Void),
+];
+
+/// Fields that give a row's amount, the surest first.
+const AMOUNTS: [&str; 3] = ["net", "paid_price", "unit_price"];
 /// Finance's channel of all till sales.
 const TILL_CHANNEL: &str = "store";
 /// Other systems' names for it.
@@ -130,9 +182,9 @@ impl History {
 /// # Errors
 /// The file holds no such table, or a column is missing that the settings don't replace.
 pub fn read(opened: Opened, settings: &Settings) -> Result<History, Faults> {
-    let matched = match_columns(opened, settings)?;
-    let has_net = matched.heading_of("net").is_some();
-    let mut reader = RowReader { settings, has_net, unknown_sites: BTreeSet::new() };
+    let mut matched = match_columns(opened, settings)?;
+    let amount_column = AMOUNTS.into_iter().find(|field| matched.heading_of(field).is_some()).unwrap_or("net");
+    let mut reader = RowReader { settings, amount_column, void_rows: 0, unknown_sites: BTreeSet::new() };
     let (mut rows, mut faults, mut bad_rows) = (Vec::with_capacity(matched.table.len()), Vec::new(), 0);
     let (mut orders, mut volume) = (BTreeSet::new(), 0_u64);
     for (_, outcome) in matched.table.each(|row| reader.row(row)) {
@@ -146,7 +198,7 @@ pub fn read(opened: Opened, settings: &Settings) -> Result<History, Faults> {
                 }
                 rows.push(row);
             }
-            // A row without a value always has a fault.
+            // A void row. Any other row without a value has a fault.
             Ok(None) => {}
             Err(wrong) => {
                 bad_rows += 1;
@@ -166,19 +218,33 @@ pub fn read(opened: Opened, settings: &Settings) -> Result<History, Faults> {
         }
         is_same
     });
+    if reader.void_rows > 0 {
+        let note = format!("rows of unpaid, cancelled or fully refunded orders left out: {}", reader.void_rows);
+        matched.warnings.push(Fault::file(note));
+    }
     let (unknown_sites, entities) = (reader.unknown_sites, settings.entities.clone());
     Ok(History { matched, rows, faults, bad_rows, unknown_sites, entities })
 }
 
 fn match_columns(opened: Opened, settings: &Settings) -> Result<Matched, Faults> {
-    let mut schema = Schema::new(FIELDS, &settings.choices)?;
+    let mut choices = settings.choices.clone();
+    let has = |needed: &[&str]| Columns { needed, optional: &[], numbers: &[], dates: &[] }.fit(&opened);
+    if has(&WOOCOMMERCE) {
+        // There, "Item Cost" is the price that the customer paid for a unit. The user's choices come last, and win.
+        let own = [("paid_price", "Item Cost"), ("units", "Quantity (- Refund)")];
+        let own = own.into_iter().filter(|(_, heading)| has(&[*heading]));
+        let own = own.map(|(field, heading)| (field.to_owned(), heading.to_owned()));
+        choices.columns = own.chain(choices.columns).collect();
+    }
+    let mut schema = Schema::new(FIELDS, &choices)?;
     if let Some(currency) = settings.currency {
-        schema = schema.in_currency(&["net", "unit_price", "cost", "unit_cost"], currency);
+        schema =
+            schema.in_currency(&["net", "unit_price", "paid_price", "line_discount", "cost", "unit_cost"], currency);
     }
     let matched = schema.read(opened)?;
     let lacks = |field: &str| matched.heading_of(field).is_none();
     let problems = [
-        (lacks("net") && lacks("unit_price"), "column net is missing: a row's amount after discounts, without taxes"),
+        (AMOUNTS.into_iter().all(lacks), "column net is missing: a row's amount after discounts, without taxes"),
         (lacks("site") && settings.node.is_none(), "column site is missing: add it, or choose the file's site"),
         (lacks("currency") && settings.currency.is_none(), "column currency is missing: add it, or choose a currency"),
         (matched.table.is_empty(), "there is no sale below the heading"),
@@ -191,18 +257,26 @@ fn match_columns(opened: Opened, settings: &Settings) -> Result<Matched, Faults>
 
 struct RowReader<'a> {
     settings: &'a Settings,
-    has_net: bool,
+    amount_column: &'static str,
+    void_rows: u64,
     unknown_sites: BTreeSet<String>,
 }
 
 impl RowReader<'_> {
     /// A row, and the order that it is part of. Every cell is read, so that all its faults are told at once.
     fn row(&mut self, row: &Row<'_>) -> Option<(HistoryRow, String)> {
+        let kinds = ["status", "kind"].map(|column| row.word(column, &ROW_KINDS));
+        let is_return = kinds.contains(&Some(RowKind::Return));
+        // A refund that has a row of its own takes back a sale that is counted.
+        if kinds.contains(&Some(RowKind::Void)) && !is_return && !row.text("units").starts_with('-') {
+            self.void_rows += 1;
+            return None;
+        }
         let (day, node, channel) = (self.day(row), self.node(row), self.channel(row));
         let item = required(row, "item", row.code("item")).and_then(|code| checked(row, "item", ItemId::new(&code)));
         let currency = if row.has("currency") { row.currency("currency") } else { self.settings.currency };
         let currency = required(row, "currency", currency)?;
-        let figures = self.figures(row, currency)?;
+        let figures = self.figures(row, currency, is_return)?;
         let read =
             HistoryRow { node: node?, day: day?, channel: channel?, item: item?, currency, figures, file_rows: 1 };
         Some((read, row.text("order")))
@@ -238,17 +312,23 @@ impl RowReader<'_> {
         match self.settings.channels.get(&name) {
             Some(channel) => Some(channel.clone()),
             None if name.is_empty() => Some(self.settings.channel.clone()),
-            None if TILL_NAMES.contains(&name.as_str()) => Some(TILL_CHANNEL.to_owned()),
+            // Square names the location as the channel of its till.
+            None if TILL_NAMES.contains(&name.as_str())
+                || (row.has("kind") && name == normalized(&row.text("site"))) =>
+            {
+                Some(TILL_CHANNEL.to_owned())
+            }
             None => checked(row, "channel", check_channel(&name)).map(|()| name),
         }
     }
 
-    fn figures(&self, row: &Row<'_>, currency: Currency) -> Option<Figures> {
+    fn figures(&self, row: &Row<'_>, currency: Currency, is_return: bool) -> Option<Figures> {
         let units = required(row, "units", row.whole("units"))?;
         if !(-MAX_QUANTITY..=MAX_QUANTITY).contains(&units) {
             row.wrong("units", format!("{units} is too large for a quantity"));
             return None;
         }
+        let units = if is_return { -units.abs() } else { units };
         let times_units = |column: &str| {
             let total = row.price(column, currency)?.checked_mul(Decimal::from(units));
             let minor = total.and_then(|total| minor_of(total, currency));
@@ -258,9 +338,17 @@ impl RowReader<'_> {
             minor
         };
         let cost = if row.has("cost") { row.amount("cost", currency) } else { times_units("unit_cost") };
-        let (column, net) =
-            if self.has_net { ("net", row.amount("net", currency)) } else { ("unit_price", times_units("unit_price")) };
-        let net = required(row, column, net)?;
+        let column = self.amount_column;
+        let mut net =
+            required(row, column, if column == "net" { row.amount(column, currency) } else { times_units(column) })?;
+        if column == "unit_price" {
+            let discount = row.amount("line_discount", currency).unwrap_or(0).saturating_abs();
+            if discount > net.saturating_abs() {
+                row.wrong("line_discount", "it is more than the row's amount");
+            }
+            net -= net.signum() * discount;
+        }
+        let net = if is_return { -net.saturating_abs() } else { net };
         if units < 0 && net > 0 {
             row.wrong(column, "the units are a return, and the amount is a sale: write both below 0");
         }
@@ -341,6 +429,35 @@ mod tests {
         ] {
             assert_eq!(rows(text), ["2026-03-24 dc-1 web MUG: 6, 0, 0; 1530, 0"], "{text}");
         }
+    }
+
+    #[test]
+    fn refunds_of_square_are_returns_and_the_sku_is_the_item() {
+        let text = "Date,Item,Qty,SKU,Gross Sales,Discounts,Net Sales,Tax,Transaction ID,Event Type,Location,Channel\n\
+                    2023-01-05,Green tea,2.0,A,£10.00,-£1.00,£9.00,£1.80,t1,Payment,Leeds Centre,Leeds Centre\n\
+                    2023-01-05,Green tea,-1.0,A,-£5.00,£0.50,-£4.50,-£0.90,t2,Refund,Leeds Centre,Leeds Centre\n";
+        assert_eq!(rows(text), ["2023-01-05 store-1 store A: 2, 1, 1; 450, 0"]);
+    }
+
+    #[test]
+    fn only_paid_orders_of_woocommerce_are_sales() {
+        let text = "Order Number,Order Status,Order Date,SKU,Item #,Item Name,Quantity (- Refund),Item Cost,Discount Amount\n\
+                    7,Completed,2023-01-05 10:15,A,1,Tea,2,4.50,1.00\n8,Cancelled,2023-01-05 11:00,A,1,Tea,5,5.00,\n";
+        assert_eq!(rows(text), ["2023-01-05 dc-1 web A: 2, 0, 1; 900, 0"]);
+    }
+
+    #[test]
+    fn totals_are_no_item_and_the_cost_of_goods_makes_the_margin() {
+        let text =
+            "Date,SKU,Quantity,Net sales,Cost of goods\n2023-01-05,A,2,10.00,4.00\n2023-01-05,Total,2,10.00,4.00\n";
+        assert_eq!(rows(text), ["2023-01-05 dc-1 web A: 2, 0, 0; 1000, 600"]);
+    }
+
+    #[test]
+    fn a_discount_beside_a_price_is_refused_until_it_is_named() {
+        let text = "Date,SKU,Quantity,Price,Discount\n2023-01-05,A,2,10.00,5.00\n";
+        assert!(history(text, &settings()).unwrap_err().contains("column Discount is not read"));
+        assert_eq!(rows(&text.replace("Discount", "Line discount")), ["2023-01-05 dc-1 web A: 2, 0, 0; 1500, 0"]);
     }
 
     #[test]

@@ -5,13 +5,15 @@
 use rust_decimal::Decimal;
 use stockmesh_office_proto::v1::{SupplierItem, SupplierPrice};
 use stockmesh_sheets::fields::CURRENCY;
-use stockmesh_tables::{Field, Row};
+use stockmesh_sheets::products::BuyingTerms;
+use stockmesh_tables::{Field, Qualifier, Row, typed};
 use stockmesh_types::{BusinessDate, Currency, Reject};
 
-use super::{checked_item, invalid, with_new_prices};
+use super::{checked_item, invalid, prices, with_new_prices};
 
 /// Headings that tell a supplier's price list from a list of selling prices.
-pub const TELLING_HEADINGS: &str = "supplier sku|vendor sku|supplier item number|trade price|wholesale price|moq";
+pub const TELLING_HEADINGS: &str =
+    "our sku|supplier sku|vendor sku|supplier item number|trade price|wholesale price|moq";
 
 /// Fields of a price list.
 pub const FIELDS: &[Field] = &[
@@ -20,6 +22,7 @@ pub const FIELDS: &[Field] = &[
          artikelnummer|artikelnr|art nr|référence|code|ref",
     ),
     Field::text("our_sku", "your sku|your ref|your code|your item number|customer sku").or_else("sku"),
+    Field::text("supplier", "supplier name|lieferant|fournisseur").or_else("vendor|vendor name"),
     Field::text("barcode", "ean|gtin|upc|ean code|ean13"),
     Field::number("pack_size", "pack|pack qty|case size|case qty|units per case|units per pack|outer|vpe|colisage"),
     Field::number(
@@ -27,7 +30,9 @@ pub const FIELDS: &[Field] = &[
         "pack price|case price|price per pack|price per case|trade price|wholesale price|net price|unit price|\
          unit cost|price each|price per unit|cost price|cost|price|ek|stückpreis|preis|prix unitaire|prix",
     )
+    .qualified_by(Qualifier::OF_PRICES)
     .required(),
+    Field::number("price_per", "per|price unit|preiseinheit|pe"),
     CURRENCY,
     Field::number("from_units", "from quantity|from qty|break|break quantity|qty break|ab menge|staffel"),
     Field::number("minimum_units", "moq|minimum|minimum quantity|min order qty|mindestmenge"),
@@ -75,7 +80,10 @@ pub struct PriceRow {
     pack_units: Option<i64>,
     minimum_units: Option<i64>,
     lead_time_days: Option<u32>,
-    amount: Decimal,
+    /// `None`: the prices stay.
+    amount: Option<Decimal>,
+    /// Units that the amount is for, if the row says that they are several.
+    per_units: Option<i64>,
     /// Without its amount, which may depend on the pack of another row.
     price: SupplierPrice,
 }
@@ -106,13 +114,24 @@ impl PriceList {
         if amount.is_some_and(|amount| amount <= Decimal::ZERO) {
             row.wrong("purchase_price", "it must be above 0");
         }
+        let is_each = typed::word(&row.text("price_per"), &[("each", ()), ("ea", ()), ("unit", ())]).is_ok();
+        let per_units = if is_each { None } else { row.whole("price_per").filter(|units| *units != 1) };
+        if per_units.is_some_and(|units| units < 1) {
+            row.wrong("price_per", "it must be above 0");
+        } else if per_units.is_some() && self.basis == Some(Basis::Pack) {
+            row.wrong(
+                "price_per",
+                "the price is for this many units, and also for one pack: choose “One unit” in the options",
+            );
+        }
         let text = |day: Option<BusinessDate>| day.map(String::from).unwrap_or_default();
         PriceRow {
             supplier_sku: row.code("supplier_sku"),
             pack_units: row.whole("pack_size"),
             minimum_units: row.whole("minimum_units"),
             lead_time_days: row.count("lead_time"),
-            amount: row.must("purchase_price", amount),
+            amount: Some(row.must("purchase_price", amount)),
+            per_units,
             price: SupplierPrice {
                 from_units: row.whole("from_units").unwrap_or(1),
                 pack_price_minor: 0,
@@ -123,8 +142,9 @@ impl PriceList {
     }
 
     /// A price is never rounded.
-    fn pack_price_minor(&self, amount: Decimal, pack_units: i64) -> Result<i64, Reject> {
+    fn pack_price_minor(&self, amount: Decimal, per_units: Option<i64>, pack_units: i64) -> Result<i64, Reject> {
         let units = match self.basis {
+            _ if per_units.is_some() => pack_units,
             Some(Basis::Unit) => pack_units,
             None if pack_units > 1 => {
                 return Err(invalid("", "choose in the options whether prices are for a pack or a unit"));
@@ -132,7 +152,8 @@ impl PriceList {
             Some(Basis::Pack) | None => 1,
         };
         let too_large = || invalid("", "the price is too large");
-        let major = amount.checked_mul(units.into()).ok_or_else(too_large)?;
+        let major = amount.checked_mul(units.into()).and_then(|all| all.checked_div(per_units.unwrap_or(1).into()));
+        let major = major.ok_or_else(too_large)?;
         let minor = major.checked_mul(10_i64.pow(self.currency.exponent()).into()).ok_or_else(too_large)?;
         if !minor.is_integer() {
             let cost = format!("{} {}", major.normalize(), self.currency.code());
@@ -155,20 +176,45 @@ impl PriceList {
             pack_units: agreed(rows, "pack size", |row| row.pack_units)?.unwrap_or(old.pack_units),
             minimum_units: agreed(rows, "minimum", |row| row.minimum_units)?.unwrap_or(old.minimum_units),
             lead_time_days: agreed(rows, "lead time", |row| row.lead_time_days)?.unwrap_or(old.lead_time_days),
-            prices: rows.iter().map(|row| row.price.clone()).collect(),
+            prices: rows.iter().filter(|row| row.amount.is_some()).map(|row| row.price.clone()).collect(),
             ..old.clone()
         })?;
         let priced = |row: &&PriceRow| {
-            Ok(SupplierPrice {
-                pack_price_minor: self.pack_price_minor(row.amount, new.pack_units)?,
-                ..row.price.clone()
-            })
+            let minor = self.pack_price_minor(row.amount?, row.per_units, new.pack_units);
+            Some(minor.map(|pack_price_minor| SupplierPrice { pack_price_minor, ..row.price.clone() }))
         };
-        let prices = rows.iter().map(priced).collect::<Result<Vec<_>, Reject>>()?;
+        let prices = rows.iter().filter_map(priced).collect::<Result<Vec<_>, Reject>>()?;
         new.prices = with_new_prices(&old.prices, &prices, self.today);
         if new.pack_units != old.pack_units && new.prices.len() > prices.len() {
             return Err(invalid("", "the pack size can't change while prices of the old pack still apply"));
         }
         checked_item(new)
+    }
+
+    /// An item's terms after its row in a table of products. A cost that is in force already leaves the prices alone, with their breaks.
+    ///
+    /// # Errors
+    /// As for [`Self::apply`].
+    pub fn apply_terms(
+        &self,
+        old: &SupplierItem,
+        terms: &BuyingTerms,
+        cost: Option<Decimal>,
+    ) -> Result<SupplierItem, Reject> {
+        let present = prices(old, self.today).breaks.first().map(|first| first.pack_price_minor);
+        let keeps_pack = terms.pack_units.is_none_or(|units| units == old.pack_units);
+        let is_new = |cost: &Decimal| {
+            !keeps_pack || present.is_none() || self.pack_price_minor(*cost, None, old.pack_units).ok() != present
+        };
+        let row = PriceRow {
+            supplier_sku: terms.supplier_sku.clone(),
+            pack_units: terms.pack_units,
+            minimum_units: terms.minimum_order_units,
+            lead_time_days: terms.lead_time_days,
+            amount: cost.filter(|cost| *cost > Decimal::ZERO).filter(is_new),
+            per_units: None,
+            price: SupplierPrice { from_units: 1, ..SupplierPrice::default() },
+        };
+        self.apply(old, &[&row])
     }
 }

@@ -200,10 +200,12 @@ fn a_price_list_is_read_exactly_or_refused_with_the_cause() {
     };
     assert_eq!(import("Code,Case price,From qty\nA,9.00,120\nA,10.00,\n"), Ok(vec![1_000, 900]));
     assert_eq!(import("Preisliste 2027\n\nArtikelnr;VPE;Stückpreis\nA;1000;0,0035\n"), Ok(vec![350]));
+    assert_eq!(import("Our SKU,Price,Per\nA,450.00,100\n"), Ok(vec![12 * 450]));
     for (file, cause) in [
         ("Code,Price\nA,2.00\n", "for a pack or a unit"),
         ("Code,Unit price\nA,0.8333\n", "would cost 9.9996 GBP"),
         ("Code,Pack price,Currency\nA,2.00,USD\n", "currency is GBP"),
+        ("Our SKU,Pack size,Pack price €\nA,6,30.00\n", "another currency than GBP"),
         ("Code,Pack price\nA,0\n", "above 0"),
         ("Code,Pack price\nA,2.00\nA,3.00\n", "same quantity"),
         ("Code,Pack price,Pack,Break\nA,2.00,6,1\nA,3.00,12,12\n", "differ in the pack size"),
