@@ -62,7 +62,8 @@ pub fn guess(table: &Table, fields: &[Field]) -> Mapping {
                 !heading.starts_with('#')
                     && mapping.iter().all(|(name, taken)| name != field.name() && taken != heading)
             };
-            let found = headings.iter().find(|heading| is_free(heading) && fits(heading));
+            let free = headings.iter().filter(|heading| is_free(heading) && fits(heading));
+            let found = free.min_by_key(|heading| field.is_vague(heading));
             mapping.extend(found.map(|heading| (field.name().to_owned(), (*heading).to_owned())));
         }
     }

@@ -119,6 +119,10 @@ impl Drafts {
         }
     }
 
+    pub fn has(&mut self, id: &str, time_ms: i64) -> bool {
+        self.live(time_ms).iter().any(|draft| draft.id == id)
+    }
+
     /// Keeps a new draft. If there is no room, a booked one gives way, or else the uploader's oldest, or else the oldest.
     pub fn add(&mut self, draft: Draft) -> Result<(), Reject> {
         let drafts = self.live(draft.changed_ms);

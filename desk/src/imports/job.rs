@@ -21,7 +21,7 @@ use tokio::sync::Semaphore;
 
 use super::columns::{self, Mapping};
 use super::drafts::{self, Draft, HEARTBEAT, Stage};
-use super::kinds::{CURRENCY, DATES, Kind, Reader, SITE_NAMES};
+use super::kinds::{CURRENCY, DATES, IGNORE_COLUMNS, Kind, Reader, SITE_NAMES};
 use super::outcome::{Outcome, State};
 use super::{documents, history, products, recognise, sheets, statements, supplier_prices, texts as say};
 
@@ -51,6 +51,10 @@ impl Job<'_> {
 
     pub fn is_ticked(&self, field: &Field<'_>) -> bool {
         !self.get(field).is_empty()
+    }
+
+    pub fn may_ignore_columns(&self) -> bool {
+        !self.draft.plan.get(&IGNORE_COLUMNS).is_empty()
     }
 
     pub fn currency(&self) -> Result<Currency, Reject> {
@@ -196,7 +200,12 @@ async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Res
     {
         statements::remember(visitor, draft, mapping).await?;
     }
-    result
+    result?;
+    // Only a preview without a problem can be booked.
+    match outcome.questions().filter(|_| !job.is_booking() && !job.may_ignore_columns()) {
+        Some(questions) => Err(Failure::usage(questions)),
+        None => Ok(()),
+    }
 }
 
 /// Cuts off the reason's code and the field, which a failure appends to a refusal's message.

@@ -22,7 +22,9 @@ pub const WEIGHT: Field =
 pub const MAKE_SKUS: Field = Field::checkbox("make_skus", "Make SKUs for Shopify variants without one");
 pub const REPLACE_SKUS: Field = Field::checkbox("make_skus", "Make SKUs where they are missing, invalid or shared");
 pub const OTHER_COLUMNS: Field = Field::checkbox("other_columns", "Keep other columns as attributes");
-pub const NO_COST: Field = Field::checkbox("no_cost", "Book stock that has no cost at no value");
+/// Offered for any kind whose file has an unread column that changes the meaning of rows.
+pub const IGNORE_COLUMNS: Field = Field::checkbox("ignore_columns", "Import without the columns that are not read");
+pub const NO_COST: Field = Field::checkbox("no_cost", "Import stock without a cost at zero value");
 pub const COUNTRY: Field = Field::country("country", "Country").optional().hint("For addresses that name none.");
 pub const REASON: Field = Field::text("reason", "Reason").optional().max_length(200);
 pub const CHANNEL: Field = Field::text("channel", "Channel").optional().hint("For rows that name none, such as web.");
@@ -53,7 +55,7 @@ pub const ACCOUNT: Field = Field::text("account", "Expense account")
     .optional()
     .hint("For lines on no purchase order, such as Expenses:Packaging.");
 pub const CLAIM: Field = Field::checkbox("claim", "Credit note for goods sent back");
-pub const LIST_SUPPLIER: Field = Field::text("supplier", "Supplier").hint("Its name or ID.");
+pub const LIST_SUPPLIER: Field = Field::text("supplier", "Supplier").optional().hint("For rows that name none.");
 pub const PRICE_BASIS: Field = Field::choice(
     "basis",
     "Prices are for",
@@ -133,12 +135,12 @@ pub static KINDS: [Kind; 13] = [
         reader: Reader::Products,
         methods: &[products::IMPORT],
         options: &[CURRENCY, DEFAULT_SITE, WEIGHT, REASON, TAX_INCLUDED, REPLACE_SKUS, OTHER_COLUMNS, NO_COST],
-        effect: "Adds and changes products with their variants and prices, and books opening stock. Empty cells change nothing.",
+        effect: "Adds and changes products with their variants, prices and suppliers, and books opening stock. Empty cells change nothing.",
         unit: "product",
         list: None,
-        sample: "Style,Product name,Category,Colour,Size,SKU,Weight (g),Price,Cost,{site}\r\n\
-                 HOOD,Hoodie,Clothing > Hoodies,Navy,S,HOOD-NAV-S,450,45.00,18.00,6\r\n\
-                 HOOD,Hoodie,Clothing > Hoodies,Navy,M,HOOD-NAV-M,480,45.00,18.00,12\r\n",
+        sample: "Style,Product name,Category,Colour,Size,SKU,Weight (g),Price,Cost,Supplier,Pack size,Minimum stock,{site}\r\n\
+                 HOOD,Hoodie,Clothing > Hoodies,Navy,S,HOOD-NAV-S,450,45.00,18.00,Northern Knits,6,4,6\r\n\
+                 HOOD,Hoodie,Clothing > Hoodies,Navy,M,HOOD-NAV-M,480,45.00,18.00,Northern Knits,6,4,12\r\n",
     },
     Kind {
         code: "items",

@@ -3,7 +3,7 @@
 use prost::Message as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stockmesh_office_proto::v1::ProductImportPreview;
-use stockmesh_tables::{Fault, Matched, Table, csv_field};
+use stockmesh_tables::{Fault, Matched, Qualifier, Table, csv_field};
 
 use super::columns::{Column, Mapping, is_about_unmapped};
 
@@ -105,9 +105,17 @@ impl Outcome {
     }
 
     pub fn note(&mut self, note: String) {
-        if self.notes.len() < MAX_NOTES && !is_about_unmapped(&note) && !self.notes.contains(&note) {
+        let has_room = self.notes.len() < MAX_NOTES || Qualifier::is_asked_in(&note);
+        if has_room && !is_about_unmapped(&note) && !self.notes.contains(&note) {
             self.notes.push(note);
         }
+    }
+
+    /// The notes on unread columns that change the meaning of rows, one on each line.
+    pub fn questions(&self) -> Option<String> {
+        let asked: Vec<&str> =
+            self.notes.iter().map(String::as_str).filter(|note| Qualifier::is_asked_in(note)).collect();
+        (!asked.is_empty()).then(|| asked.join("\n"))
     }
 
     pub fn map(&mut self, columns: &[(&'static str, String)]) {

@@ -18,6 +18,7 @@ use kit::web::{
     link_row, post_form, row, steps,
 };
 use maud::{Markup, html};
+use ring::digest::{Context, SHA256};
 use stockmesh_office_proto::v1::FileImport;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
@@ -154,7 +155,24 @@ async fn show(visitor: Visitor) -> Reply {
     render(&visitor, &editor).await
 }
 
-pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
+/// The same form with the same file has the same id, so that a double tap leads to one import.
+fn draft_id(owner: &str, upload: &Upload) -> String {
+    let request = upload.form.request().unwrap_or_else(|_| new_request_id());
+    let mut digest = Context::new(&SHA256);
+    digest.update(format!("{owner}\n{request}\n{}\n{}\n", upload.form.get(preview::KIND), upload.name).as_bytes());
+    digest.update(&upload.file);
+    digest.finish().as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
+}
+
+/// Stores a file, starts its preview, and returns the id of its draft.
+pub async fn receive(visitor: &Visitor, upload: Upload) -> Result<String, Reject> {
+    // A task of its own: a second tap makes the browser drop the first request.
+    let receiving = tokio::spawn(keep(visitor.clone(), upload));
+    receiving.await.map_err(|_| Reject::new(Reason::ShuttingDown, say::BROKE_OFF))?
+}
+
+async fn keep(visitor: Visitor, upload: Upload) -> Result<String, Reject> {
+    let visitor = &visitor;
     if upload.file.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NO_FILE).field(FILE.name));
     }
@@ -170,9 +188,11 @@ pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
         CARRIED.map(|name| (name, upload.form.get(name).to_owned())).into_iter().filter(|(_, value)| !value.is_empty()),
     );
     let values = values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+    let owner = visitor.credentials.caller.principal().to_string();
+    let id = draft_id(&owner, &upload);
     let draft = Draft {
-        id: new_request_id(),
-        owner: visitor.credentials.caller.principal().to_string(),
+        id: id.clone(),
+        owner,
         name: if name.trim().is_empty() { say::FILE.to_owned() } else { name },
         plan: Plan { kind: Kind::of(upload.form.get(preview::KIND)), values, mapping: None },
         file: Bytes::new(),
@@ -183,9 +203,14 @@ pub async fn keep(visitor: &Visitor, upload: Upload) -> Result<Draft, Reject> {
         changed_ms: now_ms(),
     };
     let (added, file) = (draft.clone(), Bytes::from(upload.file));
-    drafts::change(&visitor.desk, |drafts| drafts.add(added)).await??;
-    FILES.put(&visitor.desk, &draft.id, file.clone()).await?;
-    Ok(Draft { file, ..draft })
+    let adding = drafts::change(&visitor.desk, move |drafts| {
+        if drafts.has(&added.id, added.changed_ms) { Ok(false) } else { drafts.add(added).map(|()| true) }
+    });
+    if adding.await?? {
+        FILES.put(&visitor.desk, &id, file.clone()).await?;
+        job::start(visitor, Draft { file, ..draft }).await;
+    }
+    Ok(id)
 }
 
 async fn upload(visitor: Visitor, upload: Upload) -> Reply {
@@ -194,12 +219,8 @@ async fn upload(visitor: Visitor, upload: Upload) -> Reply {
         return Err(Reject::new(Reason::NotAllowed, say::NO_KINDS).into());
     }
     let editor = Editor::submitted(&visitor.locale, &upload.form);
-    match keep(&visitor, upload).await {
-        Ok(draft) => {
-            let next = preview::address_of(&draft.id);
-            job::start(&visitor, draft).await;
-            Ok(redirect(&next))
-        }
+    match receive(&visitor, upload).await {
+        Ok(id) => Ok(redirect(&preview::address_of(&id))),
         Err(reject) => {
             editor.refuse(reject);
             render(&visitor, &editor).await

@@ -10,11 +10,12 @@ use kit::web::{
 };
 use maud::{Markup, html};
 use stockmesh_service::clock::now_ms;
+use stockmesh_tables::Qualifier;
 use stockmesh_types::{Currency, Reason, Reject};
 
 use super::columns::{Column as FileColumn, Mapping};
 use super::drafts::{self, Draft, FILES, Plan, SKIPPED_FILES, Stage};
-use super::kinds::{CURRENCY, KINDS, Kind, Reader};
+use super::kinds::{CURRENCY, IGNORE_COLUMNS, KINDS, Kind, Reader};
 use super::outcome::{Row, State};
 use super::{SHOW, job, products, texts as say};
 
@@ -164,6 +165,7 @@ fn preview_page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: Option<
         div.body { div.fields {
             (editor.field(&Field::choice(KIND, say::KIND, &choices)))
             @for field in kind.map(|kind| kind.options).unwrap_or_default() { (editor.field(field)) }
+            @if outcome.questions().is_some() || Qualifier::is_asked_in(&outcome.problem) { (editor.field(&IGNORE_COLUMNS)) }
         } }
     };
     let is_ready = outcome.problem.is_empty() && outcome.count(State::New) > 0;
@@ -243,7 +245,7 @@ fn plan_of(draft: &Draft, editor: &Editor, form: &Form) -> Result<Plan, Reject> 
     let mut plan = Plan { kind: Kind::of(form.get(KIND)), mapping: None, values: draft.plan.values.clone() };
     // The form has the options and columns of the previewed kind.
     let Some(kind) = draft.plan.kind.filter(|_| plan.kind == draft.plan.kind) else { return Ok(plan) };
-    for field in kind.options {
+    for field in kind.options.iter().chain([&IGNORE_COLUMNS]) {
         let value = if editor.get(field).is_empty() && field.name != CURRENCY.name {
             String::new()
         } else {

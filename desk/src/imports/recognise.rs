@@ -65,6 +65,17 @@ fn has_variants(opened: &Opened) -> bool {
     has_all(opened, &[NAME, OPTION]) || has_all(opened, &[NAME, "s", "m", "l"])
 }
 
+/// Whether a table is the product export of WooCommerce or Square.
+fn is_shop_export(opened: &Opened) -> bool {
+    has_all(opened, &["type", "sku", "name", "regular price"])
+        || has_all(opened, &["item name", "variation name", "price"])
+}
+
+/// Whether a table names products with their suppliers.
+fn has_suppliers(opened: &Opened) -> bool {
+    has_all(opened, &[NAME, "supplier|supplier name|main supplier|lieferant|fournisseur"])
+}
+
 /// Whether a table names products with their tax, which only the reader of products turns into a class. It knows no special prices.
 fn has_taxes(opened: &Opened) -> bool {
     const SPECIAL: &str = "channel|from|until|from date|until date|from quantity|country|customer group";
@@ -80,6 +91,9 @@ fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Rea
         let products = if has_variants(opened) { Reader::Products } else { Reader::Migration(MoveTable::Items) };
         return Some(Ok(if is_inventory { Reader::Migration(MoveTable::Stock) } else { products }));
     }
+    if is_shop_export(opened) {
+        return Some(Ok(Reader::Products));
+    }
     let found = if has(opened, ITEM) && has_site_column(file, sites) {
         Some(Ok(Reader::Migration(MoveTable::Stock)))
     } else {
@@ -88,7 +102,7 @@ fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Rea
     match found {
         // Sales and orders have sizes and colours too.
         None | Some(Ok(Reader::Prices | Reader::Migration(MoveTable::Items | MoveTable::Stock)))
-            if has_variants(opened) =>
+            if has_variants(opened) || has_suppliers(opened) =>
         {
             Some(Ok(Reader::Products))
         }

@@ -11,7 +11,7 @@ use desk_orders::customers;
 use desk_supply::stock;
 use kit::Desk;
 use kit::rpc::Link;
-use kit::store::params;
+use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::data_migration::{Finding, Kind as MoveTable, Matter, Place, Settings, Source};
 use stockmesh_desk_core::sales::history::{self, normalized};
 use stockmesh_office_proto::v1::{SalesAlias, SalesFileOptions, SetStockMinimumsRequest, StockMinimum};
@@ -32,7 +32,7 @@ use crate::data_migration::book::book;
 use crate::data_migration::rehearse::{KEPT, Rehearsed, rehearse};
 
 /// Minimums in one transaction.
-const MINIMUMS_AT_ONCE: usize = 500;
+pub const MINIMUMS_AT_ONCE: usize = 500;
 /// Pending price changes that a file is compared with.
 const PENDING_CHANGES: usize = 100;
 
@@ -258,6 +258,11 @@ pub async fn prices(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure>
     Ok(())
 }
 
+pub fn is_minimum_set(connection: &Connection, minimum: &StockMinimum) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM stock_minimum WHERE item = ?1 AND node = ?2 AND quantity = ?3";
+    connection.exists(sql, params![minimum.item, minimum.node, minimum.quantity])
+}
+
 pub async fn minimums(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let (desk, client) = (&job.visitor.desk, job.visitor.client());
     let sites: BTreeMap<String, String> = job.sites()?.into_iter().map(|(name, id)| (normalized(&name), id)).collect();
@@ -286,9 +291,7 @@ pub async fn minimums(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failur
         let minimums: Vec<StockMinimum> = rows.iter().map(|(_, one)| one.clone()).collect();
         let wanted = minimums.clone();
         let read = desk.readers.read(move |connection| {
-            let sql = "SELECT 1 FROM stock_minimum WHERE item = ?1 AND node = ?2 AND quantity = ?3";
-            let is_set = |one: &StockMinimum| connection.exists(sql, params![one.item, one.node, one.quantity]);
-            Ok(wanted.iter().map(is_set).collect::<Result<Vec<bool>, _>>()?)
+            Ok(wanted.iter().map(|one| is_minimum_set(connection, one)).collect::<Result<Vec<bool>, _>>()?)
         });
         let are_set = read.await?;
         if job.is_booking() {

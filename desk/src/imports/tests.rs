@@ -55,6 +55,18 @@ fn a_list_with_names_and_vat_is_one_of_products() {
 }
 
 #[test]
+fn exports_of_shops_and_lists_with_suppliers_are_products() {
+    for heading in [
+        "ID,Type,SKU,Name,Published,Regular price",
+        "Token,Item Name,Variation Name,SKU,Price",
+        "SKU,Name,Price,Supplier",
+    ] {
+        assert_eq!(recognised(&format!("{heading}\n")), Ok("products"), "{heading}");
+    }
+    assert_eq!(recognised("Date,Item,Qty,SKU,Net Sales,Event Type,Location\n"), Ok("sales"));
+}
+
+#[test]
 fn tables_of_other_importers_are_named_and_not_taken_for_ours() {
     assert!(recognised("currency,rate\nUSD,1.08\n").unwrap_err().contains("exchange rates"));
     assert!(recognised("Card number,Remaining\nGC-1,25.00\n").unwrap_err().contains("gift cards"));

@@ -10,7 +10,7 @@ pub const FILE: &str = "File";
 pub const FILE_HINT: &str = "Choose a file or drop it here: a workbook, CSV, a statement or an invoice, up to 32 MB. \
                              Only you can see it, and it is deleted after 30 minutes.";
 pub const KIND: &str = "Kind of file";
-pub const RECOGNISE: &str = "Recognise from the content";
+pub const RECOGNISE: &str = "Detect automatically";
 pub const PREVIEW: &str = "Preview";
 pub const UPDATE: &str = "Update preview";
 pub const NOTHING_YET: &str = "Nothing is imported yet.";
@@ -70,20 +70,20 @@ pub const CHANGED_PLAN: &str = "Nothing is imported yet, because your choices ch
 pub const NO_FILE: &str = "choose a file that is not empty";
 pub const GONE: &str = "the file is no longer here: upload it again";
 pub const BUSY: &str = "other files are being imported: try again in a few minutes";
-pub const BROKE_OFF: &str = "the import broke off";
+pub const BROKE_OFF: &str = "the import was interrupted";
 pub const PARTLY: &str = "a part may be imported already: update the preview, and import the rest";
 pub const UNKNOWN: &str = "the kind of this file was not recognised: choose it, and map the columns";
-pub const NO_KINDS: &str = "none of your roles imports files";
+pub const NO_KINDS: &str = "your roles can't import files";
 pub const NO_SAMPLE: &str = "there is no such sample";
 pub const NO_IMPORT: &str = "there is no such sales history";
-pub const BANK_TABLE: &str = "a bank";
+pub const BANK_TABLE: &str = "your bank";
 pub const EARLIER_PART: &str = "Unfinished part of an earlier import";
 pub const CHANGED_PRICES: &str = "Changed prices";
-pub const UNCHANGED_PRICES: &str = "Prices that stay as they are";
+pub const UNCHANGED_PRICES: &str = "Unchanged prices";
 pub const PENDING: &str = "the same change awaits approval";
 pub const NO_PRICE: &str = "no price";
-pub const EARLIER_SALES: &str = "Sales that an earlier import has";
-pub const IN_THE_BOOKS: &str = "the books have this site's sales from that day on";
+pub const EARLIER_SALES: &str = "Sales that were imported earlier";
+pub const IN_THE_BOOKS: &str = "this site's sales from that day on are in the books already";
 pub const UNPAID: &str = "not paid yet";
 
 kit::texts! {
@@ -94,12 +94,12 @@ kit::texts! {
     imported(count: &str) = "{count} imported.";
     will_skip(count: &str) = "{count} will be skipped.";
     remove(name: &str) = "Remove {name}";
-    remove_effect(count: &str, name: &str) = "The {count} of {name} leave all reports. The books don’t change.";
+    remove_effect(count: &str, name: &str) = "The {count} of {name} are removed from all reports. The books don’t change.";
     elsewhere(name: &str) = "this looks like {name}, which can't be imported on this page. If it is something else, choose its kind";
     not_yours(kind: &str) = "your roles can't import {}. If the file is something else, choose its kind", kind.to_lowercase();
-    other_kind(format: &str) = "the file was read as {format}, which is another kind: choose that kind";
+    other_kind(format: &str) = "this is another kind of file ({}): change “Kind of file”", format_name(format);
+    read_as(format: &str) = "file format: {}", format_name(format);
     other_format(effect: &str) = "the file is not in a format of this kind. {effect}";
-    read_as(format: &str) = "read as {format}";
     mapped_twice(field: &str) = "two columns are imported as {field}: choose one";
     no_pair(label: &str, line: &str) = "{label}: {line:?} needs an equals sign between its two parts";
     no_site(name: &str) = "there is no site {name:?}";
@@ -113,6 +113,10 @@ kit::texts! {
     sales_from(site: &str, day: &str) = "{site} from {day}";
     net_sales(amounts: &str) = "net sales of {amounts}";
     closed_in_shop(why: &str) = "{why} in the shop";
+}
+
+fn format_name(format: &str) -> String {
+    format.strip_prefix("table of ").map_or_else(|| format.to_owned(), |bank| format!("statement from {bank}"))
 }
 
 pub fn count(locale: &Locale, count: u64, unit: &str) -> String {
@@ -129,6 +133,11 @@ pub fn field(name: &str) -> String {
         "description" => "Item name".to_owned(),
         "units" => "Quantity".to_owned(),
         "net" => "Net sales, without tax".to_owned(),
+        "unit_price" => "Unit price, before discounts".to_owned(),
+        "paid_price" => "Unit price, after discounts".to_owned(),
+        "line_discount" => "Discount on the whole row".to_owned(),
+        "price_per" => "Units that the price is for".to_owned(),
+        "kind" => "Sale or refund".to_owned(),
         "customer" => "Customer number".to_owned(),
         "street2" => "Street, second line".to_owned(),
         "supplier_sku" => "Supplier's item number".to_owned(),
@@ -172,6 +181,14 @@ const ADVICE: &[(&str, &str)] = &[
     (", or put # before its name to pass it over", ", or choose under “Columns”"),
     ("put # before the other one's name", "choose one under “Columns”"),
     (": the settings can name what takes the place of blanks", ""),
+    (
+        "correct the file, or put # before the heading to import without it",
+        "choose its meaning under “Columns”, correct the file, or tick “Import without the columns that are not read”",
+    ),
+    ("passed over", "left out"),
+    ("stands in line", "is in line"),
+    ("is beyond any amount", "is too large"),
+    ("is beyond what can be counted", "is too large"),
 ];
 
 /// Rewords a closing `with --column sign=D/C`.

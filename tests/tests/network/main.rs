@@ -39,6 +39,7 @@ mod money_pages;
 mod moving;
 mod new_order;
 mod office;
+mod one_file;
 mod one_node;
 mod one_tax;
 mod order_list;

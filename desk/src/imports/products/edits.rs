@@ -107,6 +107,8 @@ pub fn edits(
     if !given.is_empty() {
         edits.set("", "options", &options.join("\n"));
     }
+    let others: Vec<&Variant> =
+        known.product.variants.iter().filter(|one| !known.variants.contains_key(&one.item)).collect();
     for variant in &product.variants {
         let (sku, old) = (variant.sku.as_str(), known.variants.get(&variant.sku));
         if old.is_some() && known.product.variant(sku).is_none() {
@@ -115,7 +117,11 @@ pub fn edits(
         for (name, value) in variant.options.iter().filter(|option| is_real(option, sku)) {
             let name =
                 options.iter().copied().find(|option| option.eq_ignore_ascii_case(name)).unwrap_or(name.as_str());
-            edits.set(sku, &format!("option.{name}"), value);
+            let field = format!("option.{name}");
+            // Variants that the sheet lacks keep their spelling, so the sheet's `red` must join their `Red`.
+            let mut spellings = others.iter().map(|other| other.values.get(&field));
+            let lower = value.to_lowercase();
+            edits.set(sku, &field, spellings.find(|old| old.to_lowercase() == lower).unwrap_or(value.as_str()));
         }
         let weight = variant.weight_grams.or(old.is_none().then_some(weight_grams));
         edits.set_given(sku, "weight_grams", weight.map(|grams| grams.to_string()).as_deref());

@@ -2,12 +2,13 @@
 //!
 //! ```text
 //!   file ──▶ plan: edits, reviewed by the item master ──▶ preview
-//!                 └── accepted ──▶ tables ──▶ run: categories, products ──▶ prices ──▶ stock ──▶ pictures
+//!                 └── accepted ──▶ tables ──▶ run: categories, products ──▶ buying, prices ──▶ stock ──▶ pictures
 //! ```
 //!
 //! Each step calls the owner of its data with the importer's present roles, under ids that were stored first, so it can be repeated after a crash.
 //! Must not know: the layouts of spreadsheets, which `stockmesh_sheets::products` reads.
 
+mod buying;
 mod edits;
 pub mod pages;
 mod pictures;
@@ -65,6 +66,7 @@ pub fn roles(client: &ServiceClient) -> Vec<(String, String)> {
 async fn import(
     client: &ServiceClient,
     request: ImportProductsRequest,
+    may_ignore_columns: bool,
     outcome: &mut Outcome,
 ) -> Result<Option<ProductImport>, Reject> {
     let ImportProductsRequest { request_id, name, content, options, validate_only } = request;
@@ -82,12 +84,17 @@ async fn import(
         prices: preview.prices,
         stock_rows: work.stock.len() as u64,
         pictures: preview.pictures,
+        supplier_items: preview.supplier_items,
+        minimums: preview.minimums,
         currency_code: preview.currency_code.clone(),
         ..ProductImport::default()
     };
     outcome.products = Some(preview);
     if validate_only {
         return Ok(None);
+    }
+    if let Some(questions) = outcome.questions().filter(|_| !may_ignore_columns) {
+        return Err(Reject::new(Reason::InvalidValue, questions).field("options.columns"));
     }
     let counts = (outcome.count(State::New), outcome.count(State::Skipped));
     let (work, credentials) = (work.encoded()?, client.credentials().clone());
@@ -119,7 +126,7 @@ pub async fn read(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Reject> {
         options: Some(options),
         validate_only: !job.is_booking(),
     };
-    if let Some(import) = import(&job.visitor.client(), request, outcome).await? {
+    if let Some(import) = import(&job.visitor.client(), request, job.may_ignore_columns(), outcome).await? {
         outcome.import_id = import.import_id;
     }
     Ok(())
@@ -138,7 +145,7 @@ pub async fn call(client: ServiceClient, request: ImportProductsRequest) -> Resu
     let turn = TURNS.acquire().await;
     let running = tokio::task::spawn_blocking(move || -> Result<ImportProductsResponse, Reject> {
         let (_turn, mut outcome) = (turn, Outcome::default());
-        let product_import = Handle::current().block_on(import(&client, request, &mut outcome))?;
+        let product_import = Handle::current().block_on(import(&client, request, false, &mut outcome))?;
         let skipped_rows = outcome.count(State::Skipped);
         let Outcome { products, notes, skipped_file, .. } = outcome;
         let skipped_csv = if skipped_file.len() <= MAX_SKIPPED_BYTES { skipped_file } else { String::new() };

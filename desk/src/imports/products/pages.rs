@@ -12,8 +12,8 @@ use maud::{Markup, html};
 use stockmesh_office_proto::v1::{ProductImport, ProductImportPreview, ProductImportStep as Step};
 
 use super::{IMPORT, KIND, SHOW, tables, texts as say};
-use crate::imports::pages::{SAMPLE, keep, latest};
-use crate::imports::{job, preview, texts as common};
+use crate::imports::pages::{SAMPLE, latest, receive};
+use crate::imports::{preview, texts as common};
 
 pub const ADDRESS: &str = "/items/import";
 const FILE: Field = Field::upload("file", common::FILE, "").hint(say::FILE_HINT);
@@ -48,6 +48,11 @@ pub fn summary(visitor: &Visitor, preview: &ProductImportPreview) -> Markup {
                 @let note = say::stock_note(&units, &common::count(locale, total.items, "item"));
                 (row(say::stock_at(&locale.site(&total.node)), note, locale.money(total.value_minor, &preview.currency_code)))
             }
+            @if !preview.new_suppliers.is_empty() {
+                (row(say::NEW_SUPPLIERS, preview.new_suppliers.join(", "), common::number(locale, preview.new_suppliers.len() as u64)))
+            }
+            @if preview.supplier_items > 0 { (row(say::SUPPLIER_ITEMS, "", common::number(locale, preview.supplier_items))) }
+            @if preview.minimums > 0 { (row(say::MINIMUMS, "", common::number(locale, preview.minimums))) }
             (row(say::NEW_CATEGORIES, "", common::number(locale, preview.new_categories)))
             (row(say::PICTURES, "", common::number(locale, preview.pictures)))
         }
@@ -55,6 +60,7 @@ pub fn summary(visitor: &Visitor, preview: &ProductImportPreview) -> Markup {
     };
     html! {
         @if !owners.is_empty() && !is_alone { (notice(Tone::Care, say::needs_approval(&owners))) }
+        @if !preview.new_suppliers.is_empty() && !is_alone { (notice(Tone::Care, say::SUPPLIERS_NEED_APPROVAL)) }
         (card(say::SUMMARY, content))
         (preview::list_card(visitor, say::SIMILAR, preview.similar.iter().map(String::as_str)))
     }
@@ -86,9 +92,10 @@ async fn upload_page(visitor: &Visitor, editor: &Editor) -> Reply {
     Ok(visitor.page(Head::new(say::TITLE).line(say::LINE), content))
 }
 
-fn progress_row(visitor: &Visitor, import: &ProductImport, step: Step, done: u64, all: u64) -> Markup {
+fn progress_row(visitor: &Visitor, import: &ProductImport, step: Step, label: &str, done: u64, all: u64) -> Markup {
     let (tone, word) = match import.step() {
         Step::Stopped => (Tone::Stop, say::LEFT_OUT),
+        _ if done == all => (Tone::Fine, common::DONE),
         now if now < step => (Tone::Neutral, say::LATER),
         now if now == step && import.waits_for.is_empty() => (Tone::Info, say::UNDER_WAY),
         now if now == step => (Tone::Care, say::WAITING),
@@ -96,7 +103,7 @@ fn progress_row(visitor: &Visitor, import: &ProductImport, step: Step, done: u64
         _ => (Tone::Fine, common::DONE),
     };
     let counts = say::part_of(&common::number(&visitor.locale, done), &common::number(&visitor.locale, all));
-    html! { @if all > 0 { (row(say::step(step), counts, badge(tone, word))) } }
+    html! { @if all > 0 { (row(label, counts, badge(tone, word))) } }
 }
 
 fn progress_page(visitor: &Visitor, import: &ProductImport) -> Reply {
@@ -113,13 +120,16 @@ fn progress_page(visitor: &Visitor, import: &ProductImport) -> Reply {
         _ if import.waits_for.is_empty() => notice(Tone::Info, common::BOOKING),
         _ => notice(Tone::Care, waits),
     };
+    let parts = [
+        (Step::Products, say::step(Step::Products), import.products_done, import.products),
+        (Step::Prices, say::SUPPLIER_ITEMS, import.supplier_items_done, import.supplier_items),
+        (Step::Prices, say::MINIMUMS, import.minimums_done, import.minimums),
+        (Step::Prices, say::step(Step::Prices), import.prices_done, import.prices),
+        (Step::Stock, say::step(Step::Stock), import.stock_rows_done, import.stock_rows),
+        (Step::Pictures, say::step(Step::Pictures), import.pictures_done, import.pictures),
+    ];
     let rows = html! {
-        ul.rows {
-            (progress_row(visitor, import, Step::Products, import.products_done, import.products))
-            (progress_row(visitor, import, Step::Prices, import.prices_done, import.prices))
-            (progress_row(visitor, import, Step::Stock, import.stock_rows_done, import.stock_rows))
-            (progress_row(visitor, import, Step::Pictures, import.pictures_done, import.pictures))
-        }
+        ul.rows { @for (part, label, done, all) in parts { (progress_row(visitor, import, part, label, done, all)) } }
     };
     let unlisted = import.problem_count.saturating_sub(import.problems.len() as u64);
     let more = (unlisted > 0).then(|| say::unlisted(unlisted));
@@ -153,12 +163,8 @@ pub async fn show(visitor: Visitor) -> Reply {
 pub async fn upload(visitor: Visitor, upload: Upload) -> Reply {
     visitor.may(IMPORT)?;
     let editor = Editor::submitted(&visitor.locale, &upload.form);
-    match keep(&visitor, upload).await {
-        Ok(draft) => {
-            let next = preview::address_of(&draft.id);
-            job::start(&visitor, draft).await;
-            Ok(redirect(&next))
-        }
+    match receive(&visitor, upload).await {
+        Ok(id) => Ok(redirect(&preview::address_of(&id))),
         Err(reject) => {
             editor.refuse(reject);
             upload_page(&visitor, &editor).await

@@ -13,11 +13,12 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_proto::desk::v1::Price;
 use stockmesh_sheets::items::DEFAULT_WEIGHT_GRAMS;
-use stockmesh_sheets::products::{self as sheet, ProductSheet, Role};
+use stockmesh_sheets::products::{self as sheet, BuyingTerms, ProductSheet, Role};
 use stockmesh_sheets::stock::minor_of;
 use stockmesh_tables::{Fault, Opened};
 use stockmesh_types::{BusinessDate, Currency, ItemId, Reason, Reject};
 
+use super::buying::{self, BuyingPlanner, BuyingWork};
 use super::edits::{self, StoredProduct};
 use super::tables::{NewCategory, Picture, StockRow, Work};
 use super::taxes::Taxes;
@@ -40,6 +41,7 @@ struct Entry {
     /// Ids of the categories on its path that don't exist yet, from the top down.
     new_categories: Vec<String>,
     prices: Vec<Price>,
+    buying: BuyingWork,
     stock: Vec<StockRow>,
     pictures: Vec<Picture>,
 }
@@ -52,6 +54,7 @@ struct Planner {
     taxes_inside: Option<bool>,
     today: BusinessDate,
     taxes: Taxes,
+    buying: BuyingPlanner,
     /// Ids of existing and new categories, by their paths in lower case.
     categories: BTreeMap<String, String>,
     category_ids: BTreeSet<String>,
@@ -193,7 +196,8 @@ impl Planner {
         let current = CurrentPrices { currency: self.currency, day: self.today };
         for variant in &product.variants {
             let old = known.variants.get(&variant.sku);
-            let is_draft = edits::status(product.status, old) == Status::Draft;
+            let status = edits::status(product.status, old);
+            let is_draft = status == Status::Draft;
             let has_stock = variant.stock.values().any(|units| *units > 0);
             let remarks = [
                 (old.is_none() && variant.weight_grams.is_none(), say::NO_WEIGHT),
@@ -221,6 +225,10 @@ impl Planner {
                 price => entry.prices.extend(price),
             }
             self.add_stock(connection, variant, &mut entry)?;
+            if status != Status::Ended {
+                let remarks = self.buying.add(connection, variant, &mut entry.buying)?;
+                remarks.into_iter().for_each(|remark| self.remark(remark));
+            }
         }
         Ok(entry)
     }
@@ -247,6 +255,7 @@ impl Planner {
         first.edit.edits.extend(entry.edit.edits);
         first.new_categories.extend(entry.new_categories);
         first.prices.extend(entry.prices);
+        first.buying.append(entry.buying);
         first.stock.extend(entry.stock);
         first.pictures.extend(entry.pictures);
         Ok(())
@@ -263,7 +272,7 @@ fn read(
     options: &ProductImportOptions,
     currency: Currency,
     outcome: &mut Outcome,
-) -> Result<ProductSheet, Reject> {
+) -> Result<(ProductSheet, BTreeMap<String, BuyingTerms>), Reject> {
     let (sites, mut roles) = (super::sites(client), BTreeMap::new());
     let all = Role::all(&sites);
     for ProductImportColumn { position, role, .. } in &options.columns {
@@ -281,7 +290,7 @@ fn read(
     let opened = Opened::read(file).map_err(|fault| refuse(fault.to_string()))?;
     let rows = opened.count_rows().map_err(|fault| refuse(fault.to_string()))?;
     crate::imports::recognise::check_item_rows(rows).map_err(refuse)?;
-    let sheet = sheet::read(opened, &settings).map_err(|faults| refuse(faults.to_string()))?;
+    let (sheet, terms) = sheet::read_with_buying(opened, &settings).map_err(|faults| refuse(faults.to_string()))?;
     for (at, sheet::Column { heading, role, samples }) in sheet.columns.iter().enumerate().take(MAX_COLUMNS) {
         let examples = samples.iter().map(|sample| shortened(sample)).collect::<Vec<_>>().join(" · ");
         let field = if *role == Role::Ignored { String::new() } else { role.to_string() };
@@ -297,7 +306,7 @@ fn read(
     for note in sheet.table.notes().iter().cloned().chain(sheet.warnings.iter().map(Fault::to_string)) {
         outcome.note(note);
     }
-    Ok(sheet)
+    Ok((sheet, terms))
 }
 
 async fn planner(
@@ -314,6 +323,7 @@ async fn planner(
         taxes_inside: options.prices_exclude_tax.then_some(false),
         today: prices::today(&client.desk),
         taxes,
+        buying: BuyingPlanner::new(client, currency, prices::today(&client.desk)),
         category_ids: categories.iter().map(|category| category.category_id.clone()).collect(),
         categories: categories.into_iter().map(|one| (one.path.to_lowercase(), one.category_id)).collect(),
         new_categories: BTreeMap::new(),
@@ -351,7 +361,13 @@ impl Tally {
             changes.insert("Category");
         }
         let is_edited = !changes.is_empty();
-        let others = [(entry.prices.len(), "Price"), (entry.stock.len(), "Stock"), (entry.pictures.len(), "Pictures")];
+        let others = [
+            (entry.prices.len(), "Price"),
+            (entry.buying.offers.len(), "Supplier"),
+            (entry.buying.minimums.len(), "Minimum stock"),
+            (entry.stock.len(), "Stock"),
+            (entry.pictures.len(), "Pictures"),
+        ];
         changes.extend(others.into_iter().filter(|(count, _)| *count > 0).map(|(_, label)| label));
         let first = if entry.is_new { *self.names.entry(name_key(&entry.name)).or_insert(line) } else { line };
         if first != line {
@@ -377,6 +393,7 @@ impl Tally {
         self.categories.extend(entry.new_categories);
         self.work.products.products.extend(is_edited.then_some(entry.edit));
         self.work.prices.prices.extend(entry.prices);
+        self.work.buying.append(entry.buying);
         self.work.stock.extend(entry.stock);
         self.work.pictures.extend(entry.pictures);
     }
@@ -392,11 +409,12 @@ pub async fn plan(
     let desk = &client.desk;
     let currency = Currency::entered(&options.currency_code).map_err(|reject| reject.field("options.currency_code"))?;
     let reason = Format::Text(200).read(&options.reason).map_err(|reject| reject.field("options.reason"))?;
-    let ProductSheet { columns, products, faults, prices_include_tax, table, .. } =
+    let (ProductSheet { columns, products, faults, prices_include_tax, table, .. }, terms) =
         read(client, file, options, currency, outcome)?;
     items::catch_up(desk).await;
     let mut planner = Planner { faults, ..planner(client, options, currency).await? };
     planner.taxes_inside = prices_include_tax.or(planner.taxes_inside);
+    planner.buying.terms = terms;
     let mut products = products.into_iter();
     while !products.as_slice().is_empty() {
         let chunk: Vec<sheet::Product> = products.by_ref().take(CHUNK).collect();
@@ -407,7 +425,7 @@ pub async fn plan(
         };
         planner = desk.readers.read(add).await?;
     }
-    let Planner { entries, mut faults, remarks, new_categories, taxes, .. } = planner;
+    let Planner { entries, mut faults, remarks, new_categories, taxes, buying: buyer, .. } = planner;
     let (mut entries, mut tally, mut awaited) = (entries.into_iter(), Tally::default(), BTreeSet::new());
     while !entries.as_slice().is_empty() {
         let chunk: Vec<Entry> = entries.by_ref().take(CHUNK).collect();
@@ -443,12 +461,18 @@ pub async fn plan(
         heading: column.heading,
     };
     preview.similar.truncate(CHUNK);
+    let new_suppliers = buyer.new_suppliers(&work.buying);
+    let names = new_suppliers.clone();
+    preview.similar.extend(desk.readers.read(move |connection| Ok(buying::similar(connection, &names)?)).await?);
     let preview = ProductImportPreview {
         columns: (0_u32..).zip(columns).map(column).collect(),
         currency_code: currency.code().to_owned(),
         prices: work.prices.prices.len() as u64,
         pictures: work.pictures.len() as u64,
         new_categories: work.categories.len() as u64,
+        new_suppliers,
+        supplier_items: work.buying.offers.len() as u64,
+        minimums: work.buying.minimums.len() as u64,
         stock: stock.into_iter().map(|(node, total)| OpeningStockTotal { node, ..total }).collect(),
         awaited_owners: awaited.into_iter().collect(),
         ..preview

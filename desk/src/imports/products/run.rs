@@ -20,7 +20,7 @@ use stockmesh_service::status::retry_delay;
 use stockmesh_types::Reject;
 
 use super::tables::{self, MAX_PROBLEMS, NewCategory};
-use super::{PRICES_AT_ONCE, pictures, stock, texts as say};
+use super::{PRICES_AT_ONCE, buying, pictures, stock, texts as say};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 pub const STEPS: [Step; 4] = [Step::Products, Step::Prices, Step::Stock, Step::Pictures];
@@ -140,6 +140,7 @@ impl Run {
     }
 
     async fn prices(&mut self) -> Result<bool, Reject> {
+        buying::apply(self).await?;
         let mut done = 0;
         for (n, change_id) in self.import.price_change_ids.clone().into_iter().enumerate() {
             let mut found = self.price_change(&change_id).await?;
@@ -178,7 +179,7 @@ impl Run {
         match result {
             Ok(false) => {}
             Ok(true) => self.import.set_step(next),
-            Err(reject) if is_down(&reject) || retry_delay(reject.reason).is_some() => {
+            Err(reject) if is_temporary(&reject) => {
                 self.import.waits_for = say::retry(&reject.message);
             }
             Err(reject) => {
@@ -188,6 +189,11 @@ impl Run {
             }
         }
     }
+}
+
+/// Whether another attempt may succeed.
+pub fn is_temporary(reject: &Reject) -> bool {
+    is_down(reject) || retry_delay(reject.reason).is_some()
 }
 
 /// False for the variants of a product that was refused.

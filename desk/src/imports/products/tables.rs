@@ -11,6 +11,7 @@ use stockmesh_proto::desk::v1::ChangePricesRequest;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 
+use super::buying::BuyingWork;
 use crate::imports::history;
 
 pub const MIGRATION: &str = "
@@ -71,13 +72,14 @@ pub struct Work {
     pub categories: Vec<NewCategory>,
     pub products: SubmitProductChangeRequest,
     pub prices: ChangePricesRequest,
+    pub buying: BuyingWork,
     pub stock: Vec<StockRow>,
     /// A product's pictures are adjacent.
     pub pictures: Vec<Picture>,
 }
 
 /// The parts of some work, by name.
-pub type Parts = [(&'static str, Vec<u8>); 5];
+pub type Parts = [(&'static str, Vec<u8>); 6];
 
 fn json(value: &impl Serialize) -> Result<Vec<u8>, Reject> {
     serde_json::to_vec(value).map_err(|error| Reject::new(Reason::InvalidValue, error.to_string()))
@@ -89,6 +91,7 @@ impl Work {
             ("categories", json(&self.categories)?),
             ("products", self.products.encode_to_vec()),
             ("prices", self.prices.encode_to_vec()),
+            ("buying", self.buying.encode_to_vec()),
             ("stock", json(&self.stock)?),
             ("pictures", json(&self.pictures)?),
         ])

@@ -5,6 +5,7 @@
 
 mod adoption;
 pub mod bank_accounts;
+pub mod by_name;
 pub(crate) mod changes;
 mod grpc;
 pub mod offers;

@@ -80,6 +80,11 @@ fn by_name(connection: &Connection, text: &str) -> Result<Option<Supplier>, Stor
     only(connection, connection.all(sql, params![name_key(text)])?)
 }
 
+/// Whether any supplier's name has this key.
+pub(super) fn has_name(connection: &Connection, key: &str) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM supplier WHERE name_key = ?1 AND name_key <> ''", params![key])
+}
+
 /// Like [`resolve`], for a text that a person enters: an approved supplier's name means it, even if an order or bill has made that text an
 /// unapproved record. Stored references go through [`resolve`], because only a merge moves them.
 pub fn resolve_entered(connection: &Connection, text: &str) -> Result<Option<Supplier>, StoreError> {

@@ -14,6 +14,7 @@ use stockmesh_proto::feed::v1::BankDetails;
 use stockmesh_types::{Currency, Reason, Reject};
 
 use super::{EDIT, actions, link, load};
+use crate::suppliers::by_name::{USUAL_LEAD_TIME_DAYS, USUAL_PAYMENT_DAYS};
 use crate::suppliers::changes::{self, Actor, Outcome};
 use crate::suppliers::{self, bank_accounts};
 
@@ -116,7 +117,7 @@ fn day_boxes(editor: &Editor, name: &str, legend: &str) -> Markup {
 
 fn filled(locale: &Locale, mut supplier: Supplier) -> Editor {
     if supplier.currency_code.is_empty() {
-        (supplier.currency_code, supplier.payment_days) = (locale.currency().to_owned(), 30);
+        (supplier.currency_code, supplier.payment_days) = (locale.currency().to_owned(), USUAL_PAYMENT_DAYS);
     }
     let address = supplier.address.unwrap_or_default();
     let minimum = locale.decimal(&Locale::plain(supplier.minimum_order_minor, &supplier.currency_code));
@@ -224,7 +225,7 @@ async fn stored(visitor: &Visitor) -> Result<Supplier, Reject> {
     if visitor.path != NEW {
         return load(visitor).await;
     }
-    Ok(Supplier { lead_time_days: 5, working_days: (1..=5).collect(), ..Supplier::default() })
+    Ok(Supplier { lead_time_days: USUAL_LEAD_TIME_DAYS, working_days: (1..=5).collect(), ..Supplier::default() })
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
