@@ -384,3 +384,17 @@ fn a_preview_shows_near_duplicates_and_the_attributes_that_categories_above_ask_
     assert_eq!(preview[0].similar_product_ids, ["MUG"]);
     assert_eq!(preview[1].problem_field, "attribute.Material");
 }
+
+#[test]
+fn a_grid_has_the_stocked_variants_in_size_order() {
+    let office = Office::new(false);
+    let mut edits = vec![["", "name", "Tee"], ["", "options", "Size"]];
+    edits.extend(["L", "XL", "S", "M"].map(|size| [size, "option.Size", size]));
+    edits.extend([["", "weight_grams", "100"], ["", "status", "active"], ["XL", "status", "ended"]]);
+    edits.push(["XS", "option.Size", "XS"]);
+    office.change(ANN, vec![edit("TEE", &edits), single("MUG", "active")]).unwrap();
+    let grid = catalog::variants_of(office.connection(), "L").unwrap().unwrap();
+    let items: Vec<&str> = grid.variants.iter().map(|(item, _)| item.as_str()).collect();
+    assert_eq!((grid.product_name.as_str(), items), ("Tee", vec!["S", "M", "L"]));
+    assert_eq!(catalog::variants_of(office.connection(), "MUG").unwrap(), None);
+}

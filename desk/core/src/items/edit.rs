@@ -61,6 +61,25 @@ fn set(product: &mut Product, FieldEdit { item, field: name, value }: &FieldEdit
     Ok(())
 }
 
+/// Gives each newly set option value the capitals that the product's other variants have for it, so that `red` and `Red` are one colour.
+fn unify_spellings(before: &Product, after: &mut Product) {
+    for name in after.options().into_iter().map(|option| format!("option.{option}")).collect::<Vec<_>>() {
+        let is_kept = |variant: &Variant| {
+            before.variant(&variant.item).is_some_and(|old| old.values.get(&name) == variant.values.get(&name))
+        };
+        let kept = after.variants.iter().filter(|variant| is_kept(variant));
+        let mut known: BTreeSet<String> = kept.map(|variant| variant.values.get(&name).to_owned()).collect();
+        for variant in after.variants.iter_mut().filter(|variant| !is_kept(variant)) {
+            let typed = variant.values.get(&name).to_owned();
+            let lowercase = typed.to_lowercase();
+            let same = known.get(&typed).or_else(|| known.iter().find(|value| value.to_lowercase() == lowercase));
+            let value = same.cloned().unwrap_or(typed);
+            variant.values.set(&name, &value);
+            known.insert(value);
+        }
+    }
+}
+
 /// Applies edits. Variants never follow from options: each keeps its SKU, and with it its stock, codes and prices.
 ///
 /// # Errors
@@ -71,6 +90,7 @@ pub fn edit(before: &Product, edits: &[FieldEdit]) -> Result<Product, Reject> {
         after.values = Values::default();
     }
     edits.iter().try_for_each(|one| set(&mut after, one))?;
+    unify_spellings(before, &mut after);
     let is_option = |name: &str| name.strip_prefix("option.").is_none_or(|option| after.options().contains(&option));
     if let Some(one) = edits.iter().find(|one| !one.value.trim().is_empty() && !is_option(&one.field)) {
         return Err(problem(Reason::InvalidValue, &one.item, &one.field, "the product has no such option"));

@@ -7,12 +7,14 @@
 mod edit;
 mod fields;
 mod product;
+mod sizes;
 #[cfg(test)]
 mod tests;
 
 pub use edit::{MAX_VARIANTS, awaited_owners, check, differences, edit, field_path};
 pub use fields::{FIELDS, Field, Format, JOIN, Level, Owner, REMOVED, field};
 pub use product::{Product, Status, Values, Variant, is_same_item, name_key};
+pub use sizes::compare_option_values;
 
 /// The media type of a picture, by its content; `None`: no JPEG, PNG, WebP or GIF. SVG is left out because it can hold script.
 #[must_use]

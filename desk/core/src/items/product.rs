@@ -1,5 +1,6 @@
 //! A product with its variants, and a variant as the coordinator's item.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -8,6 +9,7 @@ use stockmesh_proto::common::v1::{ItemAttributes, KitComponent, Pack, ScanCode};
 use stockmesh_proto::coordinator::v1::Item;
 
 use super::fields::{Level, field};
+use super::sizes::compare_option_values;
 
 /// Stage of a variant's life. The order is that in which a product takes its variants' status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -173,6 +175,17 @@ impl Product {
     #[must_use]
     pub fn variant(&self, item: &str) -> Option<&Variant> {
         self.variants.iter().find(|variant| variant.item == item)
+    }
+
+    /// The product with its variants in the order of their option values, for showing. It is stored with the oldest first.
+    #[must_use]
+    pub fn in_size_order(mut self) -> Self {
+        let options: Vec<&str> = self.values.get("options").lines().collect();
+        self.variants.sort_by(|one, other| {
+            let mut orders = options.iter().map(|name| compare_option_values(one.option(name), other.option(name)));
+            orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        });
+        self
     }
 
     /// The foremost status of its variants; `None`: it has none.

@@ -143,3 +143,18 @@ fn near_duplicates_share_a_key_and_pictures_are_known_by_content() {
     assert_eq!(picture_type(b"\x89PNG\r\n\x1a\n...."), Some("image/png"));
     assert_eq!(picture_type(b"<svg xmlns='http://www.w3.org/2000/svg'/>"), None);
 }
+
+#[test]
+fn a_colour_keeps_one_spelling_and_variants_are_shown_in_size_order() {
+    let edits = [
+        ["", "options", "Colour\nSize"],
+        ["", "option.Size", "L"],
+        ["SMALL", "option.Colour", "black"],
+        ["SMALL", "option.Size", "S"],
+    ];
+    let product = edited(&shirt(), &edits).unwrap().in_size_order();
+    let names: Vec<String> = product.variants.iter().map(|variant| product.name_of(variant)).collect();
+    assert_eq!(names, ["Shirt, Black, S", "Shirt, Black, L", "Shirt, White, L"]);
+    let capitals = edited(&shirt(), &[["WHITE", "option.Colour", "WHITE"]]).unwrap();
+    assert_eq!(capitals.variants[1].option("Colour"), "WHITE");
+}

@@ -8,6 +8,7 @@ mod sync;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod variants;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,6 +29,7 @@ pub use sync::{fetch_new, pause};
 #[cfg(test)]
 pub(crate) use tables::put_page;
 pub use tables::{Among, INDEX, index_local, names, put_published, record, variant_names};
+pub use variants::{ProductLabel, ProductVariants, product_labels, variants_of};
 
 const FIND: &str = "stockmesh.office.v1.ItemSearchService/FindItems";
 const GROUP: &str = "Items";

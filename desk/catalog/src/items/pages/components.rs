@@ -64,12 +64,12 @@ pub fn thumb(pictures: &str) -> Markup {
     }
 }
 
-/// The product with this id, or else the one that has this SKU.
+/// The product with this id, or else the one that has this item. Its variants are in size order.
 pub fn find(connection: &Connection, product_id: &str, item: &str) -> Result<Product, Stop> {
     let id = if item.is_empty() { Some(product_id.to_owned()) } else { items::product_id_of(connection, item)? };
     let found = items::product(connection, &id.unwrap_or_default())?;
     let wanted = if item.is_empty() { product_id } else { item };
-    Ok(found.ok_or_else(|| Reject::new(Reason::UnknownItem, format!("there is no item {wanted:?}")))?)
+    Ok(found.map(Product::in_size_order).ok_or_else(|| Reject::new(Reason::UnknownItem, format!("there is no item {wanted:?}")))?)
 }
 
 pub async fn all_categories(visitor: &Visitor) -> Result<Vec<Category>, Reject> {

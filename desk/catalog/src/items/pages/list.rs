@@ -96,7 +96,7 @@ async fn load(visitor: &Visitor, selection: Selection, is_file: bool) -> Result<
     let read = move |connection: &Connection| {
         let (Batch { rows: ids, next_page_token }, mut rows) = (select(connection, selection)?, Vec::new());
         for id in ids {
-            let Some(product) = items::product(connection, &id)? else { continue };
+            let Some(product) = items::product(connection, &id)?.map(Product::in_size_order) else { continue };
             let (mut available, mut prices) = (0, Vec::new());
             for variant in &product.variants {
                 available += level(connection, variant, ALL_SITES)?.available;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_desk_core::items::{FIELDS, Format, JOIN, Level, Product, REMOVED, Variant, field};
+use stockmesh_desk_core::items::{FIELDS, Format, JOIN, Level, Product, REMOVED, Variant, compare_option_values, field};
 use stockmesh_office_proto::v1::FieldEdit;
 use stockmesh_types::{ItemId, Reason, Reject};
 use unicode_normalization::UnicodeNormalization as _;
@@ -116,7 +116,9 @@ impl Sheet {
         for (at, [name, values, _]) in SLOTS.into_iter().enumerate() {
             let option = options.get(at).copied().or_else(|| spare.next()).unwrap_or_default();
             typed.set(name, option);
-            typed.set(values, &distinct(variants.iter().map(|variant| variant.option(option))).join(", "));
+            let mut listed = distinct(variants.iter().map(|variant| variant.option(option)));
+            listed.sort_by(|one, other| compare_option_values(one, other));
+            typed.set(values, &listed.join(", "));
         }
         for variant in variants {
             let mut row = Typed::default();
