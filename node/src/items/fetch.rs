@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tonic::Code;
 
 use super::file::{self, MAX_PICTURE_BYTES};
-use super::{Bundles, ItemsError, SiteItems, hash_of, media_type};
+use super::{Bundles, ItemsError, SiteItems, hash_of, media_type, skus};
 use crate::polling::poll;
 
 /// Bytes of all pictures together.
@@ -48,6 +48,7 @@ pub async fn follow(fetching: Fetching, stopping: watch::Receiver<bool>) {
 impl SiteItems {
     async fn take(&self, page: FetchItemsResponse) -> Result<(), ItemsError> {
         let bundles = self.with(move |connection| {
+            skus::take(connection, &page)?;
             let is_changed = file::take(connection, &page)?;
             if is_changed { file::bundles(connection).map(Some) } else { Ok(None) }
         });

@@ -11,6 +11,7 @@ mod bundles;
 mod fetch;
 mod file;
 mod findings;
+mod skus;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -27,6 +28,7 @@ use stockmesh_types::{OrderId, Reason, Reject};
 pub use bundles::{Bundles, Expansion, SoldBundle, parts_of, taxed_prices};
 pub use fetch::{Fetching, follow};
 pub(crate) use findings::Finding;
+pub use skus::current_sku;
 
 use crate::grpc::parse::MAX_LINES;
 use crate::prices::DayPrices;
@@ -60,9 +62,9 @@ pub struct SiteItems(Option<Arc<Shared>>);
 /// The product's name with the variant's options: `Hoodie, Navy, M`.
 #[must_use]
 pub fn full_name(item: &SiteItem) -> String {
-    let name = if item.name.is_empty() { &item.sku } else { &item.name };
+    let name = if item.name.is_empty() { current_sku(item) } else { item.name.as_str() };
     let options = item.options.iter().map(|option| option.value.as_str());
-    std::iter::once(name.as_str()).chain(options).collect::<Vec<_>>().join(", ")
+    std::iter::once(name).chain(options).collect::<Vec<_>>().join(", ")
 }
 
 /// Media type of a picture, by its first bytes. Formats that can carry scripts have none.
@@ -96,6 +98,7 @@ impl SiteItems {
     pub fn open(path: &Path) -> Result<Self, ItemsError> {
         let connection = side_file::open::<ItemsError>(path, &file::KIND)?;
         connection.execute_batch(findings::TABLES)?;
+        connection.execute_batch(skus::TABLES)?;
         let bundles = RwLock::new(Arc::new(Bundles::new(file::bundles(&connection)?)));
         Ok(Self(Some(Arc::new(Shared { file: Mutex::new(connection), bundles }))))
     }

@@ -76,7 +76,7 @@ pub async fn show(visitor: &Visitor) -> Reply {
         })
         .column(Column::from(say::ITEM).class("full"), |Posting { item, .. }| {
             let page = names.get(item).and_then(|_| item_address(visitor, item));
-            subject(Cell::text(item_name(names.get(item), item)).note(item), ("item", item), page)
+            subject(Cell::text(item_name(names.get(item), item)).sku_note(item), ("item", item), page)
         })
         .column(say::SITE, |Posting { node, .. }| {
             let has_page = client.may(GET_SITE) && visitor.desk.sites.get(node).is_ok();

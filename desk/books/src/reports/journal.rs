@@ -186,7 +186,7 @@ fn table(visitor: &Visitor, is_partial: bool, has_entities: bool) -> Table<'_, J
         .column(Column::export_only("account"), of_posting(|posting| Cell::text(&posting.account)))
         .column(Column::export_only("account_name"), move |entry| Cell::text(accounts(visitor, entry)))
         .column(Column::export_only("order"), of_posting(|posting| Cell::text(&posting.order_id)))
-        .column(Column::export_only("sku"), of_posting(|posting| Cell::text(&posting.item)))
+        .column(Column::export_only("sku"), of_posting(|posting| Cell::sku(&posting.item)))
         .column(Column::export_only("site"), of_posting(|posting| Cell::site(&posting.node)))
         .column(Column::export_only("channel"), of_posting(|posting| Cell::text(&posting.channel)))
         .column(Column::export_only("currency"), |entry| Cell::text(&entry.currency_code))

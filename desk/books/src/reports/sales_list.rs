@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use desk_base::sales::Combined;
 use desk_base::sales::report::{self, LIST as SHOW, NONE, Query};
+use desk_catalog::items::catalog;
 use kit::web::locale::percent;
 use kit::web::request::Visitor;
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs};
@@ -58,7 +59,7 @@ fn key_cell(visitor: &Visitor, scope: &SalesScope, by: SalesBy, line: &Line) -> 
         SalesBy::Item => {
             let page = line.item_name.as_ref().and_then(|_| item_address(visitor, key));
             let href = page.unwrap_or_else(|| scope.address(visitor, &[("by", "day"), ("item", key)]));
-            Cell::text(item_name(line.item_name.as_ref(), key)).note(key).link(href)
+            Cell::text(item_name(line.item_name.as_ref(), key)).sku_note(key).link(href)
         }
     }
 }
@@ -86,7 +87,7 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
     let key = if by == SalesBy::Day { Column::new(label, name).sort("day") } else { Column::new(label, name) };
     let mut table = Table::<Line>::new().column(key, move |line| key_cell(visitor, scope, by, line));
     table = if by == SalesBy::Item {
-        table.column(Column::export_only("sku"), |line| Cell::text(&line.row.key))
+        table.column(Column::export_only("sku"), |line| Cell::sku(&line.row.key))
     } else {
         table.column(sum(say::ORDERS, "orders"), |line| Cell::number(line.booked().orders))
     };
@@ -211,7 +212,8 @@ pub async fn show(visitor: Visitor) -> Reply {
     let at = at.ok_or_else(|| Reject::new(Reason::InvalidValue, say::BAD_DIMENSION).field("by"))?;
     let (by, name, ..) = DIMENSIONS[at];
     let all = SalesScope::new(&visitor, query.get("site").trim())?;
-    let [channel, item] = ["channel", "item"].map(|name| query.get(name).trim().to_owned());
+    let [channel, mut item] = ["channel", "item"].map(|name| query.get(name).trim().to_owned());
+    catalog::resolve_skus(&visitor.desk, vec![&mut item]).await?;
     let summary = SalesSummary::load(&visitor, SalesScope { channel, item, ..all.clone() }).await?;
     let scope = &summary.scope;
 

@@ -78,7 +78,7 @@ async fn by_site(visitor: &Visitor, head: Head, books: &Books, values: Vec<NodeS
 
 async fn by_item(visitor: &Visitor, head: Head, choice: &BooksChoice, account: &str) -> Reply {
     let (client, books) = (visitor.client(), &choice.shown);
-    let request = GetInventoryAgeingRequest {
+    let mut request = GetInventoryAgeingRequest {
         entity: books.entity.clone(),
         as_of_date: today(&visitor.desk).to_string(),
         by: AgeingBy::Item.into(),
@@ -86,6 +86,7 @@ async fn by_item(visitor: &Visitor, head: Head, choice: &BooksChoice, account: &
         node: visitor.query.get("site").trim().to_owned(),
         item: visitor.query.get("item").trim().to_owned(),
     };
+    desk_catalog::items::catalog::resolve_skus(&visitor.desk, vec![&mut request.item]).await?;
     let mut rows = soon(ask!(client, finance, ReportServiceClient::get_inventory_ageing, request)).await?.rows;
     rows.retain(|row| row.kind() != ReportRowKind::Total && choice.shows(&row.entity, &row.currency_code));
     let items = rows.iter().map(|row| row.key.clone()).collect();
@@ -97,14 +98,14 @@ async fn by_item(visitor: &Visitor, head: Head, choice: &BooksChoice, account: &
     let money = |minor: i64| Cell::money(minor, &books.currency);
     let mut table = Table::<AgeingRow>::new()
         .column(Column::new(say::ITEM, "name").sort("name"), |row| {
-            let cell = Cell::text(item_name(names.get(&row.key), &row.key)).note(&row.key);
+            let cell = Cell::text(item_name(names.get(&row.key), &row.key)).sku_note(&row.key);
             match (row.kind(), names.get(&row.key).and_then(|_| item_address(visitor, &row.key))) {
                 (ReportRowKind::Rest, _) => Cell::text(say::OTHER_ITEMS).note(say::OTHER_ITEMS_NOTE),
                 (_, Some(href)) => cell.link(href),
                 (_, None) => cell,
             }
         })
-        .column(Column::export_only("sku"), |row| Cell::text(&row.key))
+        .column(Column::export_only("sku"), |row| Cell::sku(&row.key))
         .column(Column::new(say::UNITS, "units").total(), |row| Cell::number(row.quantity))
         .column(Column::export_only("currency"), |row| Cell::text(&row.currency_code))
         .column(Column::new(say::VALUE, "value").sort("value").total(), |row| {

@@ -2,7 +2,7 @@
 
 use kit::store::{Connection, Stop, params};
 use serde::{Deserialize, Serialize};
-use stockmesh_desk_core::items::{JOIN, Product, Values, Variant, check, differences, edit, field_path};
+use stockmesh_desk_core::items::{JOIN, Product, SKU, Values, Variant, check, differences, edit, field_path};
 use stockmesh_office_proto::v1::{FieldDifference, ProductEdit};
 use stockmesh_types::{ItemId, Reason, Reject};
 
@@ -98,11 +98,28 @@ fn check_tracking(connection: &Connection, old: &Variant, new: &Variant) -> Resu
     }
 }
 
+/// Refuses a new SKU that another item has or had, or that a scanner would take for another item.
+fn check_sku(connection: &Connection, new: &Variant, field: &str) -> Result<(), Stop> {
+    let (item, sku) = (new.item.as_str(), new.sku());
+    let sql = "SELECT item FROM item_sku WHERE sku = ?1 AND item <> ?2 \
+               UNION SELECT item FROM catalog_item WHERE item = ?1 AND item <> ?2";
+    if connection.exists(sql, params![sku, item])? {
+        return refuse(Reason::ItemExists, item, field, format!("another item has or had the SKU {sku}"));
+    }
+    if sku != item && products::item_of_barcode(connection, sku)?.is_some_and(|holder| holder != item) {
+        return refuse(Reason::CodeInUse, item, field, format!("{sku} is the barcode of another item"));
+    }
+    Ok(())
+}
+
 fn check_variant(connection: &Connection, old: Option<&Variant>, new: &Variant) -> Result<(), Stop> {
     let item = new.item.as_str();
     let sql = "SELECT 1 FROM catalog_item WHERE item = ?1 AND (product_id <> '' OR status = 'active')";
     if old.is_none() && connection.exists(sql, params![item])? {
         return refuse(Reason::ItemExists, item, "item", format!("the SKU {item} belongs to another product"));
+    }
+    if old.is_none_or(|old| old.sku() != new.sku()) {
+        check_sku(connection, new, if old.is_some() { SKU } else { "item" })?;
     }
     if let Some(old) = old.filter(|old| old.is_published()) {
         check_tracking(connection, old, new)?;

@@ -125,6 +125,7 @@ fn put_variant(connection: &Connection, product: &Product, place: usize, variant
                name = CASE WHEN catalog_item.status = 'active' THEN catalog_item.name ELSE ?2 END";
     connection.execute(sql, params![item, name, product.id, place, variant.status().word(), fields])?;
     let codes = barcodes(variant);
+    crate::items::catalog::set_sku(connection, item, variant.sku())?;
     crate::items::catalog::index_local(connection, item, &codes)?;
     for code in codes {
         let sql = "INSERT INTO item_barcode (code, item) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
@@ -138,7 +139,7 @@ fn put_variant(connection: &Connection, product: &Product, place: usize, variant
     Ok(())
 }
 
-fn words(product: &Product) -> Words {
+fn words(connection: &Connection, product: &Product) -> Result<Words, StoreError> {
     // Variants share most of their texts, so each is split into words once.
     let mut texts = BTreeSet::from([product.id.as_str(), product.name(), product.values.get("brand")]);
     let mut words = Words::default();
@@ -147,7 +148,10 @@ fn words(product: &Product) -> Words {
         texts.extend(variant.values.with_prefix("option.").into_iter().map(|(_, value)| value));
         words = variant.scan_codes().iter().fold(words, |words, scan| words.with_barcode(&scan.code));
     }
-    texts.into_iter().fold(words, Words::with)
+    let sql = "SELECT sku FROM catalog_item INDEXED BY catalog_item_by_product \
+               CROSS JOIN item_sku ON item_sku.item = catalog_item.item WHERE product_id = ?1";
+    let given: Vec<String> = connection.all(sql, params![product.id])?;
+    Ok(texts.into_iter().chain(given.iter().map(String::as_str)).fold(words, Words::with))
 }
 
 /// Replaces a product, and counts its version up. `before` is the product as it is stored.
@@ -189,6 +193,6 @@ pub(super) fn save(connection: &Connection, before: &Product, after: &Product) -
     if is_gone {
         PRODUCT_INDEX.remove(connection, product_id)
     } else {
-        PRODUCT_INDEX.put(connection, product_id, &words(after))
+        PRODUCT_INDEX.put(connection, product_id, &words(connection, after)?)
     }
 }

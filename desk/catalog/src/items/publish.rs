@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task, idle_end_ms};
-use kit::store::{Connection, Stop, StoreError, columns, decode, params, to_json};
+use kit::store::{Connection, Stop, StoreError, audit, columns, decode, params, to_json};
 use kit::web::service_client::{is_down, refusal};
 use prost::Message as _;
 use serde::{Deserialize, Serialize};
-use stockmesh_desk_core::items::{MAX_VARIANTS, Product, awaited_owners, is_same_item};
+use stockmesh_desk_core::items::{MAX_VARIANTS, Product, SKU, awaited_owners, is_same_item};
 use stockmesh_office_proto::v1::{ProductChange, ProductChangeState, ProductEdit, ProductOutcome, ProductOutcomeState};
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::{GetItemRequest, Item, ItemProblem, UpdateItemsRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject, RejectKind};
+use stockmesh_types::{Principal, Reason, Reject, RejectKind};
 
 use super::plan::{Plan, plan};
 use super::{Settings, changes, history, merge, products, range};
@@ -310,6 +310,15 @@ pub(super) async fn send(coordinator: &dyn Coordinator, batch: &mut Batch) -> Re
     Ok(())
 }
 
+fn audit_renames(connection: &Connection, change: &ProductChange, outcome: &ProductOutcome) -> Result<(), StoreError> {
+    for one in outcome.differences.iter().filter(|one| one.field == SKU && !one.is_draft && !one.is_publication) {
+        let by = Principal::parse(&change.requester).unwrap_or_else(Principal::insecure);
+        let [before, after] = [&one.before, &one.after].map(|sku| if sku.is_empty() { &one.item } else { sku });
+        audit::record_changes(connection, &by, "item.renamed", &one.item, &[("SKU", before, after)])?;
+    }
+    Ok(())
+}
+
 /// Writes the products of a batch that was sent.
 pub(super) fn commit(connection: &Connection, batch: Batch, now_ms: i64) -> Result<(), StoreError> {
     let mut change = changes::by_number(connection, batch.number)?;
@@ -325,6 +334,7 @@ pub(super) fn commit(connection: &Connection, batch: Batch, now_ms: i64) -> Resu
             }
             products::save(connection, &products::load(connection, &plan.after.id)?, &plan.after)?;
             history::record(connection, &plan.after.id, &outcome.differences, Some(&change), now_ms)?;
+            audit_renames(connection, &change, &outcome)?;
         }
         end(connection, batch.number, &mut change, outcome)?;
     }
@@ -356,6 +366,7 @@ async fn step(desk: &Desk) -> Result<bool, Reject> {
         Ok(commit(connection, batch, now_ms())?)
     });
     write.await?;
+    catalog::refresh_skus(desk).await?;
     Ok(true)
 }
 

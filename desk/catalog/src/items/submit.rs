@@ -134,7 +134,9 @@ impl Review {
         }
         for variant in &plan.after.variants {
             let (item, is_edited) = (&variant.item, |one: &FieldDifference| one.field.contains("barcodes"));
-            claims.insert(("SKU", item.clone()), field_path(item, "item"));
+            for sku in [item.as_str(), variant.sku()] {
+                claims.insert(("SKU", sku.to_owned()), field_path(item, "item"));
+            }
             if !differences.iter().any(|one| one.item == *item && is_edited(one)) {
                 continue;
             }

@@ -398,3 +398,32 @@ fn a_grid_has_the_stocked_variants_in_size_order() {
     assert_eq!((grid.product_name.as_str(), items), ("Tee", vec!["S", "M", "L"]));
     assert_eq!(catalog::variants_of(office.connection(), "MUG").unwrap(), None);
 }
+
+#[test]
+fn a_renamed_item_keeps_its_id_and_all_its_skus() {
+    let office = Office::new(false);
+    office.change(ANN, vec![single("MUG", "active"), single("TEA", "active"), single("NEW", "draft")]).unwrap();
+    let rename = |item: &str, sku: &str| edit(item, &[[item, "sku", sku]]);
+    for sku in ["CUP", "BEAKER"] {
+        assert_eq!(office.change(ANN, vec![rename("MUG", sku)]).unwrap().applied, 1);
+    }
+    assert_eq!(office.product("MUG").variants[0].sku(), "BEAKER");
+    assert_eq!(office.sent(), [("MUG".to_owned(), 1), ("TEA".to_owned(), 1)], "the coordinator hears nothing");
+    for sku in ["MUG", "CUP", "BEAKER"] {
+        assert_eq!(catalog::item_of_sku(office.connection(), sku).unwrap(), "MUG");
+        for index in [catalog::INDEX, products::PRODUCT_INDEX] {
+            assert_eq!(index.find(office.connection(), sku, 5).unwrap()[0].0, "MUG", "{sku}");
+        }
+        assert_eq!(refused(office.change(ANN, vec![rename("TEA", sku)])), Reason::ItemExists, "{sku}");
+    }
+    for (edits, reason) in [
+        (vec![single("CUP", "draft")], Reason::ItemExists),
+        (vec![rename("NEW", "NEWER")], Reason::InvalidValue),
+        (vec![rename("MUG", "POT"), rename("TEA", "POT")], Reason::DuplicateLine),
+    ] {
+        assert_eq!(refused(office.change(ANN, edits)), reason);
+    }
+    office.change(ANN, vec![rename("MUG", "CUP")]).unwrap();
+    assert_eq!(catalog::given_skus(office.connection(), "MUG").unwrap(), ["BEAKER", "CUP"]);
+    assert_eq!(kit::store::audit::subjects(office.connection(), "item.renamed").unwrap().len(), 3);
+}

@@ -167,9 +167,11 @@ pub(super) fn whole(connection: &Connection, number: i64, change: PriceChange) -
 pub async fn change(
     desk: &Arc<Desk>,
     credentials: &Credentials,
-    request: ChangePricesRequest,
+    mut request: ChangePricesRequest,
 ) -> Result<ChangePricesResponse, Reject> {
     check(&request)?;
+    let skus = request.prices.iter_mut().chain(&mut request.withdrawn).map(|price| &mut price.item).collect();
+    crate::items::catalog::resolve_skus(desk, skus).await?;
     let (wanted, mut faults) = Wanted::read(&request, today(desk));
     let unknown = catalog::unknown(desk, credentials, wanted.items()).await?;
     if !unknown.is_empty() {

@@ -25,7 +25,7 @@ use stockmesh_types::{Reason, Reject};
 use tonic::{Code, Status};
 
 use super::keys::{self, HEADER, hash};
-use super::{ApiState, bundles, places, shop};
+use super::{ApiState, bundles, places, shop, skus};
 
 /// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
@@ -53,6 +53,7 @@ pub async fn call(State(state): State<ApiState>, mut visitor: Visitor, request: 
         }
         let body = bytes_of(body).await.map_err(|reject| refused(&reject))?;
         let mut message = message(&ready, &parts, &body).map_err(|reject| refused(&reject))?;
+        skus::resolve(&visitor.desk, &mut message).await.map_err(|reject| refused(&reject))?;
         if let Some(admitted) = &admitted {
             shop::check(&visitor, admitted, ready.method, &mut message).await.map_err(|reject| refused(&reject))?;
         }

@@ -55,6 +55,7 @@ fn site_item(connection: &Connection, product: &Product, variant: &Variant) -> R
         parts: variant.values.quantities("parts").into_iter().map(part).collect(),
         barcodes: barcodes.lines().map(str::to_owned).collect(),
         ended: variant.status() == Status::Ended,
+        given_skus: items::catalog::given_skus(connection, &variant.item)?,
     })
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Only one variant gets an item's stock, or the shop would show each unit twice. Must not know: any shop's API.
 
-use desk_catalog::items;
+use desk_catalog::items::{self, catalog};
 use kit::readers::Readers;
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use kit::writer::Writer;
@@ -70,8 +70,9 @@ pub fn of_item(connection: &Connection, shop: &str, item: &str) -> Result<Option
 /// The item of a variant, and the kind of the match.
 pub fn find(connection: &Connection, shop: &str, variant: &Variant) -> Result<(String, &'static str), StoreError> {
     let sql = "SELECT 1 FROM catalog_item WHERE item = ?1 AND status != 'ended' AND lifecycle != 'draft'";
-    let (item, kind) = if connection.exists(sql, params![variant.sku.trim()])? {
-        (variant.sku.trim().to_owned(), "sku")
+    let named = catalog::item_of_sku(connection, variant.sku.trim())?;
+    let (item, kind) = if connection.exists(sql, params![named])? {
+        (named, "sku")
     } else {
         match items::item_of_barcode(connection, variant.barcode.trim())? {
             Some(item) if connection.exists(sql, params![item])? => (item, "barcode"),
@@ -79,7 +80,10 @@ pub fn find(connection: &Connection, shop: &str, variant: &Variant) -> Result<(S
         }
     };
     let other = of_item(connection, shop, &item)?.filter(|other| other.variant_id != variant.variant_id);
-    let is_taken = other.is_some_and(|other| kind == "barcode" || other.sku.trim() == item);
+    let is_taken = match other {
+        Some(other) => kind == "barcode" || catalog::item_of_sku(connection, other.sku.trim())? == item,
+        None => false,
+    };
     Ok((item, if is_taken { "duplicate" } else { kind }))
 }
 
@@ -151,13 +155,15 @@ impl Matches {
         found.map_err(|reject| ShopError::Silent(reject.message))
     }
 
-    /// The item of an order's line: that of its variant, or else its SKU.
+    /// The item of an order's line: that of its variant, or else of its SKU.
     pub async fn item_of(&self, variant_id: &str, sku: &str) -> Result<String, ShopError> {
         let sql = "SELECT item FROM shop_variant WHERE shop = ?1 AND variant_id = ?2 AND item != ''";
-        let id = variant_id.to_owned();
-        let item: Option<String> =
-            self.read(move |connection, shop| connection.optional(sql, params![shop, id])).await?;
-        Ok(item.unwrap_or_else(|| sku.to_owned()))
+        let (id, sku) = (variant_id.to_owned(), sku.trim().to_owned());
+        let read = move |connection: &Connection, shop: &str| -> Result<String, StoreError> {
+            let item: Option<String> = connection.optional(sql, params![shop, id])?;
+            item.map_or_else(|| catalog::item_of_sku(connection, &sku), Ok)
+        };
+        self.read(read).await
     }
 
     /// The variants of items: for each, its match and then the duplicates.

@@ -6,7 +6,7 @@ use stockmesh_office_proto::v1::{CategoryAttribute, FieldDifference, FieldEdit};
 use stockmesh_types::gtin::lookup_code;
 use stockmesh_types::{ItemId, Reason, Reject};
 
-use super::fields::{JOIN, Level, Owner, REMOVED, field};
+use super::fields::{JOIN, Level, Owner, REMOVED, SKU, field};
 use super::product::{Product, Status, Values, Variant};
 
 /// Variants of one product. They must fit into one call to the coordinator, together with other products.
@@ -80,6 +80,22 @@ fn unify_spellings(before: &Product, after: &mut Product) {
     }
 }
 
+/// Refuses a new SKU for a draft, or one that another variant of the product has.
+fn check_rename(before: &Product, after: &Product, variant: &Variant) -> Result<(), Reject> {
+    let (item, sku, old) = (variant.item.as_str(), variant.sku(), before.variant(&variant.item));
+    if old.map_or(item, Variant::sku) == sku {
+        return Ok(());
+    }
+    if !old.is_some_and(Variant::is_published) {
+        let message = "a draft can't be renamed: delete it, and add it with the right SKU";
+        return Err(problem(Reason::InvalidValue, item, SKU, message));
+    }
+    if after.variants.iter().any(|other| other.item != item && (other.item == sku || other.sku() == sku)) {
+        return Err(problem(Reason::ItemExists, item, SKU, &format!("{sku} belongs to another variant")));
+    }
+    Ok(())
+}
+
 /// Applies edits. Variants never follow from options: each keeps its SKU, and with it its stock, codes and prices.
 ///
 /// # Errors
@@ -98,6 +114,7 @@ pub fn edit(before: &Product, edits: &[FieldEdit]) -> Result<Product, Reject> {
     let mut variants = Vec::new();
     for mut variant in after.variants.iter().cloned() {
         variant.values.retain(is_option);
+        check_rename(before, &after, &variant)?;
         if let Some(old) = before.variant(&variant.item) {
             if old.is_published() && !variant.is_published() {
                 return Err(problem(Reason::ItemInUse, &old.item, "status", "it is published, so end it instead"));

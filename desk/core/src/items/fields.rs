@@ -7,6 +7,8 @@ use stockmesh_types::{Country, ItemId, Reason, Reject, Role};
 
 /// The field that moves a single item into the edited product. Its value is that product's id.
 pub const JOIN: &str = "product";
+/// The field that renames a variant. Its id, which is its first SKU, never changes.
+pub const SKU: &str = "sku";
 /// The `status` that deletes a draft.
 pub const REMOVED: &str = "removed";
 /// Longest name of an option, attribute or pack in a field's name.
@@ -124,6 +126,7 @@ pub const FIELDS: &[Field] = &[
     row("options", "Options", Level::Product, MERCHANDISING, Format::Names(3)),
     row("pictures", "Pictures", Level::Product, None, Format::Ids(20)),
     row(JOIN, "Product", Level::Variant, MERCHANDISING, Format::Text(200)),
+    row(SKU, "SKU", Level::Variant, MERCHANDISING, Format::Ids(1)),
     row("status", "Status", Level::Variant, MERCHANDISING, Format::Choice(STATUSES)),
     row("option.", "Option", Level::Variant, MERCHANDISING, Format::Text(60)),
     row("variant_name", "Variant name", Level::Variant, MERCHANDISING, Format::Text(200)),

@@ -12,7 +12,7 @@ mod sizes;
 mod tests;
 
 pub use edit::{MAX_VARIANTS, awaited_owners, check, differences, edit, field_path};
-pub use fields::{FIELDS, Field, Format, JOIN, Level, Owner, REMOVED, field};
+pub use fields::{FIELDS, Field, Format, JOIN, Level, Owner, REMOVED, SKU, field};
 pub use product::{Product, Status, Values, Variant, is_same_item, name_key};
 pub use sizes::compare_option_values;
 

@@ -8,7 +8,7 @@ use stockmesh_office_proto::v1 as wire;
 use stockmesh_proto::common::v1::{ItemAttributes, KitComponent, Pack, ScanCode};
 use stockmesh_proto::coordinator::v1::Item;
 
-use super::fields::{Level, field};
+use super::fields::{Level, SKU, field};
 use super::sizes::compare_option_values;
 
 /// Stage of a variant's life. The order is that in which a product takes its variants' status.
@@ -101,13 +101,19 @@ impl Values {
 /// One SKU.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Variant {
-    /// SKU.
+    /// Id: its first SKU.
     pub item: String,
     /// Its fields.
     pub values: Values,
 }
 
 impl Variant {
+    /// Its current SKU.
+    #[must_use]
+    pub fn sku(&self) -> &str {
+        if self.values.has(SKU) { self.values.get(SKU) } else { &self.item }
+    }
+
     /// Its status.
     #[must_use]
     pub fn status(&self) -> Status {

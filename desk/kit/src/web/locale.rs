@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use stockmesh_service::clock;
 use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
 
-use super::{Period, SiteDirectory, texts};
+use super::{Period, SiteDirectory, SkuDirectory, texts};
 use crate::config::Config;
 
 /// A country's formatting conventions.
@@ -61,7 +61,7 @@ pub const USUAL: &str = LOCALES[0].tag;
 /// Days around today in which a day of another year is clear without its year.
 const NEAR_DAYS: i64 = 90;
 
-/// A locale, a time zone and the names of sites. Cheap to clone.
+/// A locale, a time zone, the names of sites and the SKUs of items. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Locale {
     terms: &'static Terms,
@@ -71,6 +71,7 @@ pub struct Locale {
     /// The clock. The default locale has none, and takes every day for a near one.
     now: Option<fn() -> i64>,
     pub(super) sites: SiteDirectory,
+    skus: SkuDirectory,
 }
 
 /// Refuses a locale that is not known here.
@@ -98,7 +99,7 @@ fn grouped(digits: &str, group: char) -> String {
 
 impl Default for Locale {
     fn default() -> Self {
-        Self { terms: &LOCALES[0], zone: TimeZone::UTC, currency: None, now: None, sites: SiteDirectory::default() }
+        Self { terms: &LOCALES[0], zone: TimeZone::UTC, currency: None, now: None, sites: SiteDirectory::default(), skus: SkuDirectory::default() }
     }
 }
 
@@ -111,11 +112,21 @@ impl Locale {
         let terms = LOCALES.iter().find(|known| known.tag == tag).unwrap_or(&LOCALES[0]);
         let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
         let currency = config.pages.as_ref().and_then(|pages| Currency::new(pages.currency.as_deref()?).ok());
-        Self { terms, zone, currency, now: Some(clock::now_ms), sites: SiteDirectory::default() }
+        Self { terms, zone, currency, now: Some(clock::now_ms), sites: SiteDirectory::default(), skus: SkuDirectory::default() }
     }
 
     pub(crate) fn with_sites(self, sites: &SiteDirectory) -> Self {
         Self { sites: sites.clone(), ..self }
+    }
+
+    pub(crate) fn with_skus(self, skus: &SkuDirectory) -> Self {
+        Self { skus: skus.clone(), ..self }
+    }
+
+    /// The current SKU of the item with this id.
+    #[must_use]
+    pub fn sku(&self, item: &str) -> String {
+        self.skus.get(item).unwrap_or_else(|| item.to_owned())
     }
 
     /// ISO 4217 code of the business's currency, or else of the country's.

@@ -18,6 +18,7 @@ pub(super) enum Value {
     Day(String),
     Time(i64),
     Site(String),
+    Sku(String),
 }
 
 /// One cell. Links, notes and markup appear on pages only.
@@ -28,6 +29,8 @@ pub struct Cell {
     shown: Option<Markup>,
     href: Option<String>,
     pub(super) note: String,
+    /// The note is an item's id.
+    notes_item: bool,
 }
 
 impl Cell {
@@ -65,6 +68,11 @@ impl Cell {
         Self::of(Value::Site(id.to_owned()))
     }
 
+    /// An item by its id. Pages and files show its current SKU.
+    pub fn sku(item: &str) -> Self {
+        Self::of(Value::Sku(item.to_owned()))
+    }
+
     /// Markup without a value for files.
     pub fn markup(markup: Markup) -> Self {
         Self::default().shown(markup)
@@ -89,7 +97,17 @@ impl Cell {
 
     /// Adds small text below; may be empty.
     pub fn note(self, note: impl Into<String>) -> Self {
-        Self { note: note.into(), ..self }
+        Self { note: note.into(), notes_item: false, ..self }
+    }
+
+    /// Adds the current SKU of the item with this id as small text below.
+    pub fn sku_note(self, item: &str) -> Self {
+        Self { note: item.to_owned(), notes_item: true, ..self }
+    }
+
+    /// The note as pages show it.
+    pub(super) fn note_text(&self, locale: &Locale) -> String {
+        if self.notes_item { locale.sku(&self.note) } else { self.note.clone() }
     }
 
     /// The value as files have it.
@@ -100,6 +118,7 @@ impl Cell {
             Value::Money(minor, currency_code) => Locale::plain(*minor, currency_code),
             Value::Time(time_ms) => locale.exact(*time_ms),
             Value::Site(id) => locale.site(id),
+            Value::Sku(item) => locale.sku(item),
         }
     }
 
@@ -121,10 +140,11 @@ impl Cell {
             Value::Day(date) => html! { (locale.day(date)) },
             Value::Time(time_ms) => locale.time(*time_ms),
             Value::Site(id) => html! { (locale.site(id)) },
+            Value::Sku(item) => html! { (locale.sku(item)) },
         });
         html! {
             @if let Some(href) = &self.href { a href=(href) { (content) } } @else { (content) }
-            @if !self.note.is_empty() { " " small { (self.note) } }
+            @if !self.note.is_empty() { " " small { (self.note_text(locale)) } }
         }
     }
 }

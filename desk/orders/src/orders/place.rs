@@ -4,6 +4,7 @@
 //! The customer is stored first, so that no order exists without its customer. A repeated call finds the customer reference that the first call used,
 //! and places the same order again.
 
+use desk_catalog::items::catalog;
 use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes};
 use kit::Desk;
 use kit::keys::Keys;
@@ -111,8 +112,8 @@ fn outcome(noted: &Placement, status: &Status) -> Outcome {
     }
 }
 
-/// Checks the parts of a request that the coordinator never sees, and returns its order.
-fn checked(request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
+/// Checks the parts of a request that the coordinator never sees, and returns its order, with items by their ids.
+async fn checked(desk: &Desk, request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
     let order = required(&request.order, "order")?;
     OrderId::check(&order.order_id).map_err(|reject| reject.field("order.order_id"))?;
     for (details, field) in [(&request.customer, "customer"), (&request.recipient, "recipient")] {
@@ -120,7 +121,10 @@ fn checked(request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
     }
     short_text(&request.review_note, MAX_NOTE, "review_note")?;
     check_codes(&request.discount_codes, "discount_codes")?;
-    Ok(order.clone())
+    let mut order = order.clone();
+    let skus = order.lines.iter_mut().filter_map(|line| line.stock_key.as_mut()).map(|key| &mut key.item).collect();
+    catalog::resolve_skus(desk, skus).await?;
+    Ok(order)
 }
 
 /// Makes the checks of [`place`], and changes nothing.
@@ -132,7 +136,7 @@ pub async fn check_placement(
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
 ) -> Result<(), Status> {
-    let mut order = checked(&request).map_err(|reject| to_status(&reject))?;
+    let mut order = checked(desk, &request).await.map_err(|reject| to_status(&reject))?;
     Box::pin(bundles::preview_order(desk, &mut order)).await.map_err(|reject| to_status(&reject))?;
     let order_id = order.order_id.clone();
     let earlier = desk.readers.read(move |connection| Ok(noted(connection, &order_id)?)).await;
@@ -178,7 +182,7 @@ pub(crate) async fn place_on_hold(
     holds: &[HoldReason],
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
     let refused = |reject: Reject| to_status(&reject);
-    let mut order = checked(&request).map_err(refused)?;
+    let mut order = checked(desk, &request).await.map_err(refused)?;
     Box::pin(bundles::expand_order(desk, &mut order)).await.map_err(refused)?;
     let PlaceOrderForCustomerRequest {
         order: _,

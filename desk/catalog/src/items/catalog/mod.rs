@@ -4,6 +4,7 @@
 //! The item master keeps its variants in the same rows. Its drafts and bundles have the status `local`, and only `variant_names` and `pick_among` return them.
 //! Must not know: other capabilities.
 
+mod skus;
 mod sync;
 mod tables;
 #[cfg(test)]
@@ -25,6 +26,8 @@ use stockmesh_types::Reject;
 use tonic::Request;
 use tonic::service::RoutesBuilder;
 
+pub use skus::{given_skus, item_of_sku, resolve_skus};
+pub(crate) use skus::{refresh_skus, set_sku};
 pub use sync::{fetch_new, pause};
 #[cfg(test)]
 pub(crate) use tables::put_page;
@@ -44,7 +47,7 @@ impl Capability for Catalog {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION, tables::VARIANTS]
+        &[tables::MIGRATION, tables::VARIANTS, skus::MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {
@@ -61,7 +64,7 @@ impl Capability for Catalog {
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
-        vec![sync::task(desk)]
+        vec![sync::task(desk), skus::task(desk)]
     }
 
     fn search<'a>(&self, visitor: &'a Visitor, text: &'a str) -> Option<Search<'a>> {
@@ -80,7 +83,8 @@ impl Capability for Catalog {
             return Ok(None);
         }
         let name = names(connection, [entry.subject.clone()])?.remove(&entry.subject);
-        Ok(name.map(|name| format!("{name} ({})", entry.subject)))
+        let sku = given_skus(connection, &entry.subject)?.pop().unwrap_or_else(|| entry.subject.clone());
+        Ok(name.map(|name| format!("{name} ({sku})")))
     }
 
     fn audit_subjects(
@@ -123,9 +127,10 @@ async fn find(desk: &Desk, text: &str, among: Among, limit: usize) -> Result<Vec
 }
 
 async fn hits(desk: &Desk, text: &str, among: Among) -> Result<Vec<Hit>, Reject> {
+    let locale = desk.locale();
     let hit = |FoundItem { item, description, .. }| {
-        let (title, note) =
-            if description.is_empty() { (item.clone(), description) } else { (description, item.clone()) };
+        let sku = locale.sku(&item);
+        let (title, note) = if description.is_empty() { (sku, description) } else { (description, sku) };
         Hit { title, note, href: address("/items/item", &[("item", item.as_str())]), key: item }
     };
     Ok(find(desk, text, among, MAX_HITS + 1).await?.into_iter().map(hit).collect())

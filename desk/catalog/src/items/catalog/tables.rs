@@ -8,6 +8,8 @@ use prost::Message as _;
 use stockmesh_office_proto::v1::FoundItem;
 use stockmesh_proto::coordinator::v1::Item;
 
+use super::skus::{given_skus, item_of_sku};
+
 pub const MIGRATION: &str = "
 -- Items, as the coordinator has them.
 CREATE TABLE catalog_item (
@@ -38,7 +40,7 @@ CREATE INDEX catalog_item_unmerged ON catalog_item (list_page) WHERE unmerged = 
 /// The page of an item that no answer has listed yet.
 const NO_PAGE: i64 = -1;
 
-/// Active items, drafts and bundles by the words of name and SKU, and by barcode. Keys are SKUs.
+/// Active items, drafts and bundles by the words of their names and of all their SKUs, and by barcode. Keys are item ids.
 pub const INDEX: Index = Index::new("item");
 
 /// Matches among which the best are chosen.
@@ -81,8 +83,24 @@ pub fn index_local(connection: &Connection, item: &str, barcodes: &BTreeSet<Stri
     let sql = "SELECT name FROM catalog_item WHERE item = ?1 AND status = 'local'";
     let name: Option<String> = connection.optional(sql, params![item])?;
     let Some(name) = name else { return Ok(()) };
-    let words = Words::default().with(item).with(&name);
+    let words = words_of(connection, item, &name)?;
     INDEX.put(connection, item, &barcodes.iter().fold(words, |words, code| words.with_barcode(code)))
+}
+
+fn words_of(connection: &Connection, item: &str, name: &str) -> Result<Words, StoreError> {
+    let words = Words::default().with(item).with(name);
+    Ok(given_skus(connection, item)?.iter().fold(words, |words, sku| words.with(sku)))
+}
+
+fn index(connection: &Connection, given: &Item) -> Result<(), StoreError> {
+    let (words, codes) =
+        (words_of(connection, &given.item, &given.description)?, given.attributes.iter().flat_map(|of| &of.scan_codes));
+    INDEX.put(connection, &given.item, &codes.fold(words, |words, scan| words.with_barcode(&scan.code)))
+}
+
+/// Renews the words of an item that the coordinator has.
+pub(super) fn index_record(connection: &Connection, item: &str) -> Result<(), StoreError> {
+    record(connection, item)?.map_or(Ok(()), |given| index(connection, &given))
 }
 
 /// The SKUs that a search offers. Pickers offer an ended one only for its exact SKU, since it may still have stock.
@@ -110,13 +128,15 @@ impl Among {
 pub fn find(connection: &Connection, text: &str, among: Among, limit: usize) -> Result<Vec<FoundItem>, StoreError> {
     let mut candidates: BTreeMap<String, Match> = INDEX.find(connection, text, CANDIDATES)?.into_iter().collect();
     // An SKU such as `TEA` may be a word of more items than that.
-    candidates.extend([text.to_owned(), text.to_ascii_uppercase()].map(|item| (item, Match::Whole)));
+    let exact = [item_of_sku(connection, text)?, item_of_sku(connection, &text.to_ascii_uppercase())?];
+    candidates.extend(exact.clone().map(|item| (item, Match::Whole)));
+    let is_exact = |item: &str| exact.iter().any(|id| id.eq_ignore_ascii_case(item));
     let mut found = Vec::new();
     for (item, quality) in candidates {
         let sql = "SELECT status, lifecycle FROM catalog_item WHERE item = ?1";
         let state: Option<(String, String)> =
             connection.optional_with(sql, params![item], |row| Ok((row.get("status")?, row.get("lifecycle")?)))?;
-        if !state.is_some_and(|(status, lifecycle)| among.offers(&status, &lifecycle, item.eq_ignore_ascii_case(text)))
+        if !state.is_some_and(|(status, lifecycle)| among.offers(&status, &lifecycle, is_exact(&item)))
         {
             continue;
         }
@@ -125,7 +145,7 @@ pub fn find(connection: &Connection, text: &str, among: Among, limit: usize) -> 
         found.extend(row.map(|row| (quality, row)));
     }
     found.sort_by_cached_key(|(quality, row)| {
-        (!row.item.eq_ignore_ascii_case(text), *quality, row.description.to_lowercase())
+        (!is_exact(&row.item), *quality, row.description.to_lowercase())
     });
     Ok(found.into_iter().take(limit).map(|(_, row)| row).collect())
 }
@@ -173,6 +193,5 @@ fn put(connection: &Connection, given: &Item, page: Option<i64>) -> Result<(), S
         status: "active", list_page, record, unmerged: page.is_some(),
     };
     connection.upsert("catalog_item", &["item"], row)?;
-    let words = Words::default().with(item).with(name);
-    INDEX.put(connection, item, &of.scan_codes.iter().fold(words, |words, scan| words.with_barcode(&scan.code)))
+    index(connection, given)
 }

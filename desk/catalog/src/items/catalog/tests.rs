@@ -45,7 +45,7 @@ fn item(sku: &str, name: &str) -> Item {
 }
 
 fn store() -> Connection {
-    Connection::in_memory(&[search::MIGRATION, MIGRATION, VARIANTS])
+    Connection::in_memory(&[search::MIGRATION, MIGRATION, VARIANTS, super::skus::MIGRATION])
 }
 
 fn skus(connection: &Connection, text: &str) -> Vec<String> {

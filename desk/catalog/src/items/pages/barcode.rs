@@ -65,8 +65,8 @@ pub async fn show(visitor: Visitor) -> Reply {
     let (holders, approvers) = (holders(&visitor).await?, review::approvers_of(&visitor, "barcodes").await?);
     let may_choose = holders.len() > 1 && visitor.client().may(items::SUBMIT);
     let rows = html! { ul.rows { @for holder in &holders {
-        @let keep = post_form(&here(&visitor), &[("keep", holder.key().as_str())], html! { button { "Keep it on " (holder.item) } });
-        @let note = format!("{} · {}: {}", holder.item, components::label(&holder.field), holder.code);
+        @let keep = post_form(&here(&visitor), &[("keep", holder.key().as_str())], html! { button { "Keep it on " (visitor.locale.sku(&holder.item)) } });
+        @let note = format!("{} · {}: {}", visitor.locale.sku(&holder.item), components::label(&holder.field), holder.code);
         (row(html! { a href=(item::variant_link(&holder.item)) { (holder.name) } }, note, html! { @if may_choose { (keep) } }))
     } } };
     let line = match holders.len() {

@@ -107,6 +107,12 @@ pub fn value(locale: &Locale, categories: &[Category], name: &str, stored: &str)
             span.row { @for id in stored.lines() { img.thumb src=(picture_address(id, "small")) alt="Picture" loading="lazy"; } }
         }
         @else if field(name).is_some_and(|known| known.format == Format::Flag) { "Yes" }
+        @else if ["parts", "kit_components", "substitutes"].contains(&name) {
+            @for (at, entry) in stored.lines().enumerate() {
+                @if at > 0 { ", " }
+                @if let Some((item, units)) = entry.split_once('=') { (locale.sku(item)) " × " (units) } @else { (locale.sku(entry)) }
+            }
+        }
         @else if name == "description" { (stored) }
         @else { (stored.replace('\n', ", ").replace('=', " × ")) }
     }

@@ -173,7 +173,7 @@ fn variants_table(visitor: &Visitor, product: &Product, lines: &[Line], sales: O
             Cell::markup(html! {
                 span.thing {
                     @if variant.values.has("picture") { (thumb(variant.values.get("picture"))) }
-                    span.what { a href=(variant_link(&variant.item)) { (name) } " " small { (variant.item) } }
+                    span.what { a href=(variant_link(&variant.item)) { (name) } " " small { (variant.sku()) } }
                 }
             })
         })
@@ -220,8 +220,8 @@ pub async fn cards(visitor: &Visitor, product: &Product, variants: &[Variant]) -
         .column("Available", |site| Cell::number(site.1.available))
         .column("Incoming", |site| Cell::number(site.1.incoming));
     let parts_table = Table::<Part>::new()
-        .column("Part", |part| Cell::text(&part.item).link(variant_link(&part.item)))
-        .column("Bundle", |part| Cell::text(&part.bundle))
+        .column("Part", |part| Cell::sku(&part.item).link(variant_link(&part.item)))
+        .column("Bundle", |part| Cell::sku(&part.bundle))
         .column("Status", |part| Cell::markup(status_badge(part.status)))
         .column("Units", |part| Cell::number(part.units))
         .column("Available", |part| Cell::number(part.available))
@@ -235,7 +235,7 @@ pub async fn cards(visitor: &Visitor, product: &Product, variants: &[Variant]) -
         @if !sites.is_empty() { (card("Stock by site", sites_table.render(locale, &sites))) }
         @if !bundles.is_empty() {
             (card("Part of these bundles", html! {
-                ul.rows { @for bundle in &bundles { li { a href=(variant_link(bundle)) { (bundle) } } } }
+                ul.rows { @for bundle in &bundles { li { a href=(variant_link(bundle)) { (locale.sku(bundle)) } } } }
             }))
         }
     })

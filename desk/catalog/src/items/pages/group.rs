@@ -102,7 +102,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
     let hits = catalog::pick(&visitor.desk, editor.search_text()).await?;
     let approvers = review::approvers_of(visitor, JOIN).await?;
     let mut table = Table::<Entries>::new()
-        .column("Item", |line| Cell::text(line.get(&ITEM)).note(names.get(line.get(&ITEM)).map_or("", String::as_str)));
+        .column("Item", |line| Cell::sku(line.get(&ITEM)).note(names.get(line.get(&ITEM)).map_or("", String::as_str)));
     for (option, value) in OPTIONS.iter().zip(VALUES) {
         let name = editor.get(option);
         if !name.is_empty() {

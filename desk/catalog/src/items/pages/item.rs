@@ -16,7 +16,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::components::{self, counted, label, person, picture_address, status_badge, title, value};
-use super::{ItemChannelsSlot, ItemSupplySlot, bulk, changes, figures, form, group, labels};
+use super::{ItemChannelsSlot, ItemSupplySlot, bulk, changes, figures, form, group, labels, rename};
 use crate::items::{self, catalog};
 use crate::prices;
 
@@ -60,7 +60,7 @@ async fn waiting_prices(visitor: &Visitor, product: &Product) -> Result<Markup, 
 
 /// The fields of one owner. A variant's field is shown if all variants agree on it.
 fn fields_card(locale: &Locale, categories: &[Category], product: &Product, all: &[Variant], owner: Owner) -> Markup {
-    const SHOWN_ELSEWHERE: [&str; 5] = ["name", "description", "status", "parts", "barcodes"];
+    const SHOWN_ELSEWHERE: [&str; 6] = ["name", "description", "sku", "status", "parts", "barcodes"];
     let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     values.extend(product.values.iter().map(|(name, stored)| (name, BTreeSet::from([stored]))));
     for (name, _) in all.iter().flat_map(|variant| variant.values.iter()) {
@@ -87,7 +87,7 @@ fn changed(locale: &Locale, categories: &[Category], same: &[&FieldDifference]) 
     let shown = |stored: &str| value(locale, categories, &first.field, &stored.chars().take(2_000).collect::<String>());
     html! {
         (label(&first.field))
-        @if same.len() > 1 { " of several variants" } @else if !first.item.is_empty() { " of " (first.item) }
+        @if same.len() > 1 { " of several variants" } @else if !first.item.is_empty() { " of " (locale.sku(&first.item)) }
         @if first.field == "description" || same.iter().any(|one| one.after != first.after) { " changed" } @else {
             ": "
             @if !first.before.is_empty() && same.iter().all(|one| one.before == first.before) { (shown(&first.before)) " → " }
@@ -131,9 +131,11 @@ fn actions(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Markup
     let is_stocked = matches!(variants, [only] if only.is_published() && !only.is_bundle());
     let with_status = |status: &str| address(bulk::ADDRESS, &[("key", id), ("status", status)]);
     let may_end = may_edit && scope.is_empty() && is_published && product.status() != Some(Status::Ended);
+    let may_rename = may_edit && matches!(variants, [only] if only.is_published());
     let links = [
         is_published.then(|| (address(labels::ADDRESS, &[("key", id), ("item", scope)]), "Print labels")),
         (is_stocked && client.may(report::LIST)).then(|| (address("/sales", &[("item", only)]), "Sales")),
+        may_rename.then(|| (address(rename::ADDRESS, &[("item", only)]), "Rename SKU")),
         may_edit.then(|| (address(group::ADDRESS, &[("key", id)]), "Group with other items")),
         may_end.then(|| (with_status("ended"), "End this item")),
         (may_edit && !is_published).then(|| (with_status("removed"), "Delete this draft")),
@@ -152,6 +154,11 @@ fn actions(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Markup
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(items::SHOW)?;
     let (locale, item) = (&visitor.locale, visitor.query.get("item").trim());
+    let mut id = item.to_owned();
+    catalog::resolve_skus(&visitor.desk, vec![&mut id]).await?;
+    if id != item {
+        return Ok(redirect(&variant_link(&id)));
+    }
     let product = match find(&visitor).await {
         Ok(product) => product,
         // Adopting a large import takes a while, and its items have stock meanwhile.
@@ -162,11 +169,15 @@ pub async fn show(visitor: Visitor) -> Reply {
         }
     };
     let variants = product.variant(item).map_or_else(|| product.variants.clone(), |one| vec![one.clone()]);
-    let stored = product.clone();
+    let (stored, first) = (product.clone(), variants.first().cloned().unwrap_or_default());
     let read = move |connection: &Connection| {
-        Ok((items::categories(connection)?, items::history(connection, &stored, HISTORY)?))
+        let mut former = BTreeSet::from_iter(catalog::given_skus(connection, &first.item)?);
+        former.insert(first.item.clone());
+        former.remove(first.sku());
+        let former = Vec::from_iter(former).join(", ");
+        Ok((items::categories(connection)?, items::history(connection, &stored, HISTORY)?, former))
     };
-    let (categories, events) = visitor.desk.readers.read(read).await?;
+    let (categories, events, former) = visitor.desk.readers.read(read).await?;
     let past = events.chunk_by(|one, next| one.change_id == next.change_id && one.time_ms == next.time_ms);
     let past = history(past.take(EVENTS).map(|entries| event(&visitor, &categories, entries)));
     let open_changes = changes::of_product(&visitor, &product.id, &categories).await?;
@@ -196,11 +207,12 @@ pub async fn show(visitor: Visitor) -> Reply {
         }
     };
     let count = counted(product.variants.len(), "variant", "variants");
+    let former = if former.is_empty() { former } else { format!(" (formerly {former})") };
     let (name, line) = match variants.as_slice() {
         [only] if product.variants.len() > 1 => {
-            (product.name_of(only), html! { (only.item) " · one of " a href=(link(&product.id)) { (count) } })
+            (product.name_of(only), html! { (only.sku()) (former) " · one of " a href=(link(&product.id)) { (count) } })
         }
-        [only] => (title(&product).to_owned(), html! { (only.item) @if only.is_bundle() { " · Bundle" } }),
+        [only] => (title(&product).to_owned(), html! { (only.sku()) (former) @if only.is_bundle() { " · Bundle" } }),
         _ => (title(&product).to_owned(), html! { (product.id) " · " (count) }),
     };
     let status = variants.iter().map(Variant::status).min().unwrap_or(Status::Draft);

@@ -69,8 +69,9 @@ async fn print(visitor: &Visitor, editor: &Editor, products: Vec<Product>, site:
                 all.push(Label {
                     name: components::title(product).to_owned(),
                     options: options_of(product, variant),
-                    sku: variant.item.clone(),
-                    barcode: variant.values.get("barcodes").lines().next().unwrap_or_default().to_owned(),
+                    sku: variant.sku().to_owned(),
+                    // Every scanner knows the id, also while offline.
+                    barcode: variant.values.get("barcodes").lines().next().unwrap_or(&variant.item).to_owned(),
                     price: price.map(|price| price_text(&locale, &price, is_weighed)).unwrap_or_default(),
                     unit_price: String::new(),
                     copies: usize::try_from(copies).unwrap_or(0),

@@ -123,7 +123,7 @@ fn file_rows(Row { product, prices, .. }: &Row, categories: &[Category]) -> Vec<
         let barcodes = variant.values.get("barcodes").replace('\n', " ");
         let mut texts = vec![product.id.as_str(), product.name(), own.get("brand")];
         texts.extend([category_path(categories, own.get("category")), own.get("description")]);
-        texts.extend([shared.map_or("", |first| status(first).1), variant.item.as_str()]);
+        texts.extend([shared.map_or("", |first| status(first).1), variant.sku()]);
         for at in 0..3 {
             texts.extend(options.get(at).map_or(["", ""], |name| [*name, variant.option(name)]));
         }
@@ -167,7 +167,7 @@ fn table<'a>(visitor: &'a Visitor, categories: &'a [Category]) -> Table<'a, Row>
     let table = Table::<Row>::new()
         .column(Column::new("Product", "name").sort("name"), |Row { product, .. }| {
             let note = match product.variants.as_slice() {
-                [only] => only.item.clone(),
+                [only] => only.sku().to_owned(),
                 all => counted(all.len(), "variant", "variants"),
             };
             Cell::text(title(product)).shown(html! {

@@ -13,6 +13,7 @@ mod group;
 mod item;
 mod labels;
 mod list;
+mod rename;
 mod review;
 
 use std::sync::Arc;
@@ -59,6 +60,7 @@ impl Capability for ItemPages {
             .route(form::EDIT, get(form::show).post(form::submit))
             .route(bulk::ADDRESS, get(bulk::show).post(bulk::submit))
             .route(group::ADDRESS, get(group::show).post(group::submit))
+            .route(rename::ADDRESS, get(rename::show).post(rename::submit))
             .route(barcode::ADDRESS, get(barcode::show).post(barcode::submit))
             .route(changes::LIST_ADDRESS, get(changes::list))
             .route(changes::ADDRESS, get(changes::show).post(changes::decide))

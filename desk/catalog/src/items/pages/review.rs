@@ -155,7 +155,7 @@ pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[Product
     let shown = |one: &FieldDifference, stored: &str| value(locale, categories, &one.field, stored);
     let table = Table::<(&ProductOutcome, &[FieldDifference])>::new()
         .column("Item", |(outcome, group)| {
-            Cell::text(if outcome.name.is_empty() { &outcome.product_id } else { &outcome.name }).note(&group[0].item)
+            Cell::text(if outcome.name.is_empty() { &outcome.product_id } else { &outcome.name }).sku_note(&group[0].item)
         })
         .column("Field", |(_, group)| {
             Cell::text(if group[0].is_publication { "All, as it is new".to_owned() } else { label(&group[0].field) })

@@ -102,7 +102,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
     };
     let lines = Table::<Entries>::new()
         .column(say::ITEM, |line| {
-            Cell::text(line.get(&ITEM)).note(names.get(line.get(&ITEM)).map_or("", String::as_str))
+            Cell::sku(line.get(&ITEM)).note(names.get(line.get(&ITEM)).map_or("", String::as_str))
         })
         .column(say::CURRENT_PRICE, |line| Cell::text(current(line.get(&ITEM)).unwrap_or_else(|| say::NO_PRICE.into())))
         // Without quantity breaks, a refusal of the steps is about the price.

@@ -89,14 +89,14 @@ pub async fn show(visitor: Visitor) -> Reply {
                 }))
             }
             div.stack {
-                (card(say::DETAILS, facts(&[(say::SKU, &item), (say::NAME, &name), (say::TAX_RATE, &tax_rate)])))
+                (card(say::DETAILS, facts(&[(say::SKU, &visitor.locale.sku(&item)), (say::NAME, &name), (say::TAX_RATE, &tax_rate)])))
                 (promoted)
                 @if !found.history.is_empty() { (card(say::HISTORY, history(found.history.iter().map(event)))) }
             }
         }
     };
     let has_page = !name.is_empty() && visitor.client().may(crate::items::SHOW);
-    let head = Head::new(item)
+    let head = Head::new(visitor.locale.sku(&item))
         .badges(html! { @if in_force.is_empty() { (badge(Tone::Care, say::NO_PRICE)) } })
         .line(&name)
         .actions(html! {
@@ -174,7 +174,7 @@ pub async fn overrides(visitor: &Visitor) -> Result<Markup, Reject> {
         @for (_, one) in &overrides {
             @let money = |minor| visitor.locale.money(minor, &one.currency_code);
             (row(
-                html! { (one.quantity) " × " (one.item) },
+                html! { (one.quantity) " × " (visitor.locale.sku(&one.item)) },
                 html! { (one.site) ", " (one.sale_id) ", " (say::people(&person(&one.by), &person(&one.agreed_by))) ": " (one.reason) },
                 html! { span.number { @if one.listed_minor > 0 { del { (money(one.listed_minor)) } " " } b { (money(one.charged_minor)) } } },
             ))

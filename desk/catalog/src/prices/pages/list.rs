@@ -41,7 +41,7 @@ struct PriceRow {
 #[rustfmt::skip]
 fn table() -> Table<'static, PriceRow> {
     Table::<PriceRow>::new()
-        .column(Column::new(say::ITEM, "item").sort("item"), |row| Cell::text(&row.price.item).link(item_address(&row.price.item)).note(&row.name))
+        .column(Column::new(say::ITEM, "item").sort("item"), |row| Cell::sku(&row.price.item).link(item_address(&row.price.item)).note(&row.name))
         .column(Column::new(say::CHANNEL, "channel").sort("channel"), |row| Cell::text(&row.price.channel).shown(html! { (say::channel(&row.price)) }))
         .column(Column::export_only("currency"), |row| Cell::text(&row.price.currency_code))
         .column(Column::new(say::QUANTITY, "from_quantity"), |row| Cell::number(row.step.from_quantity))

@@ -88,7 +88,7 @@ fn differences(locale: &Locale, change: &PriceChange) -> Markup {
     let terms = |one: &PriceDifference| one.after.clone().or_else(|| one.before.clone()).unwrap_or_default();
     let table = Table::<PriceDifference>::new()
         .column(say::ITEM, |one| {
-            Cell::text(terms(one).item).link(item_address(&terms(one).item)).note(say::scope(&terms(one)))
+            Cell::sku(&terms(one).item).link(item_address(&terms(one).item)).note(say::scope(&terms(one)))
         })
         .column(say::BEFORE, |one| {
             let approved = one.approved.as_ref().map(|price| say::last_approved(&taxed(price)));

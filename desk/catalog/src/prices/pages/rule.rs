@@ -116,7 +116,7 @@ async fn preview(visitor: &Visitor, editor: &Editor, answer: &ChangePricesByRule
     let money = |minor: i64| Cell::money(minor, currency.code());
     let table = Table::<PriceRuleLine>::new()
         .column(say::ITEM, |line| {
-            Cell::text(&line.item).link(item_address(&line.item)).note(names.get(&line.item).map_or("", String::as_str))
+            Cell::sku(&line.item).link(item_address(&line.item)).note(names.get(&line.item).map_or("", String::as_str))
         })
         .column(say::BEFORE, |line| money(line.before_minor))
         .column(say::AFTER, |line| money(line.after_minor))

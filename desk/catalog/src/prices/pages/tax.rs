@@ -41,7 +41,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let names = visitor.desk.readers.read(move |connection| Ok(variant_names(connection, items)?)).await?;
     let table = Table::<Difference>::new()
         .column(Column::new(say::ITEM, "item").sort("item"), |one| {
-            Cell::text(&one.item).link(item_address(&one.item)).note(names.get(&one.item).map_or("", String::as_str))
+            Cell::sku(&one.item).link(item_address(&one.item)).note(names.get(&one.item).map_or("", String::as_str))
         })
         .column(Column::new(say::AT_TILLS, "price_rate"), |one| {
             Cell::text(say::rate(one.price_ppm)).note(one.fitting_class.as_deref().map_or(say::NO_CLASS, class_name))

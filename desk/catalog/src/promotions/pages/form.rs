@@ -158,7 +158,7 @@ async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Markup, Reject
     let table = Table::<Entries>::new()
         .column("Item or category", |line| match line.get(&GOODS).strip_prefix(CATEGORY) {
             Some(id) => Cell::text(names.category(id)).note("Category"),
-            None => Cell::text(names.item(line.get(&GOODS))).note(line.get(&GOODS)),
+            None => Cell::text(names.item(line.get(&GOODS))).sku_note(line.get(&GOODS)),
         })
         .column(ROLE.label, |line| line.cell(&ROLE));
     Ok(card_with(

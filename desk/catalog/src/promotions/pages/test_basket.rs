@@ -135,7 +135,7 @@ async fn page(visitor: &Visitor, record: &PromotionRecord, editor: &Editor) -> R
         FIRST,
     ];
     let table = Table::<Entries>::new()
-        .column("Item", |line| Cell::text(names.item(line.get(&ITEM))).note(line.get(&ITEM)))
+        .column("Item", |line| Cell::text(names.item(line.get(&ITEM))).sku_note(line.get(&ITEM)))
         .column(Column::page_only("Quantity").class("number short"), |line| line.cell(&QUANTITY));
     let content = html! {
         div.split.even {

@@ -82,7 +82,7 @@ fn table(view: &str) -> Table<'static, ShopifyProduct> {
     let figure = |value: &String| if value.is_empty() { Cell::default() } else { Cell::number(value) };
     let table = Table::<ShopifyProduct>::new()
         .column(Column::new("Product", "product"), |one| Cell::text(&one.title))
-        .column(Column::new("Item", "item"), |one| Cell::text(&one.item));
+        .column(Column::new("Item", "item"), |one| Cell::sku(&one.item));
     match view {
         "changes" => table
             .column(Column::new("Change", "change"), |one| Cell::text(meaning(one)))

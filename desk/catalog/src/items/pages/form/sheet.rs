@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_desk_core::items::{FIELDS, Format, JOIN, Level, Product, REMOVED, Variant, compare_option_values, field};
+use stockmesh_desk_core::items::{FIELDS, Format, JOIN, Level, Product, REMOVED, SKU, Variant, compare_option_values, field};
 use stockmesh_office_proto::v1::FieldEdit;
 use stockmesh_types::{ItemId, Reason, Reject};
 use unicode_normalization::UnicodeNormalization as _;
@@ -19,7 +19,7 @@ pub const MAX_ROWS: usize = 200;
 pub const SLOTS: [[&str; 3]; 3] =
     [["option0", "values0", "value0"], ["option1", "values1", "value1"], ["option2", "values2", "value2"]];
 /// Fields of variants that are not entered once for all rows.
-pub const NOT_SHARED: [&str; 4] = [JOIN, "option.", "barcodes", "weight_grams"];
+pub const NOT_SHARED: [&str; 5] = [JOIN, SKU, "option.", "barcodes", "weight_grams"];
 
 pub fn was(name: &str) -> String {
     format!("was-{name}")

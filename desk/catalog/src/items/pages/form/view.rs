@@ -160,7 +160,7 @@ impl Page<'_> {
         let is_new = |line: &Entries| line.get(&Field::hidden("state")).is_empty();
         let text = |line: &Entries, name: &str| Cell::text(line.get(&Field::hidden(name)));
         let mut table = Table::<Entries>::new().column("SKU", move |line| {
-            if is_new(line) { line.cell(&Field::text("item", "SKU").max_length(64)) } else { text(line, "item") }
+            if is_new(line) { line.cell(&Field::text("item", "SKU").max_length(64)) } else { Cell::sku(line.get(&Field::hidden("item"))) }
         });
         for (name, input) in options.iter().copied() {
             let field = Field::text(input, name).max_length(60);
