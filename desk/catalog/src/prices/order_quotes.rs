@@ -12,6 +12,7 @@ use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::keys::hex;
 use kit::store::{Connection, Stop, StoreError, columns, from_row, params};
 use prost::Message as _;
+use stockmesh_desk_core::prices::orders::is_cancelled;
 use stockmesh_desk_core::prices::quoted::{PricedOrder, customer_of};
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::convert::check_price;
@@ -87,10 +88,20 @@ pub(crate) fn get(connection: &Connection, order_id: &str) -> Result<Option<Quot
     connection.optional("SELECT * FROM order_quote WHERE order_id = ?1", params![order_id])
 }
 
+/// Whether an order, placed or only quoted, counts against offers for a first order. A cancelled one bought nothing, and doesn't.
+pub fn counts_as_order(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
+    Ok(!is_cancelled(&order_facts::facts(connection, order_id)?))
+}
+
 /// Whether another order's quote has taken a customer's offer for a first order.
 pub(crate) fn has_first_order(connection: &Connection, customer: &str, order_id: &str) -> Result<bool, StoreError> {
-    connection
-        .exists("SELECT 1 FROM order_quote WHERE first_order_of = ?1 AND order_id <> ?2", params![customer, order_id])
+    let sql = "SELECT order_id FROM order_quote WHERE first_order_of = ?1 AND order_id <> ?2";
+    for other in connection.all::<String, _>(sql, params![customer, order_id])? {
+        if counts_as_order(connection, &other)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn is_placed(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
