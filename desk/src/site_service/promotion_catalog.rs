@@ -11,7 +11,7 @@ use kit::{Desk, standby};
 use prost::Message;
 use ring::digest::{SHA256, digest};
 use stockmesh_pricing::Market;
-use stockmesh_proto::desk::v1::{PromotedItem, PromotionCatalog, SitePromotion};
+use stockmesh_proto::desk::v1::{BundleTreatment, PromotedItem, PromotionCatalog, SitePromotion};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Currency;
 use tokio::sync::Mutex;
@@ -83,6 +83,18 @@ fn categorised(connection: &Connection, live: &Live) -> Result<BTreeMap<String, 
     Ok(items)
 }
 
+/// All bundles with their categories and marks; none if no promotion looks at them.
+fn bundles(connection: &Connection, live: &Live) -> Result<Vec<(String, Vec<String>)>, StoreError> {
+    let mut found = Vec::new();
+    if live.rules.iter().any(|rule| rule.bundles() != BundleTreatment::Unspecified) {
+        for bundle in connection.all::<String, _>("SELECT DISTINCT bundle FROM item_part ORDER BY bundle", params![])? {
+            let marks = promotions::categories_of(connection, &bundle)?;
+            found.push((bundle, marks));
+        }
+    }
+    Ok(found)
+}
+
 fn build(
     connection: &Connection,
     desk: &Desk,
@@ -91,10 +103,12 @@ fn build(
     site: &str,
 ) -> Result<PromotionCatalog, StoreError> {
     let mut catalog = PromotionCatalog { ledger: standby::life(connection)?, ..PromotionCatalog::default() };
+    let bundles = bundles(connection, live)?;
     for rule in &live.rules {
         let limits = live.limits.get(&rule.promotion_id).copied().unwrap_or_default();
         catalog.promotions.push(SitePromotion {
-            promotion: Some(rule.clone()),
+            // By name, because a node of an earlier release would ignore the treatment of bundles.
+            promotion: live.compiled.get(&rule.promotion_id).map(|rule| rule.with_bundles_excluded(&bundles)),
             codes: promotions::open_codes(connection, &rule.promotion_id)?,
             has_budget: limits.budget_minor.is_some(),
             has_use_limit: limits.uses.is_some(),

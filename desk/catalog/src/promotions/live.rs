@@ -9,7 +9,7 @@ use kit::store::{Connection, StoreError, damaged, from_row, params};
 use kit::web::locale::Locale;
 use stockmesh_office_proto::v1::PromotionState;
 use stockmesh_pricing::promotions::Level;
-use stockmesh_pricing::promotions::{Promotions, Rule};
+use stockmesh_pricing::promotions::{Promotions, Rule, part_marks};
 use stockmesh_proto::desk::v1::Promotion;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::BusinessDate;
@@ -91,13 +91,22 @@ pub fn runs(connection: &Connection, from_ms: i64, until_ms: i64) -> Result<Vec<
     connection.all(sql, params![from_ms, until_ms])
 }
 
-/// An item's category, followed by those above it.
+/// An item's category, followed by those above it, and for a bundle by the marks of its parts.
 pub fn categories_of(connection: &Connection, item: &str) -> Result<Vec<String>, StoreError> {
-    let sql = "SELECT category_id FROM catalog_item JOIN item_product USING (product_id) WHERE item = ?1";
-    let (mut found, mut next) = (Vec::new(), connection.optional::<String, _>(sql, params![item])?);
+    let sql = "SELECT category_id, (SELECT count(*) FROM item_part WHERE bundle = ?1) AS parts \
+               FROM catalog_item JOIN item_product USING (product_id) WHERE item = ?1";
+    let own: Option<(String, i64)> =
+        connection.optional_with(sql, params![item], |row| Ok((row.get("category_id")?, row.get("parts")?)))?;
+    let Some((category, parts)) = own else { return Ok(Vec::new()) };
+    let (mut found, mut next) = (Vec::new(), Some(category));
     while let Some(category) = next.filter(|category| !category.is_empty()) {
         next = connection.optional("SELECT parent_id FROM item_category WHERE category_id = ?1", params![category])?;
         found.push(category);
+    }
+    if parts > 0 {
+        for (part, _) in crate::items::parts(connection, item)? {
+            found.extend(part_marks(&part, &categories_of(connection, &part)?));
+        }
     }
     Ok(found)
 }

@@ -21,7 +21,7 @@ use stockmesh_types::quantity::positive;
 use stockmesh_types::{Reason, Reject};
 
 use self::offer::{Offer, Tally};
-pub use self::rule::{Level, Rule};
+pub use self::rule::{Level, Rule, part_marks};
 pub use self::verdict::{Verdict, unknown_code};
 use crate::bundle::{amount, apportion};
 use crate::list::Market;
@@ -35,7 +35,7 @@ pub const MAX_LINES: usize = 2_000;
 pub struct Line<'a> {
     /// Item or bundle.
     pub item: &'a str,
-    /// The item's categories, with their ancestors.
+    /// The item's categories, with their ancestors. A bundle also has the [`part_marks`] of its parts.
     pub categories: &'a [String],
     /// Base units.
     pub quantity: i64,

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
-use stockmesh_proto::desk::v1::{GoodsSelector, OfferOutcome, Promotion, PromotionKind as Kind};
+use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, OfferOutcome, Promotion, PromotionKind as Kind};
 use stockmesh_types::{BusinessDate, Currency, MAX_QUANTITY, Reject};
 
 use super::Basket;
@@ -19,6 +19,15 @@ const MAX_GOODS: usize = 10_000;
 const MAX_AUDIENCE: usize = 1_000;
 const MAX_TIERS: usize = 20;
 const DAY_MINUTES: u32 = 24 * 60;
+/// Starts of the marks of [`part_marks`]. No category's id has a space.
+const PART_ITEM: &str = "part ";
+const PART_CATEGORY: &str = "part's category ";
+
+/// The marks that a bundle's line carries among its categories for one part, so that rules can tell what it contains.
+pub fn part_marks<'a>(item: &str, categories: &'a [String]) -> impl Iterator<Item = String> + use<'a> {
+    let of_categories = categories.iter().map(|category| format!("{PART_CATEGORY}{category}"));
+    std::iter::once(format!("{PART_ITEM}{item}")).chain(of_categories)
+}
 
 /// The stage at which a promotion is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,16 +46,17 @@ pub(super) struct Selector {
     pub(super) categories: BTreeSet<String>,
     excluded_items: BTreeSet<String>,
     excluded_categories: BTreeSet<String>,
+    bundles: BundleTreatment,
 }
 
 impl Selector {
-    fn read(goods: &GoodsSelector, field: &str) -> Result<Self, Reject> {
+    fn read(goods: &GoodsSelector, bundles: BundleTreatment, field: &str) -> Result<Self, Reject> {
         let GoodsSelector { items, categories, excluded_items, excluded_categories } = goods;
         let lists = [items, categories, excluded_items, excluded_categories];
         let names: usize = lists.iter().map(|list| list.len()).sum();
         require(names <= MAX_GOODS, field, &format!("{names} items and categories, at most {MAX_GOODS}"))?;
         let [items, categories, excluded_items, excluded_categories] = lists.map(|list| list.iter().cloned().collect());
-        Ok(Self { items, categories, excluded_items, excluded_categories })
+        Ok(Self { items, categories, excluded_items, excluded_categories, bundles })
     }
 
     /// Whether it has all goods that are not excluded.
@@ -55,6 +65,24 @@ impl Selector {
     }
 
     pub(super) fn has(&self, item: &str, categories: &[String]) -> bool {
+        self.selects(item, categories) && !self.leaves_out_bundle(item, categories)
+    }
+
+    fn leaves_out_bundle(&self, item: &str, marks: &[String]) -> bool {
+        let is_excluded = |mark: &String| {
+            mark.strip_prefix(PART_ITEM).is_some_and(|part| self.excluded_items.contains(part))
+                || mark.strip_prefix(PART_CATEGORY).is_some_and(|category| self.excluded_categories.contains(category))
+        };
+        let is_left_out = match self.bundles {
+            BundleTreatment::Unspecified => false,
+            BundleTreatment::UnlessPartExcluded => marks.iter().any(is_excluded),
+            BundleTreatment::Excluded => marks.iter().any(|mark| mark.starts_with(PART_ITEM)),
+        };
+        is_left_out && !self.items.contains(item)
+    }
+
+    /// Whether it has an item by its own SKU and categories.
+    fn selects(&self, item: &str, categories: &[String]) -> bool {
         let names = |items: &BTreeSet<String>, of: &BTreeSet<String>| {
             items.contains(item) || categories.iter().any(|name| of.contains(name))
         };
@@ -189,13 +217,16 @@ impl Rule {
         check_audience(terms)?;
         let (from, until) = (day(&terms.from_date, "from_date")?, day(&terms.until_date, "until_date")?);
         require(until.is_none() || from <= until, "until_date", "the last day is before the first")?;
-        let goods =
-            |goods: &Option<GoodsSelector>, field| goods.as_ref().map(|goods| Selector::read(goods, field)).transpose();
+        require(BundleTreatment::try_from(terms.bundles).is_ok(), "bundles", "choose how it treats bundles")?;
+        let bundles = terms.bundles();
+        let goods = |goods: &Option<GoodsSelector>, field| {
+            goods.as_ref().map(|goods| Selector::read(goods, bundles, field)).transpose()
+        };
         Ok(Self {
             currency: (!terms.currency_code.is_empty()).then(|| Currency::entered(&terms.currency_code)).transpose()?,
             from,
             until,
-            targets: goods(&terms.targets, "targets")?.unwrap_or_default(),
+            targets: goods(&terms.targets, "targets")?.unwrap_or_else(|| Selector { bundles, ..Selector::default() }),
             qualifiers: goods(&terms.qualifiers, "qualifiers")?,
             floors: terms.floors.iter().map(|floor| (floor.item.clone(), floor.each_minor)).collect(),
             terms: terms.clone(),
@@ -228,6 +259,24 @@ impl Rule {
     #[must_use]
     pub fn targets(&self, item: &str, categories: &[String]) -> bool {
         self.targets.has(item, categories)
+    }
+
+    /// The promotion with the bundles that it leaves out among its excluded items. It gives the same discounts on lines without marks, also in an
+    /// earlier release. `bundles`: each with its categories and [`part_marks`].
+    #[must_use]
+    pub fn with_bundles_excluded(&self, bundles: &[(String, Vec<String>)]) -> Promotion {
+        let mut terms = self.terms.clone();
+        for (selector, goods) in
+            [(Some(&self.targets), &mut terms.targets), (self.qualifiers.as_ref(), &mut terms.qualifiers)]
+        {
+            let Some(selector) = selector else { continue };
+            for (bundle, marks) in bundles {
+                if selector.selects(bundle, marks) && selector.leaves_out_bundle(bundle, marks) {
+                    goods.get_or_insert_default().excluded_items.push(bundle.clone());
+                }
+            }
+        }
+        terms
     }
 
     /// Whether both promotions may reduce the same goods.

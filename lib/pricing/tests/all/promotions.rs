@@ -3,10 +3,10 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 use stockmesh_pricing::Market;
-use stockmesh_pricing::promotions::{Allowance, Basket, Discounts, Level, Line, Promotions, Rule};
+use stockmesh_pricing::promotions::{Allowance, Basket, Discounts, Level, Line, Promotions, Rule, part_marks};
 use stockmesh_proto::common::v1::{LinePrice, TaxLine, TaxRegime};
 use stockmesh_proto::desk::v1::{
-    GoodsSelector, OfferOutcome, PriceFloor, Promotion, PromotionKind as Kind, PromotionTier,
+    BundleTreatment, GoodsSelector, OfferOutcome, PriceFloor, Promotion, PromotionKind as Kind, PromotionTier,
 };
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_types::{BusinessDate, Charge, Currency};
@@ -61,6 +61,29 @@ fn off(offers: &[Promotion], lines: &[Line<'_>]) -> Vec<i64> {
     let promotions = Promotions::from_iter(rules(offers));
     let discounts = apply(&promotions, lines);
     (0..lines.len()).map(|at| discounts.line_minor(at)).collect()
+}
+
+#[test]
+fn an_offer_treats_bundles_as_it_says_with_or_without_their_marks() {
+    let bundle = |name: &str, part: &str, category: &str| {
+        (name.to_owned(), Vec::from_iter(part_marks(part, &[category.to_owned()])))
+    };
+    let bundles = [bundle("X", "A", "tea"), bundle("Y", "B", "wine"), bundle("Z", "B", "tea")];
+    let marked: Vec<Line<'_>> =
+        bundles.iter().map(|(name, marks)| Line { categories: marks, ..Line::new(name, 1, 1_000) }).collect();
+    let plain: Vec<Line<'_>> = bundles.iter().map(|(name, _)| Line::new(name, 1, 1_000)).collect();
+    let (excluded_items, excluded_categories) = (vec!["A".to_owned()], vec!["wine".to_owned()]);
+    let except = Some(GoodsSelector { excluded_items, excluded_categories, ..GoodsSelector::default() });
+    for (treatment, targets, expected) in [
+        (BundleTreatment::Unspecified, except.clone(), [100, 100, 100]),
+        (BundleTreatment::UnlessPartExcluded, except, [0, 0, 100]),
+        (BundleTreatment::Excluded, None, [0, 0, 0]),
+        (BundleTreatment::Excluded, goods("Y"), [0, 100, 0]),
+    ] {
+        let offers = [Promotion { bundles: treatment.into(), targets, ..percent(10, "") }];
+        assert_eq!(off(&offers, &marked), expected, "{treatment:?}");
+        assert_eq!(off(&[rules(&offers)[0].with_bundles_excluded(&bundles)], &plain), expected, "{treatment:?}");
+    }
 }
 
 #[test]

@@ -8,7 +8,7 @@ use kit::web::request::Visitor;
 use kit::web::{Tone, notice};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::PromotionPlan;
-use stockmesh_proto::desk::v1::{GoodsSelector, Promotion, PromotionKind as Kind};
+use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind};
 use stockmesh_types::Reject;
 
 use crate::items::{self, catalog};
@@ -147,6 +147,11 @@ fn small_print(locale: &Locale, names: &Names, plan: &PromotionPlan, rule: &Prom
     ];
     let partners = joined(partners.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned()));
     let qualifying = rule.qualifiers.as_ref().map(|goods| names.goods(goods)).unwrap_or_default();
+    let bundles = match rule.bundles() {
+        BundleTreatment::Unspecified => "A bundle counts as one item, whatever its parts.",
+        BundleTreatment::UnlessPartExcluded => "A bundle counts as one item, unless one of its parts is excluded.",
+        BundleTreatment::Excluded => "Bundles are excluded, unless they are named.",
+    };
     let terms = [
         (rule.qualifiers.is_some() && rule.kind() != Kind::BuyGet, format!("Purchases of {qualifying} qualify.")),
         (rule.order_discount, "It is an order discount.".to_owned()),
@@ -163,6 +168,7 @@ fn small_print(locale: &Locale, names: &Names, plan: &PromotionPlan, rule: &Prom
         (plan.max_uses > 0, format!("Total uses: {}.", locale.number(plan.max_uses))),
         (plan.max_uses_per_customer > 0, format!("Uses per customer: {}.", plan.max_uses_per_customer)),
         (plan.expected_uplift_percent > 0, format!("Expected uplift: {}%.", plan.expected_uplift_percent)),
+        (true, bundles.to_owned()),
     ];
     Vec::from_iter(terms.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text)).join(" ")
 }

@@ -42,6 +42,7 @@ impl Base {
             (records::latest_rule(&record), record.waiting.clone().or(record.plan.clone()).unwrap_or_default());
         if source.is_empty() {
             (rule.currency_code, rule.combines_with_delivery) = (prices::usual_currency(visitor).await?, true);
+            rule.set_bundles(stockmesh_proto::desk::v1::BundleTreatment::UnlessPartExcluded);
         } else if id.is_empty() {
             (record, rule.promotion_id) = Default::default();
         }
@@ -167,7 +168,7 @@ async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Markup, Reject
         html! {
             (editor.lines_table(table))
             (editor.picker("Category, product or item", &hits))
-            div.body { div.fields { (fields(editor, &[MIN_QUANTITY, MIN_SPEND, ALL_QUALIFY, AFTER_DISCOUNTS])) } }
+            div.body { div.fields { (fields(editor, &[MIN_QUANTITY, MIN_SPEND, ALL_QUALIFY, AFTER_DISCOUNTS, BUNDLES])) } }
         },
     ))
 }

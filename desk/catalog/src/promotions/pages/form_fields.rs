@@ -9,7 +9,7 @@ use kit::web::{Editor, Field};
 use maud::{Markup, html};
 use stockmesh_desk_core::promotions::{MAX_UPLIFT_PERCENT, invalid};
 use stockmesh_office_proto::v1::PromotionPlan;
-use stockmesh_proto::desk::v1::{GoodsSelector, Promotion, PromotionKind as Kind, PromotionTier};
+use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind, PromotionTier};
 use stockmesh_types::{MAX_QUANTITY, Reject};
 
 use super::description::{WEEKDAYS, WHOLE_PPM, clock, plain_percent};
@@ -50,6 +50,21 @@ pub const MIN_QUANTITY: Field = count("min_quantity", "Minimum quantity").option
 pub const MIN_SPEND: Field = Field::money("min_spend_minor", "Minimum spend").optional();
 pub const ALL_QUALIFY: Field = Field::checkbox("all_qualify", "All items in the basket qualify");
 pub const AFTER_DISCOUNTS: Field = Field::checkbox("spend_after_discounts", "Count spend after other discounts");
+pub const BUNDLES: Field = Field::choice(
+    "bundles",
+    "Bundles",
+    &[
+        ("by_parts", "Include them, unless a part is excluded"),
+        ("excluded", "Exclude them"),
+        ("included", "Include them, whatever their parts"),
+    ],
+)
+.hint("An offer on a part never reduces its bundle. A bundle that you pick always counts.");
+const TREATMENTS: [(BundleTreatment, &str); 3] = [
+    (BundleTreatment::UnlessPartExcluded, "by_parts"),
+    (BundleTreatment::Excluded, "excluded"),
+    (BundleTreatment::Unspecified, "included"),
+];
 pub const FROM: Field = Field::date("from_date", "Starts").optional();
 pub const UNTIL: Field = Field::date("until_date", "Ends, at 23:59").optional();
 pub const CODE: Field =
@@ -230,6 +245,7 @@ pub fn filled(locale: &Locale, plan: &PromotionPlan) -> Editor {
             tick(rule.qualifiers.as_ref().is_some_and(|goods| goods.items.is_empty() && goods.categories.is_empty())),
         ),
         (AFTER_DISCOUNTS, tick(rule.spend_after_discounts)),
+        (BUNDLES, TREATMENTS.iter().find(|(one, _)| *one == rule.bundles()).unwrap_or(&TREATMENTS[0]).1.to_owned()),
         (FROM, rule.from_date.clone()),
         (UNTIL, rule.until_date.clone()),
         (NEEDS_CODE, tick(rule.needs_code)),
@@ -332,7 +348,9 @@ fn read_offer(editor: &Editor, base: &Promotion, currency: &str) -> Result<Promo
 /// `base` is the rule that the form began with.
 pub fn read(editor: &Editor, choices: &Choices, base: &Promotion) -> Result<PromotionPlan, Reject> {
     let (currency, [targets, qualifiers]) = (&editor.text(&CURRENCY)?.to_uppercase(), read_goods(editor)?);
+    let chosen = editor.text(&BUNDLES.optional())?;
     let rule = Promotion {
+        bundles: TREATMENTS.iter().find(|(_, name)| *name == chosen).map_or(base.bundles, |(one, _)| i32::from(*one)),
         promotion_id: base.promotion_id.clone(),
         name: editor.text(&NAME)?,
         currency_code: currency.clone(),
