@@ -25,6 +25,7 @@ mod grpc;
 mod holds;
 pub mod order_quotes;
 mod pages;
+pub mod phasing_out;
 pub mod prior;
 mod quote;
 mod rule;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use desk_catalog::prices::{bundles, order_quotes};
+use desk_catalog::prices::{bundles, order_quotes, phasing_out};
 use kit::web::request::Visitor;
 use kit::web::service_client::ask;
 use prost::Message;
@@ -38,11 +38,15 @@ fn unless_repeat<T>(earlier: Result<T, Reject>, refusal: Reject) -> Result<(), R
     earlier.map(drop).map_err(|reject| if reject.reason.kind() == RejectKind::NotFound { refusal } else { reject })
 }
 
-/// Refuses a new order of goods that are not for sale. With a reservation, the shop has sold them already.
+/// Refuses a new order of goods that are not for sale, or of more than is left of those that are phasing out. With a reservation, the shop has sold them already.
 async fn check_order(visitor: &Visitor, order: Option<&Order>, reservation_id: &str) -> Result<(), Reject> {
     let Some(order) = order.filter(|_| reservation_id.is_empty()) else { return Ok(()) };
     let skus = order.lines.iter().map(|line| item_of(line).to_owned()).collect();
-    let Some(refusal) = not_for_sale(visitor, skus, "order").await? else { return Ok(()) };
+    let refusal = match not_for_sale(visitor, skus, "order").await? {
+        None => phasing_out::shortage(&visitor.desk, order).await?,
+        refusal => refusal,
+    };
+    let Some(refusal) = refusal else { return Ok(()) };
     let (client, request) = (visitor.client(), GetOrderRequest { order_id: order.order_id.clone() });
     unless_repeat(ask!(client, coordinator, OrderServiceClient::get_order, request).await, refusal)
 }

@@ -74,6 +74,7 @@ impl<'a> Lister<'a> {
                 weight_grams: variant.values.number("weight_grams"),
                 picture: picture_of(&product, variant).and_then(address).unwrap_or_default(),
                 is_ended,
+                is_phasing_out: variant.status() == Status::PhasingOut,
                 price: list.charged(&variant.item, &self.market).filter(|_| is_offered).map(|price| price.into_owned()),
             })
         };

@@ -5,7 +5,7 @@
 //! and places the same order again.
 
 use desk_catalog::items::catalog;
-use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes};
+use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes, phasing_out};
 use kit::Desk;
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, audit};
@@ -171,11 +171,26 @@ pub async fn place(
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
-    place_on_hold(desk, credentials, request, &[]).await
+    place_with(desk, credentials, request, &[]).await
 }
 
-/// Like [`place`], and the order begins with these holds.
+/// Like [`place`], for a new order that staff enter. It begins with these holds, and backorders nothing that is phasing out. Shops and files bring
+/// orders that are sold already, so those are taken all the same.
 pub(crate) async fn place_on_hold(
+    desk: &std::sync::Arc<Desk>,
+    credentials: &Credentials,
+    request: PlaceOrderForCustomerRequest,
+    holds: &[HoldReason],
+) -> Result<PlaceOrderForCustomerResponse, Status> {
+    if let Some(order) = &request.order
+        && let Some(reject) = phasing_out::shortage(desk, order).await.map_err(|reject| to_status(&reject))?
+    {
+        return Err(to_status(&reject));
+    }
+    place_with(desk, credentials, request, holds).await
+}
+
+async fn place_with(
     desk: &std::sync::Arc<Desk>,
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,

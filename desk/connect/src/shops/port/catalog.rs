@@ -45,6 +45,8 @@ pub struct ListedVariant {
     /// Address of its own picture, or of the product's first.
     pub picture: String,
     pub is_ended: bool,
+    /// The shop must stop selling it without stock.
+    pub is_phasing_out: bool,
     /// Its tax class; empty: the standard one.
     pub tax_class: String,
     /// `None`: it must not be put on sale.

@@ -346,6 +346,9 @@ impl Medusa {
                 variant = variant_fields(listed);
                 variant["options"] = product.options_of(listed);
             }
+            if listed.is_phasing_out {
+                variant["allow_backorder"] = json!(false);
+            }
             let mut metadata = stored.metadata.clone();
             metadata.insert(PRICED.to_owned(), json!(true));
             variant["id"] = json!(stored.id);

@@ -232,6 +232,9 @@ impl Shopify {
             if let Some(price) = listed.new_price(stored) {
                 fields["price"] = json!(price);
             }
+            if listed.is_phasing_out && stored.oversells {
+                fields["inventoryPolicy"] = json!("DENY");
+            }
             if fields != json!({}) {
                 fields["id"] = json!(stored.variant_id);
                 variants.push(fields);

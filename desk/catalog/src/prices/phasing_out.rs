@@ -1,0 +1,77 @@
+//! Goods that are phasing out sell while stock lasts: no more will be bought, so a backorder would wait for ever.
+//!
+//! The coordinator knows no status of items, so the desk asks it for their stock just before it places an order.
+
+use kit::Desk;
+use kit::store::{Connection, StoreError, params, to_json};
+use kit::web::service_client::refusal;
+use stockmesh_desk_core::bundles::item_of;
+use stockmesh_proto::common::v1::{Order, OrderLine, ShortagePolicy, StockKey};
+use stockmesh_proto::coordinator::v1::BatchGetAvailabilityRequest;
+use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
+use stockmesh_types::{Reason, Reject};
+
+use super::bundles;
+use crate::items::catalog;
+
+/// Units of one stock key that an order may not backorder.
+struct LimitedUnits {
+    key: StockKey,
+    name: String,
+    units: i64,
+    /// Position of the first line that wants them.
+    line: usize,
+}
+
+/// The goods that are phasing out among these lines and their bundles' parts, and all parts of a bundle that is.
+fn limited(connection: &Connection, lines: &[OrderLine]) -> Result<Vec<LimitedUnits>, StoreError> {
+    let parts = bundles::parts_of(connection, lines.iter().map(item_of))?;
+    let items: Vec<&str> = lines.iter().map(item_of).chain(bundles::items_in(&parts)).collect();
+    let sql = "SELECT item FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND lifecycle = 'phasing_out'";
+    let phasing_out: Vec<String> = connection.all(sql, params![to_json(&items)?])?;
+    let mut found: Vec<LimitedUnits> = Vec::new();
+    for (at, line) in lines.iter().enumerate() {
+        let ordered = line.stock_key.clone().unwrap_or_default();
+        for (item, each) in parts.get(&ordered.item).cloned().unwrap_or_else(|| vec![(ordered.item.clone(), 1)]) {
+            if !phasing_out.contains(&item) && !phasing_out.contains(&ordered.item) {
+                continue;
+            }
+            let (key, units) = (StockKey { item, ..ordered.clone() }, line.quantity.saturating_mul(each));
+            if let Some(known) = found.iter_mut().find(|known| known.key == key) {
+                known.units = known.units.saturating_add(units);
+            } else {
+                let name = catalog::names(connection, [&key.item])?.remove(&key.item).unwrap_or_default();
+                found.push(LimitedUnits { key, name, units, line: at });
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// The refusal of an order that would backorder goods that are phasing out. Its bundles are not expanded yet.
+pub async fn shortage(desk: &Desk, order: &Order) -> Result<Option<Reject>, Reject> {
+    if matches!(order.shortage_policy(), ShortagePolicy::Cancel | ShortagePolicy::AllOrNothing) {
+        return Ok(None);
+    }
+    let lines = order.lines.clone();
+    let wanted = desk.readers.read(move |connection| Ok(limited(connection, &lines)?)).await?;
+    if wanted.is_empty() {
+        return Ok(None);
+    }
+    let stock_keys = wanted.iter().map(|one| one.key.clone()).collect();
+    let request = &BatchGetAvailabilityRequest { stock_keys, max_staleness_ms: 0, channel: order.channel.clone() };
+    let ask = |channel| async move {
+        AvailabilityStreamServiceClient::new(channel).batch_get_availability(request.clone()).await
+    };
+    let stock = desk.coordinator.call(ask).await.map_err(|status| refusal(&status))?;
+    for (at, LimitedUnits { key, name, units, line }) in wanted.into_iter().enumerate() {
+        let [free, waiting] = [&stock.available_to_fulfill, &stock.backordered].map(|all| all.get(at).copied().unwrap_or(0));
+        let left = (free - waiting).max(0);
+        if units > left {
+            let name = if name.is_empty() { desk.locale().sku(&key.item) } else { name };
+            let message = format!("{name} is sold only while stock lasts: {left} left, and this order needs {units}");
+            return Ok(Some(Reject::new(Reason::InsufficientRights, message).field(format!("order.lines[{line}].quantity"))));
+        }
+    }
+    Ok(None)
+}
