@@ -2,7 +2,7 @@
 
 use desk_base::sales::Combined;
 use desk_base::sales::report::NONE;
-use desk_books::reports::{SalesScope, SalesSummary, item_name, item_names};
+use desk_books::reports::{SalesScope, SalesSummary, product_names};
 use kit::web::locale::percent;
 use kit::web::request::Visitor;
 use kit::web::{card_with, link_row, meter, more};
@@ -39,7 +39,7 @@ async fn margin(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Rej
                 @for row in &answer.rows {
                     @let sales = Combined::of(row);
                     (link_row(
-                        &scope.address(visitor, &[("by", "item"), ("channel", row.key.as_str())]),
+                        &scope.address(visitor, &[("by", "product"), ("channel", row.key.as_str())]),
                         locale.channel(if row.key == NONE { "" } else { row.key.as_str() }),
                         if sales.has_history && sales.costed_minor == 0 { say::without_cost(&money(sales.net_minor)) } else { say::margin_on(&money(sales.margin_minor), &money(sales.net_minor)) },
                         html! { b { (percent(sales.margin_minor, sales.costed_minor.max(0))) } (meter(sales.margin_minor, sales.costed_minor)) },
@@ -59,20 +59,23 @@ async fn margin(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Rej
 
 async fn best_sellers(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Reject> {
     let (scope, locale) = (&summary.scope, &visitor.locale);
-    let mut rows = scope.list(visitor, SalesBy::Item, ROWS).await?.rows;
+    let mut rows = scope.list(visitor, SalesBy::Product, ROWS).await?.rows;
     rows.retain(|row| row.key != NONE && Combined::of(row).units > 0);
-    let items = rows.iter().map(|row| row.key.clone()).collect();
-    let names = item_names(&visitor.desk, items).await?;
+    let ids = rows.iter().map(|row| row.key.clone()).collect();
+    let products = product_names(visitor, ids).await?;
+    let all = scope.address(visitor, &[("by", "product")]);
+    let days_of = |item: &str| scope.address(visitor, &[("by", "day"), ("item", item)]);
     let of_day = |period: &str| scope.address(visitor, &[("by", "item"), ("period", period), ("from", ""), ("to", "")]);
     let content = html! {
         @if rows.is_empty() { p.empty { (say::NO_SALES) } } @else {
             ol.rows.fill {
                 @for row in &rows {
                     @let sales = Combined::of(row);
+                    @let product = &products[&row.key];
                     (link_row(
-                        &scope.address(visitor, &[("by", "day"), ("item", row.key.as_str())]),
-                        item_name(names.get(&row.key), &row.key),
-                        say::sold(&row.key, &locale.number(sales.units)),
+                        &product.only_item.as_deref().map_or_else(|| all.clone(), days_of),
+                        product.name.as_str(),
+                        say::sold(&product.note, &locale.number(sales.units)),
                         html! { b { (locale.money(sales.net_minor, summary.currency(locale))) } },
                     ))
                 }
@@ -83,6 +86,6 @@ async fn best_sellers(visitor: &Visitor, summary: &SalesSummary) -> Result<Marku
             @if summary.now.has_history { small { (say::WITH_HISTORY) } }
         }
     };
-    let header = html! { " " small { (say::BY_NET_SALES) } (more(&scope.address(visitor, &[("by", "item")]), say::VIEW_REPORT)) };
+    let header = html! { " " small { (say::BY_NET_SALES) } (more(&all, say::VIEW_REPORT)) };
     Ok(card_with(say::BEST_SELLERS, header, content))
 }

@@ -1,7 +1,7 @@
 //! Reads sales grouped by one dimension, from the coarsest sums that have the answer. `ListSales` and pages share this.
 //!
 //! Lists by day, site and channel have a few thousand rows at most, and are sorted in memory. Lists by item are ranked by one narrow query, and only
-//! the page's items are then added up in full.
+//! the page's items are then added up in full. Products are ranked in the same way, by the catalog's table.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +54,7 @@ pub struct Query {
     is_reversed: bool,
     pub offset: usize,
     pub limit: usize,
-    /// For a list of all items: adds up only these, in this order, which spares the ranking.
+    /// For a list of all items or products: adds up only these, in this order, which spares the ranking.
     pub only_items: Option<Vec<String>>,
 }
 
@@ -72,6 +72,7 @@ impl Query {
             |field: &str| Reject::new(Reason::InvalidValue, format!("{field} has an unknown value")).field(field);
         let by = match SalesBy::try_from(request.by).map_err(|_| unknown("by"))? {
             SalesBy::Unspecified => SalesBy::Day,
+            SalesBy::Product if !request.item.is_empty() => SalesBy::Item,
             by => by,
         };
         if !request.entity.is_empty() {
@@ -147,7 +148,7 @@ pub(super) fn read(connection: &Connection, query: &Query, link: LinkStatus) -> 
     let (books, total) = found.cloned().unwrap_or_else(|| (query.books.clone(), Sums::default()));
 
     let size = query.limit.saturating_add(1);
-    let mut rows = if query.by == SalesBy::Item && query.item.is_none() && !state.is_clearing {
+    let mut rows = if matches!(query.by, SalesBy::Item | SalesBy::Product) && query.item.is_none() && !state.is_clearing {
         items(connection, query, &books, &state.windows, size)?
     } else {
         sorted(groups.remove(&books).unwrap_or_default(), query).into_iter().skip(query.offset).take(size).collect()
@@ -188,7 +189,7 @@ fn groups(connection: &Connection, query: &Query) -> Result<Groups, StoreError> 
         SalesBy::Unspecified | SalesBy::Day => "period",
         SalesBy::Node => "node",
         SalesBy::Channel => "channel",
-        SalesBy::Item => "item",
+        SalesBy::Item | SalesBy::Product => "item",
     };
     // Only totals have sums for all sites together.
     let needs_each = query.by == SalesBy::Node || query.item.is_some();
@@ -255,7 +256,17 @@ fn item_cover(
     Ok(Cover::of(from, month_end, &[]))
 }
 
-/// A page of all items, in the order of [`sorted`].
+/// The product of each item that belongs to one of these products, or whose id is among them.
+fn products_by_item(connection: &Connection, keys: &[String]) -> Result<BTreeMap<String, String>, StoreError> {
+    let sql = "SELECT item, product_id FROM catalog_item INDEXED BY catalog_item_by_product \
+               WHERE product_id IN (SELECT value FROM json_each(?1)) AND product_id <> '' UNION \
+               SELECT item, product_id FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND product_id <> ''";
+    let found: Vec<(String, String)> =
+        connection.all_with(sql, params![to_json(&keys)?], |row| Ok((row.get("item")?, row.get("product_id")?)))?;
+    Ok(found.into_iter().collect())
+}
+
+/// A page of all items or products, in the order of [`sorted`].
 fn items(
     connection: &Connection,
     query: &Query,
@@ -287,7 +298,13 @@ fn items(
     // One rollup has one row for each item. Without grouping, ranking it takes a third of the time.
     let is_one_rollup =
         cover.rollups.len() == 1 && cover.days.is_empty() && query.nodes.as_ref().is_none_or(|nodes| nodes.len() == 1);
-    let sql = if is_one_rollup {
+    let is_by_product = query.by == SalesBy::Product;
+    let key = if is_by_product {
+        "coalesce((SELECT nullif(product_id, '') FROM catalog_item WHERE catalog_item.item = sales_sum.item), item)"
+    } else {
+        "item"
+    };
+    let sql = if is_one_rollup && !is_by_product {
         format!(
             "SELECT item FROM sales_sum WHERE level = 2 AND period IN (SELECT value FROM json_each(?3)) \
              AND {LISTED_SITES} AND channel = ?2 AND entity = ?5 AND currency = ?6 \
@@ -296,10 +313,10 @@ fn items(
     } else {
         format!(
             "SELECT item FROM (\
-             SELECT item, {figure} AS figure FROM sales_sum WHERE level = 2 \
+             SELECT {key} AS item, {figure} AS figure FROM sales_sum WHERE level = 2 \
              AND period IN (SELECT value FROM json_each(?3)) AND {LISTED_SITES} AND channel = ?2 \
              AND entity = ?5 AND currency = ?6 UNION ALL \
-             SELECT item, {figure} AS figure FROM sales_sum WHERE level = 0 \
+             SELECT {key} AS item, {figure} AS figure FROM sales_sum WHERE level = 0 \
              AND period IN (SELECT value FROM json_each(?4)) AND {sites} AND ?2 IN ('*', channel) \
              AND entity = ?5 AND currency = ?6\
              ) AS found GROUP BY item ORDER BY item = '', sum(figure) {direction}, item LIMIT ?7 OFFSET ?8"
@@ -320,11 +337,15 @@ fn items(
          AND item IN (SELECT value FROM json_each(?7))\
          ) AS found WHERE entity = ?5 AND currency = ?6 GROUP BY item"
     );
-    let wanted = to_json(&ranked)?;
+    let products = if is_by_product { products_by_item(connection, &ranked)? } else { BTreeMap::new() };
+    let wanted = to_json(&Vec::from_iter(ranked.iter().chain(products.keys())))?;
     let found: Rows =
         connection.all_with(&sql, &[scope, params![wanted]].concat(), |row| Ok((row.get("item")?, sums_of(row)?)))?;
-    let mut found = BTreeMap::from_iter(found);
-    Ok(ranked.iter().filter_map(|item| found.remove_entry(item)).collect())
+    let mut by_key: BTreeMap<String, Sums> = BTreeMap::new();
+    for (item, sums) in found {
+        by_key.entry(products.get(&item).cloned().unwrap_or(item)).or_default().add(&sums, 1);
+    }
+    Ok(ranked.iter().filter_map(|key| by_key.remove_entry(key)).collect())
 }
 
 fn wire_figures(figures: Figures) -> SalesFigures {

@@ -207,7 +207,7 @@ fn naive(journal: &[SalesSum], request: &ListSalesRequest) -> Vec<(String, i64)>
                 SalesBy::Unspecified | SalesBy::Day => &sum.posting_date,
                 SalesBy::Node => &sum.node,
                 SalesBy::Channel => &sum.channel,
-                SalesBy::Item => &sum.item,
+                SalesBy::Item | SalesBy::Product => &sum.item,
             };
             *rows.entry(shown(key)).or_default() += sum.sales_minor + sum.deductions_minor;
         }

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 use desk_base::sales::report::LIST;
+use desk_catalog::items::catalog::{ProductLabel, product_labels};
 use kit::web::page::Destination;
 use kit::web::request::{Visitor, address};
 use kit::web::{Head, Icon, Reply, card, link_row};
@@ -101,6 +102,31 @@ async fn index(visitor: Visitor) -> Reply {
 /// Names of items by SKU, as far as the catalog has the items.
 pub async fn item_names(desk: &Desk, items: Vec<String>) -> Result<BTreeMap<String, String>, Reject> {
     desk.readers.read(move |connection| Ok(desk_catalog::items::catalog::names(connection, items)?)).await
+}
+
+/// A product in a report.
+pub struct ProductName {
+    pub name: String,
+    /// The SKU of its only variant, or their number.
+    pub note: String,
+    /// The id of its only variant.
+    pub only_item: Option<String>,
+}
+
+/// Names by product id. An item that is not in the catalog is its own product.
+pub async fn product_names(visitor: &Visitor, ids: Vec<String>) -> Result<BTreeMap<String, ProductName>, Reject> {
+    let wanted = ids.clone();
+    let mut labels = visitor.desk.readers.read(move |connection| Ok(product_labels(connection, wanted)?)).await?;
+    let mut names = BTreeMap::new();
+    for id in ids {
+        let unknown = || ProductLabel { name: String::new(), variants: 1, item: id.clone() };
+        let ProductLabel { name, variants, item } = labels.remove(&id).unwrap_or_else(unknown);
+        let sku = visitor.locale.sku(&item);
+        let note = if variants == 1 { sku.clone() } else { format!("{variants} variants") };
+        let name = if name.is_empty() { sku } else { name };
+        names.insert(id, ProductName { name, note, only_item: (variants == 1).then_some(item) });
+    }
+    Ok(names)
 }
 
 /// An item's name, or its SKU if it has none.

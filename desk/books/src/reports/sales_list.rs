@@ -1,12 +1,12 @@
-//! The list of sales by day, channel, site or item. Imported history has columns of its own, so the others equal the books.
+//! The list of sales by day, channel, site, product or variant. Imported history has columns of its own, so the others equal the books.
 
 use std::collections::BTreeMap;
 
 use desk_base::sales::Combined;
 use desk_base::sales::report::{self, LIST as SHOW, NONE, Query};
-use desk_catalog::items::catalog;
+use desk_catalog::items::{self, catalog};
 use kit::web::locale::percent;
-use kit::web::request::Visitor;
+use kit::web::request::{Visitor, address};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs};
 use maud::html;
 use stockmesh_desk_core::sales::days_after;
@@ -15,16 +15,17 @@ use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::choices::{Options, channel_name, site_name};
 use super::sales_scope::{ALL_ROWS, SalesScope};
-use super::{SalesSummary, item_address, item_name, item_names, journal, texts as say};
+use super::{ProductName, SalesSummary, item_address, item_name, item_names, journal, product_names, texts as say};
 
 pub const ADDRESS: &str = "/sales";
 
 const LIST: List = List { views: &[], filters: &[(Field::text("item", say::SKU), "")], empty: say::NO_SALES };
 /// Each with its value of `by`, its tab and its column.
-const DIMENSIONS: [(SalesBy, &str, &str, &str); 4] = [
+const DIMENSIONS: [(SalesBy, &str, &str, &str); 5] = [
     (SalesBy::Day, "day", say::BY_DAY, say::DAY),
     (SalesBy::Channel, "channel", say::BY_CHANNEL, say::CHANNEL),
     (SalesBy::Node, "site", say::BY_SITE, say::SITE),
+    (SalesBy::Product, "product", say::BY_PRODUCT, say::PRODUCT),
     (SalesBy::Item, "item", say::BY_ITEM, say::ITEM),
 ];
 
@@ -33,6 +34,7 @@ struct Line {
     row: SalesRow,
     /// `None`: not an item of the catalog.
     item_name: Option<String>,
+    product: Option<ProductName>,
     last_year_minor: i64,
 }
 
@@ -48,14 +50,23 @@ impl Line {
 
 fn key_cell(visitor: &Visitor, scope: &SalesScope, by: SalesBy, line: &Line) -> Cell {
     let (locale, key) = (&visitor.locale, line.row.key.as_str());
-    let items = |name: &str| scope.address(visitor, &[("by", "item"), (name, key)]);
+    let products = |name: &str| scope.address(visitor, &[("by", "product"), (name, key)]);
     match by {
         SalesBy::Unspecified | SalesBy::Day => {
-            Cell::day(key).link(scope.address(visitor, &[("by", "item"), ("period", ""), ("from", key), ("to", key)]))
+            Cell::day(key).link(scope.address(visitor, &[("by", "product"), ("period", ""), ("from", key), ("to", key)]))
         }
-        SalesBy::Channel => Cell::text(channel_name(locale, key)).link(items("channel")),
-        SalesBy::Node => Cell::text(site_name(locale, key)).link(items("site")),
-        SalesBy::Item if key == NONE => Cell::text(say::NO_ITEM).note(say::NO_ITEM_NOTE),
+        SalesBy::Channel => Cell::text(channel_name(locale, key)).link(products("channel")),
+        SalesBy::Node => Cell::text(site_name(locale, key)).link(products("site")),
+        SalesBy::Item | SalesBy::Product if key == NONE => Cell::text(say::NO_ITEM).note(say::NO_ITEM_NOTE),
+        SalesBy::Product => {
+            let Some(product) = &line.product else { return Cell::text(key) };
+            let cell = Cell::text(&product.name).note(&product.note);
+            if !visitor.client().may(items::SHOW) {
+                return cell;
+            }
+            let [period, from, to] = ["period", "from", "to"].map(|name| (name, visitor.query.get(name)));
+            cell.link(address("/items/item", &[("product", key), period, from, to]))
+        }
         SalesBy::Item => {
             let page = line.item_name.as_ref().and_then(|_| item_address(visitor, key));
             let href = page.unwrap_or_else(|| scope.address(visitor, &[("by", "day"), ("item", key)]));
@@ -79,7 +90,8 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
     let ((by, name, _, label), scope) = (DIMENSIONS[at], &summary.scope);
     let currency = summary.currency(&visitor.locale);
     let money = move |minor: i64| Cell::money(minor, currency);
-    let reads_books = visitor.client().may(journal::SHOW);
+    // The journal knows no products.
+    let reads_books = visitor.client().may(journal::SHOW) && by != SalesBy::Product;
     let group = if summary.now.has_history { say::BOOKS } else { "" };
     let sum = |label: &'static str, name: &'static str| Column::new(label, name).total().group(group);
     // Imported history needs the room of these columns; exports keep them.
@@ -88,6 +100,8 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
     let mut table = Table::<Line>::new().column(key, move |line| key_cell(visitor, scope, by, line));
     table = if by == SalesBy::Item {
         table.column(Column::export_only("sku"), |line| Cell::sku(&line.row.key))
+    } else if by == SalesBy::Product {
+        table.column(Column::export_only("style"), |line| Cell::text(&line.row.key))
     } else {
         table.column(sum(say::ORDERS, "orders"), |line| Cell::number(line.booked().orders))
     };
@@ -151,7 +165,7 @@ async fn last_year(
     Ok(sales)
 }
 
-/// The rows and their total. Only items come a page at a time.
+/// The rows and their total. Only items and products come a page at a time.
 async fn load(
     visitor: &Visitor,
     summary: &SalesSummary,
@@ -166,7 +180,7 @@ async fn load(
         "margin" => (SalesSort::Margin, !is_descending),
         _ => (SalesSort::Net, !is_descending),
     };
-    let is_paged = by == SalesBy::Item && selection.export.is_none();
+    let is_paged = matches!(by, SalesBy::Item | SalesBy::Product) && selection.export.is_none();
     let page_token = if is_paged { selection.page_token.clone() } else { String::new() };
     let request = ListSalesRequest { sort: sort.into(), reverse, page_token, ..summary.scope.request(by) };
     let mut query = Query::new(&visitor.credentials, &request)?;
@@ -176,19 +190,22 @@ async fn load(
     if summary.last_year.is_some() {
         before = last_year(visitor, &summary.scope, by, &answer.rows).await?;
     }
-    let items = answer.rows.iter().filter(|_| by == SalesBy::Item).map(|row| row.key.clone()).collect();
-    let mut names = item_names(&visitor.desk, items).await?;
+    let [item_ids, product_ids] = [SalesBy::Item, SalesBy::Product]
+        .map(|dimension| Vec::from_iter(answer.rows.iter().filter(|_| by == dimension).map(|row| row.key.clone())));
+    let mut names = item_names(&visitor.desk, item_ids).await?;
+    let mut products = product_names(visitor, product_ids).await?;
     let mut rows = Vec::new();
     for row in answer.rows {
         rows.push(Line {
             item_name: names.remove(&row.key),
+            product: products.remove(&row.key),
             last_year_minor: before.remove(&row.key).unwrap_or(0),
             row,
         });
     }
     // Days, channels and sites that sold only last year are part of its total.
     for (key, last_year_minor) in before {
-        rows.push(Line { row: SalesRow { key, ..SalesRow::default() }, item_name: None, last_year_minor });
+        rows.push(Line { row: SalesRow { key, ..SalesRow::default() }, last_year_minor, ..Line::default() });
     }
     if column == "day" {
         rows.sort_by(|one, other| one.row.key.cmp(&other.row.key));
@@ -199,8 +216,8 @@ async fn load(
     let total = answer.total.unwrap_or_default();
     let total = Line {
         row: SalesRow { key: String::new(), booked: total.booked, imported: total.imported },
-        item_name: None,
         last_year_minor: summary.last_year.map_or(0, |sales| sales.net_minor),
+        ..Line::default()
     };
     Ok((Batch { rows, next_page_token: answer.next_page_token }, total))
 }
@@ -208,7 +225,10 @@ async fn load(
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let (query, locale) = (&visitor.query, &visitor.locale);
-    let at = DIMENSIONS.iter().position(|(_, name, ..)| ["", *name].contains(&query.get("by")));
+    // A filter by SKU leaves one variant, which is not its product.
+    let is_one_variant = query.get("by") == "product" && !query.get("item").trim().is_empty();
+    let wanted = if is_one_variant { "item" } else { query.get("by") };
+    let at = DIMENSIONS.iter().position(|(_, name, ..)| ["", *name].contains(&wanted));
     let at = at.ok_or_else(|| Reject::new(Reason::InvalidValue, say::BAD_DIMENSION).field("by"))?;
     let (by, name, ..) = DIMENSIONS[at];
     let all = SalesScope::new(&visitor, query.get("site").trim())?;
@@ -234,7 +254,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 
     let list = list.totals(&[total]);
     let year = html! { a.button href=(query.address_with(ADDRESS, &[("period", "year")])) { (say::SHOW_YEAR) } };
-    let rows = if by == SalesBy::Item { list.card(&batch, year) } else { list.card_of_rows(&batch.rows, year)? };
+    let rows = if matches!(by, SalesBy::Item | SalesBy::Product) { list.card(&batch, year) } else { list.card_of_rows(&batch.rows, year)? };
     let links = DIMENSIONS.map(|(_, name, tab, _)| (query.address_with(ADDRESS, &[("by", name), ("sort", "")]), tab));
     let actions = html! {
         (period_picker(&visitor, SalesScope::DEFAULT_PERIOD)) (summary.books_menu(&visitor))
@@ -246,7 +266,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         (tabs(say::GROUPING, &links, at))
         @if by == SalesBy::Day { (summary.card(&visitor, true)) }
         (rows)
-        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) { " " (say::MARGIN_OPENS) } }
+        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) && by != SalesBy::Product { " " (say::MARGIN_OPENS) } }
     };
     Ok(visitor.page(Head::new(say::SALES).line(summary.line(&visitor)).actions(actions), main))
 }

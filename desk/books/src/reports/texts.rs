@@ -12,9 +12,11 @@ pub const SALES: &str = "Sales";
 pub const BY_DAY: &str = "By day";
 pub const BY_CHANNEL: &str = "By channel";
 pub const BY_SITE: &str = "By site";
-pub const BY_ITEM: &str = "Best sellers";
+pub const BY_PRODUCT: &str = "Best sellers";
+pub const BY_ITEM: &str = "By variant";
+pub const PRODUCT: &str = "Product";
 pub const GROUPING: &str = "Grouping";
-pub const BAD_DIMENSION: &str = "Sales are listed by day, channel, site or item";
+pub const BAD_DIMENSION: &str = "Sales are listed by day, channel, site, product or variant";
 pub const DAY: &str = "Day";
 pub const CHANNEL: &str = "Channel";
 pub const SITE: &str = "Site";
@@ -145,7 +147,7 @@ pub const INDEX: [(&str, [Report; 3]); 3] = [
         "Margin",
         [
             ("/sales?by=channel", "Margin by channel", "Web shop, stores and others"),
-            ("/sales?by=item&sort=-margin", "Margin by item", "The items that earn most"),
+            ("/sales?by=product&sort=-margin", "Margin by product", "The products that earn most"),
             ("/sales?by=site", "Margin by site", "By the site that sold or shipped"),
         ],
     ),
