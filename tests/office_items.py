@@ -61,19 +61,19 @@ def hoodies(office: Office) -> None:
 def bulk_change(office: Office) -> None:
     office.open("/items?q=shirt")
     office.press("Change all matching")
-    office.fill({"brand": "Example Knit", "status": "Ended", "reason": "End of the season"})
+    office.fill({"brand": "Example Knit", "status": "Archived", "reason": "End of the season"})
     office.press("Preview")
     office.checks.that("1 product will change" in office.text(), "a bulk change is previewed")
     office.inspect()
     office.save()
     office.open("/items?view=ended")
-    office.sees("the shirt has ended, and has its brand", "Shirt 5 variants Ended Shirts Example Knit", "tbody tr")
+    office.sees("the shirt has ended, and has its brand", "Shirt 5 variants Archived Shirts Example Knit", "tbody tr")
     office.inspect()
     office.press("Changes")
     office.sees("the change is on record", "Change of Shirt Done End of the season mel", "tbody tr")
     office.inspect()
     office.press("Change of Shirt")
-    office.sees("it shows the values before and after", "Status Active Ended", "tbody tr")
+    office.sees("it shows the values before and after", "Status Active Archived", "tbody tr")
     office.inspect()
 
 

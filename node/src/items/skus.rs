@@ -61,7 +61,8 @@ mod tests {
     async fn every_given_sku_finds_its_item() {
         let dir = tempfile::tempdir().unwrap();
         let items = SiteItems::open(&dir.path().join("items")).unwrap();
-        let mug = SiteItem { sku: "MUG".into(), given_skus: vec!["CUP".into(), "BEAKER".into()], ..SiteItem::default() };
+        let mug =
+            SiteItem { sku: "MUG".into(), given_skus: vec!["CUP".into(), "BEAKER".into()], ..SiteItem::default() };
         assert_eq!(current_sku(&mug), "BEAKER");
         let page = FetchItemsResponse { items: vec![mug], ..FetchItemsResponse::default() };
         items.with(move |connection| take(connection, &page)).await.unwrap();

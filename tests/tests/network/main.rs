@@ -32,6 +32,7 @@ mod import_page;
 mod imports;
 mod invoices;
 mod item_import;
+mod item_life;
 mod item_pages;
 mod kills;
 mod messages;

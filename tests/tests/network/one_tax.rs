@@ -185,7 +185,7 @@ async fn prices_whose_rate_differs_from_their_class_are_listed_and_mended_at_onc
     shop.set_prices(&[listed("I0", 5_000), listed("I2", 5_000)]).await;
     let page = shop.sees(&shop.mia, "/prices/tax", "I2").await;
     assert!(!page.contains(">I0<"), "{page}");
-    shop.sees(&shop.mia, "/prices", "1 item has another tax at the till").await;
+    shop.sees(&shop.mia, "/prices", "1 item has a different tax rate at the till").await;
     post(&shop.world, &shop.mia, "/prices/tax", &format!("request={}&all=yes&right=class", new_request_id())).await;
     shop.sees(&shop.mia, "/prices/tax", "Every item has the same tax").await;
 }

@@ -148,7 +148,8 @@ pub(super) fn read(connection: &Connection, query: &Query, link: LinkStatus) -> 
     let (books, total) = found.cloned().unwrap_or_else(|| (query.books.clone(), Sums::default()));
 
     let size = query.limit.saturating_add(1);
-    let mut rows = if matches!(query.by, SalesBy::Item | SalesBy::Product) && query.item.is_none() && !state.is_clearing {
+    let mut rows = if matches!(query.by, SalesBy::Item | SalesBy::Product) && query.item.is_none() && !state.is_clearing
+    {
         items(connection, query, &books, &state.windows, size)?
     } else {
         sorted(groups.remove(&books).unwrap_or_default(), query).into_iter().skip(query.offset).take(size).collect()

@@ -42,6 +42,15 @@ impl BooksChoice {
         self.shown.entity == entity && self.shown.currency == currency_code
     }
 
+    /// A page's days, and the books that it shows if there are others.
+    pub fn line(&self, days: &str) -> String {
+        if self.has_others() { format!("{days}. {}.", say::books(&self.shown)) } else { format!("{days}.") }
+    }
+
+    fn has_others(&self) -> bool {
+        self.all.iter().any(|one| *one != self.shown)
+    }
+
     /// The menu that switches to other books; empty if there are none.
     pub fn menu(&self, visitor: &Visitor) -> Markup {
         let names: Vec<String> = self.all.iter().map(say::books).collect();
@@ -49,7 +58,7 @@ impl BooksChoice {
             visitor.query.address_with(&visitor.path, &[("entity", one.entity.as_str()), ("currency", &one.currency)])
         };
         let links: Vec<(String, &str)> = self.all.iter().zip(&names).map(|(one, name)| (href(one), &**name)).collect();
-        html! { @if self.all.iter().any(|one| *one != self.shown) { (menu(&say::books(&self.shown), &links)) } }
+        html! { @if self.has_others() { (menu(&say::books(&self.shown), &links)) } }
     }
 }
 

@@ -63,7 +63,7 @@ pub async fn show(visitor: &Visitor) -> Reply {
     let postings = Table::<Posting>::new()
         .column(say::ACCOUNT, |posting| {
             let cell = Cell::text(account_name(visitor, &posting.account));
-            let tax = format!("{} {}", posting.jurisdiction, say::rate(posting.tax_rate_ppm));
+            let tax = format!("{}, {}", say::jurisdiction(&posting.jurisdiction), say::rate(posting.tax_rate_ppm));
             subject(
                 if posting.jurisdiction.is_empty() { cell } else { cell.note(tax) },
                 ("account", &posting.account),

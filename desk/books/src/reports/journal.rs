@@ -220,7 +220,7 @@ async fn options(visitor: &Visitor) -> Result<[(&'static str, &'static str, Opti
         filter("account", say::ACCOUNT, accounts, &|account| account_name(visitor, account)),
         filter("site", say::SITE, sites, &|key| site_name(locale, key)),
         filter("channel", say::CHANNEL, Vec::new(), &|key| channel_name(locale, key)),
-        filter("jurisdiction", say::JURISDICTION, Vec::new(), &|code| code.to_owned()),
+        filter("jurisdiction", say::JURISDICTION, Vec::new(), &|code| say::jurisdiction(code).to_owned()),
         filter("rate", say::TAX_RATE, Vec::new(), &|ppm| say::rate(ppm.parse().unwrap_or(0))),
     ])
 }

@@ -52,9 +52,8 @@ fn key_cell(visitor: &Visitor, scope: &SalesScope, by: SalesBy, line: &Line) -> 
     let (locale, key) = (&visitor.locale, line.row.key.as_str());
     let products = |name: &str| scope.address(visitor, &[("by", "product"), (name, key)]);
     match by {
-        SalesBy::Unspecified | SalesBy::Day => {
-            Cell::day(key).link(scope.address(visitor, &[("by", "product"), ("period", ""), ("from", key), ("to", key)]))
-        }
+        SalesBy::Unspecified | SalesBy::Day => Cell::day(key)
+            .link(scope.address(visitor, &[("by", "product"), ("period", ""), ("from", key), ("to", key)])),
         SalesBy::Channel => Cell::text(channel_name(locale, key)).link(products("channel")),
         SalesBy::Node => Cell::text(site_name(locale, key)).link(products("site")),
         SalesBy::Item | SalesBy::Product if key == NONE => Cell::text(say::NO_ITEM).note(say::NO_ITEM_NOTE),
@@ -254,7 +253,11 @@ pub async fn show(visitor: Visitor) -> Reply {
 
     let list = list.totals(&[total]);
     let year = html! { a.button href=(query.address_with(ADDRESS, &[("period", "year")])) { (say::SHOW_YEAR) } };
-    let rows = if matches!(by, SalesBy::Item | SalesBy::Product) { list.card(&batch, year) } else { list.card_of_rows(&batch.rows, year)? };
+    let rows = if matches!(by, SalesBy::Item | SalesBy::Product) {
+        list.card(&batch, year)
+    } else {
+        list.card_of_rows(&batch.rows, year)?
+    };
     let links = DIMENSIONS.map(|(_, name, tab, _)| (query.address_with(ADDRESS, &[("by", name), ("sort", "")]), tab));
     let actions = html! {
         (period_picker(&visitor, SalesScope::DEFAULT_PERIOD)) (summary.books_menu(&visitor))

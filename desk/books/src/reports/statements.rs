@@ -159,6 +159,6 @@ async fn show(visitor: &Visitor, kind: Kind) -> Reply {
         @else if rows.is_empty() { div.card { div.empty { p { (say::NOTHING_POSTED) } a.button href=(journal::ADDRESS) { (say::ALL_ENTRIES) } } } }
         @else { div.card.statement { div.list { (table.render(locale, &rows)) } } }
     };
-    let whose = if is_group { say::CONSOLIDATED.to_owned() } else { say::books(&choice.shown) };
-    Ok(visitor.page(Head::new(title).line(format!("{days}. {whose}.")).actions(actions), main))
+    let line = if is_group { format!("{days}. {}.", say::CONSOLIDATED) } else { choice.line(&days) };
+    Ok(visitor.page(Head::new(title).line(line).actions(actions), main))
 }

@@ -87,6 +87,6 @@ pub async fn show(visitor: Visitor) -> Reply {
     };
     let actions =
         html! { (Span::Quarter.picker(&visitor, period, year)) (choice.menu(&visitor)) (export_menu(&visitor)) };
-    let line = format!("{}. {}.", locale.period(period), say::books(&choice.shown));
+    let line = choice.line(&locale.period(period));
     Ok(visitor.page(Head::new(say::TAX_REPORT).line(line).actions(actions), main))
 }

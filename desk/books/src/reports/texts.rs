@@ -1,7 +1,7 @@
 //! The words of the reports.
 
-use kit::web::Period;
 use kit::web::locale::{Locale, percent};
+use kit::web::{Period, country_name};
 use stockmesh_desk_core::sales::Books;
 use stockmesh_proto::finance::v1::{StatementLineKind, TaxTreatment};
 
@@ -15,7 +15,7 @@ pub const BY_SITE: &str = "By site";
 pub const BY_PRODUCT: &str = "Best sellers";
 pub const BY_ITEM: &str = "By variant";
 pub const PRODUCT: &str = "Product";
-pub const GROUPING: &str = "Grouping";
+pub const GROUPING: &str = "Group sales";
 pub const BAD_DIMENSION: &str = "Sales are listed by day, channel, site, product or variant";
 pub const DAY: &str = "Day";
 pub const CHANNEL: &str = "Channel";
@@ -53,7 +53,7 @@ pub const SALES_BASIS: &str =
 pub const MARGIN_OPENS: &str = "Each margin opens its journal entries.";
 pub const LAST_YEAR_IMPORTED: &str = "Last year includes imported history.";
 pub const UPDATED: &str = "Updated";
-pub const SALES_BEHIND: &str = "Finance does not answer, so the latest sales may be missing.";
+pub const SALES_BEHIND: &str = "The books can't be reached, so the latest sales may be missing.";
 pub const NO_SALES: &str = "Nothing was sold in these days. Orders appear here when they ship.";
 pub const SHOW_YEAR: &str = "Show a year";
 
@@ -64,8 +64,8 @@ pub const BALANCE_SHEET: &str = "Balance sheet";
 pub const LINE: &str = "Line";
 pub const AMOUNT: &str = "Amount";
 pub const CONSOLIDATED: &str = "Consolidated";
-pub const BY_ENTITY: &str = "By legal entity";
-pub const NOTHING_POSTED: &str = "Nothing is posted for these months.";
+pub const BY_ENTITY: &str = "By company";
+pub const NOTHING_POSTED: &str = "The books have nothing for these months.";
 pub const FIRST_MONTH: &str = "First month";
 pub const LAST_MONTH: &str = "Last month to include";
 pub const END_OF_MONTH: &str = "At the end of";
@@ -73,19 +73,20 @@ pub const SHOW: &str = "Show";
 pub const BAD_MONTHS: &str = "Choose months such as 2026-01, the earlier one first, and at most ten years";
 
 pub const TAX_REPORT: &str = "Tax report";
-pub const JURISDICTION: &str = "Jurisdiction";
+pub const JURISDICTION: &str = "Country or state";
 pub const TAX_RATE: &str = "Tax rate";
-pub const BY_JURISDICTION: &str = "Owed by jurisdiction";
+pub const BY_JURISDICTION: &str = "Owed by country or state";
 pub const BY_RATE: &str = "By rate";
 pub const SALES_TAX: &str = "Tax on sales";
 pub const PREPAYMENTS_TAX: &str = "Tax on prepayments";
 pub const PURCHASES: &str = "Purchases";
-pub const OUTPUT_TAX: &str = "Output tax";
-pub const INPUT_TAX: &str = "Input tax";
+pub const OUTPUT_TAX: &str = "Tax charged";
+pub const INPUT_TAX: &str = "Tax to reclaim";
 pub const TAX_OWED: &str = "Owed for the period";
 pub const TAX_ADJUSTMENTS: &str = "Payments and corrections";
 pub const NO_TAX: &str = "These months have no sales or purchases.";
-pub const TAX_BASIS: &str = "Net sales are after returns. Their entries leave out order lines with more than one tax.";
+pub const TAX_BASIS: &str =
+    "Net sales are after returns. The entries behind them leave out items with more than one tax.";
 
 pub const STOCK_VALUE: &str = "Stock value and age";
 pub const VALUE: &str = "Value";
@@ -98,23 +99,24 @@ pub const NO_STOCK: &str = "The books have no stock on hand here.";
 pub const JOURNAL: &str = "Journal";
 pub const ENTRY: &str = "Entry";
 pub const DATE: &str = "Date";
-pub const ENTITY: &str = "Legal entity";
+pub const ENTITY: &str = "Company";
 pub const CURRENCY: &str = "Currency";
 pub const DESCRIPTION: &str = "Description";
 pub const ACCOUNT: &str = "Account";
 pub const ORDER: &str = "Order";
 pub const UNTIL: &str = "Up to";
-pub const POSTINGS: &str = "Postings";
+pub const POSTINGS: &str = "Lines";
 pub const OF_MARGIN: &str = "of the gross margin";
 pub const OF_ACCOUNT: &str = "without sub-accounts";
 pub const DEBIT: &str = "Debit";
 pub const CREDIT: &str = "Credit";
 pub const NET_DEBIT: &str = "Debit less credit";
 pub const NET_CREDIT: &str = "Credit less debit";
-pub const NO_ENTRIES: &str = "Nothing is posted yet. Receipts, sales and refunds are posted by themselves.";
+pub const NO_ENTRIES: &str = "No entries yet. Deliveries, sales and refunds are entered automatically.";
 pub const WHOLE_ENTRIES: &str = "Entries of the books, the latest first.";
-pub const MATCHING_POSTINGS: &str = "The latest first. Amounts count only the postings that match the filters.";
-pub const NO_TOTAL: &str = "Amounts count only the postings that match the filters. There are too many to add up here; the export has them all.";
+pub const MATCHING_POSTINGS: &str = "The latest first. Amounts count only the lines that match the filters.";
+pub const NO_TOTAL: &str =
+    "Amounts count only the lines that match the filters. There are too many to add up here; the export has them all.";
 pub const NOT_ALL_SEARCHED: &str = "None of the entries searched so far matches.";
 pub const SEARCH_FURTHER: &str = "Search further";
 pub const TASKS: &str = "Bookkeeping";
@@ -125,8 +127,8 @@ pub const PAYOUTS: &str = "Payout differences";
 pub const ALL_ENTRIES: &str = "All entries";
 pub const NO_SUCH_ENTRY: &str = "The journal has no such entry";
 pub const DETAILS: &str = "Details";
-pub const POSTED: &str = "Posted for";
-pub const HAPPENED: &str = "Took place";
+pub const POSTED: &str = "Date in the books";
+pub const HAPPENED: &str = "Date it happened";
 
 pub const MONTH_PRESETS: [&str; 6] =
     ["This month", "Last month", "This quarter", "Last quarter", "This year", "Last year"];
@@ -140,7 +142,7 @@ pub const INDEX: [(&str, [Report; 3]); 3] = [
         [
             (statements::INCOME, INCOME_STATEMENT, "Sales, costs and profit"),
             (statements::BALANCE, BALANCE_SHEET, "Assets, liabilities and equity at a month's end"),
-            (tax::ADDRESS, TAX_REPORT, "Tax owed, by jurisdiction and rate"),
+            (tax::ADDRESS, TAX_REPORT, "Tax owed, by country and rate"),
         ],
     ),
     (
@@ -182,9 +184,9 @@ pub const ACCOUNT_NAMES: [(&str, &str); 15] = [
 
 pub fn books(books: &Books) -> String {
     match (books.entity.as_str(), books.currency.as_str()) {
-        ("", _) => "All legal entities".to_owned(),
-        (entity, "") => format!("Books of {entity}"),
-        (entity, currency) => format!("Books of {entity}, {currency}"),
+        ("", _) => "All companies".to_owned(),
+        (entity, "") => format!("Company {entity}"),
+        (entity, currency) => format!("Company {entity}, in {currency}"),
     }
 }
 
@@ -233,7 +235,7 @@ pub fn out_of_balance(amount: &str) -> String {
 }
 
 pub fn jurisdiction(code: &str) -> &str {
-    if code.is_empty() { "Not stated" } else { code }
+    if code.is_empty() { "Not stated" } else { country_name(code).unwrap_or(code) }
 }
 
 /// A tax rate with all its digits: `8.875%`.
@@ -253,7 +255,7 @@ pub fn treatment(treatment: TaxTreatment, ppm: u32) -> String {
 }
 
 pub fn tax_differs(jurisdiction: &str, amount: &str) -> String {
-    format!("The tax accounts of {jurisdiction} differ from this report by {amount}.")
+    format!("The tax accounts for {} differ from this report by {amount}.", self::jurisdiction(jurisdiction))
 }
 
 pub fn stock_of_all(total: &str) -> String {

@@ -188,7 +188,10 @@ fn reject(connection: &Connection, change: &mut ProductChange, credentials: &Cre
     let is_owner =
         owners_of(credentials).iter().any(|owner| *owner == Owner::Merchandising || waits_for.contains(owner));
     if !is_own && !is_owner {
-        return refuse(Reason::NotAllowed, "only its requester, an awaited owner or a merchandiser stops a change");
+        return refuse(
+            Reason::NotAllowed,
+            "only the person who asked for a change, its approver or a merchandiser can stop it",
+        );
     }
     for owner in &waits_for {
         approvals::decide(connection, rules(*owner), &change.change_id, Decision::Reject, by)?;

@@ -67,7 +67,7 @@ fn check_references(connection: &Connection, old: Option<&Variant>, new: &Varian
             let other = products::variant(connection, named)?;
             let Some(other) = other.filter(|other| other.is_published() && !other.is_bundle() && other.item != item)
             else {
-                let message = format!("{item} names {named}, which must be another published item, and no bundle");
+                let message = format!("{item} names {named}, which must be another published item, not a bundle");
                 return refuse(Reason::UnknownItem, item, field, message);
             };
             if field == "parts" && !is_countable(&other) {

@@ -274,7 +274,10 @@ async fn try_send(coordinator: &dyn Coordinator, batch: &mut Batch) -> Result<()
                 entry.unsent.remove(at);
                 entry.accepted.push(current);
             } else {
-                entry.refuse(format!("{} was changed or created by another way meanwhile", problem.item));
+                entry.refuse(format!(
+                    "{} was changed or created by an import or another system meanwhile",
+                    problem.item
+                ));
             }
         } else {
             entry.refuse(format!("{}: {}", problem.item, problem.message));

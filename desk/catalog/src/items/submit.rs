@@ -396,6 +396,7 @@ pub async fn propose(
     }
     // A task of its own, so that a caller who hangs up leaves no half-staged change.
     let stored = tokio::spawn(store(Arc::clone(desk), review, digest)).await;
-    let change = stored.map_err(|_| Reject::new(Reason::ShuttingDown, "the desk is shutting down"))??;
+    let change =
+        stored.map_err(|_| Reject::new(Reason::ShuttingDown, "the office is restarting: try again in a moment"))??;
     Ok(SubmitProductChangeResponse { change: Some(publish::settle(desk, change).await?), preview: Vec::new() })
 }

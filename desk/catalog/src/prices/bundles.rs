@@ -84,8 +84,8 @@ pub fn not_for_sale(connection: &Connection, skus: &[String]) -> Result<Option<(
             let reject = match lifecycle.as_deref() {
                 None => continue,
                 Some("draft") => Reject::new(Reason::UnknownItem, format!("{sku} is a draft: publish it first")),
-                Some(_) if item == sku => Reject::new(Reason::NotRanged, format!("{sku} has ended, and is not sold")),
-                Some(_) => Reject::new(Reason::NotRanged, format!("{sku} is not sold: its part {item} has ended")),
+                Some(_) if item == sku => Reject::new(Reason::NotRanged, format!("{sku} is archived, and is not sold")),
+                Some(_) => Reject::new(Reason::NotRanged, format!("{sku} is not sold: its part {item} is archived")),
             };
             return Ok(Some((at, reject)));
         }

@@ -27,7 +27,8 @@ struct LimitedUnits {
 fn limited(connection: &Connection, lines: &[OrderLine]) -> Result<Vec<LimitedUnits>, StoreError> {
     let parts = bundles::parts_of(connection, lines.iter().map(item_of))?;
     let items: Vec<&str> = lines.iter().map(item_of).chain(bundles::items_in(&parts)).collect();
-    let sql = "SELECT item FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND lifecycle = 'phasing_out'";
+    let sql =
+        "SELECT item FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND lifecycle = 'phasing_out'";
     let phasing_out: Vec<String> = connection.all(sql, params![to_json(&items)?])?;
     let mut found: Vec<LimitedUnits> = Vec::new();
     for (at, line) in lines.iter().enumerate() {
@@ -59,18 +60,21 @@ pub async fn shortage(desk: &Desk, order: &Order) -> Result<Option<Reject>, Reje
         return Ok(None);
     }
     let stock_keys = wanted.iter().map(|one| one.key.clone()).collect();
-    let request = &BatchGetAvailabilityRequest { stock_keys, max_staleness_ms: 0, channel: order.channel.clone() };
+    let request = &BatchGetAvailabilityRequest { stock_keys, max_staleness_ms: 1, channel: order.channel.clone() };
     let ask = |channel| async move {
         AvailabilityStreamServiceClient::new(channel).batch_get_availability(request.clone()).await
     };
     let stock = desk.coordinator.call(ask).await.map_err(|status| refusal(&status))?;
     for (at, LimitedUnits { key, name, units, line }) in wanted.into_iter().enumerate() {
-        let [free, waiting] = [&stock.available_to_fulfill, &stock.backordered].map(|all| all.get(at).copied().unwrap_or(0));
+        let [free, waiting] =
+            [&stock.available_to_fulfill, &stock.backordered].map(|all| all.get(at).copied().unwrap_or(0));
         let left = (free - waiting).max(0);
         if units > left {
             let name = if name.is_empty() { desk.locale().sku(&key.item) } else { name };
             let message = format!("{name} is sold only while stock lasts: {left} left, and this order needs {units}");
-            return Ok(Some(Reject::new(Reason::InsufficientRights, message).field(format!("order.lines[{line}].quantity"))));
+            return Ok(Some(
+                Reject::new(Reason::InsufficientRights, message).field(format!("order.lines[{line}].quantity")),
+            ));
         }
     }
     Ok(None)

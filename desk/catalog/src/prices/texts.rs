@@ -2,6 +2,7 @@
 
 use kit::texts;
 use kit::web::country_name;
+use kit::web::locale::Locale;
 use kit::web::texts::count;
 use stockmesh_proto::desk::v1::Price;
 
@@ -22,8 +23,8 @@ pub const PRICE: &str = "Price";
 pub const NO_PRICE: &str = "No price";
 pub const FIRST_DAY: &str = "First day";
 pub const LAST_DAY: &str = "Last day";
-pub const WHY: &str = "Applies as";
-pub const OVERRIDES: &str = "Price overrides at tills";
+pub const WHY: &str = "Why this price";
+pub const OVERRIDES: &str = "Prices changed at the till";
 
 pub const NOT_RUNNING: &str = "The promotion of this code is not running.";
 pub const NEEDS_ORDER: &str = "This offer is limited: ask for a quote with an order id.";
@@ -34,7 +35,7 @@ pub const APPROVE: &str = "Approve change";
 pub const REJECT: &str = "Reject";
 pub const REJECTED: &str = "Change rejected";
 pub const WITHDRAW_CHANGE: &str = "Withdraw change";
-pub const YOURS: &str = "You asked for it: another person decides.";
+pub const YOURS: &str = "You asked for this change, so somebody else approves it.";
 
 pub const IN_FORCE: &str = "Prices today";
 pub const ALL_PRICES: &str = "All prices";
@@ -47,7 +48,7 @@ pub const WITHDRAW: &str = "Withdraw";
 pub const CHANGE_ONE: &str = "Change price";
 
 pub const CHANGE: &str = "Change prices";
-pub const TERMS: &str = "Terms of all prices";
+pub const TERMS: &str = "For all these prices";
 pub const REASON: &str = "Reason";
 pub const CURRENCY: &str = "Currency";
 pub const CHANNEL_HINT: &str = "Empty: every channel.";
@@ -68,7 +69,7 @@ pub const COUNTRY_HINT: &str = "Empty: every country.";
 pub const REDUCTIONS: &str = "Reduced now";
 pub const SINCE: &str = "Since";
 pub const PRIOR: &str = "Lowest price of the 30 days before";
-pub const SAVING: &str = "Saving to announce";
+pub const SAVING: &str = "Saving you may advertise";
 
 pub const BY_RULE: &str = "Change by rule";
 pub const RULE: &str = "Rule";
@@ -114,13 +115,13 @@ texts! {
     percent(ppm: u32) = "{}.{:04}", ppm / 10_000, ppm % 10_000;
     rate(ppm: u32) = "{}%", f64::from(ppm) / 10_000.0;
     last_approved(price: &str) = "last approved: {price}";
-    outdated(item: &str) = "The price of {item} has changed since this request. Reject the change, and ask for it anew.";
+    outdated(item: &str) = "The price of {item} has changed since this request. Reject the change, and ask for it again.";
     more(number: usize) = "and {number} more";
     awaits_approval(number: u32) = "Change of {} awaiting approval", prices(number);
     waits(number: u32) = "The change of {} awaits a second person's approval", prices(number);
     change(number: u32) = "Change {}", prices(number);
     would_change(number: u32, unchanged: u32) = "{} would change, {unchanged} stay as they are", prices(number);
-    no_break(text: &str) = "“{text:.40}” is no quantity break: write it like 10: 8.50";
+    no_break(text: &str) = "“{text:.40}” is not a quantity break: write it like 10: 8.50";
     wrong_file(name: &str) = "the file {name} has problems: correct them, and choose it again";
 }
 
@@ -137,9 +138,10 @@ pub fn customers(price: &Price) -> String {
 }
 
 pub fn channel(price: &Price) -> String {
-    let channel = if price.channel.is_empty() { "Every channel" } else { &price.channel };
+    let channel =
+        if price.channel.is_empty() { "Every channel".to_owned() } else { Locale::default().channel(&price.channel) };
     match customers(price).as_str() {
-        "" => channel.to_owned(),
+        "" => channel,
         customers => format!("{channel}, {customers}"),
     }
 }
@@ -202,7 +204,7 @@ pub const ALL_MENDED: &str = "The change is saved";
 pub const MEND_WAITS: &str = "The change waits for approval";
 
 kit::texts! {
-    rates_differ(items: usize) = "{items} {} another tax at the till than on orders.", if items == 1 { "item has" } else { "items have" };
+    rates_differ(items: usize) = "{items} {} a different tax rate at the till and on orders.", if items == 1 { "item has" } else { "items have" };
     rate_differs(price: &str, class: &str) = "Tills charge {price} tax on this item, and orders {class}.";
     no_class(item: &str, rate: &str) = "No tax class has the {rate} of {item}. Add the rate under Set-up first.";
     mended(items: usize) = "The change of {items} {} is saved. It may need approval.", if items == 1 { "item" } else { "items" };

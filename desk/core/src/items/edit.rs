@@ -117,7 +117,7 @@ pub fn edit(before: &Product, edits: &[FieldEdit]) -> Result<Product, Reject> {
         check_rename(before, &after, &variant)?;
         if let Some(old) = before.variant(&variant.item) {
             if old.is_published() && !variant.is_published() {
-                return Err(problem(Reason::ItemInUse, &old.item, "status", "it is published, so end it instead"));
+                return Err(problem(Reason::ItemInUse, &old.item, "status", "it is published, so archive it instead"));
             }
             if old.is_published() && old.is_bundle() != variant.is_bundle() {
                 let message = "a published item can't become a bundle, nor a bundle an item";

@@ -33,7 +33,8 @@ fn letter_size(text: &str) -> Option<i64> {
     if short == "m" {
         return Some(0);
     }
-    let (extras, direction) = short.strip_suffix('s').map(|rest| (rest, -1)).or_else(|| Some((short.strip_suffix('l')?, 1)))?;
+    let (extras, direction) =
+        short.strip_suffix('s').map(|rest| (rest, -1)).or_else(|| Some((short.strip_suffix('l')?, 1)))?;
     let count = if extras.bytes().all(|byte| byte == b'x') {
         i64::try_from(extras.len()).ok()?
     } else {

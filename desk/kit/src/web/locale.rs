@@ -99,7 +99,14 @@ fn grouped(digits: &str, group: char) -> String {
 
 impl Default for Locale {
     fn default() -> Self {
-        Self { terms: &LOCALES[0], zone: TimeZone::UTC, currency: None, now: None, sites: SiteDirectory::default(), skus: SkuDirectory::default() }
+        Self {
+            terms: &LOCALES[0],
+            zone: TimeZone::UTC,
+            currency: None,
+            now: None,
+            sites: SiteDirectory::default(),
+            skus: SkuDirectory::default(),
+        }
     }
 }
 
@@ -112,7 +119,14 @@ impl Locale {
         let terms = LOCALES.iter().find(|known| known.tag == tag).unwrap_or(&LOCALES[0]);
         let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
         let currency = config.pages.as_ref().and_then(|pages| Currency::new(pages.currency.as_deref()?).ok());
-        Self { terms, zone, currency, now: Some(clock::now_ms), sites: SiteDirectory::default(), skus: SkuDirectory::default() }
+        Self {
+            terms,
+            zone,
+            currency,
+            now: Some(clock::now_ms),
+            sites: SiteDirectory::default(),
+            skus: SkuDirectory::default(),
+        }
     }
 
     pub(crate) fn with_sites(self, sites: &SiteDirectory) -> Self {

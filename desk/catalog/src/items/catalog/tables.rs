@@ -136,17 +136,14 @@ pub fn find(connection: &Connection, text: &str, among: Among, limit: usize) -> 
         let sql = "SELECT status, lifecycle FROM catalog_item WHERE item = ?1";
         let state: Option<(String, String)> =
             connection.optional_with(sql, params![item], |row| Ok((row.get("status")?, row.get("lifecycle")?)))?;
-        if !state.is_some_and(|(status, lifecycle)| among.offers(&status, &lifecycle, is_exact(&item)))
-        {
+        if !state.is_some_and(|(status, lifecycle)| among.offers(&status, &lifecycle, is_exact(&item))) {
             continue;
         }
         let row: Option<FoundItem> =
             connection.optional("SELECT * FROM catalog_item WHERE item = ?1", params![item])?;
         found.extend(row.map(|row| (quality, row)));
     }
-    found.sort_by_cached_key(|(quality, row)| {
-        (!is_exact(&row.item), *quality, row.description.to_lowercase())
-    });
+    found.sort_by_cached_key(|(quality, row)| (!is_exact(&row.item), *quality, row.description.to_lowercase()));
     Ok(found.into_iter().take(limit).map(|(_, row)| row).collect())
 }
 

@@ -24,8 +24,9 @@ pub fn variants_of(connection: &Connection, item: &str) -> Result<Option<Product
     let Some(product) = found else { return Ok(None) };
     let sql = "SELECT item, fields FROM catalog_item INDEXED BY catalog_item_by_product \
                WHERE product_id = ?1 AND status = 'active' AND lifecycle <> 'ended' ORDER BY place";
-    let variants = connection
-        .all_with(sql, params![product.id], |row| Ok(Variant { item: row.get("item")?, values: row.json("fields")? }))?;
+    let variants = connection.all_with(sql, params![product.id], |row| {
+        Ok(Variant { item: row.get("item")?, values: row.json("fields")? })
+    })?;
     let product = Product { variants, ..product }.in_size_order();
     let (options, mut variants) = (product.options(), Vec::new());
     let mut spellings: BTreeMap<(&str, String), String> = BTreeMap::new();

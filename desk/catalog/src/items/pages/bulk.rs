@@ -27,10 +27,10 @@ const STATUSES: [(&str, &str); 5] = [
     ("", KEEP),
     ("active", "Active, which publishes drafts"),
     ("phasing_out", "Phasing out"),
-    ("ended", "Ended"),
+    ("ended", "Archived"),
     ("removed", "Delete drafts"),
 ];
-const STATUS: Field = Field::choice("status", "Status", &STATUSES).hint("Ended items keep their stock and history.");
+const STATUS: Field = Field::choice("status", "Status", &STATUSES).hint("Archived items keep their stock and history.");
 /// The entries and the number of products of the last preview.
 const SEEN: Field = Field::hidden("seen");
 

@@ -120,7 +120,7 @@ async fn save(visitor: &Visitor, editor: &Editor, remove: bool) -> Result<(), Re
             return Err(Reject::new(Reason::ItemChanged, message).into());
         }
         if !remove && others.iter().any(|one| one.parent_id == category.parent_id && one.name == category.name) {
-            return Err(Reject::new(Reason::DuplicateLine, "there is such a category already").field(NAME.name).into());
+            return Err(Reject::new(Reason::DuplicateLine, "this category exists already").field(NAME.name).into());
         }
         items::set_category(connection, SetCategoryRequest { category: Some(category), remove }, &by)
     };

@@ -8,9 +8,9 @@ use kit::web::request::{Visitor, address};
 use kit::web::texts::count;
 use kit::web::{Entries, Field, Tone, badge, tabs};
 use maud::{Markup, html};
-use stockmesh_desk_core::items::{Format, Product, Status, Variant, field};
+use stockmesh_desk_core::items::{Format, Owner, Product, Status, Variant, field};
 use stockmesh_office_proto::v1::Category;
-use stockmesh_types::{Principal, Reason, Reject, is_person};
+use stockmesh_types::{Principal, Reason, Reject};
 
 use super::{PICTURE, categories, changes, list};
 use crate::items;
@@ -38,7 +38,16 @@ pub fn status(status: Status) -> (Tone, &'static str) {
         Status::Active => (Tone::Fine, "Active"),
         Status::PhasingOut => (Tone::Care, "Phasing out"),
         Status::Draft => (Tone::Info, "Draft"),
-        Status::Ended => (Tone::Neutral, "Ended"),
+        Status::Ended => (Tone::Neutral, "Archived"),
+    }
+}
+
+/// The heading of the fields that one owner approves.
+pub fn heading(owner: Owner) -> &'static str {
+    match owner {
+        Owner::Merchandising => "Product details",
+        Owner::Logistics => "Stock and shipping",
+        Owner::Finance => "Tax and customs",
     }
 }
 
@@ -49,7 +58,7 @@ pub fn status_badge(of: Status) -> Markup {
 
 pub fn person(text: &str) -> String {
     let known = Principal::parse(text);
-    known.map_or_else(String::new, |known| if is_person(&known) { known.id } else { known.to_string() })
+    known.map_or_else(String::new, |known| known.id)
 }
 
 pub fn picture_address(id: &str, size: &str) -> String {
@@ -69,7 +78,9 @@ pub fn find(connection: &Connection, product_id: &str, item: &str) -> Result<Pro
     let id = if item.is_empty() { Some(product_id.to_owned()) } else { items::product_id_of(connection, item)? };
     let found = items::product(connection, &id.unwrap_or_default())?;
     let wanted = if item.is_empty() { product_id } else { item };
-    Ok(found.map(Product::in_size_order).ok_or_else(|| Reject::new(Reason::UnknownItem, format!("there is no item {wanted:?}")))?)
+    Ok(found
+        .map(Product::in_size_order)
+        .ok_or_else(|| Reject::new(Reason::UnknownItem, format!("there is no item {wanted:?}")))?)
 }
 
 pub async fn all_categories(visitor: &Visitor) -> Result<Vec<Category>, Reject> {

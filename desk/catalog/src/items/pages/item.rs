@@ -78,7 +78,7 @@ fn fields_card(locale: &Locale, categories: &[Category], product: &Product, all:
             } }
         } } }
     };
-    html! { @if !values.is_empty() { (card(&format!("Kept by {}", owner.word()), content)) } }
+    html! { @if !values.is_empty() { (card(components::heading(owner), content)) } }
 }
 
 /// The differences of one field in one change.
@@ -137,7 +137,7 @@ fn actions(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Markup
         (is_stocked && client.may(report::LIST)).then(|| (address("/sales", &[("item", only)]), "Sales")),
         may_rename.then(|| (address(rename::ADDRESS, &[("item", only)]), "Rename SKU")),
         may_edit.then(|| (address(group::ADDRESS, &[("key", id)]), "Group with other items")),
-        may_end.then(|| (with_status("ended"), "End this item")),
+        may_end.then(|| (with_status("ended"), "Archive this item")),
         (may_edit && !is_published).then(|| (with_status("removed"), "Delete this draft")),
     ];
     let edit = if scope.is_empty() { ("product", id) } else { ("item", scope) };

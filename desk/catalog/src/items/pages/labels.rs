@@ -82,21 +82,23 @@ async fn print(visitor: &Visitor, editor: &Editor, products: Vec<Product>, site:
     };
     let all = visitor.desk.readers.read(read).await?;
     let made = tokio::task::spawn_blocking(move || labels::pdf(&all, kind, &paper, start)).await;
-    made.map_err(|_| Reject::new(Reason::ShuttingDown, "the desk is shutting down"))?.map_err(|error| {
-        let field = match error {
-            LabelError::Count => COPIES.name,
-            LabelError::Start => START.name,
-            _ => "paper",
-        };
-        Reject::new(Reason::InvalidValue, error.to_string()).field(field)
-    })
+    made.map_err(|_| Reject::new(Reason::ShuttingDown, "the office is restarting: try again in a moment"))?.map_err(
+        |error| {
+            let field = match error {
+                LabelError::Count => COPIES.name,
+                LabelError::Start => START.name,
+                _ => "paper",
+            };
+            Reject::new(Reason::InvalidValue, error.to_string()).field(field)
+        },
+    )
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(items::SHOW)?;
     let (query, products) = (&visitor.query, chosen(&visitor).await?);
     let variants: usize = products.iter().map(|product| product.variants.len()).sum();
-    let mut sites = vec![(String::new(), "No, the number above".to_owned())];
+    let mut sites = vec![(String::new(), "No, use the number above".to_owned())];
     sites.extend(visitor.desk.sites.all().into_iter().filter(|site| !site.is_retired).map(|site| (site.id, site.name)));
     let sites: Vec<(&str, &str)> = sites.iter().map(|(id, name)| (id.as_str(), name.as_str())).collect();
     let papers: Vec<(&str, &str)> = PAPERS.iter().map(|paper| (paper.id, paper.name)).collect();

@@ -29,7 +29,7 @@ const LIST: List = List {
         ("active", "Active", "status = 'active'"),
         ("draft", "Draft", "status = 'draft'"),
         ("phasing_out", "Phasing out", "status = 'phasing_out'"),
-        ("ended", "Ended", "status = 'ended'"),
+        ("ended", "Archived", "status = 'ended'"),
     ],
     filters: &[(QUERY, "")],
     empty: "No items yet",

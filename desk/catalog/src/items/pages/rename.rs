@@ -18,7 +18,8 @@ const NEW_SKU: Field = Field::text(SKU, "New SKU").max_length(64);
 async fn find(visitor: &Visitor) -> Result<(Product, Variant), Reject> {
     let product = item::find(visitor).await?;
     let variant = product.variant(visitor.query.get("item").trim()).cloned();
-    let variant = variant.ok_or_else(|| Reject::new(Reason::MissingField, "open the variant that you want to rename"))?;
+    let variant =
+        variant.ok_or_else(|| Reject::new(Reason::MissingField, "open the variant that you want to rename"))?;
     Ok((product, variant))
 }
 

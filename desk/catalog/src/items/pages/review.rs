@@ -155,10 +155,11 @@ pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[Product
     let shown = |one: &FieldDifference, stored: &str| value(locale, categories, &one.field, stored);
     let table = Table::<(&ProductOutcome, &[FieldDifference])>::new()
         .column("Item", |(outcome, group)| {
-            Cell::text(if outcome.name.is_empty() { &outcome.product_id } else { &outcome.name }).sku_note(&group[0].item)
+            Cell::text(if outcome.name.is_empty() { &outcome.product_id } else { &outcome.name })
+                .sku_note(&group[0].item)
         })
         .column("Field", |(_, group)| {
-            Cell::text(if group[0].is_publication { "All, as it is new".to_owned() } else { label(&group[0].field) })
+            Cell::text(if group[0].is_publication { "New item".to_owned() } else { label(&group[0].field) })
         })
         .column("Before", |(_, group)| {
             Cell::markup(html! { @if !group[0].before.is_empty() { del { (shown(&group[0], &group[0].before)) } } })
@@ -180,7 +181,7 @@ pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[Product
 pub fn refusals(locale: &Locale, outcomes: &[ProductOutcome]) -> Markup {
     let refused: Vec<&ProductOutcome> = outcomes.iter().filter(|outcome| !outcome.problem.is_empty()).collect();
     let table = Table::<&ProductOutcome>::new()
-        .column("Refused product", |outcome| Cell::text(&outcome.product_id).note(&outcome.name))
+        .column("Not changed", |outcome| Cell::text(&outcome.product_id).note(&outcome.name))
         .column("Reason", |outcome| Cell::text(locale.with_site_names(&outcome.problem)));
     html! { @if !refused.is_empty() { (table.render(locale, &refused)) } }
 }

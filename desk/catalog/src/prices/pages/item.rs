@@ -175,7 +175,7 @@ pub async fn overrides(visitor: &Visitor) -> Result<Markup, Reject> {
             @let money = |minor| visitor.locale.money(minor, &one.currency_code);
             (row(
                 html! { (one.quantity) " × " (visitor.locale.sku(&one.item)) },
-                html! { (one.site) ", " (one.sale_id) ", " (say::people(&person(&one.by), &person(&one.agreed_by))) ": " (one.reason) },
+                html! { (visitor.locale.site(&one.site)) ", " (say::people(&person(&one.by), &person(&one.agreed_by))) ": " (one.reason) },
                 html! { span.number { @if one.listed_minor > 0 { del { (money(one.listed_minor)) } " " } b { (money(one.charged_minor)) } } },
             ))
         }

@@ -22,7 +22,7 @@ use stockmesh_proto::desk::v1::{
     ChangePricesRequest, Price, PriceChange, PriceChangeState, PriceDifference, PriceStep,
 };
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, Reason, Reject, is_person};
+use stockmesh_types::{Principal, Reason, Reject};
 
 use super::{change, grpc, tables, texts as say};
 
@@ -54,7 +54,7 @@ fn item_address(item: &str) -> String {
 /// A principal as people know it.
 fn person(text: &str) -> String {
     let known = Principal::parse(text);
-    known.map_or_else(String::new, |known| if is_person(&known) { known.id } else { known.to_string() })
+    known.map_or_else(String::new, |known| known.id)
 }
 
 /// Amounts of a price, by quantity.
@@ -191,7 +191,7 @@ async fn act(visitor: Visitor, form: Form) -> Reply {
                 ChangePricesRequest { withdrawn: vec![price], ..request }
             }
             "book" => upload::draft(&visitor, form.get("change")).await?,
-            _ => return Err(Reject::new(Reason::MissingField, "say what is to be done").field("do")),
+            _ => return Err(Reject::new(Reason::MissingField, "choose what to do").field("do")),
         };
         apply(&visitor, request).await
     };

@@ -25,7 +25,7 @@ const USES: Field = Field::number("max_uses", "Uses", 1, MAX_QUANTITY)
     .hint("With a limit, tills must be online to take it.");
 const COUNT: Field = Field::number("count", "Number of codes", 1, MAX_BATCH as i64);
 const PREFIX: Field = Field::text("prefix", "Prefix").optional().path("code");
-const USES_EACH: Field = Field::number("uses_each", "Uses of each", 1, MAX_QUANTITY).path("max_uses");
+const USES_EACH: Field = Field::number("uses_each", "Uses per code", 1, MAX_QUANTITY).path("max_uses");
 const WITHDRAWN: Field = Field::text("withdrawn", "Code").path("code").hint("It stops working for good.");
 
 /// Each form's button value, title and fields.

@@ -51,7 +51,7 @@ impl Base {
         } else if lines_of(&rule).len() > MAX_GOODS {
             return Err(invalid(
                 "id",
-                format!("it names more than {MAX_GOODS} items and categories, so only the API can change it"),
+                format!("it names more than {MAX_GOODS} items and categories, which is too many for this form"),
             ));
         }
         let choices = Choices::load(visitor, &rule).await?;

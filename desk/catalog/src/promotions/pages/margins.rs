@@ -53,7 +53,8 @@ fn findings(visitor: &Visitor, found: &GetPromotionMarginsResponse, most: usize)
                 format!(" · with {}", row.combined_with.join(", "))
             };
             let name = Cell::text(if row.name.is_empty() { &row.item } else { &row.name });
-            name.link(address("/items/item", &[("item", &row.item)])).note(format!("{}{others}", visitor.locale.sku(&row.item)))
+            name.link(address("/items/item", &[("item", &row.item)]))
+                .note(format!("{}{others}", visitor.locale.sku(&row.item)))
         })
         .column("Lowest price", |row| {
             Cell::money(row.reduced_minor, &row.currency_code)

@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stockmesh_desk_core::items::{FIELDS, Format, JOIN, Level, Product, REMOVED, SKU, Variant, compare_option_values, field};
+use stockmesh_desk_core::items::{
+    FIELDS, Format, JOIN, Level, Product, REMOVED, SKU, Variant, compare_option_values, field,
+};
 use stockmesh_office_proto::v1::FieldEdit;
 use stockmesh_types::{ItemId, Reason, Reject};
 use unicode_normalization::UnicodeNormalization as _;

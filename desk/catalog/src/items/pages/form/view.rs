@@ -23,13 +23,13 @@ const STYLE: Field = Field::text("style", "Style number")
     .max_length(40)
     .optional()
     .path("product_id")
-    .hint("Begins the SKUs. Empty: from the name.");
+    .hint("The start of each SKU. Leave it empty to use the name.");
 const FILE: Field = Field::upload("file", "Add a picture", ".jpg,.jpeg,.png,.webp,.gif")
     .optional()
     .path("pictures")
     .hint("JPEG, PNG, WebP or GIF, up to 3 MiB. Up to 20 pictures; the first is shown in lists.");
 const STATUSES: [(&str, &str); 4] =
-    [("", "Leave as it is"), ("active", "Active"), ("phasing_out", "Phasing out"), ("ended", "Ended")];
+    [("", "Leave as it is"), ("active", "Active"), ("phasing_out", "Phasing out"), ("ended", "Archived")];
 
 struct Page<'a> {
     visitor: &'a Visitor,
@@ -128,7 +128,7 @@ impl Page<'_> {
         html! { div.body id="grid" {
             div.fields { @for (slot, example) in SLOTS.into_iter().zip(["Such as Navy, Red.", "Such as S, M, L.", ""]) {
                 (editor.field(&Field::text(slot[0], "Option").max_length(40).optional().path("options")))
-                (editor.field(&Field::text(slot[1], "Its values, with commas between").max_length(5_000).optional().hint(example)))
+                (editor.field(&Field::text(slot[1], "Values, separated by commas").max_length(5_000).optional().hint(example)))
             } }
             div.fields.three {
                 (editor.field(&Field::number("all_weights", "Weight of all rows (g)", 1, 10_000_000).optional()))
@@ -160,7 +160,11 @@ impl Page<'_> {
         let is_new = |line: &Entries| line.get(&Field::hidden("state")).is_empty();
         let text = |line: &Entries, name: &str| Cell::text(line.get(&Field::hidden(name)));
         let mut table = Table::<Entries>::new().column("SKU", move |line| {
-            if is_new(line) { line.cell(&Field::text("item", "SKU").max_length(64)) } else { Cell::sku(line.get(&Field::hidden("item"))) }
+            if is_new(line) {
+                line.cell(&Field::text("item", "SKU").max_length(64))
+            } else {
+                Cell::sku(line.get(&Field::hidden("item")))
+            }
         });
         for (name, input) in options.iter().copied() {
             let field = Field::text(input, name).max_length(60);
@@ -194,12 +198,12 @@ impl Page<'_> {
             packs.map(|(name, _)| format!("pack_barcodes.{}", name.trim().to_lowercase())).collect();
         let pictures: Vec<(&str, String)> =
             typed.get("pictures").lines().enumerate().map(|(at, id)| (id, format!("Picture {}", at + 1))).collect();
-        let mut picture_options = vec![("", "Those of the product")];
+        let mut picture_options = vec![("", "Same as the product")];
         picture_options.extend(pictures.iter().map(|(id, name)| (*id, name.as_str())));
         let mut fields: Vec<_> = shared_fields().collect();
         fields.sort_by_key(|known| known.format == Format::Flag);
         html! { @for owner in [Owner::Finance, Owner::Logistics, Owner::Merchandising] {
-            (card(&format!("Kept by {}", owner.word()), html! { div.body { div.fields.three {
+            (card(crate::items::pages::components::heading(owner), html! { div.body { div.fields.three {
                 @if owner == Owner::Merchandising {
                     @if typed.is_published() { (self.choice("status", &STATUSES)) }
                     @if typed.has("partial") && is_single { (self.input("variant_name")) (self.choice("picture", &picture_options)) }
@@ -237,7 +241,7 @@ fn likely_field(visitor: &Visitor, sheet: &Sheet) -> &'static str {
 
 fn near_duplicates(similar: &[Product]) -> Markup {
     let text = html! {
-        b { "Is it there already?" } " These products have nearly the same name:"
+        b { "Do you have this item already?" } " These products have nearly the same name:"
         @for product in similar {
             " " a href=(item::link(&product.id)) target="_blank" { (components::title(product)) " (" (product.id) ")" }
         }
@@ -299,7 +303,7 @@ pub async fn render(
         @if !sheet.is_new() { (page.carried(&["style"])) }
         (near_duplicates(&similar))
         @if let Some(Preview { outcomes, .. }) = preview {
-            (notice(Tone::Info, "Nothing is saved yet. Check the changes, then save at the lower edge."))
+            (notice(Tone::Info, "Nothing is saved yet. Check the changes, then save."))
             @if !outcomes.is_empty() { (card("Preview", review::differences(locale, &categories, outcomes, PREVIEWED))) }
         } @else if refusal.is_none() && ["save", "draft", "preview"].contains(&typed.get("do")) {
             (notice(Tone::Info, "Nothing is saved yet. The grid has new rows or SKUs: check them, then save again."))
