@@ -38,7 +38,8 @@ fn unless_repeat<T>(earlier: Result<T, Reject>, refusal: Reject) -> Result<(), R
     earlier.map(drop).map_err(|reject| if reject.reason.kind() == RejectKind::NotFound { refusal } else { reject })
 }
 
-/// Refuses a new order of goods that are not for sale, or of more than is left of those that are phasing out. With a reservation, the shop has sold them already.
+/// Refuses a new order of goods that are not for sale, or of more than is left of those that are phasing out.
+/// With a reservation, the shop has sold them already.
 async fn check_order(visitor: &Visitor, order: Option<&Order>, reservation_id: &str) -> Result<(), Reject> {
     let Some(order) = order.filter(|_| reservation_id.is_empty()) else { return Ok(()) };
     let skus = order.lines.iter().map(|line| item_of(line).to_owned()).collect();
