@@ -63,7 +63,7 @@ pub async fn show(visitor: &Visitor) -> Reply {
     let postings = Table::<Posting>::new()
         .column(say::ACCOUNT, |posting| {
             let cell = Cell::text(account_name(visitor, &posting.account));
-            let tax = format!("{} {}", posting.jurisdiction, say::rate(posting.tax_rate_ppm));
+            let tax = format!("{}, {}", say::jurisdiction(&posting.jurisdiction), say::rate(posting.tax_rate_ppm));
             subject(
                 if posting.jurisdiction.is_empty() { cell } else { cell.note(tax) },
                 ("account", &posting.account),
@@ -76,7 +76,7 @@ pub async fn show(visitor: &Visitor) -> Reply {
         })
         .column(Column::from(say::ITEM).class("full"), |Posting { item, .. }| {
             let page = names.get(item).and_then(|_| item_address(visitor, item));
-            subject(Cell::text(item_name(names.get(item), item)).note(item), ("item", item), page)
+            subject(Cell::text(item_name(names.get(item), item)).sku_note(item), ("item", item), page)
         })
         .column(say::SITE, |Posting { node, .. }| {
             let has_page = client.may(GET_SITE) && visitor.desk.sites.get(node).is_ok();

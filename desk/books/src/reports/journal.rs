@@ -186,7 +186,7 @@ fn table(visitor: &Visitor, is_partial: bool, has_entities: bool) -> Table<'_, J
         .column(Column::export_only("account"), of_posting(|posting| Cell::text(&posting.account)))
         .column(Column::export_only("account_name"), move |entry| Cell::text(accounts(visitor, entry)))
         .column(Column::export_only("order"), of_posting(|posting| Cell::text(&posting.order_id)))
-        .column(Column::export_only("sku"), of_posting(|posting| Cell::text(&posting.item)))
+        .column(Column::export_only("sku"), of_posting(|posting| Cell::sku(&posting.item)))
         .column(Column::export_only("site"), of_posting(|posting| Cell::site(&posting.node)))
         .column(Column::export_only("channel"), of_posting(|posting| Cell::text(&posting.channel)))
         .column(Column::export_only("currency"), |entry| Cell::text(&entry.currency_code))
@@ -220,7 +220,7 @@ async fn options(visitor: &Visitor) -> Result<[(&'static str, &'static str, Opti
         filter("account", say::ACCOUNT, accounts, &|account| account_name(visitor, account)),
         filter("site", say::SITE, sites, &|key| site_name(locale, key)),
         filter("channel", say::CHANNEL, Vec::new(), &|key| channel_name(locale, key)),
-        filter("jurisdiction", say::JURISDICTION, Vec::new(), &|code| code.to_owned()),
+        filter("jurisdiction", say::JURISDICTION, Vec::new(), &|code| say::jurisdiction(code).to_owned()),
         filter("rate", say::TAX_RATE, Vec::new(), &|ppm| say::rate(ppm.parse().unwrap_or(0))),
     ])
 }

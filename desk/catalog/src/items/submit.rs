@@ -134,7 +134,9 @@ impl Review {
         }
         for variant in &plan.after.variants {
             let (item, is_edited) = (&variant.item, |one: &FieldDifference| one.field.contains("barcodes"));
-            claims.insert(("SKU", item.clone()), field_path(item, "item"));
+            for sku in [item.as_str(), variant.sku()] {
+                claims.insert(("SKU", sku.to_owned()), field_path(item, "item"));
+            }
             if !differences.iter().any(|one| one.item == *item && is_edited(one)) {
                 continue;
             }
@@ -394,6 +396,7 @@ pub async fn propose(
     }
     // A task of its own, so that a caller who hangs up leaves no half-staged change.
     let stored = tokio::spawn(store(Arc::clone(desk), review, digest)).await;
-    let change = stored.map_err(|_| Reject::new(Reason::ShuttingDown, "the desk is shutting down"))??;
+    let change =
+        stored.map_err(|_| Reject::new(Reason::ShuttingDown, "the office is restarting: try again in a moment"))??;
     Ok(SubmitProductChangeResponse { change: Some(publish::settle(desk, change).await?), preview: Vec::new() })
 }

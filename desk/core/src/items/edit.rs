@@ -6,7 +6,7 @@ use stockmesh_office_proto::v1::{CategoryAttribute, FieldDifference, FieldEdit};
 use stockmesh_types::gtin::lookup_code;
 use stockmesh_types::{ItemId, Reason, Reject};
 
-use super::fields::{JOIN, Level, Owner, REMOVED, field};
+use super::fields::{JOIN, Level, Owner, REMOVED, SKU, field};
 use super::product::{Product, Status, Values, Variant};
 
 /// Variants of one product. They must fit into one call to the coordinator, together with other products.
@@ -61,6 +61,41 @@ fn set(product: &mut Product, FieldEdit { item, field: name, value }: &FieldEdit
     Ok(())
 }
 
+/// Gives each newly set option value the capitals that the product's other variants have for it, so that `red` and `Red` are one colour.
+fn unify_spellings(before: &Product, after: &mut Product) {
+    for name in after.options().into_iter().map(|option| format!("option.{option}")).collect::<Vec<_>>() {
+        let is_kept = |variant: &Variant| {
+            before.variant(&variant.item).is_some_and(|old| old.values.get(&name) == variant.values.get(&name))
+        };
+        let kept = after.variants.iter().filter(|variant| is_kept(variant));
+        let mut known: BTreeSet<String> = kept.map(|variant| variant.values.get(&name).to_owned()).collect();
+        for variant in after.variants.iter_mut().filter(|variant| !is_kept(variant)) {
+            let typed = variant.values.get(&name).to_owned();
+            let lowercase = typed.to_lowercase();
+            let same = known.get(&typed).or_else(|| known.iter().find(|value| value.to_lowercase() == lowercase));
+            let value = same.cloned().unwrap_or(typed);
+            variant.values.set(&name, &value);
+            known.insert(value);
+        }
+    }
+}
+
+/// Refuses a new SKU for a draft, or one that another variant of the product has.
+fn check_rename(before: &Product, after: &Product, variant: &Variant) -> Result<(), Reject> {
+    let (item, sku, old) = (variant.item.as_str(), variant.sku(), before.variant(&variant.item));
+    if old.map_or(item, Variant::sku) == sku {
+        return Ok(());
+    }
+    if !old.is_some_and(Variant::is_published) {
+        let message = "a draft can't be renamed: delete it, and add it with the right SKU";
+        return Err(problem(Reason::InvalidValue, item, SKU, message));
+    }
+    if after.variants.iter().any(|other| other.item != item && (other.item == sku || other.sku() == sku)) {
+        return Err(problem(Reason::ItemExists, item, SKU, &format!("{sku} belongs to another variant")));
+    }
+    Ok(())
+}
+
 /// Applies edits. Variants never follow from options: each keeps its SKU, and with it its stock, codes and prices.
 ///
 /// # Errors
@@ -71,6 +106,7 @@ pub fn edit(before: &Product, edits: &[FieldEdit]) -> Result<Product, Reject> {
         after.values = Values::default();
     }
     edits.iter().try_for_each(|one| set(&mut after, one))?;
+    unify_spellings(before, &mut after);
     let is_option = |name: &str| name.strip_prefix("option.").is_none_or(|option| after.options().contains(&option));
     if let Some(one) = edits.iter().find(|one| !one.value.trim().is_empty() && !is_option(&one.field)) {
         return Err(problem(Reason::InvalidValue, &one.item, &one.field, "the product has no such option"));
@@ -78,9 +114,10 @@ pub fn edit(before: &Product, edits: &[FieldEdit]) -> Result<Product, Reject> {
     let mut variants = Vec::new();
     for mut variant in after.variants.iter().cloned() {
         variant.values.retain(is_option);
+        check_rename(before, &after, &variant)?;
         if let Some(old) = before.variant(&variant.item) {
             if old.is_published() && !variant.is_published() {
-                return Err(problem(Reason::ItemInUse, &old.item, "status", "it is published, so end it instead"));
+                return Err(problem(Reason::ItemInUse, &old.item, "status", "it is published, so archive it instead"));
             }
             if old.is_published() && old.is_bundle() != variant.is_bundle() {
                 let message = "a published item can't become a bundle, nor a bundle an item";

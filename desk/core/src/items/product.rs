@@ -1,5 +1,6 @@
 //! A product with its variants, and a variant as the coordinator's item.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -7,7 +8,8 @@ use stockmesh_office_proto::v1 as wire;
 use stockmesh_proto::common::v1::{ItemAttributes, KitComponent, Pack, ScanCode};
 use stockmesh_proto::coordinator::v1::Item;
 
-use super::fields::{Level, field};
+use super::fields::{Level, SKU, field};
+use super::sizes::compare_option_values;
 
 /// Stage of a variant's life. The order is that in which a product takes its variants' status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -99,13 +101,19 @@ impl Values {
 /// One SKU.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Variant {
-    /// SKU.
+    /// Id: its first SKU.
     pub item: String,
     /// Its fields.
     pub values: Values,
 }
 
 impl Variant {
+    /// Its current SKU.
+    #[must_use]
+    pub fn sku(&self) -> &str {
+        if self.values.has(SKU) { self.values.get(SKU) } else { &self.item }
+    }
+
     /// Its status.
     #[must_use]
     pub fn status(&self) -> Status {
@@ -173,6 +181,17 @@ impl Product {
     #[must_use]
     pub fn variant(&self, item: &str) -> Option<&Variant> {
         self.variants.iter().find(|variant| variant.item == item)
+    }
+
+    /// The product with its variants in the order of their option values, for showing. It is stored with the oldest first.
+    #[must_use]
+    pub fn in_size_order(mut self) -> Self {
+        let options: Vec<&str> = self.values.get("options").lines().collect();
+        self.variants.sort_by(|one, other| {
+            let mut orders = options.iter().map(|name| compare_option_values(one.option(name), other.option(name)));
+            orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        });
+        self
     }
 
     /// The foremost status of its variants; `None`: it has none.

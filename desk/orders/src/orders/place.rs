@@ -4,7 +4,8 @@
 //! The customer is stored first, so that no order exists without its customer. A repeated call finds the customer reference that the first call used,
 //! and places the same order again.
 
-use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes};
+use desk_catalog::items::catalog;
+use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes, phasing_out};
 use kit::Desk;
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, audit};
@@ -111,8 +112,8 @@ fn outcome(noted: &Placement, status: &Status) -> Outcome {
     }
 }
 
-/// Checks the parts of a request that the coordinator never sees, and returns its order.
-fn checked(request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
+/// Checks the parts of a request that the coordinator never sees, and returns its order, with items by their ids.
+async fn checked(desk: &Desk, request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
     let order = required(&request.order, "order")?;
     OrderId::check(&order.order_id).map_err(|reject| reject.field("order.order_id"))?;
     for (details, field) in [(&request.customer, "customer"), (&request.recipient, "recipient")] {
@@ -120,7 +121,10 @@ fn checked(request: &PlaceOrderForCustomerRequest) -> Result<Order, Reject> {
     }
     short_text(&request.review_note, MAX_NOTE, "review_note")?;
     check_codes(&request.discount_codes, "discount_codes")?;
-    Ok(order.clone())
+    let mut order = order.clone();
+    let skus = order.lines.iter_mut().filter_map(|line| line.stock_key.as_mut()).map(|key| &mut key.item).collect();
+    catalog::resolve_skus(desk, skus).await?;
+    Ok(order)
 }
 
 /// Makes the checks of [`place`], and changes nothing.
@@ -132,7 +136,7 @@ pub async fn check_placement(
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
 ) -> Result<(), Status> {
-    let mut order = checked(&request).map_err(|reject| to_status(&reject))?;
+    let mut order = checked(desk, &request).await.map_err(|reject| to_status(&reject))?;
     Box::pin(bundles::preview_order(desk, &mut order)).await.map_err(|reject| to_status(&reject))?;
     let order_id = order.order_id.clone();
     let earlier = desk.readers.read(move |connection| Ok(noted(connection, &order_id)?)).await;
@@ -167,18 +171,33 @@ pub async fn place(
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
-    place_on_hold(desk, credentials, request, &[]).await
+    place_with(desk, credentials, request, &[]).await
 }
 
-/// Like [`place`], and the order begins with these holds.
+/// Like [`place`], for a new order that staff enter. It begins with these holds, and backorders nothing that is phasing out. Shops and files bring
+/// orders that are sold already, so those are taken all the same.
 pub(crate) async fn place_on_hold(
     desk: &std::sync::Arc<Desk>,
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
     holds: &[HoldReason],
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
+    if let Some(order) = &request.order
+        && let Some(reject) = phasing_out::shortage(desk, order).await.map_err(|reject| to_status(&reject))?
+    {
+        return Err(to_status(&reject));
+    }
+    place_with(desk, credentials, request, holds).await
+}
+
+async fn place_with(
+    desk: &std::sync::Arc<Desk>,
+    credentials: &Credentials,
+    request: PlaceOrderForCustomerRequest,
+    holds: &[HoldReason],
+) -> Result<PlaceOrderForCustomerResponse, Status> {
     let refused = |reject: Reject| to_status(&reject);
-    let mut order = checked(&request).map_err(refused)?;
+    let mut order = checked(desk, &request).await.map_err(refused)?;
     Box::pin(bundles::expand_order(desk, &mut order)).await.map_err(refused)?;
     let PlaceOrderForCustomerRequest {
         order: _,

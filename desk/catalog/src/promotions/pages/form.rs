@@ -42,6 +42,7 @@ impl Base {
             (records::latest_rule(&record), record.waiting.clone().or(record.plan.clone()).unwrap_or_default());
         if source.is_empty() {
             (rule.currency_code, rule.combines_with_delivery) = (prices::usual_currency(visitor).await?, true);
+            rule.set_bundles(stockmesh_proto::desk::v1::BundleTreatment::UnlessPartExcluded);
         } else if id.is_empty() {
             (record, rule.promotion_id) = Default::default();
         }
@@ -50,7 +51,7 @@ impl Base {
         } else if lines_of(&rule).len() > MAX_GOODS {
             return Err(invalid(
                 "id",
-                format!("it names more than {MAX_GOODS} items and categories, so only the API can change it"),
+                format!("it names more than {MAX_GOODS} items and categories, which is too many for this form"),
             ));
         }
         let choices = Choices::load(visitor, &rule).await?;
@@ -158,7 +159,7 @@ async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Markup, Reject
     let table = Table::<Entries>::new()
         .column("Item or category", |line| match line.get(&GOODS).strip_prefix(CATEGORY) {
             Some(id) => Cell::text(names.category(id)).note("Category"),
-            None => Cell::text(names.item(line.get(&GOODS))).note(line.get(&GOODS)),
+            None => Cell::text(names.item(line.get(&GOODS))).sku_note(line.get(&GOODS)),
         })
         .column(ROLE.label, |line| line.cell(&ROLE));
     Ok(card_with(
@@ -167,7 +168,7 @@ async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Markup, Reject
         html! {
             (editor.lines_table(table))
             (editor.picker("Category, product or item", &hits))
-            div.body { div.fields { (fields(editor, &[MIN_QUANTITY, MIN_SPEND, ALL_QUALIFY, AFTER_DISCOUNTS])) } }
+            div.body { div.fields { (fields(editor, &[MIN_QUANTITY, MIN_SPEND, ALL_QUALIFY, AFTER_DISCOUNTS, BUNDLES])) } }
         },
     ))
 }
