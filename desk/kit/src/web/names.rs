@@ -1,4 +1,4 @@
-//! Names that people know, for the codes of sites, channels, countries and roles.
+//! Names that people know, for the codes of sites, channels, countries, roles and accounts.
 //!
 //! `countries.txt` has the codes of [`stockmesh_types::Country`], with names after the tz database's `iso3166.tab` (public domain).
 
@@ -7,6 +7,40 @@ use stockmesh_types::{Reason, Reject, country_code};
 
 use super::locale::Locale;
 use super::texts;
+use super::wording::punctuated;
+
+const ACCOUNT_ROOTS: [&str; 5] = ["Assets:", "Liabilities:", "Equity:", "Income:", "Expenses:"];
+/// Accounts whose last part is no name by itself.
+const ACCOUNT_NAMES: [(&str, &str); 15] = [
+    ("Assets:Accruals", "Accrued income"),
+    ("Assets:InTransit", "Goods in transit"),
+    ("Assets:PspClearing", "Due from customers and payment providers"),
+    ("Assets:VatOnDeposits", "VAT on deposits"),
+    ("Expenses:Interest", "Interest paid"),
+    ("Expenses:It", "IT"),
+    ("Expenses:Other", "Other expenses"),
+    ("Income:Breakage", "Expired gift cards and credit"),
+    ("Income:Interest", "Interest received"),
+    ("Income:Other", "Other income"),
+    ("Liabilities:Accruals", "Accrued expenses"),
+    ("Liabilities:Grni", "Goods received, not invoiced"),
+    ("Liabilities:IncomeTax", "Income tax payable"),
+    ("Liabilities:OutputVat", "VAT due on prepayments"),
+    ("Liabilities:VatDue", "VAT return to pay"),
+];
+
+/// `BankCharges` as `Bank charges`.
+fn spaced(name: &str) -> String {
+    let mut words = String::new();
+    for letter in name.chars() {
+        if letter.is_ascii_uppercase() && !words.is_empty() {
+            words.extend([' ', letter.to_ascii_lowercase()]);
+        } else {
+            words.push(letter);
+        }
+    }
+    words
+}
 
 /// Codes with their names, by name.
 pub(super) fn countries() -> impl Iterator<Item = (&'static str, &'static str)> {
@@ -63,15 +97,45 @@ impl Locale {
         sentence(&self.with_site_names(&role_name(grant)))
     }
 
-    /// Replaces the ids of sites in a sentence of another service. An id that is a plain word, such as `outlet`, counts only after "site", "at", "from" or "to".
+    /// The name of an account of the books: `Inventory, Leeds` for `Assets:Inventory:Store-1`.
+    #[must_use]
+    pub fn account(&self, account: &str) -> String {
+        let parts: Vec<&str> = account.split(':').collect();
+        let [root, name, subjects @ ..] = parts.as_slice() else { return account.to_owned() };
+        let subject = |part: &str| {
+            // Finance capitalises the ids in the names of accounts.
+            let id = part.to_ascii_lowercase();
+            let site = |id: &str| self.sites.get(id).ok().map(|site| site.name);
+            let route = || id.split_once("-to-").and_then(|(from, to)| Some(texts::from_to(&site(from)?, &site(to)?)));
+            match site(&id).or_else(|| site(part)).or_else(route) {
+                Some(name) => name,
+                None if *root == "Income" => self.channel(&id),
+                None => part.to_owned(),
+            }
+        };
+        let key = format!("{root}:{name}");
+        let known = ACCOUNT_NAMES.iter().find(|(known, _)| *known == key);
+        let mut words = vec![known.map_or_else(|| spaced(name), |(_, words)| (*words).to_owned())];
+        words.extend(subjects.iter().copied().map(subject));
+        words.join(", ")
+    }
+
+    /// Replaces the ids of sites, and accounts, in a sentence of another service. An id that is a plain word, such as `outlet`, counts only
+    /// after "site", "at", "from", "to" or "of".
     #[must_use]
     pub fn with_site_names(&self, text: &str) -> String {
         let (mut words, mut before) = (Vec::new(), "");
         for word in text.split(' ') {
-            let id = word.trim_end_matches(['.', ',', ':', ';', ')']);
-            let is_id = ["site", "Site", "at", "from", "to"].contains(&before)
+            let (id, end) = punctuated(word);
+            let is_id = ["site", "Site", "at", "from", "to", "of"].contains(&before)
                 || !id.bytes().all(|byte| byte.is_ascii_alphabetic());
-            words.push(if is_id { self.site(id) + &word[id.len()..] } else { word.to_owned() });
+            words.push(if ACCOUNT_ROOTS.iter().any(|root| id.starts_with(*root)) {
+                self.account(id) + end
+            } else if is_id {
+                self.site(id) + end
+            } else {
+                word.to_owned()
+            });
             before = word;
         }
         words.join(" ")
@@ -103,6 +167,8 @@ mod tests {
             ("store-1 has 3 units, dc-9 none.", "Leeds has 3 units, dc-9 none."),
             ("the outlet of site outlet: ask at store-1.", "the outlet of site York: ask at Leeds."),
             ("Promised from outlet", "Promised from York"),
+            ("Assets:Inventory:Store-1: less Expenses:It", "Inventory, Leeds: less IT"),
+            ("Expenses:CostOfGoodsSold and Income:Sales:Web", "Cost of goods sold and Sales, Web shop"),
             ("the note \"store-1\" is too short", "the note \"store-1\" is too short"),
         ] {
             assert_eq!(locale().with_site_names(text), named);

@@ -13,7 +13,9 @@ use stockmesh_types::{Reason, Reject};
 use super::page::{Head, bare};
 use super::request::Visitor;
 use super::texts;
-pub use super::wording::{for_people, without_command};
+pub use super::wording::{
+    for_people, in_trade_words, is_generated, punctuated, receipt_number, rephrased, without_command,
+};
 
 /// The result of a page's handler. `?` turns a [`Reject`] into its page.
 pub type Reply = Result<Response, Refusal>;
