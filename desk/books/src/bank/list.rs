@@ -79,6 +79,8 @@ pub async fn cash_card(visitor: &Visitor) -> Result<Markup, Reject> {
         link_row(&Key::of(one).link(&[]), name(one, &accounts), note, html! { span.figure { (amount) } })
     };
     Ok(html! {
-        @if !accounts.is_empty() { (card_with(say::CASH, more(ADDRESS, say::BANK), html! { ul.rows.fill { @for one in &accounts { (row(one)) } } })) }
+        (card_with(say::CASH, more(ADDRESS, say::BANK), html! {
+            @if accounts.is_empty() { p.empty { (say::NO_BALANCE) } } @else { ul.rows.fill { @for one in &accounts { (row(one)) } } }
+        }))
     })
 }

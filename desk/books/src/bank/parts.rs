@@ -1,5 +1,6 @@
 //! The parts of a match: as forms carry them, and as people read them.
 
+use kit::web::problem::is_generated;
 use kit::web::request::Visitor;
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
@@ -119,7 +120,7 @@ pub fn title(visitor: &Visitor, item: &BankItem) -> String {
         // Finance falls back on the customer's reference, which means nothing to people.
         Kind::Invoice => say::invoice(
             if number.is_empty() { &part.id } else { number },
-            if party.starts_with("c-") { "" } else { party },
+            if is_generated(party) { "" } else { party },
         ),
         Kind::CardTakings => say::card_takings(&visitor.locale.site(&part.id)),
         Kind::Cash => say::cash(&visitor.locale.site(&part.id)),

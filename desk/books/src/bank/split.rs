@@ -84,7 +84,11 @@ impl<'a> Sheet<'a> {
         parts.fold(self.line.amount_minor, |left, part| left.saturating_sub(part.minor))
     }
 
-    fn with_items(&self, mut editor: Editor, items: &[BankItem]) -> Editor {
+    fn with_items(&self, editor: Editor, items: &[BankItem]) -> Editor {
+        self.with_items_at(editor, NEW_LINES, items)
+    }
+
+    fn with_items_at(&self, mut editor: Editor, first: usize, items: &[BankItem]) -> Editor {
         for (at, item) in items.iter().enumerate() {
             let (part, locale) = (Part::of(item), &self.visitor.locale);
             let detail = if part.kind() == Kind::Account { String::new() } else { parts::detail(self.visitor, item) };
@@ -102,10 +106,17 @@ impl<'a> Sheet<'a> {
                 (RATE, typed_rate(part.rate_ppm)),
                 (PART, encoded(&part)),
             ] {
-                editor = with_line(editor, NEW_LINES + at, &field, value);
+                editor = with_line(editor, first + at, &field, value);
             }
         }
         editor.with_lines("lines", &TITLE)
+    }
+
+    /// Whether the chosen account takes the place of the one that has the whole line.
+    fn replaces_account(&self, form: &Form, sent: &Editor) -> bool {
+        let has_one_account = sent.lines().len() == 1 && subject(&sent.lines()[0]).kind() == Kind::Account;
+        let adds_nothing = form.all(TAKE).next().is_none() && sent.get(&REST).is_empty();
+        has_one_account && adds_nothing && !sent.get(&ACCOUNT).is_empty() && self.left_minor(sent) == 0
     }
 
     /// The ticked items and the chosen account or transfer, as new parts.
@@ -135,6 +146,11 @@ impl<'a> Sheet<'a> {
             left_minor -= part.amount_minor;
         }
         if let Some((kind, id)) = rest {
+            if self.replaces_account(form, sent) {
+                left_minor = self.line.amount_minor;
+            } else if left_minor == 0 && sent.get(&REST).is_empty() {
+                return Err(sent.blame(&REST, Reject::new(Reason::InvalidValue, say::NOTHING_LEFT)));
+            }
             let sign = if left_minor == 0 { self.line.amount_minor.signum() } else { left_minor.signum() };
             let minor =
                 if sent.get(&REST).is_empty() { left_minor } else { sign * sent.money(&REST, &self.key.currency)? };
@@ -150,9 +166,12 @@ impl<'a> Sheet<'a> {
         if form.get("do") == "clear" {
             return self.with_items(Editor::new(&self.visitor.locale), &[]);
         }
-        match self.added(form, &self.with_items(submitted(), &[])) {
-            Ok(items) => self.with_items(
+        let sent = self.with_items(submitted(), &[]);
+        let first = if self.replaces_account(form, &sent) { 0 } else { NEW_LINES };
+        match self.added(form, &sent) {
+            Ok(items) => self.with_items_at(
                 [ACCOUNT, TRANSFER, REST, RATE].iter().fold(submitted(), |editor, field| editor.with(field, "")),
+                first,
                 &items,
             ),
             Err(reject) => {

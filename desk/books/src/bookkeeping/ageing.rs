@@ -1,6 +1,6 @@
 //! Payables and receivables by name and age. Each amount links to the documents that add up to it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, card, export_menu, notice};
@@ -14,7 +14,7 @@ use stockmesh_types::{BusinessDate, Reject};
 
 use super::finance::{admit, read, today};
 use super::lists::{self, CURRENCY, DueRange, ENTITY, SEARCH, Sums, admits, chosen, entity_column, sorted, summed};
-use super::names::SupplierNames;
+use super::names::{CustomerNames, SupplierNames, entity_name, other_entity};
 use super::{bills, customer, invoices, new_bill, texts as say};
 
 pub(super) const OWED: &str = "stockmesh.finance.v1.PayableService/GetPayablesAgeing";
@@ -52,6 +52,10 @@ struct Debt {
     open_minor: i64,
     by_age: [i64; 5],
     blocked_minor: i64,
+    /// Finance takes a customer's name from their billing details.
+    lacks_details: bool,
+    /// Links need not name the legal entity.
+    has_one_entity: bool,
 }
 
 impl Debt {
@@ -70,11 +74,14 @@ impl Debt {
                 one.days_over_90_minor,
             ],
             blocked_minor: one.blocked_minor,
+            lacks_details: false,
+            has_one_entity: false,
         }
     }
 
-    fn of_customer(one: CustomerBalance, nameless: &str) -> Self {
-        let name = [one.customer_name.as_str(), one.customer.as_str()].into_iter().find(|name| !name.is_empty());
+    fn of_customer(one: CustomerBalance, names: &CustomerNames, nameless: &str) -> Self {
+        let lacks_details = one.customer_name.is_empty();
+        let name = [one.customer_name.as_str(), names.of(&one.customer)].into_iter().find(|name| !name.is_empty());
         Self {
             name: name.unwrap_or(nameless).to_owned(),
             entity: one.entity,
@@ -89,6 +96,8 @@ impl Debt {
                 one.days_over_90_minor,
             ],
             blocked_minor: 0,
+            lacks_details,
+            has_one_entity: false,
         }
     }
 
@@ -97,7 +106,8 @@ impl Debt {
     }
 
     fn documents(&self, path: &str, more: &[(&str, &str)]) -> String {
-        let own = [("entity", self.entity.as_str()), ("currency", self.currency.as_str()), ("name", self.id.as_str())];
+        let entity = if self.has_one_entity { other_entity(&self.entity) } else { self.entity.as_str() };
+        let own = [("entity", entity), ("currency", self.currency.as_str()), ("name", self.id.as_str())];
         address(path, &[&own[..], more].concat())
     }
 
@@ -118,12 +128,11 @@ fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static
     };
     let mut table = Table::<Debt>::new()
         .column(sorted(label, "name"), move |debt| {
-            let cell = Cell::text(&debt.name).note(if debt.id == debt.name { "" } else { debt.id.as_str() });
+            let cell = Cell::text(&debt.name);
             match side {
                 _ if debt.id.is_empty() => cell,
                 Side::Suppliers => cell.link(debt.documents(path, &[])),
-                // Finance takes a customer's name from their billing details.
-                Side::Customers if debt.id == debt.name => {
+                Side::Customers if debt.lacks_details => {
                     cell.note(say::LACKS_DETAILS).link(customer::link(&debt.id, &debt.entity, &debt.currency))
                 }
                 Side::Customers => cell.link(customer::link(&debt.id, &debt.entity, &debt.currency)),
@@ -154,6 +163,7 @@ async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Marku
     debts.retain(|debt| admits(visitor, &CURRENCY, &debt.currency));
     let open = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.open_minor)));
     let overdue = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.overdue_minor())));
+    debts.iter_mut().for_each(|debt| debt.has_one_entity = open.has_one_entity());
     let table = table(side, BusinessDate::parse(&today(visitor))?, open.has_one_entity());
     let list = declared.open(visitor, table)?.sorted_by("-open")?;
     if list.selection().view == "overdue" {
@@ -186,12 +196,18 @@ pub(super) async fn payables(visitor: Visitor) -> Reply {
 }
 
 /// Customers with money that pays no order. It is no debt, so the list by age lacks it.
-fn unapplied_card(visitor: &Visitor, sums: Result<BTreeMap<[String; 3], i64>, Reject>) -> Markup {
+fn unapplied_card(
+    visitor: &Visitor,
+    names: &CustomerNames,
+    sums: Result<BTreeMap<[String; 3], i64>, Reject>,
+) -> Markup {
     let Ok(sums) = sums else { return notice(Tone::Care, say::UNAPPLIED_MISSING) };
     let rows: Vec<_> = sums.into_iter().filter(|([_, _, currency], _)| admits(visitor, &CURRENCY, currency)).collect();
     let table = Table::<([String; 3], i64)>::new()
-        .column(say::CUSTOMER, |([id, entity, currency], _)| Cell::text(id).link(customer::link(id, entity, currency)))
-        .column(ENTITY.label, |([_, entity, _], _)| Cell::text(entity))
+        .column(say::CUSTOMER, |([id, entity, currency], _)| {
+            Cell::text(names.of(id)).link(customer::link(id, entity, currency))
+        })
+        .column(ENTITY.label, |([_, entity, _], _)| Cell::text(entity_name(entity)))
         .column(say::AMOUNT, |([_, _, currency], minor)| Cell::money(*minor, currency));
     html! { @if !rows.is_empty() { (card(say::UNAPPLIED_MONEY, table.render(&visitor.locale, &rows))) } }
 }
@@ -210,10 +226,15 @@ pub(super) async fn receivables(visitor: Visitor) -> Reply {
         read!(client, ReceivableServiceClient::get_receivables_ageing, message),
         customer::unapplied(&client, &entity, "")
     );
-    let (found, below) = (found?, unapplied_card(&visitor, unapplied));
+    let found = found?;
+    let mut ids: BTreeSet<String> =
+        found.customers.iter().filter(|one| one.customer_name.is_empty()).map(|one| one.customer.clone()).collect();
+    ids.extend(unapplied.iter().flat_map(BTreeMap::keys).map(|[id, ..]| id.clone()));
+    let names = CustomerNames::load(&client, ids).await?;
+    let below = unapplied_card(&visitor, &names, unapplied);
     let mut debts: Vec<Debt> =
-        found.customers.into_iter().map(|one| Debt::of_customer(one, say::UNKNOWN_CUSTOMER)).collect();
-    debts.extend(found.unassigned.into_iter().map(|one| Debt::of_customer(one, say::NOT_ON_ANY_ORDER)));
+        found.customers.into_iter().map(|one| Debt::of_customer(one, &names, say::UNKNOWN_CUSTOMER)).collect();
+    debts.extend(found.unassigned.into_iter().map(|one| Debt::of_customer(one, &names, say::NOT_ON_ANY_ORDER)));
     let chooser = Editor::new(&visitor.locale).chooser(customer::ADDRESS, &[CUSTOMER]);
     page(&visitor, Side::Customers, debts, chooser, below).await
 }

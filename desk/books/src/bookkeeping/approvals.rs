@@ -14,7 +14,7 @@ use stockmesh_types::Reject;
 use super::bills::{self, Bill};
 use super::decisions::{self, MAX_PENDING};
 use super::finance::{gather, read};
-use super::names::SupplierNames;
+use super::names::{CustomerNames, SupplierNames};
 use super::{ageing, customer, journals, payments, payouts, runs, suspense, texts as say};
 
 const BILLS: Kind = Kind { name: "supplier_bill", read: bills::LIST_METHOD, decide: decisions::BILL.method };
@@ -72,12 +72,18 @@ fn requested(client: &ServiceClient, by: &str, requested_time_ms: i64, minor: i6
 async fn of_bills(client: &ServiceClient) -> ApprovalsResult {
     let message = ListInvoicesRequest { state: InvoiceState::Blocked.into(), ..Default::default() };
     let found = gather!(client, PayableServiceClient::list_invoices, message, invoices, 1).await?;
-    let bills =
-        found.rows.into_iter().map(Bill::from).filter(|bill| bill.record.is_releasable).take(MAX_PENDING as usize);
-    let approvals = bills.map(|bill| Approval {
+    let releasable: Vec<Bill> = found
+        .rows
+        .into_iter()
+        .map(Bill::from)
+        .filter(|bill| bill.record.is_releasable)
+        .take(MAX_PENDING as usize)
+        .collect();
+    let names = bills::supplier_names(client, &releasable).await?;
+    let approvals = releasable.into_iter().map(|bill| Approval {
         link: bill.link(),
         subject: bill.document.invoice_id.clone(),
-        summary: bill.title(),
+        summary: bill.title(&names),
         ..requested(
             client,
             &bill.record.received_by,
@@ -106,7 +112,7 @@ async fn of_payments(client: &ServiceClient) -> ApprovalsResult {
 async fn of_runs(client: &ServiceClient) -> ApprovalsResult {
     let approvals = runs::pending(client).await?.into_iter().map(|run| Approval {
         link: runs::link(&run.run_id),
-        summary: runs::title(&run.run_id),
+        summary: runs::title(&super::full_day(&client.desk.locale(), &run.date)),
         subject: run.run_id,
         ..requested(client, &run.prepared_by, run.prepared_time_ms, run.total_minor, &run.currency_code)
     });
@@ -173,12 +179,17 @@ async fn of_payouts(client: &ServiceClient) -> ApprovalsResult {
 async fn of_terms(client: &ServiceClient) -> ApprovalsResult {
     let message = GetReceivablesAgeingRequest { without_unshipped: true, ..Default::default() };
     let customers = read!(client, ReceivableServiceClient::get_receivables_ageing, message).await?.customers;
+    let unnamed = CustomerNames::default();
     let proposed = customers.iter().filter(|one| !one.terms_proposed_by.is_empty()).take(MAX_PENDING as usize);
     // Finance does not tell when they were proposed.
     let approvals = proposed.map(|one| Approval {
         link: customer::link(&one.customer, &one.entity, &one.currency_code),
         subject: address("", &[("id", &one.customer), ("entity", &one.entity), ("currency", &one.currency_code)]),
-        summary: say::terms_of(&one.customer),
+        summary: say::terms_of(if one.customer_name.is_empty() {
+            unnamed.of(&one.customer)
+        } else {
+            one.customer_name.as_str()
+        }),
         ..requested(client, &one.terms_proposed_by, 0, 0, "")
     });
     Ok(approvals.collect())

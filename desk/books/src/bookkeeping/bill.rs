@@ -13,7 +13,6 @@ use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{HoldInvoiceRequest, InvoiceBlock, InvoiceState, ListPaymentsRequest};
 
 use super::bills::{self, Bill, status_cell};
-use super::chart::in_words;
 use super::decisions::{self, Pending, REASON};
 use super::finance::{admit, gather, plain};
 use super::lists::{OPEN_PAGES, entry_address, entry_cell};
@@ -86,7 +85,7 @@ async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
     let rows: Vec<(Payment, i64)> = found.rows.into_iter().map(Payment::from).filter_map(part).collect();
     let table = Table::<(Payment, i64)>::new()
         .column(say::PAYMENT, |(payment, _)| {
-            Cell::text(&payment.document.payment_id).link(payments::link(&payment.document.payment_id))
+            Cell::text(payment.kind()).link(payments::link(&payment.document.payment_id))
         })
         .column(say::DATE, |(payment, _)| Cell::day(&payment.document.date))
         .column(say::STATUS, |(payment, _)| status_cell(payment.status()))
@@ -154,7 +153,7 @@ fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
     let deducted_minor = if document.lines.iter().any(|line| line.deposit) { 0 } else { record.deposit_minor };
     let details = facts(&[
         (say::SUPPLIER, &html! { a href=(of_supplier) { (supplier) } }),
-        (say::ENTITY, &document.entity),
+        (say::ENTITY, &super::other_entity(&document.entity)),
         (say::MATCH, &matched),
         (
             say::TAX_PAYER,
@@ -198,7 +197,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
             None if line.carriage => Cell::text(say::CARRIAGE),
             None if line.deposit => Cell::text(say::DEPOSIT),
             None if line.supplier_claim => Cell::text(say::GOODS_SENT_BACK),
-            None => Cell::text(in_words(locale, &line.account)),
+            None => Cell::text(locale.account(&line.account)),
         })
         .column(say::PURCHASE_ORDER, |line| Cell::text(&line.purchase_order))
         .column(say::QUANTITY, |line| if line.quantity == 0 { Cell::default() } else { Cell::number(line.quantity) })

@@ -27,7 +27,7 @@ const LIST: List = List {
         ("blocked", say::BLOCKED, ""),
         ("all", say::ALL, ""),
     ],
-    filters: &[(SEARCH, ""), (SUPPLIER, ""), (ENTITY, ""), (CURRENCY, ""), (DUE_FROM, ""), (DUE_TO, "")],
+    filters: &[(SEARCH, ""), (ENTITY, ""), (CURRENCY, ""), (DUE_FROM, ""), (DUE_TO, "")],
     empty: say::NO_BILLS,
 };
 
@@ -78,8 +78,8 @@ impl Bill {
         self.record.open_minor != 0 && self.record.hold_reason.is_empty()
     }
 
-    pub fn title(&self) -> String {
-        self.title_from(&self.document.supplier)
+    pub(super) fn title(&self, names: &SupplierNames) -> String {
+        self.title_from(names.of(&self.document.supplier))
     }
 
     pub fn title_from(&self, supplier_name: &str) -> String {
@@ -120,6 +120,11 @@ impl Bill {
             InvoiceState::Rejected => (Tone::Neutral, say::REJECTED),
         }
     }
+}
+
+pub(super) async fn supplier_names(client: &ServiceClient, bills: &[Bill]) -> Result<SupplierNames, Reject> {
+    let ids = bills.iter().map(|bill| bill.document.supplier.clone()).collect();
+    SupplierNames::load(&client.desk, ids).await
 }
 
 pub(super) fn status_cell((tone, text): (Tone, &str)) -> Cell {
@@ -177,10 +182,12 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
     let sums = |bills: &[Bill]| {
         Sums::of(bills.iter().map(|bill| (&bill.document.entity, &bill.document.currency_code, bill.owed_minor())))
     };
-    let names =
-        SupplierNames::load(&visitor.desk, bills.iter().map(|bill| bill.document.supplier.clone()).collect()).await?;
+    let (names, supplier) = (supplier_names(&client, &bills).await?, chosen(&visitor, &SUPPLIER));
+    let name = names.of(&supplier).to_owned();
+    let party = [(supplier.as_str(), name.as_str())];
     let table = table(today(&visitor), names, sums(&bills).has_one_entity());
-    let mut list = LIST.open(&visitor, table)?.sorted_by(if is_past { "-date" } else { "due" })?;
+    let list = LIST.open_with(&visitor, table, &[lists::party_filter(&SUPPLIER, &party)])?;
+    let mut list = list.sorted_by(if is_past { "-date" } else { "due" })?;
     let rows = list.matching(bills);
     if list.is_export() {
         lists::check_whole(found.is_cut)?;
@@ -206,16 +213,18 @@ async fn hits(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
         ..Default::default()
     };
     let found = read!(client, PayableServiceClient::list_invoices, message).await?;
+    let bills: Vec<Bill> = found.invoices.into_iter().map(Bill::from).collect();
+    let names = supplier_names(&client, &bills).await?;
     let hit = |bill: Bill| {
         let total = visitor.locale.money(bill.total_minor(), &bill.document.currency_code);
         Hit {
-            title: bill.title(),
+            title: bill.title(&names),
             note: format!("{total}, {}", bill.status().1),
             href: bill.link(),
             key: bill.document.invoice_number,
         }
     };
-    Ok(found.invoices.into_iter().map(Bill::from).map(hit).collect())
+    Ok(bills.into_iter().map(hit).collect())
 }
 
 pub(super) fn search<'a>(visitor: &'a Visitor, text: &'a str) -> Search<'a> {

@@ -1,4 +1,4 @@
-//! The choices of the forms: legal entities, currencies, banks, and accounts in words.
+//! The choices of the forms: legal entities, currencies, banks and accounts.
 //!
 //! Must not know: any form.
 
@@ -14,6 +14,7 @@ use stockmesh_proto::finance::v1::{GetTrialBalanceRequest, ListChartRequest};
 use stockmesh_types::{Currency, Reject};
 
 use super::finance::read;
+use super::names::other_entity;
 use super::{lists, texts as say};
 
 pub(crate) const ENTITY: Field = lists::ENTITY.datalist("entities");
@@ -84,6 +85,12 @@ impl Chart {
         self.entities.first().cloned().unwrap_or_default()
     }
 
+    /// [`ENTITY`], hidden while the business is its only legal entity.
+    pub fn entity_field(&self) -> Field<'static> {
+        let is_alone = self.entities.len() == 1 && other_entity(&self.first_entity()).is_empty();
+        if is_alone { Field::hidden(ENTITY.name) } else { ENTITY }
+    }
+
     pub fn usual_currency(&self, locale: &Locale) -> String {
         self.currency.clone().unwrap_or_else(|| locale.currency().to_owned())
     }
@@ -106,14 +113,14 @@ impl Chart {
     pub fn hits(&self, locale: &Locale, text: &str) -> Vec<Hit> {
         let wanted = text.to_lowercase();
         let is_match = |account: &&str| {
-            let known = format!("{account} {}", in_words(locale, account)).to_lowercase();
+            let known = format!("{account} {}", locale.account(account)).to_lowercase();
             !wanted.is_empty() && wanted.split_whitespace().all(|word| known.contains(word))
         };
         let new = (self.may_add(text) && !self.accounts.contains(text)).then_some(text);
         let hit = |account: &str| Hit {
             key: account.to_owned(),
-            title: in_words(locale, account),
-            note: account.to_owned(),
+            title: locale.account(account),
+            note: account.split(':').next().unwrap_or_default().to_owned(),
             href: String::new(),
         };
         self.accounts.iter().map(String::as_str).filter(is_match).take(MAX_HITS).chain(new).map(hit).collect()
@@ -132,27 +139,6 @@ pub fn account_part(id: &str) -> String {
     part
 }
 
-/// `Expenses:BankCharges` as `Expenses › Bank charges`. Sites get their names.
-pub(super) fn in_words(locale: &Locale, account: &str) -> String {
-    let part = |part: &str| {
-        let id = part.to_ascii_lowercase();
-        if locale.site(&id) != id {
-            return locale.site(&id);
-        }
-        let (mut words, mut follows_lower) = (String::new(), false);
-        for letter in part.chars() {
-            if follows_lower && letter.is_ascii_uppercase() {
-                words.extend([' ', letter.to_ascii_lowercase()]);
-            } else {
-                words.push(letter);
-            }
-            follows_lower = letter.is_ascii_lowercase();
-        }
-        words
-    };
-    account.split(':').map(part).collect::<Vec<_>>().join(" › ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -162,8 +148,8 @@ mod tests {
         let accounts = ["Expenses:BankCharges", "Expenses:Rent"].map(String::from).into();
         let chart = Chart { accounts, parents: vec!["Expenses:Rent:".to_owned()], ..Chart::default() };
         let titles = |text| chart.hits(&Locale::default(), text).into_iter().map(|hit| hit.title).collect::<Vec<_>>();
-        assert_eq!(titles("bank charges"), ["Expenses › Bank charges"]);
-        assert_eq!(titles("Expenses:Rent:Leeds"), ["Expenses › Rent › Leeds"]);
+        assert_eq!(titles("bank charges"), ["Bank charges"]);
+        assert_eq!(titles("Expenses:Rent:Leeds"), ["Rent, Leeds"]);
         assert!(titles("Expenses:Nonsense").is_empty());
     }
 }

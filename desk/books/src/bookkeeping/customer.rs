@@ -25,6 +25,7 @@ use super::chart::Chart;
 use super::finance::{Gathered, admit, gather, plain, read, today};
 use super::invoices::{self, Invoice};
 use super::lists::{CURRENCY, ENTITY, OPEN_PAGES, chosen};
+use super::names::{CustomerNames, other_entity};
 use super::{customer_forms, customer_payment, decisions, texts as say};
 
 pub(super) const ADDRESS: &str = "/receivables/customer";
@@ -42,6 +43,7 @@ pub(super) struct Account {
     pub customer: String,
     pub entity: String,
     pub currency: String,
+    name: String,
 }
 
 impl Account {
@@ -51,17 +53,19 @@ impl Account {
         if customer.is_empty() {
             return Err(Reject::new(Reason::MissingField, say::NO_CUSTOMER));
         }
-        let named = Self { customer, entity: chosen(visitor, &ENTITY), currency: chosen(visitor, &CURRENCY) };
+        let name = CustomerNames::load(&visitor.client(), [customer.clone()].into()).await?.of(&customer).to_owned();
+        let named = Self { customer, entity: chosen(visitor, &ENTITY), currency: chosen(visitor, &CURRENCY), name };
         if !named.entity.is_empty() && !named.currency.is_empty() {
             return Ok(named);
         }
         if let Some(first) = named.open_orders(visitor).await?.rows.into_iter().next() {
-            return Ok(Self { customer: named.customer, entity: first.entity, currency: first.currency_code });
+            return Ok(Self { entity: first.entity, currency: first.currency_code, ..named });
         }
         let chart = Chart::load(visitor).await;
         let or = |own: String, usual: String| if own.is_empty() { usual } else { own };
         Ok(Self {
             customer: named.customer,
+            name: named.name,
             entity: or(named.entity, chart.first_entity()),
             currency: or(named.currency, chart.usual_currency(&visitor.locale)),
         })
@@ -74,7 +78,7 @@ impl Account {
 
     /// The line below a form's title, which leads back.
     pub fn line(&self) -> Markup {
-        html! { a href=(self.page(ADDRESS)) { (say::account(&self.customer, &self.entity, &self.currency)) } }
+        html! { a href=(self.page(ADDRESS)) { (say::account(&self.name, other_entity(&self.entity), &self.currency)) } }
     }
 
     /// Orders that are not paid in full, by due date.
@@ -227,7 +231,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
             &[
                 ("view", view),
                 ("name", &account.customer),
-                ("entity", &account.entity),
+                ("entity", other_entity(&account.entity)),
                 ("currency", &account.currency),
             ],
         )
@@ -251,9 +255,9 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let payment = account.page(customer_payment::ADDRESS);
     let can_apply =
         unapplied.as_ref().is_ok_and(|minor| *minor > 0) && orders.rows.iter().any(|order| order.amount_minor > 0);
-    let head = Head::new(details.as_ref().map_or(&account.customer, |details| &details.name))
-        .line(say::account(&account.customer, &account.entity, &account.currency))
-        .actions(html! {
+    let name = details.as_ref().map_or(&account.name, |details| &details.name);
+    let head =
+        Head::new(name).line(say::account(name, other_entity(&account.entity), &account.currency)).actions(html! {
             @if client.may(customer_payment::METHOD) {
                 @if can_apply { a.button href={ (payment) "&apply=yes" } { (say::APPLY) } }
                 a.button.main href=(payment) { (say::RECORD_PAYMENT) }
@@ -276,7 +280,7 @@ pub(super) async fn decide_terms(visitor: Visitor, form: Form) -> Reply {
     admit(&visitor, APPROVE_TERMS)?;
     let (client, account) = (visitor.client(), Account::of(&visitor).await?);
     let back = account.page(ADDRESS);
-    let Account { customer, entity, currency: currency_code } = account;
+    let Account { customer, entity, currency: currency_code, .. } = account;
     let (request_id, person) = (form.request()?, client.person());
     let seen = form.number("seen_days").zip(form.number("seen_limit"));
     let seen = seen.map(|(payment_days, credit_limit_minor)| CustomerTerms { payment_days, credit_limit_minor });

@@ -1,5 +1,6 @@
 //! The list of customers' invoices.
 
+use kit::web::problem::{is_generated, receipt_number};
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Cell, Column, Field, Head, List, Reply, Table, export_menu};
 use maud::html;
@@ -10,6 +11,7 @@ use stockmesh_types::Reject;
 
 use super::finance::{Gathered, admit, gather, today};
 use super::lists::{self, CURRENCY, DUE_FROM, DUE_TO, DueRange, ENTITY, SEARCH, Sums, admits, chosen, sorted, summed};
+use super::names::CustomerNames;
 use super::{customer, texts as say};
 use crate::invoices::{ISSUE, ISSUE_ADDRESS, pdf_address};
 
@@ -18,7 +20,7 @@ pub(super) const LIST_METHOD: &str = "stockmesh.finance.v1.ReceivableService/Lis
 /// The method behind an order's page.
 const ORDER_METHOD: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
 
-const CUSTOMER: Field = Field::text("name", say::CUSTOMER_NUMBER);
+const CUSTOMER: Field = Field::text("name", say::CUSTOMER);
 const LIST: List = List {
     views: &[
         ("open", say::OPEN, ""),
@@ -27,7 +29,7 @@ const LIST: List = List {
         ("later", say::DUE_LATER, ""),
         ("all", say::ALL, ""),
     ],
-    filters: &[(SEARCH, ""), (CUSTOMER, ""), (ENTITY, ""), (CURRENCY, ""), (DUE_FROM, ""), (DUE_TO, "")],
+    filters: &[(SEARCH, ""), (ENTITY, ""), (CURRENCY, ""), (DUE_FROM, ""), (DUE_TO, "")],
     empty: say::NO_INVOICES,
 };
 
@@ -74,11 +76,7 @@ impl Invoice {
             currency: bill.currency_code,
             customer: bill.customer,
             customer_name: bill.customer_name,
-            order: if bill.node.is_empty() {
-                bill.order_id
-            } else {
-                say::receipt(crate::invoices::receipt_number(&bill.order_id))
-            },
+            order: if bill.node.is_empty() { bill.order_id } else { say::receipt(receipt_number(&bill.order_id)) },
             is_till_sale: !bill.node.is_empty(),
             due_date: if bill.is_paid_with_sale { String::new() } else { bill.due_date },
         }
@@ -122,6 +120,7 @@ fn table(visitor: &Visitor, is_past: bool, has_one_entity: bool) -> Table<'_, In
         .column(sorted(say::INVOICE, "invoice"), Invoice::document_cell)
         .column(sorted(say::CUSTOMER, "customer"), |one| {
             let cell = Cell::text(one.name());
+            let cell = if is_generated(one.name()) { cell.shown(html! { (say::CUSTOMER) }) } else { cell };
             if one.customer.is_empty() {
                 cell
             } else {
@@ -165,10 +164,19 @@ async fn load(visitor: &Visitor, is_past: bool) -> Result<Gathered<Invoice>, Rej
 pub(super) async fn list(visitor: Visitor) -> Reply {
     admit(&visitor, LIST_METHOD)?;
     let is_past = visitor.query.get("view") == "all";
-    let found = load(&visitor, is_past).await?;
+    let (mut found, id) = (load(&visitor, is_past).await?, chosen(&visitor, &CUSTOMER));
+    let ids = found.rows.iter().filter(|one| one.customer_name.is_empty()).map(|one| one.customer.clone()).collect();
+    let names = CustomerNames::load(&visitor.client(), ids).await?;
+    for one in found.rows.iter_mut().filter(|one| one.customer_name.is_empty()) {
+        one.customer_name = names.get(&one.customer).unwrap_or_default().to_owned();
+    }
+    let named = found.rows.first().filter(|one| !one.customer_name.is_empty());
+    let name = named.map_or(names.of(&id), |one| one.customer_name.as_str()).to_owned();
+    let party = [(id.as_str(), name.as_str())];
     let sums = |rows: &[Invoice]| Sums::of(rows.iter().map(|one| (&one.entity, &one.currency, one.minor)));
     let table = table(&visitor, is_past, sums(&found.rows).has_one_entity());
-    let list = LIST.open(&visitor, table)?.sorted_by(if is_past { "-due" } else { "due" })?;
+    let list = LIST.open_with(&visitor, table, &[lists::party_filter(&CUSTOMER, &party)])?;
+    let list = list.sorted_by(if is_past { "-due" } else { "due" })?;
     let rows = list.matching(found.rows);
     if list.is_export() {
         lists::check_whole(found.is_cut)?;

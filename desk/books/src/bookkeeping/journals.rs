@@ -1,6 +1,7 @@
 //! The list of manual journals, below the journals and vouchers that wait for approval.
 
 use kit::web::page::sentence;
+use kit::web::problem::is_generated;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, export_menu};
@@ -12,10 +13,10 @@ use stockmesh_proto::finance::v1::{JournalState, ListJournalsRequest, ListVouche
 use stockmesh_types::Reject;
 
 use super::bills::status_cell;
-use super::chart::in_words;
 use super::decisions::{self, MAX_PENDING, Pending};
 use super::finance::{admit, gather, read};
 use super::lists::{self, ENTITY, SEARCH, chosen, entry_cell, sorted};
+use super::names::{entity_name, other_entity};
 use super::{new_journal, texts as say};
 
 pub(super) const ADDRESS: &str = "/journal/manual";
@@ -95,12 +96,16 @@ fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, 
         let document = &journal.document;
         Pending {
             id: &document.journal_id,
-            title: say::dated_in(say::JOURNAL, &super::full_day(locale, &document.date), &document.entity),
+            title: say::dated_in(
+                say::JOURNAL,
+                &super::full_day(locale, &document.date),
+                other_entity(&document.entity),
+            ),
             amount: locale.money(journal.debits_minor(), &document.currency_code),
             by: &journal.record.prepared_by,
             reason: &document.reason,
             details: Table::<JournalLine>::new()
-                .column(say::ACCOUNT, |line| Cell::text(in_words(locale, &line.account)).note(locale.site(&line.node)))
+                .column(say::ACCOUNT, |line| Cell::text(locale.account(&line.account)).note(locale.site(&line.node)))
                 .column(say::DEBIT, |line| side(line.amount_minor, &document.currency_code))
                 .column(say::CREDIT, |line| side(-line.amount_minor, &document.currency_code))
                 .render(locale, &document.lines),
@@ -108,7 +113,7 @@ fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, 
     });
     let vouchers = vouchers.iter().map(|(document, record)| Pending {
         id: &document.voucher_id,
-        title: say::dated_in(say::VOUCHER, &super::full_day(locale, &document.date), &document.entity),
+        title: say::dated_in(say::VOUCHER, &super::full_day(locale, &document.date), other_entity(&document.entity)),
         amount: locale.money(voucher_minor(document), &document.currency_code),
         by: &record.recorded_by,
         reason: &document.reason,
@@ -116,7 +121,11 @@ fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, 
             .column(say::KIND, |line| {
                 let kind = line.kind().as_str_name().trim_start_matches("VOUCHER_LINE_KIND_");
                 let about = [&line.order_id, &line.customer, &line.program, &line.jurisdiction, &line.channel];
-                let about: Vec<&str> = about.into_iter().map(String::as_str).filter(|part| !part.is_empty()).collect();
+                let about: Vec<&str> = about
+                    .into_iter()
+                    .map(String::as_str)
+                    .filter(|part| !part.is_empty() && !is_generated(part))
+                    .collect();
                 Cell::text(sentence(&kind.to_lowercase().replace('_', " "))).note(about.join(", "))
             })
             .column(say::SITE, |line| Cell::site(&line.node))
@@ -134,7 +143,9 @@ fn table() -> Table<'static, Journal> {
     Table::<Journal>::new()
         .column(sorted(say::JOURNAL, "reason"), |journal| Cell::text(&journal.document.reason))
         .column(sorted(say::NUMBER, "number"), |journal| Cell::number(journal.record.number))
-        .column(sorted(say::ENTITY, "entity"), |journal| Cell::text(&journal.document.entity))
+        .column(sorted(say::ENTITY, "entity"), |journal| {
+            Cell::text(&journal.document.entity).shown(html! { (entity_name(&journal.document.entity)) })
+        })
         .column(sorted(say::DATE, "date"), |journal| Cell::day(&journal.document.date))
         .column(sorted(say::STATUS, "status"), |journal| {
             status_cell(journal.status()).note(&journal.record.decision_note)

@@ -11,6 +11,7 @@ use maud::{Markup, html};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::finance::today;
+use super::names::entity_name;
 use super::{PAYABLES, RECEIVABLES, bills, invoices, journals, payments, payouts, runs, suspense, texts as say};
 
 pub(super) const SEARCH: Field = Field::search("q", say::SEARCH);
@@ -53,6 +54,12 @@ pub(super) fn top(visitor: &Visitor, pages: Tabs, is_cut: bool) -> Markup {
 pub(super) fn chosen(visitor: &Visitor, field: &Field<'_>) -> String {
     let value = visitor.query.get(field.name).trim();
     if field.name == CURRENCY.name { value.to_uppercase() } else { value.to_owned() }
+}
+
+/// The filter by supplier or customer. `party` has the chosen id with its name, which the filter then shows.
+pub(super) fn party_filter<'a>(field: &Field<'a>, party: &'a [(&'a str, &'a str); 1]) -> (Field<'a>, &'static str) {
+    let (name, label) = (field.name, field.label);
+    (if party[0].0.is_empty() { Field::text(name, label) } else { Field::choice(name, label, party) }, "")
 }
 
 /// Whether a filter is empty or has this value.
@@ -137,7 +144,7 @@ impl Sums {
     pub fn shown(&self, locale: &Locale) -> String {
         let one = |((entity, currency), minor): (&(String, String), &i64)| {
             let amount = locale.money(*minor, currency);
-            if self.has_one_entity() { amount } else { format!("{amount} ({entity})") }
+            if self.has_one_entity() { amount } else { format!("{amount} ({})", entity_name(entity)) }
         };
         let sums: Vec<String> = self.0.iter().filter(|(_, minor)| **minor != 0).map(one).collect();
         if sums.is_empty() { say::NOTHING.to_owned() } else { sums.join(", ") }

@@ -55,6 +55,7 @@ pub use chart::account_part;
 pub(crate) use chart::{CURRENCY, Chart, ENTITY, read_currency};
 pub(crate) use decisions::{approve, reject};
 pub(crate) use finance::{admit, document_id, may, plain, read_date, today};
+pub use names::{CustomerNames, SupplierNames, entity_name, other_entity};
 pub(crate) use new_bill::{ADDRESS as NEW_BILL, BillForm, METHOD as ENTER_BILL};
 pub(crate) use new_journal::{CREDIT, DEBIT, debit_minor};
 pub(crate) use pay::{typed, with_line};

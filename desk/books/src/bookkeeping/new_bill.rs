@@ -25,7 +25,7 @@ use super::bill_entries::{
 };
 use super::bill_match::OrderMatch;
 use super::bills::Bill;
-use super::chart::{CURRENCY, Chart, ENTITY, in_words};
+use super::chart::{CURRENCY, Chart};
 use super::finance::{admit, document_id, gather, plain, today};
 use super::pay::{MAX_LINES, with_line};
 use super::{bill, finding, texts as say};
@@ -212,7 +212,7 @@ impl<'a> BillForm<'a> {
                 if let Some((_, name)) = [CARRIAGE, DEPOSIT, CLAIM].into_iter().find(|(special, _)| *special == key) {
                     return Cell::text(name);
                 } else if is_expense(line) {
-                    return Cell::text(in_words(locale, key));
+                    return Cell::text(locale.account(key));
                 }
                 let shown = html! { (key) @for field in [LINE_ORDER, ORDER_LINE, GRADE, OWNER, CLASS] { (line.field(&field)) } };
                 Cell::markup(shown).note(names.get(key).map_or("", String::as_str))
@@ -226,7 +226,7 @@ impl<'a> BillForm<'a> {
             html! { (editor.lines_table(table)) (editor.picker(say::PICK_EXPENSE, &[missing, self.hits()].concat())) };
         Ok(html! {
             (card(if self.corrects() { say::CREDIT_NOTE } else { say::BILL }, html! { div.body {
-                div.fields.three { @for field in [SUPPLIER, NUMBER, DATE, DUE, POSTED, ENTITY, CURRENCY, FIRST_NET] { (editor.field(&field)) } }
+                div.fields.three { @for field in [SUPPLIER, NUMBER, DATE, DUE, POSTED, chart.entity_field(), CURRENCY, FIRST_NET] { (editor.field(&field)) } }
                 @if self.order().is_empty() && !self.corrects() { (editor.field(&CREDIT)) } @else {
                     @for name in [ORDER.name, CREDIT.name, CORRECTS.name] { (editor.field(&Field::hidden(name))) }
                 }

@@ -11,7 +11,7 @@ use stockmesh_proto::finance::v1::PrepareJournalRequest;
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_types::{Reason, Reject};
 
-use super::chart::{CURRENCY, Chart, ENTITY, in_words, read_currency};
+use super::chart::{CURRENCY, Chart, ENTITY, read_currency};
 use super::decisions::REASON;
 use super::finance::{admit, document_id, plain, read_date, today};
 use super::{journals, texts as say};
@@ -102,13 +102,13 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
 fn render(visitor: &Visitor, editor: &Editor, chart: &Chart) -> Response {
     let (locale, currency) = (&visitor.locale, read_currency(editor).unwrap_or_default());
     let table = Table::<Entries>::new()
-        .column(say::ACCOUNT, |line| Cell::text(in_words(locale, line.get(&ACCOUNT))))
+        .column(say::ACCOUNT, |line| Cell::text(locale.account(line.get(&ACCOUNT))))
         .column(Column::page_only(DEBIT.label).class("number short"), |line| line.cell(&DEBIT))
         .column(Column::page_only(CREDIT.label).class("number short"), |line| line.cell(&CREDIT));
     let [debits, credits] = sides(editor.lines().iter().filter_map(|line| debit_minor(line, &currency).ok()));
     let content = html! {
         (card(say::JOURNAL, html! { div.body {
-            div.fields { @for field in [REASON, DATE, ENTITY, CURRENCY] { (editor.field(&field)) } }
+            div.fields { @for field in [REASON, DATE, chart.entity_field(), CURRENCY] { (editor.field(&field)) } }
             (chart.datalists())
         } }))
         (card(say::LINES, html! {

@@ -19,6 +19,7 @@ use super::bills::{self, Bill};
 use super::chart::{BANK, Chart};
 use super::finance::{admit, document_id, plain, read_date, today};
 use super::lists::Sums;
+use super::names::SupplierNames;
 use super::{payments, texts as say};
 
 pub(super) const ADDRESS: &str = "/payables/pay";
@@ -69,7 +70,8 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         editor =
             with_line(editor, at, &AMOUNT, typed(&visitor.locale, record.open_minor.abs(), &document.currency_code));
     }
-    Ok(render(&visitor, &editor.with_lines("lines", &BILL), &bills, &chart))
+    let names = bills::supplier_names(&visitor.client(), &bills).await?;
+    Ok(render(&visitor, &editor.with_lines("lines", &BILL), &bills, &names, &chart))
 }
 
 pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
@@ -80,14 +82,15 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
         editor.refuse(reject);
         Vec::new()
     });
+    let names = bills::supplier_names(&visitor.client(), &bills).await?;
     if editor.is_saved() {
-        match save(&visitor, &editor, &bills, &form.request()?).await {
+        match save(&visitor, &editor, &bills, &names, &form.request()?).await {
             Ok(flash) => return Ok(visitor.finish(payments::ADDRESS, Ok(flash))),
             Err(reject) => editor.refuse(reject),
         }
     }
     let chart = Chart::load(&visitor).await;
-    Ok(render(&visitor, &editor, &bills, &chart))
+    Ok(render(&visitor, &editor, &bills, &names, &chart))
 }
 
 /// The lines of one payment, with their positions in the form.
@@ -97,7 +100,13 @@ struct Group {
     lines: Vec<SupplierPaymentLine>,
 }
 
-async fn save(visitor: &Visitor, editor: &Editor, bills: &[Bill], request: &str) -> Result<Flash, Reject> {
+async fn save(
+    visitor: &Visitor,
+    editor: &Editor,
+    bills: &[Bill],
+    names: &SupplierNames,
+    request: &str,
+) -> Result<Flash, Reject> {
     let (client, date, bank) = (visitor.client(), read_date(visitor, editor, &DATE)?, editor.text(&BANK)?);
     let mut groups: BTreeMap<[String; 3], Group> = BTreeMap::new();
     for (at, (line, bill)) in editor.lines().iter().zip(bills).enumerate() {
@@ -125,7 +134,7 @@ async fn save(visitor: &Visitor, editor: &Editor, bills: &[Bill], request: &str)
             Ok(_) => answers.push(Ok(())),
             // The form keeps its request id then, so sending it again completes the same payments.
             Err(reject) if is_down(&reject) => return Err(reject),
-            Err(reject) => answers.push(Err(on_form(reject, &supplier, &positions))),
+            Err(reject) => answers.push(Err(on_form(reject, names.of(&supplier), &positions))),
         }
     }
     if answers.is_empty() {
@@ -142,19 +151,25 @@ fn on_form(reject: Reject, supplier: &str, positions: &[usize]) -> Reject {
     Reject::new(reject.reason, format!("{supplier}: {cause}")).field(format!("lines[{at}].amount"))
 }
 
-fn render(visitor: &Visitor, editor: &Editor, bills: &[Bill], chart: &Chart) -> axum::response::Response {
+fn render(
+    visitor: &Visitor,
+    editor: &Editor,
+    bills: &[Bill],
+    names: &SupplierNames,
+    chart: &Chart,
+) -> axum::response::Response {
     let head = Head::new(say::PAY_BILLS);
     if editor.lines().is_empty() {
         return visitor.page(head, html! { div.card { div.empty { p { (say::NONE_TICKED) } a.button href=(bills::ADDRESS) { (say::OPEN_BILLS) } } } });
     }
-    let cell = |line: &Entries, show: fn(&Bill) -> Cell| {
+    let cell = |line: &Entries, show: &dyn Fn(&Bill) -> Cell| {
         bills.iter().find(|bill| bill.document.invoice_id == line.get(&BILL)).map_or_else(Cell::default, show)
     };
     let table = Table::<Entries>::new()
-        .column(say::BILL, |line| cell(line, |bill| Cell::text(bill.title())))
-        .column(say::DUE, |line| cell(line, |bill| Cell::day(&bill.document.due_date)))
+        .column(say::BILL, |line| cell(line, &|bill: &Bill| Cell::text(bill.title(names))))
+        .column(say::DUE, |line| cell(line, &|bill: &Bill| Cell::day(&bill.document.due_date)))
         .column(say::LEFT_TO_PAY, |line| {
-            cell(line, |bill| Cell::money(bill.record.open_minor, &bill.document.currency_code))
+            cell(line, &|bill: &Bill| Cell::money(bill.record.open_minor, &bill.document.currency_code))
         })
         .column(Column::page_only(AMOUNT.label).class("number short"), |line| line.cell(&AMOUNT));
     let lines = editor.lines().iter().zip(bills);

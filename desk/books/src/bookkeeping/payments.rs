@@ -17,7 +17,7 @@ use super::bills::{self, SUPPLIER, status_cell};
 use super::decisions::{self, MAX_PENDING, Pending};
 use super::finance::{admit, gather};
 use super::lists::{self, ENTITY, OPEN_PAGES, SEARCH, admits, chosen, entry_cell, sorted};
-use super::names::SupplierNames;
+use super::names::{SupplierNames, other_entity};
 use super::{bill, runs, texts as say};
 
 pub(super) const ADDRESS: &str = "/payables/payments";
@@ -46,6 +46,10 @@ impl From<SupplierPayment> for Payment {
 }
 
 impl Payment {
+    pub fn kind(&self) -> &'static str {
+        if self.record.run_id.is_empty() { say::SINGLE_PAYMENT } else { say::OF_RUN }
+    }
+
     pub fn status(&self) -> (Tone, &'static str) {
         match self.record.state() {
             PaymentState::Pending if !self.record.run_id.is_empty() => (Tone::Info, say::IN_RUN),
@@ -57,7 +61,7 @@ impl Payment {
 }
 
 pub(super) fn link(id: &str) -> String {
-    address(ADDRESS, &[("id", id), ("q", id)])
+    address(ADDRESS, &[("id", id)])
 }
 
 /// Single payments that wait for approval. Those of a run are approved with their run.
@@ -98,10 +102,10 @@ async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Markup, Reject
 fn table(names: SupplierNames) -> Table<'static, Payment> {
     Table::<Payment>::new()
         .column(sorted(say::SUPPLIER, "supplier"), move |payment| {
-            Cell::text(names.of(&payment.record.supplier)).note(&payment.record.entity)
+            Cell::text(names.of(&payment.record.supplier)).note(other_entity(&payment.record.entity))
         })
         .column(Column::new(say::PAYMENT, "payment"), |payment| {
-            let cell = Cell::text(&payment.document.payment_id);
+            let cell = Cell::text(&payment.document.payment_id).shown(html! { (payment.kind()) });
             if payment.record.run_id.is_empty() { cell } else { cell.link(runs::link(&payment.record.run_id)) }
         })
         .column(Column::export_only("pay_to"), |payment| runs::account_cell(&payment.record))
@@ -135,9 +139,11 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
         newest_first: true,
         ..Default::default()
     };
-    let pages = lists::page_limit(&visitor, chosen(&visitor, &SEARCH).is_empty());
+    let id = visitor.query.get("id");
+    let pages = lists::page_limit(&visitor, id.is_empty() && chosen(&visitor, &SEARCH).is_empty());
     let mut found = gather!(client, PayableServiceClient::list_payments, message, payments, pages).await?;
     found.rows.retain(|payment| admits(&visitor, &ENTITY, &payment.entity));
+    found.rows.retain(|one| id.is_empty() || one.payment.as_ref().is_some_and(|document| document.payment_id == id));
     let names =
         SupplierNames::load(&visitor.desk, found.rows.iter().map(|payment| payment.supplier.clone()).collect()).await?;
     let list = LIST.open(&visitor, table(names))?;
@@ -149,6 +155,8 @@ pub(super) async fn list(visitor: Visitor) -> Reply {
     let waiting = pending(&client).await?;
     let cards = cards(&visitor, &waiting).await?;
     let card = list.card_of_rows(&rows, html! { a.button href=(bills::ADDRESS) { (say::OPEN_BILLS) } })?;
-    let head = Head::new(say::PAYMENTS).line(say::awaiting(waiting.len())).actions(export_menu(&visitor));
+    let actions =
+        html! { @if !id.is_empty() { a.button href=(ADDRESS) { (say::ALL_PAYMENTS) } } (export_menu(&visitor)) };
+    let head = Head::new(say::PAYMENTS).line(say::awaiting(waiting.len())).actions(actions);
     Ok(visitor.page(head, html! { (lists::top(&visitor, lists::PAYABLE_TABS, found.is_cut)) (cards) (card) }))
 }

@@ -12,7 +12,7 @@ use stockmesh_proto::finance::v1::{
 };
 use stockmesh_types::Reject;
 
-use super::chart::{Chart, in_words};
+use super::chart::Chart;
 use super::decisions::REASON;
 use super::finance::{Gathered, admit, gather, plain, read};
 use super::lists::{self, ENTITY, OPEN_PAGES, SEARCH, Sums, admits, sorted, summed};
@@ -151,7 +151,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     };
     let mut accounts = Chart::load(visitor).await.accounts;
     accounts.retain(|account| is_offered(account));
-    let labels: Vec<String> = accounts.iter().map(|account| in_words(locale, account)).collect();
+    let labels: Vec<String> = accounts.iter().map(|account| locale.account(account)).collect();
     let mut options = vec![("", say::CHOOSE_AN_ACCOUNT)];
     options.extend(accounts.iter().zip(&labels).map(|(account, label)| (account.as_str(), label.as_str())));
     let withdrawn = refused.filter(|(form, _)| form.get("do") == "withdraw");

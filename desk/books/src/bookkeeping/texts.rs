@@ -7,6 +7,7 @@ pub(super) const ADDRESS: &str = "Address";
 pub(super) const AFTER_GOODS: &str = "It is posted when the goods are received, or the missing ones are credited. If they will never come, close the purchase order: it can then be released.";
 pub(super) const ALL: &str = "All";
 pub(super) const ALL_INVOICES: &str = "All invoices";
+pub(super) const ALL_PAYMENTS: &str = "All payments";
 pub(super) const AMOUNT: &str = "Amount";
 pub(super) const AMOUNTS: &str = "Amounts";
 pub(super) const AMOUNT_RECEIVED: &str = "Amount received";
@@ -111,12 +112,12 @@ pub(super) const NO_BILLS: &str = "No bill is open.";
 pub(super) const NO_BILL_LINES: &str = "Add an expense account, or start from a purchase order.";
 pub(super) const DUE_TOO_EARLY: &str = "The due date is before the bill date.";
 pub(super) const FAR_AHEAD: &str = "This date is more than a year ahead. Check its year.";
-pub(super) const NO_CUSTOMER: &str = "The address names no customer.";
+pub(super) const NO_CUSTOMER: &str = "Choose a customer under Receivables.";
 pub(super) const NO_DECISION: &str = "This form names no decision.";
 pub(super) const LACKS_DETAILS: &str = "No billing details";
 pub(super) const NO_DETAILS: &str = "None yet. Without them, this customer's invoices are not valid tax documents.";
 pub(super) const NO_DIFFERENCES: &str = "Every payout agrees with its orders.";
-pub(super) const NO_FINANCE: &str = "No finance is configured for this desk";
+pub(super) const NO_FINANCE: &str = "Bookkeeping is not set up for this business";
 pub(super) const NO_INVOICE: &str = "No invoice";
 pub(super) const NO_INVOICES: &str = "No invoice is open";
 pub(super) const NO_JOURNALS: &str = "Nobody has written a journal yet.";
@@ -158,7 +159,7 @@ pub(super) const PAY_BILL: &str = "Pay bill";
 pub(super) const PAY_BILLS: &str = "Pay bills";
 pub(super) const PAY_TO: &str = "Pay to";
 pub(super) const IN_RUN: &str = "In a payment run";
-pub(super) const PAY_NOTE: &str = "Each supplier gets one payment, less the credit notes; if they come to nothing, they are only set off. Above finance's limit it waits for a second person. This books the payment; make the transfer at your bank. For a bank file, use a payment run.";
+pub(super) const PAY_NOTE: &str = "Each supplier gets one payment, less the credit notes; if they come to nothing, they are only set off. Above the limit for payments it waits for a second person. This books the payment; make the transfer at your bank. For a bank file, use a payment run.";
 pub(super) const PICK_ACCOUNT: &str = "Add an account, such as rent or accruals";
 pub(super) const PICK_EXPENSE: &str = "Add an expense, such as rent or freight";
 pub(super) const POSTCODE: &str = "Postcode";
@@ -253,10 +254,13 @@ pub(super) const WOULD_BLOCK: &str = "Nothing is saved yet. This bill would be b
 pub(super) const WOULD_POST: &str = "Nothing is saved yet. This bill would be posted at once.";
 pub(super) const WRONG_PAYOUT: &str = "Entered wrongly?";
 pub(super) const YOURS: &str = "Somebody else approves it.";
+pub(super) const YOUR_COMPANY: &str = "Your company";
+pub(super) const SINGLE_PAYMENT: &str = "Single payment";
+pub(super) const OF_RUN: &str = "Part of a payment run";
 pub(super) const YOUR_PAYOUT: &str = "You entered it, so somebody else settles it.";
 
 kit::texts! {
-    account(customer: &str, entity: &str, currency: &str) = "Account {customer} with {entity}, in {currency}";
+    account(customer: &str, entity: &str, currency: &str) = "{customer}: account in {currency}{}{entity}", if entity.is_empty() { "" } else { " with " };
     adds_up_to(sum: &str) = "The lines and their tax add up to {sum}.";
     as_pdf(id: &str) = "{id} (PDF)";
     awaiting(count: usize) = "{count} awaiting approval";
@@ -268,7 +272,7 @@ kit::texts! {
     above_whole_order(total: &str) = "The whole order comes to {total} before VAT. Check the amount of the deposit.";
     no_charge(day: &str) = "No charge {day}";
     held_by(who: &str, reason: &str) = "Put on hold by {who}: {reason}";
-    dated_in(kind: &str, date: &str, entity: &str) = "{kind} of {date} for {entity}";
+    dated_in(kind: &str, date: &str, entity: &str) = "{kind} of {date}{}{entity}", if entity.is_empty() { "" } else { " for " };
     document_from(kind: &str, number: &str, supplier: &str) = "{kind} {number} from {supplier}";
     in_all(sum: &str) = "In all: {sum}.";
     in_suspense(count: usize) = "{count} {} not be posted", if count == 1 { "event could" } else { "events could" };
@@ -293,7 +297,7 @@ kit::texts! {
     stays_unapplied(amount: &str) = "{amount} stays on the account, unapplied.";
     submitted_by(who: &str) = "Submitted by {who}.";
     terms(days: u32, limit: &str) = "{days} days to pay, and a credit limit of {limit}.";
-    terms_of(customer: &str) = "New terms for customer {customer}";
+    terms_of(customer: &str) = "New terms: {customer}";
     unbalanced(difference: &str) = "Debits and credits differ by {difference}.";
 }
 

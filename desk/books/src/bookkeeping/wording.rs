@@ -4,18 +4,20 @@
 
 use kit::web::Period;
 use kit::web::locale::Locale;
-use kit::web::problem::{for_people, without_command};
+use kit::web::problem::{for_people, punctuated, rephrased, without_command};
 use stockmesh_types::{BusinessDate, Currency};
 
 /// Listed one by one, because a SKU may look like a code.
-const CODES: [&str; 16] = [
+const CODES: [&str; 18] = [
     "AMOUNT_DIFFERS",
     "BOOKED_TWICE",
     "DUPLICATE_INVOICE",
     "FEE_DIFFERS",
     "MORE_THAN_OPEN",
     "NOTHING_OPEN",
+    "NOT_BILLED",
     "NOT_CLASSIFIED",
+    "NOT_INVOICED",
     "NOT_MATCHED",
     "NOT_ON_STATEMENT",
     "NOT_PAID_OUT",
@@ -26,20 +28,50 @@ const CODES: [&str; 16] = [
     "TAX_DIFFERENCE",
     "UNKNOWN_EXCHANGE_RATE",
 ];
-const PHRASES: [(&str, &str); 7] = [
+/// Rules for [`rephrased`]. `month 2027-01` becomes the month's name.
+const PHRASES: &[(&str, &str)] = &[
     ("Equity:OpeningBalances is on no purchase order", "an opening balance needs approval"),
-    ("node/", "site "),
-    ("coordinator/", "coordinator "),
-    ("is late: its last fact is of", "has not finished the month: it last reported on"),
-    ("nothing says that no more of", "more of"),
-    (" is to come", " may follow"),
+    (
+        "node/{} is late: its last fact is of {}, and nothing says that no more of {} is to come",
+        "month {2} is not over at {0}",
+    ),
+    (
+        "coordinator/{} is late: its last fact is of {}, and nothing says that no more of {} is to come",
+        "month {2} is not over for orders",
+    ),
+    ("coordinator/{} ", "the order service "),
+    (" is late: it has sent nothing", " has reported nothing yet"),
+    (" has come to ", " has reported up to "),
+    ("layers are compared, node by node", "each site's stock is compared with its account"),
+    (
+        "NOT_INVOICED: {} units of {}, receipt {} of {}, on order {}, line {}:",
+        "no bill yet for {0} units of {1}, received on {3} for order {4}:",
+    ),
+    ("NOT_PAID_OUT: order {}, captured on ", "order {0} is not paid out yet, and was charged on "),
+    (
+        "NOT_MATCHED: statement {}, line {}: {*} is no payment, payout, voucher or exchange of this account",
+        "bank line {2} is not matched",
+    ),
+    ("invoice {}, number {*} of supplier ", "bill {1} from supplier "),
+    ("journal {}, number ", "journal "),
+    (
+        "the supplier's invoice {} has the same number {*}: {*} days apart",
+        "the supplier has another bill with this number",
+    ),
+    (
+        "the supplier's invoice {} has the near number {*}: {*} days apart",
+        "the supplier's bill {1} has a similar number and amount",
+    ),
+    ("the supplier's invoice {}, number {*}, has the same", "the supplier's bill {1} has the same"),
+    ("this statement waits for an owner", "only an owner can post a line of this size to an account"),
+    (
+        "{} prepared this statement: another person must approve it",
+        "the line is on a statement that {0} imported, so somebody else posts it",
+    ),
+    ("the amount of a part is 0, or too large", "an amount is 0, or too large: correct it, or remove its row"),
+    ("the books of {} are closed up to the day before {}: ", "the books are closed before {1}: "),
     (" \"\" ", " "),
 ];
-
-/// Splits a word from the punctuation after it.
-fn punctuated(word: &str) -> (&str, &str) {
-    word.split_at(word.trim_end_matches(['.', ',', ':', ';', ')']).len())
-}
 
 fn is_currency(code: &str) -> bool {
     Currency::new(code).is_ok_and(|currency| currency.is_known())
@@ -95,11 +127,27 @@ pub fn with_money(locale: &Locale, text: &str, currency: &str) -> String {
     plain.join(" ")
 }
 
+/// Names the days, and each month that follows the word "month". A date after "like" shows how to type one.
+fn with_dates(locale: &Locale, text: &str) -> String {
+    let (mut words, mut before) = (Vec::new(), "");
+    for word in text.split(' ') {
+        let (bare, end) = punctuated(word);
+        let month = if before.eq_ignore_ascii_case("month") { locale.month(bare) } else { bare.to_owned() };
+        if month == bare {
+            words.push(if before == "like" { word.to_owned() } else { full_day(locale, bare) + end });
+        } else {
+            words.pop();
+            words.push(month + end);
+        }
+        before = word;
+    }
+    words.join(" ")
+}
+
 /// A finding as a sentence for a page.
 pub fn finding(locale: &Locale, text: &str, currency: &str) -> String {
-    let text = with_money(locale, without_command(text), currency);
-    let text = PHRASES.iter().fold(text, |text, (theirs, ours)| text.replace(theirs, ours));
-    locale.with_site_names(&for_people(&text))
+    let text = with_money(locale, &rephrased(without_command(text), PHRASES), currency);
+    locale.with_site_names(&with_dates(locale, &for_people(&text)))
 }
 
 /// A day with its year, which decides the books that a document goes into. Other text stays as it is.
@@ -134,6 +182,17 @@ mod tests {
                 "GBP",
                 "For 60 units, £1,200.00 by the order; £24.00 may differ.",
             ),
+            (
+                "coordinator/1 is late: its last fact is of 2027-01-02, and nothing says that no more of 2027-01 is to come",
+                "",
+                "January 2027 is not over for orders.",
+            ),
+            (
+                "NOT_INVOICED: 1 units of SOCK, receipt floor-96363e6fb1 of 2027-01-02, on order PO-1, line 2: 4.00 GBP",
+                "",
+                "No bill yet for 1 unit of SOCK, received on 2 Jan 2027 for order PO-1: £4.00.",
+            ),
+            ("line 1: Expenses:Rent is on no purchase order", "GBP", "Line 1: Rent is on no purchase order."),
             ("MUG_BLUE has 1250 minor units of EUR", "GBP", "MUG_BLUE has €12.50."),
         ] {
             assert_eq!(finding(&Locale::default(), text, currency).replace('−', "-"), shown);

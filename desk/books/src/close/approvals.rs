@@ -12,6 +12,7 @@ use stockmesh_types::Reject;
 
 use super::actions::CLOSE;
 use super::{SHOW, texts as say};
+use crate::bookkeeping::other_entity;
 
 const HARD_CLOSE: Kind = Kind { name: "hard_close", read: SHOW, decide: CLOSE };
 const REOPENING: Kind =
@@ -35,9 +36,9 @@ async fn pending(client: &ServiceClient, state: PeriodState) -> Result<Vec<Appro
     let approvals = closes.into_iter().filter(|close| close.state() == state).map(|close| {
         let month = locale.month(&close.period);
         let (summary, requester) = if state == PeriodState::Soft {
-            (say::hard_close_of(&month, &close.entity), close.soft_closed_by)
+            (say::hard_close_of(&month, other_entity(&close.entity)), close.soft_closed_by)
         } else {
-            (say::reopening_of(&month, &close.entity), close.reopen_proposed_by)
+            (say::reopening_of(&month, other_entity(&close.entity)), close.reopen_proposed_by)
         };
         Approval {
             link: address("/books", &[("entity", &close.entity), ("period", &close.period)]),

@@ -21,7 +21,7 @@ pub const ACCOUNTS: &str = "/books/accounts";
 const ENTITY: Field = Field::hidden("entity");
 const NUMBER: Field = Field::hidden("number");
 const PERIOD: Field = Field::text("period", say::MONTH);
-const ACCOUNT: Field = Field::text("account", say::ACCOUNT);
+const ACCOUNT: Field = Field::hidden("account");
 const ORDER: Field = Field::text("order", say::ORDER);
 const LIST: List = List {
     views: &[],
@@ -80,7 +80,8 @@ pub async fn list(visitor: Visitor) -> Reply {
     }
     let batch = load(&client, list.selection()).await?;
     let month = visitor.locale.month(visitor.query.get("period"));
-    Ok(visitor.page(Head::new(say::ENTRIES).line(month).actions(export_menu(&visitor)), list.card(&batch, html! {})))
+    let line = html! { (month) " " (account_name(&visitor, visitor.query.get(ACCOUNT.name))) };
+    Ok(visitor.page(Head::new(say::ENTRIES).line(line).actions(export_menu(&visitor)), list.card(&batch, html! {})))
 }
 
 /// A month's closing balances, each linked to its entries.

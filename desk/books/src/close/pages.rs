@@ -19,7 +19,7 @@ use stockmesh_types::Reject;
 use super::actions::{CLOSE, act};
 use super::books::{Month, MonthQuery, look};
 use super::{SHOW, entries, export, links, texts as say};
-use crate::bookkeeping::finding;
+use crate::bookkeeping::{SupplierNames, entity_name, finding};
 
 /// Finance counts and sums only so many faults of a kind.
 const MOST_NAMED: u32 = 100;
@@ -47,6 +47,7 @@ pub struct MonthView<'a> {
     pub refused: Option<(&'a Form, &'a Reject)>,
     month: &'a Month,
     query: MonthQuery,
+    suppliers: SupplierNames,
 }
 
 impl MonthView<'_> {
@@ -129,7 +130,7 @@ impl MonthView<'_> {
         let faults = self.month.faults.iter().find(|fault| fault.item == item.item).map_or(0, |fault| fault.count);
         let details = html! {
             ul.rows { @for (n, detail) in (0..).zip(&item.details) {
-                @let detail = finding(self.locale, detail, "");
+                @let detail = self.suppliers.in_text(&finding(self.locale, detail, ""));
                 (row(html! { @if n < faults { b { (detail) } } @else { (detail) } }, "", ""))
             } }
         };
@@ -142,7 +143,8 @@ impl MonthView<'_> {
     }
 
     fn chooser(&self) -> Markup {
-        let options: Vec<(&str, &str)> = self.month.entities.iter().map(|entity| (&**entity, &**entity)).collect();
+        let options: Vec<(&str, &str)> =
+            self.month.entities.iter().map(|entity| (&**entity, entity_name(entity))).collect();
         let entity =
             if options.len() > 1 { Field::choice("entity", say::ENTITY, &options) } else { Field::hidden("entity") };
         let period = Field::text("period", say::MONTH).pattern("[0-9]{4}-[0-9]{2}");
@@ -162,7 +164,9 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
     let Some(month) = &*shown.content else { return Ok(visitor.page(head.line(say::NO_BOOKS), html! {})) };
     let close = &month.close;
     let query = MonthQuery { entity: close.entity.clone(), period: close.period.clone(), check: month.check.clone() };
-    let view = MonthView { locale, client, refused: refusal.map(|reject| (form, reject)), month, query };
+    let ids = close.items.iter().flat_map(|item| &item.details).flat_map(|text| SupplierNames::ids_in(text)).collect();
+    let suppliers = SupplierNames::load(&visitor.desk, ids).await?;
+    let view = MonthView { locale, client, refused: refusal.map(|reject| (form, reject)), month, query, suppliers };
     let (is_closed, failing) = (close.state() == PeriodState::Hard, view.items(CloseOutcome::Fail).len());
     let link = |path, label| html! { a.button href=(view.query.address(path, ("", ""))) { (label) } };
     let head = head.line(say::headline(&locale.month(&close.period), is_closed, failing, close.items.len())).actions(

@@ -5,7 +5,7 @@ pub const FINANCE: &str = "Finance";
 pub const ENTITY: &str = "Legal entity";
 pub const MONTH: &str = "Month";
 pub const NO_BOOKS: &str = "The books are empty";
-pub const NO_FINANCE: &str = "No finance is configured for this desk";
+pub const NO_FINANCE: &str = "Bookkeeping is not set up for this business";
 pub const NOT_DONE: &str = "Not done";
 pub const REASON: &str = "Reason";
 pub const NO_NAMES: &str = "Leave out people's names.";
@@ -23,7 +23,7 @@ pub const HARD_CLOSE: &str = "Hard close";
 pub const AFTER_SOFT: &str = "Needs all checks to pass, and a second person or an owner who decides alone.";
 pub const REOPEN: &str = "Reopen month";
 pub const PROPOSE: &str = "Request reopening";
-pub const TWO: &str = "Reopening takes a second person.";
+pub const TWO: &str = "Reopening needs a second person, or an owner who decides alone.";
 
 pub const ACCOUNTS: &str = "Accounts";
 pub const ENTRIES: &str = "Journal entries";
@@ -59,8 +59,8 @@ kit::texts! {
     soft_closed_by(who: &str) = "Soft closed by {who}. {AFTER_SOFT}";
     reopen_requested(who: &str, why: &str) = "Requested by {who}: {why}";
     versions(number: u64) = "The trial balance is final{}.", if number > 1 { format!(", in version {number}") } else { String::new() };
-    hard_close_of(month: &str, entity: &str) = "Hard close of {month} for {entity}";
-    reopening_of(month: &str, entity: &str) = "Reopening of {month} for {entity}";
+    hard_close_of(month: &str, entity: &str) = "Hard close of {month}{}{entity}", if entity.is_empty() { "" } else { " for " };
+    reopening_of(month: &str, entity: &str) = "Reopening of {month}{}{entity}", if entity.is_empty() { "" } else { " for " };
     accepted(number: usize) = "{number} bank {} accepted", if number == 1 { "line" } else { "lines" };
 }
 
@@ -68,7 +68,7 @@ kit::texts! {
 const ITEMS: &[(&str, &str)] = &[
     ("CUT_OFF", "Cut-off"),
     ("SUSPENSE", "Suspense"),
-    ("STOCK", "Stock as on its accounts"),
+    ("STOCK", "Stock agrees with the books"),
     ("UNRECEIVED", "Sold before it was received"),
     ("INTERCOMPANY", "Intercompany"),
     ("GRNI", "Received, not invoiced"),
@@ -112,7 +112,7 @@ pub mod done {
     pub const WAIVED: &str = "Check waived";
     pub const SOFT_CLOSED: &str = "Month soft closed";
     pub const CLOSED: &str = "Month closed";
-    pub const PROPOSED: &str = "Reopening requested: a second person approves it";
+    pub const PROPOSED: &str = "Reopening requested";
     pub const REOPENED: &str = "Month reopened";
 }
 

@@ -22,7 +22,6 @@ use kit::{Capability, Desk};
 
 pub(crate) use mail::typed_details;
 pub(crate) use pages::pdf_address;
-pub(crate) use texts::receipt_number;
 
 /// The form that issues an invoice on request, and its method.
 pub(crate) const ISSUE_ADDRESS: &str = "/receivables/invoices/new";

@@ -102,7 +102,7 @@ impl Invoice<'_> {
             if bill.node.is_empty() {
                 (say::ORDER, bill.order_id.clone())
             } else {
-                (say::RECEIPT, say::receipt_number(&bill.order_id).to_owned())
+                (say::RECEIPT, kit::web::problem::receipt_number(&bill.order_id).to_owned())
             },
             (say::REFERENCE, reference.unwrap_or_default()),
         ];

@@ -109,11 +109,3 @@ pub fn bank_details(issuer: &BillIssuer) -> Vec<String> {
         (!pairs.is_empty()).then(|| format!("Sort code {}, account number {}", pairs.join("-"), issuer.account_number));
     uk.into_iter().chain((!issuer.iban.is_empty()).then(|| iban(&issuer.iban))).collect()
 }
-
-/// The number that a till prints for a sale's id: `3-0042` for `till-1.3-0042.k7fq`.
-pub fn receipt_number(sale_id: &str) -> &str {
-    match sale_id.split('.').collect::<Vec<_>>()[..] {
-        [_, number, _] => number,
-        _ => sale_id,
-    }
-}

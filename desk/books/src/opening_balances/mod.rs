@@ -70,7 +70,7 @@ async fn new_form(visitor: &Visitor, chart: &Chart) -> Result<(Editor, Booked), 
 }
 
 fn books_fields(editor: &Editor, chart: &Chart) -> Markup {
-    html! { div.fields.three { @for field in [DATE, ENTITY, CURRENCY] { (editor.field(&field)) } } (chart.datalists()) }
+    html! { div.fields.three { @for field in [DATE, chart.entity_field(), CURRENCY] { (editor.field(&field)) } } (chart.datalists()) }
 }
 
 fn page(visitor: &Visitor, path: &str, content: Markup) -> Reply {

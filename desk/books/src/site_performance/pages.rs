@@ -7,14 +7,16 @@ use axum::Router;
 use axum::extract::State;
 use axum::routing::get;
 use desk_base::sites::known;
+use desk_supply::stock;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 use kit::Desk;
 use kit::web::locale::Locale;
-use kit::web::request::Visitor;
+use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Cell, Column, Editor, ExportFormat, Field, Head, Reply, Table, Tone, badge, export_menu, trend};
 use maud::{Markup, html};
+use stockmesh_office_proto::v1::ListStockLevelsRequest;
 use stockmesh_proto::finance::v1::GetMetricsRequest;
 use stockmesh_proto::finance::v1::metric_service_client::MetricServiceClient;
 use stockmesh_service::clock::now_ms;
@@ -70,7 +72,8 @@ async fn look(client: &ServiceClient, wanted: &str, weeks: u32, today: &str) -> 
         step_days: 7,
         ..GetMetricsRequest::default()
     };
-    let found = ask!(client, finance, MetricServiceClient::get_metrics, message).await?;
+    let mut found = ask!(client, finance, MetricServiceClient::get_metrics, message).await?;
+    found.definitions.retain(|definition| METRICS.contains(&definition.id.as_str()));
     let days: BTreeSet<String> =
         found.values.iter().map(|value| value.from_date.clone()).filter(|day| !day.is_empty()).collect();
     Ok(Figures { rows: rows(&found, &site), sites: sites(client), site, days: days.into_iter().collect() })
@@ -152,6 +155,17 @@ async fn export(locale: &Locale, format: ExportFormat, figures: &Figures) -> Rep
     table.export(locale, format, site, &indexes).await
 }
 
+/// The site's items that are low or out of stock, as the page Stock counts them.
+async fn shortages(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+    if !visitor.client().may_at(stock::LIST_LEVELS, site) {
+        return Ok(html! {});
+    }
+    let request = ListStockLevelsRequest { node: site.to_owned(), page_size: 1, ..Default::default() };
+    let counts = stock::list_levels(&visitor.desk, request).await?.counts.unwrap_or_default();
+    let href = address("/stock", &[("view", "short"), ("site", site)]);
+    Ok(html! { p { a href=(href) { (say::shortages(counts.out_of_stock, counts.low)) } } })
+}
+
 async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let (locale, site) = (&visitor.locale, visitor.query.get("site"));
@@ -169,6 +183,7 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
     let editor = Editor::new(locale).with(&site, &figures.site).with(&WEEKS, weeks.to_string());
     let actions = html! { (editor.chooser("/sites", &[site, WEEKS])) (export_menu(&visitor)) };
     let content = table(locale, weeks, &figures.rows, visitor.client().may(BOOKS));
-    let main = html! { (shown.strip(locale, say::FINANCE)) div.card { div.list { (content) } } };
+    let short = shortages(&visitor, &figures.site).await?;
+    let main = html! { (shown.strip(locale, say::FINANCE)) (short) div.card { div.list { (content) } } };
     Ok(visitor.page(Head::new(say::TITLE).line(headline(locale, figures)).actions(actions), main))
 }

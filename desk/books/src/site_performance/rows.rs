@@ -9,15 +9,10 @@ use super::texts as say;
 
 const NET_SALES: &str = "net-sales";
 const GROSS_MARGIN: &str = "gross-margin";
-/// The metrics that finance reports by site.
-pub const METRICS: [&str; 6] = [
-    NET_SALES,
-    GROSS_MARGIN,
-    "stockout-rate",
-    "items-not-found",
-    "return-processing-time",
-    "fulfilment-cost-per-order",
-];
+/// The metrics that finance reports by site. Its stockout rate is left out: it knows neither promised units nor items that never arrived, so
+/// it would contradict the page Stock.
+pub const METRICS: [&str; 5] =
+    [NET_SALES, GROSS_MARGIN, "items-not-found", "return-processing-time", "fulfilment-cost-per-order"];
 
 /// A row of the page.
 #[derive(Clone, Debug, Default, PartialEq)]

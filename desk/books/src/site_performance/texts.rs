@@ -19,6 +19,7 @@ pub const NOT_KNOWN: &str = "–";
 kit::texts! {
     chart(name: &str, weeks: u32, now: &str) = "{name} of the last {weeks} weeks, now {now}";
     headline(site: &str, name: &str, here: &str, all: &str) = "{name} at {site}: {here}, at all sites {all}";
+    shortages(out: i64, low: i64) = "Items here now: {out} out of stock, {low} low";
     all_well(site: &str) = "{site}: in line with other sites";
 }
 

@@ -1,5 +1,6 @@
 //! The journal entries behind a figure of a VAT return. Their amounts add up to it.
 
+use kit::web::problem::in_trade_words;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, export_menu};
@@ -12,6 +13,7 @@ use stockmesh_proto::finance::v1::{
 use stockmesh_types::Reject;
 
 use super::{show, texts as say};
+use crate::bookkeeping::SupplierNames;
 
 pub const ADDRESS: &str = "/vat/entries";
 const LIST: List = List { views: &[], filters: &[], empty: say::NO_ENTRIES };
@@ -67,7 +69,12 @@ async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<VatEntry>
         row: row(visitor),
         only_taxed: visitor.query.number("box").is_some_and(|number: u32| number <= LAST_TAX_BOX),
     };
-    let found = ask!(client, finance, VatServiceClient::list_vat_entries, message).await?;
+    let mut found = ask!(client, finance, VatServiceClient::list_vat_entries, message).await?;
+    let ids = found.entries.iter().flat_map(|one| SupplierNames::ids_in(&one.description)).collect();
+    let names = SupplierNames::load(&visitor.desk, ids).await?;
+    for one in &mut found.entries {
+        one.description = names.in_text(&one.description);
+    }
     Ok(Batch { rows: found.entries, next_page_token: found.next_page_token })
 }
 
@@ -92,7 +99,7 @@ pub async fn show(visitor: Visitor) -> Reply {
             Cell::text(if one.entry_number == 0 {
                 say::EARLIER_RELEASE.to_owned()
             } else {
-                locale.with_site_names(&one.description)
+                locale.with_site_names(&in_trade_words(&one.description))
             })
         })
         .column(Column::new(say::FIGURE, "figure"), |one| Cell::text(one.row.as_ref().map(name).unwrap_or_default()))

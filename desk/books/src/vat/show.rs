@@ -19,7 +19,7 @@ use stockmesh_proto::finance::v1::{
 use stockmesh_types::{Reason, Reject};
 
 use super::{FILE, LIST, entries, list, rates, texts as say};
-use crate::bookkeeping::full_day;
+use crate::bookkeeping::{finding, full_day};
 use crate::reports::tax_rate;
 
 pub const ADDRESS: &str = "/vat/return";
@@ -144,7 +144,10 @@ pub async fn show(visitor: Visitor) -> Reply {
     {
         Err(reject) if reject.reason == Reason::UnknownExchangeRate => {
             let enter = html! { @if client.may(rates::RECEIVE) { " " a href=(rates::ADDRESS) { (say::ENTER_RATE) } } };
-            return Ok(visitor.page(Head::new(say::RETURN), notice(Tone::Care, html! { (reject.message) "." (enter) })));
+            return Ok(visitor.page(
+                Head::new(say::RETURN),
+                notice(Tone::Care, html! { (finding(locale, &reject.message, "")) (enter) }),
+            ));
         }
         answer => answer?,
     };

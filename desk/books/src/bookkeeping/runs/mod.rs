@@ -78,9 +78,11 @@ fn status(run: &PaymentRun) -> (Tone, &'static str) {
 
 fn table() -> Table<'static, PaymentRun> {
     Table::<PaymentRun>::new()
-        .column(Column::new(texts::RUN, "run"), |run| Cell::text(&run.run_id).link(link(&run.run_id)))
+        .column(Column::new(texts::RUN, "run"), |run| {
+            Cell::text(&run.run_id).shown(html! { (texts::RUN) }).link(link(&run.run_id))
+        })
         .column(sorted(say::PAYMENT_DATE, "date"), |run| Cell::day(&run.date))
-        .column(sorted(say::BANK_ACCOUNT, "bank"), |run| Cell::text(&run.bank).note(&run.entity))
+        .column(sorted(say::BANK_ACCOUNT, "bank"), |run| Cell::text(&run.bank).note(super::other_entity(&run.entity)))
         .column(sorted(say::STATUS, "status"), |run| status_cell(status(run)))
         .column(Column::new(say::PREPARED_BY, "prepared_by"), |run| Cell::text(&run.prepared_by))
         .column(Column::new(say::DECIDED_BY, "decided_by"), |run| Cell::text(&run.decided_by))

@@ -204,8 +204,11 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let (books, due_by) = (proposal.books(), &proposal.due_by);
     let editor =
         if refused.is_some() { Editor::retry(locale, refused) } else { new_form(visitor, &books, &chart).await? };
-    let labels: Vec<_> =
-        proposal.all_books.iter().map(|books| format!("{} ({})", books.currency, books.entity)).collect();
+    let labels: Vec<_> = proposal
+        .all_books
+        .iter()
+        .map(|books| format!("{} ({})", books.currency, crate::bookkeeping::entity_name(&books.entity)))
+        .collect();
     let links: Vec<_> =
         proposal.all_books.iter().zip(&labels).map(|(books, label)| (books.address(due_by), label.as_str())).collect();
     let form = html! {

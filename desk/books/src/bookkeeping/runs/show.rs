@@ -47,7 +47,7 @@ fn line(run: &PaymentRun, one: RunPayment, payees: &Payees) -> Option<Line> {
 fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Markup {
     let locale = &visitor.locale;
     let mut table = Table::<Line>::new()
-        .column(say::SUPPLIER, |line| Cell::text(&line.name).note(&line.payment.document.payment_id))
+        .column(say::SUPPLIER, |line| Cell::text(&line.name))
         .column(say::PAY_TO, |line| account_cell(&line.payment.record))
         .column(texts::APPROVAL, |line| {
             let account = line.payment.record.account.clone().unwrap_or_default();
@@ -110,7 +110,8 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let details = facts(&[
         (say::PAYMENT_DATE, &full_day(locale, &run.date)),
         (texts::PAY_FROM, &format!("{}, {}", payer.holder, display(&payer))),
-        (texts::LEDGER_ACCOUNT, &format!("{} ({})", run.bank, run.entity)),
+        (texts::LEDGER_ACCOUNT, &run.bank),
+        (say::ENTITY, &crate::bookkeeping::other_entity(&run.entity)),
         (say::PREPARED_BY, &run.prepared_by),
         (say::DECIDED_BY, &run.decided_by),
         (say::REASON, &run.decision_note),
@@ -133,7 +134,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         }
     };
     let total = say::in_all(&locale.money(run.total_minor, &run.currency_code));
-    Ok(visitor.page(Head::new(texts::run(&run.run_id)).badges(badge(tone, text)).line(total), content))
+    Ok(visitor.page(Head::new(texts::run(&full_day(locale, &run.date))).badges(badge(tone, text)).line(total), content))
 }
 
 async fn decide(client: &ServiceClient, run_id: String, form: &Form) -> Result<&'static str, Reject> {

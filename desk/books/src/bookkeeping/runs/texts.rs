@@ -44,7 +44,7 @@ pub(super) const STALE: &str =
     "a ticked bill went into another payment, or was put on hold, meanwhile: check the list again";
 
 kit::texts! {
-    run(id: &str) = "Payment run {id}";
+    run(day: &str) = "Payment run of {day}";
     exported(by: &str, day: &str) = "{by} downloaded this run on {day}. Another download is a repeat: send it only if the bank has not accepted the first file.";
     approved(first: &str, second: &str, day: &str) = "Entered by {first}, approved by {second} on {day}";
     differs(name: &str) = "the bank account of {name} is no longer the approved one";
