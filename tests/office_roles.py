@@ -22,10 +22,10 @@ NAVIGATION = {
     "planner": f"today {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers sales sites settings/sites imports",
     "buyer": f"today {STOCK} held-goods items prices promotions items/channels planning purchase-orders suppliers sales imports",
     "merchandiser": f"today {STOCK} items prices promotions items/channels planning suppliers sales messages imports",
-    "ar-clerk": f"{BOOKS} imports",
-    "ap-clerk": f"purchase-orders suppliers {BOOKS} settings/connections imports",
+    "ar-clerk": f"today {BOOKS} imports",
+    "ap-clerk": f"today purchase-orders suppliers {BOOKS} settings/connections imports",
     "controller": f"today returns gift-cards {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/connections imports settings/retention settings/audit settings/margin",
-    "tax": BOOKS,
+    "tax": f"today {BOOKS}",
     "operator": f"today {STOCK} items items/channels setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit "
     "settings/machines settings/backups",
     "auditor": f"today {SELLING} {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/sites settings/people settings/connections imports "

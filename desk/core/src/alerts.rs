@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use stockmesh_proto::desk::v1::Alert;
-use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject, Role};
+use stockmesh_types::{ExceptionCode, NodeId, OrderId, Reason, Reject, Role, Severity};
 
 use crate::cases::Topic;
 use crate::messages::{Block, Letter, Span};
@@ -153,10 +153,59 @@ pub fn wants(alert: &Alert, raised: &Raised) -> bool {
         && (alert.node.is_empty() || alert.node == raised.node)
 }
 
+/// The name of an exception's code, on Today and in mails.
+#[must_use]
+pub fn name(code: u32) -> &'static str {
+    use ExceptionCode as Code;
+    let Some(code) = Code::from_number(code) else { return "Something is wrong" };
+    match code {
+        Code::ShortPick => "Short pick",
+        Code::PromiseBroken => "Promised stock is missing",
+        Code::NodeUnreachable => "A site is offline",
+        Code::CutoffMissed => "Missed cut-off",
+        Code::OverReceipt => "Received more than ordered",
+        Code::UnderReceipt => "Received less than ordered",
+        Code::LateReceipt => "Late delivery",
+        Code::DamagedInTransit => "Damaged in transit",
+        Code::TransferShort => "Transfer received short",
+        Code::InvoiceMismatch => "Bill needs checking",
+        Code::DuplicateInvoice => "Possible duplicate bill",
+        Code::SettlementDifference => "Payout or bank line to match",
+        Code::FeedGap => "Some of a site's records are lost",
+        Code::IntegrationFailed => "A connection is failing",
+        Code::StockoutRisk => "Stock is running out",
+        Code::OverduePickup => "Overdue pickup",
+        Code::ReturnFraudSuspected => "Return does not match the sale",
+        Code::DocumentConflict => "Conflicting records",
+        Code::LotExpired => "Expired stock",
+        Code::UnitsUnidentified => "Units without lot or serial number",
+        Code::CountVariance => "A count differs from the records",
+        Code::RefundExceeded => "Refunded more than was due",
+        Code::LossReported => "Loss reported",
+        Code::TaxesDiffer => "Tax differs from our rates",
+        Code::PaymentMissing => "Not paid in full",
+        Code::RefundNotPaid => "To refund",
+        Code::PaymentDisputed => "Payment disputed",
+        Code::Overpaid => "Overpaid",
+        Code::ParcelReturned => "Parcel returned undelivered",
+        Code::ParcelLost => "Parcel lost by the carrier",
+        Code::LabelRefused => "Carrier refused the label",
+        Code::NotBooked => "Not posted to the books",
+        Code::ReturnOverdue => "Return of an exchange is overdue",
+        Code::GiftCardUnknown => "Unknown gift card used",
+        Code::BarcodeShared => "Duplicate barcode",
+        Code::BankAccountChanged => "Supplier's bank account changed",
+        Code::SupplierChangedOrder => "Supplier changed an order",
+        Code::GiftCardUncovered => "Gift card did not cover a sale",
+        Code::RestoreUnchecked => "Check after a restore",
+        Code::LimitExceeded => "A till went beyond a limit",
+    }
+}
+
 fn line(raised: &Raised, described: &Description) -> String {
     let code = ExceptionCode::from_number(raised.code);
-    let what = code.map_or_else(|| "exception".to_owned(), |code| code.code().to_lowercase().replace('_', " "));
-    let severity = code.map(|code| format!("{}: ", code.severity().word())).unwrap_or_default();
+    let is_urgent = code.is_some_and(|code| code.severity() == Severity::Critical);
+    let (severity, what) = (if is_urgent { "Urgent: " } else { "" }, name(raised.code));
     let records = described.records.join(", ");
     let parts = [(" at ", &described.site), (", ", &records), (": ", &described.text)];
     let rest = parts.into_iter().filter(|(_, text)| !text.is_empty()).map(|(before, text)| format!("{before}{text}"));
@@ -178,7 +227,7 @@ pub fn letter(
     let subject = match raised {
         [] => format!("{} waiting for approval", approvals.len()),
         [one] => line(one, &describe(one)).chars().take(120).collect(),
-        many => format!("{} open exceptions", many.len()),
+        many => format!("{} things need attention", many.len()),
     };
     let item = |one: &Raised| {
         let described = describe(one);
@@ -192,10 +241,9 @@ pub fn letter(
     let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
     approvals.iter().for_each(|kind| *kinds.entry(kind).or_default() += 1);
     items.extend(kinds.iter().map(|(kind, count)| format!("{}: {count} waiting for approval", kind.replace('_', " "))));
-    let mut blocks =
-        vec![Block::Lines(vec![vec![Span::Text("These wait for somebody:".to_owned())]]), Block::List(items)];
+    let mut blocks = vec![Block::Lines(vec![vec![Span::Text("These need attention:".to_owned())]]), Block::List(items)];
     if !address.is_empty() {
-        blocks.push(Block::Link { label: "Work them off".to_owned(), address: address.to_owned() });
+        blocks.push(Block::Link { label: "Open Today".to_owned(), address: address.to_owned() });
     }
     Letter { subject, blocks }
 }
@@ -281,14 +329,10 @@ mod tests {
     fn a_list_names_what_it_can_and_counts_the_rest() {
         let one = letter(&[raised(ExceptionCode::ShortPick, "store-1")], &[], "", describe);
         assert!(one.plain().contains("two mugs https://desk.example/orders/O-1\n"), "{}", one.plain());
-        assert_eq!(one.subject, "warning: short pick at store-1, order O-1: two mugs");
+        assert_eq!(one.subject, "Short pick at store-1, order O-1: two mugs");
         let many = vec![raised(ExceptionCode::PromiseBroken, ""); 103];
         let many = letter(&many, &[], "https://desk.example/today", describe);
-        assert_eq!(many.subject, "103 open exceptions");
-        assert!(
-            many.plain().ends_with("- and 3 more\n\nWork them off: https://desk.example/today\n"),
-            "{}",
-            many.plain()
-        );
+        assert_eq!(many.subject, "103 things need attention");
+        assert!(many.plain().ends_with("- and 3 more\n\nOpen Today: https://desk.example/today\n"), "{}", many.plain());
     }
 }

@@ -10,6 +10,7 @@
 //! A digest also counts waiting approvals, if its recipient asks for them.
 //! Must not know: how exceptions are closed; which capabilities have problems.
 
+mod descriptions;
 mod gather;
 mod grpc;
 pub mod subjects;

@@ -5,20 +5,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use desk_books::bookkeeping::{CustomerNames, SupplierNames, finding};
 use desk_catalog::items::{self, catalog};
+use desk_orders::orders::history::story_of;
 use desk_supply::{counts, purchases, suppliers};
 use futures::StreamExt as _;
+use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::{address, encoded};
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::cases::{Document, Topic};
+use stockmesh_desk_core::story::Words;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{GetTransferRequest, TransferLine};
-use stockmesh_types::Reject;
+use stockmesh_types::{ExceptionCode, Reject};
 use tokio::time::{Instant, timeout_at};
+
+use super::descriptions::{TO_CUSTOMER, plainly};
 
 /// Maximum purchase orders and transfers that are looked up. Others are named by their number alone.
 const MAX_DELIVERIES: usize = 60;
+/// Maximum refunds whose customers are named.
+const MAX_REFUNDS: usize = 60;
 const AT_ONCE: usize = 8;
 /// Timeout of all look-ups together.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -68,28 +76,6 @@ impl Reference {
     }
 }
 
-/// Phrases of the sites' and the coordinator's descriptions, and their words for people. Some are dropped because they don't stay true.
-const PHRASES: [(&str, &str); 4] = [
-    ("are more than was expected", "more than expected arrived"),
-    ("expected units came", "expected units arrived"),
-    (", and have not arrived", ""),
-    (": somebody else must look", ""),
-];
-
-/// An exception's description without the id of its receipt, and with its date as the office writes it.
-pub fn plainly(locale: &Locale, description: &str) -> String {
-    let held = description.strip_suffix("; they wait in receiving").and_then(|held| held.split_once(": "));
-    let mut text = held.map_or(description, |(_, units)| units).to_owned();
-    for (phrase, words) in PHRASES {
-        text = text.replace(phrase, words);
-    }
-    if let Some((units, date)) = text.split_once(" were expected by ") {
-        let verb = if units == "1 units" { "was" } else { "were" };
-        text = format!("{units} {verb} expected by {}", locale.day(date));
-    }
-    if text.starts_with("1 units ") { text.replacen("units", "unit", 1) } else { text }
-}
-
 /// A purchase order or a transfer.
 #[derive(Clone, Debug, Default)]
 struct Delivery {
@@ -126,16 +112,29 @@ async fn delivery(client: &ServiceClient, document: &str) -> Option<Delivery> {
     }
 }
 
-/// Names of items, and the parties of deliveries.
+fn is_refund(topic: &Topic) -> bool {
+    matches!(Document::of(&topic.document), Document::Payment { code, .. } if code == ExceptionCode::RefundNotPaid.code())
+}
+
+/// Names of items, and the parties of deliveries, bills and refunds.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     items: BTreeMap<String, String>,
     deliveries: BTreeMap<String, Delivery>,
+    suppliers: SupplierNames,
+    /// By order.
+    customers: BTreeMap<String, String>,
 }
 
 impl Names {
-    /// Looks up the first topics' deliveries, as far as the coordinator answers the client in time.
-    pub async fn load(client: &ServiceClient, topics: Vec<Topic>) -> Result<Self, Reject> {
+    /// Looks up the first topics' deliveries, as far as the coordinator answers the client in time. Each topic comes with its description.
+    pub async fn load(client: &ServiceClient, subjects: Vec<(Topic, String)>) -> Result<Self, Reject> {
+        let ids: BTreeSet<String> = subjects
+            .iter()
+            .filter(|(topic, _)| Document::of(&topic.document) == Document::Bill)
+            .flat_map(|(_, text)| SupplierNames::ids_in(&plainly(text)))
+            .collect();
+        let topics: Vec<Topic> = subjects.into_iter().map(|(topic, _)| topic).collect();
         let (mut seen, mut lookups, until) = (BTreeSet::new(), Vec::new(), Instant::now() + TIMEOUT);
         for topic in &topics {
             let is_delivery =
@@ -153,7 +152,42 @@ impl Names {
         let mut items: BTreeSet<String> = topics.iter().map(|topic| topic.item().to_owned()).collect();
         items.extend(deliveries.values().flat_map(|delivery| delivery.items.iter().take(MAX_ITEMS).cloned()));
         let items = client.desk.readers.read(move |connection| Ok(catalog::names(connection, items)?)).await?;
-        Ok(Self { items, deliveries })
+        let suppliers = SupplierNames::load(&client.desk, ids).await?;
+        Ok(Self { items, deliveries, suppliers, customers: BTreeMap::new() })
+    }
+
+    /// Like [`Self::load`], with the customers of refunds if the client may see them. Mails name no customers.
+    pub async fn load_for_page(client: &ServiceClient, subjects: Vec<(Topic, String)>) -> Result<Self, Reject> {
+        let order_ids: Vec<String> = subjects
+            .iter()
+            .filter(|(topic, _)| is_refund(topic))
+            .map(|(topic, _)| topic.order_id.clone())
+            .take(MAX_REFUNDS)
+            .collect();
+        let read = move |connection: &Connection| {
+            let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
+            let mut ids = BTreeMap::<String, String>::new();
+            for order_id in order_ids {
+                let story = story_of(connection, &order_id, &words)?;
+                ids.extend(story.map(|story| (order_id, story.customer_id)));
+            }
+            Ok(ids)
+        };
+        let by_order = client.desk.readers.read(read).await?;
+        let ids: BTreeSet<String> = by_order.values().cloned().collect();
+        let names = CustomerNames::load(client, ids).await?;
+        let customers: BTreeMap<String, String> =
+            by_order.into_iter().filter_map(|(order_id, id)| Some((order_id, names.get(&id)?.to_owned()))).collect();
+        Ok(Self { customers, ..Self::load(client, subjects).await? })
+    }
+
+    /// An exception's description as a sentence for people.
+    pub fn description(&self, locale: &Locale, topic: &Topic, text: &str) -> String {
+        let text = self.suppliers.in_text(&finding(locale, &plainly(text), ""));
+        match self.customers.get(&topic.order_id).filter(|_| is_refund(topic)) {
+            Some(name) => text.replacen(TO_CUSTOMER, &format!(" to {name}"), 1),
+            None => text,
+        }
     }
 
     pub fn item(&self, item: &str) -> Reference {
@@ -244,27 +278,11 @@ mod tests {
         let names = Names {
             items: [("MUG".into(), "Blue mug".into())].into(),
             deliveries: [("po/PO-1".into(), delivery)].into(),
+            ..Names::default()
         };
         let found = names.references(&Locale::default(), "dc-1", &Topic::new("inbound", "po/PO-1", None));
         let texts: Vec<&str> = found.iter().map(|reference| reference.text.as_str()).collect();
         assert_eq!(texts, ["Purchase order PO-1 from Potters", "Blue mug (MUG)", "B", "C", "and 2 more"]);
         assert_eq!(found[0].href, "/purchase-orders/order?id=PO-1");
-    }
-
-    #[test]
-    fn a_description_shows_no_receipt_id_and_no_iso_date() {
-        let locale = Locale::default();
-        let late = format!("1 unit was expected by {}", locale.day("2026-12-28"));
-        for (raised, shown) in [
-            (
-                "receipt r-1: 5 units are more than was expected; they wait in receiving",
-                "5 units more than expected arrived",
-            ),
-            ("receipt r-1: 1 units arrived damaged; they wait in receiving", "1 unit arrived damaged"),
-            ("1 units were expected by 2026-12-28, and have not arrived", late.as_str()),
-            ("receipt r-1: its number is taken", "receipt r-1: its number is taken"),
-        ] {
-            assert_eq!(plainly(&locale, raised), shown);
-        }
     }
 }

@@ -22,7 +22,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Principal, PrincipalKind, Reject, Role, RoleGrant};
 
 use super::gather::gather;
-use super::subjects::{Names, plainly};
+use super::subjects::Names;
 use super::tables::{self, AlertRow, ExceptionFilter};
 
 /// Interval for gathering and mailing exceptions, so that exceptions with one cause arrive together.
@@ -88,7 +88,7 @@ fn describe(locale: &Locale, names: &Names, url: &str, raised: &Raised) -> Descr
     let first = references.first().filter(|_| !url.is_empty());
     Description {
         site: locale.site(node),
-        text: locale.with_site_names(&plainly(locale, &raised.text)),
+        text: names.description(locale, &topic, &raised.text),
         address: first.map(|first| format!("{url}{}", first.href)).unwrap_or_default(),
         records: references.into_iter().map(|reference| reference.text).collect(),
     }
@@ -120,7 +120,7 @@ async fn tell(desk: &Arc<Desk>, locale: &Locale) -> Result<(), Reject> {
             let url = mail.settings.url.as_ref().map_or("", |url| url.trim_end_matches('/'));
             let address = if url.is_empty() { String::new() } else { format!("{url}/today") };
             let reader = client(desk, vec![RoleGrant { role: Role::Auditor, node: None }]);
-            let topics: Vec<_> = raised.iter().take(NAMED).map(Raised::topic).collect();
+            let topics: Vec<_> = raised.iter().take(NAMED).map(|one| (one.topic(), one.text.clone())).collect();
             let names = Names::load(&reader, topics).await?;
             let id = format!("alert-{}-{last}-{today}", safe(&kept.alert.alert_id));
             let letter = letter(&raised, &approvals, &address, |one| describe(locale, &names, url, one));

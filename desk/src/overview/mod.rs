@@ -14,17 +14,18 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::routing::get;
+use desk_base::sales::Combined;
 use desk_base::sales::report::LIST as LIST_SALES;
-use desk_books::reports::{GET_STOCK_VALUE, SalesScope};
+use desk_books::reports::{GET_STOCK_VALUE, SalesScope, SalesSummary};
 use desk_books::{bank, vat};
 use desk_supply::stock::{LIST_LEVELS, LIST_MOVEMENTS};
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
-use kit::web::{Head, Icon, Reply, card, period_picker, site_menu};
+use kit::web::{Head, Icon, Period, Reply, card, period_picker, site_menu};
 use kit::{Capability, Desk};
 use maud::{Markup, html};
-use stockmesh_office_proto::v1::OrderListView;
+use stockmesh_office_proto::v1::{OrderListView, SalesBy};
 use stockmesh_types::{Reason, Reject};
 
 use self::texts as say;
@@ -86,6 +87,17 @@ fn own_sites(client: &ServiceClient) -> Option<Vec<String>> {
     Some(sites.into_iter().collect())
 }
 
+/// Today's sales, whatever the period of the page.
+async fn sold_today(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Reject> {
+    let (mut scope, day) = (summary.scope.clone(), desk_base::sales::today(&visitor.desk));
+    scope.period = Period { first: day, last: day };
+    let found = scope.list(visitor, SalesBy::Day, 1).await?;
+    let sales = Combined::of(&found.rows.into_iter().next().unwrap_or_default());
+    let net = visitor.locale.money(sales.net_minor, summary.currency(&visitor.locale));
+    let href = scope.address(visitor, &[("by", "day"), ("period", "today"), ("from", ""), ("to", "")]);
+    Ok(html! { " " a href=(href) { (say::today_so_far(&net, sales.orders())) } })
+}
+
 async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let (visitor, client) = (&visitor, visitor.client());
@@ -137,9 +149,13 @@ async fn show(visitor: Visitor) -> Reply {
         Some((now, before)) if before > 0 => say::headline(now, before),
         _ => say::OVERVIEW.to_owned(),
     };
+    let today = match &summary {
+        Some(summary) => sold_today(visitor, summary).await.unwrap_or_else(|_| html! {}),
+        None => html! {},
+    };
     let line = html! {
         @if !site.is_empty() { (visitor.locale.site(site)) ". " }
-        @if let Some(summary) = &summary { (summary.line(visitor)) } @else { (say::NOW) }
+        @if let Some(summary) = &summary { (summary.line(visitor)) (today) } @else { (say::NOW) }
     };
     let actions = html! {
         @if sees_sales { (period_picker(visitor, SalesScope::DEFAULT_PERIOD)) }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use desk_base::sales::today;
+use desk_books::bookkeeping::{entity_name, other_entity};
 use desk_books::reports::{STOCK_VALUE, stock_values};
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
@@ -23,7 +24,8 @@ const SIDES: [(&str, &str, &str); 2] =
 
 fn half(locale: &Locale, (label, list, document): (&str, &str, &str), due: &DueTotals, names_entity: bool) -> Markup {
     let currency = if due.currency_code.is_empty() { locale.currency() } else { due.currency_code.as_str() };
-    let href = |view: &str| address(list, &[("view", view), ("entity", &due.entity), ("currency", &due.currency_code)]);
+    let entity = if names_entity { due.entity.as_str() } else { other_entity(&due.entity) };
+    let href = |view: &str| address(list, &[("view", view), ("entity", entity), ("currency", &due.currency_code)]);
     let overdue = say::overdue(due.overdue.unwrap_or_default().count, document);
     let parts: [(&str, &str, Option<DueAmount>); 3] = [
         (&overdue, "overdue", due.overdue),
@@ -37,7 +39,7 @@ fn half(locale: &Locale, (label, list, document): (&str, &str, &str), due: &DueT
     html! {
         div.body {
             a.plain href=(href("open")) {
-                (label) @if names_entity { " (" (due.entity) ")" } " " span.figure { (locale.money(due.open_minor, currency)) }
+                (label) @if names_entity { " (" (entity_name(&due.entity)) ")" } " " span.figure { (locale.money(due.open_minor, currency)) }
             }
             (due_meter(parts))
         }
@@ -92,7 +94,7 @@ pub async fn stock_value(visitor: &Visitor, site: &str) -> Result<Markup, Reject
             ul.rows.fill {
                 @for ((entity, currency), minor) in &totals {
                     @let figure = html! { span.figure { (locale.money(*minor, currency)) } };
-                    (link_row(&href(site, entity, currency), say::ON_HAND, if totals.len() > 1 { *entity } else { "" }, figure))
+                    (link_row(&href(site, entity, currency), say::ON_HAND, if totals.len() > 1 { entity_name(entity) } else { "" }, figure))
                 }
                 @for value in values.iter().take(sites) {
                     @let amount = locale.money(value.value_minor, &value.currency_code);

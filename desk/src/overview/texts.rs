@@ -23,6 +23,7 @@ pub const WITH_HISTORY: &str = "Includes imported history";
 
 pub const LATE_ORDERS: &str = "Late orders";
 pub const NONE_LATE: &str = "No order is late.";
+pub const UNDATED: &str = "Some orders have no promised day, so nobody can tell if they are late. Give each site its dispatch days under Sites.";
 pub const LATE_BASIS: &str = "Past the promised date";
 pub const TO_SHIP: &str = "Orders to ship";
 pub const NONE_TO_SHIP: &str = "No order waits to be shipped.";
@@ -61,6 +62,11 @@ pub fn headline(now: i64, before: i64) -> String {
 
 fn counted(count: i64, thing: &str) -> String {
     format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
+}
+
+pub fn today_so_far(net: &str, orders: Option<i64>) -> String {
+    let orders = orders.map(|orders| format!(" from {}", counted(orders, "order"))).unwrap_or_default();
+    format!("Today so far: {net} net sales{orders}")
 }
 
 pub fn gross_profit(amount: &str) -> String {

@@ -1,18 +1,19 @@
 //! The cards of work that waits: late orders, orders to ship, low stock, incoming goods and approvals. They show the present, whatever the period.
 
 use desk_base::sales;
+use desk_books::bookkeeping::SupplierNames;
 use desk_books::reports::{GET_ORDER, item_name};
 use desk_orders::orders;
 use desk_supply::stock;
-use kit::approvals::{Listing, Query};
+use kit::approvals::Listing;
 use kit::web::request::{Visitor, address, encoded};
+use kit::web::service_client::ServiceClient;
 use kit::web::{Tone, badge, card_with, link_row, more, row};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{
     IncomingStock, ItemStock, ListIncomingStockRequest, ListOrdersRequest, ListStockLevelsRequest, ListedOrder,
     OrderListView, StockSort, StockStatus, StockView,
 };
-use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::Reject;
 
 use super::{ROWS, in_time, texts as say};
@@ -45,6 +46,15 @@ fn order_row(visitor: &Visitor, order: &ListedOrder, is_late: bool, list: &str) 
     link_row(&href, say::order(&order.order_id, &locale.money(order.total_minor, &order.currency_code)), note, end)
 }
 
+/// Whether an order to ship has no promised day, and so can never be late.
+async fn has_undated(client: &ServiceClient, site: &str) -> Result<bool, Reject> {
+    // Orders without a day sort after all others.
+    let (view, node, sort) = (OrderListView::ToShip.into(), site.to_owned(), "-due".to_owned());
+    let request = ListOrdersRequest { view, node, sort, page_size: 1, ..Default::default() };
+    let found = orders::list::methods::list(client, request).await?;
+    Ok(found.orders.iter().any(|order| order.due.as_ref().is_none_or(|due| due.date.is_empty())))
+}
+
 /// The late orders, or those to ship.
 pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &str) -> Result<Markup, Reject> {
     let (client, is_late) = (visitor.client(), view == OrderListView::Late);
@@ -54,7 +64,7 @@ pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &
     let totals = orders::list::methods::view_totals(&visitor.desk, site.to_owned()).await?;
     let total = totals.views.into_iter().find(|total| total.view() == view).unwrap_or_default();
     let (name, empty, basis) = if is_late {
-        ("late", say::NONE_LATE, say::LATE_BASIS)
+        ("late", if has_undated(&client, site).await? { say::UNDATED } else { say::NONE_LATE }, say::LATE_BASIS)
     } else {
         ("to-ship", say::NONE_TO_SHIP, say::TO_SHIP_BASIS)
     };
@@ -101,9 +111,12 @@ pub async fn incoming(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let request = ListIncomingStockRequest { node: site.to_owned(), page_size: PAGE_SIZE, ..Default::default() };
     let found = stock::list_incoming(&client, request).await?;
+    let ids = found.lines.iter().map(|line| line.origin.clone()).collect();
+    let suppliers = SupplierNames::load(&visitor.desk, ids).await?;
     let today = sales::today(&visitor.desk).to_string();
     let line_row = |line: &IncomingStock| {
-        let origin = if line.kind == "transfer" { locale.site(&line.origin) } else { line.origin.clone() };
+        let origin =
+            if line.kind == "transfer" { locale.site(&line.origin) } else { suppliers.of(&line.origin).to_owned() };
         let end = html! {
             @if line.due_date.is_empty() { small { (say::NO_DATE) } }
             @else if line.due_date < today { (badge(Tone::Stop, &say::was_due(&locale.day(&line.due_date)))) }
@@ -120,14 +133,14 @@ pub async fn incoming(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
 
 /// The approvals that the visitor can give, the oldest first. There is no card while none waits.
 pub async fn approvals(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
-    let (client, query) = (visitor.client(), Query::pending(MAX_PAGE_SIZE));
-    let Listing { mut approvals, missing_kinds } = in_time(kit::approvals::list(&client, &query)).await?;
+    let client = visitor.client();
+    let Listing { mut approvals, missing_kinds } = in_time(today::pending_approvals(&client)).await?;
     approvals.retain(|one| one.has_role && !one.is_own && (site.is_empty() || one.node.is_empty() || one.node == site));
     if approvals.is_empty() && missing_kinds.is_empty() {
         return Ok(html! {});
     }
     let mut shown = Vec::new();
-    for one in approvals.iter().rev().take(ROWS) {
+    for one in approvals.iter().take(ROWS) {
         let (summary, note) = (visitor.locale.with_site_names(&one.summary), say::requested_by(&one.requester));
         let amount =
             one.amount.as_ref().map(|sum| visitor.locale.money(sum.minor, &sum.currency_code)).unwrap_or_default();
@@ -137,8 +150,10 @@ pub async fn approvals(visitor: &Visitor, site: &str) -> Result<Markup, Reject> 
             link_row(&one.link, summary, note, amount)
         });
     }
+    let link =
+        if approvals.is_empty() { say::VIEW_ALL.to_owned() } else { say::view_all(&approvals.len().to_string()) };
     let header = html! {
-        (incomplete(!missing_kinds.is_empty())) @if client.may(today::SHOW) { (more("/today", say::VIEW_ALL)) }
+        (incomplete(!missing_kinds.is_empty())) (more("/today", &link))
     };
     Ok(card_with(say::APPROVALS, header, rows(&shown, say::APPROVALS_MISSING)))
 }

@@ -7,9 +7,9 @@ const LOOK: (&str, &str) = ("Check it", "Then mark it as resolved.");
 
 fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static str, &'static str)> {
     Some(match document {
-        Document::Bill => ("Check the bill", "Approve or reject it under Bills."),
+        Document::Bill => ("Check the bill", "Release or reject it under Bills."),
         Document::Payout => ("Settle the difference", "Say under Payout differences where the amount belongs."),
-        Document::Statement => ("Match the bank line", "Do it in the month's Close."),
+        Document::Statement => ("Match the bank line", "Do it under Bank."),
         Document::Suspense => {
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
         }
@@ -23,11 +23,11 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         ),
         Document::Machine => (
             "Check the machine",
-            "The case closes when the machine is well again. If it is lost, revoke it under Machines.",
+            "The case closes when the machine works again. If it is lost, revoke it under Machines.",
         ),
         Document::Connection => (
             "Check the connection",
-            "Retry or settle it under Connections. Addresses and secrets in the desk's settings are an operator's job, outside the browser.",
+            "Retry or settle it under Connections. If its address or key is wrong, ask whoever installed Stockmesh.",
         ),
         Document::PurchaseOrder(_) if code == ExceptionCode::IntegrationFailed => {
             ("Send the order again", "Or send it yourself, and mark it as sent on the purchase order.")
@@ -55,11 +55,11 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::PromiseBroken => ("Tell the customer", "Let the order wait, or cancel the line on the order's page."),
         Code::NodeUnreachable => (
             "Call the site",
-            "The case closes when the site is online. Its machine and network are an operator's job, outside the browser.",
+            "The case closes when the site is online. Ask them to check their computer and internet connection.",
         ),
         Code::FeedGap => (
             "Have the affected goods counted",
-            "Then mark it as resolved. Restoring a machine or its disk is an operator's job, outside the browser.",
+            "Then mark it as resolved. If its computer needs restoring, ask whoever installed Stockmesh.",
         ),
         Code::CutoffMissed => ("Ship the order", "Or move it to another site on the order's page."),
         Code::OverReceipt if subject.node_exception.is_empty() => {
@@ -76,17 +76,13 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::ReturnFraudSuspected | Code::RefundExceeded => {
             ("Check the sale and the refund", "Then mark it as resolved.")
         }
-        Code::DocumentConflict => {
-            ("Check both documents", "Mark it as resolved once the second has a number of its own.")
-        }
+        Code::DocumentConflict => ("Check the records", "Enter again whatever is missing, then mark it as resolved."),
         Code::LotExpired => ("Write off the expired goods", "Do it under Held goods, then mark this as resolved."),
         Code::UnitsUnidentified => ("Name the serial numbers or lots", "Enter the serial numbers, or request a count."),
         Code::CountVariance => ("Review the count", "Somebody who did not count approves it, or requests a recount."),
         Code::TaxesDiffer => ("Check the tax", "Then mark it as resolved."),
         Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
-        Code::RefundNotPaid => {
-            ("Open the order", "Its page says how the money goes back, and takes your confirmation.")
-        }
+        Code::RefundNotPaid => ("Pay the customer", "Then mark it as refunded on the order's page."),
         Code::PaymentDisputed => (
             "Open the order",
             "Answer the bank at the payment provider. Refunds wait for an open dispute, and a lost one settles them.",
@@ -113,7 +109,7 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::RestoreUnchecked => ("Make the check", "Then mark it as checked, under Checks after a restore."),
         Code::LimitExceeded => (
             "Compare the receipt with the money that came",
-            "If the sale is wrong, void it at the till. Then somebody else than the cashier marks it as resolved, which frees its gift cards.",
+            "If the sale is wrong, void it at the till. Then somebody other than the cashier marks it as resolved, which frees its gift cards.",
         ),
         Code::SupplierChangedOrder => ("Accept or decline the change", "The order stands as it is until you accept."),
         Code::InvoiceMismatch

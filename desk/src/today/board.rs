@@ -6,6 +6,7 @@ use std::time::Duration;
 use desk_base::order_facts::order_of;
 use desk_orders::orders::history::story_of;
 use desk_orders::orders::import::conversion::waits_for_day;
+use desk_orders::orders::list::methods::view_totals;
 use futures::StreamExt as _;
 use kit::approvals::{Listing, Query, list};
 use kit::problems::{Problem, sources};
@@ -16,29 +17,30 @@ use kit::web::service_client::{ServiceClient, ask, soon};
 use stockmesh_desk_core::about::Of;
 use stockmesh_desk_core::cases::{Case, Cause, Document, Exception, Subject, Topic, cases, urgency};
 use stockmesh_desk_core::story::Words;
-use stockmesh_office_proto::v1::{Approval, SiteProfile, SiteStatus};
+use stockmesh_office_proto::v1::{Approval, OrderListView, SiteProfile, SiteStatus};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    ListExceptionsRequest, ListHeldOrdersRequest, ListNodesRequest, Node, NodeStanding, OrderStatus,
+    ListExceptionsRequest, ListExceptionsResponse, ListHeldOrdersRequest, ListNodesRequest, Node, NodeStanding,
+    OrderStatus,
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_types::{BusinessDate, ExceptionCode, LogTime, Reject, Role};
 use tokio::time::Instant;
 
-use super::due::{Departure, departures, orders_at};
+use super::due::{busy_sites, orders_at};
 use super::resolutions::{Way, propose};
-use super::{late, transfers};
+use super::{NETWORK, late, transfers};
 use crate::alerts::subjects::Names;
 
 /// Maximum orders examined per silent site.
 const OF_SITE: usize = 40;
 /// Maximum backordered orders examined.
 const WAITING: usize = 100;
-/// Items and departures that are shown.
+/// Items and sites that are shown.
 const SHOWN: usize = 8;
 /// Total timeout for proposals. A case whose proposal is late is shown without one.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -89,7 +91,9 @@ pub struct Board {
     pub short: Vec<Short>,
     /// More orders wait than `short` counts.
     pub more_wait: bool,
-    pub next: Vec<Departure>,
+    /// Orders to ship, as the list of orders counts them.
+    pub to_ship: i64,
+    pub to_ship_by_site: Vec<(String, i64)>,
     /// The coordinator has more exceptions than were looked at.
     pub has_more: bool,
     pub names: Names,
@@ -103,11 +107,12 @@ impl Board {
 }
 
 /// Reads of the desk's own file.
+#[derive(Default)]
 struct Own {
     /// Orders with something open at each silent site.
     at_sites: BTreeMap<String, Vec<String>>,
     short: (Vec<Short>, bool),
-    next: Vec<Departure>,
+    busy_sites: Vec<String>,
 }
 
 /// Items that [`WAITING`] of the orders wait for, most units first; and whether more orders wait.
@@ -154,7 +159,7 @@ fn add_order(connection: &Connection, exception: &mut Exception) -> Result<(), S
 }
 
 /// Pending approvals that the viewer may decide or has requested, oldest first. Those of a service that does not answer are left out.
-async fn approvals(client: &ServiceClient) -> Result<Listing, Reject> {
+pub async fn approvals(client: &ServiceClient) -> Result<Listing, Reject> {
     let Listing { approvals: mut pending, missing_kinds } = list(client, &Query::pending(MAX_PAGE_SIZE)).await?;
     pending.retain(|one| one.has_role || one.is_own);
     transfers::merge(&mut pending);
@@ -167,8 +172,14 @@ fn own(connection: &Connection, silent: &[String]) -> Result<Own, StoreError> {
     Ok(Own {
         at_sites: at_sites.collect::<Result<_, StoreError>>()?,
         short: short(connection)?,
-        next: departures(connection, SHOWN)?,
+        busy_sites: busy_sites(connection, SHOWN)?,
     })
+}
+
+/// With an empty site: at all sites.
+async fn orders_to_ship(client: &ServiceClient, site: &str) -> Result<i64, Reject> {
+    let views = view_totals(&client.desk, site.to_owned()).await?.views;
+    Ok(views.iter().find(|total| total.view() == OrderListView::ToShip).map_or(0, |total| total.orders))
 }
 
 fn most() -> i32 {
@@ -176,6 +187,9 @@ fn most() -> i32 {
 }
 
 pub async fn held(client: &ServiceClient) -> Result<Vec<OrderStatus>, Reject> {
+    if !client.may(NETWORK) {
+        return Ok(Vec::new());
+    }
     let message = ListHeldOrdersRequest { page_size: most(), ..ListHeldOrdersRequest::default() };
     let mut orders = ask!(client, coordinator, OrderHoldServiceClient::list_held_orders, message).await?.orders;
     hide_not_due(&mut orders, LogTime(now_ms()).date());
@@ -195,10 +209,16 @@ fn hide_not_due(orders: &mut [OrderStatus], today: BusinessDate) {
 /// The coordinator's exceptions and the desk's problems that the viewer may see; and whether the coordinator has more.
 pub async fn exceptions(client: &ServiceClient) -> Result<(Vec<Exception>, bool), Reject> {
     let message = ListExceptionsRequest { page_size: most(), ..ListExceptionsRequest::default() };
-    let found = ask!(client, coordinator, ExceptionServiceClient::list_exceptions, message).await?;
+    let sees_network = client.may(NETWORK);
+    let found = if sees_network {
+        ask!(client, coordinator, ExceptionServiceClient::list_exceptions, message).await?
+    } else {
+        ListExceptionsResponse::default()
+    };
     let mut all: Vec<Exception> = found.exceptions.iter().filter_map(Exception::open).collect();
     let mut sources = sources(&client.desk);
-    sources.retain(|source| source.is_visible(|method| client.may(method)));
+    sources
+        .retain(|source| (sees_network || source.method.is_some()) && source.is_visible(|method| client.may(method)));
     let read = move |connection: &Connection| {
         for raised in &mut all {
             add_order(connection, raised)?;
@@ -214,6 +234,9 @@ pub async fn exceptions(client: &ServiceClient) -> Result<(Vec<Exception>, bool)
 }
 
 async fn sites(client: &ServiceClient) -> Result<Vec<Node>, Reject> {
+    if !client.may(NETWORK) {
+        return Ok(Vec::new());
+    }
     let message = ListNodesRequest { page_size: most(), page_token: String::new() };
     Ok(ask!(client, coordinator, NetworkServiceClient::list_nodes, message).await?.nodes)
 }
@@ -257,11 +280,11 @@ fn with_orders(case: &mut Case, orders: &[String]) {
 }
 
 /// The topics to name. Each case's first comes before the others, because Today shows that one.
-fn topics(open: &[Open], short: &[Short]) -> Vec<Topic> {
+fn topics(open: &[Open], short: &[Short]) -> Vec<(Topic, String)> {
     let first = open.iter().filter_map(|open| open.case.subjects.first());
     let others = open.iter().flat_map(|open| open.case.subjects.iter().skip(1));
-    let items = short.iter().map(|short| Topic { item: short.item.clone(), ..Topic::default() });
-    first.chain(others).map(|subject| subject.topic.clone()).chain(items).collect()
+    let items = short.iter().map(|short| (Topic { item: short.item.clone(), ..Topic::default() }, String::new()));
+    first.chain(others).map(|subject| (subject.topic.clone(), subject.text.clone())).chain(items).collect()
 }
 
 /// The visitor's cases and approvals. It works out no proposals, so it misses other roles' cases whose proposal the visitor could apply.
@@ -299,7 +322,17 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
         })
         .collect();
     let names: Vec<String> = silent.iter().map(|site| site.node.clone()).collect();
-    let own = client.desk.readers.read(move |connection| Ok(own(connection, &names)?)).await?;
+    let (own, to_ship) = if client.may(NETWORK) {
+        let own = client.desk.readers.read(move |connection| Ok(own(connection, &names)?)).await?;
+        (own, orders_to_ship(client, "").await?)
+    } else {
+        (Own::default(), 0)
+    };
+    let mut to_ship_by_site = Vec::new();
+    for site in &own.busy_sites {
+        to_ship_by_site.push((site.clone(), orders_to_ship(client, site).await?));
+    }
+    to_ship_by_site.retain(|(_, orders)| *orders > 0);
     let mut cases = cases(&held, &raised);
     for case in cases.iter_mut().filter(|case| case.is(ExceptionCode::NodeUnreachable)) {
         with_orders(case, own.at_sites.get(&case.node).map(Vec::as_slice).unwrap_or_default());
@@ -320,7 +353,7 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
     let mut open: Vec<Open> = futures::stream::iter(proposed).buffered(AT_ONCE).collect().await;
     open.sort_by_key(|open| urgency(&open.case));
     let approvals = approvals?;
-    let names = Names::load(client, topics(&open, &own.short.0)).await?;
+    let names = Names::load_for_page(client, topics(&open, &own.short.0)).await?;
     Ok(Board {
         open,
         nodes: nodes.len(),
@@ -329,7 +362,8 @@ pub async fn look(client: &ServiceClient) -> Result<Board, Reject> {
         approvals: approvals.approvals,
         short: own.short.0,
         more_wait: own.short.1,
-        next: own.next,
+        to_ship,
+        to_ship_by_site,
         has_more,
         names,
     })

@@ -32,8 +32,8 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
         && subjects.iter().all(|of| of.exception > 0 && of.node_exception.is_empty());
     let has_ticks = may_settle || (open.is_allowed && !button.is_empty());
     let references = |of: &Subject| shown.content.names.references(locale, &open.case.node, &of.topic);
-    let name =
-        |of: &Subject| references(of).first().map_or_else(|| say::description(locale, of), |first| first.text.clone());
+    let description = |of: &Subject| say::description(locale, &shown.content.names, of);
+    let name = |of: &Subject| references(of).first().map_or_else(|| description(of), |first| first.text.clone());
     let mut table = Table::<Subject>::new();
     if has_ticks {
         table = table.column(Column::page_only(say::SELECT).class("thin"), |of| {
@@ -45,8 +45,8 @@ async fn page(pages: &Pages, visitor: &Visitor, form: &Form, refusal: Option<&Re
     }
     table = table
         .column(say::SUBJECT, |of| match references(of).as_slice() {
-            [] => Cell::text(say::description(locale, of)),
-            references => Cell::markup(links(visitor, references)).note(say::description(locale, of)),
+            [] => Cell::text(description(of)),
+            references => Cell::markup(links(visitor, references)).note(description(of)),
         })
         .column(say::SINCE, |of| Cell::markup(locale.brief(of.since_ms, now_ms())));
     if has_exception_pages(open) {

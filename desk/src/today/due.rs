@@ -1,7 +1,7 @@
 //! Parts of orders that sites still have to ship, and units that wait for stock. Both are derived from facts, so they are known even when a site is
 //! silent.
 
-use kit::store::{Connection, StoreError, from_row, params};
+use kit::store::{Connection, StoreError, params};
 use stockmesh_proto::feed::v1::{OrderPromised, ShipmentDispatched};
 
 pub const MIGRATIONS: &[&str] = &["
@@ -48,25 +48,10 @@ pub fn orders_at(connection: &Connection, node: &str, most: usize) -> Result<Vec
     connection.all(sql, params![node, most])
 }
 
-/// Orders that leave a site on a day.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Departure {
-    /// YYYY-MM-DD.
-    pub day: String,
-    pub node: String,
-    pub orders: i64,
-}
-
-from_row! { Departure { day, node, orders } }
-
-/// The next departures with their open work, by day.
-pub fn departures(connection: &Connection, most: usize) -> Result<Vec<Departure>, StoreError> {
-    let sql = "SELECT ship_date AS day, node, count(*) AS orders FROM due_part \
-               WHERE promised > gone AND node <> '' AND ship_date <> '' GROUP BY node, ship_date";
-    let mut departures: Vec<Departure> = connection.all(sql, params![])?;
-    departures.sort_by(|one, other| (&one.day, &one.node).cmp(&(&other.day, &other.node)));
-    departures.truncate(most);
-    Ok(departures)
+/// Sites with open work, the earliest departure first.
+pub fn busy_sites(connection: &Connection, most: usize) -> Result<Vec<String>, StoreError> {
+    let sql = "SELECT node FROM due_part WHERE promised > gone AND node <> '' GROUP BY node ORDER BY min(ship_date), node LIMIT ?1";
+    connection.all(sql, params![most])
 }
 
 #[cfg(test)]
@@ -106,9 +91,6 @@ mod tests {
         assert!(orders_at(&connection, "store-1", 10).unwrap().is_empty());
         assert!(orders_at(&connection, "", 10).unwrap().is_empty());
         left(&connection, "dc-1", &shipment("B")).unwrap();
-        let departures: Vec<_> =
-            departures(&connection, 9).unwrap().into_iter().map(|of| (of.day, of.node, of.orders)).collect();
-        let expected = [("2026-12-11", "dc-1", 1), ("2026-12-12", "dc-1", 1)];
-        assert_eq!(departures, expected.map(|(day, node, orders)| (day.to_owned(), node.to_owned(), orders)));
+        assert_eq!(busy_sites(&connection, 9).unwrap(), ["dc-1"]);
     }
 }

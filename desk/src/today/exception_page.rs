@@ -74,13 +74,13 @@ async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Resu
 
 async fn page(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Reply {
     let (locale, Exception { code, node, owner, subject }) = (&visitor.locale, exception);
-    let names = Names::load(&visitor.client(), vec![subject.topic.clone()]).await?;
+    let names = Names::load_for_page(&visitor.client(), vec![(subject.topic.clone(), subject.text.clone())]).await?;
     let ways = ways(visitor, exception, editor).await?;
     let site = html! { @if !node.is_empty() { (links(visitor, &[Reference::site(locale, node)])) } };
     let details = facts(&[
         (say::SUBJECT, &links(visitor, &names.references(locale, node, &subject.topic))),
         (say::SITE, &site),
-        (say::DETAILS, &say::description(locale, subject)),
+        (say::DETAILS, &say::description(locale, &names, subject)),
         (say::SINCE, &locale.time(subject.since_ms)),
         (say::OWNER, &say::owner(owner)),
     ]);

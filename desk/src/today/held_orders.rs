@@ -1,15 +1,17 @@
 //! The lines of orders that wait for approval of credit or prices, and their customers' accounts. A controller decides on these orders, and may
 //! not open their pages.
 //!
-//! Must not know: a customer's name or address.
+//! Must not know: a customer's address.
 
 use std::collections::BTreeSet;
 
+use desk_books::bookkeeping::CustomerNames;
 use desk_catalog::items::catalog;
 use desk_orders::customers::pages::{credit, texts as customer_texts};
 use desk_orders::orders::pages::texts::{EACH, item_name};
 use desk_orders::orders::texts::{ITEM, QUANTITY, title};
 use kit::store::Connection;
+use kit::web::problem::is_generated;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::soon;
 use kit::web::{Cell, Table, card_with, facts, more};
@@ -58,6 +60,8 @@ async fn order_card(visitor: &Visitor, order: &Order, entity: Option<&str>) -> R
         Some(entity) => account(visitor, entity, customer, currency).await,
         None => html! {},
     };
+    let customers = CustomerNames::load(&visitor.client(), [customer.to_owned()].into()).await?;
+    let customer_name = customers.get(customer).unwrap_or(if is_generated(customer) { "" } else { customer });
     let table = Table::<OrderLine>::new()
         .column(ITEM, |line| {
             Cell::text(item_name(names.get(sku(line)).map_or("", String::as_str), sku(line))).note(sku(line))
@@ -71,7 +75,7 @@ async fn order_card(visitor: &Visitor, order: &Order, entity: Option<&str>) -> R
         }
     };
     let total = locale.money(order_total_minor(order), currency);
-    let summary = facts(&[(say::ORDER_TOTAL, &total), (customer_texts::NUMBER, &customer)]);
+    let summary = facts(&[(say::ORDER_TOTAL, &total), (say::CUSTOMER, &customer_name)]);
     let content = html! { (table.render(locale, &order.lines)) (summary) (standing) };
     Ok(card_with(&title(&order.order_id), link, content))
 }

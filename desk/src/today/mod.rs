@@ -2,7 +2,7 @@
 //!
 //! Exceptions, holds and approvals stay at the services that raised them, and are fetched for each view. Only the work that sites still
 //! have to ship is kept here, from facts.
-//! Must not know: customers' names and addresses; which capabilities have approvals or problems.
+//! Must not know: customers' addresses; which capabilities have approvals or problems.
 
 mod acts;
 mod advice;
@@ -33,10 +33,14 @@ use kit::{Capability, Desk};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
+pub use self::board::approvals as pending_approvals;
+
 pub struct Today;
 
 /// Anyone who may call this method may see the page.
-pub const SHOW: &str = "stockmesh.coordinator.v1.ExceptionService/ListExceptions";
+pub const SHOW: &str = "stockmesh.office.v1.ApprovalService/ListApprovals";
+/// Its callers also see held orders, sites and their exceptions. Clerks see only the problems and approvals of their own work.
+const NETWORK: &str = "stockmesh.coordinator.v1.ExceptionService/ListExceptions";
 
 impl Capability for Today {
     fn name(&self) -> &'static str {

@@ -1,4 +1,4 @@
-//! The Today page: cases by cut-off, and beside them approvals, offline sites, backorders and departures.
+//! The Today page: cases by cut-off, and beside them approvals, offline sites, backorders and orders to ship.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::stale_cache::Cached;
 use kit::web::{Cell, ExportFormat, Head, Reply, Table, Tone, badge, card, export_menu, notice, post_form, row};
 use maud::{Markup, html};
-use stockmesh_desk_core::cases::{Cause, Subject};
+use stockmesh_desk_core::cases::{Cause, Subject, Topic};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ExceptionCode, Reject};
 
@@ -96,7 +96,7 @@ fn case_row(visitor: &Visitor, names: &Names, open: &Open, is_main: bool, now: i
         p {
             a.plain href=(href) { (say::title(locale, case)) } " "
             @if !references.is_empty() { small { (links(visitor, &references)) } " " }
-            small { (say::about(locale, case)) }
+            small { (say::about(locale, names, case)) }
         }
         p { (what) " " small { (why) } }
         @if open.is_allowed && !button.is_empty() {
@@ -134,7 +134,7 @@ fn cases(visitor: &Visitor, names: &Names, listed: &[&Open], open: &[&Open], now
 }
 
 fn sidebar(visitor: &Visitor, board: &Board, now: i64) -> Markup {
-    let Board { nodes, silent, approvals, short, more_wait, next, names, .. } = board;
+    let Board { nodes, silent, approvals, short, more_wait, to_ship, to_ship_by_site, names, .. } = board;
     let locale = &visitor.locale;
     html! {
         (card(&say::approvals(board.to_approve()), html! { ul.rows { @for one in approvals {
@@ -144,16 +144,16 @@ fn sidebar(visitor: &Visitor, board: &Board, now: i64) -> Markup {
                 html! { @if one.amount.is_some() || one.quantity != 0 { b.number { (say::amount(locale, one)) } } },
             ))
         } } @if board.lacks_approvals { footer { (badge(Tone::Care, say::INCOMPLETE)) small { (say::LACKS_APPROVALS) } } } }))
-        (card(&say::offline(silent.len(), *nodes), html! { ul.rows { @for site in silent {
+        @if *nodes > 0 { (card(&say::offline(silent.len(), *nodes), html! { ul.rows { @for site in silent {
             @let age = html! { @if site.since_ms > 0 { (badge(Tone::Care, &length(now - site.since_ms))) } };
-            (row(links(visitor, &[Reference::site(locale, &site.node)]), html! { (locale.with_site_names(&site.text)) " " (say::standing(site.standing)) }, age))
-        } } }))
+            (row(links(visitor, &[Reference::site(locale, &site.node)]), html! { (names.description(locale, &Topic::default(), &site.text)) " " (say::standing(site.standing)) }, age))
+        } } })) }
         @if !short.is_empty() { (card(say::BACKORDERS, html! {
             ul.rows { @for item in short { (row(links(visitor, &[names.item(&item.item)]), "", say::waiting(item.units, item.orders))) } }
             @if *more_wait { footer { small { (say::MORE_WAIT) } } }
         })) }
-        @if !next.is_empty() {
-            (card(say::NEXT, html! { ul.rows { @for of in next { (row(locale.site(&of.node), locale.day(&of.day), say::to_ship(of.orders))) } } }))
+        @if *to_ship > 0 {
+            (card(&say::to_ship(*to_ship), html! { ul.rows { @for (site, orders) in to_ship_by_site { (row(locale.site(site), "", locale.number(*orders))) } } }))
         }
     }
 }

@@ -17,7 +17,7 @@ use stockmesh_proto::feed::v1::{CheckedCountReview, CountReview, LossDecision, R
 use stockmesh_types::{Reason, Reject};
 
 use super::exception_page::links;
-use super::{SHOW, texts as say};
+use super::{NETWORK, texts as say};
 use crate::alerts::subjects::{Names, Reference};
 
 /// Address of the page.
@@ -44,7 +44,7 @@ async fn sent(visitor: &Visitor, node: &str, matter: &SiteMatter) -> Result<Vec<
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
-    visitor.may(SHOW)?;
+    visitor.may(NETWORK)?;
     let (client, locale) = (visitor.client(), &visitor.locale);
     let (node, matter) = named(&client, &visitor.query).await?;
     let approval = approval(&client, &node, &matter);
@@ -83,7 +83,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 }
 
 pub async fn decide(visitor: Visitor, form: Form) -> Reply {
-    visitor.may(SHOW)?;
+    visitor.may(NETWORK)?;
     Ok(visitor.finish("/today", send(&visitor.client(), &form.request()?, &form).await))
 }
 

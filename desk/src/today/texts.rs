@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use desk_orders::orders::pages::with_money;
 use desk_orders::orders::texts::units as units_of;
 use kit::web::locale::Locale;
-use kit::web::problem::for_people;
 use kit::web::texts::{count, names};
 use stockmesh_desk_core::cases::{Case, Cause, Document, OtherWay, Subject};
 use stockmesh_office_proto::v1::Approval;
@@ -15,34 +14,35 @@ use stockmesh_proto::desk::v1::MatterKind;
 use stockmesh_service::text::sentence;
 use stockmesh_types::{ExceptionCode, Role};
 
+pub use stockmesh_desk_core::alerts::name;
+
 pub use super::advice::advice;
 use super::board::Open;
 use super::resolutions::Way;
-use crate::alerts::subjects::plainly;
+use crate::alerts::subjects::Names;
 
-pub const COORDINATOR: &str = "The coordinator";
+pub const COORDINATOR: &str = "The order service";
 pub const ORDER_TOTAL: &str = "As ordered, with charges and tax";
 pub const FIRST_ORDERS: &str = "Only the oldest orders are shown in full. Decide on them to see the next.";
 pub const CASES: &str = "Cases";
 pub const BY_CUT_OFF: &str = "By cut-off";
 pub const NO_CUT_OFF: &str = "No cut-off";
-pub const OWNER: &str = "Owner";
+pub const OWNER: &str = "Responsible";
 pub const MINE: &str = "Mine";
 pub const EVERYONE: &str = "Everyone's";
 pub const SITES: &str = "Sites";
 pub const ALL_SITES: &str = "All sites";
 pub const NO_CASES: &str =
-    "No case waits. Held orders, lost goods and late sites are listed here, the most urgent first.";
+    "Nothing needs attention. Held orders, lost goods and late sites are listed here, the most urgent first.";
 pub const MORE: &str = "There are more cases than fit here: resolve some of them first.";
-pub const NEXT: &str = "Next to ship";
 pub const BACKORDERS: &str = "Backordered items";
 pub const INCOMPLETE: &str = "Incomplete";
-pub const LACKS_APPROVALS: &str = "A service does not answer, so more may be waiting.";
+pub const LACKS_APPROVALS: &str = "Some approvals can't be shown just now.";
 pub const MORE_WAIT: &str = "More orders wait than are counted here, perhaps for other items.";
 pub const OPEN: &str = "Open";
 pub const SINCE: &str = "Since";
 
-pub const SUBJECT: &str = "Subject";
+pub const SUBJECT: &str = "About";
 pub const ACTIONS: &str = "Actions";
 pub const RESOLUTION: &str = "Resolution";
 pub const NO_NAMES: &str = "Leave out people's names.";
@@ -59,9 +59,9 @@ pub const SELECT: &str = "Select";
 pub const NOTE: &str = "Note";
 pub const DONE: &str = "Done";
 pub const STAYS_IF_OPEN: &str = "The case stays here as long as its cause does.";
-pub const NO_ACTION: &str = "say what is to be done";
+pub const NO_ACTION: &str = "choose an action";
 pub const NOT_OFFERED: &str = "your role can't do this for this case";
-pub const FOR_OWNER: &str = "The case's owner decides this.";
+pub const FOR_OWNER: &str = "Somebody with another role decides this.";
 pub const SERIALS: &str = "Serial numbers";
 pub const SERIALS_HINT: &str = "One for each unit, each on a line. For lots, request a count instead.";
 pub const FOUND: &str = "Units found again";
@@ -78,6 +78,7 @@ pub const DATE_CHANGED: &str = "Expected date changed";
 pub const CLOSE_REST: &str = "Close the rest";
 
 pub const YOU_ASKED: &str = "You asked: somebody else decides.";
+pub const CUSTOMER: &str = "Customer";
 pub const SITE: &str = "Site";
 pub const ORDER: &str = "Order";
 pub const DETAILS: &str = "Details";
@@ -139,61 +140,11 @@ fn hold(reason: HoldReason) -> (&'static str, &'static str) {
     match reason {
         HoldReason::Payment => ("payment", "Only once the payment is certain."),
         HoldReason::Fraud => ("a fraud check", "Only once somebody has looked at it."),
-        HoldReason::Credit => ("credit", "Finance did not release it: you answer for it."),
+        HoldReason::Credit => ("credit", "The credit check did not pass. Release it only if you accept the risk."),
         HoldReason::Address => ("an address check", "Only once the address is right."),
         HoldReason::Price => ("price approval", "Only if the customer may pay what the order says."),
         HoldReason::Review | HoldReason::Unspecified => ("review", "Money and goods stay as they are."),
     }
-}
-
-/// Names of exceptions. An unlisted exception is shown by its code.
-const RAISED: &[(ExceptionCode, &str)] = &[
-    (ExceptionCode::ShortPick, "Short pick"),
-    (ExceptionCode::PromiseBroken, "Promised stock is missing"),
-    (ExceptionCode::CutoffMissed, "Missed cut-off"),
-    (ExceptionCode::OverReceipt, "Received more than ordered"),
-    (ExceptionCode::UnderReceipt, "Received less than ordered"),
-    (ExceptionCode::LateReceipt, "Late delivery"),
-    (ExceptionCode::DamagedInTransit, "Damaged in transit"),
-    (ExceptionCode::TransferShort, "Transfer received short"),
-    (ExceptionCode::InvoiceMismatch, "Invoice differs from its order"),
-    (ExceptionCode::DuplicateInvoice, "Duplicate invoice"),
-    (ExceptionCode::SettlementDifference, "Payout or bank line differs"),
-    (ExceptionCode::FeedGap, "Records of a site are lost"),
-    (ExceptionCode::IntegrationFailed, "Integration failed"),
-    (ExceptionCode::StockoutRisk, "Stock is running out"),
-    (ExceptionCode::OverduePickup, "Overdue pickup"),
-    (ExceptionCode::ReturnFraudSuspected, "Return does not match the sale"),
-    (ExceptionCode::DocumentConflict, "Duplicate document number"),
-    (ExceptionCode::LotExpired, "Expired stock"),
-    (ExceptionCode::UnitsUnidentified, "Units without lot or serial number"),
-    (ExceptionCode::CountVariance, "Count variance"),
-    (ExceptionCode::RefundExceeded, "Refunded more than was due"),
-    (ExceptionCode::LossReported, "Loss reported"),
-    (ExceptionCode::TaxesDiffer, "Tax differs from our rates"),
-    (ExceptionCode::PaymentMissing, "Not paid in full"),
-    (ExceptionCode::RefundNotPaid, "Refund did not reach the customer"),
-    (ExceptionCode::PaymentDisputed, "Payment disputed"),
-    (ExceptionCode::Overpaid, "Overpaid"),
-    (ExceptionCode::ParcelReturned, "Parcel returned undelivered"),
-    (ExceptionCode::ParcelLost, "Parcel lost by the carrier"),
-    (ExceptionCode::LabelRefused, "Carrier refused the label"),
-    (ExceptionCode::NotBooked, "Not posted to the books"),
-    (ExceptionCode::ReturnOverdue, "Return of an exchange is overdue"),
-    (ExceptionCode::GiftCardUnknown, "Unknown gift card used"),
-    (ExceptionCode::BarcodeShared, "Duplicate barcode"),
-    (ExceptionCode::BankAccountChanged, "Supplier's bank account changed"),
-    (ExceptionCode::SupplierChangedOrder, "Supplier changed an order"),
-    (ExceptionCode::GiftCardUncovered, "Gift card did not cover a sale"),
-    (ExceptionCode::RestoreUnchecked, "Check after a restore"),
-    (ExceptionCode::LimitExceeded, "A till went beyond a limit"),
-];
-
-/// Name of an exception code.
-pub fn name(code: u32) -> &'static str {
-    ExceptionCode::from_number(code).map_or("Something is wrong", |code| {
-        RAISED.iter().find(|(known, _)| *known == code).map_or(code.code(), |(_, name)| name)
-    })
 }
 
 pub fn owner(role: &str) -> String {
@@ -206,12 +157,12 @@ pub fn close_rest_effect(missing: i64, claimed: i64) -> String {
 }
 
 /// The details of a subject. A hold's note is a person's own text, so only its amounts are reworded.
-pub fn description(locale: &Locale, subject: &Subject) -> String {
+pub fn description(locale: &Locale, known: &Names, subject: &Subject) -> String {
     let is_hold = subject.exception == 0 && subject.topic.document.is_empty();
     if is_hold {
         with_money(locale, &subject.text, &subject.currency_code)
     } else {
-        locale.with_site_names(&for_people(&plainly(locale, &subject.text)))
+        known.description(locale, &subject.topic, &subject.text)
     }
 }
 
@@ -241,7 +192,9 @@ pub fn title(locale: &Locale, case: &Case) -> String {
             OPERATIONS.iter().find(|(document, _)| is_about(*document)).map_or(name(code), |(_, name)| *name)
         }
     };
-    let is_of_payment = case.is(ExceptionCode::Overpaid) || case.is(ExceptionCode::PaymentMissing);
+    let is_of_payment = [ExceptionCode::Overpaid, ExceptionCode::PaymentMissing, ExceptionCode::RefundNotPaid]
+        .into_iter()
+        .any(|code| case.is(code));
     match case.subjects.as_slice() {
         [one] if is_of_payment && !one.order_id.is_empty() => format!("{name}: {}", one.order_id),
         [_] => name.to_owned(),
@@ -250,10 +203,10 @@ pub fn title(locale: &Locale, case: &Case) -> String {
 }
 
 /// The first of a case's descriptions.
-pub fn about(locale: &Locale, case: &Case) -> String {
+pub fn about(locale: &Locale, known: &Names, case: &Case) -> String {
     let mut texts = case.subjects.iter().filter(|of| !of.text.is_empty());
     let Some(first) = texts.next() else { return String::new() };
-    let text = description(locale, first);
+    let text = description(locale, known, first);
     match texts.count() {
         0 => text,
         more => format!("{text} ({more} more)"),
@@ -288,8 +241,8 @@ pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
         ),
         Way::Cancel => {
             let units = units_of(case.subjects.iter().map(|subject| subject.units).sum());
-            let why = "No site has the goods, and none are expected. What was paid for them is owed then.";
-            of(&format!("Cancel what is out of stock: {units}"), why, &format!("Cancel {units}"))
+            let why = "No site has the goods, and none are expected. Any payment for them is then to refund.";
+            of(&format!("Cancel the {units} out of stock"), why, &format!("Cancel {units}"))
         }
         Way::PayBack => {
             let why = "It goes back the way it was paid. Goods and price stay as they are.";
@@ -298,7 +251,7 @@ pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
         Way::Settle => {
             let why = Role::named(&case.owner).map(|_| format!("For the {}", case.owner)).unwrap_or_default();
             of(
-                "Close it, once it is resolved",
+                "Mark it as resolved once it is dealt with",
                 &why,
                 &format!("Resolve {}", counted(case.subjects.len(), "problem", "problems")),
             )
@@ -330,10 +283,10 @@ pub fn offline(offline: usize, nodes: usize) -> String {
 
 pub fn standing(standing: NodeStanding) -> &'static str {
     match standing {
-        NodeStanding::Unspecified => "It sells on from its own stock.",
-        NodeStanding::Recovering => "It recovers: nothing is promised from it.",
+        NodeStanding::Unspecified => "It keeps selling from its own stock.",
+        NodeStanding::Recovering => "It is recovering, and gets no orders meanwhile.",
         NodeStanding::Lost => "It was given up as lost.",
-        NodeStanding::Unreported => "Its report after the restore is not in.",
+        NodeStanding::Unreported => "It has not reported since the restore.",
     }
 }
 

@@ -15,7 +15,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::acts::{MOST, run};
-use super::{SHOW, texts as say};
+use super::{NETWORK, texts as say};
 
 /// Address of the page.
 pub const ADDRESS: &str = "/today/transfers";
@@ -68,7 +68,7 @@ pub fn merge(approvals: &mut Vec<Approval>) {
 
 /// The page that lists all requested transfers, each ticked.
 pub async fn show(visitor: Visitor) -> Reply {
-    visitor.may(SHOW)?;
+    visitor.may(NETWORK)?;
     let (client, locale) = (visitor.client(), &visitor.locale);
     let drafts = if client.may(KIND.decide) { soon(drafts(&client)).await? } else { Vec::new() };
     if drafts.is_empty() {
@@ -113,7 +113,7 @@ async fn one(client: &ServiceClient, releases: bool, request_id: String, transfe
 
 /// Releases or cancels the ticked transfers.
 pub async fn decide(visitor: Visitor, form: Form) -> Reply {
-    visitor.may(SHOW)?;
+    visitor.may(NETWORK)?;
     let (client, request, releases) = (visitor.client(), form.request()?, form.get("do") != "cancel");
     let calls = form.all("of").take(MOST).enumerate();
     let calls: Vec<_> = calls.map(|(n, id)| one(&client, releases, nth_request(&request, n), id.to_owned())).collect();

@@ -207,6 +207,6 @@ async fn exceptions_reach_their_owners_once() {
     desk = machine.start();
     tokio::time::sleep(Duration::from_secs(3)).await;
     let all = mails();
-    assert!(all.len() == 1 && all[0].contains("Subject: critical: promise broken: no 2\r\n"), "{all:#?}");
+    assert!(all.len() == 1 && all[0].contains("Subject: Urgent: Promised stock is missing: No 2.\r\n"), "{all:#?}");
     assert_eq!(desk.json(&["alert", "list"]).as_array().map(Vec::len), Some(2));
 }
