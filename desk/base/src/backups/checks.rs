@@ -19,6 +19,15 @@ pub const ADDRESS: &str = "/restore-checks";
 pub const LIST: &str = "stockmesh.office.v1.RestoreCheckService/ListRestoreChecks";
 const CONFIRM: &str = "stockmesh.office.v1.RestoreCheckService/ConfirmRestoreCheck";
 const MAX_LISTED: usize = 500;
+/// For each kind of check, the page on which it is made.
+const PAGES: [(&str, &str, &str); 6] = [
+    ("access", "/settings/people", "Open people"),
+    ("customers", "/orders", "Open orders"),
+    ("gift_cards", "/gift-cards", "Open gift cards"),
+    ("office", "/settings/audit", "Open the audit log"),
+    ("payments", "/payables/runs", "Open payment runs"),
+    ("purchases", "/purchase-orders", "Open purchase orders"),
+];
 
 pub(super) fn source() -> Source {
     let problem = |RestoreCheck { number, text, time_ms, .. }| {
@@ -56,7 +65,10 @@ pub(super) async fn show(visitor: Visitor) -> kit::web::Reply {
     let rows = html! {
         @for check in &open {
             div.body.check {
-                p id=(format!("check-{}", check.number)) { (check.text) "." }
+                p id=(format!("check-{}", check.number)) {
+                    (visitor.locale.with_site_names(&check.text)) "."
+                    @for (_, path, label) in PAGES.iter().filter(|(kind, ..)| *kind == check.kind) { " " a href=(path) { (label) } }
+                }
                 @if may {
                     (post_form(ADDRESS, &[("number", &check.number.to_string())], html! {
                         button aria-describedby=(format!("check-{}", check.number)) { "Mark as checked" }

@@ -79,6 +79,11 @@ impl SignInState {
 }
 
 async fn check_attempts(desk: &Desk, who: &[String]) -> Result<(), Reject> {
+    check_attempts_at(desk, who, "passwords").await
+}
+
+/// `secrets` names what was mistyped, in the plural.
+async fn check_attempts_at(desk: &Desk, who: &[String], secrets: &str) -> Result<(), Reject> {
     let mut wait_ms = 0;
     for who in who {
         wait_ms = wait_ms.max(ATTEMPTS.get(desk, who).await?.unwrap_or_default().wait_ms(now_ms()));
@@ -86,7 +91,7 @@ async fn check_attempts(desk: &Desk, who: &[String]) -> Result<(), Reject> {
     if wait_ms == 0 {
         return Ok(());
     }
-    let message = format!("too many wrong passwords: try again in {} seconds", wait_ms / 1_000 + 1);
+    let message = format!("too many wrong {secrets}: try again in {} seconds", wait_ms / 1_000 + 1);
     Err(Reject::new(Reason::TooManyAttempts, message))
 }
 
@@ -245,7 +250,7 @@ pub(super) async fn check_code(desk: &Arc<Desk>, name: &str, typed: &str) -> Res
     let who = [format!("code {}", name.to_lowercase())];
     // One at a time, so that many guesses at once count as many.
     let _alone = desk.get::<SignInState>().proving.lock().await;
-    check_attempts(desk, &who).await?;
+    check_attempts_at(desk, &who, "codes").await?;
     let (keys, by, typed) =
         (desk.keys.clone(), Principal { kind: PrincipalKind::User, id: name.to_owned() }, typed.to_owned());
     let is_right =

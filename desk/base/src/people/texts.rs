@@ -54,7 +54,7 @@ pub const ACTIONS: &str = "Actions";
 pub const HISTORY: &str = "History";
 pub const SHOW_HISTORY: &str = "Show all changes";
 pub const SHOW_ACTIONS: &str = "Show their actions";
-pub const NO_ACTION: &str = "say what is to be done";
+pub const NO_ACTION: &str = "choose an action";
 
 pub const ADD_PERSON: &str = "Add person";
 pub const ADD_SYSTEM: &str = "Add system";
@@ -192,9 +192,39 @@ pub fn ways(account: &Account) -> String {
     ways.into_iter().filter_map(|(has, way)| has.then_some(way)).collect::<Vec<_>>().join(", ")
 }
 
+/// Logged actions whose codes are no words by themselves.
+const ACTION_NAMES: [(&str, &str); 15] = [
+    ("badge.given", "Badge issued"),
+    ("badge.taken", "Badge revoked"),
+    ("key.overlap_began", "Key replaced"),
+    ("purchase.approved_first", "Purchase order got its first approval"),
+    ("purchase.revoke_link", "Supplier's link revoked"),
+    ("supplier.apply", "Supplier's change took effect"),
+    ("supplier.approve", "Supplier approved"),
+    ("supplier.bank_account", "Supplier's bank account entered"),
+    ("supplier.block", "Supplier blocked or unblocked"),
+    ("supplier.change", "Supplier changed"),
+    ("supplier.create", "Supplier added"),
+    ("supplier.item", "Supplier's item changed"),
+    ("supplier.reject", "Supplier rejected"),
+    ("supplier.request", "Supplier submitted for approval"),
+    ("webhook.test", "Webhook tested"),
+];
+
 /// A logged action or field in words: `order.placed` is `Order placed`.
 pub fn label(code: &str) -> String {
-    sentence(&code.replace("sign_in", "sign-in").replace(['.', '_'], " "))
+    if let Some((_, name)) = ACTION_NAMES.iter().find(|(known, _)| *known == code) {
+        return (*name).to_owned();
+    }
+    let code = code.trim_end_matches("_minor").replace("sign_in", "sign-in");
+    let words = code.split(['.', '_']).map(|word| match word {
+        "vat" => "VAT",
+        "iban" => "IBAN",
+        "node" => "site",
+        "desk" => "office",
+        word => word,
+    });
+    sentence(&words.collect::<Vec<_>>().join(" "))
 }
 
 #[cfg(test)]
@@ -202,6 +232,12 @@ mod tests {
     use stockmesh_types::Role;
 
     use super::*;
+
+    #[test]
+    fn logged_codes_read_as_words() {
+        let labels = ["vat_return.filed", "supplier.approve", "approvals.payment_minor"].map(label);
+        assert_eq!(labels, ["VAT return filed", "Supplier approved", "Approvals payment"]);
+    }
 
     #[test]
     fn every_role_is_explained() {
