@@ -48,6 +48,8 @@ pub struct Desk {
     pub fleet: Arc<Fleet>,
     /// The network's sites, with their names.
     pub sites: SiteDirectory,
+    /// The current SKUs of renamed items.
+    pub skus: crate::web::SkuDirectory,
     /// Becomes true when the process shuts down; for jobs, also when the lease ends.
     pub stopping: tokio::sync::watch::Receiver<bool>,
     pub(crate) following: Arc<Following>,
@@ -85,7 +87,7 @@ impl Desk {
     /// The locale of the settings, with the current names of sites.
     #[must_use]
     pub fn locale(&self) -> Locale {
-        Locale::new(&self.config).with_sites(&self.sites)
+        Locale::new(&self.config).with_sites(&self.sites).with_skus(&self.skus)
     }
 
     /// Result of the last read of finance's archive, for pages that say whether figures from nodes' facts are complete.

@@ -170,6 +170,7 @@ pub(crate) fn open_desk(
         finance: Cluster::new(Dialer::new(security.clone()), config.finance.clone(), TIMEOUT),
         fleet,
         sites,
+        skus: web::SkuDirectory::default(),
         waiting: Arc::default(),
         writer,
         security: security.clone(),

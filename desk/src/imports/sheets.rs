@@ -282,6 +282,8 @@ pub async fn minimums(job: &Job<'_>, outcome: &mut Outcome) -> Result<(), Failur
         (format!("{item} at {node}"), Some(StockMinimum { item, node, quantity: Some(quantity) }))
     });
     sheet.refuse_doubled();
+    let skus = sheet.rows.iter_mut().map(|(_, one)| &mut one.item).collect();
+    catalog::resolve_skus(desk, skus).await?;
     let known = catalog::fresh_names(desk, sheet.rows.iter().map(|(_, one)| one.item.clone()).collect()).await?;
     let unknown = sheet.rows.iter().filter(|(_, one)| !known.contains_key(&one.item));
     let unknown: Vec<Fault> = unknown.map(|(line, one)| sheet.fault(*line, "item", say::no_item(&one.item))).collect();

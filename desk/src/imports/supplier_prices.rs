@@ -37,7 +37,7 @@ struct Update {
 fn find_item(connection: &Connection, supplier_id: &str, row: &Row<'_>) -> Result<Option<String>, StoreError> {
     let mut found = Vec::new();
     if let Some(sku) = row.code("our_sku") {
-        found.extend(catalog::names(connection, [sku])?.into_keys());
+        found.extend(catalog::names(connection, [catalog::item_of_sku(connection, &sku)?])?.into_keys());
     } else {
         found.extend(suppliers::item_by_number(connection, supplier_id, &row.text("supplier_sku"))?);
     }

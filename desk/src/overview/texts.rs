@@ -77,8 +77,8 @@ pub fn without_cost(net: &str) -> String {
     format!("{net} net sales, cost not known")
 }
 
-pub fn margin_on(margin: &str, net: &str) -> String {
-    format!("{margin} on {net} net sales")
+pub fn margin_on(margin: &str, costed: &str, lacks_costs: bool) -> String {
+    format!("{margin} on {costed} net sales{}", if lacks_costs { " whose cost is known" } else { "" })
 }
 
 pub fn sold(item: &str, units: &str) -> String {

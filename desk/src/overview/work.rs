@@ -94,7 +94,12 @@ pub async fn low_stock(visitor: &Visitor, site: &str) -> Result<Markup, Reject> 
             badge(Tone::Care, &say::left(&visitor.locale.number(position.quantities.unwrap_or_default().available)))
         };
         let href = address("/stock/item", &[("item", item.as_str())]);
-        link_row(&href, item_name(Some(&name), &item), say::on_order(&item, position.incoming), end)
+        link_row(
+            &href,
+            item_name(Some(&name), &item),
+            say::on_order(&visitor.locale.sku(&item), position.incoming),
+            end,
+        )
     };
     let shown: Vec<Markup> = found.items.into_iter().map(item_row).collect();
     let (counts, gaps) = (found.counts.unwrap_or_default(), found.gaps.unwrap_or_default());

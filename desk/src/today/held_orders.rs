@@ -64,7 +64,7 @@ async fn order_card(visitor: &Visitor, order: &Order, entity: Option<&str>) -> R
     let customer_name = customers.get(customer).unwrap_or(if is_generated(customer) { "" } else { customer });
     let table = Table::<OrderLine>::new()
         .column(ITEM, |line| {
-            Cell::text(item_name(names.get(sku(line)).map_or("", String::as_str), sku(line))).note(sku(line))
+            Cell::text(item_name(names.get(sku(line)).map_or("", String::as_str), sku(line))).sku_note(sku(line))
         })
         .column(QUANTITY, |line| Cell::number(line.quantity))
         .column(EACH, |line| Cell::money((amount_minor(line) + line.quantity / 2) / line.quantity.max(1), currency))

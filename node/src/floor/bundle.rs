@@ -308,7 +308,8 @@ fn lowest(view: &View<'_>, key: &StockKey) -> Option<i64> {
 pub async fn code(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let Ok(today) = floor.today(&person.node).await else { return json_answer(&CodeEntry::default()) };
     let is_back = query(&uri, "lowest") == "yes";
-    let (text, prices) = (query(&uri, "code"), floor.prices(&person.node).list(today).await);
+    let text = floor.items(&person).item_of(query(&uri, "code")).await;
+    let prices = floor.prices(&person.node).list(today).await;
     let bundles = floor.items(&person).bundles();
     let look = move |view: &View<'_>| {
         let scanned = read(&text, view.state.date_of(view.now))?;

@@ -34,14 +34,23 @@ pub struct Appearance {
     /// Path of the picture; empty: none.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub picture: String,
+    /// The current SKU of a renamed item; empty: its id is its SKU.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub sku: String,
 }
 
 impl Appearance {
+    /// The SKU to show for the item with this id.
+    #[must_use]
+    pub fn sku_of<'a>(&'a self, item: &'a str) -> &'a str {
+        if self.sku.is_empty() { item } else { &self.sku }
+    }
+
     /// The picture beside the options, as `appearance` in `parts.js` draws them.
     #[must_use]
     pub fn markup(&self) -> Markup {
         html! {
-            @if *self != Self::default() {
+            @if !self.picture.is_empty() || !self.options.is_empty() {
                 div.looks {
                     @if !self.picture.is_empty() { img src=(self.picture) alt=""; }
                     @for (name, value) in &self.options { p { small { (name) } " " b { (value) } } }
@@ -75,6 +84,7 @@ impl Floor {
             if !item.name.is_empty() {
                 *name = full_name(item);
             }
+            appearance.sku = item.given_skus.last().cloned().unwrap_or_default();
             appearance.options = item.options.iter().map(|one| (one.name.clone(), one.value.clone())).collect();
             if !item.picture.is_empty() {
                 appearance.picture = format!("/picture/{}", item.picture);

@@ -137,6 +137,7 @@ pub async fn scan(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     if let Some(pickup) = of_customer(&floor, &person, &code).await {
         return redirect(&pickup);
     }
+    let code = floor.items(&person).item_of(code).await;
     let bundles = floor.items(&person).bundles();
     let look = move |view: &View<'_>| match page_of(view, &code, &query(&uri, "at")) {
         Err(reject) if reject.reason == Reason::UnknownScan => {

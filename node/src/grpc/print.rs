@@ -134,6 +134,7 @@ pub(super) async fn packing_slip(
             if !line.serials.is_empty() {
                 name = format!("{name} (serial numbers: {})", line.serials.join(", "));
             }
+            let sku = master.get(&sku).map_or(sku.as_str(), crate::items::current_sku).to_owned();
             [name, sku, line.quantity.to_string(), if line.later > 0 { line.later.to_string() } else { String::new() }]
         };
         let (from, goods) = (api.sites().sender(&body.node), parcel.lines.iter().map(cells).collect());

@@ -192,7 +192,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let (names, supplier) = visitor.desk.readers.read(read).await?;
     let lines = Table::<SupplierInvoiceLine>::new()
         .column(say::ITEM_OR_ACCOUNT, |line| match &line.stock_key {
-            Some(key) => Cell::text(&key.item).note(names.get(&key.item).map_or("", String::as_str)),
+            Some(key) => Cell::sku(&key.item).note(names.get(&key.item).map_or("", String::as_str)),
             None if line.landed_cost.is_some() => Cell::text(say::LANDED_COST),
             None if line.carriage => Cell::text(say::CARRIAGE),
             None if line.deposit => Cell::text(say::DEPOSIT),

@@ -100,7 +100,7 @@ impl OrderMatch {
     pub(super) fn card(&self, locale: &Locale, lines: &[SupplierInvoiceLine], currency: &str) -> Markup {
         let goods: Vec<SupplierInvoiceLine> = lines.iter().filter(|line| line.stock_key.is_some()).cloned().collect();
         let table = Table::<SupplierInvoiceLine>::new()
-            .column(say::ITEM, |line| Cell::text(item(line)))
+            .column(say::ITEM, |line| Cell::sku(item(line)))
             .column(say::UNITS_ORDERED, |line| match self.ordered(line) {
                 Some(ordered) => {
                     Cell::number(ordered.quantity).note(locale.money(ordered.cost_minor, &self.order.currency_code))

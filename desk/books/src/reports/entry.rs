@@ -91,7 +91,7 @@ pub async fn show(visitor: &Visitor) -> Reply {
     let details = facts(&[
         (say::POSTED, &full_day(locale, &entry.posting_date)),
         (say::HAPPENED, &full_day(locale, &entry.effective_date)),
-        (say::ENTITY, &entry.entity),
+        (say::ENTITY, &crate::bookkeeping::other_entity(&entry.entity)),
         (say::CURRENCY, &entry.currency_code),
     ]);
     let main = html! {

@@ -69,7 +69,7 @@ pub async fn entries(
 }
 
 pub fn description(visitor: &Visitor, entry: &JournalEntry) -> String {
-    sentence(&visitor.locale.with_site_names(&entry.description.replace(" po/", " ")))
+    sentence(&visitor.locale.with_site_names(&kit::web::problem::in_trade_words(&entry.description)))
 }
 
 /// The entries that an address selects.
@@ -215,7 +215,7 @@ async fn options(visitor: &Visitor) -> Result<[(&'static str, &'static str, Opti
     }
     let sites = visitor.desk.sites.all().into_iter().map(|site| site.id).collect();
     Ok([
-        filter("entity", say::ENTITY, entities, &|entity| entity.to_owned()),
+        filter("entity", say::ENTITY, entities, &|entity| crate::bookkeeping::entity_name(entity).to_owned()),
         filter("currency", say::CURRENCY, currencies, &|code| code.to_owned()),
         filter("account", say::ACCOUNT, accounts, &|account| account_name(visitor, account)),
         filter("site", say::SITE, sites, &|key| site_name(locale, key)),

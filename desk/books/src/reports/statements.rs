@@ -1,6 +1,5 @@
 //! The income statement and the balance sheet, of one legal entity or consolidated. Each account leads to its entries.
 
-use kit::web::problem::for_people;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ServiceClient, ask, is_down, soon};
 use kit::web::{Cell, Column, ExportFormat, Head, Period, Reply, Table, Tone, export_menu, notice};
@@ -10,12 +9,14 @@ use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
 use stockmesh_proto::finance::v1::{
     GetBalanceSheetRequest, GetIncomeStatementRequest, Statement, StatementLine, StatementLineKind,
 };
-use stockmesh_types::Reject;
+use stockmesh_types::{Reason, Reject};
 
 use super::accounts::account_name;
 use super::choices::{BooksChoice, books};
 use super::months::{Span, YearStart, month};
 use super::{journal, texts as say};
+use crate::bookkeeping::finding;
+use crate::vat::rate_link;
 
 pub const INCOME: &str = "/reports/income-statement";
 pub const BALANCE: &str = "/reports/balance-sheet";
@@ -129,7 +130,11 @@ async fn show(visitor: &Visitor, kind: Kind) -> Reply {
     let (is_group, export) = (!visitor.query.get("group").is_empty(), ExportFormat::of(&visitor.query)?);
     let (statements, refusal) = match load(&client, kind, period, is_group).await {
         // Books in several currencies may lack a group currency, or its rates.
-        Err(reject) if is_group && export.is_none() && !is_down(&reject) => (Vec::new(), Some(reject)),
+        Err(reject)
+            if (is_group || reject.reason == Reason::UnknownExchangeRate) && export.is_none() && !is_down(&reject) =>
+        {
+            (Vec::new(), Some(reject))
+        }
         found => (found?, None),
     };
     let choice = BooksChoice::new(visitor, statements.iter().map(|one| books(&one.entity, &one.currency_code)));
@@ -155,7 +160,11 @@ async fn show(visitor: &Visitor, kind: Kind) -> Reply {
         @if statement.difference_minor != 0 {
             (notice(Tone::Stop, say::out_of_balance(&locale.money(statement.difference_minor, currency))))
         }
-        @if let Some(reject) = &refusal { (notice(Tone::Care, for_people(&reject.message))) }
+        @if let Some(reject) = &refusal {
+            (notice(Tone::Care, html! {
+                (finding(locale, &reject.message, "")) @if reject.reason == Reason::UnknownExchangeRate { (rate_link(visitor)) }
+            }))
+        }
         @else if rows.is_empty() { div.card { div.empty { p { (say::NOTHING_POSTED) } a.button href=(journal::ADDRESS) { (say::ALL_ENTRIES) } } } }
         @else { div.card.statement { div.list { (table.render(locale, &rows)) } } }
     };

@@ -163,25 +163,6 @@ pub const INDEX: [(&str, [Report; 3]); 3] = [
     ),
 ];
 
-/// Accounts whose name is an abbreviation, or unclear without its first part.
-pub const ACCOUNT_NAMES: [(&str, &str); 15] = [
-    ("Assets:Accruals", "Accrued income"),
-    ("Assets:InTransit", "Goods in transit"),
-    ("Assets:PspClearing", "Due from customers and payment providers"),
-    ("Assets:VatOnDeposits", "VAT on deposits"),
-    ("Expenses:Interest", "Interest paid"),
-    ("Expenses:It", "IT"),
-    ("Expenses:Other", "Other expenses"),
-    ("Income:Breakage", "Expired gift cards and credit"),
-    ("Income:Interest", "Interest received"),
-    ("Income:Other", "Other income"),
-    ("Liabilities:Accruals", "Accrued expenses"),
-    ("Liabilities:Grni", "Goods received, not invoiced"),
-    ("Liabilities:IncomeTax", "Income tax payable"),
-    ("Liabilities:OutputVat", "VAT due on prepayments"),
-    ("Liabilities:VatDue", "VAT return to pay"),
-];
-
 pub fn books(books: &Books) -> String {
     match (books.entity.as_str(), books.currency.as_str()) {
         ("", _) => "All companies".to_owned(),

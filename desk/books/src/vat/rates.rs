@@ -63,3 +63,8 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
         }
     }
 }
+
+/// The link to the form, after a sentence; empty for a visitor who may not enter rates.
+pub fn link(visitor: &Visitor) -> maud::Markup {
+    maud::html! { @if visitor.client().may(RECEIVE) { " " a href=(ADDRESS) { (say::ENTER_RATE) } } }
+}

@@ -143,7 +143,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     .await
     {
         Err(reject) if reject.reason == Reason::UnknownExchangeRate => {
-            let enter = html! { @if client.may(rates::RECEIVE) { " " a href=(rates::ADDRESS) { (say::ENTER_RATE) } } };
+            let enter = rates::link(&visitor);
             return Ok(visitor.page(
                 Head::new(say::RETURN),
                 notice(Tone::Care, html! { (finding(locale, &reject.message, "")) (enter) }),

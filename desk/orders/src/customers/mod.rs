@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use desk_base::order_facts;
+use desk_catalog::prices::order_quotes::counts_as_order;
 use desk_catalog::prices::{Buyer, Buyers};
 use kit::config::Config;
 use kit::jobs::Task;
@@ -139,7 +140,7 @@ impl Capability for Customers {
 fn buyer(connection: &Connection, reference: &str) -> Result<Buyer, StoreError> {
     let (id, mut is_new) = (tables::resolve(connection, reference)?, true);
     for named in with_aliases(connection, vec![id.clone()])? {
-        is_new = is_new && !order_facts::any_of_customer(connection, &named, |_| Ok(true))?;
+        is_new = is_new && !order_facts::any_of_customer(connection, &named, |id| counts_as_order(connection, id))?;
     }
     Ok(Buyer { group: group_of(connection, &id)?, id, is_new })
 }

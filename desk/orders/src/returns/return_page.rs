@@ -81,7 +81,7 @@ fn goods(visitor: &Visitor, one: &ListedReturn, names: &Names, reasons: &[Return
     let sees_stock = visitor.client().may(STOCK);
     let table = Table::<ListedReturnLine>::new()
         .column(ITEM, |line| {
-            let cell = Cell::text(name(names, &line.item)).note(&line.item);
+            let cell = Cell::text(name(names, &line.item)).sku_note(&line.item);
             if sees_stock { cell.link(address("/stock/item", &[("item", &line.item)])) } else { cell }
         })
         .column(QUANTITY, |line| Cell::number(line.quantity))

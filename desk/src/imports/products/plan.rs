@@ -167,6 +167,9 @@ impl Planner {
     }
 
     fn entry(&mut self, connection: &Connection, mut product: sheet::Product) -> Result<Entry, Stop> {
+        for variant in &mut product.variants {
+            variant.sku = items::catalog::item_of_sku(connection, &variant.sku)?;
+        }
         let known = self.find(connection, &product)?;
         let classes = self.taxes.classes(&mut product, &known)?;
         if !self.taxes.has_rates() && product.tax_class.as_ref().is_some_and(|class| !class.is_empty()) {

@@ -34,7 +34,7 @@ export async function wanting(item, { jobs, orders }) {
  */
 export function search(query, { codes }) {
   const words = query.toLowerCase().trim().split(/\s+/);
-  const found = Object.values(codes).filter((one) => one.item && words.every((word) => `${one.item} ${one.name}`.toLowerCase().includes(word)));
+  const found = Object.values(codes).filter((one) => one.item && words.every((word) => `${one.item} ${one.sku ?? ''} ${one.name}`.toLowerCase().includes(word)));
   return [...new Map(found.map((one) => [one.item, one])).values()].slice(0, MOST_FOUND);
 }
 
@@ -64,7 +64,7 @@ const putAway = (goods, from) => [
 export async function drawCached({ pathname, searchParams }, bundle, main, foot) {
   const [item, from, query] = ['item', 'from', 'q'].map((name) => searchParams.get(name));
   if (pathname === '/find' && query) {
-    main.replaceChildren(el('section', { class: 'plate' }, el('h1', {}, query)), links(search(query, bundle).map((one) => [address(one.item), one.name, one.item ?? ''])));
+    main.replaceChildren(el('section', { class: 'plate' }, el('h1', {}, query)), links(search(query, bundle).map((one) => [address(one.item), one.name, one.sku ?? one.item ?? ''])));
     return true;
   }
   const goods = Object.values(bundle.codes).find((one) => one.item === item);

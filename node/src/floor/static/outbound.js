@@ -30,7 +30,7 @@ function plate(head, huge, ...below) {
 }
 
 /** @param {import('./parts.js').Looks & { name: string, item: string }} of */
-const described = (of) => [el('p', {}, of.name, ' ', el('small', { class: 'sku' }, `${t('out_sku')} ${of.item}`)), appearance(of)];
+const described = (of) => [el('p', {}, of.name, ' ', el('small', { class: 'sku' }, `${t('out_sku')} ${of.sku ?? of.item}`)), appearance(of)];
 
 /**
  * @param {Job} job
@@ -241,7 +241,7 @@ export async function work(job, main, foot) {
    */
   function row(line, rest) {
     const faults = /** @type {const} */ (['bad', 'gone']).filter((kind) => marks.count(kind, line));
-    const name = [picture(line), el('span', {}, line.place && el('b', { class: 'bin' }, line.place), ` ${line.name} `, el('small', {}, line.item))];
+    const name = [picture(line), el('span', {}, line.place && el('b', { class: 'bin' }, line.place), ` ${line.name} `, el('small', {}, line.sku ?? line.item))];
     const choose = () => inTurn(() => { chosen = line.id; scrollTo(0, 0); });
     return el('li', { class: 'goods-row' }, rest ? el('button', { type: 'button', class: 'name', onclick: choose }, ...name) : el('span', {}, ...name),
       el('b', {}, job.walk ? `${rest}` : progress(line, rest)),

@@ -1,7 +1,7 @@
 // Types of parts.js, for scripts that are type-checked.
 
 export type Child = Node | string | null | undefined;
-export interface Looks { picture?: string; options?: [string, string][] }
+export interface Looks { sku?: string; picture?: string; options?: [string, string][] }
 
 export function el<K extends keyof HTMLElementTagNameMap>(name: K, attributes?: Record<string, unknown>, ...children: Child[]): HTMLElementTagNameMap[K];
 export function say(kind: 'fine' | 'care' | 'stop', text: string, next?: boolean): void;

@@ -44,7 +44,7 @@ async function search(text) {
   const found = await request(`/till/goods.json?q=${encodeURIComponent(text)}`);
   if (found?.ok) return found.goods;
   const words = text.toLowerCase().split(/\s+/);
-  const fitting = Object.values(await cached()).filter((one) => one.item && words.every((word) => `${one.name} ${one.item}`.toLowerCase().includes(word)));
+  const fitting = Object.values(await cached()).filter((one) => one.item && words.every((word) => `${one.name} ${one.item} ${one.sku ?? ''}`.toLowerCase().includes(word)));
   return [...new Map(fitting.map((one) => [one.item, one])).values()].slice(0, RESULTS);
 }
 

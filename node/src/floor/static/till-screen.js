@@ -220,7 +220,7 @@ export const plate = (head, figure, below) => el('section', { class: 'plate' }, 
 export const row = (name, figure, ...more) => el('li', {}, typeof name === 'string' ? el('span', {}, name) : name, el('b', {}, figure), ...more);
 
 /** Picture, name with size and colour, and SKU. @param {Goods} goods */
-export const described = (goods, detail = '') => [picture(goods), el('span', {}, goods.name, ' ', el('small', {}, [goods.item, detail].filter(Boolean).join(' · ')))];
+export const described = (goods, detail = '') => [picture(goods), el('span', {}, goods.name, ' ', el('small', {}, [goods.sku ?? goods.item, detail].filter(Boolean).join(' · ')))];
 
 /** @param {string} name @param {string} count @param {(by: number) => unknown} change */
 export const stepper = (name, count, change) => el('div', { class: 'stepper' },

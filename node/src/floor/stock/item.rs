@@ -117,7 +117,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
     let main = html! {
         section.plate {
             h1 { (goods.name) " " (huge(&t.n(if is_missing { t.inbound.n_on_record } else { t.inbound.n_available }, goods.spare))) }
-            p { @if let Some(price) = &price { b { (price) } " · " } (sku) }
+            p { @if let Some(price) = &price { b { (price) } " · " } (goods.appearance.sku_of(&sku)) }
             (goods.appearance.markup())
         }
         @if is_missing { p.said { span.care { (t.inbound.reported_missing) } } }

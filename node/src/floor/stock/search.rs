@@ -16,9 +16,11 @@ const MOST_FOUND: usize = 50;
 /// Items whose name or SKU has every word of the query.
 async fn found(visit: &Visit) -> Result<Vec<Line>, Reject> {
     let words: Vec<String> = visit.query("q").to_lowercase().split_whitespace().take(8).map(str::to_owned).collect();
+    let given = visit.floor.items(&visit.person).given_skus().await;
     let look = move |view: &View<'_>| {
         let fitting = view.state.items().take_while(|_| !words.is_empty()).filter(|(id, item)| {
-            let text = format!("{id} {}", item.description).to_lowercase();
+            let text = format!("{id} {} {}", given.get(id.as_str()).map_or("", String::as_str), item.description)
+                .to_lowercase();
             words.iter().all(|word| text.contains(word.as_str()))
         });
         Ok(fitting.take(MOST_FOUND).map(|(id, _)| line_of(view, &StockKey::of(id.clone()), String::new())).collect())
@@ -42,7 +44,7 @@ fn results(visit: &Visit, title: &str, kept: &[&str], found: &[Line], address: i
         ul.work { @for goods in found {
             li { a href=(address(&goods.item)) {
                 b { @if !goods.appearance.picture.is_empty() { img src=(goods.appearance.picture) alt=""; } (goods.name) } " "
-                small { (goods.item) } " " span.count { (goods.spare) }
+                small { (goods.appearance.sku_of(&goods.item)) } " " span.count { (goods.spare) }
             } }
         } }
         @if found.len() == MOST_FOUND { p { (t.inbound.more_found) } }
@@ -75,7 +77,7 @@ pub(super) async fn barcode(visit: Visit) -> Result<Response, Reject> {
     visit.describe(vec![&mut goods]).await;
     let then = if then.is_empty() { item_address(&goods.item) } else { path(&then).to_owned() };
     let main = html! {
-        section.plate { h1 { (goods.name) } p { (goods.item) } (goods.appearance.markup()) }
+        section.plate { h1 { (goods.name) } p { (goods.appearance.sku_of(&goods.item)) } (goods.appearance.markup()) }
         p { (filled(t.attach_effect, &[("code", &code)])) }
     };
     let foot = html! {

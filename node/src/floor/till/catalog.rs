@@ -75,9 +75,10 @@ pub(super) async fn goods(floor: &Floor, person: &Person, skus: Vec<String>) -> 
 /// Goods whose name or SKU has every word of the query.
 pub(super) async fn search(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let (text, bundles) = (query(&uri, "q").to_lowercase(), floor.items(&person).bundles());
+    let given = floor.items(&person).given_skus().await;
     let look = move |view: &View<'_>| {
         let fits = |sku: &str, name: &str| {
-            let known = format!("{sku} {name}").to_lowercase();
+            let known = format!("{sku} {} {name}", given.get(sku).map_or("", String::as_str)).to_lowercase();
             text.split_whitespace().take(8).all(|word| known.contains(word)).then(|| sku.to_owned())
         };
         let items = view.state.items().filter_map(|(sku, item)| fits(sku.as_str(), &item.description));

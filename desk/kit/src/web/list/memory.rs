@@ -89,7 +89,8 @@ impl Controls<'_> {
 }
 
 fn searched_text(row: &[Cell], locale: &Locale) -> String {
-    let texts: Vec<String> = row.iter().map(|cell| format!("{} {}", cell.plain(locale), cell.note)).collect();
+    let texts: Vec<String> =
+        row.iter().map(|cell| format!("{} {}", cell.plain(locale), cell.note_text(locale))).collect();
     texts.join(" ").to_lowercase()
 }
 

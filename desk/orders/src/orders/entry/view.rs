@@ -115,7 +115,7 @@ fn items_card(draft: &Draft<'_>, goods: &Goods) -> Markup {
     let (editor, currency) = (&draft.editor, draft.currency());
     let position = |line: &Entries| editor.lines().iter().position(|other| std::ptr::eq(other, line));
     let table = Table::<Entries>::new()
-        .column(say::ITEM, |line| Cell::text(goods.name(line.get(&ITEM))).note(line.get(&ITEM)))
+        .column(say::ITEM, |line| Cell::text(goods.name(line.get(&ITEM))).sku_note(line.get(&ITEM)))
         .column(say::AVAILABLE, |line| {
             goods.available.get(line.get(&ITEM)).map_or_else(|| Cell::text(""), Cell::number)
         })

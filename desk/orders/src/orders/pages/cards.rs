@@ -61,7 +61,7 @@ pub fn lines(visitor: &Visitor, story: &OrderStory, order: Option<&Order>) -> Ma
     let charge_of = |price: Option<&LinePrice>| price.map(Charge::from).unwrap_or_default();
     let mut rows = Vec::new();
     for line in &story.lines {
-        let name = Cell::text(say::item_name(&line.description, &line.item)).note(&line.item);
+        let name = Cell::text(say::item_name(&line.description, &line.item)).sku_note(&line.item);
         let ordered = order.and_then(|order| order.lines.iter().find(|ordered| ordered.line == line.line));
         rows.push(Row {
             name: if sees_stock { name.link(address("/stock/item", &[("item", &line.item)])) } else { name },

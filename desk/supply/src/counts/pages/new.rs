@@ -77,7 +77,7 @@ async fn render(visitor: &Visitor, editor: &Editor) -> Reply {
         names
             .get(item)
             .filter(|name| !name.is_empty())
-            .map_or_else(|| Cell::text(item), |name| Cell::text(name).note(item))
+            .map_or_else(|| Cell::sku(item), |name| Cell::text(name).sku_note(item))
     });
     let details = html! { div.body {
         div.fields { (editor.field(&SITE.among(&sites))) (editor.field(&NOTE)) }

@@ -233,7 +233,7 @@ impl Sheet<'_> {
                 } }
                 th scope="row" {
                     a href=(item::link(&proposal.item, &proposal.node)) { (title) }
-                    @if title != proposal.item { " " span.quiet { (proposal.item) } }
+                    @if title != proposal.item { " " span.quiet { (locale.sku(&proposal.item)) } }
                     (reasons(proposal))
                 }
                 td.wide-only { (weeks(proposal)) }

@@ -33,7 +33,7 @@ fn kind_cell(risk: &PlanRisk) -> Cell {
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(READ)?;
     let table = Table::<PlanRisk>::new()
-        .column(Column::export_only("sku"), |risk| Cell::text(&risk.item))
+        .column(Column::export_only("sku"), |risk| Cell::sku(&risk.item))
         .column(Column::new(say::ITEM, "item"), |risk| item::cell(&risk.item, &risk.name, &risk.node))
         .column(Column::new(say::SITE, "site"), |risk| Cell::site(&risk.node))
         .column(Column::new(say::RISK, "risk"), kind_cell)

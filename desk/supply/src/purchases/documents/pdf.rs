@@ -17,7 +17,10 @@ fn address(label: &str, party: &Party, locale: &Locale) -> Address {
 fn row(line: &DocumentLine, currency_code: &str, locale: &Locale) -> Vec<Cell> {
     vec![
         line.line.to_string().into(),
-        Cell { text: line.name.clone(), note: say::item_numbers(line) },
+        Cell {
+            text: line.name.clone(),
+            note: say::item_numbers(&DocumentLine { item: locale.sku(&line.item), ..line.clone() }),
+        },
         if line.quantity == 0 { say::CANCELLED.to_owned() } else { say::day(&line.date) }.into(),
         Cell { text: locale.number(line.quantity), note: say::quantity_note(line, locale) },
         locale.decimal(&line.unit_price.to_string()).into(),

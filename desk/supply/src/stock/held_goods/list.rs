@@ -100,10 +100,10 @@ fn table<'a>(visitor: &'a Visitor, pending: &'a BTreeSet<(String, String)>) -> T
     let sees_stock = visitor.client().may(SHOW_STOCK);
     Table::<Row>::new()
         .column(Column::new(say::ITEM, "name").sort("name"), move |row| {
-            let cell = Cell::text(&row.name).note(&row.item);
+            let cell = Cell::text(&row.name).sku_note(&row.item);
             if sees_stock { cell.link(address("/stock/item", &[("item", row.item.as_str())])) } else { cell }
         })
-        .column(Column::export_only("sku"), |row| Cell::text(&row.item))
+        .column(Column::export_only("sku"), |row| Cell::sku(&row.item))
         .column(Column::new(say::SITE, "site").sort("site"), |row| Cell::site(&row.node))
         .column(Column::new(say::REASON, "reason").sort("reason"), |row| {
             let (tone, word) = say::reason(&row.goods);

@@ -51,7 +51,7 @@ impl ItemFacts {
     pub fn line(&self, key: Option<&StockKey>) -> Cell {
         let (item, traits) = (item_of(key), key.map(variant).unwrap_or_default());
         let cell = item_cell(item, self.name(item)).link(item::link(item));
-        if traits.is_empty() { cell } else { cell.note(format!("{item}, {traits}")) }
+        if traits.is_empty() { cell } else { cell.note(traits) }
     }
 
     pub fn available(&self, item: &str, site: &str) -> Cell {
@@ -69,7 +69,7 @@ pub fn item_of(key: Option<&StockKey>) -> &str {
 
 /// An item by name and SKU. Files get the SKU.
 pub fn item_cell(item: &str, name: &str) -> Cell {
-    if name.is_empty() { Cell::text(item) } else { Cell::text(item).shown(html! { (name) }).note(item) }
+    if name.is_empty() { Cell::sku(item) } else { Cell::sku(item).shown(html! { (name) }).sku_note(item) }
 }
 
 /// The traits that set units apart from an item's ordinary stock; empty for ordinary units.

@@ -279,7 +279,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let head = Head::new(title(&stock))
         .badges(badge(tone, text))
         .line(html! {
-            (say::item_line(&stock.item, &visitor.locale.number(units(&stock.position).available)))
+            (say::item_line(&visitor.locale.sku(&stock.item), &visitor.locale.number(units(&stock.position).available)))
             @if stock.position.backordered > 0 { " " (say::backordered(stock.position.backordered)) }
             (note)
         })

@@ -84,7 +84,7 @@ async fn page(visitor: &Visitor, supplier: &Supplier, editor: &Editor) -> Reply 
         div.split.flip { (card("Terms", terms)) (card(&format!("Prices in {}, without VAT", supplier.currency_code), prices)) }
         (editor.savebar("Existing orders keep their prices.", "Save"))
     };
-    let line = html! { (item) " from " a href=(super::link(items::ADDRESS, supplier)) { (supplier.name) } };
+    let line = html! { (visitor.locale.sku(item)) " from " a href=(super::link(items::ADDRESS, supplier)) { (supplier.name) } };
     let head = Head::new(if name.is_empty() { item } else { &name }).line(line);
     Ok(visitor.page(head, editor.form(&link(&supplier.supplier_id, item), content)))
 }

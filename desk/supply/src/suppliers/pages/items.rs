@@ -63,9 +63,9 @@ fn price_cell(locale: &Locale, offer: &SupplierItem, today: BusinessDate) -> Cel
 #[rustfmt::skip]
 fn table(locale: &Locale, today: BusinessDate, may_edit: bool) -> Table<'_, Row> {
     Table::<Row>::new()
-        .column(Column::export_only("our_sku"), |row| Cell::text(&row.offer.item))
+        .column(Column::export_only("our_sku"), |row| Cell::sku(&row.offer.item))
         .column(Column::new("Item", "name"), move |Row { offer, name }| {
-            let cell = if name.is_empty() { Cell::text(&offer.item) } else { Cell::text(name).note(&offer.item) };
+            let cell = if name.is_empty() { Cell::sku(&offer.item) } else { Cell::text(name).sku_note(&offer.item) };
             if may_edit { cell.link(item_form::link(&offer.supplier_id, &offer.item)) } else { cell }
         })
         .column(Column::new("Their number", "supplier_sku").sort("supplier_sku"), |row| Cell::text(&row.offer.supplier_sku))
