@@ -76,13 +76,6 @@ impl Capability for Imports {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination {
-            path: ADDRESS,
-            title: texts::IMPORTS,
-            icon: Icon::IMPORTS,
-            group: "Settings",
-            method: SHOW,
-            rank: 84,
-        }]
+        &[Destination { path: ADDRESS, title: texts::IMPORTS, icon: Icon::IMPORTS, group: "", method: SHOW, rank: 70 }]
     }
 }

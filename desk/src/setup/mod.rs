@@ -97,6 +97,10 @@ impl Capability for Setup {
         forms::routes(router).with_state(Arc::clone(desk))
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == ADDRESS).then_some("Company, approvals, tax, dispatch days, mail, payments and carrier")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         &[Destination {
             path: ADDRESS,

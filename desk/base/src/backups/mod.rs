@@ -152,6 +152,10 @@ impl Capability for Backups {
         pages::routes(desk)
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == ADDRESS).then_some("Copies of the business, and where they are kept")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         &[Destination {
             path: ADDRESS,

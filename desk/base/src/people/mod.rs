@@ -139,6 +139,14 @@ impl Capability for People {
         pages::routes(desk)
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        match path {
+            "/settings/people" => Some("Staff, their roles and badges"),
+            "/settings/audit" => Some("Who changed what, and when"),
+            _ => None,
+        }
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         pages::DESTINATIONS
     }

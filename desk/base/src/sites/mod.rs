@@ -99,6 +99,10 @@ impl Capability for Sites {
         pages::routes(desk)
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == ADDRESS).then_some("Stores and warehouses, with addresses and opening hours")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         &[Destination {
             path: ADDRESS,

@@ -75,8 +75,8 @@ impl Capability for Reports {
     #[rustfmt::skip]
     fn destinations(&self) -> &'static [Destination] {
         &[
-            Destination { path: sales_list::ADDRESS, title: say::SALES, icon: Icon::SALES, group: "Reports", method: LIST, rank: 50 },
-            Destination { path: INDEX, title: say::REPORTS, icon: Icon::REPORTS, group: "Finance", method: statements::GET_INCOME, rank: 60 },
+            Destination { path: sales_list::ADDRESS, title: "Sales report", icon: Icon::SALES, group: "Reports", method: LIST, rank: 50 },
+            Destination { path: INDEX, title: say::REPORTS, icon: Icon::REPORTS, group: "Reports", method: statements::GET_INCOME, rank: 52 },
             Destination { path: journal::ADDRESS, title: say::JOURNAL, icon: Icon::JOURNAL, group: "Finance", method: journal::SHOW, rank: 63 },
         ]
     }

@@ -57,7 +57,7 @@ pub const SALES_BEHIND: &str = "The books can't be reached, so the latest sales 
 pub const NO_SALES: &str = "Nothing was sold in these days. Orders appear here when they ship.";
 pub const SHOW_YEAR: &str = "Show a year";
 
-pub const REPORTS: &str = "Reports";
+pub const REPORTS: &str = "Financial reports";
 pub const REPORTS_LINE: &str = "Straight from the books. Figures open the entries behind them.";
 pub const INCOME_STATEMENT: &str = "Income statement";
 pub const BALANCE_SHEET: &str = "Balance sheet";

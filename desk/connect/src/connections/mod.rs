@@ -58,6 +58,10 @@ impl Capability for Connections {
         pages::routes(desk)
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == ADDRESS).then_some("Web shops, partners and other systems")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         &[Destination {
             path: ADDRESS,

@@ -127,7 +127,7 @@ pub type ShopSettings = BTreeMap<String, Settings>;
 pub type ShopConnections = BTreeMap<String, Arc<ShopConnection>>;
 
 /// The shops of the settings file, and the stored shops that are active or paused.
-pub(crate) fn all(connection: &Connection, config: &Config) -> Result<ShopSettings, StoreError> {
+pub fn all(connection: &Connection, config: &Config) -> Result<ShopSettings, StoreError> {
     let started = stored::all(connection)?.into_iter().filter(|account| account.state.is_started());
     let started = started.map(|account| (account.name.clone(), account.settings(&account.in_force)));
     Ok(started.chain(config.get::<ShopSettings>().clone()).collect())

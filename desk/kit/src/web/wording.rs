@@ -2,6 +2,7 @@
 //!
 //! Must not know: the page that shows a refusal.
 
+pub use stockmesh_proto::till::receipt_number;
 use stockmesh_service::text::sentence;
 use stockmesh_types::text::abridged;
 use stockmesh_types::{Currency, Reason, Role};
@@ -161,17 +162,6 @@ pub fn is_generated(id: &str) -> bool {
     let is_statement = parts.len() >= 3 && id.split('.').nth(2).is_some_and(is_currency);
     // An IBAN may be all hexadecimal, and has no dash before it.
     is_uuid || is_allocation || is_statement || parts[1..].iter().copied().any(is_random)
-}
-
-/// The number that a till prints for a sale's id: `3-0042` for `till-1.3-0042.k7fq`.
-#[must_use]
-pub fn receipt_number(sale_id: &str) -> &str {
-    let is_number =
-        |number: &str| number.contains('-') && number.bytes().all(|byte| byte == b'-' || byte.is_ascii_digit());
-    match sale_id.split('.').collect::<Vec<_>>()[..] {
-        [_, number, _] if is_number(number) => number,
-        _ => sale_id,
-    }
 }
 
 /// Splits a word from the punctuation after it.

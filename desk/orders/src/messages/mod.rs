@@ -83,6 +83,10 @@ impl Capability for Messages {
         pages::routes(desk)
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == "/messages").then_some("E-mails to customers")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         &[Destination {
             path: "/messages",

@@ -36,7 +36,13 @@ fn item_of(key: Option<&StockKey>) -> &str {
 impl Goods<'_> {
     fn cell(&self, key: Option<&StockKey>) -> Cell {
         let item = item_of(key);
-        let cell = Cell::text(self.names.get(item).filter(|name| !name.is_empty()).map_or(item, String::as_str));
+        let cell = Cell::text(
+            self.names
+                .get(item)
+                .filter(|name| !name.is_empty())
+                .cloned()
+                .unwrap_or_else(|| self.visitor.locale.sku(item)),
+        );
         if self.visitor.client().may(LIST_LEVELS) { cell.link(address("/stock/item", &[("item", item)])) } else { cell }
     }
 

@@ -69,6 +69,10 @@ impl Capability for Retention {
         pages::routes(desk)
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == ADDRESS).then_some("How long personal data is kept")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         &[Destination {
             path: ADDRESS,

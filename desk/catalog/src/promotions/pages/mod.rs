@@ -62,6 +62,10 @@ impl Capability for PromotionPages {
             .with_state(Arc::clone(desk))
     }
 
+    fn purpose(&self, path: &str) -> Option<&'static str> {
+        (path == margins::SETTING).then_some("The margin below which a price or promotion needs approval")
+    }
+
     fn destinations(&self) -> &'static [Destination] {
         DESTINATIONS
     }

@@ -2,6 +2,7 @@
 
 use kit::Desk;
 use kit::web::locale::Locale;
+use kit::web::problem::is_generated;
 use kit::web::{Editor, Field, Tone, facts, notice};
 use maud::{Markup, html};
 use stockmesh_desk_core::customers::check;
@@ -91,12 +92,6 @@ pub fn read(editor: &Editor) -> Result<CustomerDetails, Reject> {
     let details = typed(editor);
     check(&details)?;
     Ok(CustomerDetails { address: HOME.read(editor)?, ..details })
-}
-
-/// Whether the desk drew a customer's id, so that nobody knows the customer by it.
-fn is_generated(id: &str) -> bool {
-    id.strip_prefix("c-")
-        .is_some_and(|rest| rest.len() >= 16 && rest.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-'))
 }
 
 pub fn details(customer: &Customer, locale: &Locale) -> Markup {

@@ -156,7 +156,10 @@ fn task(description: &str) -> Option<&str> {
 /// A payment exception, with the button that closes it.
 pub fn problem(visitor: &Visitor, order_id: &str, problem: &PaymentProblem) -> Markup {
     let Some(task) = task(&problem.description) else {
-        return notice(Tone::Care, visitor.locale.with_site_names(&problem.description));
+        return notice(
+            Tone::Care,
+            visitor.locale.with_site_names(&kit::web::problem::for_people(&problem.description)),
+        );
     };
     let label = if is_uncollected(problem) { say::MARK_COLLECTED } else { say::MARK_RESOLVED };
     let (action, fields) = (order_address(order_id) + "/close", [("code", &*problem.code), ("about", &*problem.about)]);
