@@ -20,7 +20,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from driver import ELEMENT, Checks, Refused, ended, listening
-from first_day import OWNER, CountingBrowser, Owner, company, start, tax
+from first_day import OWNER, CountingBrowser, Owner, company, review, start, tax
 from office_import import accept, wait_for
 from office_staff import PASSWORD, Session, Stuck
 
@@ -140,7 +140,6 @@ def phone_order(office: Owner) -> str:
     office.fill({"name": "C. Caller", "street": "5 Example Road", "city": "York", "postal_code": "YO1 7HH", "country": "United Kingdom"})
     office.add_line("mug", "MUG")
     office.fill({"lines[0].quantity": "2"})
-    office.press("Recalculate")
     office.save()
     office.press("Open order")
     office.sees("the order waits for its transfer", "Record bank transfer: £23.88")
@@ -332,6 +331,7 @@ def main() -> int:
         office.manual = arguments.manual
         try:
             month(office, browser, arguments.program, folder)
+            review(office)
         except (Stuck, Refused) as error:
             checks.that(False, f"the month stops: {error}\n        {browser.here()}: {office.text()[:4000]}")
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")

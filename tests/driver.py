@@ -93,7 +93,7 @@ class Browser:
         end = time.monotonic() + 60
         while time.monotonic() < end:
             with contextlib.suppress(Refused):  # the page changes
-                if self.run("return document.readyState === 'complete' && (globalThis.sent?.defaultPrevented ?? true)"):
+                if self.run("return document.readyState === 'complete' && !document.body.ariaBusy && (globalThis.sent?.defaultPrevented ?? true)"):
                     return
             time.sleep(0.05)
         raise Refused(f"a form of {self.here()} gets no answer")

@@ -176,8 +176,8 @@ def money(pages: Pages) -> Iterator[Figure]:
     if len(statements) == len(books):
         shown = re.findall(rf"\|({MONEY})(?=\|)", pages.text("/overview", "Cash at bank"))
         yield "money at the bank, by its statements", {"Overview": sum(map(number, shown), Decimal(0)), "Bank": sum(statements, Decimal(0))}
-    for total in pages.column("/gift-cards", "Balance", "tfoot"):
-        yield "gift cards", {"Gift cards": total, "Balance sheet": pages.accounts("Gift cards")}
+    cards = pages.read("/gift-cards", rf"({MONEY}) outstanding", zero_if="No gift card has a balance")
+    yield "gift cards", {"Gift cards": cards, "Balance sheet": pages.accounts("Gift cards") + pages.accounts("Store credit")}
     for link, content in re.findall(r'(?s)<a [^>]*href="(/vat/return[^"]*)"[^>]*>(.*?)</a>', pages.markup("/overview")):
         # Of a filed return, Overview has the unpaid rest.
         if "estimate" in content:
@@ -192,13 +192,12 @@ def money(pages: Pages) -> Iterator[Figure]:
             )
 
 
-def compare(person: Session) -> None:
-    """Fails if two pages differ on a figure. The person sees all pages, as an owner does, and nobody trades meanwhile."""
+def differences(person: Session) -> list[str]:
+    """The figures on which two pages differ. The person sees all pages, as an owner does, and nobody trades meanwhile."""
     pages = Pages(person)
     figures = [figure for group in (sales, work, stock, debts, money) for figure in group(pages)]
-    differing = [
+    return [
         f"{name}: " + ", ".join(f"{value} on {page}" for page, value in values.items())
         for name, values in figures
         if len(set(values.values())) > 1
     ]
-    expect(not differing, "pages differ on\n" + "\n".join(differing))

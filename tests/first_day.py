@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""A retailer's first day in Chromium: one command in an empty folder, then set-up, a shipped order, a till sale and the month's profit.
+"""A retailer's first day in Chromium: one command in an empty folder, then set-up, a shipped order, a till sale and the month's profit. The rest of
+the week follows, and then all pages are read for machine text and for figures that differ.
 
     tests/first_day.py --program target/debug/stockmesh [--axe axe.min.js] [--shots DIR]
 
@@ -18,22 +19,25 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from pathlib import Path
 
+import figures
+import plain_text
 from cashier import Cashier
 from driver import WIDE, Browser, Checks, Refused, ended, listening
 from handheld import ENTER, Hand, until
 from office_import import accept, wait_for
 from office_staff import PASSWORD, Office, Session, Stuck, kind_of
+from week import Week
 
 OWNER, PIN, MAIL_PASSWORD = "olive", "4827", "the mail password"
 WAREHOUSE, STORE = "Depot", "Arcade"
-SPREADSHEET = f"""SKU,Name,Price incl. VAT,Cost,Weight (g),Stock {WAREHOUSE},Stock {STORE}
-MUG,Stoneware mug,12.00,4.00,350,20,0
-TOWEL,Tea towel,6.00,2.00,100,0,10
-"""
+SPREADSHEET = f"""SKU,Name,Colour,Size,Price incl. VAT,Cost,Supplier,Minimum stock {STORE},Weight (g),Stock {WAREHOUSE},Stock {STORE}
+MUG,Stoneware mug,,,12.00,4.00,Fell Supplies,,350,20,0
+TOWEL,Tea towel,,,6.00,2.00,Fell Supplies,20,100,0,10
+""" + "".join(f"FLEECE-{colour.upper()}-{size},Fleece,{colour},{size},40.00,15.00,Fell Supplies,,400,0,2\n" for colour in ("Red", "Navy") for size in "LMS")
 # Two mugs and a towel: 25.00 without VAT, less their cost of 10.00.
 PROFIT = "£15.00"
 
@@ -130,7 +134,7 @@ def company(office: Owner) -> None:
     office.browser.go(office.link)
     office.fill({"name": OWNER, "password": PASSWORD, "repeated": PASSWORD})
     office.save()
-    office.sees("the owner lands on the checklist", "0 of 10 steps done")
+    office.sees("the owner lands on the checklist", "0 of 12 steps done")
     office.inspect("at first", dark=True)
     office.open("/overview")
     office.sees("the overview points to it", "Set-up is not finished")
@@ -176,6 +180,10 @@ def sites(office: Owner) -> None:
         link = f"[...document.querySelectorAll('main a')].find((it) => it.textContent === 'Open floor {site}')"
         office.floors[site] = office.browser.run(f"return {link}.href").rstrip("/")
     office.press("Continue set-up")
+    office.next_step("Dispatch days", "Set dispatch days")
+    office.inspect()
+    office.save()
+    office.told("Saved")
 
 
 def items(office: Owner, folder: Path) -> None:
@@ -199,7 +207,7 @@ def badge(office: Owner) -> None:
     office.told("Badge saved")
     office.badge = office.browser.run("return document.querySelector('#secret').value")
     office.go_to("/setup")
-    office.sees("the needed steps are done, and refunds have daily limits", "(?s)7 of 10 steps done.*Ready to trade")
+    office.sees("the needed steps are done, and refunds have daily limits", "(?s)8 of 12 steps done.*Ready to trade")
     office.inspect("when ready")
 
 
@@ -258,11 +266,11 @@ def order(office: Owner, hand: Hand) -> None:
     office.go_to("/orders")
     office.press("New order")
     office.press("New customer")
-    office.fill({"name": "C. Caller", "street": "5 Example Road", "city": "York", "postal_code": "YO1 7HH", "country": "United Kingdom"})
+    office.fill({"name": "C. Caller", "street": "5 Example Road", "city": "York", "postal_code": "YO1 7HH"})
     office.add_line("mug", "MUG")
     office.fill({"lines[0].quantity": "2"})
-    office.press("Recalculate")
     office.sees("two mugs have their list price", r"£24\.00")
+    office.checks.that(bool(re.search(r"Promised for \w", office.text())), "the order gets a day")
     office.save()
     office.press("Open order")
     page = office.browser.here()
@@ -295,6 +303,18 @@ def profit(office: Owner) -> None:
     office.go_to("/reports")
     office.follow("/reports/income-statement")
     office.sees(f"the month's profit is {PROFIT}", f"(?m)^Profit {re.escape(PROFIT)}$", "main tr")
+
+
+def review(office: Owner, mails: Iterable[bytes] = ()) -> None:
+    """Reads all pages and mails of a business that has traded."""
+    session = Session(office.base)
+    session.submit("/sign-in", {"name": OWNER, "password": PASSWORD})
+    found = plain_text.findings(session, mails)
+    office.checks.that(not found, "\n        ".join(["every page opens, and no page or mail has machine text", *found]))
+    # The books follow the sites within seconds.
+    until(lambda: not figures.differences(session), 20)
+    found = figures.differences(session)
+    office.checks.that(not found, "\n        ".join(["all pages agree on their figures", *found]))
 
 
 def afterwards(office: Owner) -> None:
@@ -362,6 +382,8 @@ def main() -> int:
                 work()
             minutes = (time.monotonic() - begun - office.inspecting) / 60
             print(f"1 command, {browser.clicks} clicks in the office, {hand.taps} taps and {hand.scans} scans on the floors, {minutes:.1f} minutes")
+            Week(office, hand, lambda site: sign_in(office, hand, site), "TEL-1001").run(lambda: browser.clicks)
+            review(office, MailHandler.mails)
             afterwards(office)
         except (Stuck, Refused) as error:
             checks.that(False, f"the day stops: {error}\n        {browser.here()}: {office.text()[:1500]}\n{(folder / 'up.log').read_text()}")

@@ -36,7 +36,6 @@ def prices(office: Office) -> None:
     office.press("New order")
     office.add_line("kettle", "KETTLE-STEEL")
     office.fill({"lines[0].quantity": "1", "codes": "thanks, typo"})
-    office.press("Recalculate")
     office.sees("the order has the group's price and the discount", r"£30\.99.*Thank you.*£29\.99")
     office.inspect("with codes")
     office.save()

@@ -10,21 +10,21 @@ from office_staff import OWNER, STAFF, Office, Session, kind_of
 
 STOCK = "stock incoming transfers"
 BOOKS = "sales sites reports payables bill-inbox receivables journal books vat"
-SELLING = "orders returns customers gift-cards"
-# Each role's navigation after the overview, in its order.
+SELLING = "orders returns customers receipts gift-cards"
+# Each role's navigation after the overview, with its settings.
 NAVIGATION = {
     "owner": f"today {SELLING} {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/sites settings/people settings/connections messages imports "
     "settings/retention settings/audit settings/machines settings/backups settings/margin",
     "customer-service": f"today {SELLING} {STOCK} items prices promotions settings/connections messages imports",
     "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods items prices sales sites settings/sites imports",
     "associate@store-1": f"today {SELLING} {STOCK} items prices",
-    "loss-prevention": f"today returns {STOCK} counts held-goods items",
+    "loss-prevention": f"today returns receipts {STOCK} counts held-goods items",
     "planner": f"today {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers sales sites settings/sites imports",
     "buyer": f"today {STOCK} held-goods items prices promotions items/channels planning purchase-orders suppliers sales imports",
     "merchandiser": f"today {STOCK} items prices promotions items/channels planning suppliers sales messages imports",
     "ar-clerk": f"today {BOOKS} imports",
     "ap-clerk": f"today purchase-orders suppliers {BOOKS} settings/connections imports",
-    "controller": f"today returns gift-cards {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/connections imports settings/retention settings/audit settings/margin",
+    "controller": f"today returns receipts gift-cards {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/connections imports settings/retention settings/audit settings/margin",
     "tax": f"today {BOOKS}",
     "operator": f"today {STOCK} items items/channels setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit "
     "settings/machines settings/backups",
@@ -92,7 +92,9 @@ def roles(office: Office) -> None:
         session = office.session(name)
         pages = list(crawl(session))
         shown = links(pages[0][2].partition('<nav class="side"')[2].partition("</nav>")[0])
-        report(office, f"{role} has its navigation", [] if shown == paths(role) else [" ".join(shown)])
+        if "/settings" in shown:
+            shown = shown[:-1] + links(content(session.request("/settings")[1]))
+        report(office, f"{role} has its navigation", [] if sorted(shown) == sorted(paths(role)) else [" ".join(shown)])
         report(office, f"{role} opens all {len(pages)} kinds of link", [f"{status} {address}" for address, status, _ in pages if status != 200])
         others = {path: session.request(path) for path in paths("owner") if path not in shown}
         for path in WITH_STOCK:

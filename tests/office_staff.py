@@ -43,6 +43,7 @@ PICK = """
 if (field.options) field.value = [...field.options].find((it) => it.text.startsWith(wanted)).value;
 else if (field.type === 'date') field.value = wanted;
 else return false;
+if (field.form?.hasAttribute('data-live')) field.dispatchEvent(new Event('change', { bubbles: true }));
 return true;
 """
 
@@ -130,7 +131,14 @@ class Office:
 
     def go_to(self, path: str) -> None:
         """Clicks an entry of the navigation."""
-        self.browser.click(f"nav.side a[href='{path}']")
+        link = f"a[href='{path}']"
+        if not self.browser.all(f"nav.side {link}"):
+            self.browser.click("nav.side a[href='/settings']")
+            self.browser.click(f"main {link}")
+            return
+        if self.browser.all(folded := f"nav.side details:not([open]):has({link}) summary"):
+            self.browser.click(folded)
+        self.browser.click(f"nav.side {link}")
 
     def follow(self, part: str) -> None:
         """Clicks the content's first link with this in its address."""
@@ -148,7 +156,9 @@ class Office:
     def fill(self, entries: dict[str, str]) -> None:
         for name, value in entries.items():
             css = f"main [name='{name}']:not([type=hidden])"
-            if not self.browser.run(f"const field = document.querySelector({json.dumps(css)}), wanted = {json.dumps(value)}; {PICK}"):
+            with self.browser.answered():
+                is_picked = self.browser.run(f"const field = document.querySelector({json.dumps(css)}), wanted = {json.dumps(value)}; {PICK}")
+            if not is_picked:
                 self.browser.type(css, value)
 
     def tick(self, name: str, value: str = "yes") -> None:
@@ -160,7 +170,6 @@ class Office:
     def add_line(self, words: str, key: str) -> None:
         """Finds an item or an account in a form's picker, and adds it."""
         self.fill({"find": words})
-        self.press("Find")
         self.browser.click(f"[name=add][value='{key}']")
 
     def save(self) -> None:

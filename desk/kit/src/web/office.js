@@ -174,9 +174,7 @@ function follow(event) {
   const field = /** @type {Field} */ (event.target);
   const form = field.form;
   if (!form) return;
-  // Names and notes count once they are complete.
-  const isAtOnce = field.matches('[type=search], [type=number], [inputmode], [name=q]');
-  if (isAtOnce !== (event.type === 'input')) return;
+  if (field.matches('select, [type=checkbox], [type=radio], [type=date]') !== (event.type === 'change')) return;
   if (form.hasAttribute('data-live')) {
     hasTyped = true;
     if (!isActing) afterPause(() => update(form));

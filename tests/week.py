@@ -1,0 +1,156 @@
+"""The week after a retailer's first day, for first_day.py: ten daily tasks with their clicks, some of them done untidily."""
+
+import re
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from cashier import Cashier
+from handheld import Hand, until
+
+if TYPE_CHECKING:
+    from first_day import Owner
+
+
+class Week:
+    def __init__(self, office: "Owner", hand: Hand, at_site: Callable[[str], None], order: str) -> None:
+        self.office, self.hand, self.at_site, self.order = office, hand, at_site, order
+        self.receipt = ""
+
+    def shows(self, what: str, pattern: str, css: str = "main") -> None:
+        """Unlike `sees`, it does not reload."""
+        self.office.checks.that(bool(until(lambda: re.search(pattern, self.office.text(css)), 30)), what)
+
+    def value(self, name: str) -> str:
+        return str(self.office.browser.run(f"return document.getElementsByName('{name}')[0]?.value"))
+
+    def trade(self) -> None:
+        """The store sells, takes a towel back, and counts its drawer 2.00 short."""
+        self.at_site("Arcade")
+        till = Cashier(self.hand)
+        till.open()
+        till.scan("TOWEL", "TOWEL", "FLEECE-RED-M")
+        self.receipt = till.pay_cash()
+        till.take_back(self.receipt, "Changed", "TOWEL")
+        till.tap("Refund")
+        self.hand.home()
+        till.tap("More", "Cash drawer", "Count the drawer")
+        for pieces, number in (("p2000", "7"), ("p1000", "1")):
+            self.hand.type(f"#{pieces}", number)
+        self.hand.tap("Counted")
+
+    def find_a_receipt(self) -> None:
+        office, number = self.office, self.receipt.split(".")[1]
+        office.wait("the search suggests the receipt", lambda: self.suggests(number))
+        office.browser.click(".suggestions a")
+        office.sees("it has its lines, tax, tender and refund", r"Tea towel 2 £12\.00.*20% £8\.67 Total £52\.00.*Cash.*Refunds.*−£6\.00")
+
+    def suggests(self, words: str) -> bool:
+        self.office.browser.type("header [type=search]", words)
+        return words in self.office.text(".suggestions")
+
+    def check_the_drawers(self) -> None:
+        self.office.go_to("/receipts")
+        self.office.inspect()
+        self.office.press("Drawer counts")
+        self.office.sees("the drawer is short", r"£152\.00 £150\.00 £2\.00 short")
+
+    def adjust_stock(self) -> None:
+        office = self.office
+        office.search("TOWEL")
+        office.follow("/stock/item")
+        office.sees("a sale's movement leads to its receipt", r"Sold in store Receipt \d")
+        office.follow("/stock/adjust")
+        office.inspect()
+        office.fill({"quantity": "5", "reason": "Lost"})
+        office.save()
+        self.shows("the page follows the site's answer by itself", r"Adjust from 8 to 5\. Done.*Arcade 5 ")
+
+    def add_tracking(self) -> None:
+        office = self.office
+        office.search(self.order)
+        office.press("Add tracking")
+        office.inspect()
+        office.fill({"carrier": "Royal Mail", "tracking": "RM 1234 5678 GB"})
+        office.save()
+        office.sees("the order has its tracking number", "RM 1234 5678 GB Edit Royal Mail")
+
+    def rename_a_sku(self) -> None:
+        office = self.office
+        office.search("MUG")
+        office.press("More")
+        office.press("Rename SKU")
+        office.fill({"sku": "MUG-STONE"})
+        office.save()
+        office.sees("the item keeps its old SKU", r"MUG-STONE \(formerly MUG\)")
+
+    def order_by_size(self) -> None:
+        office = self.office
+        office.go_to("/purchase-orders")
+        office.press("New purchase order")
+        office.fill({"node": "Depot", "find": "fleece"})
+        office.press("Enter by size")
+        self.shows("sizes sort as sizes", "S M L", ".size-grid thead")
+        office.fill({"cell.FLEECE-RED-S": "4", "cell.FLEECE-NAVY-L": "6", "cell.FLEECE-RED-L": "2"})
+        office.fill({"cell.FLEECE-RED-L": "0"})
+        self.shows("the total follows the typing", r"2 items, 10 units.*£150\.00")
+        office.inspect("with a grid")
+        office.browser.ask("POST", "/refresh", {})
+        self.shows("a reload keeps the order", r"2 items, 10 units.*£150\.00")
+        office.press("Submit")
+        office.sees("the order is placed", "Received 0 of 10")
+
+    def go_back(self) -> None:
+        self.office.browser.ask("POST", "/back", {})
+        self.shows("Back opens a new order, and does not repeat the old one", "New purchase order")
+        self.office.checks.that("10 units" not in self.office.text(), "the placed order is no draft any more")
+
+    def move_stock(self) -> None:
+        office = self.office
+        office.go_to("/transfers")
+        office.press("New transfer")
+        office.fill({"source_node": "Depot", "destination_node": "Arcade"})
+        office.add_line("mug-stone", "MUG")
+        office.fill({"lines[0].quantity": "3"})
+        office.save()
+        office.sees("the transfer names the new SKU", "MUG-STONE")
+
+    def order_the_plan(self) -> None:
+        office = self.office
+        office.go_to("/planning")
+        office.press("Plan now")
+        office.sees("the first plan can be ordered", "Fell Supplies")
+        office.press("Accept")
+        office.sees("it becomes a draft", r"(?i)draft")
+
+    def refund_an_order(self) -> None:
+        office = self.office
+        office.search(self.order)
+        office.act("Refund without return", {})
+        office.save()
+        office.sees("the order says what is still to do", r"(?i)to refund|still to be paid")
+
+    def see_the_takings(self) -> None:
+        self.office.go_to("/overview")
+        self.office.sees("today's sales are on the overview", r"Today so far: £\d")
+
+    def run(self, clicks: Callable[[], int]) -> None:
+        self.trade()
+        for task in (
+            self.find_a_receipt,
+            self.check_the_drawers,
+            self.adjust_stock,
+            self.add_tracking,
+            self.rename_a_sku,
+            self.order_by_size,
+            self.move_stock,
+            self.order_the_plan,
+            self.refund_an_order,
+            self.see_the_takings,
+        ):
+            self.office.open("/today")
+            before = clicks()
+            task()
+            print(f"{clicks() - before} clicks to {task.__name__.replace('_', ' ')}", flush=True)
+            self.office.inspect()
+            if task == self.order_by_size:
+                self.go_back()
