@@ -270,7 +270,7 @@ def order(office: Owner, hand: Hand) -> None:
     office.add_line("mug", "MUG")
     office.fill({"lines[0].quantity": "2"})
     office.sees("two mugs have their list price", r"£24\.00")
-    office.checks.that(bool(re.search(r"Promised for \w", office.text())), "the order gets a day")
+    office.checks.that(bool(re.search(r"Promised \w", office.text())), "the order gets a day")
     office.save()
     office.press("Open order")
     page = office.browser.here()

@@ -31,7 +31,7 @@ class Week:
         till.scan("TOWEL", "TOWEL", "FLEECE-RED-M")
         self.receipt = till.pay_cash()
         till.take_back(self.receipt, "Changed", "TOWEL")
-        till.tap("Refund")
+        till.tap("Refund", "Original payment")
         self.hand.home()
         till.tap("More", "Cash drawer", "Count the drawer")
         for pieces, number in (("p2000", "7"), ("p1000", "1")):

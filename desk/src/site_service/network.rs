@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use desk_base::people::badges;
 use desk_base::sites;
-use desk_supply::purchases::documents::letterheads;
+use desk_supply::purchases::documents::letterhead_of;
 use kit::grpc::{Reply, refused, reply};
+use kit::store::{Connection, StoreError};
 use kit::web::service_client::refusal;
 use prost::Message;
-use stockmesh_office_proto::v1::Letterhead;
 use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
 use stockmesh_proto::coordinator::v1::CreateTransferRequest;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
@@ -26,25 +26,23 @@ use tonic::Request;
 use super::grpc::Handlers;
 
 /// `own` is the business's company. A letterhead names that of a legal entity.
-fn address(site: SiteProfile, own: &str, letterheads: &[Letterhead]) -> SiteAddress {
-    let letterhead = letterheads.iter().find(|one| one.legal_entity == site.legal_entity && !one.name.is_empty());
-    let company = letterhead.map_or(own, |one| &one.name).to_owned();
+fn address(connection: &Connection, site: SiteProfile, own: &str) -> Result<SiteAddress, StoreError> {
+    let named = letterhead_of(connection, &site.legal_entity)?.map(|letterhead| letterhead.name);
+    let company = named.filter(|name| !name.is_empty()).unwrap_or_else(|| own.to_owned());
     let details = site.details.unwrap_or_default();
-    SiteAddress { node: site.node, name: details.name, address: details.address, company }
+    Ok(SiteAddress { node: site.node, name: details.name, address: details.address, company })
 }
 
 impl SiteNetworkService for Handlers {
     async fn fetch_sites(&self, request: Request<FetchSitesRequest>) -> Reply<FetchSitesResponse> {
         self.node(&request, &request.get_ref().node).map_err(refused)?;
-        let (all, letterheads) =
-            self.0.read(|connection, _| Ok((sites::profiles(connection)?, letterheads(connection)?))).await?;
         let business = desk_base::launcher::business(&self.0).await.map_err(refused)?;
         let own = business.and_then(|business| business.company).unwrap_or_default().name;
-        let sites = all
-            .into_iter()
-            .filter(|site| site.status() != SiteStatus::Retired)
-            .map(|site| address(site, &own, &letterheads))
-            .collect();
+        let read = self.0.read(move |connection, _| {
+            let open = sites::profiles(connection)?.into_iter().filter(|site| site.status() != SiteStatus::Retired);
+            Ok(open.map(|site| address(connection, site, &own)).collect::<Result<_, _>>()?)
+        });
+        let sites = read.await?;
         let mut answer = FetchSitesResponse { version: String::new(), sites };
         let mut hasher = DefaultHasher::new();
         hasher.write(&answer.encode_to_vec());

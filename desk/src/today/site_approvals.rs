@@ -59,7 +59,8 @@ pub async fn show(visitor: Visitor) -> Reply {
     let (kind, id) =
         if matter.kind() == MatterKind::Count { ("count", &matter.id) } else { ("order", &matter.order_id) };
     let topic = Topic::new(kind, id, matter.stock_key.as_ref());
-    let references = Names::load(&client, vec![topic.clone()]).await?.references(locale, &node, &topic);
+    let references =
+        Names::load(&client, vec![(topic.clone(), String::new())]).await?.references(locale, &node, &topic);
     // A count's description has the recorded units, which its counters must not know before a recount.
     let details = if approval.is_own && matter.kind() == MatterKind::Count { "" } else { matter.description.as_str() };
     let change = Change {

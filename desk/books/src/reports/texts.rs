@@ -166,8 +166,8 @@ pub const INDEX: [(&str, [Report; 3]); 3] = [
 pub fn books(books: &Books) -> String {
     match (books.entity.as_str(), books.currency.as_str()) {
         ("", _) => "All companies".to_owned(),
-        (entity, "") => format!("Company {entity}"),
-        (entity, currency) => format!("Company {entity}, in {currency}"),
+        (entity, "") => crate::bookkeeping::entity_name(entity).to_owned(),
+        (entity, currency) => format!("{}, in {currency}", crate::bookkeeping::entity_name(entity)),
     }
 }
 

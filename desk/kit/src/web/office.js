@@ -139,7 +139,7 @@ function actionOf(form) {
 // A line is being added or removed. Typing must not cancel that.
 let isActing = false;
 let hasTyped = false;
-let isSaving = false;
+let dropsDraft = false;
 
 /** @param {HTMLFormElement} form @param {URLSearchParams} values */
 function update(form, values = entries(form)) {
@@ -198,7 +198,7 @@ addEventListener('submit', (event) => {
     return;
   }
   cancel();
-  isSaving = form.hasAttribute('data-live');
+  dropsDraft = form.hasAttribute('data-live') || actionOf(form) === '/sign-out';
   if (actionOf(form) === '/sign-out') sessionStorage.clear();
 });
 
@@ -224,7 +224,7 @@ function liveForm() {
 // An unsaved form stays in its tab, for a reload and for Back. It keeps its request id, so it still takes effect only once.
 addEventListener('pagehide', () => {
   const form = liveForm();
-  if (form && !isSaving) sessionStorage.setItem(DRAFT, String(entries(form)));
+  if (form && !dropsDraft) sessionStorage.setItem(DRAFT, String(entries(form)));
   else sessionStorage.removeItem(DRAFT);
 });
 

@@ -89,14 +89,14 @@ pub async fn show(visitor: Visitor) -> Reply {
                 }))
             }
             div.stack {
-                (card(say::DETAILS, facts(&[(say::SKU, &visitor.locale.sku(&item)), (say::NAME, &name), (say::TAX_RATE, &tax_rate)])))
+                (card(say::DETAILS, facts(&[(say::SKU, &visitor.locale.sku(item)), (say::NAME, &name), (say::TAX_RATE, &tax_rate)])))
                 (promoted)
                 @if !found.history.is_empty() { (card(say::HISTORY, history(found.history.iter().map(event)))) }
             }
         }
     };
     let has_page = !name.is_empty() && visitor.client().may(crate::items::SHOW);
-    let head = Head::new(visitor.locale.sku(&item))
+    let head = Head::new(visitor.locale.sku(item))
         .badges(html! { @if in_force.is_empty() { (badge(Tone::Care, say::NO_PRICE)) } })
         .line(&name)
         .actions(html! {

@@ -30,7 +30,7 @@ use tonic::service::RoutesBuilder;
 
 pub use dispatches::{SupplierFolders, reply};
 pub(crate) use document::{Document, FORMATS};
-pub use letterhead::all as letterheads;
+pub use letterhead::{all as letterheads, find as letterhead_of};
 pub(crate) use pages::{card, pdf_address};
 pub use pdf::typeset;
 

@@ -2,8 +2,9 @@
 
 use desk_base::decisions;
 use desk_base::decisions::kinds::{ADJUST_STOCK, MAX_NOTE};
+use desk_catalog::items::catalog;
 use kit::web::request::{Form, Visitor, address};
-use kit::web::{Editor, Field, Head, Reply, card, facts, link_row};
+use kit::web::{Editor, Field, Head, Reply, Tone, card, facts, link_row, notice};
 use maud::html;
 use stockmesh_office_proto::v1::StockPosition;
 use stockmesh_proto::common::v1::{Grade, StockKey};
@@ -58,6 +59,13 @@ fn page(visitor: &Visitor, stock: &StockRow, site: &str, editor: Editor) -> Repl
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(ADJUST_STOCK)?;
     let ((stock, _), sites) = (item::find(&visitor).await?, sites(&visitor));
+    let item = stock.item.clone();
+    let record = visitor.desk.readers.read(move |connection| Ok(catalog::record(connection, &item)?)).await?;
+    if record.and_then(|record| record.attributes).is_some_and(|of| of.track_lots || of.track_serials) {
+        let count = address("/counts/new", &[("key", &stock.item), ("site", visitor.query.get("site"))]);
+        let content = html! { (say::NEEDS_COUNT) " " a href=(count) { (say::NEW_COUNT) } };
+        return Ok(visitor.page(Head::new(say::ADJUST_STOCK), notice(Tone::Info, content)));
+    }
     match sites.iter().find(|site| sites.len() == 1 || *site == visitor.query.get("site")) {
         Some(site) => page(&visitor, &stock, site, Editor::new(&visitor.locale)),
         None => {

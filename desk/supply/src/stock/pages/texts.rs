@@ -223,6 +223,7 @@ pub const ADJUST_REASONS: [(&str, &str); 4] =
     [("count", "Correction"), ("damage", "Damaged"), ("loss", "Lost or stolen"), ("found", "Found")];
 pub const ADJUST_NOTE: &str = "Note";
 pub const ADJUST_EFFECT: &str = "The difference is booked at cost. Damaged units move to Held goods.";
+pub const NEEDS_COUNT: &str = "This item has lots or serial numbers, so only a count can say which units are there.";
 pub const SAME_QUANTITY: &str = "that is the quantity now: enter the new one";
 pub const MUST_FALL: &str = "damage and loss lower the quantity: enter the units that are left";
 pub const MUST_RISE: &str = "found units raise the quantity: enter the new total";
