@@ -240,7 +240,7 @@ def undo_an_exchange(browser: Browser, checks: Checks, shop: Shop) -> None:
     checks.that("£7.20 is owed to the customer" in browser.text("main"), "and is owed until somebody has paid it")
     checks.page("order-cash")
     browser.press("Mark £7.20 as refunded")
-    checks.until("the order is settled", lambda: "all settled" in browser.text("main") and "Not paid yet" not in browser.text("main"))
+    checks.until("the order is settled", lambda: "all settled" in browser.text("main") and "To refund" not in browser.text("main"))
 
 
 def run_the_day(browser: Browser, checks: Checks, shop: Shop) -> None:

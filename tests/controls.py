@@ -162,7 +162,7 @@ def second_factor(office: Owner, staff: Staff) -> None:
 
 def backups(office: Owner, staff: Staff) -> None:
     office.open("/overview")
-    office.press("Set up a storage")
+    office.press("Set up off-site backups")
     office.inspect()
     staff.shop.run("backup")
     office.open("/settings/backups")

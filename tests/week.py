@@ -34,14 +34,14 @@ class Week:
         till.tap("Refund", "Original payment")
         self.hand.home()
         till.tap("More", "Cash drawer", "Count the drawer")
-        for pieces, number in (("p2000", "7"), ("p1000", "1")):
+        for pieces, number in (("p2000", "8"), ("p1000", "1"), ("p200", "2")):
             self.hand.type(f"#{pieces}", number)
         self.hand.tap("Counted")
 
     def find_a_receipt(self) -> None:
         office, number = self.office, self.receipt.split(".")[1]
         office.wait("the search suggests the receipt", lambda: self.suggests(number))
-        office.browser.click(".suggestions a")
+        office.browser.click(".suggestions a[href^='/receipts']")
         office.sees("it has its lines, tax, tender and refund", r"Tea towel 2 £12\.00.*20% £8\.67 Total £52\.00.*Cash.*Refunds.*−£6\.00")
 
     def suggests(self, words: str) -> bool:
@@ -52,14 +52,14 @@ class Week:
         self.office.go_to("/receipts")
         self.office.inspect()
         self.office.press("Drawer counts")
-        self.office.sees("the drawer is short", r"£152\.00 £150\.00 £2\.00 short")
+        self.office.sees("the drawer is short", r"£176\.00 £174\.00 £2\.00 short")
 
     def adjust_stock(self) -> None:
         office = self.office
         office.search("TOWEL")
         office.follow("/stock/item")
         office.sees("a sale's movement leads to its receipt", r"Sold in store Receipt \d")
-        office.follow("/stock/adjust")
+        office.browser.click("td a[href^='/stock/adjust']")
         office.inspect()
         office.fill({"quantity": "5", "reason": "Lost"})
         office.save()
@@ -92,10 +92,10 @@ class Week:
         self.shows("sizes sort as sizes", "S M L", ".size-grid thead")
         office.fill({"cell.FLEECE-RED-S": "4", "cell.FLEECE-NAVY-L": "6", "cell.FLEECE-RED-L": "2"})
         office.fill({"cell.FLEECE-RED-L": "0"})
-        self.shows("the total follows the typing", r"2 items, 10 units.*£150\.00")
+        self.shows("the total follows the typing", r"2 lines, 10 units.*£150\.00")
         office.inspect("with a grid")
         office.browser.ask("POST", "/refresh", {})
-        self.shows("a reload keeps the order", r"2 items, 10 units.*£150\.00")
+        self.shows("a reload keeps the order", r"2 lines, 10 units.*£150\.00")
         office.press("Submit")
         office.sees("the order is placed", "Received 0 of 10")
 
@@ -119,15 +119,19 @@ class Week:
         office.go_to("/planning")
         office.press("Plan now")
         office.sees("the first plan can be ordered", "Fell Supplies")
+        office.press("Review all")
+        office.follow("select=page")
         office.press("Accept")
         office.sees("it becomes a draft", r"(?i)draft")
 
     def refund_an_order(self) -> None:
         office = self.office
         office.search(self.order)
-        office.act("Refund without return", {})
+        office.act("Refund without return", {"amount": "12.00"})
         office.save()
-        office.sees("the order says what is still to do", r"(?i)to refund|still to be paid")
+        office.sees("the order says what is still to do", r"(?i)to refund")
+        office.go_to("/today")
+        office.sees("and so does Today", r"Refund £12\.00 to C\. Caller in cash")
 
     def see_the_takings(self) -> None:
         self.office.go_to("/overview")

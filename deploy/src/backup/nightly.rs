@@ -153,7 +153,7 @@ pub(crate) fn report(status: &BackupStatus) -> bool {
         tell("Nightly backups are off.");
     } else if status.same_disk && status.stored_time_ms == 0 {
         tell(
-            "Backups are on the business's own disk, so they are no protection against its loss. Set up a storage in Settings, Backups.",
+            "Backups are on the business's own disk, so they are no protection against its loss. Set up off-site backups in Settings, Backups.",
         );
     }
     problem(status).map(tell).is_none()

@@ -234,10 +234,10 @@ pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
 }
 
 pub const DISPATCH_DAYS: &str = "Dispatch days";
-pub const SHIP_CUT_OFF: &str = "Ships the same day if ordered by";
-pub const SHIP_HINT: &str = "Leave it empty if this site sends no parcels.";
-pub const PICKUP_CUT_OFF: &str = "Pickup the same day if ordered by";
-pub const PICKUP_HINT: &str = "Leave it empty if customers can't pick up here.";
+pub const SHIP_CUT_OFF: &str = "Cut-off for parcels";
+pub const SHIP_HINT: &str = "Orders before it ship the same day. Empty: this site sends no parcels.";
+pub const PICKUP_CUT_OFF: &str = "Cut-off for pickups";
+pub const PICKUP_HINT: &str = "Orders before it are ready the same day. Empty: no pickups here.";
 pub const DELIVERY: &str = "Delivery";
 pub const TRANSIT_DAYS: &str = "Days from dispatch to delivery";
 pub const DISPATCH_EFFECT: &str = "New orders get their day from these times.";

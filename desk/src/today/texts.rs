@@ -275,6 +275,7 @@ fn effect_of_move(locale: &Locale, way: &OtherWay) -> String {
 pub fn offline(offline: usize, nodes: usize) -> String {
     match offline {
         0 if nodes == 1 => "The site is online".to_owned(),
+        0 if nodes == 2 => "Both sites are online".to_owned(),
         0 => format!("All {nodes} sites are online"),
         1 => format!("1 of {nodes} sites is offline"),
         _ => format!("{offline} of {nodes} sites are offline"),

@@ -99,7 +99,7 @@ pub(super) fn fulfilment_cost(reader: &Reader, question: &Question) -> Result<Ve
     let steps = question.steps();
     let costs = reader.expenses_by_node(&question.entity, &steps, &FULFILMENT)?;
     if costs.is_empty() {
-        let why = format!("no expense is posted on {} in this time", FULFILMENT.join(", "));
+        let why = "no freight, packaging or fulfilment expense is booked in this period".to_owned();
         return Ok(vec![Figure::missing(why)]);
     }
     let orders = reader.orders_shipped(&question.entity, &steps)?;

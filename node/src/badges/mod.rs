@@ -156,7 +156,10 @@ impl Badges {
     /// # Errors
     /// As [`Self::sign_in`].
     pub async fn begin_session(&self, badge: &str, pin: &str) -> Result<(Credentials, String), Reject> {
-        let unknown = || Reject::new(Reason::UnknownBadge, "no person of this site has this badge").field("badge");
+        let unknown = || {
+            Reject::new(Reason::UnknownBadge, "this badge is not known here. A new one takes a few seconds")
+                .field("badge")
+        };
         let Some(kept) = self.0.clone() else { return Err(unknown()) };
         let down = || Reject::new(Reason::ShuttingDown, "the node is going down: repeat it in a moment");
         let permit = Arc::clone(&kept.hashing).acquire_owned().await.map_err(|_| down())?;

@@ -122,7 +122,7 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     .await;
     assert!(!found.contains("CALL-3"), "{found}");
     let page = ask(&world, "GET /orders/CALL-1", &cookie, "").await;
-    assert!(page.contains("Say to the customer") && page.contains("J. &lt;b&gt;Example&lt;/b&gt;"), "{page}");
+    assert!(page.contains("Tell the customer") && page.contains("J. &lt;b&gt;Example&lt;/b&gt;"), "{page}");
     let json = ask(&world, "GET /v1/orders/CALL-1", &cookie, "").await;
     let body: serde_json::Value = serde_json::from_str(json.split("\r\n\r\n").nth(1).unwrap()).expect(&json);
     assert_eq!((&body["order_id"], &body["state"]), (&"CALL-1".into(), &"left".into()));

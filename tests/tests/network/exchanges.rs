@@ -88,7 +88,7 @@ async fn goods_are_exchanged_at_once_or_when_they_are_back() {
     money(&desk, "EX-2-x1", [950, 0]).await;
     money(&desk, "EX-2", [2_400, 1_200]).await;
 
-    // The same again, because it got lost: nothing is paid, and the old goods are not refunded a second time.
+    // Same item, because it got lost: nothing is paid, and the old goods are not refunded a second time.
     sold(&world, &desk, "EX-3").await;
     let sent = desk.office(&["order", "resend", "EX-3", "1", "2", "--kept"]).await;
     assert_eq!((amounts(&sent), &sent["expects_return"]), ([2_400, 2_400, 0, 0].map(Some), &false.into()));

@@ -31,8 +31,8 @@ pub fn at_risk(visitor: &Visitor) -> Markup {
         Tone::Care,
         html! {
             b { "Backups are on the business's own disk." } " If that disk is lost, they are lost with it. "
-            @if storage::require_owner(&visitor.client()).is_ok() { a href=(storage::ADDRESS) { "Set up a storage" } }
-            @else { "An owner can set up a storage." }
+            @if storage::require_owner(&visitor.client()).is_ok() { a href=(storage::ADDRESS) { "Set up off-site backups" } }
+            @else { "An owner can set up off-site backups." }
         },
     )
 }
@@ -51,7 +51,7 @@ fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Markup {
         ("Encrypted", &"Yes, by your passphrase"),
         ("Last backup sent", &time(status.stored_time_ms)),
         ("Payments, numbers and revoked access sent up to", &time(status.log_copied_time_ms)),
-        ("Last fault", &status.copy_failure),
+        ("Last error", &status.copy_failure),
     ]);
     card(
         "Off this machine",

@@ -8,7 +8,7 @@ use stockmesh_proto::desk::v1::Account;
 /// Each role with its name and what it may do, in the order of the form.
 #[rustfmt::skip]
 pub const ROLES: [(&str, &str, &str); 17] = [
-    ("owner", "Owner", "Does everything that any role of people may do. Approvals under Set-up say whether they need a second person."),
+    ("owner", "Owner", "Can do everything. Approvals under Set-up say whether they need a second person."),
     ("shop", "Web shop", "Reads availability, items and prices, and places, follows and refunds orders. Sees no costs, purchases or customer lists."),
     ("order-router", "Order router", "Does all that a web shop does, holds orders, and also reads purchase costs and all customers."),
     ("point-of-sale", "Till", "Sells, takes orders and gives small refunds."),

@@ -106,6 +106,14 @@ fn check_sku(connection: &Connection, new: &Variant, field: &str) -> Result<(), 
     if connection.exists(sql, params![sku, item])? {
         return refuse(Reason::ItemExists, item, field, format!("another item has or had the SKU {sku}"));
     }
+    // Renames are rare, so they may read all SKUs.
+    let sql = "SELECT sku FROM item_sku WHERE lower(sku) = lower(?1) AND item <> ?2 \
+               UNION SELECT item FROM catalog_item WHERE lower(item) = lower(?1) AND item <> ?2";
+    if sku != item
+        && let Some(other) = connection.optional::<String, _>(sql, params![sku, item])?
+    {
+        return refuse(Reason::ItemExists, item, field, format!("another item has or had the SKU {other}"));
+    }
     if sku != item && products::item_of_barcode(connection, sku)?.is_some_and(|holder| holder != item) {
         return refuse(Reason::CodeInUse, item, field, format!("{sku} is the barcode of another item"));
     }

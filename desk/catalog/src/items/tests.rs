@@ -418,6 +418,7 @@ fn a_renamed_item_keeps_its_id_and_all_its_skus() {
     }
     for (edits, reason) in [
         (vec![single("CUP", "draft")], Reason::ItemExists),
+        (vec![rename("TEA", "beaker")], Reason::ItemExists),
         (vec![rename("NEW", "NEWER")], Reason::InvalidValue),
         (vec![rename("MUG", "POT"), rename("TEA", "POT")], Reason::DuplicateLine),
     ] {

@@ -49,6 +49,25 @@ fn limited(connection: &Connection, lines: &[OrderLine]) -> Result<Vec<LimitedUn
     Ok(found)
 }
 
+fn refusal_of(desk: &Desk, LimitedUnits { key, name, units, line }: LimitedUnits, left: i64) -> Reject {
+    let name = if name.is_empty() { desk.locale().sku(&key.item) } else { name };
+    let message = format!("{name} is sold only while stock lasts: {left} left, and this order needs {units}");
+    Reject::new(Reason::InsufficientRights, message).field(format!("order.lines[{line}].quantity"))
+}
+
+/// Like [`shortage`], by a quote's units that would wait, each with its item. A quote also knows which sites can serve the order.
+pub async fn check_quoted(desk: &Desk, order: &Order, waiting: &[(&str, i64)]) -> Result<(), Reject> {
+    let lines = order.lines.clone();
+    for wanted in desk.readers.read(move |connection| Ok(limited(connection, &lines)?)).await? {
+        let short: i64 = waiting.iter().filter(|(item, _)| *item == wanted.key.item).map(|(_, units)| units).sum();
+        if short > 0 {
+            let left = (wanted.units - short).max(0);
+            return Err(refusal_of(desk, wanted, left));
+        }
+    }
+    Ok(())
+}
+
 /// The refusal of an order that would backorder goods that are phasing out. Its bundles are not expanded yet.
 pub async fn shortage(desk: &Desk, order: &Order) -> Result<Option<Reject>, Reject> {
     if matches!(order.shortage_policy(), ShortagePolicy::Cancel | ShortagePolicy::AllOrNothing) {
@@ -65,16 +84,12 @@ pub async fn shortage(desk: &Desk, order: &Order) -> Result<Option<Reject>, Reje
         AvailabilityStreamServiceClient::new(channel).batch_get_availability(request.clone()).await
     };
     let stock = desk.coordinator.call(ask).await.map_err(|status| refusal(&status))?;
-    for (at, LimitedUnits { key, name, units, line }) in wanted.into_iter().enumerate() {
+    for (at, limited) in wanted.into_iter().enumerate() {
         let [free, waiting] =
             [&stock.available_to_fulfill, &stock.backordered].map(|all| all.get(at).copied().unwrap_or(0));
         let left = (free - waiting).max(0);
-        if units > left {
-            let name = if name.is_empty() { desk.locale().sku(&key.item) } else { name };
-            let message = format!("{name} is sold only while stock lasts: {left} left, and this order needs {units}");
-            return Ok(Some(
-                Reject::new(Reason::InsufficientRights, message).field(format!("order.lines[{line}].quantity")),
-            ));
+        if limited.units > left {
+            return Ok(Some(refusal_of(desk, limited, left)));
         }
     }
     Ok(None)

@@ -70,7 +70,7 @@ fn state(channel: &ChannelStatus) -> (Tone, &'static str) {
         {
             (Tone::Stop, "Not reached")
         }
-        ChannelStatus { pending: 1.., .. } | ChannelStatus { sending_all: true, .. } => (Tone::Info, "Under way"),
+        ChannelStatus { pending: 1.., .. } | ChannelStatus { sending_all: true, .. } => (Tone::Info, "Sending"),
         ChannelStatus { unpriced: 1.., .. } => (Tone::Care, "Prices missing"),
         ChannelStatus { time_ms: 0, .. } => (Tone::Neutral, "Nothing sent yet"),
         ChannelStatus { current: 0, .. } if channel.kind() == ChannelKind::ProductFeed => (Tone::Care, "Empty"),
@@ -106,8 +106,8 @@ fn channels_table(visitor: &Visitor, channels: &[ChannelStatus]) -> Markup {
     Table::<ChannelStatus>::new()
         .column("Channel", |channel| Cell::text(name(visitor, channel)).note(note(channel)))
         .column("Status", |channel| Cell::markup(badge(state(channel).0, state(channel).1)))
-        .column("Has", |channel| count(channel.current))
-        .column("Under way", |channel| count(channel.pending))
+        .column("Up to date", |channel| count(channel.current))
+        .column("To send", |channel| count(channel.pending))
         .column("Without a price", |channel| count(channel.unpriced))
         .column("Refused", |channel| count(channel.refused))
         .column("Last sent", |channel| if channel.time_ms == 0 { Cell::text("") } else { Cell::time(channel.time_ms) })
@@ -158,7 +158,7 @@ async fn show(visitor: Visitor) -> Reply {
     };
     let content = html! {
         @if (has_shop || has_feed) && public_url(&visitor.desk).is_none() {
-            (notice(Tone::Care, "Pictures can't be fetched from outside: the settings name no public address (url under channels)."))
+            (notice(Tone::Care, "Shops can't fetch pictures, because this office has no public web address."))
         }
         div.stack {
             @if channels.is_empty() { p.empty { "No channel is set up yet" } }

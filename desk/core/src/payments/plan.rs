@@ -48,7 +48,7 @@ pub enum Wanted {
     Refund {
         /// Payment.
         payment_id: String,
-        /// Amount, minor units.
+        /// Amount, minor units; 0: the provider is only asked whether it has paid this refund.
         minor: i64,
         /// The refund being paid.
         cause: String,
@@ -278,6 +278,18 @@ impl Planner<'_> {
         refunds.map(|command| command.amount_minor).sum()
     }
 
+    /// A restored desk may have paid a refund that it would now withhold. A refund of 0 pays nothing, and makes the provider name that one.
+    fn look_for_lost_refund(&mut self, cause: &str) {
+        for Place { payment, .. } in self.places.iter().filter(|place| place.is_card()) {
+            let is_asked =
+                |one: &Command| one.verb == Verb::Refund && one.cause == cause && one.payment_id == payment.payment_id;
+            if payment.amounts.refundable_minor() > 0 && !self.commands.iter().any(is_asked) {
+                let (payment_id, cause) = (payment.payment_id.clone(), cause.to_owned());
+                self.plan.wanted.push(Wanted::Refund { payment_id, minor: 0, cause, by_hand: false });
+            }
+        }
+    }
+
     /// Takes the part of an amount owed that disputes settle or hold up.
     fn leave_to_disputes(&mut self, shares: &mut Shares<'_>, cause: &str, rest_minor: &mut i64) {
         let (settled, waits) = shares.take(cause, rest_minor);
@@ -311,6 +323,14 @@ impl Planner<'_> {
             } else if !cause.starts_with(OF_WAIVER) {
                 let minor = rest_minor.clamp(0, debt_minor - withheld_minor);
                 (rest_minor, withheld_minor) = (rest_minor - minor, withheld_minor + minor);
+                if minor > 0 && rest_minor == 0 {
+                    self.look_for_lost_refund(cause);
+                }
+            }
+            // Two commands would both take the lost refund for theirs.
+            let is_looking = |one: &Command| (one.verb, one.step, one.amount_minor) == (Verb::Refund, Step::Waiting, 0);
+            if self.commands.iter().any(|one| is_looking(one) && one.cause == *cause) {
+                continue;
             }
             if !cause.starts_with(OF_WAIVER) {
                 self.leave_to_disputes(&mut shares, cause, &mut rest_minor);

@@ -282,6 +282,15 @@ impl Editor {
         self
     }
 
+    /// Fills a field of a line that was just added. Call it after [`Self::with_lines`].
+    #[must_use]
+    pub fn with_default(mut self, field: &Field<'_>, value: &str) -> Self {
+        for line in self.lines.iter_mut().filter(|line| line.is_new) {
+            line.values.insert(field.name.to_owned(), value.to_owned());
+        }
+        self
+    }
+
     /// The lines, in their order.
     #[must_use]
     pub fn lines(&self) -> &[Entries] {
@@ -313,7 +322,7 @@ impl Editor {
         for (at, (cells, line)) in grid.rows.iter_mut().zip(&self.lines).enumerate() {
             cells.push(Cell::markup(html! {
                 (hidden(&[(&line.name(key), &line.key)]))
-                button.bare.square name="remove" value=(at) aria-label=(texts::remove(&line.key)) { (Icon::CROSS) }
+                button.bare.square name="remove" value=(at) aria-label=(texts::remove(&self.shared.locale.sku(&line.key))) { (Icon::CROSS) }
             }));
             let Some(reject) = self.shared.reject.get().filter(|reject| is_within(&reject.field, &line.path)) else {
                 continue;

@@ -159,8 +159,25 @@ async function act(form, button) {
     form.requestSubmit(button);
     return;
   }
-  /** @type {HTMLElement | null} */ (form.querySelector('[autofocus]'))?.focus();
+  const first = /** @type {HTMLInputElement | null} */ (form.querySelector('[autofocus]'));
+  first?.focus();
+  first?.select?.();
   if (hasTyped) afterPause(() => update(form));
+}
+
+/** Adds the only match of a scanned or typed code, and is ready for the next one. @param {HTMLFormElement} form @param {HTMLInputElement} box */
+async function addMatch(form, box) {
+  const code = box.value;
+  await update(form);
+  const hits = /** @type {NodeListOf<HTMLButtonElement>} */ (form.querySelectorAll('.picker [name=add]'));
+  if (box.value !== code || isActing) return;
+  const match = hits.length === 1 ? hits[0] : [...hits].find((hit) => hit.value.toLowerCase() === code.trim().toLowerCase());
+  if (match) {
+    box.value = '';
+    await act(form, match);
+  }
+  box.focus();
+  box.select();
 }
 
 /** @param {HTMLFormElement} form */
@@ -194,7 +211,10 @@ addEventListener('submit', (event) => {
   const stays = button && (['add', 'remove', 'grid'].includes(button.name) || ['update', 'find'].includes(button.value));
   if (isActing || (stays && form.hasAttribute('data-live'))) {
     event.preventDefault();
-    if (button && !isActing) act(form, button);
+    const box = document.activeElement;
+    if (!button || isActing) return;
+    if (button.value === 'update' && box instanceof HTMLInputElement && box.name === 'find' && box.value) addMatch(form, box);
+    else act(form, button);
     return;
   }
   cancel();

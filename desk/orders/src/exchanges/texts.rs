@@ -13,7 +13,7 @@ pub const PRICE: &str = "Price of the new items";
 pub const PRICE_HINT: &str = "Leave empty for an even exchange.";
 pub const WHEN: &str = "Ship the new items";
 pub const TIMES: [(&str, &str); 2] = [("at-once", "At once"), ("inspected", "After the return is inspected")];
-pub const KEEPS: &str = "No return: lost, or of no use";
+pub const KEEPS: &str = "No return: lost or unusable";
 pub const LIMIT: &str = "If the refund of the old items is above your limit, it needs approval.";
 pub const RESUME: &str = "Resume";
 pub const REPLACES: &str = "Replaces";
@@ -51,8 +51,8 @@ pub fn old(name: &str, comes_back: bool, waits: bool, keeps: bool) -> String {
 /// The difference that the customer pays or gets back. Both arguments are amounts; empty: none.
 pub fn difference(due: &str, back: &str, takes_card: bool) -> String {
     match (due, back, takes_card) {
-        ("", "", _) => "Nothing is paid, and nothing goes back.".to_owned(),
-        ("", back, _) => format!("{back} goes back, the way it was paid."),
+        ("", "", _) => "Nothing to pay, and nothing to refund.".to_owned(),
+        ("", back, _) => format!("{back} is refunded to the original payment method."),
         (due, _, true) => format!("{due} more is taken from the card that they paid with."),
         (due, _, false) => format!("They owe {due} more: the new order waits until it is paid, or waived."),
     }

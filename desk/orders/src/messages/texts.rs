@@ -3,7 +3,7 @@
 use stockmesh_desk_core::messages::Kind;
 
 pub const MESSAGES: &str = "Messages";
-pub const NO_MAIL: &str = "No message is sent: the settings of the desk name no mail server.";
+pub const NO_MAIL: &str = "No message is sent: no mail server is set up.";
 pub const UNSENT: &str = "Unsent messages";
 pub const ALL_SENT: &str = "Every message is sent.";
 pub const ORDER: &str = "Order";

@@ -276,7 +276,7 @@ pub fn authorisation_key(payment: &Payment) -> Result<String, StoreError> {
 
 /// Stores a command under a key of its own. The number of its row is never used again, since no command is deleted.
 pub fn add_command(connection: &Connection, new: &New<'_>) -> Result<(), StoreError> {
-    if new.verb == Verb::Refund {
+    if new.verb == Verb::Refund && new.amount_minor > 0 {
         let advice = "These orders were refunded after the backup. Look at the provider and the drawers before you refund them again";
         kit::restore_log::note(connection, advice, new.order_id)?;
     }

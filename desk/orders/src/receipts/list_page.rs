@@ -104,6 +104,8 @@ pub async fn show(visitor: Visitor) -> Reply {
 pub async fn hits(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
     let (locale, filter) = (&visitor.locale, ReceiptFilter { number: text, ..ReceiptFilter::default() });
     let found = tables::receipts(&visitor.client(), filter, latest(MAX_HITS + 1, String::new())).await?;
+    // Each store counts its own numbers. One that fits a single receipt opens it.
+    let is_unique = found.rows.iter().all(|row| row.receipt.node == found.rows[0].receipt.node);
     let hit = |NamedReceipt { receipt, .. }| Hit {
         title: say::receipt(&receipt.number),
         note: [
@@ -113,7 +115,7 @@ pub async fn hits(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
         ]
         .join(" · "),
         href: link(&receipt.node, &receipt.id),
-        key: receipt.id,
+        key: if is_unique { receipt.number } else { receipt.id },
     };
     Ok(found.rows.into_iter().map(hit).collect())
 }

@@ -85,7 +85,7 @@ impl Capability for Receipts {
             icon: Icon::INBOX,
             group: "Sales",
             method: LIST,
-            rank: 23,
+            rank: 21,
         }]
     }
 

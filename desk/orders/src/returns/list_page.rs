@@ -57,7 +57,9 @@ pub(super) fn purchase(one: &ListedReturn) -> String {
 
 fn table(sees_orders: bool) -> Table<'static, ListedReturn> {
     Table::<ListedReturn>::new()
-        .column(Column::new(say::RETURN, "return"), |one| Cell::text(&one.number).link(return_address(&one.return_id)))
+        .column(Column::new(say::RETURN, "return"), |one| {
+            Cell::text(super::shown_number(one)).link(return_address(&one.return_id))
+        })
         .column(Column::new(say::PURCHASE, "purchase"), move |one| {
             let cell = Cell::text(purchase(one)).note(&one.customer_name);
             if sees_orders && !one.order_id.is_empty() { cell.link(order_address(&one.order_id)) } else { cell }
@@ -144,7 +146,7 @@ pub async fn order_card(visitor: &Visitor, order_id: &str) -> Result<Markup, Rej
             (units(one.units)) " · " (visitor.locale.time(one.opened_time_ms))
             @if !one.node.is_empty() { " · " (visitor.locale.site(&one.node)) }
         };
-        link_row(&return_address(&one.return_id), say::title(&one.number), note, status(one))
+        link_row(&return_address(&one.return_id), say::title(super::shown_number(one)), note, status(one))
     };
     let all = html! { @if !found.next_page_token.is_empty() { (more(&address("/returns", &[("order", order_id)]), say::SHOW_ALL)) } };
     let rows = html! { ul.rows { @for one in &found.returns { (entry(one)) } } };
@@ -161,7 +163,7 @@ async fn hits(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
     let found = methods::list(&visitor.client(), request).await?.returns;
     let hit = |one: &ListedReturn| Hit {
         key: one.number.clone(),
-        title: say::title(&one.number),
+        title: say::title(super::shown_number(one)),
         note: format!("{} · {}", purchase(one), say::state(one.state()).1),
         href: return_address(&one.return_id),
     };

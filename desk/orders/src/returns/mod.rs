@@ -31,11 +31,13 @@ use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::flash::Flash;
 use kit::web::page::Destination;
+use kit::web::problem::{is_generated, receipt_number};
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Counting, Icon, Search, Tone};
 use kit::{Capability, Desk, Screening};
 use stockmesh_desk_core::returns::till;
+use stockmesh_office_proto::v1::ListedReturn;
 use stockmesh_office_proto::v1::return_list_service_server::ReturnListServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
@@ -63,6 +65,11 @@ pub struct Returns;
 
 pub(crate) fn return_address(return_id: &str) -> String {
     address("/returns/return", &[("id", return_id)])
+}
+
+/// A return's number for people. One that a site has drawn says nothing, so the order's stands for it.
+pub(crate) fn shown_number(one: &ListedReturn) -> &str {
+    if is_generated(&one.number) && !one.order_id.is_empty() { &one.order_id } else { receipt_number(&one.number) }
 }
 
 /// The outcome of a form whose request was held back.

@@ -148,7 +148,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let is_closed =
         matches!(one.state(), ListedReturnState::Done | ListedReturnState::Expired | ListedReturnState::Cancelled);
     let line = if is_closed { say::next_step(one.state()).to_owned() } else { purchase(&one) };
-    Ok(visitor.page(Head::new(say::title(&one.number)).badges(status(&one)).line(line), content))
+    Ok(visitor.page(Head::new(say::title(super::shown_number(&one))).badges(status(&one)).line(line), content))
 }
 
 pub(super) async fn cancel(visitor: Visitor, form: Form) -> Reply {

@@ -169,7 +169,10 @@ fn a_rejected_or_emptied_run_frees_its_bills() {
         let mut office = Office::new();
         office.take("ann", run("R", &["K"]));
         office.take("bob", approval());
+        let approved = office.desk.taken.last().unwrap().body.clone();
         office.take("ann", end);
+        assert_eq!(office.desk.offer_body(&mut office.ledger, approved), Ok(Offered::Repeated));
+        assert_eq!(office.refusal("bob", approval()), Reason::PaymentDecided);
         assert_eq!(office.refusal("ann", export()), Reason::PaymentDecided);
         office.take("ann", run("S", &["K"]));
     }

@@ -33,13 +33,13 @@ area! {
         more: "More", "Mehr";
         print_again: "Labels and packing slips", "Etiketten und Lieferscheine";
         carrier_labels: "Labels", "Etiketten";
-        labels_came: "Came late: print them over your own", "Kamen spät: über die eigenen kleben";
+        labels_came: "Carrier’s labels to print and stick over yours", "Kamen spät: über die eigenen kleben";
         end_of_day: "End of day", "Tagesende";
         scanner: "Check the scanner", "Scanner prüfen";
         refused_wait: "To put back, or to check", "Zurücklegen oder prüfen";
-        next_van: "Next van {time}, in {until}", "Nächste Abholung {time}, in {until}";
+        next_van: "Next collection {time}, in {until}", "Nächste Abholung {time}, in {until}";
         next_pickup: "Next pickup {time}, in {until}", "Nächster Kunde {time}, in {until}";
-        no_van: "No van is due", "Keine Abholung steht an";
+        no_van: "No collection due", "Keine Abholung steht an";
         none_by: "None by {time}", "Keiner bis {time}";
         all_by: "All by {time}", "Alle bis {time}";
         some_by: "{now} by {time}, {later} later", "{now} bis {time}, {later} später";
@@ -135,8 +135,8 @@ area! {
         more_refused: "{n} more {n:follows/follow}.", "{n} {n:weiterer folgt/weitere folgen}.";
         all_done_today: "All done. Good night.", "Alles erledigt. Schönen Feierabend.";
         still_open: "{n} {n:thing is/things are} still open", "{n} {n:Sache ist/Sachen sind} noch offen";
-        to_pick_today: "Pick for today’s van", "Für die heutige Abholung entnehmen";
-        to_pack_today: "Pack for today’s van", "Für die heutige Abholung packen";
+        to_pick_today: "Pick for today’s collection", "Für die heutige Abholung entnehmen";
+        to_pack_today: "Pack for today’s collection", "Für die heutige Abholung packen";
         not_fetched: "Not collected", "Nicht abgeholt";
         not_arrived: "Late deliveries", "Verspätete Lieferungen";
         to_count: "Count", "Zählen";

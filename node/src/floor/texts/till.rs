@@ -66,7 +66,7 @@ area! {
         till_born: "Born on or before {date}.", "Geboren am {date} oder früher.";
         till_id_checked: "ID checked", "Ausweis geprüft";
         till_ended: "{name} is no longer on sale", "{name} ist nicht mehr im Verkauf";
-        till_ended_why: "The office has ended this item.", "Die Zentrale hat diesen Artikel ausgelistet.";
+        till_ended_why: "The office has archived this item.", "Die Zentrale hat diesen Artikel ausgelistet.";
         till_sell_anyway: "Sell anyway", "Trotzdem verkaufen";
         till_short_stock: "The records show too few for the till", "Laut Bestand sind zu wenige für die Kasse da";
         till_short_stock_why: "Sell if the customer has the goods in hand. An online order may wait longer.",

@@ -108,6 +108,9 @@ impl Intent {
         if let Some(refund) = same.or_else(|| self.lost(cause, known)) {
             return refund.outcome();
         }
+        if *amount_minor == 0 {
+            return Outcome::Refunded { reference: String::new(), minor: 0 };
+        }
         if *amount_minor > self.left_minor() {
             let (why, disputes) = ("it is more than is left of the payment".to_owned(), self.disputes);
             let is_disputed = disputes.open_minor + disputes.lost_minor > 0;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kit::store::search::{Index, Match, Words};
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use prost::Message as _;
+use stockmesh_desk_core::items::compare_option_values;
 use stockmesh_office_proto::v1::FoundItem;
 use stockmesh_proto::coordinator::v1::Item;
 
@@ -143,7 +144,16 @@ pub fn find(connection: &Connection, text: &str, among: Among, limit: usize) -> 
             connection.optional("SELECT * FROM catalog_item WHERE item = ?1", params![item])?;
         found.extend(row.map(|row| (quality, row)));
     }
-    found.sort_by_cached_key(|(quality, row)| (!is_exact(&row.item), *quality, row.description.to_lowercase()));
+    found.sort_by(|(quality, one), (other_quality, other)| {
+        // A variant's name ends with its option values.
+        let (parts, others) = (one.description.split(", "), other.description.split(", "));
+        let by_name =
+            parts.zip(others).map(|(one, other)| compare_option_values(one, other)).find(|order| order.is_ne());
+        let by_length = || one.description.matches(", ").count().cmp(&other.description.matches(", ").count());
+        (!is_exact(&one.item), quality)
+            .cmp(&(!is_exact(&other.item), other_quality))
+            .then(by_name.unwrap_or_else(by_length))
+    });
     Ok(found.into_iter().take(limit).map(|(_, row)| row).collect())
 }
 

@@ -48,7 +48,7 @@ fn state(change: &ProductChange) -> (Tone, &'static str) {
         State::Done => (Tone::Care, "Partly refused"),
         State::Rejected => (Tone::Neutral, "Rejected"),
         State::Withdrawn => (Tone::Neutral, "Withdrawn"),
-        _ => (Tone::Info, "Under way"),
+        _ => (Tone::Info, "In progress"),
     }
 }
 

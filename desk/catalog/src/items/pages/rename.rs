@@ -5,7 +5,7 @@ use kit::web::{Editor, Field, Head, Reply, card, post_form};
 use maud::html;
 use stockmesh_desk_core::items::{Product, SKU, Variant};
 use stockmesh_office_proto::v1::{ProductChange, ProductEdit, SubmitProductChangeRequest};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{ItemId, Reason, Reject};
 
 use super::item;
 use super::review::{self, edit};
@@ -47,6 +47,8 @@ pub async fn show(visitor: Visitor) -> Reply {
 
 async fn rename(visitor: &Visitor, form: &Form, product_id: &str, item: &str) -> Result<ProductChange, Reject> {
     let sku = Editor::submitted(&visitor.locale, form).text(&NEW_SKU)?;
+    let why = "a SKU has no spaces. Use letters, digits and . _ - /, and begin with a letter or digit";
+    ItemId::check(&sku).map_err(|reject| Reject::new(reject.reason, why))?;
     let edits = vec![edit(item, SKU, &sku)];
     let products = vec![ProductEdit { product_id: product_id.to_owned(), base_version: None, edits }];
     review::send(visitor, form.request()?, SubmitProductChangeRequest { products, ..Default::default() }).await

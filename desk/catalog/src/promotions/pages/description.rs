@@ -168,6 +168,7 @@ fn small_print(locale: &Locale, names: &Names, plan: &PromotionPlan, rule: &Prom
         (plan.max_uses > 0, format!("Total uses: {}.", locale.number(plan.max_uses))),
         (plan.max_uses_per_customer > 0, format!("Uses per customer: {}.", plan.max_uses_per_customer)),
         (plan.expected_uplift_percent > 0, format!("Expected uplift: {}%.", plan.expected_uplift_percent)),
+        (rule.first_order_only, "Not at tills: they can't tell a first purchase.".to_owned()),
         (true, bundles.to_owned()),
     ];
     Vec::from_iter(terms.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text)).join(" ")

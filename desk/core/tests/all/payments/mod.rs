@@ -313,6 +313,24 @@ fn a_refund_is_set_off_against_what_the_customer_owes() {
     }
 }
 
+#[test]
+fn a_refund_that_was_paid_and_forgotten_is_not_set_off_too() {
+    const REFUND: i64 = 50;
+    let mut world = World::new(1, PaymentTerms::Prepaid);
+    world.pay("card", Kind::Card, world.claims().placed_minor - 80);
+    (1..=3).for_each(|line| world.ship(line, 9));
+    world.settle();
+    let refunded_total = world.lines[&1].shipped;
+    world.grant(RefundCommitted { line: 1, quantity: 1, refunded_total, ..RefundCommitted::default() }, REFUND);
+    world.look();
+    let asked = world.commands.last_mut().unwrap();
+    assert_eq!((asked.verb, asked.amount_minor), (Verb::Refund, 0));
+    let found = Outcome::Refunded { reference: "re_1".into(), minor: REFUND };
+    world.payments[0].hear(asked, &found);
+    asked.hear(&found, world.now_ms);
+    assert_eq!(money("o", Some(&world.claims()), &world.payments, &world.commands).owed_minor, 80);
+}
+
 /// A card is authorised for only an hour. Its renewals would otherwise be renewed too, in an endless chain.
 #[test]
 fn a_short_authorisation_is_renewed_when_half_of_it_is_over() {

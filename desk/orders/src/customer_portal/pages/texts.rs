@@ -4,7 +4,7 @@ use kit::web::Tone;
 use kit::web::texts::count;
 
 pub const GONE: &str = "This link does not work any more";
-pub const ASK: &str = "It was replaced, or its time is over. The last mail about your order has the link that works. The shop can send you a new one.";
+pub const ASK: &str = "It has expired, or was replaced. The last mail about your order has the link that works. The shop can send you a new one.";
 pub const WAIT: &str = "Too many links did not work. Try again in a while.";
 pub const PARCELS: &str = "Your parcels";
 pub const MONEY: &str = "Payment";

@@ -40,7 +40,7 @@ fn returns_card(visitor: &Visitor, id: &str, returns: &[ListedReturn]) -> Markup
     }
     let table = Table::<ListedReturn>::new()
         .column(say::RETURN, |one| {
-            Cell::text(&one.number).link(address("/returns/return", &[("id", one.return_id.as_str())]))
+            Cell::text(returns::shown_number(one)).link(address("/returns/return", &[("id", one.return_id.as_str())]))
         })
         .column(say::DATE, |one| Cell::time(one.opened_time_ms))
         .column(say::STATUS, |one| {

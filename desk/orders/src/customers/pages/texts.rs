@@ -79,8 +79,8 @@ pub(crate) const CONFIRM_DIFFERENT: &str = "Open the existing customer, or tick 
 pub(crate) const MERGE: &str = "Merge with a duplicate";
 pub(crate) const FIND_DUPLICATE: &str = "Find the duplicate";
 pub(crate) const NO_DUPLICATE: &str = "No other customer matches.";
-pub(crate) const STAYS: &str = "Stays";
-pub(crate) const GOES: &str = "Goes";
+pub(crate) const STAYS: &str = "Keep";
+pub(crate) const GOES: &str = "Merge away";
 pub(crate) const SWAP: &str = "Keep this one instead";
 pub(crate) const MERGE_EFFECTS: [&str; 4] = [
     "The duplicate's name, e-mail address, phone number and address are deleted. A search for them still finds the customer.",

@@ -121,7 +121,7 @@ async fn place_shown(
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     visitor.may(PLACE)?;
-    let editor = Editor::submitted(&visitor.locale, &form).with_lines(LINES, &ITEM);
+    let editor = Editor::submitted(&visitor.locale, &form).with_lines(LINES, &ITEM).with_default(&draft::QUANTITY, "1");
     let submission = Submission {
         prefix: PREFIX,
         client: visitor.client(),

@@ -80,6 +80,17 @@ impl Quote {
         let untaxed = taxed.as_ref().err().and_then(lacks_rates);
         entered.request.compute_taxes = untaxed.is_none();
         let answer = if untaxed.is_none() { taxed? } else { quote_order(&client, &order, false).await? };
+        let item_of = |number: u32| order.lines.iter().find(|line| line.line == number)?.stock_key.as_ref();
+        let waiting: Vec<_> = answer
+            .shortages
+            .iter()
+            .filter_map(|short| Some((item_of(short.line)?.item.as_str(), short.units)))
+            .collect();
+        if let Some(ordered) = &entered.request.order {
+            desk_catalog::prices::phasing_out::check_quoted(&draft.visitor.desk, ordered, &waiting)
+                .await
+                .map_err(for_form)?;
+        }
         let credit = check_credit(draft, &answer).await;
         Ok(Self { entered, offers, lines: order.lines, answer, untaxed, credit })
     }

@@ -78,7 +78,14 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
         };
         (html! { (text) }, note)
     });
+    // A payment that has just been recorded lifts its hold within seconds.
+    let is_lifting = !view.awaits_payment
+        && !is_payable
+        && subject
+            .as_ref()
+            .is_some_and(|of| of.standing.status.holds.iter().any(|hold| hold.reason() == HoldReason::Payment));
     let content = html! {
+        @if is_lifting && !visitor.query.get("said").is_empty() { template data-waits {} }
         @match &view.live {
             Ok(live) => { (live.strip(locale, say::COORDINATOR)) }
             Err(_) => { (notice(Tone::Care, say::NO_AMOUNTS)) }
@@ -116,7 +123,12 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
 fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
     let CustomerDetails { name, email, phone, address: postal, .. } = &view.recipient;
     let link = |href: String, text: &str| html! { @if !text.is_empty() { a.whole href=(href) { (text) } } };
-    let lines = postal.as_ref().map(address::lines).unwrap_or_default();
+    let mut lines = postal.as_ref().map(address::lines).unwrap_or_default();
+    if let Some(country) =
+        lines.last_mut().filter(|last| postal.as_ref().is_some_and(|postal| postal.country_code == **last))
+    {
+        *country = visitor.locale.country(country);
+    }
     let page = format!("/customers/{}", encoded(&view.story.customer_id));
     let customer = if visitor.client().may(GET_CUSTOMER) {
         link(page, &view.name)

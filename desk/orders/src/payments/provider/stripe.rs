@@ -285,6 +285,9 @@ impl Stripe {
         if let Some(refund) = earlier(&list.data, task, amount) {
             return Ok(refunded(refund));
         }
+        if amount == 0 {
+            return Ok(Outcome::Refunded { reference: String::new(), minor: 0 });
+        }
         let amount = amount.to_string();
         let fields = [
             ("payment_intent", payment.reference.as_str()),

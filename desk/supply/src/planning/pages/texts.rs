@@ -22,8 +22,8 @@ pub const AUTOMATIC_HINT: &str = "Routine refills go out by themselves, up to th
 pub const AVAILABLE: &str = "Available";
 pub const BACK_TO_PLANNING: &str = "Back to planning";
 pub const BUDGET: &str = "Monthly budget";
-pub const BUDGET_HINT: &str = "Purchases beyond it are marked Look first.";
-pub const BUYS_FOR_ITSELF: &str = "Buys for itself";
+pub const BUDGET_HINT: &str = "Purchases beyond it are marked To review.";
+pub const BUYS_FOR_ITSELF: &str = "Orders from suppliers";
 pub const BY_CHANNEL: &str = "Last 13 weeks by channel";
 pub const BY_KIND: &str = "Automatic";
 pub const CHANGE_EVERYWHERE: &str = "Edit for all sites";
@@ -36,7 +36,7 @@ pub const DAY: &str = "Day";
 pub const DAYS: &str = "Days";
 pub const DAYS_OUT: &str = "Days out of stock";
 pub const DEMAND: &str = "Demand";
-pub const DEMAND_BASIS: &str = "Per week, of this site's own customers. The band holds 8 weeks in 10";
+pub const DEMAND_BASIS: &str = "Per week, of this site's own customers. 8 weeks in 10 fall within the band";
 pub const DISMISS: &str = "Dismiss for a week";
 pub const DUE_TODAY: &str = "Due today";
 pub const EDIT: &str = "Edit";
@@ -52,14 +52,14 @@ pub const HOLIDAYS_HINT: &str =
 pub const INCOMING: &str = "Incoming";
 pub const ITEM: &str = "Item";
 pub const ITEMS: &str = "Items";
-pub const ITEM_AND_WHY: &str = "Item, and why so many";
+pub const ITEM_AND_WHY: &str = "Item and reason";
 pub const LARGE_ORDERS: &str = "Large orders";
 pub const LARGE_ORDERS_HINT: &str = "They count as demand unless you mark them as one-off.";
 pub const LAST_DAY: &str = "Last day";
 pub const LEAST_COST: &str = "Least cost";
 pub const LEFT_OUT: &str = "Left out of the forecast";
 pub const LIKE_HINT: &str = "The SKU of an item whose demand stands in while this one is new.";
-pub const LOOK_FIRST: &str = "Look first";
+pub const LOOK_FIRST: &str = "To review";
 pub const MAXIMUM: &str = "Maximum";
 pub const MAXIMUM_HINT: &str = "For min/max: fill up to this.";
 pub const MAY_RECUR: &str = "May recur";
@@ -119,7 +119,7 @@ pub const PROPOSALS: &str = "Proposals";
 pub const PURCHASE_ORDERS: &str = "Purchase orders";
 pub const PURCHASING: &str = "Purchasing";
 pub const QUANTITY: &str = "Quantity";
-pub const READY_ONES: &str = "All but Look first";
+pub const READY_ONES: &str = "All but To review";
 pub const REASON: &str = "Reason";
 pub const REFILLED_FROM: &str = "Refilled from";
 pub const REMOVE: &str = "Remove";
@@ -227,7 +227,7 @@ pub fn segment_meaning(code: &str) -> &'static str {
 pub fn kind(kind: ProposalKind) -> &'static str {
     match kind {
         ProposalKind::Unspecified | ProposalKind::Purchase => "Purchase",
-        ProposalKind::Refill => "Refill",
+        ProposalKind::Refill => "Store restock",
         ProposalKind::Surplus => "Transfer of surplus",
     }
 }
@@ -250,7 +250,7 @@ texts! {
     percent(percent: u32) = "{percent}%";
     planned(items: u32) = "{} planned ", count(items.into(), "item", "items");
     quantity_of(item: &str) = "Quantity of {item}";
-    ready(ready: usize, all: usize) = "{ready} of {all} can go as proposed.";
+    ready(ready: usize, all: usize) = "{ready} of {all} ready to accept.";
     room_for(units: i64) = "Room for {units}";
     route(from: &str, to: &str) = "{from} to {to}";
     runs_out(day: &str) = "Runs out {day}";

@@ -69,7 +69,7 @@ texts! {
     goes(route: &str) = "The order goes {route}. Later changes are sent automatically.";
     send_yourself(why: &str) = "{}. Send the PDF and the supplier's link yourself.", sentence(why);
     not_sent(why: &str) = "Not sent to the supplier: {why}";
-    retried(why: &str) = "{why}. The desk keeps trying";
+    retried(why: &str) = "{why}. Stockmesh keeps trying";
     address_refused(address: &str, why: &str) = "{address} takes no mail ({why})";
 }
 

@@ -62,7 +62,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let item = stock.item.clone();
     let record = visitor.desk.readers.read(move |connection| Ok(catalog::record(connection, &item)?)).await?;
     if record.and_then(|record| record.attributes).is_some_and(|of| of.track_lots || of.track_serials) {
-        let count = address("/counts/new", &[("key", &stock.item), ("site", visitor.query.get("site"))]);
+        let count = address(super::levels::NEW_COUNT, &[("key", &stock.item), ("site", visitor.query.get("site"))]);
         let content = html! { (say::NEEDS_COUNT) " " a href=(count) { (say::NEW_COUNT) } };
         return Ok(visitor.page(Head::new(say::ADJUST_STOCK), notice(Tone::Info, content)));
     }

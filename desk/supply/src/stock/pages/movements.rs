@@ -1,6 +1,8 @@
 //! An item's movements, with links to their documents.
 
 use kit::store::Connection;
+use kit::store::{StoreError, params};
+use kit::web::problem::is_generated;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, card_with, export_menu, more};
 use maud::{Markup, html};
@@ -46,9 +48,12 @@ fn states(movement: &StockMovement) -> String {
     }
 }
 
-/// A site numbers a document that nobody named with its request id, which tells a person nothing.
-fn is_generated(reference: &str) -> bool {
-    reference.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+/// The page of the return that a site's number begins, or is a line of. Other lines of an order's return have none.
+fn return_link(connection: &Connection, site: &str, number: &str) -> Result<Option<String>, StoreError> {
+    let first_line = number.rsplit_once('/').map_or_else(|| number.to_owned(), |(document, _)| format!("{document}/1"));
+    let id = format!("{site}/{first_line}");
+    let is_known = connection.exists("SELECT 1 FROM return_row WHERE return_id = ?1", params![id])?;
+    Ok(is_known.then(|| address("/returns/return", &[("id", &id)])))
 }
 
 #[rustfmt::skip]
@@ -97,7 +102,7 @@ async fn load(
                 SALE if client.may_at(LIST_RECEIPTS, site) => {
                     Some(address("/receipts/receipt", &[("site", site), ("id", id)]))
                 }
-                "return" if client.may(GET_RETURN) => Some(address("/returns/return", &[("id", id)])),
+                "return" if client.may(GET_RETURN) => return_link(connection, site, id)?,
                 "count" if client.may_at(counts::views::GET, site) => {
                     Some(address("/counts/count", &[("site", site), ("id", id)]))
                 }
@@ -106,8 +111,12 @@ async fn load(
                 PURCHASE_ORDER => purchases::find(connection, id)?.map(|_| purchases::link(id)),
                 _ => None,
             };
-            if movement.reference_kind == SALE {
-                movement.reference = format!("Receipt {}", receipt_number(&movement.reference));
+            let number = receipt_number(&movement.reference);
+            match movement.reference_kind.as_str() {
+                SALE => movement.reference = format!("Receipt {number}"),
+                "return" if has_links && is_generated(number) => movement.reference = "Return".to_owned(),
+                "return" if number != movement.reference => movement.reference = format!("Return {number}"),
+                _ => {}
             }
             rows.push(MovementRow { movement, href });
         }

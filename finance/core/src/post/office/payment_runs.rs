@@ -18,6 +18,7 @@ use super::payments::{
 };
 use crate::post::incoming::fingerprint;
 use crate::records::{Decision, Payment, PaymentRun, RunExport, RunState, payment_key, payment_run_key};
+use crate::settings::practice::SUPPLIER_ACCOUNTS;
 use crate::tables::{Banking, Closes, Documents, Ledger, Posted, Suppliers};
 
 const MAX_LINES: usize = 1_000;
@@ -132,19 +133,27 @@ fn draft_all<B: Banking + Suppliers>(
     Ok(payments)
 }
 
-pub(super) fn run_approved<B: Banking + Suppliers>(
+pub(super) fn run_approved<B: Banking + Documents + Suppliers>(
     books: &mut B,
     handed: &Handed<'_>,
     fact: &PaymentRunApproved,
 ) -> Posted<Offered, B> {
     let run = known_run(books, &fact.run_id)?;
     let note = note(&fact.note, "note")?;
+    // A later rejection replaces the run's decision.
+    let approval = format!("run-approval:{}:{}", run.run_id, handed.incoming.body.request_id);
+    if books.document(&approval)? == Some(fingerprint(fact)) {
+        return Ok(Offered::Repeated);
+    }
     if run.state != RunState::Pending {
         return Ok(decided_again(&run, handed, RunState::Approved)?);
     }
     handed.author.check_second(&run.prepared_by, &format!("payment run {}", run.run_id))?;
     checked_payments(books, &run)?;
     let decision = Some(Decision { by: handed.author.name.clone(), time_ms: handed.time_ms(), note });
+    if books.settings().practice >= SUPPLIER_ACCOUNTS {
+        books.put_document(approval, fingerprint(fact));
+    }
     books.put_payment_run(PaymentRun { state: RunState::Approved, decision, ..run });
     Ok(Offered::Taken)
 }

@@ -52,7 +52,7 @@ pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String
 pub fn costs(terms: Terms, by_terms: bool, amount: &str) -> String {
     match terms {
         Terms::Prepaid | Terms::OnShipment if by_terms => {
-            format!("{amount} more is due. Collect it where the order was paid: this desk has no payments of it.")
+            format!("{amount} more is due. Collect it where the order was paid: no payment is recorded here.")
         }
         Terms::Prepaid => format!("{amount} more is due at once. Record it on the order, or send the payment link."),
         Terms::OnShipment => {
@@ -66,7 +66,7 @@ pub fn costs(terms: Terms, by_terms: bool, amount: &str) -> String {
 pub fn costs_less(terms: Terms, by_terms: bool, amount: &str) -> String {
     match terms {
         Terms::Prepaid if by_terms => {
-            format!("It costs {amount} less. Refund that where the order was paid: this desk has no payments of it.")
+            format!("It costs {amount} less. Refund that where the order was paid: no payment is recorded here.")
         }
         Terms::Prepaid => {
             format!("It costs {amount} less. What was paid too much shows on the order, to be paid back.")

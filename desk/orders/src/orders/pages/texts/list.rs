@@ -12,7 +12,7 @@ pub const BACK: &str = "Back to the list";
 pub const LEFT_OUT: &str = "It can't be read now, and is left out.";
 pub const NO_HOLD: &str = "it has no hold that you may release";
 pub const NO_HOLD_SHOWN: &str = "It has no hold that you may release.";
-pub const GOES_TO_SITES: &str = "Sites get its work as soon as there is stock.";
+pub const GOES_TO_SITES: &str = "It goes to a site as soon as there is stock.";
 
 kit::texts! {
     of_customer(name: &str) = "Orders of {name}.";

@@ -27,14 +27,14 @@ pub(crate) const DATE: &str = "Date";
 pub(crate) const ITEMS: &str = "Items";
 pub(crate) const SITE: &str = "Site";
 pub(crate) const HISTORY: &str = "History";
-pub(crate) const SAY: &str = "Say to the customer";
+pub(crate) const SAY: &str = "Tell the customer";
 pub(crate) const AWAITS_PAYMENT: &str =
     "We have your order, and are waiting for your payment. We prepare it once it is paid.";
 pub(crate) const AWAITS_CHECK: &str = "We have your order, and are checking it. We prepare it as soon as that is done.";
 pub(crate) const PAYMENT_LINK: &str = "Payment link";
 pub(crate) const AWAITING_PAYMENT: &str = "Awaiting payment";
-pub(crate) const COORDINATOR: &str = "The coordinator";
-pub(crate) const NO_AMOUNTS: &str = "Amounts are not known now: the coordinator does not answer.";
+pub(crate) const COORDINATOR: &str = "The order service";
+pub(crate) const NO_AMOUNTS: &str = "Amounts can't be shown just now. Try again in a moment.";
 
 pub(crate) fn state(state: &str) -> &'static str {
     match state {
@@ -195,7 +195,7 @@ pub(crate) mod back {
     pub const TO: &str = "Refund to";
     pub const PAID: &str = "Refunded";
     pub const ON_ITS_WAY: &str = "Pending";
-    pub const WAITS: &str = "Not paid yet";
+    pub const WAITS: &str = "To refund";
     pub const REFUSED: &str = "Declined";
     pub const DISPUTED: &str = "Held by a dispute";
     pub const BY_DISPUTE: &str = "Settled by a lost dispute";
@@ -205,7 +205,7 @@ pub(crate) mod back {
         outside(amount: &str) = "Pay {amount} back first, the way the customer paid. No payment of this order is recorded here.";
         order(order: &str) = "Payment of order {order}";
         granted_for(order: &str) = "for order {order}";
-        waits(amount: &str) = "{amount} is still to be paid back to the customer";
+        waits(amount: &str) = "To refund: {amount}. The customer has not had it yet";
         pay(amount: &str) = "Pay back {amount}";
         will_wait(order: &str) = "{} The part that they paid waits for them.", not_back(order);
         not_back(order: &str) = "The goods of order {order} have not come back.";
@@ -263,10 +263,10 @@ kit::texts! {
     asked_by(who: &str) = "Requested by {who}.";
     approve(amount: &str) = "Approve {amount}";
     reject(amount: &str) = "Reject refund of {amount}";
-    at_till(due: &str) = "Record till payment: {due} due";
+    at_till(due: &str) = "Record cash or card: {due} due";
     by_transfer(due: &str) = "Record bank transfer: {due} due";
     transferred(amount: &str) = "{amount} counts as paid. Record it only if you have seen it arrive: matching its line under Bank does this by itself.";
-    took(amount: &str, site: &str) = "{amount} counts as paid, and is in the till of {site}.";
+    took(amount: &str, site: &str) = "{amount} counts as paid at {site}.";
     overpays(amount: &str) = "This is {amount} more than the customer owes, and has to be refunded.";
     need_not_pay(amount: &str) = "The customer need not pay {amount}. It lowers the price of the goods.";
     waive(amount: &str) = "Waive {amount}";
