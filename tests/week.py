@@ -14,14 +14,11 @@ if TYPE_CHECKING:
 class Week:
     def __init__(self, office: "Owner", hand: Hand, at_site: Callable[[str], None], order: str) -> None:
         self.office, self.hand, self.at_site, self.order = office, hand, at_site, order
-        self.receipt = ""
+        self.receipt = self.transfer = ""
 
     def shows(self, what: str, pattern: str, css: str = "main") -> None:
         """Unlike `sees`, it does not reload."""
         self.office.checks.that(bool(until(lambda: re.search(pattern, self.office.text(css)), 30)), what)
-
-    def value(self, name: str) -> str:
-        return str(self.office.browser.run(f"return document.getElementsByName('{name}')[0]?.value"))
 
     def trade(self) -> None:
         """The store sells, takes a towel back, and counts its drawer 2.00 short."""
@@ -42,7 +39,7 @@ class Week:
         office, number = self.office, self.receipt.split(".")[1]
         office.wait("the search suggests the receipt", lambda: self.suggests(number))
         office.browser.click(".suggestions a[href^='/receipts']")
-        office.sees("it has its lines, tax, tender and refund", r"Tea towel 2 £12\.00.*20% £8\.67 Total £52\.00.*Cash.*Refunds.*−£6\.00")
+        office.sees("it has its lines, tax, tender and refund", r"Tea towel TOWEL · £6\.00 each 2 £12\.00.*20% £8\.67 Total £52\.00.*Cash.*Refunds.*−£6\.00")
 
     def suggests(self, words: str) -> bool:
         self.office.browser.type("header [type=search]", words)
@@ -113,6 +110,19 @@ class Week:
         office.fill({"lines[0].quantity": "3"})
         office.save()
         office.sees("the transfer names the new SKU", "MUG-STONE")
+        office.press("Release")
+        self.transfer = office.text("h1").split()[-1]
+
+    def pick_by_the_new_sku(self) -> None:
+        self.at_site("Depot")
+
+        def shows_work() -> bool:
+            self.hand.browser.go(f"{self.hand.base}/pick?order=transfer/{self.transfer}")
+            return self.hand.sees("MUG-STONE", seconds=1)
+
+        until(shows_work, 60)
+        self.hand.scan("MUG-STONE", 3)
+        self.office.checks.that(self.hand.sees("All picked"), f"the floor takes the new SKU: {self.hand.see()!r}")
 
     def order_the_plan(self) -> None:
         office = self.office
@@ -158,3 +168,4 @@ class Week:
             self.office.inspect()
             if task == self.order_by_size:
                 self.go_back()
+        self.pick_by_the_new_sku()

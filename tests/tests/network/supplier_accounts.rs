@@ -85,7 +85,7 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
         .await;
     let blocked = clerk.get(&page).await;
     assert!(
-        blocked.contains("carriage is on no purchase order") && !blocked.contains("invoiced"),
+        blocked.contains("carriage needs approval") && !blocked.contains("invoiced"),
         "only carriage blocks it: {blocked}"
     );
     controller

@@ -214,7 +214,7 @@ impl<'a> BillForm<'a> {
                 } else if is_expense(line) {
                     return Cell::text(locale.account(key));
                 }
-                let shown = html! { (key) @for field in [LINE_ORDER, ORDER_LINE, GRADE, OWNER, CLASS] { (line.field(&field)) } };
+                let shown = html! { (locale.sku(key)) @for field in [LINE_ORDER, ORDER_LINE, GRADE, OWNER, CLASS] { (line.field(&field)) } };
                 Cell::markup(shown).note(names.get(key).map_or("", String::as_str))
             })
             .column(Column::page_only(QUANTITY.label).class("number short"), |line| {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use desk_base::sales::report::NONE;
 use kit::web::page::sentence;
+use kit::web::problem::rephrased;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{
@@ -20,6 +21,7 @@ use stockmesh_types::Reject;
 use super::accounts::account_name;
 use super::choices::{Options, books, channel_name, site_name};
 use super::{entry, texts as say};
+use crate::bookkeeping::SupplierNames;
 
 pub const ADDRESS: &str = "/journal";
 pub const SHOW: &str = "stockmesh.finance.v1.LedgerService/ListJournalEntries";
@@ -64,12 +66,24 @@ pub async fn entries(
     client: &ServiceClient,
     request: ListJournalEntriesRequest,
 ) -> Result<Batch<JournalEntry>, Reject> {
-    let found = soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, request)).await?;
+    let mut found = soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, request)).await?;
+    let ids = found.entries.iter().flat_map(|entry| SupplierNames::ids_in(&entry.description)).collect();
+    let names = SupplierNames::load(&client.desk, ids).await?;
+    found.entries.iter_mut().for_each(|entry| entry.description = names.in_text(&entry.description));
     Ok(Batch { rows: found.entries, next_page_token: found.next_page_token })
 }
 
+const PHRASES: &[(&str, &str)] = &[
+    ("Paid, shipped or cancelled: order", "Payment no longer awaited for order"),
+    ("Captured for order", "Payment for order"),
+    ("Prepaid order", "Placed order"),
+    ("a till: drawer till-{}, ", "Till {0}: "),
+];
+
 pub fn description(visitor: &Visitor, entry: &JournalEntry) -> String {
-    sentence(&visitor.locale.with_site_names(&kit::web::problem::in_trade_words(&entry.description)))
+    sentence(
+        &visitor.locale.with_site_names(&kit::web::problem::in_trade_words(&rephrased(&entry.description, PHRASES))),
+    )
 }
 
 /// The entries that an address selects.

@@ -125,14 +125,14 @@ impl Teller<'_> {
 
     pub(super) fn hold_lifted(&mut self, told: &Told, reason: i32) {
         if self.holds.remove(&reason).is_some() {
-            self.event(told, "order.hold_lifted", "", format!("No longer on hold: {}", hold_text(reason)));
+            self.event(told, "order.hold_lifted", "", format!("Hold released ({})", hold_text(reason)));
         }
     }
 
     pub(super) fn picked(&mut self, told: &Told, node: &str) {
         // Once for each site: nobody asks for every item.
         if self.picking.insert(node.to_owned()) {
-            self.event(told, "fulfillment.picking", node, format!("{node} began to pick"));
+            self.event(told, "fulfillment.picking", node, format!("Picking began at {node}"));
         }
     }
 

@@ -127,7 +127,7 @@ impl Locale {
         let (mut words, mut before) = (Vec::new(), "");
         for word in text.split(' ') {
             let (id, end) = punctuated(word);
-            let is_id = ["site", "Site", "at", "from", "to", "of"].contains(&before)
+            let is_id = ["site", "Site", "at", "from", "to", "of", "left"].contains(&before)
                 || !id.bytes().all(|byte| byte.is_ascii_alphabetic());
             words.push(if ACCOUNT_ROOTS.iter().any(|root| id.starts_with(*root)) {
                 self.account(id) + end

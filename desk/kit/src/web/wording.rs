@@ -27,6 +27,7 @@ const TERMS: [(&str, &str); 7] = [
 const PHRASES: &[(&str, &str)] = &[
     ("a stock key", "an item"),
     ("stock key", "item"),
+    ("nothing can be fetched at ", "customers can't pick up at "),
     ("no final answer from {*}", "a part of Stockmesh can't be reached just now: try again in a moment"),
     (" (os error {})", ""),
     ("request {} came before with another content", RESENT),

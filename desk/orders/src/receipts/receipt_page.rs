@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use desk_catalog::items::catalog;
 use kit::web::locale::Locale;
+use kit::web::page::sentence;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Cell, Head, Reply, Table, amounts, card, facts};
 use maud::{Markup, html};
@@ -61,15 +62,19 @@ impl Goods<'_> {
         for line in &sale.lines {
             let price = line.price.clone().unwrap_or_default();
             price.taxes.iter().for_each(|tax| *taxes.entry(tax.rate_ppm).or_default() += tax.tax_minor);
+            let (item, paid) = (item_of(line.stock_key.as_ref()), paid_minor(&price));
+            let each = (line.quantity > 1 && paid % line.quantity == 0)
+                .then(|| format!("{} each", locale.money(paid / line.quantity, currency)));
             let named = line.promotions.iter().filter(|offer| !offer.name.is_empty());
             let mut offers: Vec<String> = named
                 .map(|offer| format!("{} {}", offer.name, locale.money(-offer.discount_minor, currency)))
                 .collect();
             offers.extend((offers.is_empty() && price.discount_minor > 0).then(|| "Discount by hand".to_owned()));
             lines.push((
-                self.cell(line.stock_key.as_ref()).note(offers.join(", ")),
+                self.cell(line.stock_key.as_ref())
+                    .note([Vec::from_iter([locale.sku(item)].into_iter().chain(each)), offers].concat().join(" · ")),
                 Cell::number(line.quantity),
-                Cell::money(paid_minor(&price), currency),
+                Cell::money(paid, currency),
             ));
         }
         for load in sale.loads() {
@@ -134,6 +139,10 @@ fn details(visitor: &Visitor, NamedReceipt { receipt, customer }: &NamedReceipt)
         ("Till", &till),
         ("Cashier", &receipt.cashier),
         ("Approved by", &approver.map_or("", |person| person.id.as_str())),
+        (
+            "Reason",
+            &receipt.refund.as_ref().map(|refund| sentence(&refund.reason_code.replace('-', " "))).unwrap_or_default(),
+        ),
         ("Customer", &customer),
         ("Bought on", &bought),
     ]);

@@ -2,7 +2,7 @@
 
 import * as store from './store.js';
 import { ask, flush, isReached } from './send.js';
-import { answer, listen, plain } from './scan.js';
+import { answer, codeAmong, listen, plain } from './scan.js';
 import { Marks, units } from './outbound_marks.js';
 import { appearance, el, go, picture, say, short, when } from './parts.js';
 import { follow } from './team.js';
@@ -97,7 +97,7 @@ export async function work(job, main, foot) {
 
   /** @param {string} text */
   async function scanned(text) {
-    const [code, here] = [plain(text), current()];
+    const [code, here] = [codeAmong(job.lines, text), current()];
     const line = [here, ...open(), ...job.lines].find((one) => one?.codes[code]);
     if (!here && !marks.parcel().length && !(job.walk && line)) { await flush(); return leave(`/scan?code=${encodeURIComponent(text)}`); }
     if (!line) return stray(text, here);

@@ -124,3 +124,10 @@ export async function camera(place, scanned) {
     button.hidden = false;
   });
 }
+
+/** Like `plain`, for a job's lines. They know a renamed item by its first SKU, and show the current one. */
+export function codeAmong(lines, text) {
+  const code = plain(text);
+  const renamed = lines.find((line) => line.sku === code);
+  return renamed && !lines.some((line) => line.codes[code]) ? plain(renamed.item) : code;
+}

@@ -2,7 +2,7 @@
 
 import * as store from './store.js';
 import { ask, isReached, made } from './send.js';
-import { answer, camera, listen, plain } from './scan.js';
+import { answer, camera, codeAmong, listen, plain } from './scan.js';
 import { appearance, el, go, picture, say, short } from './parts.js';
 import { follow } from './team.js';
 import t from './texts.js';
@@ -163,7 +163,7 @@ export async function work(job, main, foot) {
 
   /** @param {string} text */
   async function scanned(text) {
-    const code = plain(text);
+    const code = codeAmong(job.lines, text);
     if (job.lines.some((line) => line.place === text.trim())) {
       [now, bin] = ['', text.trim()];
       draw();

@@ -174,7 +174,8 @@ area! {
         not_given: "Reject", "Ablehnen";
         pay_back_cash: "Refund in cash", "Bar erstatten";
         pay_back_card: "Refund to card", "Auf die Karte erstatten";
-        goes_back: "Refund to original payment", "Erstattung auf die Zahlungsart";
+        goes_back: "To refund", "Zu erstatten";
+        office_pays: "Pay nothing here. The office refunds it to the original payment.", "Hier nichts auszahlen. Das Büro erstattet auf die ursprüngliche Zahlungsart.";
         refund_follows: "Their refund follows", "Die Erstattung folgt";
         follows_why: "The store is offline. The refund goes to the original payment when it is online again.", "Die Filiale ist gerade nicht verbunden. Danach geht die Erstattung zurück, wie bezahlt wurde.";
         refund_refused: "No refund", "Keine Erstattung";

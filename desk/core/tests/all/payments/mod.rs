@@ -325,7 +325,7 @@ fn a_refund_that_was_paid_and_forgotten_is_not_set_off_too() {
     world.look();
     let asked = world.commands.last_mut().unwrap();
     assert_eq!((asked.verb, asked.amount_minor), (Verb::Refund, 0));
-    let found = Outcome::Refunded { reference: "re_1".into(), minor: REFUND };
+    let found = stockmesh_desk_core::payments::Outcome::Refunded { reference: "re_1".into(), minor: REFUND };
     world.payments[0].hear(asked, &found);
     asked.hear(&found, world.now_ms);
     assert_eq!(money("o", Some(&world.claims()), &world.payments, &world.commands).owed_minor, 80);

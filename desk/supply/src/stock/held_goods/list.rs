@@ -54,7 +54,12 @@ pub async fn load(
         loop {
             let mut page = held_goods::list(connection, &viewer, &request)?;
             for SiteHeldGoods { node, subject, goods, has_role } in std::mem::take(&mut page.goods) {
-                let goods = goods.unwrap_or_default();
+                let mut goods = goods.unwrap_or_default();
+                if goods.inbound_id.starts_with("po/")
+                    && let Some(supplier) = crate::suppliers::resolve(connection, &goods.source)?
+                {
+                    goods.source = supplier.name;
+                }
                 let stock = goods.stock.clone().unwrap_or_default();
                 let item = stock.stock_key.clone().unwrap_or_default().item;
                 let name = names(connection, [&item])?.remove(&item).filter(|name| !name.is_empty());

@@ -116,6 +116,7 @@ async fn load(
                 SALE => movement.reference = format!("Receipt {number}"),
                 "return" if has_links && is_generated(number) => movement.reference = "Return".to_owned(),
                 "return" if number != movement.reference => movement.reference = format!("Return {number}"),
+                _ if has_links && number == "import-stock" => movement.reference = "Import".to_owned(),
                 _ => {}
             }
             rows.push(MovementRow { movement, href });

@@ -337,7 +337,7 @@ pub(crate) fn release_effects(last: bool, sites: &str, unpaid: Option<String>) -
 /// Confirmations, in the past tense.
 pub(crate) mod done {
     pub const GOES_BACK: &str = "“Refunds” shows when it is paid.";
-    pub const CONFIRMED: &str = "Confirmed";
+    pub const CONFIRMED: &str = "Marked as refunded";
     pub const WAITS: &str = "It awaits approval by a second person";
     pub const WAIVED: &str = "Waived";
     pub const HELD: &str = "On hold";
