@@ -58,7 +58,7 @@ def fill(shop: Shop) -> None:
     shop.run("coordinator", "order", "place", "--id", "FETCH-1", "--line", "TEAPOT=1@18.00", "--customer", "ada", "--pickup-at", "store-1", *place)
     lines = ["--line", "PLATE-26=6@27.00", "--line", "MUG-BLUE=4@12.00"]
     shop.run("coordinator", "purchase", "create", "PO-2217", "--supplier", "S-1", "--node", "store-1", "--expected", day, *lines)
-    shop.run("coordinator", "transfer", "create", "T-9", "--from", "dc-1", "--to", "store-1", "--expected", day, "--line", "TOWEL=5")
+    shop.run("coordinator", "transfer", "create", "T-9", "--from", "dc-1", "--to", "store-1", "--expected", day, "--line", "TOWEL=6")
     shop.run("coordinator", "transfer", "release", "T-9")
     arrived(shop, "transfer/T-9", "dc-1")
     shop.run("node", "ship", "--order", "transfer/T-9", "--carrier", "own", node="dc-1")
@@ -199,6 +199,10 @@ def goods_in(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     checks.that(hand.sees("5 items received", "#said"), f"a transfer too: {hand.see('#said')!r}")
     hand.count("receive a transfer", 5)
     checks.that("T-9" in shop.run("node", "transfer", "list"), "the transfer is booked in")
+    for button in ("T-9", "Report shortage", "Close delivery"):
+        hand.tap(button)
+    is_lost = until(lambda: '"short": 1' in shop.run("coordinator", "transfer", "list", "--output", "json"))
+    checks.that(is_lost, "a unit that never came is no longer in transit")
 
     hand.home()
     hand.tap("Put away")

@@ -143,6 +143,42 @@ class Week:
         office.go_to("/today")
         office.sees("and so does Today", r"Refund £12\.00 to C\. Caller in cash")
 
+    def sell_more_than_there_is(self) -> None:
+        office, till = self.office, Cashier(self.hand)
+        self.at_site("Arcade")
+        till.open()
+        till.scan(*["FLEECE-NAVY-S"] * 3)
+        till.tap("Cash", "Exact", "Sell anyway")
+        till.receipt()
+        until(lambda: office.open("/stock/adjust?item=FLEECE-NAVY-S&site=arcade") or "−1" in office.text())
+        office.fill({"quantity": "0", "reason": "Found"})
+        office.save()
+        self.shows("stock below zero can be corrected", r"Adjust from -1 to 0\. Done")
+
+    def cancel_a_paid_order(self) -> None:
+        office = self.office
+        office.search(self.order)
+        office.act("Exchange or replace", {"item": "MUG-STONE"})
+        office.sees("an exchange takes the new SKU", "MUG-STONE ships from")
+        office.go_to("/orders")
+        office.press("New order")
+        office.press("New customer")
+        office.fill({"name": "D. Doubter", "email": "d@example.com", "street": "6 Example Road", "city": "York", "postal_code": "YO1 7HH"})
+        office.fill({"find": "mug-stone\n"})
+        until(lambda: "£12.00" in office.text(".savebar"))
+        office.save()
+        office.press("Open order")
+        page = office.browser.here()
+        office.go_to("/today")
+        office.sees("Today does not urge to ship unpaid goods", "Wait for the payment")
+        office.browser.go(page)
+        office.act("Record cash or card", {"way": "Cash", "site": "Arcade"})
+        office.press("Record payment")
+        office.act("Cancel items", {})
+        office.save()
+        office.go_to("/today")
+        office.sees("a cancelled order that was paid is to refund", r"12\.00.*for cancelled items is to refund")
+
     def see_the_takings(self) -> None:
         self.office.go_to("/overview")
         self.office.sees("today's sales are on the overview", r"Today so far: £\d")
@@ -169,3 +205,5 @@ class Week:
             if task == self.order_by_size:
                 self.go_back()
         self.pick_by_the_new_sku()
+        self.sell_more_than_there_is()
+        self.cancel_a_paid_order()

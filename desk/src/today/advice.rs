@@ -82,7 +82,9 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::CountVariance => ("Review the count", "Somebody who did not count approves it, or requests a recount."),
         Code::TaxesDiffer => ("Check the tax", "Then mark it as resolved."),
         Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
-        Code::RefundNotPaid => ("Pay the customer", "Then mark it as refunded on the order's page."),
+        Code::RefundNotPaid => {
+            ("Refund the customer", "The order's page says how. The case closes once the refund is paid.")
+        }
         Code::PaymentDisputed => (
             "Open the order",
             "Answer the bank at the payment provider. Refunds wait for an open dispute, and a lost one settles them.",

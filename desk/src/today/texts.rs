@@ -225,6 +225,11 @@ pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
         |what: &str, why: &str, button: &str| Proposal { what: what.into(), why: why.into(), button: button.into() };
     let (node, number) = (locale.site(&case.node), case.orders().len());
     match way {
+        Way::Release(HoldReason::Payment) => of(
+            "Wait for the payment",
+            "Record it on the order's page, or match its bank line: the hold then ends by itself.",
+            &format!("Release {} unpaid", orders(number)),
+        ),
         Way::Release(reason) => {
             let ships = if node.is_empty() { String::new() } else { format!(", and ship from {node}") };
             of(&format!("Release the hold{ships}"), hold(*reason).1, &format!("Release {}", orders(number)))

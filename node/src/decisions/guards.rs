@@ -20,7 +20,7 @@ pub(crate) fn check(view: &View<'_>, about: &About) -> Result<(), Reject> {
         About::HeldStock(decision) => check_stock(view, decision),
         About::Correction(correction) => {
             let key = convert::stock_key(&correction.stock_key, "stock_key")?;
-            let now = view.state.cell(&key).map_or(0, |cell| cell.units(Condition::Sellable));
+            let now = view.state.cell(&key).map_or(0, |cell| cell.units(Condition::Sellable) - cell.sold_ahead);
             if now == correction.seen {
                 return Ok(());
             }

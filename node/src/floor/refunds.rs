@@ -277,6 +277,7 @@ fn receipt(floor: &Floor, person: &Person, sum: &Sum) -> Markup {
     };
     html! {
         section.plate { h1 { (sum.head) " " (huge(&sum.amount)) }
+            @if sum.head == t.goes_back { p { (t.office_pays) } }
             @if summary(&sum.tenders) == Tender::Split {
                 @for part in &sum.tenders { p { (name(part)) " " (t.money(part.amount_minor, &sum.currency_code)) } }
             }

@@ -5,7 +5,7 @@
 //!
 //! Must not know: how the network delivers entries to finance.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message as _;
 use stockmesh_finance_core::memory::MemoryRecords;
@@ -74,6 +74,8 @@ pub(super) struct Ledger {
     ends: BTreeMap<FeedId, u64>,
     /// Documents that wait for their batch, and documents that were answered.
     handed: Vec<Handed>,
+    /// Requests whose document was posted, unlike those that only doubled another request.
+    pub(super) taken: BTreeSet<String>,
     pub(super) acknowledged: Vec<Handed>,
     office_time_ms: i64,
     /// The coordinator incarnation that was last met durably. `follows` is the incarnation followed since the process started.
@@ -128,6 +130,7 @@ impl Ledger {
             archive: BTreeMap::new(),
             ends: BTreeMap::new(),
             handed: Vec::new(),
+            taken: BTreeSet::new(),
             acknowledged: Vec::new(),
             office_time_ms: 0,
             met: 1,
@@ -264,6 +267,7 @@ impl Ledger {
             self.posting.push(Arrived { source, entry, body, time_ms: true_ms });
             self.batch.insert(feed, head);
             self.office_time_ms = time_ms;
+            self.taken.insert(request_id.clone());
         }
         if offered.is_ok() {
             self.handed.push(handed);

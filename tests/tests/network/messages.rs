@@ -178,14 +178,14 @@ async fn the_code_of_a_mail_opens_a_pickup_while_the_desk_is_down() {
     .await;
     let refused = stage(&world, "MSG-3").await.expect_err("nobody tells this customer a code");
     assert_eq!(reason_of(&refused).as_deref(), Some("PICKUP_CODE_MISSING"), "{refused}");
-    let ready = mail(&world, "Your order MSG-2 is ready for you").await;
+    let ready = mail(&world, "Your order MSG-2 is ready to collect").await;
     let code = between(&ready, "Your code: ", "\r\n");
     assert!(code.len() == 6 && code.bytes().all(|digit| digit.is_ascii_digit()), "{ready}");
     let unplanned = eventually("the store has a code for the order to be shipped", || async {
         stage(&world, "MSG-4").await.map_err(|status| status.to_string())
     })
     .await;
-    let told = mail(&world, "Your order MSG-4 is ready for you").await;
+    let told = mail(&world, "Your order MSG-4 is ready to collect").await;
 
     world.network.kill(config::DESK_PROCESS).await.unwrap();
     hand_over(&world, &unplanned, between(&told, "Your code: ", "\r\n")).await.expect("the node stretched the code");

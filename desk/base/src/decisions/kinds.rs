@@ -130,8 +130,8 @@ pub(super) fn check(about: &About) -> Result<(), Reject> {
         }
         About::Correction(StockCorrection { stock_key, seen, quantity, reason, reference }) => {
             convert::check_stock_key(stock_key, "stock_key")?;
-            if *quantity < 0 || *seen < 0 || quantity == seen {
-                let message = "quantity and seen must differ, and be at least 0";
+            if *quantity < 0 || quantity == seen {
+                let message = "the new quantity must be at least 0, and differ from the old one";
                 return Err(Reject::new(Reason::InvalidValue, message).field("quantity"));
             }
             specified::<AdjustReason>(*reason, "reason")?;

@@ -65,7 +65,7 @@ impl Kind {
     #[must_use]
     pub fn placeholders(self) -> &'static [&'static str] {
         match self {
-            Self::Ordered => &["name", "order", "shop", "link", "goods", "total", "day"],
+            Self::Ordered => &["name", "order", "shop", "link", "goods", "total", "day", "reference"],
             Self::Replaced => &["name", "order", "shop", "link", "goods", "day", "replaced", "due", "back"],
             Self::Ready => &["name", "order", "shop", "link", "goods", "site", "code", "until", "age"],
             Self::Late => &["name", "order", "shop", "link", "goods", "day"],

@@ -10,43 +10,44 @@ pub fn usual(kind: Kind) -> (&'static str, &'static str) {
             "Your order {order}",
             "Hello {name},
 
-thank you for your order {order}. This is what you get:
+Thank you for your order {order}.
 
 {goods}
 
-Together: {total}
-We expect you to have everything by {day}.
+Total: {total}
+We will send it once your payment has arrived. If you pay by bank transfer, please quote {reference}.
+Expected delivery: {day}
 
 Follow your order here: {link}
 
 {shop}",
         ),
         Kind::Replaced => (
-            "New goods for you: order {order}",
+            "Your replacement order {order}",
             "Hello {name},
 
-we send you these goods in place of some that you ordered before:
+We are sending you these replacement items:
 
 {goods}
 
-Your first order: {replaced}
-This costs you: {due}
-You get back: {back}
-We expect you to have everything by {day}.
+Original order: {replaced}
+To pay: {due}
+To be refunded: {back}
+Expected delivery: {day}
 
-Follow them here: {link}
+Follow your order here: {link}
 
 {shop}",
         ),
         Kind::Ready => (
-            "Your order {order} is ready for you",
+            "Your order {order} is ready to collect",
             "Hello {name},
 
-your order is ready. You can fetch it now.
-You find it here: {site}
+Your order is ready to collect.
+Collect it from: {site}
 Your code: {code}
-We keep it for you until {until}.
-Please bring a document that shows that you are {age} or older.
+We will keep it for you until {until}.
+Please bring ID to show that you are {age} or older.
 
 {goods}
 
@@ -55,11 +56,11 @@ See your order: {link}
 {shop}",
         ),
         Kind::Late => (
-            "Your order {order} comes later",
+            "Your order {order} is delayed",
             "Hello {name},
 
-we are sorry: some of your order {order} comes on another day than we said.
-We expect you to have everything by {day}.
+We are sorry: the delivery date of some items in your order {order} has changed.
+Expected delivery: {day}
 
 {goods}
 
@@ -71,14 +72,14 @@ Follow your order here: {link}
             "Your order {order} is on its way",
             "Hello {name},
 
-these goods of your order {order} are on their way to you:
+These items from your order {order} are on their way:
 
 {goods}
 
 Carrier: {carrier}
 Tracking number: {tracking}
-Follow the parcel: {track}
-They should arrive on {day}.
+Track your parcel: {track}
+Expected delivery: {day}
 
 Follow your order here: {link}
 
@@ -88,19 +89,19 @@ Follow your order here: {link}
             "Your refund for order {order}",
             "Hello {name},
 
-we pay you money back for your order {order}, the way you paid.
+We have issued a refund for your order {order}, to the way you paid.
 Amount: {amount}
-Your bank may need a few days to show it.
+A refund to a card or bank account can take a few days to show.
 
 See your order: {link}
 
 {shop}",
         ),
         Kind::Linked => (
-            "The page of your order {order} has a new link",
+            "A new link to your order {order}",
             "Hello {name},
 
-the page of your order has a new link. The one in earlier mails no longer works.
+Here is a new link to your order. The link in earlier emails no longer works.
 
 See your order: {link}
 

@@ -367,11 +367,25 @@ impl Planner<'_> {
                 self.plan.problems.push(Problem { code, about, description });
             }
         }
+        if is_settled && self.plan.wanted.is_empty() {
+            self.note_cancelled(claims, beyond_minor - overpaid_minor(claims, payments, self.commands));
+        }
         // The rest is known once the provider has answered: after a restore it may name another amount.
         if is_settled && self.plan.wanted.is_empty() {
             self.plan.wanted = forwards;
         }
         withheld_minor
+    }
+
+    /// Raises an exception for cancelled goods that were paid, and whose refund nobody has granted. `held_minor`: what payments hold for them.
+    fn note_cancelled(&mut self, claims: &Claims, held_minor: i64) {
+        let granted: i64 = claims.grants.iter().filter(|grant| grant.cancelled).map(|grant| grant.amount_minor).sum();
+        let minor = held_minor.min(claims.account.cancelled_minor - granted);
+        if claims.terms == Terms::Prepaid && minor > 0 {
+            let description = format!("{} for cancelled items is to refund", money_text(minor, &claims.currency_code));
+            let (code, about) = (ExceptionCode::RefundNotPaid, "cancelled items".to_owned());
+            self.plan.problems.push(Problem { code, about, description });
+        }
     }
 
     /// Handles forwards that wait for a person, or were waiting for goods.

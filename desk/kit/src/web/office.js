@@ -139,6 +139,8 @@ function actionOf(form) {
 // A line is being added or removed. Typing must not cancel that.
 let isActing = false;
 let hasTyped = false;
+/** Values of the Add buttons that were pressed meanwhile. @type {string[]} */
+const toAdd = [];
 let dropsDraft = false;
 
 /** @param {HTMLFormElement} form @param {URLSearchParams} values */
@@ -147,7 +149,7 @@ function update(form, values = entries(form)) {
   return load(actionOf(form), values);
 }
 
-/** @param {HTMLFormElement} form @param {HTMLButtonElement} button */
+/** @param {HTMLFormElement} form @param {HTMLButtonElement} button @returns {Promise<void>} */
 async function act(form, button) {
   [isActing, hasTyped] = [true, false];
   // A removal renumbers the lines, so a value that is typed meanwhile would land in another line.
@@ -159,7 +161,10 @@ async function act(form, button) {
     form.requestSubmit(button);
     return;
   }
-  const first = /** @type {HTMLInputElement | null} */ (form.querySelector('[autofocus]'));
+  const value = toAdd.shift();
+  const next = [...form.querySelectorAll('button')].find((one) => one.name === 'add' && one.value === value);
+  if (next) return act(form, next);
+  const first = /** @type {HTMLInputElement | null} */ (form.querySelector('[autofocus]') ?? form.querySelector('[name=find]'));
   first?.focus();
   first?.select?.();
   if (hasTyped) afterPause(() => update(form));
@@ -212,6 +217,7 @@ addEventListener('submit', (event) => {
   if (isActing || (stays && form.hasAttribute('data-live'))) {
     event.preventDefault();
     const box = document.activeElement;
+    if (isActing && button?.name === 'add') toAdd.push(button.value);
     if (!button || isActing) return;
     if (button.value === 'update' && box instanceof HTMLInputElement && box.name === 'find' && box.value) addMatch(form, box);
     else act(form, button);

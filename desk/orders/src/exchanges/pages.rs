@@ -96,7 +96,7 @@ fn preview(exchange: &Exchange, request: &ExchangeGoodsRequest, locale: &Locale)
     let old = order_texts::units(request.quantity);
     let waits = request.time() == ExchangeTime::AfterInspection;
     let mut effects = vec![
-        locale.with_site_names(&say::goods(&goods, &goods.item, &day)),
+        locale.with_site_names(&say::goods(&goods, &locale.sku(&goods.item), &day)),
         say::old(&old, exchange.expects_return, waits, request.keeps),
         say::difference(&amount(exchange.due_minor), &amount(exchange.back_minor), exchange.takes_card),
         say::LIMIT.to_owned(),
@@ -120,7 +120,8 @@ async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
     };
     let order = standing.status.order.clone().unwrap_or_default();
     let outcome = async {
-        let request = read(&sent, &id, &order.currency_code, &visitor.locale)?;
+        let mut request = read(&sent, &id, &order.currency_code, &visitor.locale)?;
+        desk_catalog::items::catalog::resolve_skus(&visitor.desk, vec![&mut request.item]).await?;
         if sent.get("sure") == "1" {
             sent.request()?;
             if steps::hold_back(&client, &request).await? {

@@ -4,7 +4,7 @@ use desk_base::mail::Mail;
 use kit::Desk;
 use kit::web::locale::Locale;
 use stockmesh_desk_core::messages::{Kind, Letter, Value, Values, days_of, expected_days_of, write};
-use stockmesh_desk_core::payments::refund_cause;
+use stockmesh_desk_core::payments::{claims, refund_cause};
 use stockmesh_desk_core::story::Told;
 use stockmesh_proto::desk::v1::{Exchange, OrderStory, StoryLine, StoryUnits};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -138,6 +138,11 @@ fn fill(of: &mut Filling<'_>, desk: &Desk, mail: &Mail, row: &MessageRow, story:
         Kind::Ordered => {
             of.lines(story, &row.days);
             of.text("total", of.locale.money(story.total_minor, &story.currency_code));
+            if claims(facts).is_some_and(|claims| claims.payment_hold.is_some()) {
+                of.text("reference", row.order_id.clone());
+                // An order on hold has no delivery day yet.
+                of.text("day", String::new());
+            }
         }
         Kind::Replaced | Kind::Late => of.lines(story, &row.days),
         Kind::Shipped => {

@@ -65,7 +65,7 @@ pub fn units(quantity: i64, name: &str) -> String {
 
 /// Units with their delivery day; an empty day is unknown.
 pub fn units_by(units: &str, day: &str) -> String {
-    if day.is_empty() { format!("{units}: out of stock, and follows") } else { format!("{units}: {day}") }
+    if day.is_empty() { format!("{units}: to follow when it is back in stock") } else { format!("{units}: {day}") }
 }
 
 pub mod done {

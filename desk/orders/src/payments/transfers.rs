@@ -7,7 +7,7 @@ use stockmesh_office_proto::v1::OrderListView;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::AddPaymentRequest;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Principal;
+use stockmesh_types::{ExceptionCode, Principal};
 
 use super::{grpc, reconcile};
 use crate::customers;
@@ -15,7 +15,7 @@ use crate::customers;
 /// Held orders that are looked at, the latest first.
 const MAX_HELD: usize = 300;
 
-/// A held order that waits for money.
+/// An order that waits for money.
 pub struct UnpaidOrder {
     pub id: String,
     /// The customer's name; may be empty.
@@ -29,7 +29,12 @@ pub fn unpaid_orders(
     currency_code: &str,
 ) -> Result<Vec<UnpaidOrder>, StoreError> {
     let sql = "SELECT order_id FROM order_view WHERE list_view = ?1 AND node = '' ORDER BY placed_ms DESC LIMIT ?2";
-    let held: Vec<String> = connection.all(sql, params![i32::from(OrderListView::Held), MAX_HELD])?;
+    let mut held: Vec<String> = connection.all(sql, params![i32::from(OrderListView::Held), MAX_HELD])?;
+    // Somebody may have released an order unpaid.
+    let sql = "SELECT DISTINCT order_id FROM payment_problem WHERE closed = 0 AND code = ?1 ORDER BY order_id LIMIT ?2";
+    let mut released: Vec<String> = connection.all(sql, params![ExceptionCode::PaymentMissing.code(), MAX_HELD])?;
+    released.retain(|id| !held.contains(id));
+    held.extend(released);
     let mut unpaid = Vec::new();
     for id in held {
         let money = reconcile::money_of(connection, &id)?.filter(|money| money.currency_code == currency_code);

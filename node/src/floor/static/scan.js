@@ -129,5 +129,5 @@ export async function camera(place, scanned) {
 export function codeAmong(lines, text) {
   const code = plain(text);
   const renamed = lines.find((line) => line.sku === code);
-  return renamed && !lines.some((line) => line.codes[code]) ? plain(renamed.item) : code;
+  return renamed && !lines.some((line) => line.codes?.[code]) ? plain(renamed.item) : code;
 }

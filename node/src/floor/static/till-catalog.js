@@ -2,7 +2,7 @@
 
 import { el } from './parts.js';
 import { numberOf } from './receipt.js';
-import { camera, plain } from './scan.js';
+import { camera, codeAmong, plain } from './scan.js';
 import * as store from './store.js';
 import t from './texts.js';
 import { runningOffer } from './till-basket.js';
@@ -25,8 +25,9 @@ async function cached() {
 
 /** The goods that a code stands for, and its number of units. @param {string} text @returns {Promise<[Goods, number]>} */
 export async function lookUp(text) {
-  const code = plain(text);
-  const known = (await cached())[code];
+  const all = await cached();
+  const code = all[plain(text)] ? plain(text) : codeAmong(Object.values(all), text);
+  const known = all[code];
   /** @type {Goods | undefined} */
   const goods = known?.price_minor ? known : await request(`/code.json?code=${encodeURIComponent(text)}`) ?? known;
   if (goods?.shared) throw new Refusal(t('shared_code', { items: goods.name }));

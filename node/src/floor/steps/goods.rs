@@ -4,6 +4,7 @@ use stockmesh_node_core::site::Label;
 use stockmesh_proto::common::v1::{Condition, UnitGroup};
 use stockmesh_proto::feed::v1::{Bin, InboundKind, ReceiptKind, ReceiptLine};
 use stockmesh_proto::node::v1::*;
+use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::{Doing, Done};
@@ -96,15 +97,42 @@ pub(super) async fn receive(doing: &Doing<'_>) -> Result<Done, Reject> {
     }
 }
 
+/// Books a transfer's missing units as short. Closing alone would leave them in transit, and in the books, for good.
+async fn report_lost(doing: &Doing<'_>, inbound: &Inbound) -> Result<(), Reject> {
+    let lost = inbound.lines.iter().filter(|line| line.expected > line.received).map(|line| TransferReceiptLine {
+        line: line.line,
+        stock_key: line.stock_key.clone(),
+        short: line.expected - line.received,
+        ..TransferReceiptLine::default()
+    });
+    let request = ReceiveTransferRequest {
+        node: doing.site(),
+        request_id: new_request_id(),
+        receipt_id: doing.document("short"),
+        transfer_id: inbound.reference.clone(),
+        source_node: inbound.source.clone(),
+        lines: lost.collect(),
+    };
+    match doing.before().call(request).await {
+        // They were reported already, by an earlier sending of this step or by another system.
+        Err(reject) if [Reason::DocumentIdReused, Reason::ExceedsShipped].contains(&reject.reason) => Ok(()),
+        answer => answer.map(drop),
+    }
+}
+
 /// Closes a delivery to further goods, unless a colleague is scanning it, or has booked some since the person looked.
 pub(super) async fn close(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (job, handheld) = (address(doing.form.get("delivery")), doing.form.get("handheld"));
     if let Some(name) = doing.floor.team.others(&doing.person.node, &job, handheld).first() {
         return Err(Reject::new(Reason::InvalidValue, filled(doing.t().inbound.still_receiving, &[("name", name)])));
     }
-    let missing = outstanding(&expected(doing).await?);
+    let inbound = expected(doing).await?;
+    let missing = outstanding(&inbound);
     if doing.form.number("missing").is_ok_and(|seen| seen != missing) {
         return Err(Reject::new(Reason::RevisionChanged, format!("{missing} units are missing now")));
+    }
+    if inbound.kind() == InboundKind::Transfer && !inbound.closed && missing > 0 {
+        report_lost(doing, &inbound).await?;
     }
     let (node, request_id) = (doing.site(), doing.request_id.clone());
     let request = CloseInboundRequest { node, request_id, inbound_id: doing.form.get("delivery").to_owned() };

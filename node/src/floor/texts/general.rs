@@ -239,7 +239,7 @@ area! {
         said_missing: "Noted as missing. A count is requested", "Als fehlend vermerkt. Eine Zählung ist angefordert";
         said_received: "{n} {n:item/items} received", "{n} Artikel angenommen";
         said_received_held: "{n} {n:item/items} received. Some are under Held goods", "{n} Artikel angenommen. Einige sind gesperrt";
-        said_closed: "Delivery closed. The buyer is told what is missing", "Lieferung geschlossen. Der Einkauf erfährt, was fehlt";
+        said_closed: "Delivery closed. The office is told what is missing", "Lieferung geschlossen. Das Büro erfährt, was fehlt";
         said_put: "{n} {n:item/items} in {bin}", "{n} Artikel in {bin}";
         said_sold: "Sold", "Verkauft";
         said_back: "Returned", "Zurückgenommen";

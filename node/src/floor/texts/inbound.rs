@@ -31,7 +31,7 @@ area! {
         barcode_rejected: "The office rejected the barcode {code}.", "Die Zentrale hat den Barcode {code} abgelehnt.";
         // Deliveries.
         still_expected: "{n} still expected", "{n} noch erwartet";
-        close_effect: "Close it only if nobody else has scanned a part of it, and nothing more will come. The buyer is told what is missing.", "Nur schließen, wenn niemand sonst einen Teil gescannt hat und nichts mehr kommt. Der Einkauf erfährt, was fehlt.";
+        close_effect: "Close it only if nobody else has scanned a part of it, and nothing more will come. The office is told what is missing.", "Nur schließen, wenn niemand sonst einen Teil gescannt hat und nichts mehr kommt. Das Büro erfährt, was fehlt.";
         keep_open: "Keep open", "Offen lassen";
         close_delivery: "Close delivery", "Lieferung schließen";
         still_receiving: "{name} is still receiving this delivery", "{name} nimmt diese Lieferung noch an";

@@ -119,6 +119,8 @@ pub(in super::super) fn documents_again(world: &mut World, handed: Handed) -> Ch
     let (now, id, kind) = (world.true_ms(), handed.request_id.clone(), kinds::of_finance(&handed.document));
     match world.ledger.take(now, handed)? {
         Ok(Offered::Repeated) => Ok(()),
+        // A second approval of an approved run left no trace, so it is refused once somebody has rejected the run.
+        Err(_) if kind == "PaymentRunApproved" && !world.ledger.taken.contains(&id) => Ok(()),
         other => Err(Broken { invariant: NAME, what: format!("{kind} {id} was taken; repeated, it gives {other:?}") }),
     }
 }

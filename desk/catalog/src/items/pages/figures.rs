@@ -195,7 +195,7 @@ fn variants_table(visitor: &Visitor, product: &Product, lines: &[Line], sales: O
             .column("Sold", move |line| {
                 Cell::number(by_item.get(&line.variant.item).map_or(0, |row| Combined::of(row).units))
             })
-            .column(Column::page_only("Unit cost").class("number"), move |line| {
+            .column(Column::page_only("Cost per unit sold").class("number"), move |line| {
                 let kept = |sold: &SalesFigures| sold.units_sold - sold.units_returned;
                 let booked = by_item.get(&line.variant.item).and_then(|row| row.booked.as_ref());
                 let Some(sold) = booked.filter(|sold| kept(sold) > 0) else {
@@ -226,7 +226,8 @@ pub async fn cards(visitor: &Visitor, product: &Product, variants: &[Variant]) -
         .column("Units", |part| Cell::number(part.units))
         .column("Available", |part| Cell::number(part.available))
         .column("Enough for", |part| Cell::number(part.available / part.units.max(1)));
-    let basis = html! { @if sales.is_some() { " " small { "Unit cost is the average of the units sold." } } };
+    let basis =
+        html! { @if sales.is_some() { " " small { "Cost per unit sold includes the period's stock losses." } } };
     let key_figures = key_figures(visitor, &lines, sales.as_ref())?;
     Ok(html! {
         @if product.is_published() { (key_figures) }

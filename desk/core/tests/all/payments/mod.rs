@@ -162,6 +162,23 @@ fn money_that_went_back_for_a_cancelled_unit_is_not_taken_again() {
     assert_eq!((world.payments.len(), world.problems.len(), owed_minor), (1, 0, 0));
 }
 
+#[test]
+fn cancelled_goods_that_were_paid_are_an_exception_until_they_are_refunded() {
+    for is_paid in [true, false] {
+        let mut world = World::new(1, PaymentTerms::Prepaid);
+        if is_paid {
+            world.pay("card", Kind::Card, world.claims().placed_minor);
+        }
+        world.settle();
+        (1..=3).for_each(|line| world.cancel(line, 9));
+        world.settle();
+        assert_eq!(world.problems.contains(&ExceptionCode::RefundNotPaid), is_paid);
+        world.refund_cancelled();
+        world.settle();
+        assert_eq!(world.problems, []);
+    }
+}
+
 /// The desk learns of a refund before the provider has answered, as happens after a restore from a backup.
 #[test]
 fn a_refund_waits_for_a_card_that_is_being_captured() {

@@ -266,6 +266,8 @@ async fn amend(
     let (client, id) = (&visitor.client(), order.order_id.as_str());
     let mut change = Change::read(form, &order, &visitor.locale)?;
     if let Change::Add(line) = &mut change {
+        let sku = line.stock_key.iter_mut().map(|key| &mut key.item).collect();
+        desk_catalog::items::catalog::resolve_skus(&visitor.desk, sku).await?;
         tax_by_class(client, &order, line).await?;
     }
     let customer = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();

@@ -58,7 +58,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         .with(&STORAGE, unless_zero(rule.storage_units))
         .with(&WAREHOUSES, if rule.warehouses_only { "yes" } else { "" })
         .with(&SEGMENT, rule.segment)
-        .with(&LIKE, rule.like_item);
+        .with(&LIKE, visitor.locale.sku(&rule.like_item));
     Ok(render(&visitor, &subject, &editor))
 }
 
@@ -67,7 +67,8 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     let (subject, editor) = (subject(&visitor)?, Editor::submitted(&visitor.locale, &form));
     let is_reset = form.get("do") == "reset";
     let save = async {
-        let rule = if is_reset { subject.clone() } else { read(&editor, subject.clone())? };
+        let mut rule = if is_reset { subject.clone() } else { read(&editor, subject.clone())? };
+        desk_catalog::items::catalog::resolve_skus(&visitor.desk, vec![&mut rule.like_item]).await?;
         planning::set_plan_rules(&visitor.client(), SetPlanRulesRequest { rules: vec![rule] }).await
     };
     if let Err(reject) = save.await {

@@ -11,8 +11,8 @@ use stockmesh_types::Reject;
 
 use super::components::{SITE, due_cell, is_past, item_cell, page_size};
 use super::{LIST_INCOMING, item, levels, texts as say, transfer};
-use crate::purchases;
 use crate::stock::list_incoming;
+use crate::{purchases, suppliers};
 
 pub const ADDRESS: &str = "/incoming";
 /// Age from which the page says that its figures are old.
@@ -71,6 +71,17 @@ pub fn table(visitor: &Visitor, has_item: bool) -> Table<'_, IncomingStock> {
         })
 }
 
+/// Lines with their suppliers' names, for a page. Exports keep the reference.
+pub async fn named(visitor: &Visitor, mut lines: Vec<IncomingStock>) -> Result<Vec<IncomingStock>, Reject> {
+    let read = visitor.desk.readers.read(move |connection| {
+        for line in lines.iter_mut().filter(|line| line.kind == PURCHASE_ORDER) {
+            line.origin = suppliers::name(connection, &line.origin)?;
+        }
+        Ok(lines)
+    });
+    read.await
+}
+
 fn request(visitor: &Visitor, selection: &Selection, view: &str) -> ListIncomingStockRequest {
     let kind = match view {
         "purchase-orders" => PURCHASE_ORDER,
@@ -110,7 +121,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let head = Head::new(say::INCOMING)
         .line(say::expected(&locale.number(units), answer.total_lines))
         .actions(export_menu(&visitor));
-    let batch = Batch { rows: answer.lines, next_page_token: answer.next_page_token };
+    let batch = Batch { rows: named(&visitor, answer.lines).await?, next_page_token: answer.next_page_token };
     let first_step = html! { a.button href=(address(levels::ADDRESS, &[("view", "short")])) { (say::SEE_LOW) } };
     Ok(visitor.page(
         head,

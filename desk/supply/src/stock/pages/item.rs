@@ -239,7 +239,7 @@ async fn incoming_card(visitor: &Visitor, item: &str, site: &str) -> Result<Mark
         page_size: SHOWN,
         ..Default::default()
     };
-    let lines = stock::list_incoming(&visitor.client(), request).await?.lines;
+    let lines = incoming::named(visitor, stock::list_incoming(&visitor.client(), request).await?.lines).await?;
     let all = more(&address(incoming::ADDRESS, &[("item", item), ("site", site)]), say::SHOW_ALL);
     let table = incoming::table(visitor, false).render(&visitor.locale, &lines);
     Ok(html! { @if !lines.is_empty() { (card_with(say::INCOMING, all, table)) } })

@@ -7,7 +7,7 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask, is_down, soon};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, action, badge, card, facts, notice, post_form};
 use maud::{Markup, html};
-use stockmesh_proto::convert::principal_text;
+use stockmesh_proto::convert::principal;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{
     CallBackTransferRequest, CancelTransferRequest, ChangeTransferDateRequest, ReleaseTransferRequest, Transfer,
@@ -274,13 +274,14 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let head = Head::new(&transfer.transfer_id)
         .badges(html! { (badge(tone, text)) @if is_late { " " (badge(Tone::Stop, say::LATE)) } })
         .line(html! { (route(locale, &transfer)) "." @if total.shipped > 0 { " " (say::received(&progress)) } });
+    let by = transfer.created_by.as_ref().and_then(principal).filter(stockmesh_types::is_person);
     let details = facts(&[
         (say::FROM, &locale.site(origin(&transfer))),
         (say::TO, &locale.site(&transfer.destination_node)),
         (say::EXPECTED, &locale.day(&transfer.expected_date)),
         (say::PURPOSE, &html! { @if transfer.for_pickups { (say::CUSTOMER_PICKUPS) } }),
         (say::REQUESTED, &locale.time(transfer.created_time_ms)),
-        (say::BY, &principal_text(transfer.created_by.as_ref())),
+        (say::BY, &by.map(|person| person.id).unwrap_or_default()),
         (say::CLOSED, &html! { @if transfer.closed_time_ms > 0 { (locale.time(transfer.closed_time_ms)) } }),
     ]);
     let content = html! {
