@@ -130,7 +130,6 @@ class Week:
         office.press("Plan now")
         office.sees("the first plan can be ordered", "Fell Supplies")
         office.press("Review all")
-        office.follow("select=page")
         office.press("Accept")
         office.sees("it becomes a draft", r"(?i)draft")
 
@@ -148,7 +147,7 @@ class Week:
         self.at_site("Arcade")
         till.open()
         till.scan(*["FLEECE-NAVY-S"] * 3)
-        till.tap("Cash", "Exact", "Sell anyway")
+        till.tap("Card", "Charge card", "Sell anyway")
         till.receipt()
         until(lambda: office.open("/stock/adjust?item=FLEECE-NAVY-S&site=arcade") or "−1" in office.text())
         office.fill({"quantity": "0", "reason": "Found"})
@@ -177,7 +176,9 @@ class Week:
         office.act("Cancel items", {})
         office.save()
         office.go_to("/today")
-        office.sees("a cancelled order that was paid is to refund", r"12\.00.*for cancelled items is to refund")
+        office.sees("it joins the refunds that are due", r"To refund \(2\)")
+        office.press("Open")
+        office.sees("a cancelled order that was paid is to refund", r"£12\.00 for cancelled items is to refund")
 
     def see_the_takings(self) -> None:
         self.office.go_to("/overview")
