@@ -269,6 +269,11 @@ def paid_in_euros(office: Owner, folder: Path) -> None:
     office.sees("the exchange is proposed for its line", "(?s)This line is.*Currency exchange.*Left to match: £0.00")
     office.save()
     office.sees("and settles it", "Reconciled", ".head")
+    office.open("/reports/income-statement")
+    office.press("Enter exchange rate")
+    office.browser.run(f"document.querySelector('[name=date]').value = '{day(29)}'")
+    office.fill({"rate": "0.862", "source": "ECB"})
+    office.save()
 
 
 def month(office: Owner, browser: CountingBrowser, program: str, folder: Path) -> None:

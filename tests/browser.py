@@ -168,7 +168,7 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     sign_in(browser, shop, "dana")
     browser.go(shop.door["address"] + "orders/SHOP-1003")
     browser.press("Change address")
-    checks.that("has the work already" in browser.text("details[open]"), "an address that can't change any more says why")
+    checks.that("has the work already" in browser.text("main details[open]"), "an address that can't change any more says why")
     browser.press("Add item")
     browser.type("details[open] [name=item]", "MUG-BLUE")
     browser.type("details[open] [name=price]", "nine")
@@ -312,6 +312,7 @@ def plan_the_stock(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("1 transfer to release")
     browser.press("Cancel selected")
     checks.that("1 transfer cancelled" in browser.text("[role=status]"), "the other one is cancelled")
+    browser.click("nav.side details:has(a[href='/sites']) summary")
     browser.press("Site performance")
     checks.that(bool(browser.all("[name=site] option")), "a planner sees the figures of all sites")
 
@@ -424,7 +425,7 @@ def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
     for item in ITEMS:
         browser.type("[name=find]", item)
         browser.enter()
-        browser.click(f"[name=add][value={item}]")
+        checks.until("Enter adds the only match", lambda item=item: bool(browser.all(f"[aria-label='Remove {item}']")))
     first, removed, last = ITEMS
 
     def typed(name: str) -> str:

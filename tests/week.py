@@ -147,7 +147,7 @@ class Week:
         self.at_site("Arcade")
         till.open()
         till.scan(*["FLEECE-NAVY-S"] * 3)
-        till.tap("Card", "Charge card", "Sell anyway")
+        till.tap("Card", "Card approved", "Sell anyway")
         till.receipt()
         until(lambda: office.open("/stock/adjust?item=FLEECE-NAVY-S&site=arcade") or "−1" in office.text())
         office.fill({"quantity": "0", "reason": "Found"})

@@ -113,8 +113,8 @@ async fn best_sellers_add_up_the_variants_of_a_product() {
     shop.ok(&shop.key, PLACE, order_of("A", &shop.quote(&[("HAT", 2), ("BELT", 3), ("COAT", 1)], json!({})).await))
         .await;
     ship(&shop.world, "A", 6).await;
-    // Without tax, the hats and the belts are 100.00 each, and the coat is 125.00.
-    shop.sees(&shop.mia, "/sales?by=product", "125.00").await;
-    let page = shop.sees(&shop.mia, "/sales?by=product", "£200.00").await;
+    // This shop's orders bear no tax. The hats and the belts are 120.00 each, and the coat is 150.00.
+    shop.sees(&shop.mia, "/sales?by=product", "150.00").await;
+    let page = shop.sees(&shop.mia, "/sales?by=product", "£240.00").await;
     assert!(page.find("2 variants").expect(&page) < page.find("product=COAT").expect(&page), "{page}");
 }

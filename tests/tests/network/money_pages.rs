@@ -121,7 +121,9 @@ async fn check_overview_and_sales(reader: &Reader<'_>) {
             "/reports/stock-value" => "Value\"",
             _ => continue,
         };
-        assert_eq!(total(&reader.audit(href).await, label), *amount, "{content}");
+        assert_eq!(total(&reader.open(href).await, label), *amount, "{content}");
+        // The journal knows no products, only their variants.
+        assert_eq!(total(&reader.audit(&href.replace("by=product", "by=item")).await, label), *amount, "{content}");
     }
     for by in ["day", "channel", "site", "item"] {
         let page = reader.audit(&format!("/sales?by={by}")).await;

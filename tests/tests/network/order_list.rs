@@ -65,6 +65,12 @@ async fn an_order_and_its_return_are_listed_at_each_step_and_its_note_is_erased_
     only_row(&dana, RETURNS, of_customer.clone(), "to_refund").await;
     world.settle().await;
     dana.coordinator(&["refund", "request", "F-1", "WEB-1", "1", "1", "--returned"]).await;
+    // The order was paid elsewhere, so a person pays its refund.
+    eventually("the refund is paid", || async {
+        let said = dana.try_office(&["payment", "confirm", "1"]).await;
+        if said.done { Ok(()) } else { Err(said.complaint) }
+    })
+    .await;
     only_row(&dana, RETURNS, of_customer.clone(), "done").await;
     let done = call(&dana, "ReturnListService/GetListedReturn", json!({ "return_id": "R-1" })).await;
     assert_eq!(done["listed_return"]["refunded"]["minor"], 1_200, "{done}");

@@ -8,6 +8,7 @@ mod choices;
 mod entry;
 mod journal;
 mod months;
+pub(crate) mod rate_link;
 mod retail_calendar;
 mod sales_list;
 mod sales_scope;

@@ -14,9 +14,8 @@ use stockmesh_types::{Reason, Reject};
 use super::accounts::account_name;
 use super::choices::{BooksChoice, books};
 use super::months::{Span, YearStart, month};
-use super::{journal, texts as say};
+use super::{journal, rate_link, texts as say};
 use crate::bookkeeping::finding;
-use crate::vat::rate_link;
 
 pub const INCOME: &str = "/reports/income-statement";
 pub const BALANCE: &str = "/reports/balance-sheet";
@@ -162,7 +161,7 @@ async fn show(visitor: &Visitor, kind: Kind) -> Reply {
         }
         @if let Some(reject) = &refusal {
             (notice(Tone::Care, html! {
-                (finding(locale, &reject.message, "")) @if reject.reason == Reason::UnknownExchangeRate { (rate_link(visitor)) }
+                (finding(locale, &reject.message, "")) @if reject.reason == Reason::UnknownExchangeRate { (rate_link::link(visitor)) }
             }))
         }
         @else if rows.is_empty() { div.card { div.empty { p { (say::NOTHING_POSTED) } a.button href=(journal::ADDRESS) { (say::ALL_ENTRIES) } } } }

@@ -19,7 +19,6 @@ use kit::web::page::Destination;
 use kit::{Capability, Desk};
 
 pub use list::due_card;
-pub(crate) use rates::link as rate_link;
 pub use texts::VAT as TITLE;
 
 /// Anyone who may call this method may see the pages.

@@ -11,9 +11,8 @@ use stockmesh_proto::finance::v1::{ListExchangeRatesRequest, ReceiveExchangeRate
 use stockmesh_types::Reject;
 
 use super::{list, texts as say};
+pub use crate::reports::rate_link::{ADDRESS, RECEIVE};
 
-pub const ADDRESS: &str = "/vat/rate";
-pub const RECEIVE: &str = "stockmesh.finance.v1.CurrencyService/ReceiveExchangeRates";
 const DATE: Field = Field::date("date", say::DATE).path("rates.date");
 const CURRENCY: Field = Field::text("currency", say::CURRENCY).max_length(3).path("rates.rates[0].currency_code");
 const RATE: Field = Field::text("rate", say::RATE).max_length(20).path("rates.rates[0].rate");
@@ -62,9 +61,4 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
             page(&visitor, &editor).await
         }
     }
-}
-
-/// The link to the form, after a sentence; empty for a visitor who may not enter rates.
-pub fn link(visitor: &Visitor) -> maud::Markup {
-    maud::html! { @if visitor.client().may(RECEIVE) { " " a href=(ADDRESS) { (say::ENTER_RATE) } } }
 }

@@ -18,7 +18,7 @@ use stockmesh_proto::finance::v1::{
 };
 use stockmesh_types::{Reason, Reject};
 
-use super::{FILE, LIST, entries, list, rates, texts as say};
+use super::{FILE, LIST, entries, list, texts as say};
 use crate::bookkeeping::{finding, full_day};
 use crate::reports::tax_rate;
 
@@ -143,7 +143,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     .await
     {
         Err(reject) if reject.reason == Reason::UnknownExchangeRate => {
-            let enter = rates::link(&visitor);
+            let enter = crate::reports::rate_link::link(&visitor);
             return Ok(visitor.page(
                 Head::new(say::RETURN),
                 notice(Tone::Care, html! { (finding(locale, &reject.message, "")) (enter) }),

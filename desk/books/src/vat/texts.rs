@@ -72,7 +72,7 @@ pub const SAVE: &str = "Save";
 pub const SAVED: &str = "The periods are saved";
 pub const NO_ENTITY: &str = "The books have no legal entity yet. Add a site under Set-up first.";
 
-pub const ENTER_RATE: &str = "Enter exchange rate";
+pub use crate::reports::rate_link::ENTER_RATE;
 pub const CURRENCY: &str = "Currency";
 pub const RATE: &str = "Rate";
 pub const SOURCE: &str = "Published by";

@@ -439,7 +439,9 @@ impl Command {
             }
             Outcome::Refused { why } | Outcome::CaptureRejected { why } | Outcome::Disputed { why, .. } => {
                 self.trouble.clone_from(why);
-                self.step = Step::Refused;
+                // A refund of 0 only looked for an earlier one, and leaves nothing for a person to do.
+                let only_looked = (self.verb, self.amount_minor) == (Verb::Refund, 0);
+                self.step = if only_looked { Step::Done } else { Step::Refused };
             }
         }
     }
