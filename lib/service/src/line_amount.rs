@@ -93,7 +93,9 @@ mod tests {
 
     #[test]
     fn wrong_amounts_are_refused_with_their_cause() {
-        for (text, cause) in [("7.70/box", "neither"), ("-1/each", "below 0"), ("", "no amount"), ("1.234", "1.234")] {
+        for (text, cause) in
+            [("7.70/box", "neither"), ("-1/each", "below 0"), ("", "not an amount"), ("1.234", "1.234")]
+        {
             assert!(twenty(text, Per::Line).unwrap_err().contains(cause), "{text}");
         }
     }

@@ -139,6 +139,15 @@ fn drop_replanning(order: &mut Value) {
     }
 }
 
+/// The image's message has the default text, which is the program's to reword. It must still tell the customer the same facts.
+fn keep_placeholders(messages: &mut Value) {
+    for message in messages.as_array_mut().unwrap() {
+        let text = message["text"].take();
+        let names = text.as_str().unwrap().split('{').skip(1).map(|rest| rest.split('}').next().unwrap());
+        message["text"] = names.collect::<Vec<_>>().join(" ").into();
+    }
+}
+
 async fn it_answers_as_before(shop: &Shop, release: &str) {
     let mut found = Vec::new();
     for line in file("shop-questions.txt").lines().filter(|line| !line.starts_with('#')) {
@@ -147,6 +156,9 @@ async fn it_answers_as_before(shop: &Shop, release: &str) {
         let mut answers = [before, eventually(line, || shop.ask(process, words)).await];
         if name == "order" {
             answers.iter_mut().for_each(drop_replanning);
+        }
+        if name == "text" {
+            answers.iter_mut().for_each(keep_placeholders);
         }
         differences(&answers[0], &answers[1], name, &mut found);
     }
