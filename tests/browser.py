@@ -453,7 +453,7 @@ def change_prices(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Apply filters")
     browser.click("thead a[href*='sort=channel']")
     browser.click("thead a[href*='sort=-channel']")
-    checks.that("outlet" in browser.text(".chip") and "outlet" in browser.text("tbody tr"), "the filter stays while the order changes")
+    checks.that("outlet" in browser.text(".chip") and "Outlet" in browser.text("tbody tr"), "the filter stays while the order changes")
     checks.page("prices-filtered")
     exported = browser.load("a[href*='export=csv']")
     rows = [f"{first},outlet,GBP,1,1.25,yes", f"{last},outlet,GBP,10,2.00,yes"]

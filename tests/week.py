@@ -147,9 +147,14 @@ class Week:
         self.at_site("Arcade")
         till.open()
         till.scan(*["FLEECE-NAVY-S"] * 3)
-        till.tap("Card", "Card approved", "Sell anyway")
+        till.tap("Card", "Card approved")
         till.receipt()
-        until(lambda: office.open("/stock/adjust?item=FLEECE-NAVY-S&site=arcade") or "−1" in office.text())
+
+        def is_below_zero() -> bool:
+            office.open("/stock/adjust?item=FLEECE-NAVY-S&site=arcade")
+            return "−1" in office.text()
+
+        office.wait("the sale reaches the office", is_below_zero)
         office.fill({"quantity": "0", "reason": "Found"})
         office.save()
         self.shows("stock below zero can be corrected", r"Adjust from -1 to 0\. Done")
