@@ -254,6 +254,8 @@ def second_account(office: Owner, folder: Path) -> None:
     office.browser.click("[name=take]")
     office.save()
     office.checks.that(office.text(".figure").split() == ["£7,000.00"] * 2, f"the transfer is posted once: {office.text('.figure')!r}")
+    # Before the exchange, all accounts are in pounds and can be added up.
+    review(office)
 
 
 def paid_in_euros(office: Owner, folder: Path) -> None:
@@ -336,7 +338,6 @@ def main() -> int:
         office.manual = arguments.manual
         try:
             month(office, browser, arguments.program, folder)
-            review(office)
         except (Stuck, Refused) as error:
             checks.that(False, f"the month stops: {error}\n        {browser.here()}: {office.text()[:4000]}")
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
