@@ -170,9 +170,11 @@ def debts(pages: Pages) -> Iterator[Figure]:
 
 
 def money(pages: Pages) -> Iterator[Figure]:
-    books = pages.column("/bank", "Balance in the books")
+    books, statements = (pages.column("/bank", label) for label in ("Balance in the books", "Statement balance"))
+    if "From the books to the statement" in pages.text("/bank"):
+        # The only account opens at once.
+        books, statements = ([pages.read("/bank", rf"\|{label}\|({MONEY})")] for label in ("Balance in the books", "Statement balance"))
     yield "money at the bank, in the books", {"Bank": sum(books, Decimal(0)), "Balance sheet": pages.accounts("Bank")}
-    statements = pages.column("/bank", "Statement balance")
     if len(statements) == len(books):
         shown = re.findall(rf"\|({MONEY})(?=\|)", pages.text("/overview", "Cash at bank"))
         yield "money at the bank, by its statements", {"Overview": sum(map(number, shown), Decimal(0)), "Bank": sum(statements, Decimal(0))}

@@ -384,6 +384,8 @@ def main() -> int:
             minutes = (time.monotonic() - begun - office.inspecting) / 60
             print(f"1 command, {browser.clicks} clicks in the office, {hand.taps} taps and {hand.scans} scans on the floors, {minutes:.1f} minutes")
             Week(office, hand, lambda site: sign_in(office, hand, site), "TEL-1001").run(lambda: browser.clicks)
+            asks = until(lambda: any(b"once your payment has arrived" in one and b"e@example.com" in one for one in MailHandler.mails), 60)
+            checks.that(bool(asks), "the confirmation of an unpaid order asks for the money")
             review(office, MailHandler.mails)
             afterwards(office)
         except (Stuck, Refused) as error:

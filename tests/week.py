@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cashier import Cashier
 from handheld import Hand, until
+from office_staff import Stuck
 
 if TYPE_CHECKING:
     from first_day import Owner
@@ -18,7 +19,22 @@ class Week:
 
     def shows(self, what: str, pattern: str, css: str = "main") -> None:
         """Unlike `sees`, it does not reload."""
-        self.office.checks.that(bool(until(lambda: re.search(pattern, self.office.text(css)), 30)), what)
+        is_there = bool(until(lambda: re.search(pattern, self.office.text(css)), 30))
+        self.office.checks.that(is_there, what if is_there else f"{what}: {self.office.text(css)[:800]}")
+
+    def floor_says(self, what: str, words: str, css: str = "body") -> None:
+        is_there = self.hand.sees(words, css, 30)
+        self.office.checks.that(is_there, what if is_there else f"{what}: {self.hand.see('body')!r}")
+
+    def opens(self, path: str, words: str) -> None:
+        """Opens a page of the floor, once the site has the work."""
+
+        def is_there() -> bool:
+            self.hand.browser.go(self.hand.base + path)
+            return self.hand.sees(words, seconds=1)
+
+        if not until(is_there, 60):
+            raise Stuck(f"{path} does not say {words!r}: {self.hand.see('body')!r}")
 
     def trade(self) -> None:
         """The store sells, takes a towel back, and counts its drawer 2.00 short."""
@@ -115,14 +131,50 @@ class Week:
 
     def pick_by_the_new_sku(self) -> None:
         self.at_site("Depot")
-
-        def shows_work() -> bool:
-            self.hand.browser.go(f"{self.hand.base}/pick?order=transfer/{self.transfer}")
-            return self.hand.sees("MUG-STONE", seconds=1)
-
-        until(shows_work, 60)
+        self.opens(f"/pick?order=transfer/{self.transfer}", "MUG-STONE")
         self.hand.scan("MUG-STONE", 3)
-        self.office.checks.that(self.hand.sees("All picked"), f"the floor takes the new SKU: {self.hand.see()!r}")
+        self.floor_says("picking takes the new SKU", "All picked")
+        self.hand.tap("Pack")
+        until(lambda: self.hand.see(".lines"))
+        self.hand.scan("MUG-STONE", 3)
+        self.floor_says("and so does packing", "is packed", "#said")
+
+    def receive_short(self) -> None:
+        """One of the three mugs never comes."""
+        hand, office = self.hand, self.office
+        self.at_site("Arcade")
+        self.opens(f"/receive?delivery=transfer/{self.transfer}", "Stoneware mug")
+        hand.scan("MUG-STONE", 2)
+        hand.tap("Finish delivery")
+        self.floor_says("receiving takes the new SKU", "2 items received", "#said")
+        for button in (self.transfer, "Report shortage", "Close delivery"):
+            hand.tap(button)
+        office.open(f"/transfers/transfer?id={self.transfer}")
+        office.sees("the transfer ends short", r"Received 2 of 3.*Short")
+        office.open("/journal?item=MUG-STONE")
+        office.sees("the lost mug is written off, and the journal finds it by its new SKU", r"(?i)(short|lost).*£4\.00", "tbody tr")
+
+    def count_and_sell_offline(self) -> None:
+        hand, office, till = self.hand, self.office, Cashier(self.hand)
+        office.open("/counts/new?key=MUG&site=arcade")
+        office.save()
+        self.opens("/count", "Stoneware mug")
+        hand.tap("Stoneware mug")
+        until(lambda: hand.see(".lines"))
+        hand.scan("MUG-STONE", 2)
+        hand.tap("Finish count")
+        self.floor_says("a count takes the new SKU", "up to date", "#said")
+        # A handheld keeps its codes for two minutes, and the rename may be younger.
+        till.call("store.js", "it.forget('bundle')")
+        till.open()
+        until(lambda: till.call("store.js", "it.get('bundle').then((found) => JSON.stringify(found ?? '').includes('MUG-STONE'))"))
+        hand.command("Network.enable")
+        conditions = {"latency": 0, "downloadThroughput": -1, "uploadThroughput": -1}
+        hand.command("Network.emulateNetworkConditions", offline=True, **conditions)
+        till.scan("MUG-STONE")
+        self.floor_says("and so does a till without Wi-Fi", "£12.00", ".plate")
+        till.tap("One fewer")
+        hand.command("Network.emulateNetworkConditions", offline=False, **conditions)
 
     def order_the_plan(self) -> None:
         office = self.office
@@ -159,20 +211,50 @@ class Week:
         office.save()
         self.shows("stock below zero can be corrected", r"Adjust from -1 to 0\. Done")
 
-    def cancel_a_paid_order(self) -> None:
+    def order_a_mug(self, name: str, email: str) -> str:
+        """Returns the order's address."""
         office = self.office
-        office.search(self.order)
-        office.act("Exchange or replace", {"item": "MUG-STONE"})
-        office.sees("an exchange takes the new SKU", "MUG-STONE ships from")
         office.go_to("/orders")
         office.press("New order")
         office.press("New customer")
-        office.fill({"name": "D. Doubter", "email": "d@example.com", "street": "6 Example Road", "city": "York", "postal_code": "YO1 7HH"})
+        office.fill({"name": name, "email": email, "street": "6 Example Road", "city": "York", "postal_code": "YO1 7HH"})
         office.fill({"find": "mug-stone\n"})
         until(lambda: "£12.00" in office.text(".savebar"))
         office.save()
         office.press("Open order")
-        page = office.browser.here()
+        return office.browser.here()
+
+    def add_to_an_unpaid_order(self) -> None:
+        office = self.office
+        self.order_a_mug("E. Eager", "e@example.com")
+        office.press("Add item")
+        office.fill({"item": "stoneware"})
+        offered = office.browser.run("return document.querySelector('.action[open] datalist option')?.value")
+        office.checks.that(offered == "MUG-STONE", f"the item is suggested while its name is typed: {offered}")
+        office.inspect("adding an item")
+        office.act("Add item", {"units": "2"})
+        self.shows("it costs its list price", r"2 × MUG-STONE.*£24\.00")
+        office.save()
+        office.sees("the order has it", r"£36\.00")
+
+    def enter_an_expense(self) -> None:
+        office = self.office
+        office.open("/payables/new")
+        office.fill({"supplier": "Fell Supplies", "number": "E-771"})
+        office.add_line("utilities", "Expenses:Utilities")
+        office.fill({"lines[0].net": "70.00", "total": "70.00"})
+        office.save()
+        office.sees("an owner who works alone approves an expense by entering it", "Approved on entry")
+
+    def cancel_a_paid_order(self) -> None:
+        office = self.office
+        office.search(self.order)
+        office.act("Exchange or replace", {"item": "fleece"})
+        self.shows("an exchange asks which fleece", "Several items match")
+        office.inspect("refused")
+        office.act("Exchange or replace", {"item": "mug-stone"})
+        self.shows("and takes the new SKU", "MUG-STONE ships from")
+        page = self.order_a_mug("D. Doubter", "d@example.com")
         office.go_to("/today")
         office.sees("Today does not urge to ship unpaid goods", "Wait for the payment")
         office.browser.go(page)
@@ -211,5 +293,9 @@ class Week:
             if task == self.order_by_size:
                 self.go_back()
         self.pick_by_the_new_sku()
+        self.receive_short()
+        self.count_and_sell_offline()
         self.sell_more_than_there_is()
         self.cancel_a_paid_order()
+        self.add_to_an_unpaid_order()
+        self.enter_an_expense()

@@ -40,7 +40,7 @@ async fn margin(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Rej
                     @let sales = Combined::of(row);
                     (link_row(
                         &scope.address(visitor, &[("by", "product"), ("channel", row.key.as_str())]),
-                        locale.channel(if row.key == NONE { "" } else { row.key.as_str() }),
+                        if row.key == NONE { say::NO_CHANNEL.to_owned() } else { locale.channel(&row.key) },
                         if sales.has_history && sales.costed_minor == 0 { say::without_cost(&money(sales.net_minor)) } else { say::margin_on(&money(sales.margin_minor), &money(sales.costed_minor), sales.costed_minor != sales.net_minor) },
                         html! { b { (percent(sales.margin_minor, sales.costed_minor.max(0))) } (meter(sales.margin_minor, sales.costed_minor)) },
                     ))

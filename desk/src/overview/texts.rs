@@ -13,6 +13,7 @@ pub const VIEW_REPORT: &str = "View report";
 
 pub const SALES: &str = "Sales";
 pub const MARGIN: &str = "Margin by channel";
+pub const NO_CHANNEL: &str = "Stock losses and other entries";
 pub const BEST_SELLERS: &str = "Best sellers";
 pub const BY_NET_SALES: &str = "by net sales";
 pub const SOLD_TODAY: &str = "Sold today";

@@ -3,11 +3,13 @@
 //! Must not know: the pages that show them.
 
 use kit::store::{Connection, Stop};
+use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Tone, notice};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{DecisionStatus, ListDecisionStatusesRequest};
 use stockmesh_proto::desk::v1::{Decision, DecisionState};
+use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_service::access::judge;
 use stockmesh_service::clock;
 use stockmesh_service::page::MAX_PAGE_SIZE;
@@ -76,6 +78,14 @@ pub async fn load(visitor: &Visitor, node: &str, subject: String) -> Result<Vec<
     Ok(found)
 }
 
+/// A decision in words. Its items have their current SKUs.
+fn summary(locale: &Locale, status: &DecisionStatus) -> String {
+    let about = status.decision.as_ref().and_then(|decision| decision.decision.as_ref()?.about.clone());
+    let Some(About::CountRequest(mut request)) = about else { return status.summary.clone() };
+    request.scope.iter_mut().flat_map(|scope| &mut scope.stock_keys).for_each(|key| key.item = locale.sku(&key.item));
+    texts::summary(&About::CountRequest(request))
+}
+
 /// A notice for each of the latest decisions, refusals first.
 pub fn notices(visitor: &Visitor, statuses: &[DecisionStatus]) -> Markup {
     let tone = |status: &DecisionStatus| match status.decision.as_ref().map(Decision::state) {
@@ -89,7 +99,7 @@ pub fn notices(visitor: &Visitor, statuses: &[DecisionStatus]) -> Markup {
     let locale = &visitor.locale;
     html! { @for one in shown {
         (notice(tone(one), html! {
-            b { @if let Some(decision) = &one.decision { (locale.site(&decision.node)) ": " } (one.summary) "." }
+            b { @if let Some(decision) = &one.decision { (locale.site(&decision.node)) ": " } (summary(locale, one)) "." }
             " " (locale.with_site_names(&one.status))
             @if is_pending(one) { " " a href=(visitor.query.address_with(&visitor.path, &[])) { (texts::REFRESH) } }
         }))

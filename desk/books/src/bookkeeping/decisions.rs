@@ -73,12 +73,15 @@ pub(super) struct Pending<'a> {
     pub details: Markup,
 }
 
+/// Whether the visitor counts as the second person for a document that `by` has prepared.
+pub(super) fn is_second(visitor: &Visitor, kind: &Decision, by: &str) -> bool {
+    visitor.client().is_second_to_named(by)
+        || ([BILL.name, JOURNAL.name, VOUCHER.name].contains(&kind.name)
+            && visitor.desk.config.get::<kit::approvals::Settings>().one_person)
+}
+
 pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has_focus: bool) -> Markup {
     let (client, Pending { id, title, amount, by, reason, details }) = (visitor.client(), pending);
-    let is_own = !client.is_second_to_named(by);
-    let may_approve = !is_own
-        || ([BILL.name, JOURNAL.name, VOUCHER.name].contains(&kind.name)
-            && visitor.desk.config.get::<kit::approvals::Settings>().one_person);
     let form = |does: &str, needs_reason: bool, button: Markup| {
         let content = html! { div.row { @if needs_reason { (Editor::new(&visitor.locale).field(&REASON)) } (button) } };
         post_form(ADDRESS, &[("kind", kind.name), ("id", id), ("do", does)], content)
@@ -88,7 +91,7 @@ pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has
     let note = match kind.approval {
         Approval::Impossible(note) => note,
         Approval::WithinThreshold => "",
-        _ if !may_approve => client.waits_for(say::YOURS),
+        _ if !is_second(visitor, kind, by) => client.waits_for(say::YOURS),
         _ => "",
     };
     let actions = html! {

@@ -16,6 +16,7 @@ use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{GrniItem, InvoiceState, ListGrniRequest, ReceiveInvoiceRequest};
+use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::bill_entries::{
@@ -27,8 +28,9 @@ use super::bill_match::OrderMatch;
 use super::bills::Bill;
 use super::chart::{CURRENCY, Chart};
 use super::finance::{admit, document_id, gather, plain, today};
+use super::names::SupplierNames;
 use super::pay::{MAX_LINES, with_line};
-use super::{bill, finding, texts as say};
+use super::{bill, decisions, finding, texts as say};
 
 pub const ADDRESS: &str = "/payables/new";
 pub(crate) const METHOD: &str = "stockmesh.finance.v1.PayableService/ReceiveInvoice";
@@ -150,14 +152,31 @@ impl<'a> BillForm<'a> {
                 return Err(self.editor.blame(&TOTAL, Reject::new(Reason::InvalidValue, message)));
             }
         }
+        let dry_run = request_id.is_none();
         let message = ReceiveInvoiceRequest {
-            dry_run: request_id.is_none(),
+            dry_run,
             request_id: request_id.unwrap_or_default(),
             invoice: Some(SupplierInvoiceReceived { invoice_id, ..bill }),
             person: client.person(),
         };
         let answer = ask!(client, finance, PayableServiceClient::receive_invoice, message).await.map_err(plain)?;
-        Ok(answer.invoice.unwrap_or_default().into())
+        let bill = Bill::from(answer.invoice.unwrap_or_default());
+        if dry_run || !self.is_approved_by_entry(&bill) {
+            return Ok(bill);
+        }
+        // If this fails, the bill is blocked, and its page offers the release.
+        let (id, note) = (bill.document.invoice_id.clone(), say::OWN_EXPENSE.to_owned());
+        let _ = decisions::approve(&client, "bill", new_request_id(), id.clone(), note).await;
+        Ok(Bill::load(&client, &id).await.unwrap_or(bill))
+    }
+
+    /// An expense needs approval only because no order stands behind it. Who may approve their own bill has done so by entering it.
+    fn is_approved_by_entry(&self, Bill { document, record }: &Bill) -> bool {
+        record.state() == InvoiceState::Blocked
+            && document.lines.iter().all(|line| !line.account.is_empty())
+            && record.blocks.iter().all(|block| block.reason == "NO_PURCHASE_ORDER")
+            && self.visitor.client().may(decisions::BILL.method)
+            && decisions::is_second(self.visitor, &decisions::BILL, &record.received_by)
     }
 
     /// The outcome of a dry run, and the three-way match of the lines.
@@ -175,7 +194,7 @@ impl<'a> BillForm<'a> {
         html! {
             @if let Some(warning) = warning { (notice(Tone::Care, warning)) }
             @match outcome {
-                Ok(bill) if bill.record.state() == InvoiceState::Blocked => {
+                Ok(bill) if bill.record.state() == InvoiceState::Blocked && !self.is_approved_by_entry(bill) => {
                     (notice(Tone::Care, say::WOULD_BLOCK)) (card(say::PREVIEW, bill::blocks(visitor, bill)))
                 }
                 Ok(_) => (notice(Tone::Fine, say::WOULD_POST)),
@@ -253,7 +272,7 @@ impl<'a> BillForm<'a> {
 }
 
 /// The card that starts a bill from a purchase order.
-fn orders(visitor: &Visitor, receipts: &[GrniItem]) -> Markup {
+fn orders(visitor: &Visitor, receipts: &[GrniItem], names: &SupplierNames) -> Markup {
     let named = receipts.iter().filter(|receipt| !receipt.purchase_order.is_empty());
     let orders: BTreeSet<(&String, &String)> =
         named.map(|receipt| (&receipt.purchase_order, &receipt.supplier)).collect();
@@ -261,7 +280,7 @@ fn orders(visitor: &Visitor, receipts: &[GrniItem]) -> Markup {
         div.body { (Editor::new(&visitor.locale).chooser(ADDRESS, &[ORDER])) }
         @if !orders.is_empty() {
             ul.rows { @for (order, supplier) in orders.into_iter().take(MAX_OFFERED) {
-                (link_row(&address(ADDRESS, &[(ORDER.name, order.as_str())]), order, supplier, say::NOT_BILLED))
+                (link_row(&address(ADDRESS, &[(ORDER.name, order.as_str())]), order, names.of(supplier), say::NOT_BILLED))
             } }
         }
     };
@@ -316,7 +335,9 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         _ if order.is_empty() => {
             bill.supplier = visitor.query.get(SUPPLIER.name).to_owned();
             let receipts = gather!(client, PayableServiceClient::list_grni, ListGrniRequest::default(), items, 1).await;
-            orders(&visitor, &receipts.map(|found| found.rows).unwrap_or_default())
+            let receipts = receipts.map(|found| found.rows).unwrap_or_default();
+            let ids = receipts.iter().map(|receipt| receipt.supplier.clone()).collect();
+            orders(&visitor, &receipts, &SupplierNames::load(&visitor.desk, ids).await?)
         }
         "deposit" => {
             bill.lines =
@@ -342,7 +363,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
                 @if purchase.is_placed { a.button href=(other("deposit")) { (say::ENTER_DEPOSIT) } }
                 @if !bill.lines.is_empty() { a.button href=(other("free")) { (say::GOODS_ARE_FREE) } }
             }
-            @if bill.lines.is_empty() { (orders(&visitor, &[])) }
+            @if bill.lines.is_empty() { (orders(&visitor, &[], &SupplierNames::default())) }
         },
     };
     let mut form = BillForm::new(&visitor, bill).await?;

@@ -28,6 +28,7 @@ pub(super) const BILLING_DETAILS_SAVED: &str = "Billing details saved";
 pub(super) const BILLS: &str = "Bills";
 pub(super) const BILL_DATE: &str = "Bill date";
 pub(super) const BILL_ENTERED: &str = "Bill entered";
+pub(super) const OWN_EXPENSE: &str = "Approved on entry";
 pub(super) const BILL_NOTE: &str = "A bill that agrees with the goods received is posted at once. Expenses and differences wait to be released. At most 200 lines.";
 pub(super) const BILL_NUMBER: &str = "Supplier's document number";
 pub(super) const BILL_TOTAL: &str = "Total on the document";

@@ -254,7 +254,8 @@ pub async fn show(visitor: Visitor) -> Reply {
     if !visitor.query.get("number").is_empty() {
         return entry::show(&visitor).await;
     }
-    let (filter, options) = (Filter::of(&visitor)?, options(&visitor).await?);
+    let (mut filter, options) = (Filter::of(&visitor)?, options(&visitor).await?);
+    desk_catalog::items::catalog::resolve_skus(&visitor.desk, filter.request.item.iter_mut().collect()).await?;
     let pairs = options.each_ref().map(|(_, _, options)| options.pairs());
     let mut fields = Vec::new();
     for ((name, label, _), pairs) in options.iter().zip(&pairs) {

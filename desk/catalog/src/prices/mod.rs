@@ -120,6 +120,20 @@ pub fn is_listed(
     Ok(tables::list_of(connection, [item])?.charged(item, &Market { channel, currency, day }).is_some())
 }
 
+/// The list price of some units with tax; `None`: the list has none, or one without tax.
+pub fn gross_minor(
+    connection: &Connection,
+    (channel, currency_code): (&str, &str),
+    day: BusinessDate,
+    item: &str,
+    quantity: i64,
+) -> Result<Option<i64>, StoreError> {
+    let Ok(currency) = Currency::new(currency_code) else { return Ok(None) };
+    let list = tables::list_of(connection, [item])?;
+    let price = list.charged(item, &Market { channel, currency, day }).filter(|price| price.taxes_inside);
+    Ok(price.and_then(|price| price.each_minor(quantity).checked_mul(quantity)))
+}
+
 impl Capability for Prices {
     fn name(&self) -> &'static str {
         "prices"

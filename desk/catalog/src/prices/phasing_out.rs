@@ -3,7 +3,7 @@
 //! The coordinator knows no status of items, so the desk asks it for their stock just before it places an order.
 
 use kit::Desk;
-use kit::store::{Connection, StoreError, params, to_json};
+use kit::store::{Connection, StoreError};
 use kit::web::service_client::refusal;
 use stockmesh_desk_core::bundles::item_of;
 use stockmesh_proto::common::v1::{Order, OrderLine, ShortagePolicy, StockKey};
@@ -27,9 +27,7 @@ struct LimitedUnits {
 fn limited(connection: &Connection, lines: &[OrderLine]) -> Result<Vec<LimitedUnits>, StoreError> {
     let parts = bundles::parts_of(connection, lines.iter().map(item_of))?;
     let items: Vec<&str> = lines.iter().map(item_of).chain(bundles::items_in(&parts)).collect();
-    let sql =
-        "SELECT item FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND lifecycle = 'phasing_out'";
-    let phasing_out: Vec<String> = connection.all(sql, params![to_json(&items)?])?;
+    let phasing_out = catalog::phasing_out(connection, &items)?;
     let mut found: Vec<LimitedUnits> = Vec::new();
     for (at, line) in lines.iter().enumerate() {
         let ordered = line.stock_key.clone().unwrap_or_default();

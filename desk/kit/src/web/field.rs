@@ -54,6 +54,7 @@ pub struct Field<'a> {
     max_length: usize,
     pattern: Option<&'a str>,
     datalist: Option<&'a str>,
+    suggested_by: Option<&'a str>,
     autocomplete: Option<&'a str>,
 }
 
@@ -81,6 +82,7 @@ impl<'a> Field<'a> {
             max_length: MAX_LENGTH,
             pattern: None,
             datalist: None,
+            suggested_by: None,
             autocomplete: None,
         }
     }
@@ -188,6 +190,11 @@ impl<'a> Field<'a> {
     /// Suggests the values of the page's `datalist` with this id.
     pub const fn datalist(self, id: &'a str) -> Self {
         Self { datalist: Some(id), ..self }
+    }
+
+    /// Suggests, while somebody types, the `option`s with which this address answers the parameter `q`.
+    pub const fn suggested_by(self, address: &'a str) -> Self {
+        Self { suggested_by: Some(address), autocomplete: Some("off"), ..self }
     }
 
     /// Tells password managers the field's purpose, such as `new-password`.
@@ -305,13 +312,16 @@ impl<'a> Field<'a> {
         };
         let bounds = if let Kind::Number { min, max } = self.kind { Some((min, max)) } else { None };
         let accept = if let Kind::Upload { accept } = self.kind { Some(accept) } else { None };
+        let own_list = self.suggested_by.map(|_| format!("{id}-options"));
         html! {
             input type=(kind) id=(id) name=(name) value=[(!matches!(kind, "file" | "password")).then_some(value)] inputmode=[mode] accept=[accept]
                 min=[bounds.map(|(min, _)| min)] max=[bounds.map(|(_, max)| max).filter(|max| *max < i64::MAX)]
                 maxlength=[matches!(kind, "text" | "search").then_some(self.max_length)]
                 placeholder=[(self.kind == Kind::Search).then_some(self.label)]
-                pattern=[self.pattern] list=[self.datalist] autocomplete=[self.autocomplete] required[required] autofocus[*has_focus]
+                pattern=[self.pattern] list=[own_list.as_deref().or(self.datalist)] data-suggested-by=[self.suggested_by]
+                autocomplete=[self.autocomplete] required[required] autofocus[*has_focus]
                 aria-label=[aria_label] aria-describedby=[described_by] aria-invalid=[invalid];
+            @if let Some(list) = &own_list { datalist id=(list) {} }
         }
     }
 }

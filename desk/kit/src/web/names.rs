@@ -100,6 +100,9 @@ impl Locale {
     /// The name of an account of the books: `Inventory, Leeds` for `Assets:Inventory:Store-1`.
     #[must_use]
     pub fn account(&self, account: &str) -> String {
+        if account == "Liabilities:GiftCards:StoreCredit" {
+            return "Store credit".to_owned();
+        }
         let parts: Vec<&str> = account.split(':').collect();
         let [root, name, subjects @ ..] = parts.as_slice() else { return account.to_owned() };
         let subject = |part: &str| {

@@ -191,13 +191,24 @@ async function filter(form) {
   if (await load(address, null)) history.replaceState(null, '', address);
 }
 
+/** @param {HTMLInputElement} box */
+async function suggest(box) {
+  const text = box.value;
+  const page = await fetch(`${box.dataset.suggestedBy}?${new URLSearchParams({ q: text })}`).then((answer) => answer.text(), () => '');
+  if (box.value !== text) return;
+  box.list?.replaceChildren(...new DOMParser().parseFromString(page, 'text/html').querySelectorAll('option'));
+  cancel();
+}
+
 /** @param {Event} event */
 function follow(event) {
   const field = /** @type {Field} */ (event.target);
   const form = field.form;
   if (!form) return;
   if (field.matches('select, [type=checkbox], [type=radio], [type=date]') !== (event.type === 'change')) return;
-  if (form.hasAttribute('data-live')) {
+  if (field instanceof HTMLInputElement && field.dataset.suggestedBy) {
+    afterPause(() => suggest(field));
+  } else if (form.hasAttribute('data-live')) {
     hasTyped = true;
     if (!isActing) afterPause(() => update(form));
   } else if (form.matches('.top form.search')) {
@@ -254,8 +265,19 @@ addEventListener('pagehide', () => {
   else sessionStorage.removeItem(DRAFT);
 });
 
+/** A group of the navigation that somebody has opened stays open on the next pages. */
+function rememberGroups() {
+  for (const group of /** @type {NodeListOf<HTMLDetailsElement>} */ (document.querySelectorAll('nav.side details'))) {
+    const key = `group ${group.querySelector('ul')?.ariaLabel}`;
+    group.open ||= localStorage.getItem(key) === 'open';
+    // The click comes before the change. The event `toggle` also tells of groups that the page itself opens.
+    group.querySelector('summary')?.addEventListener('click', () => localStorage.setItem(key, group.open ? '' : 'open'));
+  }
+}
+
 function start() {
   document.documentElement.classList.add('live');
+  rememberGroups();
   // A page that answered a form becomes an ordinary one, which Back and reload fetch without sending the form again.
   history.replaceState(null, '', location.href);
   const [visit] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType('navigation'));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::routing::post;
+use desk_catalog::items::catalog;
 use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
@@ -24,7 +25,7 @@ use crate::orders::{known, texts as order_texts};
 use crate::returns::{self, reviews::EXCHANGE as METHOD};
 
 const ROUTE: Route = Route { path: "exchange", method: "post", selector: "" };
-const ITEM: Field = Field::text("item", say::ITEM).optional().hint(say::ITEM_HINT).max_length(64);
+const ITEM: Field = catalog::item_field("item", say::ITEM).optional().hint(say::ITEM_HINT);
 const PRICE: Field = Field::money("price", say::PRICE).optional().hint(say::PRICE_HINT);
 const WHEN: Field = Field::choice("when", say::WHEN, &say::TIMES).path("time");
 const KEEPS: Field = Field::checkbox("keeps", say::KEEPS);
@@ -121,7 +122,7 @@ async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
     let order = standing.status.order.clone().unwrap_or_default();
     let outcome = async {
         let mut request = read(&sent, &id, &order.currency_code, &visitor.locale)?;
-        desk_catalog::items::catalog::resolve_skus(&visitor.desk, vec![&mut request.item]).await?;
+        request.item = catalog::typed_item(&visitor.desk, &request.item).await?;
         if sent.get("sure") == "1" {
             sent.request()?;
             if steps::hold_back(&client, &request).await? {
@@ -139,7 +140,7 @@ async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
     };
     let item = |number: u32| {
         let key = order.lines.iter().find(|line| line.line == number).and_then(|line| line.stock_key.clone());
-        key.unwrap_or_default().item
+        visitor.locale.sku(&key.unwrap_or_default().item)
     };
     Ok(outcome.await.unwrap_or_else(|reject| forms.refuse(&sent, reject, |forms| form(forms, &standing, item))))
 }

@@ -92,7 +92,9 @@ async fn costs_as_before(
     if new.is_empty() || old == new {
         return Ok(());
     }
-    let message = format!("the price list has another price for {new} than for {old}: say what the new goods cost");
+    let [old_sku, new_sku] = [&old, &new].map(|item| client.desk.locale().sku(item));
+    let message =
+        format!("the price list has another price for {new_sku} than for {old_sku}: say what the new goods cost");
     let day = prices::today(&client.desk);
     let read =
         move |connection: &Connection| Ok(prices::cost_alike(connection, &channel, &currency_code, day, [&old, &new])?);

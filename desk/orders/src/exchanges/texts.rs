@@ -8,7 +8,7 @@ use crate::orders::texts::units;
 pub const EXCHANGE: &str = "Exchange or replace";
 pub const EXCHANGES: &str = "Exchanges";
 pub const ITEM: &str = "New item";
-pub const ITEM_HINT: &str = "Leave empty to send the same item again.";
+pub const ITEM_HINT: &str = "Name, SKU or barcode. Leave empty to send the same item again.";
 pub const PRICE: &str = "Price of the new items";
 pub const PRICE_HINT: &str = "Leave empty for an even exchange.";
 pub const WHEN: &str = "Ship the new items";

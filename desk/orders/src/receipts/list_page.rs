@@ -38,6 +38,11 @@ fn tenders(receipt: &TillReceipt) -> String {
     parts.map(|part| say::tender(&part)).collect::<Vec<_>>().join(", ")
 }
 
+/// An amount of a receipt as it counts in a sum.
+fn counted(receipt: &TillReceipt, minor: i64) -> i64 {
+    if receipt.voided { 0 } else { minor }
+}
+
 pub fn table(is_whole: bool) -> Table<'static, NamedReceipt> {
     let mut table = Table::<NamedReceipt>::new()
         .column(Column::new("Receipt", "receipt"), |NamedReceipt { receipt, .. }| {
@@ -57,6 +62,20 @@ pub fn table(is_whole: bool) -> Table<'static, NamedReceipt> {
     table
         .column(Column::new("Payment", "payment"), |row| Cell::text(tenders(&row.receipt)))
         .column(Column::new("Total", "total"), |row| Cell::money(row.receipt.total_minor, &row.receipt.currency_code))
+        .column(Column::export_only("takings"), |row| {
+            Cell::money(counted(&row.receipt, row.receipt.total_minor), &row.receipt.currency_code)
+        })
+        .column(Column::export_only("tax"), |NamedReceipt { receipt, .. }| {
+            let lines = receipt.sale.iter().flat_map(|sale| &sale.lines);
+            let tax_minor =
+                lines.flat_map(|line| &line.price).flat_map(|price| &price.taxes).map(|tax| tax.tax_minor).sum();
+            // A refund's tax is known only in the books.
+            if receipt.sale.is_some() {
+                Cell::money(counted(receipt, tax_minor), &receipt.currency_code)
+            } else {
+                Cell::default()
+            }
+        })
         .column(Column::export_only("currency"), |row| Cell::text(&row.receipt.currency_code))
         .column(Column::export_only("voided"), |row| Cell::text(if row.receipt.voided { "yes" } else { "" }))
 }

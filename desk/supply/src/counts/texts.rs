@@ -14,7 +14,7 @@ pub const PROGRESS: &str = "Counted lines";
 pub const OVER: &str = "Units over";
 pub const SHORT: &str = "Units short";
 pub const REQUESTED: &str = "Requested";
-pub const NO_COUNTS: &str = "No counts yet. A count checks the shelves against the records.";
+pub const NO_COUNTS: &str = "No counts here. A count checks the shelves against the records.";
 pub const INCOMPLETE: &str = "The sites' history is still being read, so counts may be missing or out of date.";
 
 pub const REQUEST: &str = "Request count";

@@ -32,7 +32,8 @@ pub(in crate::floor) fn receive(view: &View<'_>, t: &Texts, id: &OrderId, sender
     let found = view.state.site().list_inbounds(None, 1, Some(id), today).entries.pop().filter(|found| !found.closed);
     let inbound = found.ok_or_else(|| Reject::new(Reason::InboundClosed, format!("{id} is not expected here")))?;
     let mut lines = Vec::new();
-    for line in &inbound.lines {
+    // A transfer that was called back keeps the lines that had arrived in full, with nothing to expect.
+    for line in inbound.lines.iter().filter(|line| line.expected > 0 || line.received > 0) {
         let key = convert::stock_key(&line.stock_key, "stock_key")?;
         lines.push(Line {
             quantity: Some((line.expected - line.received).max(0)),

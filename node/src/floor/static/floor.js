@@ -2,7 +2,7 @@
 
 import * as store from './store.js';
 import { ask, begin, flush, isReached, look, send } from './send.js';
-import { answer, camera, listen, plain } from './scan.js';
+import { answer, camera, codeAmong, listen, plain } from './scan.js';
 import { el, go, money, say, sayAgain, steps, time } from './parts.js';
 import { drawCached, search, wanting } from './lookup.js';
 import { showTeam } from './team.js';
@@ -53,7 +53,7 @@ async function open(code) {
   const at = location.search ? '' : location.pathname.slice(1);
   if (isReached()) return go(`/scan?${new URLSearchParams({ code, at })}`);
   const bundle = await store.get('bundle');
-  const found = bundle?.codes[plain(code)] ?? bundle?.codes[code.trim()];
+  const found = bundle?.codes[codeAmong(Object.values(bundle.codes), code)] ?? bundle?.codes[code.trim()];
   if (found?.url) return go(found.url);
   const parcel = found?.item && at === 'pack' && (await wanting(found.item, bundle)).find(({ url }) => url.startsWith('/pack'));
   if (parcel) return go(`${parcel.url}&scanned=${encodeURIComponent(code)}`);

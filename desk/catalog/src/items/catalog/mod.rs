@@ -9,11 +9,14 @@ mod sync;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod typed;
 mod variants;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use axum::Router;
+use axum::routing::get;
 use kit::config::Config;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::jobs::Task;
@@ -31,7 +34,8 @@ pub(crate) use skus::{refresh_skus, set_sku};
 pub use sync::{fetch_new, pause};
 #[cfg(test)]
 pub(crate) use tables::put_page;
-pub use tables::{Among, INDEX, index_local, names, put_published, record, variant_names};
+pub use tables::{Among, INDEX, index_local, names, phasing_out, put_published, record, variant_names};
+pub use typed::{item_field, typed_item};
 pub use variants::{ProductLabel, ProductVariants, product_labels, variants_of};
 
 const FIND: &str = "stockmesh.office.v1.ItemSearchService/FindItems";
@@ -61,6 +65,10 @@ impl Capability for Catalog {
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(ItemSearchServiceServer::new(Handlers(desk.into())));
+    }
+
+    fn pages(&self, desk: &Arc<Desk>) -> Router {
+        Router::new().route(typed::SUGGESTIONS, get(typed::suggestions)).with_state(Arc::clone(desk))
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

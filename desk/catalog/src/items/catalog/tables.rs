@@ -125,6 +125,13 @@ impl Among {
     }
 }
 
+/// Those of the items that are phasing out.
+pub fn phasing_out(connection: &Connection, items: &[&str]) -> Result<Vec<String>, StoreError> {
+    let sql =
+        "SELECT item FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND lifecycle = 'phasing_out'";
+    connection.all(sql, params![kit::store::to_json(&items)?])
+}
+
 /// The best matches: the item with this SKU, then whole words, each by name.
 pub fn find(connection: &Connection, text: &str, among: Among, limit: usize) -> Result<Vec<FoundItem>, StoreError> {
     let mut candidates: BTreeMap<String, Match> = INDEX.find(connection, text, CANDIDATES)?.into_iter().collect();

@@ -159,8 +159,9 @@ pub fn tax_input(entries: &Entries, first: &[(&str, &str)], classes: &BTreeSet<S
     let mut named: BTreeSet<&str> = classes.iter().map(String::as_str).collect();
     named.insert(entries.get(&Field::hidden(NAME)));
     named.retain(|class| first.iter().all(|(value, _)| value != class));
-    let mut options = first.to_vec();
-    options.extend(named.into_iter().map(|class| (class, class)));
+    let (mut options, labels) =
+        (first.to_vec(), named.iter().map(|class| kit::web::page::sentence(class)).collect::<Vec<_>>());
+    options.extend(named.into_iter().zip(labels.iter().map(String::as_str)));
     entries.field(&Field::choice(NAME, &label(NAME), &options).hint(hint))
 }
 

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 
 use axum::extract::Path;
+use desk_catalog::items::catalog;
+use desk_catalog::prices;
 use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
@@ -72,7 +74,10 @@ impl Change {
                     return Err(missing("item", "enter the item to add"));
                 }
                 if text("price").is_empty() {
-                    return Err(missing("amount", "enter the total price"));
+                    return Err(missing(
+                        "amount",
+                        "enter the total price: the price list has none with tax for this item",
+                    ));
                 }
                 let seen_minor = locale.read_money(form.get("price"), &order.currency_code)?;
                 // The form has the number, so that a repeat asks for the same line.
@@ -178,7 +183,7 @@ impl Change {
         }
         match self {
             Self::Add(line) => {
-                effects.insert(0, say::adds(line));
+                effects.insert(0, say::adds(line, locale));
                 effects.push(order_texts::MARKDOWN.to_owned());
             }
             Self::Send(address) => {
@@ -208,9 +213,9 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
     html! {
         (forms.form(&ROUTE, "add", say::ADD, &[
             (Field::hidden("line"), &next_line(order).to_string()),
-            (text("item", order_texts::ITEM).path("stock_key"), ""),
+            (catalog::item_field("item", order_texts::ITEM).hint(say::ITEM_HINT).path("stock_key"), ""),
             (UNITS, "1"),
-            (Field::money("price", say::PRICE).hint(say::PRICE_HINT).path("amount"), ""),
+            (Field::money("price", say::PRICE).optional().hint(say::PRICE_HINT).path("amount"), ""),
         ]))
         (forms.form(&ROUTE, "delivery", say::DELIVERY, &[
             (text("service", say::SERVICE).optional().path("delivery.service"), &terms.service),
@@ -231,20 +236,40 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
     }
 }
 
+/// The form of an added line with its item's id, and the list price if it has none. The confirmation then names both.
+async fn with_item_and_price(visitor: &Visitor, order: &Order, form: &Form) -> Result<Form, Reject> {
+    let (item, mut price) = (catalog::typed_item(&visitor.desk, form.get("item")).await?, form.get("price").to_owned());
+    if price.trim().is_empty() {
+        let (channel, currency, id) = (order.channel.clone(), order.currency_code.clone(), item.clone());
+        let (day, units) = (prices::today(&visitor.desk), form.number("units").unwrap_or(0));
+        let read =
+            move |connection: &Connection| Ok(prices::gross_minor(connection, (&channel, &currency), day, &id, units)?);
+        let listed = visitor.desk.readers.read(read).await?;
+        price = listed.map(|minor| Locale::plain(minor, &order.currency_code)).unwrap_or_default();
+    }
+    let others = form.fields().filter(|(name, _)| !["item", "price"].contains(name));
+    let fields = others.chain([("item", item.as_str()), ("price", price.as_str())]);
+    Ok(fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+}
+
 /// Previews a change, and carries it out once the person confirms.
 pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
     visitor.may(AMEND)?;
+    let mut completed = form.clone();
     let (page, is_sure) = (Forms::new(&visitor, &id), form.get("sure") == "1");
     let request = if is_sure { form.request()? } else { new_request_id() };
     let mut standing = Standing::default();
     let outcome = async {
         standing = known(&visitor.client(), &id).await?.standing;
-        amend(&visitor, &standing, &form, &request).await
+        if let (Some(order), "add") = (&standing.status.order, form.get("change")) {
+            completed = with_item_and_price(&visitor, order, &form).await?;
+        }
+        amend(&visitor, &standing, &completed, &request).await
     };
     let outcome = outcome.await;
     let confirm = |effects| {
         let preview = Preview { effects, button: say::CHANGE.to_owned() };
-        page.confirm(&ROUTE, &preview, &confirmed_fields(&form, &request), is_sure)
+        page.confirm(&ROUTE, &preview, &confirmed_fields(&completed, &request), is_sure)
     };
     Ok(match outcome {
         Ok(Some(effects)) => confirm(effects),
@@ -266,8 +291,6 @@ async fn amend(
     let (client, id) = (&visitor.client(), order.order_id.as_str());
     let mut change = Change::read(form, &order, &visitor.locale)?;
     if let Change::Add(line) = &mut change {
-        let sku = line.stock_key.iter_mut().map(|key| &mut key.item).collect();
-        desk_catalog::items::catalog::resolve_skus(&visitor.desk, sku).await?;
         tax_by_class(client, &order, line).await?;
     }
     let customer = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();

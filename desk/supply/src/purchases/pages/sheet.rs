@@ -104,6 +104,7 @@ pub struct Sheet {
     items: ItemFacts,
     /// SKUs for the picker: the matches, or else the supplier's first items.
     offered: Vec<String>,
+    phasing_out: Vec<String>,
     grid: SizeGrid,
 }
 
@@ -133,12 +134,13 @@ impl Sheet {
                 offered.extend(suppliers::item_by_number(connection, &supplier.supplier_id, &text)?);
             }
             let quotes = quotes::read(connection, &actor, &supplier, [chosen, offered.clone()].concat())?;
-            Ok((supplier, quotes, offered))
+            let phasing_out = catalog::phasing_out(connection, &quotes.keys().map(String::as_str).collect::<Vec<_>>())?;
+            Ok((supplier, quotes, offered, phasing_out))
         };
-        let (supplier, quotes, offered) = desk.readers.read(read).await?;
+        let (supplier, quotes, offered, phasing_out) = desk.readers.read(read).await?;
         let items = ItemFacts::read(desk, quotes.keys().cloned().collect(), vec![site.to_owned()]).await?;
         let grid = SizeGrid::read(desk, editor, &offered).await?;
-        Ok(Self { supplier, standing, site: site.to_owned(), locale, quotes, items, offered, grid })
+        Ok(Self { supplier, standing, site: site.to_owned(), locale, quotes, items, offered, phasing_out, grid })
     }
 
     fn currency(&self) -> &str {
@@ -221,7 +223,7 @@ impl Sheet {
 
     fn hit(&self, item: &str) -> Hit {
         let price = self.list_price(item, 1).map(|price| self.locale.amount(&self.unit(price), self.currency()));
-        let note = say::offer(item, price.as_deref().unwrap_or(say::NOT_LISTED), self.pack(item));
+        let note = say::offer(&self.locale.sku(item), price.as_deref().unwrap_or(say::NOT_LISTED), self.pack(item));
         let title = Some(self.items.name(item)).filter(|name| !name.is_empty()).unwrap_or(item).to_owned();
         Hit { key: item.to_owned(), title, note, href: String::new() }
     }
@@ -249,7 +251,11 @@ impl Sheet {
         let size =
             html! { @if units > 0 { " " small { (say::size(editor.lines().len(), &self.locale.number(units))) } } };
         let hits: Vec<Hit> = self.offered.iter().map(|item| self.hit(item)).collect();
+        let is_ordered = |item: &&String| editor.lines().iter().any(|line| line.get(&ITEM) == *item);
         let content = html! {
+            @for item in self.phasing_out.iter().filter(is_ordered) {
+                div.body { (notice(Tone::Care, say::phasing_out(&self.hit(item).title))) }
+            }
             (self.grid.render(editor))
             (editor.lines_table(table)) (editor.picker_with(say::PICK, self.grid.offers(), &hits)) (editor.field(&VERSION))
             @for line in editor.lines() { (line.field(&NUMBER)) (line.field(&FILLED_IN)) }

@@ -123,6 +123,7 @@ texts! {
     packs(packs: &str, size: i64) = "{packs} × {size}";
     list_price(price: &str) = "List price {price}";
     offer(item: &str, price: &str, pack: i64) = "{item} · {price}{}", if pack > 1 { format!(" · packs of {pack}") } else { String::new() };
+    phasing_out(item: &str) = "{item} is phasing out. Order it only if you want more after all.";
     net_days(days: u32) = "Net {days}";
     first_promised(day: &str) = "First promised {day}";
     claimed(units: &str) = "Customers wait for {units}";
@@ -132,5 +133,5 @@ texts! {
     damaged(units: &str) = ", {units} damaged";
     written_by(people: &str) = "Written by {people}";
     is_now(id: &str, state: &str) = "{id} is {}.", state.to_lowercase();
-    close_effect(missing: &str, claimed: &str) = "{missing} units will no longer be expected. Customer orders wait for {claimed} of them.";
+    close_effect(missing: &str, claimed: &str) = "Units that will no longer be expected: {missing}. Customer orders wait for {claimed} of them.";
 }

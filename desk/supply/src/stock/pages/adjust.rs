@@ -6,8 +6,9 @@ use desk_catalog::items::catalog;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, facts, link_row, notice};
 use maud::html;
-use stockmesh_office_proto::v1::StockPosition;
+use stockmesh_office_proto::v1::{DecisionStatus, StockPosition};
 use stockmesh_proto::common::v1::{Grade, StockKey};
+use stockmesh_proto::desk::v1::DecisionState;
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{AdjustReason, StockCorrection};
 use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
@@ -43,6 +44,15 @@ fn sellable(stock: &StockRow, site: &str) -> i64 {
         .iter()
         .find(|position| position.node == site)
         .map_or(0, |position| units(position).sellable - others(position))
+}
+
+/// Whether a site has carried out an adjustment that the figures don't show yet. They come by a longer way than its answer.
+pub fn is_ahead_of(status: &DecisionStatus, stock: &StockRow) -> bool {
+    let Some(done) = status.decision.as_ref().filter(|decision| decision.state() == DecisionState::Done) else {
+        return false;
+    };
+    let about = done.decision.as_ref().and_then(|made| made.about.as_ref());
+    matches!(about, Some(About::Correction(correction)) if correction.seen == sellable(stock, &done.node))
 }
 
 fn page(visitor: &Visitor, stock: &StockRow, site: &str, editor: Editor) -> Reply {
@@ -112,5 +122,29 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
             editor.refuse(reject);
             page(&visitor, &stock, site, editor)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_office_proto::v1::StockQuantities;
+    use stockmesh_proto::desk::v1::Decision;
+    use stockmesh_proto::feed::v1::SiteDecision;
+
+    use super::*;
+
+    #[test]
+    fn a_page_waits_until_it_has_the_adjusted_figure() {
+        let waits = |state: DecisionState, sellable| {
+            let about = Some(About::Correction(StockCorrection { seen: 8, quantity: 5, ..Default::default() }));
+            let decision = Some(SiteDecision { about, ..Default::default() });
+            let decision = Some(Decision { node: "shop".into(), state: state.into(), decision, ..Default::default() });
+            let quantities = Some(StockQuantities { sellable, ..Default::default() });
+            let position = StockPosition { node: "shop".into(), quantities, ..Default::default() };
+            let stock = StockRow { item: "MUG".into(), name: String::new(), sites: vec![position.clone()], position };
+            is_ahead_of(&DecisionStatus { decision, ..Default::default() }, &stock)
+        };
+        assert!(waits(DecisionState::Done, 8));
+        assert!(!waits(DecisionState::Done, 5) && !waits(DecisionState::Refused, 8));
     }
 }

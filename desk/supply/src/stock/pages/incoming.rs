@@ -82,14 +82,16 @@ pub async fn named(visitor: &Visitor, mut lines: Vec<IncomingStock>) -> Result<V
     read.await
 }
 
-fn request(visitor: &Visitor, selection: &Selection, view: &str) -> ListIncomingStockRequest {
+async fn request(visitor: &Visitor, selection: &Selection, view: &str) -> Result<ListIncomingStockRequest, Reject> {
     let kind = match view {
         "purchase-orders" => PURCHASE_ORDER,
         "transfers" => TRANSFER,
         _ => "",
     };
-    ListIncomingStockRequest {
-        item: selection.get(&ITEM).to_owned(),
+    let mut item = selection.get(&ITEM).to_owned();
+    desk_catalog::items::catalog::resolve_skus(&visitor.desk, vec![&mut item]).await?;
+    Ok(ListIncomingStockRequest {
+        item,
         node: selection.get(&SITE).to_owned(),
         kind: kind.to_owned(),
         due_before_date: if view == "late" { today(&visitor.desk).to_string() } else { String::new() },
@@ -97,11 +99,11 @@ fn request(visitor: &Visitor, selection: &Selection, view: &str) -> ListIncoming
         descending: selection.sort().is_some_and(|(_, is_descending)| is_descending),
         page_size: page_size(selection),
         page_token: selection.page_token.clone(),
-    }
+    })
 }
 
 async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<IncomingStock>, Reject> {
-    let answer = list_incoming(&visitor.client(), request(visitor, &selection, selection.view)).await?;
+    let answer = list_incoming(&visitor.client(), request(visitor, &selection, selection.view).await?).await?;
     Ok(Batch { rows: answer.lines, next_page_token: answer.next_page_token })
 }
 
@@ -112,8 +114,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         return list.export("incoming", |selection| load(&visitor, selection)).await;
     }
     let (client, locale, selection) = (visitor.client(), &visitor.locale, list.selection());
-    let answer = list_incoming(&client, request(&visitor, &selection, selection.view)).await?;
-    let late = ListIncomingStockRequest { page_size: 1, ..request(&visitor, &selection, "late") };
+    let answer = list_incoming(&client, request(&visitor, &selection, selection.view).await?).await?;
+    let late = ListIncomingStockRequest { page_size: 1, ..request(&visitor, &selection, "late").await? };
     let late = list_incoming(&client, late).await?.total_lines;
     let (units, as_of_ms) = (answer.total_quantity, answer.as_of_time_ms);
     let total = IncomingStock { quantity: units, ..Default::default() };

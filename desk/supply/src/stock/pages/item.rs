@@ -274,7 +274,8 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     sent.retain(|one| {
         statuses::is_pending(one) || one.decision.as_ref().is_some_and(|made| now_ms() - made.time_ms < NOTICE_MS)
     });
-    let gaps = html! { (gaps) (statuses::notices(visitor, &sent)) @if sent.iter().any(statuses::is_pending) { template data-waits {} } };
+    let waits = sent.iter().any(|one| statuses::is_pending(one) || adjust::is_ahead_of(one, &stock));
+    let gaps = html! { (gaps) (statuses::notices(visitor, &sent)) @if waits { template data-waits {} } };
     let (tone, text) = status(&stock.position);
     let head = Head::new(title(&stock))
         .badges(badge(tone, text))

@@ -78,6 +78,11 @@ pub fn total(transfer: &Transfer) -> TransferLine {
     }
 }
 
+/// After a call-back, the units that had arrived are not expected again.
+fn to_receive(line: &TransferLine) -> i64 {
+    line.quantity - line.cancelled - line.elsewhere
+}
+
 fn to_ship(line: &TransferLine) -> i64 {
     line.quantity - line.cancelled - line.shipped
 }
@@ -270,7 +275,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let (is_draft, may_decide) = (transfer.state() == TransferState::Draft, visitor.client().may(RELEASE));
     let ((tone, text), total) = (state(&transfer), total(&transfer));
     let is_late = is_late(&transfer, &today(&visitor.desk).to_string());
-    let progress = say::part_of(&locale.number(total.received), &locale.number(total.quantity - total.cancelled));
+    let progress = say::part_of(&locale.number(total.received), &locale.number(to_receive(&total)));
     let head = Head::new(&transfer.transfer_id)
         .badges(html! { (badge(tone, text)) @if is_late { " " (badge(Tone::Stop, say::LATE)) } })
         .line(html! { (route(locale, &transfer)) "." @if total.shipped > 0 { " " (say::received(&progress)) } });

@@ -1,5 +1,6 @@
 //! Texts for order amendments: additional goods, delivery, address.
 
+use kit::web::locale::Locale;
 use kit::web::texts::names;
 use stockmesh_proto::common::v1::OrderLine;
 use stockmesh_proto::desk::v1::PostalAddress;
@@ -10,7 +11,8 @@ pub const DELIVERY: &str = "Change delivery";
 pub const ADDRESS: &str = "Change address";
 pub const AT_SITES: &str = "It is refused once a site has the order: cancel the items then, and order them again.";
 pub const PRICE: &str = "Total price";
-pub const PRICE_HINT: &str = "For all units, tax included.";
+pub const PRICE_HINT: &str = "For all units, tax included. Leave empty for the list price.";
+pub const ITEM_HINT: &str = "Name, SKU or barcode.";
 pub const SERVICE: &str = "Delivery service";
 pub const DELIVER_BY: &str = "Deliver by";
 pub const PICKUP: &str = "Pickup site";
@@ -27,7 +29,7 @@ pub const TAX_CHANGES: &str = "The tax on the order changes.";
 pub const COSTS_NOTHING: &str = "The price stays as it is.";
 
 kit::texts! {
-    adds(line: &OrderLine) = "The order gets {} × {}.", line.quantity, line.stock_key.as_ref().map_or("", |key| &key.item);
+    adds(line: &OrderLine, locale: &Locale) = "The order gets {} × {}.", line.quantity, locale.sku(line.stock_key.as_ref().map_or("", |key| &key.item));
     at_work(site: &str) = "{site} has the work already, as it was ordered: cancel what has not shipped, and order it again";
 }
 
