@@ -36,7 +36,7 @@ def owner(office: Office) -> None:
     """Finds things, and takes on a manager for one store."""
     office.sign_in(OWNER, office.shop.door["password"])
     office.search("hoodie")
-    office.sees("part of a name finds the three hoodies", "(?s)HOODIE-BLUE-L.*HOODIE-BLUE-M.*HOODIE-GREY-M")
+    office.sees("part of a name finds the three hoodies", "(?s)HOODIE-BLUE-M.*HOODIE-BLUE-L.*HOODIE-GREY-M")
     office.inspect()
     office.search("1002")
     office.sees("part of a number finds its order", "SHOP-1002", "h1")
@@ -216,7 +216,7 @@ def buyer(office: Office) -> None:
     office.press("Stock and movements")
     office.sees("the warehouse has the good units only", "Daventry 22 ", "tbody tr")
     office.search("PO-1001")
-    office.sees("the purchase order counts all that arrived", "Received 12 of 40")
+    office.sees("the purchase order expects the refused units again", "Received 10 of 40")
 
 
 def merchandiser(office: Office) -> None:

@@ -54,7 +54,7 @@ def hoodies(office: Office) -> None:
     office.fill({"name": "Hoodie"})
     office.inspect()
     office.save()
-    office.sees("the hoodies are one product", "(?s)Blue / L.*Blue / M.*Grey / M", "tbody")
+    office.sees("the hoodies are one product", "(?s)Blue / M.*Blue / L.*Grey / M", "tbody")
     office.sees("they keep their stock", r"Leeds [1-9]", "tbody tr")
 
 

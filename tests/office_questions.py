@@ -32,22 +32,23 @@ def questions(office: Office) -> None:
     owed, owing = balance(office, "Assets:AccountsReceivable"), -balance(office, "Liabilities:AccountsPayable")
     office.checks.that((owed, owing) == (5_500, 11_000), f"finance has the debts that the clerks left: {owed}, {owing}")
     row = "tbody tr"
-    # Question, links to click, the part of the page with the answer, the answer.
+    # Question, links to click or a word to search for, the part of the page with the answer, the answer.
     for question, links, part, answer in (
         ("what sold yesterday", ["main a[href*='by=item&period=yesterday']"], row, r"(?s)(?=.*MUG-BLUE.*£52\.50)(?=.*KETTLE-STEEL.*£58\.00)"),
-        ("what is low", ["nav a[href='/stock']", ".tabs a[href*='view=short']"], row, "PLATE-26.*Low"),
-        ("where is item X", ["nav a[href='/stock']", "main a[href*='/item?item=HOODIE-BLUE-L']"], row, "Daventry 45 .*\nLeeds 8 "),
-        ("what is on order", ["nav a[href='/incoming']"], row, f"{GREY}.*PO-1001.*Daventry.* 28 "),
+        ("what is low", ["main a[href^='/stock?'][href*='view=short']"], row, "PLATE-26.*Low"),
+        ("where is item X", ["HOODIE-BLUE-L", "main a[href^='/stock/item']"], row, "Daventry 45 .*\nLeeds 8 "),
+        ("what is on order", ["main a[href='/incoming']"], row, f"{GREY}.*PO-1001.*Daventry.* 30 "),
         ("which orders are late", ["main a[href*='/orders?view=late']"], ".tabs [aria-current]", "^Late 0$"),
-        ("who owes me", ["nav a[href='/receivables']"], row, f"Model Cafe Ltd.*{pounds(owed)}"),
-        ("what do I owe", ["nav a[href='/payables']"], row, f"(?i)example.knitwear.*{pounds(owing)}"),
-        ("best sellers", ["nav a[href='/sales']", "main a[href*='by=item']"], row, "^.*KETTLE-STEEL.*\n.*MUG-BLUE"),
+        ("who owes me", ["main a[href='/receivables']"], row, f"Model Cafe Ltd.*{pounds(owed)}"),
+        ("what do I owe", ["main a[href='/payables']"], row, f"(?i)example.knitwear.*{pounds(owing)}"),
+        ("best sellers", ["main a[href*='by=product']:not([href*='channel='])"], row, "^.*KETTLE-STEEL.*\n.*MUG-BLUE"),
         ("margin by channel", ["main a[href*='by=channel']"], row, f"Phone.*{pounds(int(phone['margin_minor']))}"),
         ("what is my stock worth", ["main a[href^='/reports/stock-value']"], "tfoot tr", pounds(balance(office, "Assets:Inventory:"))),
     ):
+        office.browser.run("localStorage.clear()")
         office.browser.go(first_page)
         for link in links:
-            office.browser.click(link)
+            (office.browser.click if " " in link else office.search)(link)
         found = office.text(part)
         is_right = len(links) <= 2 and bool(re.search(answer, found))
         office.checks.that(is_right, question if is_right else f"{question}: {answer!r} is not in {found!r}")

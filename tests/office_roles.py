@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from office_staff import OWNER, STAFF, Office, Session, kind_of
 
 STOCK = "stock incoming transfers"
-BOOKS = "sales sites reports payables bill-inbox receivables journal books vat"
+BOOKS = "sales sites reports payables bill-inbox receivables bank journal books vat"
 SELLING = "orders returns customers receipts gift-cards"
 # Each role's navigation after the overview, with its settings.
 NAVIGATION = {
@@ -103,8 +103,9 @@ def roles(office: Office) -> None:
                 office.checks.that(status == 200 and "J. Example" not in page, f"{role} reads {path} without customers")
         report(office, f"{role} is refused the other {len(others)} pages", [f"{status} {path}" for path, (status, _) in others.items() if status != 403])
         if role == "auditor":
-            # A test basket changes nothing, and neither does the look-up that keeps a gift card out of the address.
-            forms = [address for address, _, page in pages if can_send(content(page)) and kind_of(address) not in ("/account", "/promotions/test", "/gift-cards")]
+            # A test basket changes nothing, and neither does a download, or the look-up that keeps a gift card out of the address.
+            harmless = ("/account", "/promotions/test", "/gift-cards", "/books/export")
+            forms = [address for address, _, page in pages if can_send(content(page)) and kind_of(address) not in harmless]
             report(office, "the auditor is offered no form but that of their password", forms)
         for address, _, page in [*pages, *((path, *answer) for path, answer in others.items())]:
             words |= internal_words(address, page)

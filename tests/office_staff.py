@@ -185,7 +185,7 @@ class Office:
         self.fill(entries)
         self.browser.click(".action[open] button")
 
-    def upload(self, name: str, content: str, kind: str = "Recognise") -> None:
+    def upload(self, name: str, content: str, kind: str = "Detect") -> None:
         """Takes a file to its preview under Imports."""
         file = self.shop.folder / name
         file.write_text(content)

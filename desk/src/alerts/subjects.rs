@@ -119,6 +119,7 @@ fn is_refund(topic: &Topic) -> bool {
 /// Names of items, and the parties of deliveries, bills and refunds.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
+    /// Each item's name with its current SKU.
     items: BTreeMap<String, String>,
     deliveries: BTreeMap<String, Delivery>,
     suppliers: SupplierNames,
@@ -151,7 +152,11 @@ impl Names {
         let deliveries: BTreeMap<String, Delivery> = found.into_iter().flatten().collect();
         let mut items: BTreeSet<String> = topics.iter().map(|topic| topic.item().to_owned()).collect();
         items.extend(deliveries.values().flat_map(|delivery| delivery.items.iter().take(MAX_ITEMS).cloned()));
-        let items = client.desk.readers.read(move |connection| Ok(catalog::names(connection, items)?)).await?;
+        let mut items = client.desk.readers.read(move |connection| Ok(catalog::names(connection, items)?)).await?;
+        let locale = client.desk.locale();
+        for (item, name) in &mut items {
+            *name = if name.is_empty() { locale.sku(item) } else { format!("{name} ({})", locale.sku(item)) };
+        }
         let suppliers = SupplierNames::load(&client.desk, ids).await?;
         Ok(Self { items, deliveries, suppliers, customers: BTreeMap::new() })
     }
@@ -191,8 +196,7 @@ impl Names {
     }
 
     pub fn item(&self, item: &str) -> Reference {
-        let name = self.items.get(item).filter(|name| !name.is_empty());
-        let text = name.map_or_else(|| item.to_owned(), |name| format!("{name} ({item})"));
+        let text = self.items.get(item).map_or(item, String::as_str);
         Reference::new(text, address("/stock/item", &[("item", item)]), STOCK)
     }
 
@@ -276,7 +280,7 @@ mod tests {
         let items = ["MUG", "B", "C", "D", "E"].map(String::from).to_vec();
         let delivery = Delivery { source: "Potters".into(), destination: "dc-1".into(), items };
         let names = Names {
-            items: [("MUG".into(), "Blue mug".into())].into(),
+            items: [("MUG".into(), "Blue mug (MUG)".into())].into(),
             deliveries: [("po/PO-1".into(), delivery)].into(),
             ..Names::default()
         };

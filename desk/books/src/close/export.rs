@@ -17,6 +17,8 @@ use crate::reports::account_name;
 
 pub const ADDRESS: &str = "/books/export";
 const METHOD: &str = "stockmesh.finance.v1.JournalService/ExportMonthJournal";
+/// Its callers keep the books. The codes of others, such as an auditor, go into their own file only.
+const KEEPS_CODES: &str = "stockmesh.finance.v1.JournalService/PrepareJournal";
 
 pub const MIGRATION: &str = "
 CREATE TABLE exported_account (
@@ -107,7 +109,9 @@ async fn save(
         }
         Ok(())
     };
-    visitor.desk.writer.run(remember).await?;
+    if visitor.client().may(KEEPS_CODES) {
+        visitor.desk.writer.run(remember).await?;
+    }
     Ok(content)
 }
 

@@ -27,6 +27,7 @@ const RECEIVE: &str = "NodeService/ReceiveStock";
 pub struct Senders {
     suppliers: BTreeMap<String, String>,
     sites: Sites,
+    here: String,
 }
 
 pub fn address(inbound_id: &str) -> String {
@@ -41,7 +42,11 @@ pub fn outstanding(delivery: &Inbound) -> i64 {
 impl Senders {
     pub async fn of(floor: &Floor, person: &Person) -> Self {
         let suppliers = floor.items(person).suppliers().await.suppliers.into_iter();
-        Self { suppliers: suppliers.map(|one| (one.reference, one.name)).collect(), sites: floor.api.sites().clone() }
+        Self {
+            suppliers: suppliers.map(|one| (one.reference, one.name)).collect(),
+            sites: floor.api.sites().clone(),
+            here: person.node.to_string(),
+        }
     }
 
     pub fn supplier<'a>(&'a self, reference: &'a str) -> &'a str {
@@ -50,6 +55,8 @@ impl Senders {
 
     pub fn title(&self, t: &Texts, delivery: &Inbound) -> String {
         match delivery.kind() {
+            // A transfer that was called back comes home.
+            InboundKind::Transfer if delivery.source == self.here => t.delivery(&delivery.reference, ""),
             InboundKind::Transfer => t.delivery(&delivery.reference, &self.sites.name(&delivery.source)),
             _ => t.delivery(&delivery.reference, self.supplier(&delivery.source)),
         }

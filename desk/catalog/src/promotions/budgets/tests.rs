@@ -41,7 +41,7 @@ fn an_order_counts_once_against_each_limit_until_it_is_released() {
     }
     let totals = || {
         let status = status(connection, "p").unwrap();
-        (status.spent_minor, status.reserved_minor, code_uses(connection, "ONCE").unwrap())
+        (status.spent_minor, status.reserved_minor, code_uses(connection, &["UNUSED", "ONCE"]).unwrap()[1])
     };
     (0..2).for_each(|_| commit(connection, "A", &claim("ONCE", "ann", 600)).unwrap());
     reserve(connection, "A", &[], 0).unwrap();
@@ -56,7 +56,7 @@ fn late_messages_of_a_voided_sale_take_no_use() {
     let connection = &file.open();
     let once = PromotionUse { promotion_id: "p".into(), code: "ONCE".into(), customer_id: "ann".into() };
     report(connection, vec![once.clone()]);
-    assert_eq!(code_uses(connection, "ONCE").unwrap(), 1, "a restored desk learns of the use");
+    assert_eq!(code_uses(connection, &["UNUSED", "ONCE"]).unwrap()[1], 1, "a restored desk learns of the use");
     report(connection, Vec::new());
     report(connection, vec![once.clone()]);
     let outcomes = ["t-1", "t-2"].map(|sale_id| sites::reserve_use(connection, "leeds", sale_id, &once).unwrap());

@@ -1,7 +1,9 @@
 //! Uses of codes and of customers. An order or a sale counts once against each.
 
+use std::collections::BTreeMap;
+
 use kit::restore_log::{self, Entry};
-use kit::store::{Connection, StoreError, params};
+use kit::store::{Connection, StoreError, params, to_json};
 
 use super::{Claim, Refusal};
 use crate::promotions;
@@ -26,9 +28,14 @@ fn count(connection: &Connection, counter: &str) -> Result<i64, StoreError> {
     Ok(connection.optional("SELECT uses FROM budget_counter WHERE counter = ?1", params![counter])?.unwrap_or(0))
 }
 
-/// Reserved and spent uses of a normalised code. Tills report only those of codes with a limit.
-pub fn code_uses(connection: &Connection, code: &str) -> Result<i64, StoreError> {
-    count(connection, &code_counter(code))
+/// Reserved and spent uses of each normalised code, in one query. Tills report only those of codes with a limit.
+pub fn code_uses(connection: &Connection, codes: &[&str]) -> Result<Vec<i64>, StoreError> {
+    let counters: Vec<String> = codes.iter().map(|code| code_counter(code)).collect();
+    let sql = "SELECT counter, uses FROM budget_counter WHERE counter IN (SELECT value FROM json_each(?1))";
+    let used =
+        connection.all_with(sql, params![to_json(&counters)?], |row| Ok((row.get("counter")?, row.get("uses")?)))?;
+    let used: BTreeMap<String, i64> = used.into_iter().collect();
+    Ok(counters.iter().map(|counter| used.get(counter).copied().unwrap_or(0)).collect())
 }
 
 pub(super) fn refusal(connection: &Connection, holder: &str, claim: &Claim) -> Result<Option<Refusal>, StoreError> {

@@ -218,15 +218,18 @@ pub async fn select_codes(
     let read = move |connection: &Connection| {
         let read = |row: &Row<'_>| {
             let (code, max_uses): (String, Option<i64>) = (row.get("code")?, row.get("uses")?);
-            let (uses, is_withdrawn, batch) =
-                (budgets::code_uses(connection, &code)?, row.get("is_withdrawn")?, row.get("batch")?);
-            Ok([DiscountCode { code, max_uses: max_uses.unwrap_or(0), uses, is_withdrawn, batch }])
+            let (is_withdrawn, batch) = (row.get("is_withdrawn")?, row.get("batch")?);
+            Ok([DiscountCode { code, max_uses: max_uses.unwrap_or(0), uses: 0, is_withdrawn, batch }])
         };
         // The key of the pages is the rest of the index.
-        match batch {
+        let mut page = match batch {
             0 => selection.select(connection, "promotion_code", &["batch", "code"], read),
             _ => selection.and("batch = ?", &batch).select(connection, "promotion_code", &["code"], read),
-        }
+        }?;
+        let codes: Vec<&str> = page.rows.iter().map(|row| row.code.as_str()).collect();
+        let uses = budgets::code_uses(connection, &codes)?;
+        page.rows.iter_mut().zip(uses).for_each(|(row, uses)| row.uses = uses);
+        Ok(page)
     };
     desk.readers.read(read).await
 }

@@ -24,9 +24,13 @@ pub fn state_badge(state: PurchaseState, is_external: bool) -> Markup {
     badge(tone, state_name(state))
 }
 
-/// A stored `kind/id`, with a person by name alone.
+/// A stored `kind/id` by its name.
 pub fn person(stored: &str) -> String {
-    Principal::parse(stored).filter(is_person).map_or_else(|| stored.to_owned(), |person| person.id)
+    match Principal::parse(stored) {
+        Some(person) if is_person(&person) => person.id,
+        Some(program) => format!("{} (a program)", program.id),
+        None => stored.to_owned(),
+    }
 }
 
 /// The cost of one unit, as a plain decimal.

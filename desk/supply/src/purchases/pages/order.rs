@@ -160,7 +160,7 @@ fn receipt_event(locale: &Locale, lines: &[PurchaseReceipt]) -> PurchaseEvent {
         0 => say::arrived(&locale.number(units)),
         _ => say::arrived(&locale.number(units)) + &say::damaged(&locale.number(damaged)),
     };
-    let mut items: Vec<&str> = lines.iter().map(|line| line.item.as_str()).collect();
+    let mut items: Vec<String> = lines.iter().map(|line| locale.sku(&line.item)).collect();
     items.dedup();
     PurchaseEvent { time_ms: lines[0].time_ms, summary, note: items.join(", "), ..Default::default() }
 }

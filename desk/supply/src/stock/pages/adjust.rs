@@ -137,7 +137,7 @@ mod tests {
     fn a_page_waits_until_it_has_the_adjusted_figure() {
         let waits = |state: DecisionState, sellable| {
             let about = Some(About::Correction(StockCorrection { seen: 8, quantity: 5, ..Default::default() }));
-            let decision = Some(SiteDecision { about, ..Default::default() });
+            let decision = Some(SiteDecision { about });
             let decision = Some(Decision { node: "shop".into(), state: state.into(), decision, ..Default::default() });
             let quantities = Some(StockQuantities { sellable, ..Default::default() });
             let position = StockPosition { node: "shop".into(), quantities, ..Default::default() };
