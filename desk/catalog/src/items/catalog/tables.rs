@@ -125,7 +125,7 @@ impl Among {
     }
 }
 
-/// Those of the items that are phasing out.
+/// Returns the given items that are phasing out.
 pub fn phasing_out(connection: &Connection, items: &[&str]) -> Result<Vec<String>, StoreError> {
     let sql =
         "SELECT item FROM catalog_item WHERE item IN (SELECT value FROM json_each(?1)) AND lifecycle = 'phasing_out'";
