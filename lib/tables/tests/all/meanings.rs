@@ -47,7 +47,8 @@ fn an_unread_column_that_changes_a_row_is_refused_by_name() {
 
 #[test]
 fn a_discount_does_not_change_an_amount_that_is_net() {
-    assert!(read("SKU,Net sales,Discounts\nA,9.00,-1.00\n").is_ok());
+    let table = read("SKU,Net sales,Discounts\nA,9.00,-1.00\n").unwrap().table;
+    assert_eq!(table.rows(|row| row.decimal("net", 2).unwrap()).unwrap(), [900]);
 }
 
 #[test]
