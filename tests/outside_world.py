@@ -20,6 +20,13 @@ from sample_business import eventually, expect, run
 ACCESS_KEY, SECRET_KEY = "backup-key", "the-secret-of-the-key"
 
 
+def news_of(mail: EmailMessage) -> str:
+    """What a mail tells whom. Each replacement of an order's link is news of its own."""
+    body = mail.get_body(("plain",))
+    links = re.findall(r"/my/[\w-]+", body.get_content()) if body and mail["subject"].startswith("A new link") else []
+    return " ".join([f"{mail['to']}: {mail['subject']}", *links])
+
+
 class World:
     """The bank, the card provider, and the mailboxes of suppliers and customers."""
 
@@ -55,7 +62,7 @@ class World:
     def repeats(self) -> list[str]:
         """All that came twice under different names. A mail that is repeated with its id is one mail."""
         charges = Counter(json.dumps(intent["metadata"], sort_keys=True) for intent in self.provider.intents.values())
-        mails = Counter(f"{to}: {subject}" for to, subject, _ in {(mail["to"], mail["subject"], mail["message-id"]) for mail in self.mails()})
+        mails = Counter(news for news, _ in {(news_of(mail), mail["message-id"]) for mail in self.mails()})
         kinds = {"paid": self.paid(), "charged": charges, "refunded": self.refunded(), "mailed": mails}
         return [f"{what} is {verb} {count} times" for verb, counts in kinds.items() for what, count in counts.items() if count > 1]
 

@@ -164,8 +164,17 @@ class Trade:
 
     def order_link(self) -> Grant:
         link = self.phone_order()
-        replace = {"order_id": self.links.pop(link)}
-        return Grant(link, lambda: bool(self.opens(link)), lambda: self.owner.call("MessageService/ReplaceOrderLink", replace))
+        number = self.links.pop(link)
+
+        def mailed() -> int:
+            return sum(mail["subject"] == f"A new link to your order {number}" for mail in self.world.mails())
+
+        def replace() -> None:
+            before = mailed()
+            self.owner.call("MessageService/ReplaceOrderLink", {"order_id": number})
+            eventually(f"the new link of {number}", lambda: mailed() == before)
+
+        return Grant(link, lambda: bool(self.opens(link)), replace)
 
     def feed(self) -> Grant:
         feed = {"channel": "web", "currency_code": "GBP", "link": "https://shop.example/{handle}"}
