@@ -116,6 +116,9 @@ class Browser:
             self.hit_in_view(element)
 
     def hit_in_view(self, element: str) -> None:
+        # The floor ignores a tap that follows another at once.
+        while self.run("return Boolean(document.querySelector('.tap-guard'))"):
+            time.sleep(0.05)
         with self.answered():
             self.ask("POST", f"/element/{element}/click")
 

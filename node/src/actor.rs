@@ -16,7 +16,9 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{FeedId, Incarnation, OrderId, Principal, PrincipalKind, Reject};
 use tokio::sync::oneshot;
 
+use crate::engine::handhelds::Step;
 use crate::tail::FeedTail;
+use crate::warehouse::Writes;
 pub use crate::writer::{By, View};
 use crate::writer::{Question, RecoveryStep, RefusedChange, Reply, WriterHandle, going_down, overloaded};
 
@@ -119,6 +121,18 @@ impl NodeHandle {
     /// [`Engine::settle_refused`](crate::engine::Engine::settle_refused), and as [`Self::command`].
     pub async fn refused(&self, change: RefusedChange) -> Result<(), Reject> {
         self.ask(|reply| Question::Refused { change, reply }).await
+    }
+
+    /// Changes equipment or batches. Nothing else runs between the change's read and its write.
+    ///
+    /// # Errors
+    /// As [`Engine::rearrange`](crate::engine::Engine::rearrange), and as [`Self::command`].
+    pub async fn rearrange(
+        &self,
+        step: Option<Step>,
+        change: impl FnOnce(&View<'_>) -> Result<(Writes, String), Reject> + Send + 'static,
+    ) -> Result<String, Reject> {
+        self.ask(|reply| Question::Warehouse { step, change: Box::new(change), reply }).await
     }
 
     /// Reads the state. Answers only once all the state that was read is durable.

@@ -13,7 +13,7 @@
 //!
 //! Reading order: [`config`], [`store`], [`engine`], [`writer`], [`actor`], [`tail`], [`links`], [`recovery`],
 //! [`ended_epoch`], [`reporting`], [`backup`], [`calendar`], [`recipients`], [`badges`], [`decisions`], [`prices`], [`items`], [`polling`],
-//! [`business_settings`], [`side_file`], [`pick_list`], [`grpc`], [`floor`], [`serve`], [`cli`].
+//! [`business_settings`], [`side_file`], [`pick_list`], [`warehouse`], [`grpc`], [`floor`], [`serve`], [`cli`].
 
 pub mod actor;
 pub mod backup;
@@ -45,4 +45,5 @@ pub mod side_file;
 pub mod sites;
 pub mod store;
 pub mod tail;
+pub mod warehouse;
 pub mod writer;

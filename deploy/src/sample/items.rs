@@ -28,6 +28,18 @@ fn product(id: &str, edits: Vec<FieldEdit>) -> ProductEdit {
     ProductEdit { product_id: id.to_lowercase(), base_version: None, edits }
 }
 
+/// A typical heading of the Harmonized System for a category.
+fn customs_code(category: &str) -> &'static str {
+    match category {
+        "knitwear" => "611011",
+        "trousers" => "620342",
+        "dresses" => "620442",
+        "coats" => "620140",
+        "accessories" => "611780",
+        _ => "610910",
+    }
+}
+
 /// Stores the pictures of one style's items, and returns its product.
 async fn describe(shop: &Shop, items: &[Item]) -> anyhow::Result<ProductEdit> {
     let style = items[0].style;
@@ -60,6 +72,7 @@ async fn describe(shop: &Shop, items: &[Item]) -> anyhow::Result<ProductEdit> {
     }
     edits.push(edit("", "pictures", &picture_ids.join("\n")));
     edits.push(edit("", "weight_grams", &style.grams.to_string()));
+    edits.extend([edit("", "customs_code", customs_code(style.category)), edit("", "origin", "PT")]);
     edits.push(edit("", "status", "active"));
     Ok(product(style.code, edits))
 }

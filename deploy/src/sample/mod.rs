@@ -25,6 +25,7 @@ mod sign_in;
 mod stock;
 mod suppliers;
 mod trade;
+mod warehouse;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -217,6 +218,7 @@ async fn fill(launcher: &Arc<Launcher>) -> anyhow::Result<SignIn> {
     history::import(&shop).await?;
     tell("Stock and today's orders ...");
     stock::receive(&shop).await?;
+    warehouse::equip(&shop, &trade::in_demand(&shop).sku).await?;
     stock::replenish(&shop).await?;
     suppliers::onboard(&shop).await?;
     suppliers::order(&shop).await?;

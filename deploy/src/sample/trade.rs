@@ -27,6 +27,8 @@ use super::company::{SITES, STORES, TOWNS, address};
 use super::{CURRENCY, Shop, eventually, pence, stock_key};
 
 const ORDERS: usize = 28;
+/// Further orders, from near the warehouse, so that its pickers have batches.
+const TO_PICK: usize = 24;
 /// The first orders have shipped.
 const SHIPPED: usize = 16;
 /// Index of the trade customer's order, which is on account.
@@ -50,9 +52,25 @@ fn basket(shop: &Shop, index: usize) -> Vec<&Item> {
     (0..size).map(|line| items[(2 * index + line) * 37 % items.len()]).collect()
 }
 
+/// An item that many of the waiting orders want. No other basket has it.
+pub(super) fn in_demand(shop: &Shop) -> &Item {
+    let is_free = |item: &&Item| {
+        (0..ORDERS + TILL_SALES + TO_PICK).flat_map(|index| basket(shop, index)).all(|other| other.sku != item.sku)
+    };
+    let items = shop.items_with(Supply::Usual);
+    items.iter().copied().rev().find(is_free).unwrap_or(items[0])
+}
+
 /// Quotes, pays and places an order, as a web shop does. The last orders are those of returning customers.
 async fn place(shop: &Shop, index: usize) -> anyhow::Result<()> {
-    let items = if index == BACKORDERED { vec![shop.items_with(Supply::Out)[0]] } else { basket(shop, index) };
+    let items = match index {
+        BACKORDERED => vec![shop.items_with(Supply::Out)[0]],
+        _ if index >= ORDERS && index.is_multiple_of(3) => {
+            [basket(shop, TILL_SALES + index), vec![in_demand(shop)]].concat()
+        }
+        _ if index >= ORDERS => basket(shop, TILL_SALES + index),
+        _ => basket(shop, index),
+    };
     let is_trade = index == ON_ACCOUNT;
     let (channel, quantity, terms) =
         if is_trade { ("wholesale", 4, PaymentTerms::OnAccount) } else { ("web", 1, PaymentTerms::Prepaid) };
@@ -72,7 +90,8 @@ async fn place(shop: &Shop, index: usize) -> anyhow::Result<()> {
         call!(shop.desk, PaymentServiceClient, add_payment, request)?;
     }
 
-    let person = index % (FIRST_NAMES.len() * SURNAMES.len());
+    let people = FIRST_NAMES.len() * SURNAMES.len();
+    let person = if index < ORDERS { index % people } else { index % people.div_ceil(TOWNS.len()) * TOWNS.len() };
     let (first_name, surname) = (FIRST_NAMES[person % FIRST_NAMES.len()], SURNAMES[person % SURNAMES.len()]);
     let (town, postal_code, [latitude_e7, longitude_e7]) = TOWNS[person % TOWNS.len()];
     let customer = CustomerDetails {
@@ -158,6 +177,7 @@ pub(super) async fn take_orders(shop: &Shop) -> anyhow::Result<()> {
     for index in 0..ORDERS {
         place(shop, index).await?;
     }
+    try_join_all((ORDERS..ORDERS + TO_PICK).map(|index| place(shop, index))).await?;
     let shipped = try_join_all((0..SHIPPED).map(|index| ship(shop, index))).await?;
     for ((site, task), (return_id, is_inspected)) in shipped.into_iter().zip([("RET-1001", true), ("RET-1002", false)])
     {

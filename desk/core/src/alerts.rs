@@ -189,6 +189,7 @@ pub fn name(code: u32) -> &'static str {
         Code::Overpaid => "Overpaid",
         Code::ParcelReturned => "Parcel returned undelivered",
         Code::ParcelLost => "Parcel lost by the carrier",
+        Code::CustomsDataMissing => "Customs data is missing",
         Code::LabelRefused => "Carrier refused the label",
         Code::NotBooked => "Not posted to the books",
         Code::ReturnOverdue => "Return of an exchange is overdue",

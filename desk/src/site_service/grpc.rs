@@ -7,14 +7,16 @@ use desk_base::{decisions, order_facts};
 use desk_orders::customers::{self, Changes};
 use desk_orders::messages::{pickups, tells_codes};
 use desk_orders::shipping::carrier::Gateway;
+use desk_orders::shipping::manifests;
 use kit::Desk;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
 use stockmesh_proto::desk::v1::site_service_server::SiteService;
 use stockmesh_proto::desk::v1::{
-    FetchBadgesRequest, FetchBadgesResponse, FetchRecipientsRequest, FetchRecipientsResponse, OrderRecipient,
-    ReportMattersRequest, ReportMattersResponse, RequestLabelRequest, RequestLabelResponse,
+    FetchBadgesRequest, FetchBadgesResponse, FetchManifestsRequest, FetchManifestsResponse, FetchRecipientsRequest,
+    FetchRecipientsResponse, OrderRecipient, ReportMattersRequest, ReportMattersResponse, RequestLabelRequest,
+    RequestLabelResponse,
 };
 use stockmesh_service::Caller;
 use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
@@ -111,6 +113,11 @@ impl SiteService for Handlers {
             return reply(RequestLabelResponse::default());
         }
         reply(label(&self.0, request.into_inner()).await.map_err(refused)?)
+    }
+
+    async fn fetch_manifests(&self, request: Request<FetchManifestsRequest>) -> Reply<FetchManifestsResponse> {
+        self.node(&request, &request.get_ref().node).map_err(refused)?;
+        reply(manifests::fetch(&self.0, request.into_inner()).await.map_err(refused)?)
     }
 
     async fn fetch_badges(&self, request: Request<FetchBadgesRequest>) -> Reply<FetchBadgesResponse> {

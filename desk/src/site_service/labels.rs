@@ -5,7 +5,7 @@ use std::sync::Arc;
 use desk_base::order_facts;
 use desk_orders::customers;
 use desk_orders::shipping::carrier::Gateway;
-use desk_orders::shipping::{Question, answer, days_left};
+use desk_orders::shipping::{Question, answer, customs, days_left};
 use kit::Desk;
 use kit::store::Connection;
 use kit::web::locale::Locale;
@@ -24,15 +24,16 @@ pub async fn label(desk: &Arc<Desk>, request: RequestLabelRequest) -> Result<Req
     }
     let question = Question::read(request)?;
     let (order_id, reading) = (question.order_id.to_string(), Arc::clone(desk));
+    let (from, packed, now) = (desk.get::<Gateway>().sender(&question.node), question.packing.lines.clone(), now_ms());
     let read = move |connection: &Connection| {
         let Some(customer) = order_facts::customer_of(connection, &order_id)? else { return Ok(None) };
         let to = customers::recipient(connection, &reading.keys, &order_id, &customer)?;
-        Ok(Some((to, order_facts::facts(connection, &order_id)?)))
+        let declared = to.as_ref().map(|to| customs::of_parcel(connection, &order_id, (&from, to), &packed, now));
+        Ok(Some((to, order_facts::facts(connection, &order_id)?, declared.transpose()?.flatten())))
     };
-    let Some((to, facts)) = desk.readers.read(read).await? else { return Ok(RequestLabelResponse::default()) };
+    let Some((to, facts, customs)) = desk.readers.read(read).await? else { return Ok(RequestLabelResponse::default()) };
     // Carriers need an address. The node prints what it knows.
     let Some(to) = to.filter(|to| to.address.is_some()) else { return Ok(own) };
-    let now = now_ms();
     let days = days_left(&facts, &question.node, &Locale::new(&desk.config).date(now));
-    answer(&desk.writer, desk.get(), Question { to, days, ..question }, now).await
+    answer(&desk.writer, desk.get(), Question { to, days, customs, ..question }, now).await
 }

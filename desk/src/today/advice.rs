@@ -35,6 +35,9 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         Document::Transfer(_) if code == ExceptionCode::LateReceipt => {
             ("Ask the carrier", "A planner can change the expected date. The case closes when the goods arrive.")
         }
+        Document::Transfer(_) if code == ExceptionCode::UnderReceipt => {
+            ("Ask the sending site", "They look for the goods, or claim from the carrier. Then mark it as resolved.")
+        }
         Document::Transfer(_) if code == ExceptionCode::DamagedInTransit => {
             ("Claim from the carrier", "Then mark it as resolved. The store manager decides about the damaged goods.")
         }
@@ -92,6 +95,9 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::Overpaid => ("Refund the overpayment", "It goes back the way it was paid."),
         Code::ParcelReturned | Code::ParcelLost => {
             ("Ask the customer", "Send the goods again or refund them, then mark it as resolved.")
+        }
+        Code::CustomsDataMissing => {
+            ("Complete the items", "Enter the data on their pages, under Tax and customs. The case then closes.")
         }
         Code::LabelRefused => ("Correct the address or the parcel", "The case closes when the site prints the label."),
         Code::ReturnOverdue => {

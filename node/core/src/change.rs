@@ -131,6 +131,7 @@ impl Change {
             | Key::Recovery
             | Key::Moving { .. }
             | Key::Handheld(_)
+            | Key::Warehouse(_)
             | Key::RefusedStep(_) => return Ok(None),
             Key::Meta => Self::Meta(Meta::decode(value)?),
             Key::Item(item) => Self::Item(item.clone(), read(value)?),

@@ -28,6 +28,7 @@
 //! | `z` | 7, epoch u64, block u64 | the entries of a block of the feed that move units (the shell's) |
 //! | `z` | 8, handheld text | number of the last step that the node took of a handheld (the shell's) |
 //! | `z` | 9, number u64 | a step of a handheld that was refused, and waits for a person (the shell's) |
+//! | `z` | 10, name text | equipment, a trolley's batch, an item's pick bin (the shell's) |
 //!
 //! Numbers are big-endian, so that keys sort as their values do. Texts never hold a 0 byte: their alphabets exclude it.
 //!
@@ -104,6 +105,8 @@ pub enum Key {
     Handheld(String),
     /// A refused step of a handheld.
     RefusedStep(u64),
+    /// A record of picking to totes.
+    Warehouse(String),
 }
 
 impl Key {
@@ -141,6 +144,7 @@ impl Key {
             Self::Moving { epoch, block } => joined(b'z', &[&[7], &epoch.to_be_bytes(), &block.to_be_bytes()]),
             Self::Handheld(name) => joined(b'z', &[&[8], name.as_bytes()]),
             Self::RefusedStep(number) => joined(b'z', &[&[9], &number.to_be_bytes()]),
+            Self::Warehouse(name) => joined(b'z', &[&[10], name.as_bytes()]),
         }
     }
 
@@ -211,6 +215,7 @@ impl Key {
                     }
                     8 => Self::Handheld(text(rest)?.to_owned()),
                     9 => Self::RefusedStep(u64::from_be_bytes(rest.try_into().ok()?)),
+                    10 => Self::Warehouse(text(rest)?.to_owned()),
                     _ => return None,
                 }
             }
@@ -296,6 +301,7 @@ mod tests {
             feed.prop_map(Key::Cursor),
             "[a-z0-9]{1,32}".prop_map(Key::Handheld),
             any::<u64>().prop_map(Key::RefusedStep),
+            "[a-z/]{1,32}".prop_map(Key::Warehouse),
             "[a-z]{1,11}/[a-z0-9-]{1,20}".prop_map(Key::Consumer),
             Just(Key::Checkpoint),
             Just(Key::Recovery),

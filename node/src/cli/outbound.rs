@@ -424,6 +424,7 @@ impl WorkVerb {
                     format: format_of(&file)?.into(),
                     without_recipient,
                     without_test_carrier: false,
+                    packing: None,
                 };
                 let label = ask!(client.cluster, Api, create_label, request)?;
                 let CreateLabelResponse { carrier, tracking, content, .. } = label;

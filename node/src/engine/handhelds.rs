@@ -15,6 +15,7 @@ use stockmesh_node_core::{Answer, Archive, Context, Key};
 use stockmesh_types::{AllocationId, LogTime, Quantity, Reason, Reject};
 
 use super::Engine;
+use crate::warehouse::Writes;
 
 /// Most handhelds whose step numbers are kept.
 const MOST_HANDHELDS: usize = 1_000;
@@ -175,6 +176,27 @@ impl Engine {
         self.add_task(now, &waiting, refused);
         self.take_step(now, &step, forgotten);
         Ok(())
+    }
+
+    /// Writes the outcome of a change of equipment or batches, together with the number of its step.
+    ///
+    /// # Errors
+    /// [`Reason::StepTaken`], [`Reason::TooManyHandhelds`], or the change's own refusal.
+    pub fn rearrange(
+        &mut self,
+        now: LogTime,
+        step: Option<&Step>,
+        changed: Result<(Writes, String), Reject>,
+    ) -> Result<String, Reject> {
+        let forgotten = step.map(|step| self.room_for(now, step)).transpose()?.flatten();
+        let (writes, answer) = changed?;
+        for (name, value) in writes {
+            self.put(Key::Warehouse(name).encode(), value);
+        }
+        if let Some(step) = step {
+            self.take_step(now, step, forgotten);
+        }
+        Ok(answer)
     }
 
     /// Picked units of an allocation that are still to be shipped.

@@ -9,13 +9,13 @@ use axum::response::Response;
 use maud::html;
 use serde::Serialize;
 use serde_json::json;
-use stockmesh_node_core::outbound::views::PickListOf;
 use stockmesh_node_core::site::scan::{lookup_code, read};
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::desk::v1::SiteItem;
 use stockmesh_types::{ItemId, OrderId, Quantity, Reject, StockKey};
 
 use super::items::{Appearance, Shown, part_names, shown};
+use super::jobs::out::Walk;
 use super::jobs::{Job, Line, codes_of, goods, line_of, out};
 use super::page::{Head, page, refused};
 use super::parcels::desk_has_carrier;
@@ -28,6 +28,7 @@ use super::{Floor, handheld, json_answer, lists, query};
 use crate::engine::handhelds::last_step;
 use crate::items::{Bundles, full_name};
 use crate::prices::{CounterPrice, tax_class};
+use crate::warehouse::batches::Load;
 use crate::writer::View;
 
 /// Most orders whose jobs a handheld caches: more than one person handles in a shift.
@@ -193,11 +194,11 @@ fn shared(view: &View<'_>, code: &str) -> Option<CodeEntry> {
 }
 
 /// The jobs of an order, if any.
-fn jobs_of(view: &View<'_>, t: &Texts, order: &OpenOrder, desk_has_carrier: bool) -> Vec<Job> {
+fn jobs_of(view: &View<'_>, t: &Texts, order: &OpenOrder, desk_has_carrier: bool, loads: &[Load]) -> Vec<Job> {
     let id = &order.order_id;
-    let pick = (order.stage == Stage::Pick).then(|| out::pick(view, t, &PickListOf::Order(id.clone())).ok()).flatten();
+    let pick = (order.stage == Stage::Pick).then(|| out::pick(view, t, &Walk::Order(id.clone()), loads).ok()).flatten();
     let packs = matches!(order.stage, Stage::Pick | Stage::Pack);
-    pick.into_iter().chain(packs.then(|| out::pack(view, t, id, desk_has_carrier).ok()).flatten()).collect()
+    pick.into_iter().chain(packs.then(|| out::pack(view, t, id, desk_has_carrier, loads).ok()).flatten()).collect()
 }
 
 async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bundle, Reject> {
@@ -207,11 +208,12 @@ async fn made(floor: &Floor, person: &Person, headers: &HeaderMap) -> Result<Bun
     let waiting = floor.look(person, "NodeService/ListTasks", move |view| Ok(look(view, &name))).await?;
     let mut jobs = Vec::new();
     let has_carrier = desk_has_carrier(floor, person).await;
-    let orders: Vec<OpenOrder> = waiting.orders.iter().take(ORDERS).cloned().collect();
+    let orders: Vec<OpenOrder> =
+        waiting.orders.iter().filter(|order| !order.is_in_batch).take(ORDERS).cloned().collect();
     for some in orders.chunks(AT_ONCE) {
-        let some = some.to_vec();
+        let (some, loads) = (some.to_vec(), waiting.loads.clone());
         let look = move |view: &View<'_>| {
-            Ok(some.iter().flat_map(|order| jobs_of(view, t, order, has_carrier)).collect::<Vec<_>>())
+            Ok(some.iter().flat_map(|order| jobs_of(view, t, order, has_carrier, &loads)).collect::<Vec<_>>())
         };
         jobs.extend(floor.look(person, "FulfillmentService/GetPickList", look).await?);
     }

@@ -28,6 +28,12 @@ impl SiteClock {
         ms + i64::from(seconds) * 1_000
     }
 
+    /// The start of a moment's day.
+    #[must_use]
+    pub fn midnight_ms(&self, ms: i64) -> i64 {
+        ms - self.local_ms(ms).rem_euclid(86_400_000)
+    }
+
     /// The day: `2026-11-21`.
     #[must_use]
     pub fn day(&self, ms: i64) -> String {

@@ -8,7 +8,7 @@ use axum::response::Response;
 use maud::html;
 use stockmesh_types::{AllocationId, Reason};
 
-use super::jobs::goods::home_bin;
+use super::jobs::out::{back_to, tote_of};
 use super::page::{Head, huge as plate_text, page, refused as refusal_page, step};
 use super::people::Person;
 use super::steps::Form;
@@ -16,6 +16,7 @@ use super::texts::{Texts, filled, sentence};
 use super::waiting::{Stage, Waiting, look};
 use super::{Floor, handheld};
 use crate::engine::handhelds::{RefusedStep, refused_steps};
+use crate::warehouse::batches;
 use crate::writer::View;
 
 /// The task that a refused step leaves for a person.
@@ -43,9 +44,12 @@ fn to_do(view: &View<'_>, t: &Texts, number: u64, step: RefusedStep) -> ToDo {
         let name = view.state.item(&work.stock_key.item).map(|item| item.description.clone());
         // An older release kept the units in the form.
         let units = if step.units > 0 { step.units } else { form.number("quantity").unwrap_or(1) };
-        let bin = home_bin(view, &work.stock_key);
+        let bin = back_to(view, &work.stock_key);
         let name = name.unwrap_or_else(|| work.stock_key.item.to_string());
-        let why = format!("{}. {why}", t.order(work.order_id.as_str()));
+        let tote = tote_of(&batches::stored(view.archive), work.order_id.as_str());
+        let tote =
+            if tote.is_empty() { tote } else { format!(" {}.", filled(t.warehouse.wh_in_tote, &[("tote", &tote)])) };
+        let why = format!("{}.{tote} {why}", t.order(work.order_id.as_str()));
         return ToDo { number, head: t.n(t.put_back, units), huge: bin, name, why, person, made_ms };
     }
     let head = t.again(form.get("do")).to_owned();
@@ -145,8 +149,10 @@ pub async fn end(State(floor): State<Arc<Floor>>, person: Person, headers: Heade
         }
     };
     let has_till = floor.settings.counter.is_some() && floor.may(&person, super::receipts::SELLS);
+    let has_carrier = super::parcels::desk_has_carrier(&floor, &person).await;
     let foot = html! {
         a.button href="/" { (t.home) }
+        @if has_carrier { a.button href="/manifest" { (t.warehouse.manifests) } }
         @if has_till { a.button.main href="/report" { (t.receipts.day_report) } }
     };
     let head = Head { title: t.end_of_day, taken: waiting.taken, keep: true, ..Head::default() };

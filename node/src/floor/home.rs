@@ -14,7 +14,10 @@ use super::people::Person;
 use super::stock::held;
 use super::texts::{LANGUAGES, Texts, filled};
 use super::waiting::{Stage, Waiting, look};
+use super::warehouse::{LEADS, batch_rows};
 use super::{Floor, handheld};
+use crate::warehouse::{equipment, refills};
+use crate::writer::View;
 
 /// A kind of work on the home page.
 struct Entry {
@@ -115,11 +118,29 @@ fn list(entries: &[Entry]) -> Markup {
 /// The first page.
 pub async fn home(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap) -> Response {
     let (t, handheld) = (person.texts, handheld(&headers));
-    let waiting = match floor.look(&person, "NodeService/ListTasks", move |view| Ok(look(view, &handheld))).await {
-        Ok(waiting) => waiting,
+    let read = move |view: &View<'_>| {
+        Ok((look(view, &handheld), refills::due(view).len(), !equipment::read(view.archive).trolleys.is_empty()))
+    };
+    let (waiting, refills, has_trolleys) = match floor.look(&person, "NodeService/ListTasks", read).await {
+        Ok(found) => found,
         Err(reject) => return refused(&floor, &person, &reject),
     };
     let mut entries = entries(&floor, &person, &waiting);
+    if refills > 0 && floor.may(&person, "StockService/PutAwayStock") {
+        // Before the picks that need them.
+        let at = entries.iter().position(|entry| entry.href == "/pick").unwrap_or(0);
+        entries.insert(
+            at,
+            Entry {
+                href: "/refill",
+                name: t.warehouse.refill,
+                small: t.warehouse.refill_why.to_owned(),
+                count: refills,
+            },
+        );
+    }
+    let own = waiting.loads.iter().filter(|load| load.batch.picker == person.name()).count();
+    let own: Vec<_> = batch_rows(t, &waiting, person.name()).into_iter().take(own).collect();
     let late = late_labels(&floor, &person).await.len();
     if late > 0 {
         let small = t.labels_came.to_owned();
@@ -144,6 +165,7 @@ pub async fn home(State(floor): State<Arc<Floor>>, person: Person, headers: Head
                 button { (t.open) }
             }
         }
+        @if !own.is_empty() { (super::lists::links(&own)) }
         section {
             h2 { (next.as_deref().unwrap_or(if entries.is_empty() { t.nothing_waits } else { t.to_do })) }
             (list(&entries))
@@ -153,6 +175,7 @@ pub async fn home(State(floor): State<Arc<Floor>>, person: Person, headers: Head
     let foot = html! {
         @if sells { a.button href="/sell" { (t.sell) } }
         @if floor.may(&person, super::till::returns::RECEIVES) { a.button href="/return" { (t.take_back) } }
+        @if has_trolleys && floor.may(&person, LEADS) { a.button href="/board" { (t.warehouse.board) } }
         a.button href="/more" { (t.more) }
     };
     let site = floor.api.sites().name(person.node.as_str());
@@ -166,6 +189,8 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     let pages = [
         ("NodeService/ListTasks", "/day", t.end_of_day),
         ("FulfillmentService/CreateLabel", "/parcel", t.print_again),
+        ("FulfillmentService/CreateLabel", "/manifest", t.warehouse.manifests),
+        (LEADS, "/board", t.warehouse.board),
         ("NodeService/ListTasks", "/transfer", t.outbound.transfers),
         ("DrawerService/CountDrawer", "/drawer", t.drawer),
         (super::receipts::SELLS, "/sales", t.receipts.recent_sales),
@@ -176,12 +201,16 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
         ("CountService/ListCounts", "/count", t.inbound.counts),
         ("StockService/ListHoldings", "/held", t.inbound.held),
         ("StockService/ListBins", "/bins", t.where_it_is),
+        (LEADS, "/equipment", t.warehouse.equipment),
         ("NodeService/ListTasks", "/scanner", t.scanner),
         (super::receipts::MANAGES, "/printer", t.receipts.printer),
     ];
     let has_counter = floor.settings.counter.is_some();
+    let has_carrier = super::parcels::desk_has_carrier(&floor, &person).await;
     let shown = |method: &str, href: &str| {
-        floor.may(&person, method) && (has_counter || !["/drawer", "/sales", "/report", "/printer"].contains(&href))
+        floor.may(&person, method)
+            && (has_carrier || href != "/manifest")
+            && (has_counter || !["/drawer", "/sales", "/report", "/printer"].contains(&href))
     };
     let main = html! {
         h1 { (filled(t.signed_in, &[("name", &person.name())])) }

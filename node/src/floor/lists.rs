@@ -1,23 +1,27 @@
 //! Lists of work, with links to the jobs.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
 use maud::{Markup, html};
-use stockmesh_node_core::outbound::views::PickListOf;
+use stockmesh_proto::node::v1::Trolley;
 use stockmesh_types::{OrderId, Reject};
 
 use super::items::shown;
+use super::jobs::out::Walk;
 use super::jobs::{Job, Line, out, plain};
-use super::page::{Head, json, page, refused, step};
-use super::parcels::address;
+use super::page::{Head, json, page, redirect, refused, step};
 use super::people::Person;
 use super::texts::filled;
 use super::waiting::{OpenOrder, Stage, look};
+use super::warehouse::{batch_rows, trolley_address};
 use super::{Floor, handheld, query};
 use crate::engine::handhelds::last_step;
+use crate::warehouse::batches::{Load, loads};
+use crate::warehouse::equipment;
 use crate::writer::View;
 
 /// A page that scripts render.
@@ -32,7 +36,9 @@ pub fn job_page(floor: &Floor, person: &Person, job: Result<Job, Reject>) -> Res
         div #work {}
         script #job type="application/json" { (json(&job)) }
     };
-    let head = Head { title: &job.title, taken: job.taken, ..Head::default() };
+    // A batch is younger than the handheld's bundle of jobs.
+    let keep = job.kind.walk && !job.url.starts_with("/pick?order=");
+    let head = Head { title: &job.title, taken: job.taken, keep, ..Head::default() };
     page(floor, person, head, &main, &html! {})
 }
 
@@ -88,7 +94,8 @@ pub fn nothing(floor: &Floor, person: &Person, headline: &str, taken: u64) -> Re
     page(floor, person, Head { title: headline, taken, keep: true, ..Head::default() }, &main, &foot)
 }
 
-fn order_rows<'a>(
+/// Orders as rows for [`links`].
+pub(super) fn order_rows<'a>(
     floor: &Floor,
     person: &Person,
     path: &str,
@@ -105,78 +112,112 @@ fn order_rows<'a>(
     };
     let row = |order: &OpenOrder| {
         let href = format!("{path}?order={}", order.order_id);
-        (href, t.order(order.order_id.as_str()), by(order), order.units.to_string())
+        let small = [order.place.clone(), by(order)].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>();
+        (href, t.order(order.order_id.as_str()), small.join(" · "), order.units.to_string())
     };
     orders.take(200).map(row).collect()
 }
 
-/// Picking: an order, a walk, or the choice between them.
+/// The job of a pick. An order of a running batch, and a batch of somebody else, lead to their trolley.
+async fn walk_page(floor: &Floor, person: &Person, headers: &HeaderMap, walk: Walk) -> Response {
+    let (t, name, handheld) = (person.texts, person.name().to_owned(), handheld(headers));
+    let look = move |view: &View<'_>| {
+        let loads = loads(view);
+        let is_other = |load: &&Load| match &walk {
+            Walk::Order(order) => load.is_picking() && load.batch.slot(order.as_str()).is_some(),
+            Walk::Wave(_) => false,
+            Walk::Batch(number) => load.batch.number == *number && load.batch.picker != name,
+        };
+        Ok(match loads.iter().find(is_other) {
+            Some(load) => Err(trolley_address(&load.batch.trolley)),
+            None => Ok(Job { taken: last_step(view.archive, &handheld), ..out::pick(view, t, &walk, &loads)? }),
+        })
+    };
+    match floor.look(person, "FulfillmentService/GetPickList", look).await {
+        Ok(Err(address)) => redirect(&address),
+        Ok(Ok(mut job)) => {
+            floor.describe(person, shown(&mut job)).await;
+            job_page(floor, person, Ok(job))
+        }
+        Err(reject) => refused(floor, person, &reject),
+    }
+}
+
+/// Picking: an order, a batch, or the choice between them.
 pub async fn pick(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let t = person.texts;
-    let (order, wave) = (query(&uri, "order"), query(&uri, "wave"));
-    let of = match (OrderId::new(&order), wave.parse()) {
-        (Ok(order), _) => Some(PickListOf::Order(order)),
-        (_, Ok(wave)) => Some(PickListOf::Wave(wave)),
-        _ => None,
-    };
-    if let Some(of) = of {
-        let found =
-            job(&floor, &person, &headers, "FulfillmentService/GetPickList", move |view| out::pick(view, t, &of)).await;
-        return job_page(&floor, &person, found);
+    let order = OrderId::new(&query(&uri, "order")).ok().map(Walk::Order);
+    let walk = order
+        .or(query(&uri, "wave").parse().ok().map(Walk::Wave))
+        .or(query(&uri, "batch").parse().ok().map(Walk::Batch));
+    if let Some(walk) = walk {
+        return walk_page(&floor, &person, &headers, walk).await;
     }
     let handheld = handheld(&headers);
-    let waiting = match floor.look(&person, "NodeService/ListTasks", move |view| Ok(look(view, &handheld))).await {
-        Ok(waiting) => waiting,
+    let read = move |view: &View<'_>| {
+        let mut waves: BTreeMap<u64, BTreeSet<OrderId>> = BTreeMap::new();
+        for (_, work) in view.state.open_work().filter(|(_, work)| work.to_pick() > 0) {
+            waves.entry(work.handling.wave).or_default().insert(work.order_id.clone());
+        }
+        Ok((look(view, &handheld), waves, equipment::read(view.archive).trolleys))
+    };
+    let (waiting, mut waves, trolleys) = match floor.look(&person, "NodeService/ListTasks", read).await {
+        Ok(found) => found,
         Err(reject) => return refused(&floor, &person, &reject),
     };
-    let rows = order_rows(&floor, &person, "/pick", waiting.now_ms, waiting.at(Stage::Pick));
-    let Some(first) = rows.first() else {
-        return nothing(&floor, &person, t.nothing_to_pick, waiting.taken);
+    let has_free_work = waves.remove(&0).is_some();
+    let owners = floor.team.owners(&person.node, waiting.now_ms);
+    let wave_row = |(number, orders): (&u64, &BTreeSet<OrderId>)| {
+        let picker = orders.iter().find_map(|order| owners.get(&format!("/pick?order={order}")));
+        (
+            format!("/pick?wave={number}"),
+            t.warehouse.resume_batch.to_owned(),
+            picker.cloned().unwrap_or_default(),
+            orders.len().to_string(),
+        )
     };
-    let by = waiting.next_cut_off_ms();
+    let mut begun: Vec<_> = waves.iter().map(wave_row).collect();
+    begun.extend(batch_rows(t, &waiting, person.name()));
+    let free: Vec<_> = waiting.at(Stage::Pick).filter(|order| !order.is_in_batch).collect();
+    let rows = order_rows(&floor, &person, "/pick", waiting.now_ms, free.iter().copied());
+    let packs = waiting.at(Stage::Pack).next().is_some() && floor.may(&person, "NodeService/ShipItems");
+    let is_empty = |trolley: &&Trolley| waiting.loads.iter().all(|load| load.batch.trolley != trolley.name);
+    let empty_row = |one: &Trolley| {
+        (trolley_address(&one.name), one.name.clone(), t.n(t.warehouse.totes, one.totes), String::new())
+    };
+    let empty: Vec<_> = trolleys.iter().filter(is_empty).map(empty_row).collect();
     let main = html! {
-        section.plate { h1 { (t.n(t.orders_to_pick, rows.len())) } p { (t.one_walk) } }
-        section { h2 { (t.one_by_one) } (links(&rows)) }
+        section.plate {
+            @if !free.is_empty() {
+                h1 { (t.n(t.orders_to_pick, free.len())) }
+                p { @if trolleys.is_empty() { (t.one_walk) } @else if empty.is_empty() { (t.warehouse.no_trolley) } @else { (t.warehouse.scan_trolley) } }
+            } @else if begun.is_empty() { h1 { (t.nothing_to_pick) } } @else { h1 { (t.warehouse.all_in_batches) } }
+        }
+        @if !begun.is_empty() { section { h2 { (t.warehouse.open_batches) } (links(&begun)) } }
+        @if !rows.is_empty() {
+            @if !empty.is_empty() { section { h2 { (t.warehouse.empty_trolleys) } (links(&empty)) } }
+            section #orders { h2 { (t.one_by_one) } (links(&rows)) }
+        }
     };
     let foot = html! {
-        a.button href=(first.0) data-first="" { (t.first_order) }
-        form method="post" action="/do" {
-            (step("wave", "/pick"))
-            input type="hidden" name="by" value=[by];
-            button.main { (t.start_walk) }
+        @if let Some(first) = rows.first() {
+            a.button href=(first.0) data-first="" { (t.first_order) }
+            @if trolleys.is_empty() && has_free_work {
+                form method="post" action="/do" {
+                    (step("wave", "/pick"))
+                    input type="hidden" name="by" value=[waiting.next_cut_off_ms()];
+                    button.main { (t.start_walk) }
+                }
+            } @else if let Some(first) = begun.first().filter(|_| trolleys.is_empty()) {
+                a.button.main href=(first.0) { (t.warehouse.resume_batch) }
+            }
+        } @else {
+            a.button.main[!packs] href="/" { (t.home) }
+            @if packs { a.button.main href="/pack" { (t.pack) } }
         }
     };
     let head = Head { title: t.pick, taken: waiting.taken, keep: true, ..Head::default() };
     page(&floor, &person, head, &main, &foot)
-}
-
-/// Packing: one order, or the list of ready orders.
-pub async fn pack(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
-    let t = person.texts;
-    if let Ok(order) = OrderId::new(&query(&uri, "order")) {
-        let has_carrier = super::parcels::desk_has_carrier(&floor, &person).await;
-        let found = job(&floor, &person, &headers, "NodeService/ShipItems", move |view| {
-            out::pack(view, t, &order, has_carrier)
-        })
-        .await;
-        return job_page(&floor, &person, found);
-    }
-    let handheld = handheld(&headers);
-    let waiting = match floor.look(&person, "NodeService/ListTasks", move |view| Ok(look(view, &handheld))).await {
-        Ok(waiting) => waiting,
-        Err(reject) => return refused(&floor, &person, &reject),
-    };
-    let rows = order_rows(&floor, &person, "/pack", waiting.now_ms, waiting.at(Stage::Pack));
-    let last = query(&uri, "last");
-    let main = html! {
-        section.plate { @if rows.is_empty() { h1 { (t.nothing_to_pack) } } @else { h1 { (t.scan_to_pack) } p { (t.finds_order) } } }
-        @if !last.is_empty() {
-            p { a href=(address("/parcel", &last, "")) { (filled(t.outbound.papers_of, &[("order", &t.order(&last))])) } }
-        }
-        @if !rows.is_empty() { section { h2 { (t.n(t.orders_to_pack, rows.len())) } (links(&rows)) } }
-    };
-    let head = Head { title: t.pack, taken: waiting.taken, keep: last.is_empty(), ..Head::default() };
-    page(&floor, &person, head, &main, &html! { a.button href="/" { (t.home) } })
 }
 
 /// The page of an order's next task at this site.

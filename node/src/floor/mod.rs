@@ -27,6 +27,8 @@ pub mod items;
 pub mod jobs;
 pub mod lists;
 pub mod orders;
+pub mod pace;
+mod packing;
 pub mod page;
 pub mod parcels;
 pub mod people;
@@ -46,6 +48,7 @@ mod till;
 pub mod tills;
 pub mod transfers;
 pub mod waiting;
+mod warehouse;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -139,6 +142,8 @@ pub struct Floor {
     tills: Tills,
     /// The people on each job.
     pub team: team::Team,
+    /// Units that people have picked and packed lately.
+    pub pace: pace::Pace,
     clocks: BTreeMap<NodeId, SiteClock>,
     seen: Mutex<BTreeMap<String, Seen>>,
 }
@@ -176,6 +181,7 @@ impl Floor {
             tills: Tills::open(&settings.tills)?,
             clocks: nodes.iter().map(clock).collect(),
             team: team::Team::default(),
+            pace: pace::Pace::new(now),
             pinned_keys: till::catalog::PinnedKeys::new(data_dir),
             seen: Mutex::default(),
             settings,
@@ -197,6 +203,12 @@ impl Floor {
     pub fn hosted(&self, node: &NodeId) -> Result<&Hosted, Reject> {
         let unknown = || Reject::new(Reason::UnknownNode, format!("node {node} is not here any more: sign in again"));
         self.api.nodes().get(node).ok_or_else(unknown)
+    }
+
+    /// The label printer of a packing station, or else the site's.
+    #[must_use]
+    pub fn printer_at(&self, station: &str) -> Option<Printer> {
+        self.settings.stations.get(station).cloned().map(Printer::Labels).or_else(|| self.printer.clone())
     }
 
     /// Prices at the counter of a site.
@@ -315,7 +327,9 @@ pub fn router(floor: &Arc<Floor>) -> Router {
         .route("/more", get(home::more))
         .route("/scan", get(scan::scan))
         .route("/pick", get(lists::pick))
-        .route("/pack", get(lists::pack))
+        .route("/pack", get(packing::pack))
+        .route("/station", post(packing::choose_station))
+        .merge(warehouse::routes())
         .merge(stock::routes())
         .route("/picture/{hash}", get(items::picture))
         .merge(till::routes())
@@ -329,6 +343,7 @@ pub fn router(floor: &Arc<Floor>) -> Router {
         .route("/parcel", get(parcels::parcel))
         .route("/label.pdf", get(parcels::label))
         .route("/slip.pdf", get(parcels::slip))
+        .route("/customs.pdf", get(parcels::customs))
         .route("/bag.pdf", get(pickups::bag))
         .route("/transfer", get(transfers::transfers).post(transfers::request))
         .route("/team", post(team::report))

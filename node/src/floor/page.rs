@@ -49,6 +49,7 @@ fn document(title: &str, known: &Known<'_>, body: &Markup) -> Markup {
                 link rel="stylesheet" href=(path("floor.css"));
                 link rel="manifest" href=(path("manifest.json"));
                 link rel="icon" href=(path("icon.svg"));
+                script src=(path("taps.js")) {}
                 script type="module" src=(path("floor.js")) {}
             }
             body.floor data-ticket=[ticket.as_deref()] data-linked=(if *linked { "yes" } else { "no" }) data-taken=(taken)

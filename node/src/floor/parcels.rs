@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::Uri;
+use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::node::v1::{CreateLabelRequest, DocumentFormat, PrintPackingSlipRequest};
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{OrderId, Reject};
+use stockmesh_types::{OrderId, Reason, Reject};
 
 use super::page::{Head, page, refused, step};
 use super::people::Person;
@@ -41,8 +41,27 @@ pub async fn desk_has_carrier(floor: &Floor, person: &Person) -> bool {
     recipients.has_carrier().await.unwrap_or(false)
 }
 
+/// The customs papers of a parcel, for people who may print labels.
+pub(super) async fn customs_forms(floor: &Floor, person: &Person, shipment: &str) -> Vec<Vec<u8>> {
+    let hosted = floor.hosted(&person.node).ok().filter(|_| floor.may(person, "FulfillmentService/CreateLabel"));
+    let Some(recipients) = hosted.and_then(|hosted| hosted.recipients.as_ref()) else { return Vec::new() };
+    recipients.customs_forms(shipment.to_owned()).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "customs papers can't be read: the floor does not show them");
+        Vec::new()
+    })
+}
+
+/// One customs paper as a document.
+pub async fn customs(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
+    let mut forms = customs_forms(&floor, &person, &query(&uri, "shipment")).await.into_iter();
+    match forms.nth(query(&uri, "form").parse().unwrap_or(0)) {
+        Some(pdf) => ([("content-type", "application/pdf")], pdf).into_response(),
+        None => refused(&floor, &person, &Reject::new(Reason::InvalidValue, person.texts.warehouse.no_customs)),
+    }
+}
+
 /// The labels page: one form finds a label, and another prints it.
-pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
+pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let t = person.texts;
     let (order, shipment) = (query(&uri, "order"), query(&uri, "shipment"));
     if order.is_empty() {
@@ -79,7 +98,15 @@ pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -
     if !shipment.is_empty() && !shipments.contains(&shipment) {
         shipments.insert(0, shipment);
     }
-    let (here, out) = (address("/parcel", &order, ""), &t.outbound);
+    let mut forms = Vec::new();
+    for shipment in &shipments {
+        forms.push(customs_forms(&floor, &person, shipment).await.len());
+    }
+    let trolley =
+        Some(query(&uri, "trolley")).filter(|name| !name.is_empty()).map(|name| format!("trolley={}", encoded(&name)));
+    let next = trolley.as_ref().map_or_else(|| "/pack".to_owned(), |trolley| format!("/pack?{trolley}"));
+    let (here, out) = (format!("{}&{}", address("/parcel", &order, ""), trolley.unwrap_or_default()), &t.outbound);
+    let prints = floor.printer_at(&super::packing::station(&headers)).is_some();
     let paper = |what: &str, prints: bool, shipment: &str, print: &str, open: &str| -> Markup {
         html! {
             form.papers method="post" action="/do" {
@@ -92,15 +119,21 @@ pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -
         }
     };
     let slip = |shipment: &str| paper("slip", floor.office_printer.is_some(), shipment, out.print_slip, out.open_slip);
+    // A packer who has just shipped scans the next item here.
+    let is_packing = !query(&uri, "shipment").is_empty() || !query(&uri, "trolley").is_empty();
     // The slip in a returned parcel opens this page.
     let takes_back =
         !shipments.is_empty() && !order.starts_with("transfer/") && floor.may(&person, super::till::returns::RECEIVES);
     let main = html! {
-        section.plate { h1 { (t.order(&order)) " " span.huge.long { (t.n(out.parcels, shipments.len())) } } }
+        section.plate data-trolley=[is_packing.then(|| query(&uri, "trolley"))] { h1 { (t.order(&order)) " " span.huge.long { (t.n(out.parcels, shipments.len())) } } }
         @for (n, shipment) in shipments.iter().enumerate().rev() {
             section {
                 h2 { (t.n(out.parcel_number, n + 1)) }
-                (paper("label", floor.printer.is_some(), shipment, out.print_label, t.open_label))
+                (paper("label", prints, shipment, out.print_label, t.open_label))
+                @if forms[n] > 0 { (paper("customs", floor.office_printer.is_some(), shipment, t.warehouse.print_customs, t.warehouse.open_customs)) }
+                @for form in 1..forms[n] {
+                    p { a href={ (address("/customs.pdf", &order, shipment)) "&form=" (form) } { (t.n(t.warehouse.customs_paper, form + 1)) } }
+                }
                 (slip(shipment))
             }
         }
@@ -108,7 +141,7 @@ pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -
         @if takes_back { p { a href={ "/return?sale=" (encoded(&order)) } { (out.return_goods) } } }
     };
     let foot = html! {
-        a.button.main[!is_open] href="/pack" { (t.next_order) }
+        a.button.main[!is_open] href=(next) { (t.next_order) }
         @if is_open { a.button.main href=(format!("/pack?order={order}")) { (out.pack_rest) } }
     };
     page(&floor, &person, Head { title: t.print_again, ..Head::default() }, &main, &foot)

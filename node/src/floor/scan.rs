@@ -1,6 +1,6 @@
 //! Opens the page for a scanned code: an order, a pickup, a delivery, a bin, a receipt or an item. Other text is searched for.
 //!
-//! A scan only shows. The packing table is the exception: there, an item goes into the most urgent parcel that needs it.
+//! A scan only shows. The packing table is the exception: there, an item goes into the most urgent parcel that needs it and that nobody has.
 //!
 //! Must not know: the actions on that page.
 
@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::Uri;
+use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
 use stockmesh_node_core::outbound::{OutboundKey, OutboundValue};
 use stockmesh_node_core::site::{Inbound, Label, scan as codes};
 use stockmesh_node_core::{Document, DocumentKind};
+use stockmesh_proto::node::v1::Trolley;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::gtin::spellings;
 use stockmesh_types::{ItemId, OrderId, Reason, Reject};
@@ -21,7 +23,10 @@ use super::lists::next_of;
 use super::page::{redirect, refused};
 use super::people::Person;
 use super::waiting::{OpenOrder, Stage, orders};
-use super::{Floor, query};
+use super::warehouse::trolley_address;
+use super::{Floor, handheld, query};
+use crate::warehouse::batches::loads;
+use crate::warehouse::equipment;
 use crate::writer::View;
 
 /// Most pickups whose codes are compared with a scanned code. Each comparison takes thousands of hashes.
@@ -63,21 +68,57 @@ fn is_return(code: &str) -> bool {
         .is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
-/// The page that a code opens. `at` names the list on which it was scanned.
+/// Where a scan leads.
+#[derive(Debug)]
+pub enum Target {
+    /// A page.
+    Page(String),
+    /// The first of these parcels that nobody has, or else back to the list.
+    Parcels(Vec<String>),
+}
+
+/// The page on which a code was scanned.
+#[derive(Clone, Debug, Default)]
+pub struct Place {
+    /// Its path, without the slash.
+    pub list: String,
+    /// The trolley that is being packed; empty: none.
+    pub trolley: String,
+}
+
+/// The page of a trolley or a tote. On the list of picks, an empty trolley starts its batch.
+fn of_trolley(view: &View<'_>, code: &str, at: &Place, open: &[OpenOrder]) -> Option<String> {
+    let equipment = equipment::read(view.archive);
+    let (Trolley { name, .. }, tote) = equipment::scanned(&equipment, code)?;
+    let load = loads(view).into_iter().find(|load| load.batch.trolley == *name && !load.is_picking());
+    let Some(load) = load.filter(|load| tote > 0 && load.batch.slots.iter().any(|slot| slot.totes > 0)) else {
+        return Some(format!("{}&at={}", trolley_address(name), encoded(&at.list)));
+    };
+    let slot = load.batch.slots.iter().find(|slot| (slot.tote..slot.tote + slot.totes).contains(&tote));
+    Some(match slot {
+        Some(slot) if load.put_backs.contains(&slot.order_id) && !load.begun.contains(&slot.order_id) => {
+            "/refused".to_owned()
+        }
+        Some(slot) => of_order(&slot.order_id, open)?,
+        None => format!("/pack?trolley={name}&note=empty"),
+    })
+}
+
+/// What a code opens.
 ///
 /// # Errors
 /// [`Reason::UnknownScan`], [`Reason::AmbiguousScan`].
-pub fn page_of(view: &View<'_>, code: &str, at: &str) -> Result<String, Reject> {
+pub fn target_of(view: &View<'_>, code: &str, at: &Place) -> Result<Target, Reject> {
     let open = orders(view);
     let direct = || {
-        let order = of_order(code, &open);
+        let order = of_order(code, &open).or_else(|| of_trolley(view, code, at, &open));
         let bin = || Label::new(code, "bin").ok().filter(|bin| !bin.is_none() && view.state.site().bin(bin).is_some());
         order
             .or_else(|| of_delivery(view, |id, delivery| is_of(id, delivery, code)))
             .or_else(|| bin().map(|bin| format!("/bin?bin={}", encoded(bin.as_str()))))
     };
     if let Some(found) = direct() {
-        return Ok(found);
+        return Ok(Target::Page(found));
     }
     let item = codes::read(code, view.state.date_of(view.now)).and_then(|scanned| view.state.resolve(&scanned));
     let item = match item {
@@ -87,26 +128,36 @@ pub fn page_of(view: &View<'_>, code: &str, at: &str) -> Result<String, Reject> 
             let known = OrderId::new(code).ok();
             let document = known.as_ref().and_then(|id| view.archive.document(DocumentKind::Sale, id));
             if matches!(document, Some(Document::Sale(_))) {
-                return Ok(format!("/return?sale={}", encoded(code)));
+                return Ok(Target::Page(format!("/return?sale={}", encoded(code))));
             }
             let mut ids = known.into_iter().chain(OrderId::new(&format!("transfer/{code}")).ok());
             if ids.any(|order| view.state.work_of_order(&order, view.archive).is_ok()) {
-                return Ok(format!("/parcel?order={}", encoded(code)));
+                return Ok(Target::Page(format!("/parcel?order={}", encoded(code))));
             }
             // Only the coordinator knows the numbers of announced returns.
             if is_return(code) {
-                return Ok(format!("/return?sale={}", encoded(code)));
+                return Ok(Target::Page(format!("/return?sale={}", encoded(code))));
             }
             let message = format!("nothing here has the code {code}");
             return Err(Reject::new(Reason::UnknownScan, message));
         }
     };
-    if at == "pack"
-        && let Some((order, _)) = wanting(view, &item, &open).into_iter().find(|(order, _)| order.stage == Stage::Pack)
-    {
-        return Ok(format!("{}&scanned={}", next_of(order), encoded(code)));
+    if at.list == "pack" {
+        let wanted =
+            wanting(view, &item, &open).into_iter().map(|(order, _)| order).filter(|order| order.stage == Stage::Pack);
+        let (here, elsewhere): (Vec<_>, Vec<_>) = wanted.partition(|order| order.trolley == at.trolley);
+        if !here.is_empty() {
+            return Ok(Target::Parcels(here.into_iter().map(next_of).collect()));
+        }
+        if !elsewhere.is_empty() || !at.trolley.is_empty() {
+            return Ok(Target::Page(format!("/pack?trolley={}&note=other", encoded(&at.trolley))));
+        }
     }
-    Ok(format!("/item?item={}{}", encoded(item.as_str()), if at == "put-away" { "&from=" } else { "" }))
+    Ok(Target::Page(format!(
+        "/item?item={}{}",
+        encoded(item.as_str()),
+        if at.list == "put-away" { "&from=" } else { "" }
+    )))
 }
 
 /// The pickup whose customer brings this code.
@@ -129,7 +180,7 @@ async fn of_customer(floor: &Floor, person: &Person, code: &str) -> Option<Strin
 }
 
 /// Opens the page for a scanned code.
-pub async fn scan(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
+pub async fn scan(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
     let code = query(&uri, "code");
     if code.is_empty() {
         return redirect("/");
@@ -139,19 +190,25 @@ pub async fn scan(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> 
     }
     let code = floor.items(&person).item_of(code).await;
     let bundles = floor.items(&person).bundles();
-    let look = move |view: &View<'_>| match page_of(view, &code, &query(&uri, "at")) {
+    let (at, scanned) = (Place { list: query(&uri, "at"), trolley: query(&uri, "trolley") }, encoded(&code));
+    let back = format!("/pack?trolley={}&note=taken", encoded(&at.trolley));
+    let look = move |view: &View<'_>| match target_of(view, &code, &at) {
         Err(reject) if reject.reason == Reason::UnknownScan => {
             let scanned = codes::read(&code, view.state.date_of(view.now)).unwrap_or_default();
-            Ok(match bundles.find(&scanned.code) {
+            Ok(Target::Page(match bundles.find(&scanned.code) {
                 Some(bundle) => format!("/item?item={}", encoded(&bundle.sku)),
                 None if scanned.is_gtin => format!("/barcode?code={}", spellings(&scanned.code).swap_remove(0)),
                 None => format!("/find?q={}", encoded(&code)),
-            })
+            }))
         }
         found => found,
     };
     match floor.look(&person, "StockService/ResolveScan", look).await {
-        Ok(page) => redirect(&page),
+        Ok(Target::Page(page)) => redirect(&page),
+        Ok(Target::Parcels(jobs)) => {
+            let job = floor.team.claim_first(&person.node, (&handheld(&headers), person.name()), jobs, now_ms());
+            redirect(&job.map_or(back, |job| format!("{job}&scanned={scanned}")))
+        }
         Err(reject) => refused(&floor, &person, &reject),
     }
 }

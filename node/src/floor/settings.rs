@@ -26,6 +26,9 @@ pub struct FloorSettings {
     /// Address of a label printer that takes ZPL, as `192.0.2.7:9100`. None: labels open in the browser.
     #[serde(default)]
     pub label_printer: Option<String>,
+    /// Packing stations with label printers of their own: each printer's address, by the station's name.
+    #[serde(default)]
+    pub stations: BTreeMap<String, String>,
     /// Office printer that takes PDF by IPP, as `ipp://printer.example/ipp/print`: for receipts and labels that have no printer of their own.
     /// None: browsers print them.
     #[serde(default)]

@@ -32,6 +32,8 @@ pub(super) static FILES: LazyLock<Vec<(&str, &str, String)>> = LazyLock::new(|| 
         ("tally.js", SCRIPT, include_str!("static/tally.js").to_owned()),
         ("outbound.js", SCRIPT, include_str!("static/outbound.js").to_owned()),
         ("outbound_marks.js", SCRIPT, include_str!("static/outbound_marks.js").to_owned()),
+        ("outbound_parcel.js", SCRIPT, include_str!("static/outbound_parcel.js").to_owned()),
+        ("taps.js", SCRIPT, include_str!("static/taps.js").to_owned()),
         ("team.js", SCRIPT, include_str!("static/team.js").to_owned()),
         ("parts.js", SCRIPT, include_str!("static/parts.js").to_owned()),
         ("receipt.js", SCRIPT, include_str!("static/receipt.js").to_owned()),

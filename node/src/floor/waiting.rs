@@ -8,11 +8,14 @@ use std::collections::BTreeMap;
 
 use stockmesh_node_core::Allocation;
 use stockmesh_node_core::outbound::{OutboundKey, OutboundValue};
+use stockmesh_proto::convert;
 use stockmesh_proto::feed::v1::CountState;
 use stockmesh_proto::node::v1::{Count, Holding, Inbound, Pickup};
 use stockmesh_types::{OrderId, Quantity};
 
 use crate::engine::handhelds::{RefusedStep, last_step, refused_steps};
+use crate::warehouse::batches::{Load, loads};
+use crate::warehouse::refills;
 use crate::writer::View;
 
 /// Rows of one list.
@@ -48,6 +51,14 @@ pub struct OpenOrder {
     pub fetched: bool,
     /// Destination node; empty: the order goes to a customer.
     pub destination: String,
+    /// Trolley that it is on; empty: none.
+    pub trolley: String,
+    /// Its tote, or else its trolley.
+    pub place: String,
+    /// It is in a batch that is still being picked.
+    pub is_in_batch: bool,
+    /// Units left to pick.
+    pub to_pick: Quantity,
     /// Position in the sequence in which work was accepted.
     number: u64,
 }
@@ -61,6 +72,10 @@ impl OpenOrder {
             units: 0,
             fetched: allocation.handling.is_fetched(),
             destination: allocation.handling.destination_node.clone(),
+            trolley: String::new(),
+            place: String::new(),
+            is_in_batch: false,
+            to_pick: 0,
             number: allocation.number,
         }
     }
@@ -79,6 +94,7 @@ impl OpenOrder {
         // The earliest stage of its lines is that of the order.
         self.stage = if self.units == 0 { stage } else { self.stage.min(stage) };
         self.units += allocation.left();
+        self.to_pick += allocation.to_pick();
         self.number = self.number.min(allocation.number);
         let cut_off_ms = Some(handling.cut_off_ms()).filter(|time| *time < i64::MAX);
         self.cut_off_ms = self.cut_off_ms.into_iter().chain(cut_off_ms).min();
@@ -97,6 +113,8 @@ pub struct Waiting {
     pub now_ms: i64,
     /// Orders, the most urgent first.
     pub orders: Vec<OpenOrder>,
+    /// Trolleys in use.
+    pub loads: Vec<Load>,
     /// Deliveries with outstanding goods.
     pub deliveries: Vec<Inbound>,
     /// Goods that wait for customers.
@@ -122,9 +140,20 @@ pub struct Waiting {
 /// Open orders, the most urgent first.
 #[must_use]
 pub fn orders(view: &View<'_>) -> Vec<OpenOrder> {
+    orders_with(view, &loads(view))
+}
+
+fn orders_with(view: &View<'_>, loads: &[Load]) -> Vec<OpenOrder> {
     let mut orders: BTreeMap<&OrderId, OpenOrder> = BTreeMap::new();
     for (_, allocation) in view.state.open_work() {
         orders.entry(&allocation.order_id).or_insert_with(|| OpenOrder::of(allocation)).add(allocation);
+    }
+    for (load, slot) in loads.iter().flat_map(|load| load.batch.slots.iter().map(move |slot| (load, slot))) {
+        let Some(order) = OrderId::new(&slot.order_id).ok().and_then(|id| orders.get_mut(&id)) else { continue };
+        (order.trolley, order.place) = (load.batch.trolley.clone(), load.batch.place(slot));
+        if load.is_picking() {
+            (order.stage, order.is_in_batch) = (Stage::Pick, true);
+        }
     }
     for (key, value) in view.state.outbound() {
         if let (OutboundKey::Hold(order), OutboundValue::Hold(_)) = (key, value)
@@ -144,7 +173,17 @@ pub fn loose(view: &View<'_>) -> Vec<Holding> {
     if view.state.site().list_bins(None, 1, None).entries.is_empty() {
         return Vec::new();
     }
-    view.state.loose(MOST)
+    // Picked units have left their bins, and go into none.
+    let mut picked = refills::picked(view);
+    let mut loose = view.state.loose(MOST + picked.len());
+    for holding in &mut loose {
+        let key = convert::stock_key(&holding.stock_key, "stock_key").ok();
+        let Some(picked) = key.and_then(|key| picked.get_mut(&key)) else { continue };
+        let units = holding.quantity.min(*picked);
+        (holding.quantity, *picked) = (holding.quantity - units, *picked - units);
+    }
+    loose.retain(|holding| holding.quantity > 0);
+    loose
 }
 
 /// Reads all waiting work.
@@ -155,9 +194,11 @@ pub fn look(view: &View<'_>, handheld: &str) -> Waiting {
     let drawers = view.archive.drawers();
     let drawers = |waits| drawers.iter().filter(|(_, drawer)| drawer.is_open() && drawer.waits == waits).count();
     let refunds = view.state.outbound().keys().filter(|key| matches!(key, OutboundKey::Refund(_))).count();
+    let loads = loads(view);
     Waiting {
         now_ms: view.now.0,
-        orders: orders(view),
+        orders: orders_with(view, &loads),
+        loads,
         deliveries: view.state.site().awaited(MOST, view.state.date_of(view.now), |_, _| true),
         pickups: view.state.pickups(None, MOST, None).found,
         counts,

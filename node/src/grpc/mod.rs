@@ -17,6 +17,7 @@ mod operators;
 mod outbound;
 mod parcel;
 pub mod parse;
+mod parse_bins;
 mod parse_outbound;
 pub mod parse_stock;
 mod parse_tenders;

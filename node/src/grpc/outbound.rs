@@ -17,10 +17,15 @@ use stockmesh_service::status::{internal, to_status};
 use stockmesh_types::{OrderId, Reason, Reject, RequestId};
 use tonic::{Request, Response, Status};
 
-use super::{Change, NodeApi, change_method, changes, parse_outbound as parse, print};
+use super::{Change, NodeApi, change_method, changes, parse_bins, parse_outbound as parse, print};
+use crate::warehouse::equipment;
 use crate::writer::View;
 
 changes! {
+    PickFromBinRequest => parse_bins::pick,
+    UnpickItemsRequest => parse_bins::unpick,
+    ReportEmptyBinRequest => parse_bins::report_empty,
+    WithdrawEmptyBinRequest => parse_bins::withdraw,
     SellRequest => parse::sell,
     RecordSaleRequest => parse::record_sale,
     VoidSaleRequest => parse::void_sale,
@@ -203,6 +208,36 @@ impl FulfillmentService for NodeApi {
 
     async fn create_wave(&self, r: Request<CreateWaveRequest>) -> Answered<CreateWaveResponse> {
         change_method!(self, r, WaveCreated)
+    }
+
+    async fn pick_from_bin(&self, r: Request<PickFromBinRequest>) -> Answered<PickFromBinResponse> {
+        let answer: Answered<_> = change_method!(self, r, Picked);
+        Ok(answer?.map(|answer| PickFromBinResponse { task: answer.task }))
+    }
+
+    async fn unpick_items(&self, r: Request<UnpickItemsRequest>) -> Answered<UnpickItemsResponse> {
+        let answer: Answered<_> = change_method!(self, r, Picked);
+        Ok(answer?.map(|answer| UnpickItemsResponse { task: answer.task }))
+    }
+
+    async fn report_empty_bin(&self, r: Request<ReportEmptyBinRequest>) -> Answered<ReportEmptyBinResponse> {
+        let answer: Answered<_> = change_method!(self, r, ExceptionResolved);
+        Ok(answer?.map(|answer| ReportEmptyBinResponse { exception_id: answer.exception_id }))
+    }
+
+    async fn withdraw_empty_bin(&self, r: Request<WithdrawEmptyBinRequest>) -> Answered<WithdrawEmptyBinResponse> {
+        let answer: Answered<_> = change_method!(self, r, ExceptionResolved);
+        Ok(answer?.map(|answer| WithdrawEmptyBinResponse { exception_id: answer.exception_id }))
+    }
+
+    async fn set_equipment(&self, request: Request<SetEquipmentRequest>) -> Answered<SetEquipmentResponse> {
+        let set = async {
+            let ((hosted, _, by), body) = (self.admit(&request, &request.get_ref().node)?, request.get_ref().clone());
+            hosted.node.rearrange(by.step, move |view| Ok((equipment::set(view, body)?, String::new()))).await?;
+            hosted.node.read(|view| Ok(equipment::read(view.archive))).await
+        };
+        let equipment = Some(set.await.map_err(|reject| to_status(&reject))?);
+        Ok(Response::new(SetEquipmentResponse { equipment }))
     }
 
     async fn list_waves(&self, request: Request<ListWavesRequest>) -> Answered<ListWavesResponse> {

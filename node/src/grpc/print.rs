@@ -2,6 +2,7 @@
 //!
 //! Must not know: print formats, which are in [`crate::paper`].
 
+use stockmesh_proto::common::v1::PackedLine;
 use stockmesh_proto::convert;
 use stockmesh_proto::desk::v1::ParcelLabel;
 use stockmesh_proto::node::v1::*;
@@ -194,13 +195,22 @@ pub(super) async fn label(api: &NodeApi, request: &Request<CreateLabelRequest>) 
     // Carriers take parcels to customers whose address is known. All others go by labels of the node's own.
     let is_sent = matches!(&recipient, Known::Recipient(known) if known.address.is_some());
     let asks = is_sent && body.carrier.is_empty() && !order_id.as_str().starts_with("transfer/");
-    let wanted = Wanted { order_id: order_id.to_string(), shipment_id: shipment_id.to_string(), weight_grams };
+    let mut packing = body.packing.clone().unwrap_or_default();
+    if packing.lines.is_empty() {
+        let packed = |line: &ContentLine| PackedLine {
+            line: line.line,
+            item: line.stock_key.item.to_string(),
+            quantity: line.quantity,
+        };
+        packing.lines = held.lines.iter().filter(|line| line.quantity > 0).map(packed).collect();
+    }
+    let wanted = Wanted { order_id: order_id.to_string(), shipment_id: shipment_id.to_string(), weight_grams, packing };
     let taken = if asks { api.carrier_label(request, &body.node, wanted).await? } else { Taken::ByNobody };
     let to = addressed(api, &recipient, &held);
     let parcel = Parcel { node, shipment_id, order_id, to, weight_grams };
     let label_follows = taken == Taken::Later;
     let finished = || {
-        let ParcelLabel { carrier, tracking, sscc, zpl, pdf } = match taken {
+        let ParcelLabel { carrier, tracking, sscc, zpl, pdf, customs_forms } = match taken {
             Taken::By(label) => *label,
             Taken::Later => ParcelLabel::default(),
             Taken::ByNobody if body.without_test_carrier && body.carrier.is_empty() => ParcelLabel::default(),
@@ -231,7 +241,7 @@ pub(super) async fn label(api: &NodeApi, request: &Request<CreateLabelRequest>) 
             }
             DocumentFormat::Text => printed(&label.to_sheet(), format)?,
         };
-        Ok(CreateLabelResponse { carrier, tracking, content_type, content, label_follows })
+        Ok(CreateLabelResponse { carrier, tracking, content_type, content, label_follows, customs_forms })
     };
     finished().map_err(|reject: Reject| to_status(&reject))
 }

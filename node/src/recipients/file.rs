@@ -62,8 +62,7 @@ impl File {
     /// Opens the file; replaces it if it can't be read.
     pub fn open(path: &Path) -> Outcome<Self> {
         let connection = side_file::open::<RecipientsError>(path, &KIND)?;
-        // Files of earlier releases have none.
-        connection.execute_batch(kept_labels::TABLES)?;
+        kept_labels::create(&connection)?;
         Ok(Self(Mutex::new(connection)))
     }
 

@@ -4,6 +4,7 @@
 
 use prost::Message;
 use rusqlite::{Connection, OptionalExtension, params};
+use stockmesh_proto::common::v1::Packing;
 use stockmesh_proto::desk::v1::ParcelLabel;
 
 use super::RecipientsError;
@@ -16,7 +17,7 @@ const LONGEST_WAIT_MS: i64 = 60_000;
 /// Most requests for a parcel's label before the node gives up: two days' worth.
 const MOST_ASKED: i64 = 2_880;
 
-pub(super) const TABLES: &str = "
+const TABLES: &str = "
 -- Parcels whose label was wanted.
 CREATE TABLE IF NOT EXISTS label (
     shipment_id TEXT PRIMARY KEY,
@@ -38,6 +39,26 @@ CREATE TABLE IF NOT EXISTS carrier (
 ";
 
 type Outcome<T> = Result<T, RecipientsError>;
+
+/// Adds the tables and columns that a file lacks.
+pub(super) fn create(connection: &Connection) -> Outcome<()> {
+    connection.execute_batch(TABLES)?;
+    if !connection.prepare("SELECT 1 FROM pragma_table_info('label') WHERE name = 'packing'")?.exists([])? {
+        // stockmesh.common.v1.Packing
+        connection.execute_batch("ALTER TABLE label ADD COLUMN packing BLOB")?;
+    }
+    Ok(())
+}
+
+fn wanted_of(row: &rusqlite::Row<'_>) -> rusqlite::Result<Wanted> {
+    let packing = row.get::<_, Option<Vec<u8>>>(3)?.and_then(|bytes| Packing::decode(bytes.as_slice()).ok());
+    Ok(Wanted {
+        order_id: row.get(0)?,
+        shipment_id: row.get(1)?,
+        weight_grams: row.get(2)?,
+        packing: packing.unwrap_or_default(),
+    })
+}
 
 /// Deletes the labels of an order.
 pub(super) fn forget_of(connection: &Connection, order_id: &str) -> Outcome<()> {
@@ -74,10 +95,17 @@ impl File {
         Ok(found.flatten().and_then(|label| ParcelLabel::decode(label.as_slice()).ok()))
     }
 
+    /// A parcel as it was packed, while it waits for its label.
+    pub fn awaited_label(&self, shipment_id: &str) -> Outcome<Option<Wanted>> {
+        let sql = "SELECT order_id, shipment_id, weight_grams, packing FROM label \
+                   WHERE shipment_id = ?1 AND label IS NULL AND packing IS NOT NULL";
+        Ok(self.connection().prepare_cached(sql)?.query_row([shipment_id], wanted_of).optional()?)
+    }
+
     /// Stores a label from the desk. `printed`: a person gets the label now; otherwise the parcel may carry the node's own label.
     pub fn keep_label(&self, wanted: &Wanted, label: &ParcelLabel, printed: bool) -> Outcome<()> {
         let connection = self.connection();
-        let Wanted { order_id, shipment_id, weight_grams } = wanted;
+        let Wanted { order_id, shipment_id, weight_grams, packing: _ } = wanted;
         // A customer may have been erased meanwhile: then the order has no recipient here.
         let sql = "INSERT INTO label (shipment_id, order_id, weight_grams, label) SELECT ?1, ?2, ?3, ?4 \
                    WHERE EXISTS (SELECT 1 FROM recipient WHERE order_id = ?2 AND details IS NOT NULL) \
@@ -102,11 +130,11 @@ impl File {
 
     /// Records a parcel that ships with the node's own label. The desk is asked for the carrier's label until it answers.
     pub fn await_label(&self, wanted: &Wanted, now_ms: i64) -> Outcome<()> {
-        let Wanted { order_id, shipment_id, weight_grams } = wanted;
+        let Wanted { order_id, shipment_id, weight_grams, packing } = wanted;
         let connection = self.connection();
-        let sql = "INSERT INTO label (shipment_id, order_id, weight_grams, own, ask_ms) VALUES (?1, ?2, ?3, 1, ?4) \
+        let sql = "INSERT INTO label (shipment_id, order_id, weight_grams, own, ask_ms, packing) VALUES (?1, ?2, ?3, 1, ?4, ?5) \
                    ON CONFLICT (shipment_id) DO UPDATE SET own = 1, ask_ms = min(coalesce(ask_ms, ?4), ?4)";
-        let row = params![shipment_id, order_id, weight_grams, now_ms + FIRST_WAIT_MS];
+        let row = params![shipment_id, order_id, weight_grams, now_ms + FIRST_WAIT_MS, packing.encode_to_vec()];
         connection.prepare_cached(sql)?.execute(row)?;
         Ok(())
     }
@@ -123,24 +151,20 @@ impl File {
         let connection = self.connection();
         let sql = "UPDATE label SET asked = asked + 1, ask_ms = CASE WHEN asked < ?3 THEN ?1 + min(?4 << min(asked, 16), ?5) END \
                    WHERE shipment_id IN (SELECT shipment_id FROM label WHERE ask_ms <= ?1 ORDER BY ask_ms LIMIT ?2) \
-                   RETURNING order_id, shipment_id, weight_grams";
+                   RETURNING order_id, shipment_id, weight_grams, packing";
         let mut take = connection.prepare_cached(sql)?;
         let values = params![now_ms, limit, MOST_ASKED, FIRST_WAIT_MS, LONGEST_WAIT_MS];
-        let rows = take.query_map(values, |row| {
-            Ok(Wanted { order_id: row.get(0)?, shipment_id: row.get(1)?, weight_grams: row.get(2)? })
-        })?;
+        let rows = take.query_map(values, wanted_of)?;
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
     /// Parcels that shipped with the node's own label and now have a carrier's label.
     pub fn late_labels(&self, limit: i64) -> Outcome<Vec<Wanted>> {
         let connection = self.connection();
-        let sql = "SELECT order_id, shipment_id, weight_grams FROM label WHERE own = 1 AND label IS NOT NULL \
+        let sql = "SELECT order_id, shipment_id, weight_grams, packing FROM label WHERE own = 1 AND label IS NOT NULL \
                    ORDER BY shipment_id LIMIT ?1";
         let mut find = connection.prepare_cached(sql)?;
-        let rows = find.query_map([limit], |row| {
-            Ok(Wanted { order_id: row.get(0)?, shipment_id: row.get(1)?, weight_grams: row.get(2)? })
-        })?;
+        let rows = find.query_map([limit], wanted_of)?;
         Ok(rows.collect::<Result<_, _>>()?)
     }
 }
@@ -153,7 +177,12 @@ mod tests {
     use super::*;
 
     fn wanted(shipment_id: &str) -> Wanted {
-        Wanted { order_id: "o-1".into(), shipment_id: shipment_id.into(), weight_grams: 500 }
+        Wanted {
+            order_id: "o-1".into(),
+            shipment_id: shipment_id.into(),
+            weight_grams: 500,
+            packing: Packing { length_mm: 300, ..Packing::default() },
+        }
     }
 
     fn of(name: &str, erased: bool) -> FetchRecipientsResponse {

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use stockmesh_proto::common::v1::Packing;
 use stockmesh_proto::desk::v1::site_service_client::SiteServiceClient;
 use stockmesh_proto::desk::v1::{ParcelLabel, RequestLabelRequest, RequestLabelResponse};
 use stockmesh_service::MAX_MESSAGE_BYTES;
@@ -30,7 +31,7 @@ const AT_ONCE: i64 = 10;
 const SHOWN: i64 = 100;
 
 /// A parcel whose label is wanted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Wanted {
     /// Order.
     pub order_id: String,
@@ -38,6 +39,8 @@ pub struct Wanted {
     pub shipment_id: String,
     /// Weight, grams.
     pub weight_grams: i64,
+    /// Size and goods.
+    pub packing: Packing,
 }
 
 /// Whether a carrier supplies the label.
@@ -61,8 +64,10 @@ impl Recipients {
     /// [`Reason::CarrierRefuses`].
     async fn ask_for_label(&self, node: &NodeId, wanted: &Wanted, tracking: String) -> Result<Answer, Reject> {
         let Some(desk) = self.desk.as_ref().filter(|_| !self.is_down()) else { return Ok(None) };
-        let Wanted { order_id, shipment_id, weight_grams } = wanted.clone();
-        let request = &RequestLabelRequest { node: node.to_string(), order_id, shipment_id, weight_grams, tracking };
+        let Wanted { order_id, shipment_id, weight_grams, packing } = wanted.clone();
+        let packing = Some(packing);
+        let request =
+            &RequestLabelRequest { node: node.to_string(), order_id, shipment_id, weight_grams, tracking, packing };
         let ask = |channel| async move {
             let mut client = SiteServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
             client.request_label(request.clone()).await
@@ -84,8 +89,11 @@ impl Recipients {
             Reject::new(Reason::ShuttingDown, "the node can't read its labels: its log says why")
         };
         let shipment_id = wanted.shipment_id.clone();
-        let look = self.with(move |file| Ok((file.label(&shipment_id)?, file.has_carrier()?)));
-        let (kept, has_carrier) = look.await.map_err(failed)?;
+        let look = self
+            .with(move |file| Ok((file.label(&shipment_id)?, file.has_carrier()?, file.awaited_label(&shipment_id)?)));
+        let (kept, has_carrier, awaited) = look.await.map_err(failed)?;
+        // A reprint knows neither the box nor what the scale said.
+        let wanted = awaited.filter(|awaited| awaited.order_id == wanted.order_id).unwrap_or(wanted);
         let tracking = kept.as_ref().map(|label| label.tracking.clone()).unwrap_or_default();
         let answer = match self.ask_for_label(node, &wanted, tracking).await {
             Ok(answer) => answer,
@@ -122,6 +130,14 @@ impl Recipients {
     /// See [`RecipientsError`].
     pub async fn has_carrier(&self) -> Result<bool, RecipientsError> {
         self.with(super::File::has_carrier).await
+    }
+
+    /// The customs papers of a shipment whose label is stored.
+    ///
+    /// # Errors
+    /// See [`RecipientsError`].
+    pub async fn customs_forms(&self, shipment_id: String) -> Result<Vec<Vec<u8>>, RecipientsError> {
+        self.with(move |file| Ok(file.label(&shipment_id)?.unwrap_or_default().customs_forms)).await
     }
 
     /// Parcels that shipped with the node's own label and now have a carrier's label.

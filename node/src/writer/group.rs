@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 use super::Life;
 use crate::engine::handhelds::{RefusedStep, Step};
 use crate::engine::{Beginning, Engine, RecoveryReason};
+use crate::warehouse::Writes;
 
 /// A node as a read sees it at its turn.
 pub struct View<'a> {
@@ -39,6 +40,9 @@ pub type Reply<T> = oneshot::Sender<Result<T, Reject>>;
 pub(super) type Release = Box<dyn FnOnce() + Send>;
 /// Reads the state, and returns the closure that sends the answer.
 pub type Look = Box<dyn FnOnce(Result<&View<'_>, Reject>) -> Release + Send>;
+
+/// Reads the state, and returns the records of picking to totes to write, with a word for the caller.
+pub type Rearrange = Box<dyn FnOnce(&View<'_>) -> Result<(Writes, String), Reject> + Send>;
 
 /// The caller of a command.
 #[derive(Clone, Debug)]
@@ -110,6 +114,15 @@ pub enum Question {
         /// Where the answer goes.
         reply: Reply<()>,
     },
+    /// A change of equipment or batches.
+    Warehouse {
+        /// The handheld's step that it carries out.
+        step: Option<Step>,
+        /// Change.
+        change: Rearrange,
+        /// Where the answer goes.
+        reply: Reply<String>,
+    },
     /// A read of the state.
     Read(Look),
 }
@@ -132,6 +145,7 @@ impl std::fmt::Debug for Question {
             Self::Recover { .. } => "Recover",
             Self::Retire { .. } => "Retire",
             Self::Refused { .. } => "Refused",
+            Self::Warehouse { .. } => "Warehouse",
             Self::Read(_) => "Read",
         })
     }
@@ -155,6 +169,7 @@ impl Question {
                 release(reply, Err(reject))
             }
             Self::Retire { reply, .. } | Self::Refused { reply, .. } => release(reply, Err(reject)),
+            Self::Warehouse { reply, .. } => release(reply, Err(reject)),
             Self::Read(look) => look(Err(reject)),
         }
     }
@@ -234,6 +249,7 @@ impl Forming {
             | Question::Follow { .. }
             | Question::Recover { .. }
             | Question::Refused { .. }
+            | Question::Warehouse { .. }
                 if self.disk_is_low && !question.is_repeat(engine) =>
             {
                 question.refusal(read_only())
@@ -265,7 +281,7 @@ impl Forming {
                 };
                 release(reply, answer)
             }
-            Question::Follow { .. } | Question::Cursor { .. } if reason.is_some() => {
+            Question::Follow { .. } | Question::Cursor { .. } | Question::Warehouse { .. } if reason.is_some() => {
                 question.refusal(reason.as_ref().map_or_else(read_only, recovering))
             }
             Question::Follow { feed, entries, reply } => {
@@ -285,6 +301,15 @@ impl Forming {
                     RefusedChange::Settle(number) => engine.settle_refused(number),
                 },
             ),
+            Question::Warehouse { step, change, reply } => {
+                let archive = engine.archive();
+                let (state, head) = (engine.state(), engine.head());
+                let changed = change(&View { state, now: self.now, archive: &archive, engine, head, recovering: None });
+                if let Some(fault) = archive.fault() {
+                    engine.failed(fault);
+                }
+                release(reply, engine.rearrange(self.now, step.as_ref(), changed))
+            }
             Question::Retire { peer, reply } => {
                 let unknown = || Reject::new(Reason::UnknownConsumer, format!("the feed does not wait for {peer}"));
                 release(reply, engine.retire_consumer(&peer).then_some(()).ok_or_else(unknown))

@@ -108,6 +108,7 @@ exceptions! {
     38 GiftCardUncovered "GIFT_CARD_UNCOVERED" Warning "controller" "a top-up of the card, a void of the sale, or a write-off",
     39 RestoreUnchecked "RESTORE_UNCHECKED" Critical "controller" "a person who has made the check",
     40 LimitExceeded "LIMIT_EXCEEDED" Warning "store manager" "a manager who had no hand in it",
+    41 CustomsDataMissing "CUSTOMS_DATA_MISSING" Warning "controller" "the data in the item master",
 }
 
 impl ExceptionCode {

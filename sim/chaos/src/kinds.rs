@@ -22,7 +22,7 @@ names! { OF_NODE, of_node, Command:
     MoveStock PutAwayStock SetBins ExpireLots ResolveException RequestCount StartCount RecordCount FinishCount ReviewCount
     CancelCount CloseInbound ResolveReceiptDifference Sell RecordSale VoidSale ReturnAtCounter ReceiveTransfer
     HoldFulfillmentOrder ResumeFulfillmentOrder RejectFulfillmentOrder ReportShortPick ReportMissing PickWeighed CreateWave SetCapacity
-    StagePickup ReplacePickupCode HandOverPickup ExpirePickups AssembleKits DisassembleKits
+    PickFromBin UnpickItems ReportEmptyBin WithdrawEmptyBin StagePickup ReplacePickupCode HandOverPickup ExpirePickups AssembleKits DisassembleKits
     FinishDisposition RequestRefund FollowCoordinator MeetIncarnation ReviewGrants AuditShipment
     AuditStock EndRecovery EndBusinessDay RecallUnits ApproveRefund RejectRefund ReverseReceipt ReturnWithoutReceipt
     AllowAtCounter AskSaleRefund MoveCash ExpectOrderCash CountDrawer SignDrawerCount

@@ -149,6 +149,8 @@ pub const FIELDS: &[Field] = &[
     row("tax_class", "Tax class", Level::Item, FINANCE, Format::Word(32)),
     row("customs_code", "Customs code", Level::Variant, FINANCE, Format::CustomsCode),
     row("origin", "Country of origin", Level::Variant, FINANCE, Format::Country),
+    row("customs_description", "Customs description", Level::Variant, FINANCE, Format::Text(100)),
+    row("maker_number", "Manufacturer's part number", Level::Variant, FINANCE, Format::Text(64)),
 ];
 
 /// The field of a name, such as `brand` or `option.Size`.

@@ -8,6 +8,7 @@
 //! Must not know: any particular carrier.
 
 mod choice;
+pub mod customs;
 mod sscc;
 mod track;
 

@@ -153,6 +153,7 @@ impl Capability for Returns {
             .route("/returns", get(list_page::show))
             .route("/returns/return", get(return_page::show))
             .route("/returns/cancel", post(return_page::cancel))
+            .route("/returns/label", get(return_page::label).post(return_page::buy_label))
             .with_state(Arc::clone(desk))
     }
 

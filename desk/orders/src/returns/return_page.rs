@@ -10,6 +10,7 @@ use kit::web::{Cell, Head, Reply, Table, Tone, action, badge, card, card_with, f
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{ListedReturn, ListedReturnLine, ListedReturnState};
 use stockmesh_proto::common::v1::ReturnReason;
+use stockmesh_types::{Reason, Reject};
 
 use super::list_page::{purchase, status};
 use super::{GET, GET_CUSTOMER, GET_ORDER, REFUND, changes, methods, order_risk_card, return_address, texts as say};
@@ -17,6 +18,8 @@ use crate::customer_portal::returns::reasons;
 use crate::orders::forms::order_address;
 use crate::orders::texts::{ITEM, QUANTITY};
 use crate::receipts;
+use crate::shipping::carrier::Gateway;
+use crate::shipping::return_labels;
 
 const CANCEL: &str = "stockmesh.coordinator.v1.RefundService/CancelReturnAuthorisation";
 const STOCK: &str = "stockmesh.office.v1.StockLevelService/ListStockLevels";
@@ -130,6 +133,59 @@ fn details(visitor: &Visitor, one: &ListedReturn) -> Markup {
     card(say::DETAILS, list)
 }
 
+/// The card of an expected return's label.
+async fn label_card(visitor: &Visitor, one: &ListedReturn) -> Markup {
+    let (desk, id) = (&visitor.desk, one.authorisation_id.as_str());
+    let is_expected = one.state() == ListedReturnState::Expected && !id.is_empty();
+    let may_buy =
+        is_expected && desk.get::<Gateway>().carrier().is_some() && visitor.client().may(return_labels::CREATE);
+    let label = return_labels::bought(desk, id).await.ok().flatten();
+    if label.is_none() && !may_buy {
+        return html! {};
+    }
+    let is_abroad = return_labels::is_abroad(desk, &one.order_id).await.unwrap_or(false);
+    let file = |paper: &str| address("/returns/label", &[("order", &one.order_id), ("id", id), ("paper", paper)]);
+    let content = html! {
+        div.body { div.stack {
+            @if let Some(label) = &label {
+                p { (label.carrier) " " b { (label.tracking) } }
+                @if may_buy {
+                    p { (say::LABEL_IS_SHOWN) }
+                    div { a.button href=(file("label")) download { (say::DOWNLOAD_LABEL) } }
+                    @if is_abroad { div { a.button href=(file("customs")) download { (say::DOWNLOAD_INVOICE) } } }
+                }
+            } @else {
+                p { (say::LABEL_COSTS) }
+                (post_form("/returns/label", &[("order", &one.order_id), ("id", id), ("return", &one.return_id)], html! { button { (say::BUY_LABEL) } }))
+            }
+        } }
+    };
+    card(say::LABEL, content)
+}
+
+pub(super) async fn buy_label(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(return_labels::CREATE)?;
+    let bought = return_labels::create_as(
+        &visitor.desk,
+        visitor.credentials.caller.principal().clone(),
+        form.get("order"),
+        form.get("id"),
+    )
+    .await;
+    Ok(visitor.finish(&return_address(form.get("return")), bought.map(|_| Flash::done(say::LABEL_BOUGHT))))
+}
+
+/// Downloads a label that was bought.
+pub(super) async fn label(visitor: Visitor) -> Reply {
+    visitor.may(return_labels::CREATE)?;
+    let (desk, query) = (&visitor.desk, &visitor.query);
+    return_labels::bought(desk, query.get("id"))
+        .await?
+        .ok_or_else(|| Reject::new(Reason::UnknownParcel, say::NO_LABEL))?;
+    let label = return_labels::create(desk, query.get("order"), query.get("id")).await?;
+    Ok(return_labels::download(label, query.get("paper") == "customs"))
+}
+
 pub(super) async fn show(visitor: Visitor) -> Reply {
     visitor.may(GET)?;
     let one = methods::get(&visitor.client(), visitor.query.get("id").to_owned()).await?;
@@ -139,10 +195,11 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     // Codes stand in while the coordinator is down.
     let reasons = reasons(&visitor.desk).await.unwrap_or_default();
     let risk = order_risk_card(&visitor, &one.order_id, Vec::new()).await;
+    let label = label_card(&visitor, &one).await;
     let content = html! {
         div.split {
             div.stack { (next_step(&visitor, &one, &names)) (goods(&visitor, &one, &names, &reasons)) }
-            div.stack { (details(&visitor, &one)) (risk) }
+            div.stack { (details(&visitor, &one)) (label) (risk) }
         }
     };
     let is_closed =

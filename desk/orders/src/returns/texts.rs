@@ -9,6 +9,14 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_proto::feed::v1::Disposition;
 
+pub const LABEL: &str = "Return label";
+pub const LABEL_COSTS: &str = "The carrier bills you for a label.";
+pub const BUY_LABEL: &str = "Buy return label";
+pub const LABEL_BOUGHT: &str = "The label is ready.";
+pub const LABEL_IS_SHOWN: &str = "The customer can also download it from their order page.";
+pub const DOWNLOAD_LABEL: &str = "Download label";
+pub const DOWNLOAD_INVOICE: &str = "Download commercial invoice";
+pub const NO_LABEL: &str = "This return has no label.";
 pub const RETURNS: &str = "Returns";
 pub const RETURN: &str = "Return";
 pub const FILTER: &str = "Find by return or receipt number";

@@ -5,8 +5,9 @@ use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::{Connection, Stop, audit, params};
 use stockmesh_proto::desk::v1::parcel_service_server::ParcelService;
 use stockmesh_proto::desk::v1::{
-    CloseParcelProblemRequest, CloseParcelProblemResponse, ListParcelsRequest, ListParcelsResponse, Parcel,
-    SetParcelTrackingRequest, SetParcelTrackingResponse, VoidParcelRequest, VoidParcelResponse,
+    CloseParcelProblemRequest, CloseParcelProblemResponse, CreateReturnLabelRequest, CreateReturnLabelResponse,
+    ListParcelsRequest, ListParcelsResponse, Parcel, SetParcelTrackingRequest, SetParcelTrackingResponse,
+    VoidParcelRequest, VoidParcelResponse,
 };
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_types::{Principal, Reason, Reject};
@@ -14,7 +15,7 @@ use tonic::{Request, Status};
 
 use super::carrier::Gateway;
 use super::tables::{self, State};
-use super::{by_hand, tracking};
+use super::{by_hand, return_labels, tracking};
 
 /// Kind of the list's page tokens.
 const PARCELS: &str = "parcels";
@@ -70,6 +71,15 @@ impl ParcelService for Handlers {
             Ok(tables::view(connection, by_hand::set_tracking(connection, &by, request)?)?)
         });
         reply(SetParcelTrackingResponse { parcel: Some(set.await?) })
+    }
+
+    async fn create_return_label(
+        &self,
+        request: Request<CreateReturnLabelRequest>,
+    ) -> Reply<CreateReturnLabelResponse> {
+        let (by, CreateReturnLabelRequest { order_id, authorisation_id }) =
+            (self.0.by(&request)?, request.into_inner());
+        reply(return_labels::create_as(&self.0, by, &order_id, &authorisation_id).await.map_err(refused)?)
     }
 
     async fn void_parcel(&self, request: Request<VoidParcelRequest>) -> Reply<VoidParcelResponse> {

@@ -12,10 +12,13 @@ use kit::store::{Connection, Stop, StoreError, damaged};
 use kit::writer::Writer;
 use stockmesh_desk_core::shipping::{promised_day, sscc};
 use stockmesh_desk_core::story::Told;
+use stockmesh_proto::common::v1::Packing;
 use stockmesh_proto::desk::v1::{CustomerDetails, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
-use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
+use stockmesh_types::{BusinessDate, LogTime, OrderId, Reason, Reject};
 
 use super::carrier::{Bought, Carrier, CarrierError, Consignment, Files, Gateway};
+use super::customs::Declared;
+use super::papers;
 use super::tables::{self, Parcel, State};
 
 /// A node's label request, with the desk's data about the order.
@@ -32,6 +35,8 @@ pub struct Question {
     pub to: CustomerDetails,
     /// Days until the order should be there; `None`: nothing was promised.
     pub days: Option<i64>,
+    pub packing: Packing,
+    pub customs: Declared,
 }
 
 impl Question {
@@ -40,7 +45,7 @@ impl Question {
     /// # Errors
     /// [`Reason::InvalidId`], [`Reason::QuantityNotPositive`].
     pub fn read(request: RequestLabelRequest) -> Result<Self, Reject> {
-        let RequestLabelRequest { node, order_id, shipment_id, weight_grams, tracking } = request;
+        let RequestLabelRequest { node, order_id, shipment_id, weight_grams, tracking, packing } = request;
         if weight_grams < 0 {
             let message = format!("weight_grams is {weight_grams}");
             return Err(Reject::new(Reason::QuantityNotPositive, message).field("weight_grams"));
@@ -53,6 +58,8 @@ impl Question {
             tracking,
             to: CustomerDetails::default(),
             days: None,
+            packing: packing.unwrap_or_default(),
+            customs: None,
         })
     }
 }
@@ -198,6 +205,19 @@ async fn buy(
     Ok((parcel, files))
 }
 
+/// Notes why a parcel gets no label, and returns the refusal.
+async fn refuse(writer: &Writer, number: i64, why: String) -> Reject {
+    let reject = Reject::new(Reason::CarrierRefuses, format!("no carrier takes the parcel: {why}"));
+    let note = move |parcel: &mut Parcel| {
+        // A label that was bought stays, whatever is wrong with its file.
+        if parcel.state != State::Labelled {
+            (parcel.state, parcel.reference) = (State::Refused, String::new());
+        }
+        parcel.trouble = why;
+    };
+    change(writer, number, note).await.err().unwrap_or(reject)
+}
+
 /// Answers a node. Without a carrier, or while it is silent, the node prints a label of its own.
 ///
 /// # Errors
@@ -216,6 +236,13 @@ pub async fn answer(
     if parcel.state == State::Labelled && parcel.tracking == question.tracking {
         return Ok(RequestLabelResponse { unchanged: true, ..RequestLabelResponse::default() });
     }
+    let customs = match question.customs.transpose() {
+        // A label that was bought is printed again, whatever has happened to its items since.
+        Err(_) if parcel.state == State::Labelled => None,
+        Err(why) => return Err(refuse(writer, parcel.number, format!("it crosses a customs border, and {why}")).await),
+        Ok(customs) => customs,
+    };
+    let Packing { length_mm, width_mm, height_mm, .. } = question.packing;
     let later = RequestLabelResponse::default();
     let room = Arc::clone(&gateway.room).try_acquire_owned();
     let Some(room) = room.ok().filter(|_| gateway.health().is_open(now_ms) && parcel.provider == name) else {
@@ -229,6 +256,10 @@ pub async fn answer(
         weight_grams: question.weight_grams,
         sscc: parcel.sscc.clone(),
         days: question.days,
+        size_mm: Some([length_mm, width_mm, height_mm]).filter(|sides| !sides.contains(&0)),
+        customs,
+        terms: gateway.terms.clone(),
+        is_return: false,
     };
     let (writer, gateway, number) = (writer.clone(), gateway.clone(), parcel.number);
     // It goes on when the node does not wait any longer: what is bought is kept.
@@ -245,9 +276,11 @@ pub async fn answer(
         let ended_ms = now_ms + i64::try_from(begun.elapsed().as_millis()).unwrap_or_default();
         let outcome = gateway.health().judge_label(&consignment.order_id, outcome, ended_ms);
         match outcome {
-            Ok((parcel, Files { zpl, pdf })) => {
-                let Parcel { carrier, tracking, sscc, .. } = parcel;
-                let label = Some(ParcelLabel { carrier, tracking, sscc, zpl, pdf });
+            Ok((parcel, Files { zpl, pdf, forms, has_invoice })) => {
+                let Parcel { carrier, tracking, sscc, created_ms, .. } = parcel;
+                let date = LogTime(created_ms).date().to_string();
+                let customs_forms = papers::customs_forms(&consignment, forms, has_invoice, &tracking, &date);
+                let label = Some(ParcelLabel { carrier, tracking, sscc, zpl, pdf, customs_forms });
                 Ok(RequestLabelResponse { label, ..RequestLabelResponse::default() })
             }
             Err(CarrierError::Silent { why, .. } | CarrierError::Unrated(why)) => {
@@ -255,18 +288,7 @@ pub async fn answer(
                 change(&writer, number, move |parcel| parcel.trouble = why).await?;
                 Ok(RequestLabelResponse::default())
             }
-            Err(CarrierError::Refused(why)) => {
-                let reject = Reject::new(Reason::CarrierRefuses, format!("no carrier takes the parcel: {why}"));
-                let refuse = move |parcel: &mut Parcel| {
-                    // A label that was bought stays, whatever is wrong with its file.
-                    if parcel.state != State::Labelled {
-                        (parcel.state, parcel.reference) = (State::Refused, String::new());
-                    }
-                    parcel.trouble = why;
-                };
-                change(&writer, number, refuse).await?;
-                Err(reject)
-            }
+            Err(CarrierError::Refused(why)) => Err(refuse(&writer, number, why).await),
         }
     });
     buying.await.unwrap_or(Ok(later))

@@ -16,9 +16,13 @@
 
 pub(crate) mod by_hand;
 pub mod carrier;
+pub mod customs;
 mod grpc;
 mod labels;
+pub mod manifests;
 mod pages;
+mod papers;
+pub(crate) mod return_labels;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -97,19 +101,24 @@ impl Capability for Shipping {
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
-        matches!(fact, Fact::ReturnReceived(_)) && about(participant, fact).is_some()
+        matches!(fact, Fact::ReturnReceived(_) | Fact::OrderPlaced(_) | Fact::ShipmentDispatched(_))
+            && about(participant, fact).is_some()
     }
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         match arrived.fact {
             Fact::ReturnReceived(back) => tables::came_back(connection, &back.order_id, arrived.body.time_ms),
+            Fact::OrderPlaced(placed) => {
+                placed.order.as_ref().map_or(Ok(()), |order| customs::placed(connection, order, arrived.body.time_ms))
+            }
+            Fact::ShipmentDispatched(parcel) => customs::shipped(connection, &parcel.order_id),
             _ => Ok(()),
         }
     }
 
     /// Parcels and tracking data are not derived from facts, so they stay.
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
-        connection.execute_batch("DELETE FROM parcel_back")
+        connection.execute_batch("DELETE FROM parcel_back; DELETE FROM unshipped_order")
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -139,6 +148,8 @@ impl Capability for Shipping {
             let text = format!("the carrier gives no labels, or does not say where parcels are: {why}");
             Problem::delivery("carrier".to_owned(), text, since_ms)
         });
-        vec![Source::new("parcels", LIST, problems), Source::outage(outage)]
+        let gateway = desk.get::<Gateway>().clone();
+        let customs = Source::capped("customs", LIST, move |connection| customs::problems(connection, &gateway));
+        vec![Source::new("parcels", LIST, problems), customs, Source::outage(outage)]
     }
 }

@@ -31,8 +31,7 @@ async fn take(State(desk): State<Arc<Desk>>, request: Request) -> Response {
 }
 
 async fn take_event(desk: &Desk, request: Request) -> Result<(), Reject> {
-    let none = || Reject::new(Reason::NoCarrier, "the settings of the desk name no carrier");
-    let carrier = desk.get::<Gateway>().carrier().ok_or_else(none)?;
+    let carrier = desk.get::<Gateway>().required()?;
     let signature = request.headers().get("x-hmac-signature").and_then(|value| value.to_str().ok());
     let signature = signature.unwrap_or_default().to_owned();
     let body = to_bytes(request.into_body(), MAX_EVENT).await;

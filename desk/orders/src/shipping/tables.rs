@@ -56,6 +56,40 @@ CREATE TABLE parcel_back (
     order_id TEXT PRIMARY KEY,
     time_ms INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+", "
+-- Orders of which nothing has shipped, by the customs area that they go to.
+CREATE TABLE unshipped_order (
+    order_id TEXT PRIMARY KEY,
+    area TEXT NOT NULL,
+    placed_ms INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX unshipped_by_area ON unshipped_order (area, placed_ms);
+
+-- Lists of parcels that a carrier collects at a node.
+CREATE TABLE manifest (
+    number INTEGER PRIMARY KEY,
+    node TEXT NOT NULL,
+    carrier TEXT NOT NULL,
+    reference TEXT NOT NULL,           -- at the carrier; empty: it has not answered
+    closed_ms INTEGER NOT NULL
+) STRICT;
+CREATE INDEX manifest_of_node ON manifest (node, closed_ms);
+CREATE TABLE manifest_parcel (
+    parcel INTEGER NOT NULL,
+    manifest INTEGER NOT NULL,
+    PRIMARY KEY (parcel)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX manifest_parcel_of ON manifest_parcel (manifest);
+CREATE INDEX parcel_of_day ON parcel (node, created_ms);
+
+-- Labels for goods that customers send back.
+CREATE TABLE return_label (
+    authorisation_id TEXT PRIMARY KEY,
+    provider TEXT NOT NULL,
+    reference TEXT NOT NULL,
+    carrier TEXT NOT NULL,
+    tracking TEXT NOT NULL             -- empty: not bought yet
+) STRICT, WITHOUT ROWID;
 "];
 
 /// State of a label.

@@ -7,18 +7,19 @@ use crate::CAPABILITIES;
 use kit::readers::Readers;
 use kit::store::{Connection, Row, Store, params};
 use kit::writer::{self, Writer};
+use serde_json::json;
 use stockmesh_desk_core::shipping::{Delivery, Tracked};
 use stockmesh_proto::desk::v1::{Event, ParcelLabel, RequestLabelRequest, RequestLabelResponse};
 use stockmesh_types::{ExceptionCode, Reason, Reject};
 use tokio::sync::watch;
 
-use super::carrier::Gateway;
 use super::carrier::fake::Shared;
 use super::carrier::health::REFUSED_IN_A_ROW;
 use super::carrier::tests::{open, to, with};
+use super::carrier::{Consignment, Gateway};
 use super::labels::{Question, answer};
 use super::tables::{self, State};
-use super::{problems, tracking};
+use super::{manifests, problems, return_labels, tracking};
 
 const MINUTE: i64 = 60_000;
 
@@ -51,6 +52,7 @@ impl Desk {
             shipment_id: shipment.to_owned(),
             weight_grams: 500,
             tracking: tracking.to_owned(),
+            packing: None,
         };
         let question = Question { to: to(street), ..Question::read(request).unwrap() };
         answer(&self.writer, &self.gateway, question, self.now_ms).await
@@ -279,4 +281,50 @@ async fn a_parcel_that_comes_back_waits_for_a_person_until_its_goods_are_there()
     desk.hear("shp_2", told(Delivery::OnTheWay, 2)).await;
     desk.hear("shp_2", told(Delivery::Lost, 3)).await;
     assert_eq!(codes().await, [lost]);
+}
+
+#[tokio::test]
+async fn each_parcel_is_on_one_manifest_even_if_an_answer_is_lost() {
+    let desk = Desk::start().await;
+    let (carrier, day) =
+        (desk.gateway.carrier().unwrap(), || manifests::Day { node: "dc-1".into(), provider: "easypost", since_ms: 0 });
+    let close = || manifests::close(&desk.writer, &*carrier, day(), desk.now_ms);
+    let listed = async || {
+        let all = desk.read(move |connection| manifests::list(connection, &day()).unwrap()).await;
+        all.iter().map(|one| (one.number, one.parcels)).collect::<Vec<_>>()
+    };
+    for shipment in ["s-1", "s-2"] {
+        desk.label(shipment).await.unwrap();
+    }
+    with(&desk.fake, |fake| (fake.loses, fake.dies) = ("scan_forms", true));
+    assert_eq!((close().await.unwrap().len(), listed().await), (1, vec![(0, 2)]));
+    with(&desk.fake, |fake| fake.down = false);
+    desk.label("s-3").await.unwrap();
+    for _ in 0..2 {
+        assert!(close().await.unwrap().is_empty());
+    }
+    assert_eq!(listed().await, [(2, 1), (1, 2)]);
+    // As in the calls that EasyPost has recorded for its Go client.
+    let asked =
+        [json!({ "shipments": [{ "id": "shp_1" }, { "id": "shp_2" }] }), json!({ "shipments": [{ "id": "shp_3" }] })];
+    assert_eq!(with(&desk.fake, |fake| fake.manifests.clone()), asked);
+    assert_eq!(carrier.manifest_file("sf_1").await.unwrap(), b"label sf_1.pdf");
+}
+
+#[tokio::test]
+async fn a_return_gets_one_label() {
+    let desk = Desk::start().await;
+    let carrier = desk.gateway.carrier().unwrap();
+    let parcel =
+        Consignment { name: "R-1".into(), to: to("2 Example Road"), is_return: true, ..Consignment::default() };
+    let buy = || return_labels::buy(&desk.writer, &*carrier, &parcel);
+    with(&desk.fake, |fake| (fake.loses, fake.dies) = ("buy", true));
+    assert_eq!(buy().await.unwrap_err().reason, Reason::CarrierSilent);
+    with(&desk.fake, |fake| fake.down = false);
+    let (one, two) = tokio::join!(buy(), buy());
+    assert_eq!(
+        (one.unwrap().tracking.as_str(), two.unwrap().tracking.as_str(), desk.bought()),
+        ("TRK shp_1", "TRK shp_1", 1)
+    );
+    assert_eq!(with(&desk.fake, |fake| fake.shipments["shp_1"].asked["is_return"].clone()), true);
 }

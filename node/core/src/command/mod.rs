@@ -7,6 +7,7 @@
 mod adjust;
 mod audit;
 mod barcode;
+mod bin_picks;
 mod bins;
 mod compare;
 mod counter_allowance;
@@ -17,6 +18,7 @@ mod counts;
 mod decline;
 mod disposition;
 mod drawer;
+mod empty_bin;
 mod end_day;
 mod exceptions;
 mod expected;
@@ -57,6 +59,7 @@ use stockmesh_types::{Incarnation, Reject};
 pub use adjust::AdjustStock;
 pub use audit::{AuditShipment, AuditStock, EndRecovery};
 pub use barcode::SetLocalBarcode;
+pub use bin_picks::BinPick;
 pub use bins::{MAX_BINS, SetBins};
 pub use counter_allowance::AllowAtCounter;
 pub use counter_goods::CounterReturnLine;
@@ -69,6 +72,7 @@ pub use counts::{
 pub use decline::DeclineAllocation;
 pub use disposition::FinishDisposition;
 pub use drawer::{CountDrawer, ExpectOrderCash, MoveCash, SignDrawerCount};
+pub use empty_bin::{EMPTY_BIN, EmptyBin};
 pub use end_day::EndBusinessDay;
 pub use exceptions::ResolveException;
 pub use expire::ExpireLots;
@@ -186,6 +190,14 @@ pub enum Command {
     ReportShortPick(ReportShortPick),
     /// Declines missing units, and holds their stock key for a count.
     ReportMissing(ReportMissing),
+    /// Picks, and takes the units out of their bin.
+    PickFromBin(BinPick),
+    /// Takes a pick back.
+    UnpickItems(BinPick),
+    /// Quarantines the units of a bin that a picker found empty.
+    ReportEmptyBin(EmptyBin),
+    /// Withdraws the caller's report of an empty bin.
+    WithdrawEmptyBin(EmptyBin),
     /// Picks a weighed item.
     PickWeighed(PickWeighed),
     /// Groups work for one picking walk.
@@ -286,6 +298,10 @@ impl Command {
             Self::RejectFulfillmentOrder(command) => command.execute(draft),
             Self::ReportShortPick(command) => command.execute(draft),
             Self::ReportMissing(command) => command.execute(context, draft),
+            Self::PickFromBin(command) => command.pick(draft),
+            Self::UnpickItems(command) => command.unpick(draft),
+            Self::ReportEmptyBin(command) => command.report(context, draft),
+            Self::WithdrawEmptyBin(command) => command.withdraw(context, draft),
             Self::PickWeighed(command) => command.execute(draft),
             Self::CreateWave(command) => command.execute(context, draft),
             Self::SetCapacity(command) => command.execute(context, draft),

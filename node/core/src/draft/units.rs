@@ -10,7 +10,7 @@
 //! ```
 //!
 //! Units that the caller does not name are taken in FEFO order (first expired, first out). Within a lot, units outside bins are taken first, then
-//! bins in walk order.
+//! pick bins in walk order, then the reserve.
 //!
 //! Must not know: the command.
 
@@ -213,6 +213,33 @@ impl Draft<'_> {
         Ok(taken)
     }
 
+    /// Takes up to `most` sellable units that have not expired from one bin, or from outside bins. The first `passed` units in the order of
+    /// taking are left alone, wherever they lie.
+    pub(crate) fn take_from_place(
+        &mut self,
+        key: &StockKey,
+        bin: &Label,
+        mut passed: Quantity,
+        mut most: Quantity,
+    ) -> Vec<UnitGroup> {
+        let (today, mut taken) = (self.today(), Vec::new());
+        for mut source in self.sources(key, Condition::Sellable) {
+            if source.expiry.is_some_and(|expiry| expiry < today) {
+                continue;
+            }
+            let skipped = passed.min(source.left);
+            passed -= skipped;
+            let units = most.min(source.left - skipped);
+            if source.key.bin == *bin && units > 0 {
+                (most, source.left) = (most - units, source.left - units);
+                self.cell(key).take(Condition::Sellable, units);
+                self.set_holding(&source);
+                taken.push(source.group(units, Vec::new()));
+            }
+        }
+        taken
+    }
+
     /// All units of a lot in a condition, by bin, with their serial numbers.
     pub(crate) fn all_of_lot(&mut self, key: &StockKey, condition: Condition, lot: &Label) -> Vec<UnitGroup> {
         let here = |unit: &Serial| unit.stock_key == *key && unit.condition == condition && unit.lot == *lot;
@@ -315,7 +342,7 @@ impl Draft<'_> {
             sources.push(Source { key: loose_key, expiry: None, left: loose });
         }
         sources.sort_by_cached_key(|source| {
-            let walk = self.site.bins.get(&source.key.bin).map_or(0, |bin| bin.walk_order);
+            let walk = self.site.bins.get(&source.key.bin).map_or((false, 0), |bin| (bin.is_reserve(), bin.walk_order));
             // Dates first, the earliest; then lots without one, then units without a lot.
             let date = Reverse(source.expiry.map(|date| Reverse(date.days())));
             (

@@ -85,6 +85,8 @@ pub enum PickListOf {
     Wave(u64),
     /// An order.
     Order(OrderId),
+    /// Any work.
+    Allocations(Vec<AllocationId>),
 }
 
 /// The API view of the node's work for one order.

@@ -260,6 +260,17 @@ pub struct Bin {
     pub walk_order: u32,
 }
 
+impl Bin {
+    /// The zone whose bins refill the others.
+    pub const RESERVE: &'static str = "reserve";
+
+    /// Whether its units are picked only when no other bin has any.
+    #[must_use]
+    pub fn is_reserve(&self) -> bool {
+        self.zone.as_str() == Self::RESERVE
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

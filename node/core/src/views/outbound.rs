@@ -40,6 +40,7 @@ impl NodeState {
     pub fn pick_list(&self, of: &PickListOf, archive: &dyn Archive) -> Result<Vec<api::PickListLine>, Reject> {
         let ids = match of {
             PickListOf::Wave(number) => self.wave_ids(*number)?,
+            PickListOf::Allocations(ids) => ids.clone(),
             PickListOf::Order(order) => self.work_of_order(order, archive)?.into_iter().map(|(id, _)| id).collect(),
         };
         let mut lines: BTreeMap<StockKey, api::PickListLine> = BTreeMap::new();

@@ -92,13 +92,15 @@ impl Document {
         self.job(allocation).stock_key.clone_from(stock_key);
     }
 
-    /// Converts a fact's cumulative total into the units newly picked or packed.
-    fn progress(&mut self, allocation: &Option<common::AllocationId>, total: i64, picks: bool) -> Goods {
+    /// Converts a fact's cumulative total into the units newly picked or packed. A pick that is taken back has no event.
+    fn progress(&mut self, allocation: &Option<common::AllocationId>, total: i64, picks: bool) -> Vec<Goods> {
         let job = self.job(allocation);
         let (so_far, step) = if picks { (&mut job.picked, "picking") } else { (&mut job.packed, "packing") };
         let quantity = total - so_far.replace(total).unwrap_or(0);
         let step = Step { action: "OBSERVE", step, disposition: "in_progress" };
-        (quantities(&job.stock_key, quantity, &[]), step, vec![transaction("allocation", &name_of(allocation))])
+        let goods =
+            (quantities(&job.stock_key, quantity, &[]), step, vec![transaction("allocation", &name_of(allocation))]);
+        if quantity < 0 { Vec::new() } else { vec![goods] }
     }
 
     /// Adds the events of an entry; facts without visible goods have none.
@@ -107,8 +109,8 @@ impl Document {
         let Some(fact) = &body.fact else { return };
         let goods: Vec<Goods> = match fact {
             Fact::AllocationAccepted(f) => return self.learn(&f.allocation, &f.stock_key),
-            Fact::ItemPicked(f) => vec![self.progress(&f.allocation, f.picked_total, true)],
-            Fact::ItemPacked(f) => vec![self.progress(&f.allocation, f.packed_total, false)],
+            Fact::ItemPicked(f) => self.progress(&f.allocation, f.picked_total, true),
+            Fact::ItemPacked(f) => self.progress(&f.allocation, f.packed_total, false),
             Fact::StockCounted(f) if !f.restated => {
                 let step = Step {
                     action: "OBSERVE",

@@ -1,7 +1,5 @@
 //! Receiving and counting.
 
-use std::collections::BTreeMap;
-
 use stockmesh_node_core::site::CountId;
 use stockmesh_node_core::site::views::HoldingFilter;
 use stockmesh_proto::convert;
@@ -12,6 +10,7 @@ use stockmesh_types::{OrderId, Reason, Reject, StockKey};
 use super::{Job, Kind, Line, line_of};
 use crate::floor::stock::deliveries::{Senders, address};
 use crate::floor::texts::{Texts, filled};
+use crate::warehouse::refills;
 use crate::writer::View;
 
 /// The bin with the most sellable units of a stock key; empty: no bin has any.
@@ -77,15 +76,14 @@ pub fn count_title(view: &View<'_>, t: &Texts, count: &Count) -> String {
 /// # Errors
 /// A line has no valid stock key.
 pub fn count_lines(view: &View<'_>, t: &Texts, lines: &[CountLine]) -> Result<Vec<Line>, Reject> {
-    let mut picked: BTreeMap<&StockKey, i64> = BTreeMap::new();
-    for (_, work) in view.state.open_work().filter(|(_, work)| work.left() > work.to_pick()) {
-        *picked.entry(&work.stock_key).or_default() += work.left() - work.to_pick();
-    }
+    let picked = refills::picked(view);
     let goods = |line: &CountLine| {
         let key = convert::stock_key(&line.stock_key, "stock_key")?;
         let lot = (!line.lot.is_empty()).then(|| filled(t.inbound.lot, &[("lot", &line.lot)]));
-        let notes: Vec<_> =
-            lot.into_iter().chain(picked.get(&key).map(|units| t.n(t.inbound.include_picked, units))).collect();
+        // Picks that named their bin are off its record.
+        let on_record = |units: &i64| units - if line.bin.is_empty() { 0 } else { refills::unbinned(view, &key) };
+        let units = picked.get(&key).map(on_record).filter(|units| *units > 0);
+        let notes: Vec<_> = lot.into_iter().chain(units.map(|units| t.n(t.inbound.include_picked, units))).collect();
         Ok(Line { place: line.bin.clone(), note: notes.join(" · "), ..line_of(view, &key, line.line.to_string()) })
     };
     lines.iter().map(goods).collect()

@@ -58,9 +58,33 @@ pub struct Job {
     /// Heading of the list.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub heading: String,
+    /// Trolley that its orders are on; empty: none.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub trolley: String,
+    /// Number of the batch that it picks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch: Option<i64>,
+    /// Box and scale, for a parcel.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub packing: Option<Packing>,
     /// Its kind.
     #[serde(flatten)]
     pub kind: Kind,
+}
+
+/// What a packer chooses from, and must know.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Packing {
+    /// Name and weight of each box.
+    pub boxes: Vec<(String, u32)>,
+    /// The box for the whole order; empty: the site has none.
+    pub proposed: String,
+    /// The parcel waits for its weight.
+    pub weighs: bool,
+    /// Tote of the order, or else its trolley; empty: none.
+    pub tote: String,
+    /// Units of the order that are not in its tote yet.
+    pub unpicked: Quantity,
 }
 
 /// Actions that a job allows.
@@ -81,6 +105,23 @@ pub struct Kind {
     pub missing: bool,
     /// The packer may name a carrier and a tracking number.
     pub names_carrier: bool,
+    /// A pick takes its units off their bin at once.
+    pub from_bins: bool,
+}
+
+/// What "Missing" means on a line.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Short {
+    /// All units of the item are in doubt, until a count.
+    #[default]
+    Item,
+    /// The bin's units are in doubt, and it is the item's only one.
+    LastBin,
+    /// The bin's units are in doubt, and other bins have some.
+    Bin,
+    /// The tote lacks them: they are picked again.
+    Tote,
 }
 
 /// A line of a job.
@@ -118,9 +159,13 @@ pub struct Line {
     pub tracked: bool,
     /// Sold by weight.
     pub weighed: bool,
-    /// Bin that the units go to.
+    /// Bin or tote that the units go to.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub to: String,
+    /// See [`Short`].
+    pub short: Short,
+    /// Weight of a unit, grams; 0: not known.
+    pub grams: i64,
 }
 
 /// Units of a line that are for one piece of work.
@@ -183,6 +228,7 @@ pub fn line_of(view: &View<'_>, key: &StockKey, id: String) -> Line {
         spare: (cell.on_hand - cell.open).max(0),
         tracked: attributes.is_some_and(|attributes| attributes.track_serials || attributes.track_lots),
         weighed: attributes.is_some_and(|attributes| attributes.weighed),
+        grams: item.map_or(0, |item| item.weight_grams),
         ..Line::default()
     }
 }
@@ -196,7 +242,8 @@ pub fn plain(t: &Texts, job: &Job) -> Markup {
                 form method="post" action="/do" {
                     (step("pick", &job.url))
                     input type="hidden" name="allocation" value=(part.allocation);
-                    label { @if !line.place.is_empty() { b.bin { (line.place) } " " } (line.name) " "
+                    @if job.kind.from_bins { input type="hidden" name="bin" value=(line.place); }
+                    label { @if !line.place.is_empty() { b.bin { (line.place) } " " } (line.name) " " (line.to) " "
                         input.few name="quantity" inputmode="numeric" value=(part.quantity); }
                     button { (t.pick) }
                 }
@@ -216,6 +263,9 @@ pub fn plain(t: &Texts, job: &Job) -> Markup {
                     @for line in &job.lines {
                         li { label { (line.name) " " input.few name=(format!("line.{}", line.id)) inputmode="numeric" value=[line.quantity]; } }
                     }
+                }
+                @if job.packing.as_ref().is_some_and(|packing| packing.weighs) {
+                    label { (t.warehouse.wh_weight) " " input name="grams" inputmode="numeric" required; }
                 }
                 @if job.kind.names_carrier {
                     label { (t.carrier) " " input name="carrier"; }

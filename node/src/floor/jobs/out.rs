@@ -10,11 +10,14 @@ use stockmesh_proto::node::v1::PickListLine;
 use stockmesh_types::{AllocationId, OrderId, Quantity, Reason, Reject, StockKey};
 
 use super::goods::home_bin;
-use super::{Job, Kind, Line, Part, codes_of, line_of};
+use super::{Job, Kind, Line, Packing, Part, Short, codes_of, line_of};
 use crate::engine::handhelds::{RefusedStep, refused_steps};
 use crate::floor::steps::Form;
-use crate::floor::texts::Texts;
+use crate::floor::texts::{Texts, filled};
 use crate::pick_list::{pick_list, stops};
+use crate::warehouse::batches::{self, Batch, Load, is_held};
+use crate::warehouse::equipment::{self, Bulk};
+use crate::warehouse::refills;
 use crate::writer::View;
 
 /// The pieces of work that a line's next `quantity` units are for, skipping the first `before` units.
@@ -40,82 +43,170 @@ fn ordered_line(view: &View<'_>, key: &StockKey, id: String) -> Line {
     Line { codes: codes_of(key, view.state.item(&key.item)), ..line_of(view, key, id) }
 }
 
-/// Goods to take from the shelves for an order or a wave, in the order of the walk.
-///
-/// # Errors
-/// [`Reason::UnknownOrder`], [`Reason::UnknownWave`].
-pub fn pick(view: &View<'_>, t: &Texts, of: &PickListOf) -> Result<Job, Reject> {
-    let list = pick_list(view, of)?;
-    let mut passed: BTreeMap<StockKey, Quantity> = BTreeMap::new();
-    let mut lines = Vec::new();
+/// The subject of a pick.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Walk {
+    /// One order.
+    Order(OrderId),
+    /// A batch at a site without trolleys.
+    Wave(u64),
+    /// A batch on a trolley.
+    Batch(i64),
+}
+
+/// What "Missing" means at a place. An item in one bin is counted, as nothing of it is left to sell; in a batch, the report must be undoable.
+fn short_at(view: &View<'_>, key: &StockKey, place: &str, picked: Quantity, is_batch: bool) -> Short {
+    let attributes = view.state.item(&key.item).and_then(|item| item.attributes.as_ref());
+    let others = refills::places(view, key).into_iter().filter(|holding| holding.bin != place);
+    let is_elsewhere =
+        others.map(|holding| holding.quantity - if holding.bin.is_empty() { picked } else { 0 }).any(|units| units > 0);
+    match (attributes.is_some_and(|attributes| attributes.track_serials), is_elsewhere) {
+        (false, true) => Short::Bin,
+        (false, false) if is_batch && !place.is_empty() => Short::LastBin,
+        _ => Short::Item,
+    }
+}
+
+/// A line for each stop of the walk, and at each stop for each tote.
+fn walk_lines(
+    view: &View<'_>,
+    work: Vec<AllocationId>,
+    batch: Option<&Batch>,
+    is_batch: bool,
+) -> Result<Vec<Line>, Reject> {
+    let list = pick_list(view, &PickListOf::Allocations(work))?;
+    let (picked, mut passed, mut lines) = (refills::picked(view), BTreeMap::<StockKey, Quantity>::new(), Vec::new());
+    let tote = |part: &Part| batch.and_then(|batch| Some(batch.place(batch.slot(&part.order)?))).unwrap_or_default();
     for stop in stops(&list) {
         let key = convert::stock_key(&stop.line.stock_key, "stock_key")?;
+        let (place, lot) = stop.place.map(|place| (place.bin.as_str(), place.lot.as_str())).unwrap_or_default();
+        let picked = picked.get(&key).copied().unwrap_or(0);
+        let short = if stop.place.is_some() { short_at(view, &key, place, picked, is_batch) } else { Short::Item };
         let before = passed.entry(key.clone()).or_default();
-        let place = stop.place.map(|place| place.bin.clone()).unwrap_or_default();
-        let lot = stop.place.map(|place| place.lot.as_str()).unwrap_or_default();
-        lines.push(Line {
-            quantity: Some(stop.quantity),
-            parts: parts(stop.line, *before, stop.quantity),
-            ..ordered_line(view, &key, format!("{}@{place}@{lot}", key.item))
-        });
-        if let Some(line) = lines.last_mut() {
-            line.place = place;
+        for parts in parts(stop.line, *before, stop.quantity).chunk_by(|one, next| tote(one) == tote(next)) {
+            let to = parts.first().map(tote).unwrap_or_default();
+            let id = if to.is_empty() {
+                format!("{}@{place}@{lot}", key.item)
+            } else {
+                format!("{}@{place}@{lot}@{to}", key.item)
+            };
+            let quantity = Some(parts.iter().map(|part| part.quantity).sum());
+            lines.push(Line {
+                quantity,
+                parts: parts.to_vec(),
+                place: place.to_owned(),
+                to,
+                short,
+                ..ordered_line(view, &key, id)
+            });
         }
         *before += stop.quantity;
     }
-    let is_listed = |work: &&Allocation| match of {
-        PickListOf::Wave(number) => work.handling.wave == *number,
-        PickListOf::Order(order) => work.order_id == *order,
-    };
-    let work: Vec<&Allocation> = view.state.open_work().map(|(_, work)| work).filter(is_listed).collect();
-    let orders: BTreeSet<String> = work.iter().map(|work| work.order_id.to_string()).collect();
-    let (url, title, next, then) = match of {
-        PickListOf::Wave(number) => {
-            (format!("/pick?wave={number}"), t.n(t.orders, orders.len()), "/pack".to_owned(), "then_pack")
+    Ok(lines)
+}
+
+/// Goods to take from the shelves, in the order of the walk. `loads`: the trolleys in use.
+///
+/// # Errors
+/// [`Reason::UnknownOrder`], [`Reason::UnknownWave`].
+pub fn pick(view: &View<'_>, t: &Texts, walk: &Walk, loads: &[Load]) -> Result<Job, Reject> {
+    let batch = loads.iter().map(|load| &load.batch).find(|batch| match walk {
+        Walk::Order(order) => batch.slot(order.as_str()).is_some(),
+        Walk::Wave(_) => false,
+        Walk::Batch(number) => batch.number == *number,
+    });
+    let is_listed = |work: &Allocation| match walk {
+        Walk::Order(order) => work.order_id == *order,
+        Walk::Wave(number) => work.handling.wave == *number && *number > 0,
+        Walk::Batch(_) => {
+            batch.is_some_and(|batch| batch.slot(work.order_id.as_str()).is_some()) && !is_held(view, &work.order_id)
         }
-        PickListOf::Order(order) => {
-            let fetched = work.iter().any(|work| work.handling.is_fetched());
+    };
+    let mut work: Vec<_> = view.state.open_work().filter(|(_, work)| is_listed(work)).collect();
+    work.sort_by_key(|(_, work)| {
+        (batch.and_then(|batch| batch.slot(work.order_id.as_str())).map(|slot| slot.tote), work.number)
+    });
+    let mut orders: BTreeSet<String> = work.iter().map(|(_, work)| work.order_id.to_string()).collect();
+    let (url, title, next, then) = match (walk, batch) {
+        (Walk::Order(order), _) => {
+            view.state.work_of_order(order, view.archive)?;
+            orders.insert(order.to_string());
+            let fetched = work.iter().any(|(_, work)| work.handling.is_fetched());
             let next = if fetched { format!("/set-aside?order={order}") } else { format!("/pack?order={order}") };
             let then = if fetched { "then_set_aside" } else { "then_pack" };
             (format!("/pick?order={order}"), t.order(order.as_str()), next, then)
         }
+        (Walk::Wave(number), _) if !work.is_empty() => {
+            (format!("/pick?wave={number}"), t.n(t.orders, orders.len()), "/pack".to_owned(), "then_pack")
+        }
+        (Walk::Batch(number), Some(batch)) => {
+            orders.extend(batch.slots.iter().map(|slot| slot.order_id.clone()));
+            let title = format!(
+                "{}: {}",
+                filled(t.warehouse.trolley, &[("name", &batch.trolley)]),
+                t.n(t.orders, orders.len())
+            );
+            (format!("/pick?batch={number}"), title, "/pick".to_owned(), "wh_to_packing")
+        }
+        (Walk::Wave(_) | Walk::Batch(_), _) => return Err(Reject::new(Reason::UnknownWave, t.warehouse.batch_is_over)),
     };
-    let cut_off = work.iter().map(|work| work.handling.cut_off_ms()).min();
+    let number = if let Walk::Batch(number) = walk { Some(*number) } else { None };
+    let from_bins = !equipment::read(view.archive).trolleys.is_empty();
     Ok(Job {
-        orders: match of {
-            PickListOf::Wave(_) => orders.into_iter().collect(),
-            PickListOf::Order(order) => vec![order.to_string()],
-        },
-        picked: work.iter().map(|work| work.left() - work.to_pick()).sum(),
+        orders: orders.into_iter().collect(),
+        picked: work.iter().map(|(_, work)| work.left() - work.to_pick()).sum(),
         url,
         title,
-        cut_off_ms: cut_off.filter(|time| *time < i64::MAX),
-        lines,
+        cut_off_ms: work.iter().map(|(_, work)| work.handling.cut_off_ms()).min().filter(|time| *time < i64::MAX),
+        lines: walk_lines(view, work.iter().map(|(id, _)| *id).collect(), batch, number.is_some())?,
         next,
         then,
         field: "taken",
-        kind: Kind { walk: true, damaged: true, missing: true, ..Kind::default() },
+        trolley: batch.map(|batch| batch.trolley.clone()).unwrap_or_default(),
+        batch: number,
+        kind: Kind { walk: true, damaged: true, missing: true, from_bins, ..Kind::default() },
         ..Job::default()
     })
 }
 
-/// Goods for the parcel of an order.
+/// Goods for the parcel of an order. From a tote, only picked units are packed.
 ///
 /// # Errors
 /// [`Reason::UnknownOrder`]; [`Reason::ExceedsAllocation`] when the order has no units left.
-pub fn pack(view: &View<'_>, t: &Texts, order: &OrderId, desk_has_carrier: bool) -> Result<Job, Reject> {
+pub fn pack(
+    view: &View<'_>,
+    t: &Texts,
+    order: &OrderId,
+    desk_has_carrier: bool,
+    loads: &[Load],
+) -> Result<Job, Reject> {
     let mut work = view.state.work_of_order(order, view.archive)?;
     work.retain(|(_, allocation)| allocation.left() > 0 && allocation.handling.pickup_id.is_empty());
     if work.is_empty() {
         let message = format!("nothing of {} is left to send", t.order(order.as_str()));
         return Err(Reject::new(Reason::ExceedsAllocation, message));
     }
-    let line = |(id, allocation): &(AllocationId, Allocation)| Line {
-        quantity: Some(allocation.left()),
-        parts: vec![Part { allocation: id.to_string(), order: order.to_string(), quantity: allocation.left() }],
-        ..ordered_line(view, &allocation.stock_key, id.to_string())
+    let slot = loads.iter().find_map(|load| Some((&load.batch, load.batch.slot(order.as_str())?)));
+    let unpicked = |work: &Allocation| if slot.is_some() { work.to_pick() } else { 0 };
+    let line = |(id, work): &(AllocationId, Allocation)| {
+        let quantity = work.left() - unpicked(work);
+        let (short, to) =
+            if slot.is_some() { (Short::Tote, refills::pick_bin(view, &work.stock_key)) } else { Default::default() };
+        let parts = vec![Part { allocation: id.to_string(), order: order.to_string(), quantity }];
+        Line { quantity: Some(quantity), parts, short, to, ..ordered_line(view, &work.stock_key, id.to_string()) }
     };
-    let lines = work.iter().map(line).collect();
+    let lines: Vec<Line> = work.iter().map(line).collect();
+    let equipment = equipment::read(view.archive);
+    let goods =
+        work.iter().fold(Bulk::default(), |all, (_, work)| all.and(Bulk::of(view, &work.stock_key.item, work.left())));
+    let packing = Packing {
+        boxes: equipment.boxes.iter().map(|size| (size.name.clone(), size.weight_grams)).collect(),
+        proposed: equipment::box_for(&equipment, goods).map(|size| size.name.clone()).unwrap_or_default(),
+        weighs: equipment.weighs_parcels || (!equipment.boxes.is_empty() && lines.iter().any(|line| line.grams == 0)),
+        tote: slot.map(|(batch, slot)| batch.place(slot)).unwrap_or_default(),
+        unpicked: work.iter().map(|(_, work)| unpicked(work)).sum(),
+    };
+    let trolley = slot.map(|(batch, _)| batch.trolley.clone()).unwrap_or_default();
     let cut_off = work.iter().map(|(_, allocation)| allocation.handling.cut_off_ms()).min();
     // The desk buys no labels for transfers.
     let names_carrier = !desk_has_carrier || order.as_str().starts_with("transfer/");
@@ -125,13 +216,28 @@ pub fn pack(view: &View<'_>, t: &Texts, order: &OrderId, desk_has_carrier: bool)
         title: t.order(order.as_str()),
         cut_off_ms: cut_off.filter(|time| *time < i64::MAX),
         lines,
-        finish: [("do", "ship".to_owned()), ("order", order.to_string())].into(),
-        next: "/pack".to_owned(),
+        finish: [("do", "ship".to_owned()), ("order", order.to_string()), ("trolley", trolley.clone())].into(),
+        next: if trolley.is_empty() { "/pack".to_owned() } else { format!("/pack?trolley={trolley}") },
         then: "then_pack",
         field: "taken",
+        trolley,
+        packing: Some(packing),
         kind: Kind { auto: true, damaged: true, missing: true, names_carrier, ..Kind::default() },
         ..Job::default()
     })
+}
+
+/// The bin that picked units go back into.
+pub(crate) fn back_to(view: &View<'_>, key: &StockKey) -> String {
+    let has_trolleys = !equipment::read(view.archive).trolleys.is_empty();
+    let bin = has_trolleys.then(|| refills::pick_bin(view, key)).filter(|bin| !bin.is_empty());
+    bin.unwrap_or_else(|| home_bin(view, key))
+}
+
+/// The tote that holds an order's goods; empty: none.
+pub(crate) fn tote_of(batches: &[Batch], order: &str) -> String {
+    let slots = batches.iter().filter_map(|batch| Some((batch, batch.slot(order)?)));
+    slots.max_by_key(|(batch, _)| batch.number).map(|(batch, slot)| batch.place(slot)).unwrap_or_default()
 }
 
 /// Picked units that no order takes. Scripts know its fields by these names.
@@ -143,6 +249,8 @@ pub(crate) struct PutBack {
     name: String,
     item: String,
     bin: String,
+    /// Tote that the units are in; empty: none.
+    tote: String,
     units: Quantity,
     /// Name of the text that gives the reason.
     why: &'static str,
@@ -150,6 +258,7 @@ pub(crate) struct PutBack {
 
 /// The goods that a handheld's user may have to put back: their own refused picks, and anybody's cancelled ones. At most the latest 50.
 pub(crate) fn put_backs(view: &View<'_>, handheld: &str) -> Vec<PutBack> {
+    let batches = batches::stored(view.archive);
     let task = |(number, step): (u64, RefusedStep)| {
         let id: AllocationId = Form::of(&step.form).get("allocation").parse().ok()?;
         let work = view.state.open_allocation(id).cloned().or_else(|| view.archive.allocation(id))?;
@@ -159,8 +268,8 @@ pub(crate) fn put_backs(view: &View<'_>, handheld: &str) -> Vec<PutBack> {
             (true, true) => "out_cancelled_part",
             (false, _) => "out_not_needed",
         };
-        let (order, bin) = (work.order_id.to_string(), home_bin(view, &work.stock_key));
-        Some(PutBack { number, order, name, item, bin, units: step.units, why })
+        let (order, bin) = (work.order_id.to_string(), back_to(view, &work.stock_key));
+        Some(PutBack { number, tote: tote_of(&batches, &order), order, name, item, bin, units: step.units, why })
     };
     let steps = refused_steps(view.archive).into_iter().rev();
     let theirs = steps.filter(|(_, step)| step.units > 0 && (step.handheld.is_empty() || step.handheld == handheld));

@@ -11,6 +11,8 @@ import t from './texts.js';
 
 /** Age at which this handheld fetches anew what it needs out of reach. */
 const STALE = 120000;
+/** Age at which the lead's board is loaded again. */
+const BOARD_MS = 30000;
 
 const main = document.querySelector('main');
 const place = location.pathname + location.search;
@@ -50,12 +52,14 @@ async function provide() {
 
 /** Shows what a code stands for. Only at the packing table does the scan count, for the most urgent parcel. */
 async function open(code) {
-  const at = location.search ? '' : location.pathname.slice(1);
-  if (isReached()) return go(`/scan?${new URLSearchParams({ code, at })}`);
+  const table = document.querySelector('[data-trolley]');
+  const at = table ? 'pack' : location.search && location.pathname !== '/trolley' ? '' : location.pathname.slice(1).replace('trolley', 'pick');
+  const trolley = table?.dataset.trolley ?? '';
+  if (isReached()) return go(`/scan?${new URLSearchParams({ code, at, trolley })}`);
   const bundle = await store.get('bundle');
   const found = bundle?.codes[codeAmong(Object.values(bundle.codes), code)] ?? bundle?.codes[code.trim()];
   if (found?.url) return go(found.url);
-  const parcel = found?.item && at === 'pack' && (await wanting(found.item, bundle)).find(({ url }) => url.startsWith('/pack'));
+  const parcel = found?.item && at === 'pack' && (await wanting(found.item, bundle)).find((job) => job.url.startsWith('/pack') && (job.trolley ?? '') === trolley);
   if (parcel) return go(`${parcel.url}&scanned=${encodeURIComponent(code)}`);
   if (found?.item) return go(`/item?item=${encodeURIComponent(found.item)}${at === 'put-away' ? '&from=' : ''}`);
   if (!found && bundle && search(code, bundle).length) return go(`/find?q=${encodeURIComponent(code)}`);
@@ -88,6 +92,13 @@ async function showBegun() {
   main.append(el('section', {}, el('h2', {}, t('begun')), el('ul', { class: 'work' }, ...begun.map(row))));
 }
 
+/** A page from before may not know the batch that this handheld has begun since. */
+async function showBatch() {
+  const batch = await store.get('batch');
+  if (!batch || document.querySelector(`a[href="${CSS.escape(batch.url)}"]`)) return;
+  main.querySelector('.plate').after(el('ul', { class: 'work' }, el('li', {}, el('a', { class: 'main', href: batch.url }, el('b', {}, t('wh_resume')), ' ', el('small', {}, batch.title)))));
+}
+
 /** Lists from before don't show what this handheld has finished since, and the first of them is the next one. */
 async function hideDone() {
   const links = [...document.querySelectorAll('a[data-job]')];
@@ -95,7 +106,7 @@ async function hideDone() {
   const known = await store.jobs();
   const isDone = (link) => known.get(link.getAttribute('href'))?.over > Number(document.body.dataset.taken);
   for (const link of links.filter(isDone)) link.closest('li').hidden = true;
-  const first = links.find((link) => !isDone(link));
+  const first = links.find((link) => !isDone(link) && (link.closest('#orders') || !document.getElementById('orders')));
   for (const link of [...document.querySelectorAll('.reach a')].filter(isDone)) if (first) link.href = first.getAttribute('href'); else link.hidden = true;
 }
 
@@ -180,6 +191,11 @@ async function start() {
     await hideDone();
     showTeam().catch(console.error);
     if (place === '/') await showBegun();
+    if (document.body.dataset.kept && ['/', '/pick'].includes(place)) await showBatch();
+    const auto = document.querySelector('form[data-auto]');
+    // Back must not start a batch.
+    if (auto) { history.replaceState(null, '', place.replace(/&at=\w*/, '')); auto.requestSubmit(); }
+    if (document.querySelector('[data-refresh]')) setInterval(() => isReached() && !document.hidden && location.reload(), BOARD_MS);
     // Nothing can be undone from here, and the next list is to show the last pick.
     if (place === '/' && isReached()) flush();
     // The job of this address is over, and scans for it were kept.

@@ -4,6 +4,7 @@ import * as store from './store.js';
 import { ask, flush, isReached } from './send.js';
 import { answer, codeAmong, listen, plain } from './scan.js';
 import { Marks, units } from './outbound_marks.js';
+import { Parcel } from './outbound_parcel.js';
 import { appearance, el, go, picture, say, short, when } from './parts.js';
 import { follow } from './team.js';
 import t from './texts.js';
@@ -12,6 +13,11 @@ import t from './texts.js';
  * @typedef {import('./outbound_marks.js').Job} Job
  * @typedef {import('./outbound_marks.js').Line} Line
  */
+
+/** For this long after the last pick, a scan is a unit too many. Later it begins the packing. */
+const STILL_PICKING_MS = 5000;
+/** Lines of a batch that are listed below the current one. */
+const MOST_AHEAD = 12;
 
 /** @param {string} text */
 function wrong(text) {
@@ -39,6 +45,7 @@ const described = (of) => [el('p', {}, of.name, ' ', el('small', { class: 'sku' 
  */
 export async function work(job, main, foot) {
   const marks = new Marks(job);
+  const parcel = new Parcel(marks);
   const orders = job.orders ?? [];
   /** The handheld remembers the last carrier. @type {{ carrier: string, tracking: string } | null} */
   const carriage = job.names_carrier ? { carrier: await store.get('carrier') ?? '', tracking: '' } : null;
@@ -48,7 +55,9 @@ export async function work(job, main, foot) {
   const confirmed = new Set();
   /** @type {Awaited<ReturnType<typeof follow>> | undefined} */
   let team;
-  let [chosen, drawn, isLeaving] = ['', '', false];
+  let [chosen, drawn, isLeaving, isLost, markedAt] = ['', '', false, false, 0];
+  /** A line that was undone, and that only the node can bring back. */
+  let awaited = '';
   await marks.read();
 
   const left = (/** @type {Line} */ line) => marks.left().get(line.id) ?? 0;
@@ -81,25 +90,65 @@ export async function work(job, main, foot) {
    */
   async function mark(line, n, as, read) {
     await marks.add(line, n, as, read);
-    chosen = line.id;
-    if (as === 'good') say('fine', t('scanned', { name: short(line), count: line.weighed ? `${n} g` : progress(line) }));
+    [chosen, awaited, markedAt, parcel.grams] = [line.id, '', Date.now(), 0];
+    const tote = job.walk && line.to ? ` → ${line.to}` : '';
+    if (as === 'good') say('fine', t('scanned', { name: short(line), count: line.weighed ? `${n} g` : progress(line) }) + tote);
     else say('care', t(`said_${as}`, { n, name: short(line) }));
-    answer(as === 'good' && marks.total() ? 'good' : 'done');
+    // Another sound says that the next unit goes into another tote.
+    answer(as === 'good' && (tote ? left(line) : marks.total()) ? 'good' : 'done');
+    // Only the node knows the other bins.
+    if (as === 'empty') void flush();
     await shipIfFull();
   }
+
+  /** Units that will not be in this parcel, and are still to ship. */
+  const unpicked = () => parcel.packing.unpicked + units(marks.pending().filter((one) => one.as === 'repick'));
 
   /** After "Missing" or "Damaged" the parcel waits for a tap, so that a slip of the thumb can be undone. */
   async function shipIfFull() {
     if (job.walk || marks.total() || marks.last()?.as !== 'good') return;
-    if (!carriage || !carriage.carrier === !carriage.tracking) await ship();
+    if (unpicked()) say('care', t('wh_unpicked', { n: unpicked() }));
+    else if (parcel.lacksWeight) say('care', t('wh_weigh'));
+    else if (!carriage || !carriage.carrier === !carriage.tracking) await ship();
     else say('care', t(carriage.carrier ? 'scan_tracking' : 'needs_carrier'));
+  }
+
+  /** A plausible weight of a full parcel ships it. @param {string} text */
+  async function weighed(text, ships = true) {
+    if (!parcel.weigh(text)) return text.trim() ? wrong(t('wh_no_weight')) : undefined;
+    if (parcel.isOdd()) return wrong(t('wh_odd_weight', { n: parcel.expected() }));
+    say('fine', `${parcel.grams} g`);
+    return ships ? shipIfFull() : undefined;
+  }
+
+  /**
+   * Ends the batch, and goes on.
+   * @param {'batch-park' | 'batch-back'} how
+   */
+  async function endBatch(how, next = job.next) {
+    const said = await ask({ do: how, batch: job.batch ?? 0 });
+    if (!said.ok && !said.later) return wrong(said.said ?? '');
+    await store.forget('batch');
+    say(said.later ? 'care' : 'fine', said.later ? t('kept_step') : said.said ?? '', true);
+    return leave(next);
+  }
+
+  /** A scan after the last line begins the next job. @param {string} code */
+  async function goOn(code) {
+    const at = job.batch ? 'pick' : job.then === 'then_pack' ? 'pack' : '';
+    const address = `/scan?${new URLSearchParams({ code, at, trolley: job.batch ? '' : job.trolley ?? '' })}`;
+    if (job.batch && !isLost) return endBatch('batch-park', code === job.trolley ? job.next : address);
+    await flush();
+    return leave(address);
   }
 
   /** @param {string} text */
   async function scanned(text) {
     const [code, here] = [codeAmong(job.lines, text), current()];
     const line = [here, ...open(), ...job.lines].find((one) => one?.codes[code]);
-    if (!here && !marks.parcel().length && !(job.walk && line)) { await flush(); return leave(`/scan?code=${encodeURIComponent(text)}`); }
+    if (job.trolley && text.trim().toUpperCase().startsWith(`${job.trolley}-`)) return toteScanned(text.trim().toUpperCase(), here);
+    const isExtra = job.walk && line && (job.batch || job.then !== 'then_pack' || Date.now() - markedAt < STILL_PICKING_MS);
+    if (!here && !marks.parcel().length && !isExtra) return goOn(text.trim());
     if (!line) return stray(text, here);
     const n = line.weighed ? left(line) : line.codes[code];
     if (!left(line)) return wrong(t('enough', { name: short(line) }));
@@ -112,12 +161,33 @@ export async function work(job, main, foot) {
   }
 
   /**
+   * A picker may check a tote before or after its line. A packer's scan of another tote opens it, unless the parcel is begun.
+   * @param {string} code
+   * @param {Line} [here]
+   */
+  function toteScanned(code, here) {
+    const holds = (place = '') => {
+      const [first, last = first] = place.slice(place.indexOf('-') + 1).split('…').map(Number);
+      const number = Number(code.slice(code.indexOf('-') + 1));
+      return place === job.trolley || (number >= first && number <= last);
+    };
+    const before = job.lines.find((line) => line.id === marks.last()?.line);
+    const totes = job.walk ? [here?.to, before?.to] : [parcel.packing.tote];
+    if (totes.some((tote) => tote && holds(tote))) { say('fine', t('wh_right_tote')); return answer('good'); }
+    if (job.walk && (here || job.batch)) return wrong(t('wh_wrong_tote', { tote: totes.find(Boolean) ?? '' }));
+    return marks.parcel().length ? wrong(t('wh_other_tote', { tote: parcel.packing.tote })) : goOn(code);
+  }
+
+  /**
    * Answers a code that is not on the list.
    * @param {string} text
    * @param {Line} [here]
    */
   async function stray(text, here) {
     const [code, other] = [text.trim(), (await store.get('bundle'))?.codes[plain(text)]];
+    if (!job.walk && parcel.choose(code)) { say('fine', `${t('wh_box')} ${parcel.box}`); return answer('good'); }
+    if (!other && marks.parcel().length && (parcel.packing.weighs || parcel.packing.boxes.length) && parcel.weigh(code)) return weighed(code);
+    if (code === job.trolley) return answer('good');
     if (carriage?.carrier && !here && !other) {
       carriage.tracking = code.replace(/^\][A-Za-z][0-9a-z]/, '').replaceAll('\u001d', '');
       return ship();
@@ -135,7 +205,7 @@ export async function work(job, main, foot) {
    */
   async function typed(n, id = current()?.id) {
     const line = open().find((one) => one.id === id);
-    if (!line) return undefined;
+    if (!line) return marks.parcel().length && parcel.packing.weighs ? weighed(`${n}`) : undefined;
     const isWeight = line.weighed && job.walk;
     const have = isWeight ? 0 : marks.count('good', line);
     const most = isWeight ? 2 * left(line) : have + left(line);
@@ -147,17 +217,21 @@ export async function work(job, main, foot) {
   }
 
   async function undo() {
-    chosen = marks.last()?.line ?? chosen;
-    if (await marks.undo()) say('fine', t('undone')); else wrong(t('sent_before'));
+    const last = marks.last();
+    chosen = last?.line ?? chosen;
+    if (!await marks.undo()) { wrong(t('sent_before')); return; }
+    say('fine', t('undone'));
+    if (last?.as === 'empty' || last?.as === 'gone') { awaited = last.line; void flush(); }
   }
 
   async function ship() {
     if (!marks.parcel().length) return undefined;
     if (carriage?.tracking && !carriage.carrier) return wrong(t('needs_carrier'));
+    if (parcel.lacksWeight) return wrong(t('wh_weigh'));
     if (carriage) await store.put('carrier', carriage.carrier);
     draw();
-    const isPart = marks.total() > 0;
-    const said = await marks.ship({ ...carriage, part: isPart ? 'yes' : '' });
+    const isPart = marks.total() + unpicked() > 0;
+    const said = await marks.ship({ ...carriage, ...parcel.fields(), part: isPart ? 'yes' : '' });
     if (!said.ok && !said.later) return wrong(said.said ?? '');
     answer('done');
     say(said.later ? 'care' : 'fine', said.later ? t('kept', { name: job.title }) : said.said ?? '', true);
@@ -172,9 +246,12 @@ export async function work(job, main, foot) {
     // Finished lines stay, so that a unit too many is still recognised.
     const finished = job.lines.filter((line) => !fresh?.lines.some((one) => one.id === line.id)).map((line) => ({ ...line, quantity: 0, parts: [] }));
     Object.assign(job, fresh ?? { picked: 0 }, { lines: [...fresh?.lines ?? [], ...finished] });
+    if (marks.left().has(awaited)) [chosen, awaited] = [awaited, ''];
     const now = marks.left('name');
     const fewer = [...before].flatMap(([name, n]) => (n > (now.get(name) ?? 0) ? [`${n - (now.get(name) ?? 0)} × ${name}`] : []));
-    if (fewer.length && !team?.isLocked()) wrong(t('out_changed', { goods: fewer.join('; ') }));
+    isLost = Boolean(job.batch) && !fresh;
+    if (isLost) { if (fewer.length) answer('wrong'); await store.forget('batch'); }
+    else if (fewer.length && !team?.isLocked()) wrong(t('out_changed', { goods: fewer.slice(0, 3).join('; ') }));
     await dropSurplus();
   }
 
@@ -190,7 +267,7 @@ export async function work(job, main, foot) {
 
   /** @param {import('./team.js').News | null} news */
   async function heard(news) {
-    const owned = orders.filter((order) => news?.jobs[claimOf(order)]?.owned);
+    const owned = orders.filter((order) => !job.batch && news?.jobs[claimOf(order)]?.owned);
     marks.skipped = owned.length < orders.length ? owned : [];
     if (!news) return;
     // The new owner scans the parcel from its start.
@@ -241,7 +318,8 @@ export async function work(job, main, foot) {
    */
   function row(line, rest) {
     const faults = /** @type {const} */ (['bad', 'gone']).filter((kind) => marks.count(kind, line));
-    const name = [picture(line), el('span', {}, line.place && el('b', { class: 'bin' }, line.place), ` ${line.name} `, el('small', {}, line.sku ?? line.item))];
+    const small = [line.sku ?? line.item, job.walk && line.to].filter(Boolean).join(' → ');
+    const name = [picture(line), el('span', {}, line.place && el('b', { class: 'bin' }, line.place), ` ${line.name} `, el('small', {}, small))];
     const choose = () => inTurn(() => { chosen = line.id; scrollTo(0, 0); });
     return el('li', { class: 'goods-row' }, rest ? el('button', { type: 'button', class: 'name', onclick: choose }, ...name) : el('span', {}, ...name),
       el('b', {}, job.walk ? `${rest}` : progress(line, rest)),
@@ -270,21 +348,25 @@ export async function work(job, main, foot) {
   /** @param {Line} line */
   function picking(line) {
     const [all, rest] = [marks.left(), open().filter((one) => one !== line)];
+    const ahead = job.batch ? rest.slice(0, MOST_AHEAD) : rest;
     const n = line.weighed ? `${marks.balance().parts.find((part) => part.line === line)?.quantity} g` : left(line);
     const head = t(line.place ? (marks.count('good', line) ? 'take_more' : 'take') : 'take_loose', { n });
     return [
-      plate(head, line.place || (line.weighed ? `${n}` : `${n} ×`), ...described(line)), field(line),
-      rest.length ? el('section', {}, el('h2', {}, t('then')), el('ol', { class: 'lines' }, ...rest.map((one) => row(one, all.get(one.id) ?? 0)))) : null,
+      plate(head, line.place || (line.weighed ? `${n}` : `${n} ×`), line.to ? el('p', { class: 'tote' }, `${t('wh_into')} `, el('b', {}, line.to)) : null, ...described(line)), field(line),
+      rest.length ? el('section', {}, el('h2', {}, t('then')), el('ol', { class: 'lines' }, ...ahead.map((one) => row(one, all.get(one.id) ?? 0)))) : null,
+      rest.length > ahead.length ? el('p', {}, t('wh_more_lines', { n: rest.length - ahead.length })) : null,
       el('p', {}, job.title, job.cut_off_ms ? `, ${t('by', { time: when(job.cut_off_ms) })}` : ''),
+      job.batch ? button('wh_give_back', () => endBatch('batch-back')) : null,
     ];
   }
 
   /** @param {Line} [line] */
   function packing(line) {
-    const [all, n] = [marks.left(), marks.count('good')];
+    const [all, n, { tote }] = [marks.left(), marks.count('good'), parcel.packing];
     const lines = job.lines.filter((one) => all.has(one.id) || marks.pending(marks.since).some((each) => each.line === one.id));
     return [
-      plate(job.title, t('count_of', { n, of: n + marks.total() }), ...(line ? described(line) : [])), line && field(line),
+      plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote)), ...(line ? described(line) : [])), line && field(line),
+      parcel.controls((name) => asOwner(() => parcel.choose(name)), (text, isEntered) => asOwner(() => weighed(text, isEntered))),
       el('ol', { class: 'lines' }, ...lines.map((one) => row(one, all.get(one.id) ?? 0))), carrierFields(),
       el('p', {}, line && t('scan_each'), ' ', el('a', { href: `/parcel?order=${encodeURIComponent(job.finish.order)}` }, t('out_papers'))),
     ];
@@ -293,25 +375,35 @@ export async function work(job, main, foot) {
   function ending() {
     const lacking = marks.count('gone') + marks.count('bad');
     const hasGoods = job.walk && (job.picked ?? 0) + units(marks.pending().filter((one) => one.as === 'good')) > marks.balance().surplus;
-    const head = lacking ? t('out_short', { n: lacking }) : t(hasGoods && marks.count('good') ? 'all_picked' : 'out_nothing_left');
-    const [then, next] = hasGoods ? [job.then, job.next] : ['then_home', location.pathname];
-    const onward = async (/** @type {Event} */ event) => { event.preventDefault(); await flush(); leave(next); };
+    const head = isLost ? t('wh_lost') : lacking ? t('out_short', { n: lacking }) : t(hasGoods && (job.batch || marks.count('good')) ? 'all_picked' : 'out_nothing_left');
+    const [then, next] = hasGoods && !isLost ? [job.then, job.next] : ['then_home', job.walk ? location.pathname : job.next];
+    const onward = async (/** @type {Event} */ event) => {
+      event.preventDefault();
+      if (job.batch && !isLost) return inTurn(() => endBatch('batch-park'));
+      if (job.url === (await store.get('batch'))?.url) await store.forget('batch');
+      await flush();
+      return leave(next);
+    };
+    const isCounted = job.lines.some((line) => (line.short ?? 'item') === 'item' && marks.count('gone', line));
     return [
-      [plate(head, t(then), el('p', {}, job.title)), marks.count('gone') ? el('p', {}, t('out_count_follows')) : null],
+      [plate(head, t(then), el('p', {}, job.title)), isCounted ? el('p', {}, t('out_count_follows')) : null],
       [el('a', { class: 'button main', href: next, onclick: onward }, t(then))],
     ];
   }
 
-  /** @param {Line} [line] */
+  /** Every button keeps its place from line to line. @param {Line} [line] */
   function actions(line) {
     if (!line) return [button('ship', ship, '', 'main')];
     const spare = (/** @type {Line} */ one) => one.spare - units(marks.pending().filter((each) => each.as === 'swap' && each.line === one.id));
+    const rest = left(line);
+    const all = el('button', { type: 'button', id: 'do-all', onclick: () => asOwner(on(line, (one) => mark(one, left(one), 'good'))) }, t('wh_all', { n: rest }));
+    // Lots and serial numbers are read from each unit.
+    all.disabled = rest < 2 || line.weighed || line.tracked;
     return [
       button('damaged', on(line, (one) => mark(one, 1, spare(one) > 0 ? 'swap' : 'bad')), t('set_aside_one')),
-      button('missing', on(line, (one) => mark(one, left(one), 'gone')), t('not_there', { n: left(line) })),
-      // "Add 1" keeps the bottom corner, so that a second tap can't hit another button.
-      el('div', { class: job.walk ? 'last-row' : 'last-row pair' },
-        marks.parcel().length ? button('out_ship_part', ship, t('out_rest_follows', { n: marks.total() })) : null,
+      button('missing', on(line, (one) => mark(one, left(one), one.short === 'bin' ? 'empty' : one.short === 'tote' ? 'repick' : 'gone')), t('not_there', { n: rest })),
+      el('div', { class: 'last-row pair' },
+        job.walk ? all : marks.parcel().length ? button('out_ship_part', ship, t('out_rest_follows', { n: marks.total() })) : null,
         line.weighed ? null : button('out_add_one', on(line, (one) => mark(one, 1, 'good')))),
     ];
   }
@@ -321,7 +413,7 @@ export async function work(job, main, foot) {
     const order = task.order.replace('transfer/', '');
     const goods = described(job.lines.find((line) => line.item === task.item) ?? task);
     return [
-      [el('p', { class: 'said stop', role: 'alert' }, t(task.why, { order })), plate(t('out_put_back'), `${task.units} ×`, task.bin && el('p', {}, t('in_bin', { bin: task.bin })), ...goods)],
+      [el('p', { class: 'said stop', role: 'alert' }, t(task.why, { order })), plate(t('out_put_back'), `${task.units} ×`, task.bin && el('p', {}, t('in_bin', { bin: task.bin })), ...goods, task.tote && el('p', { class: 'tote' }, t('wh_from_tote', { tote: task.tote })))],
       [el('button', { type: 'button', class: 'main', id: `task-${task.number}`, onclick: () => inTurn(() => confirm(task.number)) }, t('out_is_back'))],
     ];
   }
@@ -333,10 +425,11 @@ export async function work(job, main, foot) {
     const isOver = !line && !marks.parcel().length;
     const [content, buttons] = isOver ? ending() : [line && job.walk ? picking(line) : packing(line), actions(line)];
     const name = job.lines.find((one) => one.id === last?.line)?.name.split(',')[0] ?? '';
-    // Undo keeps its place after its step is sent, so that no other button moves under the thumb.
-    const small = last && (last.as === 'good' ? `${last.n} × ${name}` : t(`undo_${last.as}`));
-    const back = marks.pending(marks.since).length ? button('undo', undo, small) : null;
-    return [[...content, isReached() ? null : el('p', {}, t('go_on'))], [back, ...buttons]];
+    const back = button('undo', undo, last && (last.as === 'good' ? `${last.n} × ${name}` : t(`undo_${last.as}`)));
+    back.toggleAttribute('disabled', !last || isLost);
+    // The next order is the way on, and not a colleague's parcel.
+    const foot = team?.isLocked() && !job.walk ? [el('a', { class: 'button main', href: job.next }, t('wh_next_order'))] : [back, ...buttons];
+    return [[...content, isReached() ? null : el('p', {}, t('go_on'))], foot];
   }
 
   /** Replaces only what differs, so that news does not wipe a field or swallow a tap. */
@@ -344,7 +437,7 @@ export async function work(job, main, foot) {
     if (isLeaving) return;
     const focused = document.activeElement?.id ?? '';
     const [content, buttons] = view().map((parts) => parts.flatMap((part) => (part ? [part] : [])));
-    const text = (/** @type {Element[]} */ parts) => parts.map((part) => part.id + part.textContent).join();
+    const text = (/** @type {Element[]} */ parts) => parts.map((part) => part.id + part.textContent + part.querySelectorAll(':disabled').length + part.hasAttribute('disabled')).join();
     const isNew = text(content) !== drawn;
     drawn = text(content);
     if (isNew) main.replaceChildren(...content);
@@ -354,7 +447,10 @@ export async function work(job, main, foot) {
   }
 
   draw();
-  const following = follow(job, { claims: orders.map(claimOf), changed: (fresh) => inTurn(() => changed(fresh)), heard: (news) => inTurn(() => heard(news)) });
+  if (job.walk && !job.url.startsWith('/pick?order=')) await store.put('batch', { url: job.url, title: job.title });
+  // A batch belongs to its picker by the node's record.
+  const claims = job.batch ? { claims: [job.url], shared: true } : { claims: orders.map(claimOf) };
+  const following = follow(job, { ...claims, changed: (fresh) => inTurn(() => changed(fresh)), heard: (news) => inTurn(() => heard(news)) });
   // Scans wait for the first news, which says whether somebody else has the job.
   const ready = following.then((found) => { team = found; return inTurn(dropSurplus); });
   listen((text) => ready.then(() => asOwner(() => scanned(text))), (n) => ready.then(() => asOwner(() => typed(n))));

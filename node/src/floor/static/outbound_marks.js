@@ -6,14 +6,19 @@ import { ask, keep } from './send.js';
 /**
  * @typedef {{ allocation: string, order?: string, quantity: number }} Part
  * @typedef {import('./parts.js').Looks & { id: string, key: string, name: string, item: string, place?: string, quantity: number, parts: Part[],
- *   codes: Record<string, number>, spare: number, tracked: boolean, weighed: boolean }} Line
+ *   codes: Record<string, number>, spare: number, tracked: boolean, weighed: boolean, to?: string, grams?: number,
+ *   short?: 'item' | 'last_bin' | 'bin' | 'tote' }} Line
+ * @typedef {{ boxes: [string, number][], proposed: string, weighs: boolean, tote: string, unpicked: number }} Packing
  * @typedef {{ url: string, title: string, taken: number, lines: Line[], orders?: string[], picked?: number, cut_off_ms?: number, next: string,
- *   then: string, finish: Record<string, string>, walk: boolean, names_carrier: boolean }} Job
- * @typedef {'good' | 'swap' | 'bad' | 'gone'} Kind `swap`: damaged, and replaced from the shelf.
- * @typedef {{ line: string, n: number, as: Kind, allocation?: string, read?: string, steps?: number[] }} Mark Without steps: in the open parcel.
+ *   then: string, finish: Record<string, string>, walk: boolean, names_carrier: boolean, from_bins?: boolean, trolley?: string, batch?: number,
+ *   packing?: Packing }} Job
+ * @typedef {'good' | 'swap' | 'bad' | 'gone' | 'empty' | 'repick'} Kind `swap`: damaged, and replaced from the shelf. `empty`: missing, and in
+ *   another bin. `repick`: missing in a tote.
+ * @typedef {Record<string, string | number>} Step
+ * @typedef {{ line: string, n: number, as: Kind, allocation?: string, read?: string, steps?: number[], back?: Step[], quiet?: boolean,
+ *   closed?: boolean }} Mark Without steps: in the open parcel. `back` undoes its steps once they are sent, and it is then `closed`. A mark that
+ *   undoes another has a negative `n`; it is `quiet` if only the node can tell where the work then lies.
  */
-
-const STEPS = { good: 'pick', bad: 'damaged', gone: 'missing' };
 
 /** @param {Mark[]} marks */
 export const units = (marks) => marks.reduce((all, mark) => all + mark.n, 0);
@@ -82,7 +87,13 @@ export class Marks {
     const partsOf = (/** @type {Line} */ line) => (line.parts.length ? line.parts : [{ allocation: line.id, quantity: line.quantity }]);
     const parts = this.job.lines.flatMap((line) => partsOf(line).map((/** @type {Part} */ part) => ({ ...part, line })));
     let surplus = 0;
-    for (const mark of this.pending().filter((one) => one.as !== 'swap')) {
+    for (const mark of this.pending().filter((one) => one.as !== 'swap' && !one.quiet)) {
+      const line = mark.n < 0 && this.job.lines.find((one) => one.id === mark.line);
+      if (line) {
+        const part = parts.find((one) => one.line === line && one.allocation === mark.allocation);
+        if (part) part.quantity -= mark.n; else parts.push({ allocation: mark.allocation ?? '', quantity: -mark.n, line });
+        continue;
+      }
       const fitting = parts.filter((part) => (mark.allocation ? part.allocation === mark.allocation : part.line.id === mark.line));
       let rest = mark.n;
       // Other people's picks may have moved the work to another bin.
@@ -118,36 +129,64 @@ export class Marks {
    */
   async add(line, n, as, read) {
     if (as === 'good' && !this.job.walk) return this.replace([...this.all, { line: line.id, n, as, read }]);
-    const parts = this.balance().parts.filter((part) => part.line === line);
+    const isOfBin = as === 'empty' || (as === 'gone' && line.short === 'last_bin');
+    // An empty bin is empty for every tote.
+    const parts = this.balance().parts.filter((part) => part.line === line || (isOfBin && part.line.key === line.key && part.line.place === line.place));
     const isWeighed = as === 'good' && line.weighed;
     // A weighed piece settles one part, whether it is lighter or heavier.
-    let rest = isWeighed ? parts[0].quantity : n;
-    const marks = parts.map(({ allocation, quantity }) => {
+    let rest = isOfBin ? Infinity : isWeighed ? parts[0].quantity : n;
+    const marks = parts.map(({ allocation, quantity, line: { id } }) => {
       const used = Math.min(rest, quantity);
       rest -= used;
-      return { line: line.id, n: used, as, allocation };
+      return { line: id, n: used, as, allocation };
     }).filter((mark) => mark.n > 0);
-    const list = marks.map(({ allocation, n: quantity }) => {
-      if (as === 'swap') return Object.entries({ do: as, item: line.key, bin: line.place ?? '', quantity });
-      return Object.entries(isWeighed ? { do: 'weigh', allocation, grams: n } : { do: STEPS[as], allocation, quantity });
-    });
-    await keep(list, (steps) => { this.all.push(...marks.map((mark) => ({ ...mark, steps }))); return this.notes(); });
+    const goods = { item: line.key, bin: line.place ?? '' };
+    /** @type {[Step, Step?][]} */
+    const pairs = isOfBin ? [[{ do: 'empty-bin', ...goods }, { do: 'bin-not-empty', ...goods }]]
+      : marks.map(({ allocation, n: quantity }) => (isWeighed ? [{ do: 'weigh', allocation, grams: n }] : this.stepOf(line, as, { allocation, quantity })));
+    const back = pairs.flatMap(([, inverse]) => inverse ?? []);
+    const noted = (/** @type {number[]} */ steps) => { this.all.push(...marks.map((mark) => ({ ...mark, steps, back }))); return this.notes(); };
+    await keep(pairs.map(([step]) => Object.entries(step)), noted, as !== 'good' || !back.length);
     return undefined;
   }
 
-  /** The last mark, unless it is known to be sent. */
+  /**
+   * A step, and the one that undoes it, if any.
+   * @param {Line} line
+   * @param {Kind} as
+   * @param {{ allocation: string, quantity: number }} units
+   * @returns {[Step, Step?]}
+   */
+  stepOf(line, as, units) {
+    const { from_bins: fromBins, batch = '', trolley = '' } = this.job;
+    if (as === 'swap') return [{ do: as, item: line.key, bin: line.place ?? '', quantity: units.quantity }];
+    if (as === 'bad' || as === 'gone') return [{ do: as === 'bad' ? 'damaged' : 'missing', ...units }];
+    const bin = (as === 'repick' ? line.to : fromBins && line.place) || '';
+    const [pick, unpick] = [{ do: 'pick', ...units, bin, batch }, { do: 'unpick', ...units, bin }];
+    return as === 'repick' ? [{ ...unpick, at: 'pack', trolley }, pick] : [pick, unpick];
+  }
+
+  /** The latest mark of this visit that may still be undone. */
   last() {
-    const last = this.pending().at(-1);
+    const isOpen = (/** @type {Mark} */ mark) => mark.n > 0 && !mark.closed && (mark.back?.length || isAfter(mark, this.job.taken));
+    const last = this.pending(this.since).filter(isOpen).at(-1);
     return last?.steps && last.as === 'good' && !this.job.walk ? undefined : last;
   }
 
-  /** Takes the last mark back. Returns whether its steps were still unsent. */
+  /** Takes the last mark back: its steps are dropped, or else undone by others. Returns whether that was possible. */
   async undo() {
     const last = this.last();
     if (!last) return false;
-    const { steps } = last;
+    const { steps, back = [] } = last;
     if (!steps) { await this.replace(this.all.filter((mark) => mark !== last)); return true; }
-    return store.undo(steps, () => { this.all = this.all.filter((mark) => mark.steps?.[0] !== steps[0]); return this.notes(); });
+    const group = this.all.filter((mark) => mark.steps?.[0] === steps[0]);
+    if (await store.undo(steps, () => { this.all = this.all.filter((mark) => !group.includes(mark)); return this.notes(); })) return true;
+    for (const mark of group) mark.closed = true;
+    if (!back.length) { await this.replace(this.all); return false; }
+    const quiet = last.as !== 'good' && !isAfter(last, this.job.taken);
+    const inverse = (/** @type {number[]} */ numbers) => group.map(({ line, n, as, allocation }) => ({ line, n: -n, as, allocation, steps: numbers, quiet }));
+    await keep(back.map((step) => Object.entries(step)), (numbers) => { this.all.push(...inverse(numbers)); return this.notes(); });
+    return true;
   }
 
   /**

@@ -61,8 +61,12 @@ export function steps(ask, answer) {
     const then = fields.find(([name]) => name === 'then')?.[1] ?? '/';
     document.querySelectorAll('button').forEach((button) => { button.disabled = true; });
     const said = await ask(fields.filter(([name]) => name !== 'then'));
-    document.querySelectorAll('button').forEach((button) => { button.disabled = false; });
-    if (!said.ok && !said.later) { say('stop', said.said); answer('wrong'); return; }
+    if (!said.ok && !said.later) {
+      document.querySelectorAll('button').forEach((button) => { button.disabled = false; });
+      say('stop', said.said);
+      answer('wrong');
+      return;
+    }
     answer('done');
     say(said.later ? 'care' : 'fine', said.later ? t('kept_step') : said.said, true);
     go(said.go ?? then);

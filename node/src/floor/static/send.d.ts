@@ -7,7 +7,7 @@ export interface Answer { ok?: boolean; later?: boolean; half?: boolean; anyway?
 
 export function send(): Promise<void>;
 export function made(fields: Fields): Promise<object>;
-export function keep(list: Fields[], noted?: Noted): Promise<number[]>;
+export function keep(list: Fields[], noted?: Noted, lasts?: boolean): Promise<number[]>;
 export function flush(): Promise<void>;
 export function ask(fields: Fields, noted?: Noted, more?: { refused?: () => Notes; then?: Fields | null }): Promise<Answer>;
 export function heard(answers: boolean): void;

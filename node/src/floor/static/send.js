@@ -55,8 +55,8 @@ async function run() {
   for (;;) {
     const { first, last } = await store.queue();
     if (!first) return;
-    // The last step may still be undone. A clock that was set back does not hold it up.
-    const left = first.after === last.after ? first.after - Date.now() : 0;
+    // The last step may still be undone, and so may one that has lasting effects. A clock that was set back does not hold it up.
+    const left = first.after === last.after || (first.lasts && last.after) ? first.after - Date.now() : 0;
     if (left > 0 && left <= UNDONE_WITHIN) {
       clearTimeout(alarm);
       alarm = setTimeout(send, left + 50);
@@ -101,10 +101,10 @@ const ticket = async () => (await isKnown && await store.ticket()) || body.ticke
 /** A step as it is kept. */
 export const made = async (fields, more = {}) => ({ fields, made: Date.now(), after: 0, asked: '', ticket: await ticket(), ...more });
 
-/** Keeps steps, to be sent when they can't be undone any more; gives their numbers. */
-export async function keep(list, noted) {
+/** Keeps steps, to be sent when they can't be undone any more; gives their numbers. With `lasts`, they wait even when others follow. */
+export async function keep(list, noted, lasts = false) {
   const after = Date.now() + UNDONE_WITHIN;
-  const numbers = await store.add(await Promise.all(list.map((fields) => made(fields, { after }))), noted);
+  const numbers = await store.add(await Promise.all(list.map((fields) => made(fields, { after, lasts }))), noted);
   show();
   send();
   return numbers;

@@ -8,8 +8,8 @@ import t from './texts.js';
 
 /**
  * @typedef {{ names: string[], owned: boolean }} Others
- * @typedef {{ number: number, order: string, name: string, item: string, bin: string, units: number, why: string }} PutBack
- * @typedef {{ jobs: Record<string, Others | undefined>, position: number, taken: number, put_back: PutBack[] }} News
+ * @typedef {{ number: number, order: string, name: string, item: string, bin: string, tote?: string, units: number, why: string }} PutBack
+ * @typedef {{ jobs: Record<string, Others | undefined>, position: number, taken: number, batches?: string, put_back: PutBack[] }} News
  */
 
 const PERIOD_MS = 2000;
@@ -58,7 +58,7 @@ export async function showTeam() {
       const others = news?.jobs[link.getAttribute('href') ?? ''];
       notes[at].textContent = others ? t('team_works', people(others.names)) : '';
     });
-    const free = links.find((link, at) => !notes[at].textContent && !link.closest('[hidden]'));
+    const free = links.find((link, at) => !notes[at].textContent && !link.closest('[hidden]') && (link.closest('#orders') || !document.getElementById('orders')));
     if (free) document.querySelector('a[data-first]')?.setAttribute('href', free.getAttribute('href') ?? '');
     if (!links.length && news && isSent) return;
     await pause(PERIOD_MS);
@@ -104,10 +104,10 @@ export async function follow(job, { shared = false, claims = [job.url], changed,
     draw();
     // Steps that wait to be undone would be hidden from the others.
     if (!shared && others().length) await flush();
-    if (got && changed && version !== `${got.position} ${got.taken}`) {
+    if (got && changed && version !== `${got.position} ${got.taken} ${got.batches}`) {
       const text = await jobText(job.url);
       // A refusal may pass, so it is asked again.
-      if (text) version = `${got.position} ${got.taken}`;
+      if (text) version = `${got.position} ${got.taken} ${got.batches}`;
       if (text !== null && text !== known) { known = text; await changed(text ? JSON.parse(text) : null); }
     }
     await heard?.(news);

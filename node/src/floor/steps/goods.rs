@@ -1,17 +1,20 @@
 //! Steps for the site's goods: receiving, bins, and resolving refused steps.
 
-use stockmesh_node_core::site::Label;
+use stockmesh_node_core::site::{self, Label};
 use stockmesh_proto::common::v1::{Condition, UnitGroup};
 use stockmesh_proto::feed::v1::{Bin, InboundKind, ReceiptKind, ReceiptLine};
 use stockmesh_proto::node::v1::*;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{AllocationId, Reason, Reject};
 
-use super::{Doing, Done};
-use crate::floor::scan::page_of;
+use super::{Doing, Done, Form};
+use crate::engine::handhelds::refused_steps;
+use crate::floor::jobs::out::back_to;
+use crate::floor::scan::{Place, target_of};
 use crate::floor::stock::deliveries::{address, outstanding};
 use crate::floor::texts::filled;
 use crate::grpc::parse::stock_key_of_token;
+use crate::warehouse::{equipment, refills};
 use crate::writer::{RefusedChange, View};
 
 /// The delivery that a step is about.
@@ -160,16 +163,18 @@ pub(super) async fn put(doing: &Doing<'_>) -> Result<Done, Reject> {
 
 /// Creates a bin. It takes the zone of the bin before it by name, and follows that one on the picking route.
 pub(super) async fn new_bin(doing: &Doing<'_>) -> Result<Done, Reject> {
-    let t = doing.t();
+    let (t, is_reserve) = (doing.t(), doing.form.get("kind") == "reserve");
     let name = Label::new(doing.form.get("bin"), "bin")
         .map_err(|reject| Reject::new(reject.reason, t.inbound.bin_name).field("bin"))?;
     let look = move |view: &View<'_>| {
         let spellings = [name.to_string(), name.as_str().to_uppercase(), name.as_str().to_lowercase()];
-        if spellings.iter().any(|code| page_of(view, code, "").is_ok()) {
+        if spellings.iter().any(|code| target_of(view, code, &Place::default()).is_ok()) {
             return Err(Reject::new(Reason::CodeInUse, t.inbound.name_taken).field("bin"));
         }
         let before = view.state.site().bin_before(&name);
-        let (zone, walk_order) = before.map(|bin| (bin.zone.to_string(), bin.walk_order)).unwrap_or_default();
+        let zone = before.filter(|bin| !bin.is_reserve()).map(|bin| bin.zone.to_string()).unwrap_or_default();
+        let zone = if is_reserve { site::Bin::RESERVE.to_owned() } else { zone };
+        let walk_order = before.map_or(0, |bin| bin.walk_order);
         Ok(Bin { bin: name.to_string(), zone, accessible: before.is_some_and(|bin| bin.accessible), walk_order })
     };
     let set = vec![doing.floor.look(doing.person, "StockService/SetBins", look).await?];
@@ -184,8 +189,30 @@ pub(super) async fn new_bin(doing: &Doing<'_>) -> Result<Done, Reject> {
 pub(super) async fn put_right(doing: &Doing<'_>) -> Result<Done, Reject> {
     let number = doing.form.number("refused")?.unsigned_abs();
     let node = &doing.floor.hosted(&doing.person.node)?.node;
+    let (node_name, request_id) = (doing.site(), doing.request_id.clone());
+    if let Some(request) = node.read(move |view| Ok(put_back(view, number))).await? {
+        doing.before().call(PutAwayStockRequest { node: node_name, request_id, ..request }).await?;
+    }
     match node.refused(RefusedChange::Settle(number)).await {
         Err(reject) if reject.reason != Reason::UnknownRefusedStep => Err(reject),
         _ => Done::said(doing.t().said_put_right),
     }
+}
+
+/// The move that books a task's units into their bin again, where picks take them off its record. Other people's picks stay out of it.
+fn put_back(view: &View<'_>, number: u64) -> Option<PutAwayStockRequest> {
+    let (_, task) = refused_steps(view.archive).into_iter().find(|(known, _)| *known == number)?;
+    let id: AllocationId = Form::of(&task.form).get("allocation").parse().ok()?;
+    let key = view.state.open_allocation(id).cloned().or_else(|| view.archive.allocation(id))?.stock_key.clone();
+    let spare = refills::unbinned(view, &key) - refills::picked(view).get(&key).unwrap_or(&0);
+    let (quantity, to_bin) = (task.units.min(spare), back_to(view, &key));
+    let has_serials = view.state.item(&key.item)?.attributes.as_ref().is_some_and(|known| known.track_serials);
+    let is_moved =
+        quantity > 0 && !to_bin.is_empty() && !has_serials && !equipment::read(view.archive).trolleys.is_empty();
+    is_moved.then(|| PutAwayStockRequest {
+        stock_key: Some((&key).into()),
+        quantity,
+        to_bin,
+        ..PutAwayStockRequest::default()
+    })
 }

@@ -11,6 +11,7 @@
 //!
 //! Must not know: pages.
 
+mod batches;
 mod counter;
 mod counts;
 mod drawer;
@@ -18,6 +19,7 @@ mod findings;
 mod goods;
 mod held;
 mod out;
+mod parcels;
 mod returns;
 
 use std::sync::Arc;
@@ -35,6 +37,7 @@ use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
 
 use super::Floor;
 use super::inside::Inside;
+use super::pace::Units;
 use super::page::{redirect, refused};
 use super::people::{Person, made_by, path, signed_in};
 use super::texts::{LANGUAGES, Texts};
@@ -125,7 +128,7 @@ impl Form {
     fn told(&self) -> String {
         let way = ["handheld", "number", "made", "now", "ticket", "waits", "request", "then"];
         // The units of picks add up: they are kept apart.
-        let is_kept_apart = |name: &str| name == "quantity" && self.get("do") == "pick";
+        let is_kept_apart = |name: &str| ["quantity", "bin", "batch"].contains(&name) && self.get("do") == "pick";
         let told = self.0.iter().filter(|(name, _)| !way.contains(&name.as_str()) && !is_kept_apart(name));
         // A gift card's number is as good as money.
         let told = told.filter(|(name, _)| !name.starts_with("card."));
@@ -209,6 +212,10 @@ impl Doing<'_> {
         self.floor.inside(self.person, None)
     }
 
+    fn worked(&self, units: Units) {
+        self.floor.pace.note(&self.person.node, self.person.name(), self.made_ms, units);
+    }
+
     /// Name of the site.
     fn site(&self) -> String {
         self.person.node.to_string()
@@ -234,10 +241,17 @@ impl Doing<'_> {
             "swap" => out::swap(self).await,
             "damaged" => out::damaged(self).await,
             "missing" => out::missing(self).await,
-            "ship" => out::ship(self).await,
+            "unpick" => out::unpick(self).await,
+            "empty-bin" => out::empty_bin(self).await,
+            "bin-not-empty" => out::bin_not_empty(self).await,
+            "batch-start" => batches::start(self).await,
+            "batch-park" | "batch-back" | "batch-clear" => batches::end(self).await,
+            "equipment" => batches::equip(self).await,
+            "ship" => parcels::ship(self).await,
             "wave" => out::wave(self).await,
-            "label" => out::label_again(self).await,
-            "slip" => out::slip(self).await,
+            "label" => parcels::label_again(self).await,
+            "slip" => parcels::slip(self).await,
+            "customs" => parcels::customs(self).await,
             "bag" => out::bag_again(self).await,
             "set-aside" => out::set_aside(self).await,
             "hand-over" => out::hand_over(self).await,
@@ -308,7 +322,10 @@ pub(super) fn is_later(reject: &Reject) -> bool {
 }
 
 /// Takes a step, from a form or from a handheld.
-pub async fn take(State(floor): State<Arc<Floor>>, headers: HeaderMap, form: Form) -> Response {
+pub async fn take(State(floor): State<Arc<Floor>>, headers: HeaderMap, mut form: Form) -> Response {
+    if ["ship", "label"].contains(&form.get("do")) {
+        form.0.push(("station".to_owned(), super::packing::station(&headers)));
+    }
     if form.get("handheld").is_empty() {
         return of_form(&floor, &headers, &form).await;
     }

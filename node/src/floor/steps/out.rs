@@ -1,4 +1,4 @@
-//! Outbound steps: picking, packing, labels, pickups.
+//! Outbound steps: picking and pickups.
 
 use ring::rand::{SecureRandom, SystemRandom};
 use stockmesh_proto::common::v1::{AllocationId as WireId, Condition, UnitGroup};
@@ -7,10 +7,10 @@ use stockmesh_proto::node::v1::*;
 use stockmesh_types::{AllocationId, Reason, Reject};
 
 use super::{Doing, Done};
-use crate::floor::printers::Printer;
-use crate::floor::texts::filled;
-use crate::floor::{parcels, pickups};
+use crate::floor::pace::Units;
+use crate::floor::pickups;
 use crate::grpc::parse::stock_key_of_token;
+use crate::warehouse::batches;
 
 /// Time allowed for a wave whose orders have no carrier cut-off.
 const WALK_MS: i64 = 3_600_000;
@@ -21,12 +21,66 @@ fn allocation(text: &str) -> Result<Option<WireId>, Reject> {
     Ok(Some(text.parse::<AllocationId>().map_err(|reject| reject.field("allocation"))?.into()))
 }
 
+/// A pick for a trolley that its order has left is in the wrong tote.
+async fn check_batch(doing: &Doing<'_>) -> Result<(), Reject> {
+    let Some(number) = doing.form.optional("batch")? else { return Ok(()) };
+    let id: AllocationId = doing.form.get("allocation").parse()?;
+    let has_left = doing.floor.hosted(&doing.person.node)?.node.read(move |view| {
+        let (Some(work), all) = (view.state.open_allocation(id), batches::stored(view.archive)) else {
+            return Ok(false);
+        };
+        Ok(!all.iter().any(|batch| batch.number == number && batch.slot(work.order_id.as_str()).is_some()))
+    });
+    if has_left.await? {
+        Err(Reject::new(Reason::ExceedsAllocation, "the order is not on this trolley any more"))
+    } else {
+        Ok(())
+    }
+}
+
 pub(super) async fn pick(doing: &Doing<'_>) -> Result<Done, Reject> {
-    let quantity = doing.form.number("quantity")?;
+    let (quantity, bin) = (doing.form.number("quantity")?, doing.form.get("bin").to_owned());
     let allocation = allocation(doing.form.get("allocation"))?;
-    let request = PickItemsRequest { node: doing.site(), request_id: doing.request_id.clone(), allocation, quantity };
-    doing.node().call(request).await?;
+    check_batch(doing).await?;
+    let (node, request_id) = (doing.site(), doing.request_id.clone());
+    doing.node().call(PickFromBinRequest { node, request_id, allocation, quantity, bin }).await?;
+    doing.worked(Units { pick: quantity, pack: 0 });
     Done::said(doing.t().n(doing.t().said_picked, quantity))
+}
+
+/// Takes a pick back: its picker has changed their mind, or a packer has not found the units in the tote.
+pub(super) async fn unpick(doing: &Doing<'_>) -> Result<Done, Reject> {
+    let (quantity, bin) = (doing.form.number("quantity")?, doing.form.get("bin").to_owned());
+    let allocation = allocation(doing.form.get("allocation"))?;
+    let (node, request_id) = (doing.site(), doing.request_id.clone());
+    if doing.form.get("at") == "pack" {
+        super::batches::park(doing).await?;
+    }
+    doing.node().call(UnpickItemsRequest { node, request_id, allocation, quantity, bin }).await?;
+    if doing.form.get("at") != "pack" {
+        doing.worked(Units { pick: -quantity, pack: 0 });
+    }
+    Done::said(doing.t().undone)
+}
+
+pub(super) async fn empty_bin(doing: &Doing<'_>) -> Result<Done, Reject> {
+    let (stock_key, bin) =
+        (Some((&stock_key_of_token(doing.form.get("item"))?).into()), doing.form.get("bin").to_owned());
+    doing
+        .node()
+        .call(ReportEmptyBinRequest { node: doing.site(), request_id: doing.request_id.clone(), stock_key, bin })
+        .await?;
+    Done::said(doing.t().warehouse.said_empty)
+}
+
+pub(super) async fn bin_not_empty(doing: &Doing<'_>) -> Result<Done, Reject> {
+    let (stock_key, bin) =
+        (Some((&stock_key_of_token(doing.form.get("item"))?).into()), doing.form.get("bin").to_owned());
+    doing
+        .node()
+        .call(WithdrawEmptyBinRequest { node: doing.site(), request_id: doing.request_id.clone(), stock_key, bin })
+        .await?;
+    Done::said(doing.t().undone)
 }
 
 pub(super) async fn weigh(doing: &Doing<'_>) -> Result<Done, Reject> {
@@ -85,17 +139,8 @@ pub(super) async fn missing(doing: &Doing<'_>) -> Result<Done, Reject> {
     Done::said(doing.t().said_missing)
 }
 
-/// The carrier and tracking number that the packer named; both may be empty.
-fn named_carrier(doing: &Doing<'_>) -> Result<(String, String), Reject> {
-    let (carrier, tracking) = (doing.form.get("carrier").trim(), doing.form.get("tracking").trim());
-    if carrier.is_empty() && !tracking.is_empty() {
-        return Err(Reject::new(Reason::MissingField, doing.t().needs_carrier).field("carrier"));
-    }
-    Ok((carrier.to_owned(), tracking.to_owned()))
-}
-
 /// The lines of a parcel or a handover that have units.
-fn ship_lines(doing: &Doing<'_>) -> Result<Vec<ShipLine>, Reject> {
+pub(super) fn ship_lines(doing: &Doing<'_>) -> Result<Vec<ShipLine>, Reject> {
     let mut lines = Vec::new();
     for (id, quantity) in doing.form.lines("line")?.into_iter().filter(|(_, quantity)| *quantity > 0) {
         let units = doing.form.units(id, doing.today)?;
@@ -104,96 +149,8 @@ fn ship_lines(doing: &Doing<'_>) -> Result<Vec<ShipLine>, Reject> {
     Ok(lines)
 }
 
-/// The weight of a parcel's goods. Refuses goods that their customer picks up, which `ShipItems` does only if a carrier is named.
-async fn parcel_grams(doing: &Doing<'_>, order_id: &str) -> Result<i64, Reject> {
-    let lines = doing.form.lines("line")?.into_iter().filter_map(|(id, units)| Some((id.parse().ok()?, units.max(0))));
-    let lines: Vec<(AllocationId, i64)> = lines.collect();
-    let node = &doing.floor.hosted(&doing.person.node)?.node;
-    let read = node.read(move |view| {
-        let (mut grams, mut is_pickup) = (0_i64, false);
-        for (id, units) in lines {
-            let Some(work) = view.state.open_allocation(id) else { continue };
-            let each = view.state.item(&work.stock_key.item).map_or(0, |item| item.weight_grams);
-            grams = grams.saturating_add(each.saturating_mul(units));
-            is_pickup |= work.handling.is_fetched();
-        }
-        Ok((grams, is_pickup))
-    });
-    let (grams, is_pickup) = read.await?;
-    if is_pickup {
-        let message = format!("the customer of order {order_id} picks the goods up here: set them aside");
-        return Err(Reject::new(Reason::FetchedHere, message));
-    }
-    Ok(grams)
-}
-
-/// Books a parcel with a carrier, ships it, and prints its label.
-pub(super) async fn ship(doing: &Doing<'_>) -> Result<Done, Reject> {
-    let order_id = doing.form.get("order").to_owned();
-    let lines = ship_lines(doing)?;
-    let named = named_carrier(doing)?;
-    let weight_grams = parcel_grams(doing, &order_id).await?;
-    let shipment_id = doing.document(order_id.trim_start_matches("transfer/"));
-    let label = CreateLabelRequest {
-        node: doing.site(),
-        shipment_id: shipment_id.clone(),
-        order_id: order_id.clone(),
-        weight_grams,
-        format: doing.floor.printer.as_ref().map_or(DocumentFormat::Zpl, Printer::format).into(),
-        without_test_carrier: true,
-        ..CreateLabelRequest::default()
-    };
-    // Asked again for the same shipment, the carrier gives the same label.
-    let label = doing.before().call(label).await?;
-    let (carrier, tracking) = if label.label_follows {
-        // The desk tells its name with the label that follows.
-        ("carrier".to_owned(), String::new())
-    } else if label.carrier.is_empty() {
-        named
-    } else {
-        (label.carrier, label.tracking)
-    };
-    let request = ShipItemsRequest {
-        node: doing.site(),
-        request_id: doing.request_id.clone(),
-        shipment_id: shipment_id.clone(),
-        lines,
-        carrier,
-        tracking,
-    };
-    doing.node().call(request).await?;
-    let t = doing.t();
-    let is_part = doing.form.get("part") == "yes";
-    let order = if is_part { t.outbound.this_parcel.to_owned() } else { t.order(&order_id) };
-    let said = match &doing.floor.printer {
-        None => t.said_shipped,
-        Some(printer) => match printer.print(&t.order(&order_id), &label.content).await {
-            Ok(()) if label.label_follows => t.said_own_label,
-            Ok(()) => t.said_printed,
-            // The parcel has left all the same.
-            Err(silent) => {
-                tracing::warn!(error = %silent, "a label does not print");
-                t.said_no_label
-            }
-        },
-    };
-    let go = if is_part || doing.floor.printer.is_none() {
-        format!("/parcel?order={order_id}&shipment={shipment_id}")
-    } else {
-        format!("/pack?last={order_id}")
-    };
-    Ok(Done { said: filled(said, &[("order", &order)]), go: Some(go) })
-}
-
-fn no_printer() -> Reject {
+pub(super) fn no_printer() -> Reject {
     Reject::new(Reason::PrinterSilent, "no printer is set up for this: open the document instead")
-}
-
-pub(super) async fn slip(doing: &Doing<'_>) -> Result<Done, Reject> {
-    let order = doing.form.get("order");
-    let pdf = parcels::slip_pdf(doing.floor, doing.person, order, doing.form.get("shipment")).await?;
-    doing.floor.office_printer.as_ref().ok_or_else(no_printer)?.print(&doing.t().order(order), &pdf).await?;
-    Done::said(doing.t().outbound.slip_prints)
 }
 
 async fn print_bag(doing: &Doing<'_>, pickup_id: &str) -> Result<(), Reject> {
@@ -205,22 +162,6 @@ async fn print_bag(doing: &Doing<'_>, pickup_id: &str) -> Result<(), Reject> {
 
 pub(super) async fn bag_again(doing: &Doing<'_>) -> Result<Done, Reject> {
     print_bag(doing, doing.form.get("pickup")).await?;
-    Done::said(doing.t().said_prints)
-}
-
-/// Prints the label of a parcel again.
-pub(super) async fn label_again(doing: &Doing<'_>) -> Result<Done, Reject> {
-    let request = CreateLabelRequest {
-        node: doing.site(),
-        shipment_id: doing.form.get("shipment").to_owned(),
-        order_id: doing.form.get("order").to_owned(),
-        format: doing.floor.printer.as_ref().map_or(DocumentFormat::Zpl, Printer::format).into(),
-        without_test_carrier: true,
-        ..CreateLabelRequest::default()
-    };
-    let label = doing.node().call(request).await?;
-    let order = doing.t().order(doing.form.get("order"));
-    doing.floor.printer.as_ref().ok_or_else(no_printer)?.print(&order, &label.content).await?;
     Done::said(doing.t().said_prints)
 }
 

@@ -16,6 +16,7 @@ use crate::floor::lists::{links, nothing};
 use crate::floor::page::huge;
 use crate::floor::texts::filled;
 use crate::floor::waiting;
+use crate::warehouse::equipment;
 use crate::writer::View;
 
 pub(super) const PUT_AWAY: &str = "StockService/PutAwayStock";
@@ -59,7 +60,15 @@ pub(super) async fn loose(visit: Visit) -> Result<Response, Reject> {
 pub(super) async fn put_away(visit: Visit, item: ItemId) -> Result<Response, Reject> {
     let (t, from) = (visit.t, visit.query("from"));
     let look = move |view: &View<'_>| {
-        let held = holdings_of(view, &item);
+        let mut held = holdings_of(view, &item);
+        let loose = waiting::loose(view)
+            .into_iter()
+            .filter(|holding| holding.stock_key.as_ref().is_some_and(|key| key.item == item.as_str()));
+        // Picked units are in no bin either, and stay out of it.
+        if held.iter().any(|holding| !holding.bin.is_empty()) && !equipment::read(view.archive).trolleys.is_empty() {
+            held.retain(|holding| !holding.bin.is_empty());
+            held.splice(0..0, loose);
+        }
         let chosen = held.iter().find(|holding| holding.bin == from).or(held.first());
         Ok(chosen.map(|holding| (goods(view, &holding.stock_key), home_of(view, holding), holding.clone())))
     };
@@ -67,16 +76,20 @@ pub(super) async fn put_away(visit: Visit, item: ItemId) -> Result<Response, Rej
         return Ok(nothing(&visit.floor, &visit.person, t.none_here, 0));
     };
     visit.describe(vec![&mut of]).await;
+    let refill = visit.query("refill").parse::<i64>().ok().map(|units| units.min(holding.quantity));
+    let (units, home, then) =
+        refill.map_or((holding.quantity, home, "/put-away"), |units| (units, visit.query("to"), "/refill"));
     let main = html! {
         section.plate {
-            h1 { (of.name) " " span.huge { (holding.quantity) } }
+            h1 { (of.name) " " span.huge { (units) } }
             p { @if holding.bin.is_empty() { (t.in_no_bin) } @else { (filled(t.lies_in, &[("bin", &holding.bin)])) } }
+            @if refill.is_some() && !home.is_empty() { p { (filled(t.belongs_in, &[("bin", &home)])) } }
             (of.appearance.markup())
         }
         form #put method="post" action="/do" data-scan="bin" {
-            (fields("put", "/put-away", &[("item", &of.key), ("from", &holding.bin)]))
+            (fields("put", then, &[("item", &of.key), ("from", &holding.bin)]))
             label for="quantity" { (t.quantity) }
-            input id="quantity" name="quantity" inputmode="numeric" value=(holding.quantity) required;
+            input id="quantity" name="quantity" inputmode="numeric" value=(units) required;
             label for="bin" { (t.scan_bin) }
             input id="bin" name="bin" autocomplete="off" placeholder=(home) data-takes="codes" required;
         }
@@ -121,6 +134,7 @@ pub(super) async fn list(visit: Visit) -> Result<Response, Reject> {
                 label for="bin" { (t.inbound.new_bin) }
                 input id="bin" name="bin" autocomplete="off" maxlength="32" data-takes="codes" required;
                 button { (t.inbound.create_bin) }
+                button name="kind" value="reserve" { (t.warehouse.create_reserve) }
             }
         }
         (links(&rows))

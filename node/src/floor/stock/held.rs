@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use maud::{Markup, html};
+use stockmesh_node_core::command::EMPTY_BIN;
 use stockmesh_node_core::site::ExceptionId;
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::common::v1::Condition;
@@ -89,10 +90,14 @@ fn of_stock(view: &View<'_>, texts: &Texts, held: HeldGoods) -> Row {
 
 fn of_loss(view: &View<'_>, t: &Texts, open: NodeException) -> Row {
     let (raised, person) = (open.raised.unwrap_or_default(), open.reported_by.unwrap_or_default().id);
+    let mut why = filled(t.inbound.reported_lost, &[("person", &person)]);
+    if raised.document_kind == EMPTY_BIN && !raised.document_id.is_empty() {
+        why = format!("{} · {why}", raised.document_id);
+    }
     Row {
         goods: goods(view, &raised.stock_key),
         quantity: open.reported_lost,
-        why: filled(t.inbound.reported_lost, &[("person", &person)]),
+        why,
         method: "ExceptionService/ResolveException",
         step: "held-loss",
         fields: vec![("exception", raised.exception_id)],

@@ -31,27 +31,27 @@ use super::{Floor, query};
 use crate::writer::View;
 
 /// A row of [`super::lists::links`]: address, name, remark and figure.
-type Link = (String, String, String, String);
+pub(super) type Link = (String, String, String, String);
 
 /// A person's request for a page.
-struct Visit {
-    floor: Arc<Floor>,
-    person: Person,
-    headers: HeaderMap,
-    uri: Uri,
-    t: &'static Texts,
+pub(super) struct Visit {
+    pub floor: Arc<Floor>,
+    pub person: Person,
+    pub headers: HeaderMap,
+    pub uri: Uri,
+    pub t: &'static Texts,
 }
 
 impl Visit {
-    fn query(&self, name: &str) -> String {
+    pub fn query(&self, name: &str) -> String {
         query(&self.uri, name)
     }
 
-    fn may(&self, method: &str) -> bool {
+    pub fn may(&self, method: &str) -> bool {
         self.floor.may(&self.person, method)
     }
 
-    async fn look<T: Send + 'static>(
+    pub async fn look<T: Send + 'static>(
         &self,
         method: &str,
         look: impl FnOnce(&View<'_>) -> Result<T, Reject> + Send + 'static,
@@ -60,18 +60,18 @@ impl Visit {
     }
 
     /// Gives goods the item master's names and pictures.
-    async fn describe(&self, goods: Vec<&mut Line>) {
+    pub async fn describe(&self, goods: Vec<&mut Line>) {
         let shown = goods.into_iter().map(|line| (line.item.as_str(), &mut line.name, &mut line.appearance)).collect();
         self.floor.describe(&self.person, shown).await;
     }
 
-    fn page(&self, title: &str, main: &Markup, foot: &Markup) -> Response {
+    pub fn page(&self, title: &str, main: &Markup, foot: &Markup) -> Response {
         page(&self.floor, &self.person, Head { title, ..Head::default() }, main, foot)
     }
 }
 
 /// The route of a page that may be refused.
-fn shows<Drawn: Future<Output = Result<Response, Reject>> + Send + 'static>(
+pub(super) fn shows<Drawn: Future<Output = Result<Response, Reject>> + Send + 'static>(
     draw: fn(Visit) -> Drawn,
 ) -> MethodRouter<Arc<Floor>> {
     get(move |State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri| async move {
@@ -113,7 +113,7 @@ fn item_address(item: &str) -> String {
 }
 
 /// The hidden fields of a step's form.
-fn fields(what: &str, then: &str, values: &[(&str, &str)]) -> Markup {
+pub(super) fn fields(what: &str, then: &str, values: &[(&str, &str)]) -> Markup {
     html! { (step(what, then)) @for (name, value) in values { input type="hidden" name=(name) value=(value); } }
 }
 

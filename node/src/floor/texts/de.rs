@@ -71,4 +71,5 @@ pub static TEXTS: Texts = Texts {
     outbound: super::outbound::DE,
     receipts: super::receipts::DE,
     till: super::till::DE,
+    warehouse: super::warehouse::DE,
 };

@@ -38,4 +38,5 @@ pub static TEXTS: Texts = Texts {
     outbound: super::outbound::EN,
     receipts: super::receipts::EN,
     till: super::till::EN,
+    warehouse: super::warehouse::EN,
 };

@@ -44,6 +44,7 @@ pub mod outbound;
 pub mod receipts;
 pub mod script;
 pub mod till;
+pub mod warehouse;
 
 use std::fmt::Display;
 
@@ -76,6 +77,8 @@ pub struct Texts {
     pub receipts: receipts::Area,
     /// Texts of the till.
     pub till: till::Area,
+    /// Texts of trolleys, boxes, the board and manifests.
+    pub warehouse: warehouse::Area,
 }
 
 impl std::ops::Deref for Texts {
@@ -133,8 +136,17 @@ impl Texts {
             ("scan_bin", self.scan_bin),
             ("put_there", self.put_there),
         ];
-        let Self { general, inbound, outbound, receipts, till, .. } = self;
-        [item, general.scripts(), inbound.scripts(), outbound.scripts(), receipts.scripts(), till.scripts()].concat()
+        let Self { general, inbound, outbound, receipts, till, warehouse, .. } = self;
+        [
+            item,
+            general.scripts(),
+            inbound.scripts(),
+            outbound.scripts(),
+            receipts.scripts(),
+            till.scripts(),
+            warehouse.scripts(),
+        ]
+        .concat()
     }
 
     /// The language with this tag, or else the first.
@@ -284,7 +296,16 @@ mod tests {
     fn every_language_says_everything_with_the_same_values() {
         let english = LANGUAGES[0];
         let all = |t: &Texts| {
-            [t.pages(), t.inbound.pages(), t.outbound.pages(), t.receipts.pages(), t.till.pages(), t.scripts()].concat()
+            [
+                t.pages(),
+                t.inbound.pages(),
+                t.outbound.pages(),
+                t.receipts.pages(),
+                t.till.pages(),
+                t.warehouse.pages(),
+                t.scripts(),
+            ]
+            .concat()
         };
         for other in LANGUAGES {
             for ((name, text), (_, first)) in all(other).into_iter().zip(all(english)) {

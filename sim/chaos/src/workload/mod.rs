@@ -6,6 +6,7 @@
 mod amendments;
 mod arrivals;
 pub(super) mod banking;
+mod bins;
 mod closes;
 mod counter;
 mod counts;

@@ -18,6 +18,7 @@ use stockmesh_types::{AllocationId, BusinessDate, LogTime, OrderId, StockKey};
 use super::super::site::{Shown, Site};
 use super::super::world::World;
 use super::super::{Checked, kinds, recovery};
+use super::bins;
 use super::setup::named;
 use super::{
     HOUR_MS, ITEMS, arrivals, ask_site, counter, counts, doc, key, one_of, pickups, pounds, reversals, tills, units_of,
@@ -100,6 +101,10 @@ const DRAWS: &[(u32, Draw)] = &[
     (1, reject_order),
     (2, short_pick),
     (1, report_missing),
+    (3, bins::pick),
+    (2, bins::unpick),
+    (1, bins::report_empty),
+    (1, bins::withdraw),
     (3, pick_weighed),
     (2, wave),
     (1, capacity),

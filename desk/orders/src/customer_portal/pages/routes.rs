@@ -20,6 +20,7 @@ use kit::web::{Editor, Field, card, row};
 use maud::{Markup, html};
 use stockmesh_desk_core::accounts::Attempts;
 use stockmesh_proto::common::v1::ReturnReason;
+use stockmesh_proto::coordinator::v1::ReturnAuthorisationState;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
@@ -31,6 +32,8 @@ use crate::messages::texts::units;
 use crate::orders::history::Stories;
 use crate::returns::changes;
 use crate::returns::reviews::{Proposal, hold_back};
+use crate::shipping::carrier::Gateway;
+use crate::shipping::return_labels;
 use crate::{customers, payments};
 
 /// Maximum client addresses whose wrong links are remembered. Beyond that, entries older than an hour are dropped.
@@ -55,6 +58,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route("/my/{token}/pay", post(pay))
         .route("/my/{token}/return", get(ask).post(start))
         .route("/my/{token}/return/{id}", get(slip))
+        .route("/my/{token}/return/{id}/label", post(label))
         .with_state(portal)
 }
 
@@ -254,8 +258,18 @@ async fn slip(
         let code = codes.get(&line)?;
         Some(known.iter().find(|known| known.code == *code).map_or_else(|| code.clone(), |known| known.text.clone()))
     };
+    let desk = &portal.stories.desk;
+    let has_label = of.state() == ReturnAuthorisationState::Open && has_label(desk, &of.authorisation_id).await;
+    let is_abroad = has_label && return_labels::is_abroad(desk, &of.order_id).await.unwrap_or(false);
     let next_steps = html! {
-        @if let Some(to) = &mail.settings.return_address { p { (say::PRINT) } p { (say::send_to(to)) } }
+        @if has_label {
+            p { (say::USE_LABEL) }
+            form method="post" action={ "/my/" (token) "/return/" (encoded(&of.authorisation_id)) "/label" } {
+                button { (say::LABEL) }
+                @if is_abroad { " " button name="paper" value="customs" { (say::CUSTOMS_PAPER) } }
+            }
+        }
+        @else if let Some(to) = &mail.settings.return_address { p { (say::PRINT) } p { (say::send_to(to)) } }
         @else { p { (say::BRING) } }
         @if !of.valid_until.is_empty() { p { (say::until(&portal.stories.locale.day(&of.valid_until))) } }
         p { (say::MONEY_BACK) }
@@ -270,6 +284,30 @@ async fn slip(
         (way_back(&token))
     };
     Ok(portal.page(&say::title(&order.story.order_id), content))
+}
+
+/// Whether a customer gets a label for a return.
+async fn has_label(desk: &Desk, authorisation_id: &str) -> bool {
+    desk.get::<Gateway>().offers_return_labels
+        || matches!(return_labels::bought(desk, authorisation_id).await, Ok(Some(_)))
+}
+
+async fn label(
+    State(portal): State<Portal>,
+    Path((token, id)): Path<(String, String)>,
+    From(from): From,
+    form: Form,
+) -> Result<Response, Response> {
+    let (order_id, desk) = (portal.order(&token, from).await?, &portal.stories.desk);
+    if !has_label(desk, &id).await {
+        return Err(portal.refused(&Reject::new(Reason::LinkEnded, say::GONE)));
+    }
+    // The carrier's words are for staff.
+    let label = return_labels::create(desk, &order_id, &id).await.map_err(|reject| {
+        tracing::info!(order_id, %reject, "a customer gets no return label");
+        portal.page(say::LABEL, html! { p { (say::NO_LABEL) } (way_back(&token)) })
+    })?;
+    Ok(return_labels::download(label, form.get("paper") == "customs"))
 }
 
 #[cfg(test)]

@@ -3,6 +3,10 @@
 use kit::web::Tone;
 use kit::web::texts::count;
 
+pub const LABEL: &str = "Return label";
+pub const USE_LABEL: &str = "Print this page and put it in the parcel. Stick the return label on the outside.";
+pub const CUSTOMS_PAPER: &str = "Commercial invoice for customs";
+pub const NO_LABEL: &str = "We can't make the label just now. Please try again later, or contact us.";
 pub const GONE: &str = "This link does not work any more";
 pub const ASK: &str = "It has expired, or was replaced. The last mail about your order has the link that works. The shop can send you a new one.";
 pub const WAIT: &str = "Too many links did not work. Try again in a while.";

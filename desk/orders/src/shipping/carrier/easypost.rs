@@ -10,17 +10,14 @@ use ring::hmac;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, rank};
-use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
 
 use super::answers::{bought, is_outage, no_rate, rates, tracked, trouble, unreadable};
-use super::objects::{Event, EventObject, Label, NewShipment, Shipment, TrackedShipment, Tracker};
-use super::{Bought, Carrier, CarrierError, Consignment, Files, GatewayError, Settings};
+use super::objects::{Event, EventObject, Label, NewShipment, ScanForm, Shipment, TrackedShipment, Tracker};
+use super::{Bought, Carrier, CarrierError, Consignment, Files, GatewayError, Settings, requests};
 
 /// Beginning of the header that signs an event.
 const SIGNED: &str = "hmac-sha256-hex=";
-/// Hundred-millionths of a gram in a tenth of an ounce.
-const TENTH_OUNCE: i64 = 283_495_231;
 const HOUR_MS: i64 = 3_600_000;
 /// Rates of one shipment that are tried, while a packer waits.
 const MOST_PURCHASES: usize = 3;
@@ -34,23 +31,6 @@ pub struct EasyPost {
     secrets: Vec<String>,
     services: Vec<String>,
     client: Client,
-}
-
-/// Weight in ounces with one decimal place, rounded up.
-fn ounces(grams: i64) -> Value {
-    let tenths = (grams.max(1) * 100_000_000 + TENTH_OUNCE - 1) / TENTH_OUNCE;
-    serde_json::from_str(&format!("{}.{}", tenths / 10, tenths % 10)).unwrap_or_default()
-}
-
-fn address(of: &CustomerDetails) -> Value {
-    let CustomerDetails { name, email, phone, address } = of;
-    let PostalAddress { lines, city, postal_code, region, country_code } = address.clone().unwrap_or_default();
-    let (first, rest) =
-        lines.split_first().map_or_else(Default::default, |(first, rest)| (first.clone(), rest.join(", ")));
-    json!({
-        "name": name, "street1": first, "street2": rest, "city": city, "state": region, "zip": postal_code,
-        "country": country_code, "phone": phone, "email": email,
-    })
 }
 
 impl EasyPost {
@@ -97,17 +77,24 @@ impl EasyPost {
         }
     }
 
-    /// Fetches a label in a format. EasyPost creates the file and returns its URL.
-    async fn file(
+    /// Asks for a label in a format. EasyPost creates the file and returns its URL.
+    async fn converted(&self, reference: &str, format: &str) -> Result<Shipment, CarrierError> {
+        let path = format!("shipments/{}/label?file_format={format}", encoded(reference));
+        self.request(Method::GET, &path, None).await
+    }
+
+    async fn label_file(
         &self,
-        reference: &str,
+        label: Option<Label>,
         format: &str,
         url_of: fn(Label) -> Option<String>,
     ) -> Result<Vec<u8>, CarrierError> {
-        let path = format!("shipments/{}/label?file_format={format}", encoded(reference));
-        let shipment: Shipment = self.request(Method::GET, &path, None).await?;
         let field = format!("postage_label.label_{}_url", format.to_lowercase());
-        let url = json::required(shipment.postage_label.and_then(url_of), &field).map_err(unreadable)?;
+        let url = json::required(label.and_then(url_of), &field).map_err(unreadable)?;
+        self.file(&url, &format!("the label as {format}")).await
+    }
+
+    async fn file(&self, url: &str, what: &str) -> Result<Vec<u8>, CarrierError> {
         let request = Request::get(url).body(Vec::new()).map_err(CarrierError::silent)?;
         let answer = self.client.send(request).await.map_err(|error| match error {
             FetchError::OutOfReach(host) => {
@@ -118,7 +105,13 @@ impl EasyPost {
         if answer.status == StatusCode::OK {
             return Ok(answer.body);
         }
-        Err(CarrierError::silent(format!("the label as {format} can't be fetched: {}", answer.status)))
+        Err(CarrierError::silent(format!("{what} can't be fetched: {}", answer.status)))
+    }
+
+    /// The manifest that a shipment is on.
+    async fn manifest_of(&self, reference: &str) -> Result<Option<String>, CarrierError> {
+        let shipment: Shipment = self.shipment(reference).await?;
+        Ok(shipment.scan_form.filter(|form| form.status != "failed").map(|form| form.id))
     }
 }
 
@@ -129,12 +122,7 @@ impl Carrier for EasyPost {
     }
 
     async fn begin(&self, parcel: &Consignment) -> Result<String, CarrierError> {
-        let Consignment { name, order_id, to, from, weight_grams, sscc, days: _ } = parcel;
-        let printed = if sscc.is_empty() { order_id.clone() } else { format!("SSCC {sscc}") };
-        let shipment = json!({
-            "to_address": address(to), "from_address": address(from), "parcel": { "weight": ounces(*weight_grams) },
-            "reference": name, "options": { "label_format": "PNG", "print_custom_1": printed },
-        });
+        let shipment = requests::shipment(parcel)?;
         let made: NewShipment = self.request(Method::POST, "shipments", Some(json!({ "shipment": shipment }))).await?;
         Ok(made.id)
     }
@@ -163,8 +151,43 @@ impl Carrier for EasyPost {
     }
 
     async fn label(&self, reference: &str) -> Result<Files, CarrierError> {
-        let zpl = self.file(reference, "ZPL", |label| label.label_zpl_url).await?;
-        Ok(Files { zpl, pdf: self.file(reference, "PDF", |label| label.label_pdf_url).await? })
+        let label = self.converted(reference, "ZPL").await?.postage_label;
+        let zpl = self.label_file(label, "ZPL", |label| label.label_zpl_url).await?;
+        let Shipment { postage_label, forms, .. } = self.converted(reference, "PDF").await?;
+        let pdf = self.label_file(postage_label, "PDF", |label| label.label_pdf_url).await?;
+        let has_invoice = forms.iter().any(|form| form.form_type == "commercial_invoice");
+        let mut files = Files { zpl, pdf, forms: Vec::new(), has_invoice };
+        for form in forms.iter().filter(|form| form.submitted_electronically != Some(true)) {
+            if let Some(url) = &form.form_url {
+                files.forms.push(self.file(url, "a customs form").await?);
+            }
+        }
+        Ok(files)
+    }
+
+    async fn manifest(&self, references: &[String]) -> Result<String, CarrierError> {
+        let first = references.first().map_or("", String::as_str);
+        // An earlier request may have lost its answer.
+        if let Some(id) = self.manifest_of(first).await? {
+            return Ok(id);
+        }
+        let shipments: Vec<_> = references.iter().map(|id| json!({ "id": id })).collect();
+        match self.request::<ScanForm>(Method::POST, "scan_forms", Some(json!({ "shipments": shipments }))).await {
+            Ok(form) if form.status == "failed" => Err(CarrierError::Refused(form.message)),
+            Ok(form) => Ok(form.id),
+            Err(trouble) => self.manifest_of(first).await?.ok_or(trouble),
+        }
+    }
+
+    async fn manifest_file(&self, reference: &str) -> Result<Vec<u8>, CarrierError> {
+        let form: ScanForm = self.request(Method::GET, &format!("scan_forms/{}", encoded(reference)), None).await?;
+        match form.form_url {
+            Some(url) => self.file(&url, "the manifest").await,
+            None if form.status == "failed" => Err(CarrierError::Refused(form.message)),
+            None if form.status == "creating" => Err(CarrierError::silent("the carrier is still making the manifest")),
+            // Some carriers take it electronically, and have no paper.
+            None => Ok(Vec::new()),
+        }
     }
 
     async fn void(&self, reference: &str) -> Result<(), CarrierError> {

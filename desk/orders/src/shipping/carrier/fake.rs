@@ -1,4 +1,5 @@
-//! An in-memory fake of EasyPost for tests, based on its public documentation: shipments, rates, labels in two formats, refunds, trackers.
+//! An in-memory fake of EasyPost for tests, based on its public documentation: shipments, rates, labels in two formats, refunds, trackers,
+//! manifests.
 //!
 //! It can be down, ask for fewer requests, and lose answers after they took effect. Its carrier can fail to rate, give placeholders for prices, and
 //! refuse to sell a service that it offered.
@@ -23,6 +24,8 @@ pub struct Shipment {
     /// Rate that was bought.
     pub rate: Value,
     pub refunded: bool,
+    /// The manifest that it is on.
+    pub scan_form: Value,
     /// Statuses of its scans, a minute apart.
     pub scans: Vec<String>,
 }
@@ -32,6 +35,8 @@ pub struct Shipment {
 pub struct FakeEasyPost {
     pub shipments: BTreeMap<String, Shipment>,
     pub requests: usize,
+    /// The requests that created manifests.
+    pub manifests: Vec<Value>,
     /// The server is down.
     pub down: bool,
     /// The server is rate-limiting.
@@ -110,7 +115,7 @@ impl FakeEasyPost {
         let when_bought = |value: Value| if is_bought { value } else { Value::Null };
         let value = json!({
             "id": id, "object": "Shipment", "reference": shipment.asked["reference"], "rates": shipment.rates,
-            "messages": shipment.messages,
+            "messages": shipment.messages, "forms": [], "scan_form": shipment.scan_form,
             "postage_label": when_bought(label), "selected_rate": shipment.rate,
             "tracking_code": when_bought(json!(format!("TRK {id}"))), "tracker": when_bought(shipment.tracker(id)),
             "refund_status": if shipment.refunded { json!("submitted") } else { Value::Null },
@@ -155,6 +160,21 @@ impl FakeEasyPost {
             ("POST", ["shipments", id, "refund"]) => {
                 self.shipments.get_mut(*id).unwrap().refunded = true;
                 self.show(id, false)
+            }
+            ("POST", ["scan_forms"]) => {
+                let ids = body["shipments"].as_array().unwrap().iter().map(|one| one["id"].as_str().unwrap());
+                if ids.clone().any(|id| self.shipments[id].scan_form.is_object() || self.shipments[id].refunded) {
+                    return wrong(422, "SCAN_FORM.CREATE.FAILURE", "A shipment is refunded, or on another form.");
+                }
+                self.manifests.push(body.clone());
+                let id = format!("sf_{}", self.manifests.len());
+                let form = json!({ "id": id, "object": "ScanForm", "status": "created", "message": null, "confirmation": null,
+                                   "form_url": format!("{}/files/{id}.pdf", self.url), "form_file_type": null });
+                ids.for_each(|id| self.shipments.get_mut(id).unwrap().scan_form = form.clone());
+                (200, form)
+            }
+            ("GET", ["scan_forms", id]) => {
+                (200, self.shipments.values().find(|one| one.scan_form["id"] == *id).unwrap().scan_form.clone())
             }
             _ => panic!("{method} {path:?} {body}"),
         }

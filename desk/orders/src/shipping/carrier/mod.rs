@@ -14,6 +14,7 @@ mod easypost;
 pub(super) mod fake;
 pub(crate) mod health;
 mod objects;
+mod requests;
 mod simulated;
 #[cfg(test)]
 pub(super) mod tests;
@@ -25,6 +26,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use kit::http::{Proxy, TrustError, is_secured};
 use serde::Deserialize;
 use stockmesh_desk_core::customers::impersonal;
+use stockmesh_desk_core::shipping::customs::{Declaration, area, crosses_border};
 use stockmesh_desk_core::shipping::{Delivery, Tracked, is_prefix};
 use stockmesh_proto::desk::v1::{CustomerDetails, PostalAddress};
 use stockmesh_types::{NodeId, Reason, Reject};
@@ -52,6 +54,58 @@ pub struct Consignment {
     pub sscc: String,
     /// Days within which it should arrive; `None`: nothing was promised.
     pub days: Option<i64>,
+    /// Length, width and height, millimetres; `None`: not known.
+    pub size_mm: Option<[u32; 3]>,
+    /// `None`: it crosses no customs border.
+    pub customs: Option<Declaration>,
+    pub terms: CustomsTerms,
+    /// It travels from `to` back to `from`.
+    pub is_return: bool,
+}
+
+/// The customs area of somebody's address.
+pub fn area_of(party: &CustomerDetails) -> String {
+    party.address.as_ref().map(|address| area(&address.country_code, &address.postal_code)).unwrap_or_default()
+}
+
+/// Settings: `[shipping.customs]`.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct CustomsTerms {
+    /// Who certifies declarations. None: the sender's name.
+    pub signer: String,
+    /// The business pays duty and import tax (DDP). Otherwise the recipient does (DAP).
+    pub duty_paid: bool,
+    /// The business's EORI number, which begins with its country.
+    pub eori: String,
+    /// Its number in the EU's Import One-Stop Shop.
+    pub ioss: String,
+    /// Country that issued that number.
+    pub ioss_country: String,
+}
+
+impl CustomsTerms {
+    pub fn incoterm(&self) -> &'static str {
+        if self.duty_paid { "DDP" } else { "DAP" }
+    }
+
+    fn check(&self) -> Result<(), Reject> {
+        let wrong = |field: &str, message: &str| {
+            Err(Reject::new(Reason::InvalidValue, message).field(format!("customs.{field}")))
+        };
+        let is_country = |text: &str| text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_uppercase());
+        let is_ioss = |digits: &str| digits.len() == 10 && digits.bytes().all(|byte| byte.is_ascii_digit());
+        if !self.ioss.is_empty() && !self.ioss.strip_prefix("IM").is_some_and(is_ioss) {
+            return wrong("ioss", "an IOSS number is IM and ten digits");
+        }
+        if !self.ioss.is_empty() && !is_country(&self.ioss_country) {
+            return wrong("ioss_country", "name the country that issued the IOSS number, like IE");
+        }
+        if !self.eori.is_empty() && !self.eori.get(..2).is_some_and(is_country) {
+            return wrong("eori", "an EORI number begins with its country, like GB123456789000");
+        }
+        Ok(())
+    }
 }
 
 /// Label that a carrier sold.
@@ -71,6 +125,10 @@ pub struct Files {
     /// ZPL II.
     pub zpl: Vec<u8>,
     pub pdf: Vec<u8>,
+    /// Customs papers to print, each a PDF.
+    pub forms: Vec<Vec<u8>>,
+    /// The carrier has made a commercial invoice: among the forms, or sent electronically.
+    pub has_invoice: bool,
 }
 
 /// Why a carrier did not do something.
@@ -93,6 +151,16 @@ impl CarrierError {
     /// No answer.
     pub fn silent(why: impl std::fmt::Display) -> Self {
         Self::Silent { why: why.to_string(), wait_ms: 0 }
+    }
+
+    /// The refusal for somebody who waits.
+    pub fn into_reject(self) -> Reject {
+        match self {
+            Self::Refused(why) => Reject::new(Reason::CarrierRefuses, format!("the carrier refuses: {why}")),
+            Self::Unrated(why) | Self::Silent { why, .. } => {
+                Reject::new(Reason::CarrierSilent, format!("the carrier does not answer, try again later: {why}"))
+            }
+        }
     }
 
     /// Redacts the recipient's details, because carriers repeat the address that they refuse.
@@ -122,6 +190,12 @@ pub trait Carrier: Send + Sync {
 
     /// Voids a label. A repeat changes nothing.
     async fn void(&self, reference: &str) -> Result<(), CarrierError>;
+
+    /// Puts shipments of one carrier and sender on a manifest; gives its reference. A repeat gives the same one.
+    async fn manifest(&self, references: &[String]) -> Result<String, CarrierError>;
+
+    /// Gets a manifest as a PDF; empty: the desk draws it.
+    async fn manifest_file(&self, reference: &str) -> Result<Vec<u8>, CarrierError>;
 
     /// Asks where a parcel is; `None`: the carrier does not know it yet.
     async fn track(&self, reference: &str) -> Result<Option<Tracked>, CarrierError>;
@@ -167,6 +241,11 @@ pub struct Settings {
     /// Senders, by node. `default`: every other node.
     #[serde(default)]
     pub senders: BTreeMap<String, Sender>,
+    #[serde(default)]
+    pub customs: CustomsTerms,
+    /// Customers get a label for each return that they start. Otherwise staff buy one where they want to.
+    #[serde(default)]
+    pub return_labels: bool,
     /// Address of the carrier's API.
     #[serde(default = "easypost_url")]
     pub url: String,
@@ -243,7 +322,7 @@ impl Settings {
         for node in self.senders.keys().filter(|node| *node != ANY) {
             NodeId::new(node).map_err(|reject| reject.field(format!("senders.{node}")))?;
         }
-        Ok(())
+        self.customs.check()
     }
 }
 
@@ -274,6 +353,9 @@ pub struct Gateway {
     senders: Arc<BTreeMap<String, Sender>>,
     /// GS1 company prefix; may be empty.
     pub gs1_prefix: String,
+    pub terms: CustomsTerms,
+    /// See [`Settings::return_labels`].
+    pub offers_return_labels: bool,
     health: Arc<Mutex<Health>>,
     /// Limits the requests in flight.
     pub room: Arc<Semaphore>,
@@ -283,16 +365,20 @@ impl Gateway {
     /// Sets up the configured carrier.
     pub fn open(settings: Option<&Settings>) -> Result<Self, GatewayError> {
         let Some(settings) = settings else { return Ok(Self::of(None, BTreeMap::new(), "")) };
-        let (senders, prefix) = (settings.senders.clone(), settings.gs1_prefix.as_str());
+        let with = |carrier: Arc<dyn Carrier>| Self {
+            terms: settings.customs.clone(),
+            offers_return_labels: settings.return_labels,
+            ..Self::of(Some(carrier), settings.senders.clone(), &settings.gs1_prefix)
+        };
         if settings.carrier == Name::Simulated {
             tracing::warn!("the carrier is simulated: no parcel moves");
-            return Ok(Self::of(Some(Arc::new(Simulated)), senders, prefix));
+            return Ok(with(Arc::new(Simulated)));
         }
         let key = settings.key.as_deref().map(read).transpose()?.unwrap_or_default();
         let secrets = settings.event_secrets.as_deref().map(read).transpose()?.unwrap_or_default();
         let lines = secrets.lines().map(str::trim).filter(|line| !line.is_empty());
         let secrets = lines.map(str::to_owned).collect();
-        Ok(Self::of(Some(Arc::new(EasyPost::open(settings, key.trim(), secrets)?)), senders, prefix))
+        Ok(with(Arc::new(EasyPost::open(settings, key.trim(), secrets)?)))
     }
 
     /// With a carrier.
@@ -301,6 +387,8 @@ impl Gateway {
             carrier,
             senders: Arc::new(senders),
             gs1_prefix: gs1_prefix.to_owned(),
+            terms: CustomsTerms::default(),
+            offers_return_labels: false,
             health: Arc::default(),
             room: Arc::new(Semaphore::new(AT_ONCE)),
         }
@@ -310,12 +398,24 @@ impl Gateway {
         self.carrier.clone()
     }
 
+    /// # Errors
+    /// [`Reason::NoCarrier`].
+    pub fn required(&self) -> Result<Arc<dyn Carrier>, Reject> {
+        self.carrier().ok_or_else(|| Reject::new(Reason::NoCarrier, "the settings of the desk name no carrier"))
+    }
+
     /// The sender of a node's parcels.
     pub fn sender(&self, node: &str) -> CustomerDetails {
         let sender = self.senders.get(node).or_else(|| self.senders.get(ANY)).cloned().unwrap_or_default();
         let Sender { name, lines, city, postal_code, region, country, phone, email } = sender;
         let address = PostalAddress { lines, city, postal_code, region, country_code: country };
         CustomerDetails { name, email, phone, address: Some(address) }
+    }
+
+    /// Whether a parcel to this area needs a declaration, whichever site sends it.
+    pub fn is_abroad(&self, to: &str) -> bool {
+        let crosses = |sender: &Sender| crosses_border(&area(&sender.country, &sender.postal_code), to);
+        self.carrier.is_some() && !self.senders.is_empty() && self.senders.values().all(crosses)
     }
 
     /// The carrier's health. Don't hold it across an `await`.

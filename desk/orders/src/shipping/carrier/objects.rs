@@ -23,6 +23,29 @@ pub(super) struct Shipment {
     #[serde(default)]
     pub tracker: TrackerLink,
     pub refund_status: Option<String>,
+    #[serde(default, deserialize_with = "lenient")]
+    pub forms: Vec<Form>,
+    pub scan_form: Option<ScanForm>,
+}
+
+/// A paper beside the label.
+#[derive(Deserialize)]
+pub(super) struct Form {
+    #[serde(default)]
+    pub form_type: String,
+    pub form_url: Option<String>,
+    pub submitted_electronically: Option<bool>,
+}
+
+/// A manifest.
+#[derive(Deserialize)]
+pub(super) struct ScanForm {
+    pub id: String,
+    #[serde(default)]
+    pub status: String,
+    #[serde(default, deserialize_with = "lenient")]
+    pub message: String,
+    pub form_url: Option<String>,
 }
 
 #[derive(Deserialize)]

@@ -80,6 +80,14 @@ impl Carrier for Simulated {
         Ok(())
     }
 
+    async fn manifest(&self, references: &[String]) -> Result<String, CarrierError> {
+        Ok(format!("manifest of {}", references.first().map_or("", String::as_str)))
+    }
+
+    async fn manifest_file(&self, _: &str) -> Result<Vec<u8>, CarrierError> {
+        Ok(Vec::new())
+    }
+
     async fn track(&self, reference: &str) -> Result<Option<Tracked>, CarrierError> {
         let Some((bought_ms, fate)) = parts(reference) else { return Ok(None) };
         let now_ms = now_ms();

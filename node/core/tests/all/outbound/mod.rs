@@ -1,5 +1,6 @@
 //! Tests outbound commands: which reject takes precedence, and the effect on stock, rights and facts.
 
+mod bins;
 mod counter_returns;
 mod floor;
 mod missing;

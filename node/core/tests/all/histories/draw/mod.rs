@@ -46,6 +46,9 @@ macro_rules! kinds {
                         panic!("drawers hold no stock")
                     }
                     Command::ReportMissing(_) => panic!("holds for counts need a real coordinator, as in the chaos runs"),
+                    Command::PickFromBin(_) | Command::UnpickItems(_) | Command::ReportEmptyBin(_) | Command::WithdrawEmptyBin(_) => {
+                        panic!("the chaos runs draw these")
+                    }
                     Command::SetLocalBarcode(_) => panic!("barcodes move no stock"),
                     Command::MeetIncarnation(_) => panic!("no group goes on from a backup in these histories"),
                 }

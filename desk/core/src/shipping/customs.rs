@@ -1,0 +1,222 @@
+//! Customs: which parcels cross a border, and what is declared for them.
+//!
+//! Must not know: any carrier's forms.
+
+use std::collections::BTreeMap;
+
+use stockmesh_proto::common::v1::{OrderLine, PackedLine};
+
+const EU: &str = "AT BE BG CY CZ DE DK EE ES FI FR GR HR HU IE IT LT LU LV MC MT NL PL PT RO SE SI SK";
+/// Places that are addressed as part of a country, and lie outside its customs or VAT area: country, start of the postal code, area.
+const APART: &[(&str, &[&str], &str)] = &[
+    ("GB", &["JE"], "JE"),
+    ("GB", &["GY"], "GG"),
+    ("GB", &["BT"], "XI"),
+    ("ES", &["35", "38"], "IC"),
+    ("ES", &["51", "52"], "EA"),
+    ("FI", &["22"], "AX"),
+    ("FR", &["97", "986", "987", "988"], "FR overseas"),
+    ("DE", &["27498", "78266"], "DE exclave"),
+    ("IT", &["23041", "22061"], "IT exclave"),
+    ("GR", &["63086"], "Athos"),
+];
+/// Largest consignment under the Import One-Stop Shop, euro cents.
+const IOSS_LIMIT_MINOR: i64 = 15_000;
+
+/// The customs area of an address; empty: its country is not known.
+#[must_use]
+pub fn area(country_code: &str, postal_code: &str) -> String {
+    let postal_code = postal_code.replace(' ', "").to_uppercase();
+    let is_there = |starts: &[&str]| starts.iter().any(|start| postal_code.starts_with(start));
+    let apart = APART.iter().find(|(country, starts, _)| *country == country_code && is_there(starts));
+    match (apart, country_code) {
+        (Some((.., area)), _) => area,
+        (None, "IM") => "GB",
+        (None, "LI") => "CH",
+        (None, country) if EU.split(' ').any(|member| member == country) => "EU",
+        (None, country) => country,
+    }
+    .to_owned()
+}
+
+/// Whether a parcel between two areas needs a declaration. Northern Ireland (XI) needs none with Great Britain or the EU.
+#[must_use]
+pub fn crosses_border(from: &str, to: &str) -> bool {
+    let is_open = matches!((from, to), ("XI", "GB" | "EU") | ("GB" | "EU", "XI"));
+    !from.is_empty() && !to.is_empty() && from != to && !is_open
+}
+
+/// What the item master says about an item.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ItemData {
+    pub sku: String,
+    /// Name for staff.
+    pub name: String,
+    /// Plain words for customs.
+    pub description: String,
+    pub customs_code: String,
+    /// ISO 3166-1 alpha-2 code.
+    pub origin: String,
+    pub weight_grams: i64,
+    /// The maker's product number; may be empty.
+    pub maker_number: String,
+    /// May be empty.
+    pub gtin: String,
+    /// List price of a unit in the order's currency, for goods that were free; 0: none.
+    pub list_minor: i64,
+}
+
+impl ItemData {
+    /// The missing data in words; `None`: it is complete.
+    #[must_use]
+    pub fn lacks(&self) -> Option<String> {
+        let needs = [
+            ("customs code", self.customs_code.is_empty()),
+            ("country of origin", self.origin.is_empty()),
+            ("weight", self.weight_grams <= 0),
+        ];
+        let missing: Vec<_> = needs.into_iter().filter(|(_, is_missing)| *is_missing).map(|(what, _)| what).collect();
+        (!missing.is_empty()).then(|| format!("{} has no {}", self.name, missing.join(", no ")))
+    }
+}
+
+/// An item in a declaration. Value and weight are totals of the line.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DeclaredLine {
+    pub item: ItemData,
+    pub quantity: i64,
+    /// Without tax.
+    pub value_minor: i64,
+    pub weight_grams: i64,
+}
+
+/// The goods of a parcel, as they are declared.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Declaration {
+    pub currency_code: String,
+    pub lines: Vec<DeclaredLine>,
+    /// The customer has paid the destination's VAT, on goods within the limit of the Import One-Stop Shop.
+    pub is_ioss: bool,
+}
+
+impl Declaration {
+    #[must_use]
+    pub fn value_minor(&self) -> i64 {
+        self.lines.iter().map(|line| line.value_minor).sum()
+    }
+}
+
+/// An order, as far as customs cares.
+#[derive(Clone, Copy, Debug)]
+pub struct Sale<'a> {
+    pub currency_code: &'a str,
+    pub lines: &'a [OrderLine],
+    /// Country of the recipient.
+    pub country_code: &'a str,
+    /// Its customs area.
+    pub area: &'a str,
+}
+
+fn share(minor: i64, units: i64, of: i64) -> i64 {
+    let (minor, units, of) = (i128::from(minor), i128::from(units), i128::from(of.max(1)));
+    i64::try_from((2 * minor * units + of) / (2 * of)).unwrap_or(i64::MAX)
+}
+
+/// Declares a parcel's units at the price paid. Free goods get their usual price.
+///
+/// # Errors
+/// What is missing, in words.
+pub fn declare(
+    sale: Sale<'_>,
+    packed: &[PackedLine],
+    items: &BTreeMap<String, ItemData>,
+) -> Result<Declaration, String> {
+    let mut lines: BTreeMap<&str, DeclaredLine> = BTreeMap::new();
+    let mut is_taxed = false;
+    for PackedLine { line, item, quantity } in packed.iter().filter(|one| one.quantity > 0) {
+        let data = items.get(item).ok_or_else(|| format!("{item} is not in the item master"))?;
+        if let Some(lack) = data.lacks() {
+            return Err(lack);
+        }
+        let ordered = sale.lines.iter().find(|known| known.line == *line);
+        let (price, of) = ordered.map(|one| (one.price.clone().unwrap_or_default(), one.quantity)).unwrap_or_default();
+        is_taxed |= price.taxes.iter().any(|tax| tax.jurisdiction.starts_with(sale.country_code));
+        let values = [
+            share(price.sales_minor - price.discount_minor, *quantity, of),
+            share(price.sales_minor, *quantity, of),
+            data.list_minor.saturating_mul(*quantity),
+        ];
+        let value = values.into_iter().find(|value| *value > 0);
+        let value =
+            value.ok_or_else(|| format!("{} was free, and has no price in {}", data.name, sale.currency_code))?;
+        let declared =
+            lines.entry(item).or_insert_with(|| DeclaredLine { item: data.clone(), ..DeclaredLine::default() });
+        declared.quantity = declared.quantity.saturating_add(*quantity);
+        declared.value_minor = declared.value_minor.saturating_add(value);
+        declared.weight_grams = data.weight_grams.saturating_mul(declared.quantity);
+    }
+    if lines.is_empty() {
+        return Err("the site has not said what is in the parcel".to_owned());
+    }
+    let currency_code = sale.currency_code.to_owned();
+    let mut declaration = Declaration { currency_code, lines: lines.into_values().collect(), is_ioss: false };
+    // In another currency, the shop's checkout has applied the limit: it charges no VAT above it.
+    let is_small = sale.currency_code != "EUR" || declaration.value_minor() <= IOSS_LIMIT_MINOR;
+    declaration.is_ioss = sale.area == "EU" && is_taxed && is_small;
+    Ok(declaration)
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_proto::common::v1::{LinePrice, TaxLine};
+
+    use super::*;
+
+    #[test]
+    fn customs_areas_are_not_countries() {
+        for (from, to, crosses) in [
+            (("GB", "LS1 1AA"), ("GB", "N1 1AA"), false),
+            (("GB", "LS1 1AA"), ("GB", "je2 3ab"), true),
+            (("GB", "LS1 1AA"), ("IM", "IM1 1AA"), false),
+            (("GB", "LS1 1AA"), ("GB", "BT1 1AA"), false),
+            (("GB", "BT1 1AA"), ("IE", "D02"), false),
+            (("GB", "LS1 1AA"), ("IE", "D02"), true),
+            (("DE", "10115"), ("ES", "28001"), false),
+            (("DE", "10115"), ("ES", "35001"), true),
+            (("FR", "75001"), ("FR", "98000"), false),
+            (("", ""), ("US", "94107"), false),
+        ] {
+            assert_eq!(crosses_border(&area(from.0, from.1), &area(to.0, to.1)), crosses, "{from:?} to {to:?}");
+        }
+    }
+
+    fn declared(price: (i64, i64), tax: &str, data: ItemData) -> Result<(i64, i64, bool), String> {
+        let taxes = vec![TaxLine { jurisdiction: tax.into(), ..TaxLine::default() }];
+        let price = Some(LinePrice { sales_minor: price.0, discount_minor: price.1, taxes, ..LinePrice::default() });
+        let lines = [OrderLine { line: 1, quantity: 3, price, ..OrderLine::default() }];
+        let sale = Sale { currency_code: "EUR", lines: &lines, country_code: "FR", area: "EU" };
+        let packed = [PackedLine { line: 1, item: "MUG".into(), quantity: 2 }];
+        let found = declare(sale, &packed, &[("MUG".to_owned(), data)].into())?;
+        Ok((found.value_minor(), found.lines[0].weight_grams, found.is_ioss))
+    }
+
+    #[test]
+    fn two_of_three_units_are_declared_at_the_price_paid() {
+        let named = ItemData { name: "Mug".into(), weight_grams: 300, ..ItemData::default() };
+        let mug = ItemData { customs_code: "691200".into(), origin: "PT".into(), list_minor: 900, ..named.clone() };
+        for (case, price, tax, expected) in [
+            ("after a discount", (3_000, 1_000), "FR", (1_333, 600, true)),
+            ("a gift", (3_000, 3_000), "FR", (2_000, 600, true)),
+            ("a free replacement", (0, 0), "", (1_800, 600, false)),
+            ("without the destination's VAT", (3_000, 0), "GB", (2_000, 600, false)),
+            ("above 150 euros", (22_503, 0), "FR", (15_002, 600, false)),
+        ] {
+            assert_eq!(declared(price, tax, mug.clone()), Ok(expected), "{case}");
+        }
+        assert_eq!(
+            declared((0, 0), "", ItemData { list_minor: 0, ..mug }),
+            Err("Mug was free, and has no price in EUR".into())
+        );
+        assert_eq!(declared((900, 0), "", named), Err("Mug has no customs code, no country of origin".into()));
+    }
+}
