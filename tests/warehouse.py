@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Two pickers and two packers in the sample's warehouse, in Chromium. They tap every button twice. Then a parcel crosses a customs border.
 
-    tests/warehouse.py --program target/debug/stockmesh [--axe axe.min.js] [--shots DIR]
+    tests/warehouse.py --program target/debug/stockmesh [--axe axe.min.js] [--shots DIR] [--only totes]
 
 It needs chromium and chromedriver on PATH.
 """
@@ -148,13 +148,15 @@ def short_picks(shift: Shift, hand: Hand, job: Json) -> None:
 
 
 def hand_over(shift: Shift, first: Hand, second: Hand, trolley: str) -> None:
+    job = shift.job(first)
+    before = shift.total(job, "picked")
     tap(first, "Add 1")
+    shift.equal(lambda: shift.total(job, "picked"), before + 1, "a batch is begun")
     visit(second, "/pick")
     second.scan(trolley)
     shift.sees(second, "is picking this trolley", "a batch belongs to its picker")
     shift.page(second, "trolley")
     shift.sees(second, "Take over", "and can be taken over")
-    until(lambda: "Online" in first.see("#link"))
     tap(second, "Take over")
     shift.sees(first, "not yours any more", "the first picker learns of the handover")
     tap(second, "Give batch back")
@@ -211,7 +213,7 @@ def customs(shift: Shift, hand: Hand) -> None:
         return "Customs data is missing" in site.owner.request("/today")[1]
 
     origin("")
-    site.order("PARIS-1", [("TEE-NAVY-M", 40, 1500)], PARIS)
+    site.order("PARIS-1", [("TEE-NAVY-M", 40, 1800)], PARIS)
     shift.checks.that(bool(until(is_reported, 120)), "an item without its origin is reported when the order arrives")
     visit(hand, "/pack?order=PARIS-1")
     hand.keys("40\ue007")
@@ -221,7 +223,7 @@ def customs(shift: Shift, hand: Hand) -> None:
     tap(hand, "Ship")
     shift.sees(hand, "Open customs papers", "the parcel leads to its papers")
     shift.page(hand, "customs")
-    for start, words in (("/customs.pdf", ("Commercial invoice", "610910", "600.00 GBP", "DAP", "Paris")), ("/manifest.pdf", ("Manifest", "PARIS-1"))):
+    for start, words in (("/customs.pdf", ("Commercial invoice", "610910", "720.00 GBP", "DAP", "Paris")), ("/manifest.pdf", ("Manifest", "PARIS-1"))):
         if start == "/manifest.pdf":
             visit(hand, "/manifest")
             shift.page(hand, "manifest")
@@ -247,18 +249,39 @@ def lead(shift: Shift, hand: Hand) -> None:
     shift.equal(lambda: len(shift.site.read("FulfillmentService/SetEquipment")["equipment"]["boxes"]), 2, "a double tap removes one box")
 
 
+def totes(shift: Shift, hands: list[Hand], wifi: Wifi) -> None:
+    ann, ben, cem, dee = hands
+    visit(dee, "/refill")
+    shift.sees(dee, "From R-0", "a pick bin is refilled before a batch needs it")
+    shift.page(dee, "refills")
+    kinds = batches(shift, ann, ben, wifi)
+    by_trolley = {"T01": ann, "T02": ben}
+    of_totes, of_singles = (by_trolley[kinds[kind]["trolley"]] for kind in ("totes", "singles"))
+    short_picks(shift, of_totes, kinds["totes"])
+    visit(cem, "/pack")
+    shift.sees(cem, "Nothing to pack", "no order reaches packing during the walk")
+    shift.pick_rest(of_totes)
+    tap(of_totes, "To packing")
+    shift.sees(of_totes, "with the packers", "a picked batch leads to the next one")
+    hand_over(shift, of_singles, of_totes, kinds["singles"]["trolley"])
+    packing(shift, cem, dee, kinds)
+    lead(shift, dee)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", type=Path, required=True)
     parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core")
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and for the papers")
+    parser.add_argument("--only", nargs="+", choices=("totes", "customs"), default=["totes", "customs"])
     arguments = parser.parse_args()
     tools = [shutil.which(name) or sys.exit(f"{name} is not on PATH") for name in ("chromium", "chromedriver")]
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-totes-", ignore_cleanup_errors=True) as folder, ExitStack() as ends:
         site = ends.enter_context(warehouse(arguments.program.resolve(), Path(folder) / "shop", 2))
-        badges = {name: site.hire(name, "store-manager" if name == "dee" else "associate") for name in ("ann", "ben", "cem", "dee")}
+        names = ("ann", "ben", "cem", "dee") if "totes" in arguments.only else ("ann",)
+        badges = {name: site.hire(name, "store-manager" if name == "dee" else "associate") for name in names}
 
         def device(name: str) -> tuple[Hand, Wifi]:
             wifi = Wifi(*site.floor)
@@ -267,25 +290,12 @@ def main() -> int:
             until(lambda: sign_in(hand, badges[name]), 60)
             return hand, wifi
 
-        (ann, wifi), (ben, _), (cem, _), (dee, _) = map(device, badges)
-        checks = FloorChecks(ann.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
-        shift = Shift(site, checks)
-        visit(dee, "/refill")
-        shift.sees(dee, "From R-0", "a pick bin is refilled before a batch needs it")
-        shift.page(dee, "refills")
-        kinds = batches(shift, ann, ben, wifi)
-        hands = {"T01": ann, "T02": ben}
-        of_totes, of_singles = (hands[kinds[kind]["trolley"]] for kind in ("totes", "singles"))
-        short_picks(shift, of_totes, kinds["totes"])
-        visit(cem, "/pack")
-        shift.sees(cem, "Nothing to pack", "no order reaches packing during the walk")
-        shift.pick_rest(of_totes)
-        tap(of_totes, "To packing")
-        shift.sees(of_totes, "with the packers", "a picked batch leads to the next one")
-        hand_over(shift, of_singles, of_totes, kinds["singles"]["trolley"])
-        packing(shift, cem, dee, kinds)
-        customs(shift, cem)
-        lead(shift, dee)
+        hands, networks = zip(*map(device, badges), strict=True)
+        checks = FloorChecks(hands[0].browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        if "totes" in arguments.only:
+            totes(Shift(site, checks), list(hands), networks[0])
+        if "customs" in arguments.only:
+            customs(Shift(site, checks), hands[0])
         site.check_books()
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
     return 1 if checks.wrong else 0

@@ -42,13 +42,14 @@ OPEN_ORDERS, STALL_SECONDS = 150, 90
 
 
 def read_orders(path: Path, count: int) -> dict[str, Lines]:
-    """Sales of goods. Longer orders keep their first lines, as many as an order may have."""
-    orders: dict[str, Lines] = {}
+    """Sales of goods. Longer orders keep their first lines, and an item keeps its first price: others would wait for approval."""
+    orders, prices = dict[str, Lines](), dict[str, int]()
     with gzip.open(path, "rt") as file:
         for invoice, rows in itertools.groupby(csv.DictReader(file), lambda row: row["InvoiceNo"]):
             goods = [row for row in rows if row["StockCode"][:5].isdigit() and int(row["Quantity"]) > 0 and Decimal(row["UnitPrice"]) > 0]
             if goods and len(orders) < count:
-                orders[f"U{invoice}"] = [(f"U{row['StockCode'].upper()}", int(row["Quantity"]), int(Decimal(row["UnitPrice"]) * 100)) for row in goods[:MOST_LINES]]
+                lines = [(f"U{row['StockCode'].upper()}", int(row["Quantity"]), int(Decimal(row["UnitPrice"]) * 100)) for row in goods[:MOST_LINES]]
+                orders[f"U{invoice}"] = [(item, units, prices.setdefault(item, each)) for item, units, each in lines]
     return orders
 
 
@@ -84,13 +85,13 @@ class Day:
 
     def stock(self) -> None:
         """A pick bin for each item, with most of its demand, and ample reserve at the far end."""
-        demand, lowest = Counter[str](), dict[str, int]()
+        demand, price = Counter[str](), dict[str, int]()
         for item, units, each in itertools.chain(*self.orders.values()):
-            demand[item], lowest[item] = demand[item] + units, min(each, lowest.get(item, each))
+            demand[item], price[item] = demand[item] + units, each
         items, site = sorted(demand), self.site
         for start in range(0, len(items), 200):
             site.edit([product(item) for item in items[start : start + 200]])
-            steps = {item: [{"from_quantity": 1, "each_minor": lowest[item]}] for item in items[start : start + 200]}
+            steps = {item: [{"from_quantity": 1, "each_minor": price[item]}] for item in items[start : start + 200]}
             site.owner.do("PriceService/ChangePrices", reason="opening", prices=[{"item": item, "currency_code": "GBP", "steps": one} for item, one in steps.items()])
         site.shop.service("coordinator-1", "node", "range", SITE, "--all", "--wait", "120")
         self.home = {item: place for place, item in enumerate(items)}

@@ -71,7 +71,7 @@ class Site:
         place = {"country_code": address["country_code"], "postal_code": address["postal_code"], "latitude_e7": 538_000_000, "longitude_e7": -15_500_000}
         order = {"order_id": order_id, "channel": "web", "currency_code": "GBP", "payment_terms": "prepaid", "ship_to": place, "lines": priced}
         customer = {"name": f"Buyer {order_id}", "address": address}
-        self.web_shop.call("orders", {"order": order | {"shortage_policy": "backorder"}, "customer": customer, "compute_taxes": True})
+        self.web_shop.call("orders", {"order": order | {"shortage_policy": "backorder"}, "customer": customer, "compute_taxes": address["country_code"] == "GB"})
 
     def edit(self, products: list[Json]) -> None:
         """Changes the item master, with the second owner's approval."""

@@ -378,7 +378,8 @@ impl Generator<'_> {
         if carrier.name == SIMULATED {
             // The prefix of GS1's own examples.
             process.set("shipping.gs1_prefix", "0614141");
-        } else if !carrier.name.is_empty() {
+        }
+        if !carrier.name.is_empty() {
             process.set_sender("default", &company.name, &company.address);
             for site in sites {
                 process.set_sender(&site.id, &company.name, &site.address);

@@ -44,7 +44,7 @@ fn to_do(view: &View<'_>, t: &Texts, number: u64, step: RefusedStep) -> ToDo {
         let name = view.state.item(&work.stock_key.item).map(|item| item.description.clone());
         // An older release kept the units in the form.
         let units = if step.units > 0 { step.units } else { form.number("quantity").unwrap_or(1) };
-        let bin = back_to(view, &work.stock_key);
+        let bin = back_to(view, &form, &work.stock_key);
         let name = name.unwrap_or_else(|| work.stock_key.item.to_string());
         let tote = tote_of(&batches::stored(view.archive), work.order_id.as_str());
         let tote =

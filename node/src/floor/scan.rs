@@ -62,10 +62,9 @@ fn of_delivery(view: &View<'_>, wanted: impl Fn(&OrderId, &Inbound) -> bool) -> 
     Some(format!("/receive?delivery={}", encoded(&found.inbound_id)))
 }
 
-/// Whether a code looks like the number of an announced return.
+/// Whether a code looks like the number of an announced return, and not like a bin such as R-01.
 fn is_return(code: &str) -> bool {
-    code.strip_prefix("R-")
-        .is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
+    code.strip_prefix("R-").is_some_and(|rest| rest.len() >= 4 && rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
 /// Where a scan leads.

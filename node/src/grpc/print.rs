@@ -187,7 +187,12 @@ pub(super) async fn label(api: &NodeApi, request: &Request<CreateLabelRequest>) 
     };
     let (node, shipment_id, order_id, carrier, format) = prepared().map_err(|reject: Reject| to_status(&reject))?;
     let held = content(api, request, &body.node, &order_id, Some(&shipment_id)).await?;
-    let weight_grams = if body.weight_grams > 0 { body.weight_grams } else { held.grams };
+    let (hosted, ..) = api.admit(request, &body.node).map_err(|reject| to_status(&reject))?;
+    let weight_grams = match &hosted.recipients {
+        _ if body.weight_grams > 0 => body.weight_grams,
+        Some(recipients) => recipients.label_grams(shipment_id.to_string()).await.ok().flatten().unwrap_or(held.grams),
+        None => held.grams,
+    };
     let recipient = api.recipient(request, &body.node, &order_id, held.is_open && !body.without_recipient).await?;
     if recipient == Known::NotYet {
         return Err(missing(&order_id));

@@ -95,6 +95,12 @@ impl File {
         Ok(found.flatten().and_then(|label| ParcelLabel::decode(label.as_slice()).ok()))
     }
 
+    /// The weight that a shipment's label was asked for.
+    pub fn label_grams(&self, shipment_id: &str) -> Outcome<Option<i64>> {
+        let sql = "SELECT weight_grams FROM label WHERE shipment_id = ?1";
+        Ok(self.connection().prepare_cached(sql)?.query_row([shipment_id], |row| row.get(0)).optional()?)
+    }
+
     /// A parcel as it was packed, while it waits for its label.
     pub fn awaited_label(&self, shipment_id: &str) -> Outcome<Option<Wanted>> {
         let sql = "SELECT order_id, shipment_id, weight_grams, packing FROM label \
@@ -118,6 +124,12 @@ impl File {
             label.encode_to_vec(),
             printed
         ])?;
+        Ok(())
+    }
+
+    /// Lists a stored label among the late ones, because nobody has got it.
+    pub fn set_unprinted(&self, shipment_id: &str) -> Outcome<()> {
+        self.connection().prepare_cached("UPDATE label SET own = 1 WHERE shipment_id = ?1")?.execute([shipment_id])?;
         Ok(())
     }
 

@@ -132,6 +132,22 @@ impl Recipients {
         self.with(super::File::has_carrier).await
     }
 
+    /// Keeps a label on the list of late ones until somebody prints it.
+    ///
+    /// # Errors
+    /// See [`RecipientsError`].
+    pub async fn set_unprinted(&self, shipment_id: String) -> Result<(), RecipientsError> {
+        self.with(move |file| file.set_unprinted(&shipment_id)).await
+    }
+
+    /// The weight with box, or by the scale, that a shipment's label was first asked for.
+    ///
+    /// # Errors
+    /// See [`RecipientsError`].
+    pub async fn label_grams(&self, shipment_id: String) -> Result<Option<i64>, RecipientsError> {
+        self.with(move |file| file.label_grams(&shipment_id)).await
+    }
+
     /// The customs papers of a shipment whose label is stored.
     ///
     /// # Errors

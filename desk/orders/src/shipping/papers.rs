@@ -108,7 +108,8 @@ fn commercial_invoice(parcel: &Consignment, declaration: &Declaration, tracking:
     let mut sheet = Sheet::new("Commercial invoice");
     sheet.parties(parcel);
     sheet.facts(&[
-        ("Invoice number", &parcel.order_id),
+        ("Invoice number", parcel.invoice_number()),
+        ("Order", &parcel.order_id),
         ("Date", date),
         ("Tracking number", tracking),
         ("Reason for export", if *is_return { "Returned goods" } else { "Sale" }),

@@ -227,8 +227,11 @@ pub fn pack(
     })
 }
 
-/// The bin that picked units go back into.
-pub(crate) fn back_to(view: &View<'_>, key: &StockKey) -> String {
+/// The bin that the units of a task go back into. Those of a refused pick are still on the record of the bin that it named.
+pub(crate) fn back_to(view: &View<'_>, task: &Form, key: &StockKey) -> String {
+    if !task.get("bin").is_empty() {
+        return task.get("bin").to_owned();
+    }
     let has_trolleys = !equipment::read(view.archive).trolleys.is_empty();
     let bin = has_trolleys.then(|| refills::pick_bin(view, key)).filter(|bin| !bin.is_empty());
     bin.unwrap_or_else(|| home_bin(view, key))
@@ -260,7 +263,8 @@ pub(crate) struct PutBack {
 pub(crate) fn put_backs(view: &View<'_>, handheld: &str) -> Vec<PutBack> {
     let batches = batches::stored(view.archive);
     let task = |(number, step): (u64, RefusedStep)| {
-        let id: AllocationId = Form::of(&step.form).get("allocation").parse().ok()?;
+        let form = Form::of(&step.form);
+        let id: AllocationId = form.get("allocation").parse().ok()?;
         let work = view.state.open_allocation(id).cloned().or_else(|| view.archive.allocation(id))?;
         let Line { name, item, .. } = line_of(view, &work.stock_key, String::new());
         let why = match (work.cancelled > work.lost, view.state.is_order_open(&work.order_id, view.archive)) {
@@ -268,7 +272,7 @@ pub(crate) fn put_backs(view: &View<'_>, handheld: &str) -> Vec<PutBack> {
             (true, true) => "out_cancelled_part",
             (false, _) => "out_not_needed",
         };
-        let (order, bin) = (work.order_id.to_string(), back_to(view, &work.stock_key));
+        let (order, bin) = (work.order_id.to_string(), back_to(view, &form, &work.stock_key));
         Some(PutBack { number, tote: tote_of(&batches, &order), order, name, item, bin, units: step.units, why })
     };
     let steps = refused_steps(view.archive).into_iter().rev();

@@ -102,7 +102,7 @@ export async function work(job, main, foot) {
   }
 
   /** Units that will not be in this parcel, and are still to ship. */
-  const unpicked = () => parcel.packing.unpicked + units(marks.pending().filter((one) => one.as === 'repick'));
+  const unpicked = () => parcel.packing.unpicked + units(marks.pending().filter((one) => one.as === 'repick' || one.as === 'spoilt'));
 
   /** After "Missing" or "Damaged" the parcel waits for a tap, so that a slip of the thumb can be undone. */
   async function shipIfFull() {
@@ -172,9 +172,14 @@ export async function work(job, main, foot) {
       return place === job.trolley || (number >= first && number <= last);
     };
     const before = job.lines.find((line) => line.id === marks.last()?.line);
-    const totes = job.walk ? [here?.to, before?.to] : [parcel.packing.tote];
-    if (totes.some((tote) => tote && holds(tote))) { say('fine', t('wh_right_tote')); return answer('good'); }
-    if (job.walk && (here || job.batch)) return wrong(t('wh_wrong_tote', { tote: totes.find(Boolean) ?? '' }));
+    const fitting = job.walk ? [before, here].find((line) => line?.to && holds(line.to)) : undefined;
+    // The scan may be meant for the unit that was just picked.
+    if (fitting && before && fitting !== before) return say('care', t('wh_next_tote', { name: short(before), tote: before.to ?? '' }));
+    if (fitting || (!job.walk && holds(parcel.packing.tote))) {
+      say('fine', t('wh_right_tote', { name: fitting ? short(fitting) : job.title }));
+      return answer('good');
+    }
+    if (job.walk && (here || job.batch)) return wrong(t('wh_wrong_tote', { tote: (here ?? before)?.to ?? '' }));
     return marks.parcel().length ? wrong(t('wh_other_tote', { tote: parcel.packing.tote })) : goOn(code);
   }
 
@@ -365,7 +370,7 @@ export async function work(job, main, foot) {
     const [all, n, { tote }] = [marks.left(), marks.count('good'), parcel.packing];
     const lines = job.lines.filter((one) => all.has(one.id) || marks.pending(marks.since).some((each) => each.line === one.id));
     return [
-      plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote)), ...(line ? described(line) : [])), line && field(line),
+      plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote), parcel.box && ` → ${parcel.box}`), ...(line ? described(line) : [])), line && field(line),
       parcel.controls((name) => asOwner(() => parcel.choose(name)), (text, isEntered) => asOwner(() => weighed(text, isEntered))),
       el('ol', { class: 'lines' }, ...lines.map((one) => row(one, all.get(one.id) ?? 0))), carrierFields(),
       el('p', {}, line && t('scan_each'), ' ', el('a', { href: `/parcel?order=${encodeURIComponent(job.finish.order)}` }, t('out_papers'))),
@@ -400,7 +405,7 @@ export async function work(job, main, foot) {
     // Lots and serial numbers are read from each unit.
     all.disabled = rest < 2 || line.weighed || line.tracked;
     return [
-      button('damaged', on(line, (one) => mark(one, 1, spare(one) > 0 ? 'swap' : 'bad')), t('set_aside_one')),
+      button('damaged', on(line, (one) => mark(one, 1, spare(one) <= 0 ? 'bad' : one.short === 'tote' ? 'spoilt' : 'swap')), t('set_aside_one')),
       button('missing', on(line, (one) => mark(one, left(one), one.short === 'bin' ? 'empty' : one.short === 'tote' ? 'repick' : 'gone')), t('not_there', { n: rest })),
       el('div', { class: 'last-row pair' },
         job.walk ? all : marks.parcel().length ? button('out_ship_part', ship, t('out_rest_follows', { n: marks.total() })) : null,
@@ -448,8 +453,8 @@ export async function work(job, main, foot) {
 
   draw();
   if (job.walk && !job.url.startsWith('/pick?order=')) await store.put('batch', { url: job.url, title: job.title });
-  // A batch belongs to its picker by the node's record.
-  const claims = job.batch ? { claims: [job.url], shared: true } : { claims: orders.map(claimOf) };
+  // A batch belongs to its picker by the node's record, so its claim competes with none.
+  const claims = job.batch ? { claims: [`${job.url}&page=${Date.now()}`], shared: true } : { claims: orders.map(claimOf) };
   const following = follow(job, { ...claims, changed: (fresh) => inTurn(() => changed(fresh)), heard: (news) => inTurn(() => heard(news)) });
   // Scans wait for the first news, which says whether somebody else has the job.
   const ready = following.then((found) => { team = found; return inTurn(dropSurplus); });

@@ -12,8 +12,8 @@ import { ask, keep } from './send.js';
  * @typedef {{ url: string, title: string, taken: number, lines: Line[], orders?: string[], picked?: number, cut_off_ms?: number, next: string,
  *   then: string, finish: Record<string, string>, walk: boolean, names_carrier: boolean, from_bins?: boolean, trolley?: string, batch?: number,
  *   packing?: Packing }} Job
- * @typedef {'good' | 'swap' | 'bad' | 'gone' | 'empty' | 'repick'} Kind `swap`: damaged, and replaced from the shelf. `empty`: missing, and in
- *   another bin. `repick`: missing in a tote.
+ * @typedef {'good' | 'swap' | 'bad' | 'gone' | 'empty' | 'repick' | 'spoilt'} Kind `swap`: damaged, and replaced from the shelf. `empty`: missing, and in
+ *   another bin. `repick`: missing in a tote. `spoilt`: damaged in a tote.
  * @typedef {Record<string, string | number>} Step
  * @typedef {{ line: string, n: number, as: Kind, allocation?: string, read?: string, steps?: number[], back?: Step[], quiet?: boolean,
  *   closed?: boolean }} Mark Without steps: in the open parcel. `back` undoes its steps once they are sent, and it is then `closed`. A mark that
@@ -144,6 +144,7 @@ export class Marks {
     /** @type {[Step, Step?][]} */
     const pairs = isOfBin ? [[{ do: 'empty-bin', ...goods }, { do: 'bin-not-empty', ...goods }]]
       : marks.map(({ allocation, n: quantity }) => (isWeighed ? [{ do: 'weigh', allocation, grams: n }] : this.stepOf(line, as, { allocation, quantity })));
+    if (as === 'spoilt') pairs.push(this.stepOf(line, 'swap', { allocation: '', quantity: n }));
     const back = pairs.flatMap(([, inverse]) => inverse ?? []);
     const noted = (/** @type {number[]} */ steps) => { this.all.push(...marks.map((mark) => ({ ...mark, steps, back }))); return this.notes(); };
     await keep(pairs.map(([step]) => Object.entries(step)), noted, as !== 'good' || !back.length);
@@ -161,6 +162,7 @@ export class Marks {
     const { from_bins: fromBins, batch = '', trolley = '' } = this.job;
     if (as === 'swap') return [{ do: as, item: line.key, bin: line.place ?? '', quantity: units.quantity }];
     if (as === 'bad' || as === 'gone') return [{ do: as === 'bad' ? 'damaged' : 'missing', ...units }];
+    if (as === 'spoilt') return [{ do: 'unpick', ...units, at: 'pack', trolley }];
     const bin = (as === 'repick' ? line.to : fromBins && line.place) || '';
     const [pick, unpick] = [{ do: 'pick', ...units, bin, batch }, { do: 'unpick', ...units, bin }];
     return as === 'repick' ? [{ ...unpick, at: 'pack', trolley }, pick] : [pick, unpick];

@@ -33,6 +33,15 @@ async function report(jobs, take = false) {
   return fetch('/team', { method: 'POST', body, signal: AbortSignal.timeout(TIMEOUT_MS) }).then((one) => one.json()).catch(() => null);
 }
 
+/** Replaces a page that the service worker has kept. @param {string} url @param {Response} page */
+async function keepPage(url, page) {
+  for (const name of await caches.keys()) {
+    const kept = await caches.open(name);
+    if (await kept.match(url)) return kept.put(url, page);
+  }
+  return undefined;
+}
+
 /**
  * The JSON of the job at an address; empty if there is no job any more, and `null` without an answer.
  * @param {string} url
@@ -41,6 +50,8 @@ async function jobText(url) {
   try {
     const page = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (page.url.includes('/sign-in') || page.status >= 500) return null;
+    // A reload without Wi-Fi shows the latest list, and not the first.
+    if (page.headers.has('x-keep') && !page.redirected) void keepPage(url, page.clone()).catch(() => {});
     return new DOMParser().parseFromString(await page.text(), 'text/html').getElementById('job')?.textContent ?? '';
   } catch {
     return null;

@@ -202,10 +202,11 @@ pub(super) async fn put_right(doing: &Doing<'_>) -> Result<Done, Reject> {
 /// The move that books a task's units into their bin again, where picks take them off its record. Other people's picks stay out of it.
 fn put_back(view: &View<'_>, number: u64) -> Option<PutAwayStockRequest> {
     let (_, task) = refused_steps(view.archive).into_iter().find(|(known, _)| *known == number)?;
-    let id: AllocationId = Form::of(&task.form).get("allocation").parse().ok()?;
+    let form = Some(Form::of(&task.form)).filter(|form| form.get("bin").is_empty())?;
+    let id: AllocationId = form.get("allocation").parse().ok()?;
     let key = view.state.open_allocation(id).cloned().or_else(|| view.archive.allocation(id))?.stock_key.clone();
     let spare = refills::unbinned(view, &key) - refills::picked(view).get(&key).unwrap_or(&0);
-    let (quantity, to_bin) = (task.units.min(spare), back_to(view, &key));
+    let (quantity, to_bin) = (task.units.min(spare), back_to(view, &form, &key));
     let has_serials = view.state.item(&key.item)?.attributes.as_ref().is_some_and(|known| known.track_serials);
     let is_moved =
         quantity > 0 && !to_bin.is_empty() && !has_serials && !equipment::read(view.archive).trolleys.is_empty();

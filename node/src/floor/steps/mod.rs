@@ -128,8 +128,10 @@ impl Form {
     fn told(&self) -> String {
         let way = ["handheld", "number", "made", "now", "ticket", "waits", "request", "then"];
         // The units of picks add up: they are kept apart.
-        let is_kept_apart = |name: &str| ["quantity", "bin", "batch"].contains(&name) && self.get("do") == "pick";
-        let told = self.0.iter().filter(|(name, _)| !way.contains(&name.as_str()) && !is_kept_apart(name));
+        let is_left_out = |name: &str, value: &str| {
+            self.get("do") == "pick" && (["quantity", "batch"].contains(&name) || value.is_empty())
+        };
+        let told = self.0.iter().filter(|(name, value)| !way.contains(&name.as_str()) && !is_left_out(name, value));
         // A gift card's number is as good as money.
         let told = told.filter(|(name, _)| !name.starts_with("card."));
         let told = told.map(|(name, value)| format!("{name}={}", stockmesh_service::web::forms::encoded(value)));

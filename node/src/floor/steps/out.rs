@@ -2,7 +2,7 @@
 
 use ring::rand::{SecureRandom, SystemRandom};
 use stockmesh_proto::common::v1::{AllocationId as WireId, Condition, UnitGroup};
-use stockmesh_proto::feed::v1::{DeclineReason, MoveReason};
+use stockmesh_proto::feed::v1::{CountScope, DeclineReason, MoveReason};
 use stockmesh_proto::node::v1::*;
 use stockmesh_types::{AllocationId, Reason, Reject};
 
@@ -59,6 +59,19 @@ pub(super) async fn unpick(doing: &Doing<'_>) -> Result<Done, Reject> {
     doing.node().call(UnpickItemsRequest { node, request_id, allocation, quantity, bin }).await?;
     if doing.form.get("at") != "pack" {
         doing.worked(Units { pick: -quantity, pack: 0 });
+    } else if !doing.form.get("bin").is_empty() {
+        // The units may never have left their bin, or be lost. A count tells, unless one is open already.
+        let scope = CountScope { bins: vec![doing.form.get("bin").to_owned()], ..CountScope::default() };
+        let request_id = stockmesh_service::request::new_request_id();
+        let request = RequestCountRequest {
+            node: doing.site(),
+            request_id,
+            scope: Some(scope),
+            ..RequestCountRequest::default()
+        };
+        if let Err(reject) = doing.before().call(request).await {
+            tracing::info!(%reject, "no count is requested for units that a tote lacks");
+        }
     }
     Done::said(doing.t().undone)
 }

@@ -131,6 +131,14 @@ pub(super) async fn ship(doing: &Doing<'_>) -> Result<Done, Reject> {
             }
         },
     };
+    // A parcel that was packed without Wi-Fi leads nobody to its label.
+    let is_unseen = printer.is_none() && doing.step.is_some() && doing.form.get("waits") != "yes";
+    if let Some(recipients) = &doing.floor.hosted(&doing.person.node)?.recipients
+        && (is_unseen || said == t.said_no_label)
+        && let Err(error) = recipients.set_unprinted(shipment_id.clone()).await
+    {
+        tracing::warn!(%error, "a label that nobody has printed is not listed");
+    }
     let mut said = filled(said, &[("order", &order)]);
     let lacks_forms = print_forms(doing, &label.customs_forms).await.is_err();
     if !label.customs_forms.is_empty() {

@@ -21,7 +21,7 @@ area! {
         most_orders: "Orders at most", "Höchstens so viele Aufträge";
         as_many_as_fit: "As many as fit", "So viele wie passen";
         take_over_how: "Take it over only if the trolley is with you.", "Nur übernehmen, wenn der Wagen hier steht.";
-        nothing_for_trolley: "No order waits for a trolley", "Kein Auftrag wartet auf einen Wagen";
+        nothing_for_trolley: "No order waits for a trolley. Begun orders and pickups are picked one by one", "Kein Auftrag wartet auf einen Wagen. Begonnene Aufträge und Abholungen werden einzeln entnommen";
         batch_is_over: "This batch is over", "Dieser Gang ist beendet";
         more_to_pick: "Trolley {name} has more to pick", "Für Wagen {name} ist noch etwas zu entnehmen";
         said_parked: "Leave trolley {name} with the packers", "Wagen {name} am Packplatz abstellen";
@@ -114,7 +114,8 @@ area! {
         wh_into: "into", "in";
         wh_from_tote: "Take it out of {tote}", "Aus {tote} nehmen";
         wh_in_tote: "In {tote}", "In {tote}";
-        wh_right_tote: "Right tote.", "Richtige Kiste.";
+        wh_right_tote: "Right tote for {name}.", "Richtige Kiste für {name}.";
+        wh_next_tote: "That is the next tote. The last {name} belongs in {tote}.", "Das ist die nächste Kiste. Zuletzt gehörte {name} in {tote}.";
         wh_wrong_tote: "Wrong tote. This goes into {tote}.", "Falsche Kiste. Das gehört in {tote}.";
         wh_other_tote: "Finish this parcel first. It is from {tote}.", "Zuerst dieses Paket fertig packen. Es kommt aus {tote}.";
         wh_all: "All {n}", "Alle {n}";
@@ -125,6 +126,8 @@ area! {
         wh_more_lines: "and {n} more", "und {n} weitere";
         said_empty: "Bin noted as empty. The rest comes from another bin.", "Fach als leer vermerkt. Der Rest kommt aus einem anderen Fach.";
         said_repick: "{n} × {name} will be picked again.", "{n} × {name} wird erneut entnommen.";
+        said_spoilt: "Set it aside. Another {name} will be picked.", "Beiseitelegen. {name} wird erneut entnommen.";
+        undo_spoilt: "damaged", "beschädigt";
         undo_empty: "missing", "fehlt";
         undo_repick: "missing", "fehlt";
         wh_unpicked: "{n} {n:unit is/units are} still to be picked. Ship this part, or leave it in its tote.", "{n} Stück {n:ist/sind} noch zu entnehmen. Diesen Teil senden oder in der Kiste lassen.";

@@ -6,7 +6,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 use stockmesh_types::Reject;
 
-use super::{LEADS, trolley_address};
+use super::{LEADS, batch_rows, trolley_address};
 use crate::floor::lists::links;
 use crate::floor::pace::{self, IDLE_MS, Rate, Units};
 use crate::floor::stock::{Link, Visit, held};
@@ -163,10 +163,12 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
     let counts =
         [("/refill", w.refill, refills), ("/held", t.inbound.held, held::count(&visit.floor, &visit.person).await)];
     let stuck = stuck(&visit, &waiting, &rates, counts);
+    let batches = batch_rows(t, &waiting, visit.person.name());
     let main = html! {
         section.plate data-refresh="" { h1 { (verdict) } p { (filled(w.hourly, &[("pick", &hourly.pick), ("pack", &hourly.pack)])) } }
         @if !all.is_empty() { section { h2 { (w.by_cut_off) } (cut_offs(&visit, &waiting, &all)) } }
         @if !stuck.is_empty() { section { h2 { (w.stuck) } (links(&stuck)) } }
+        @if !batches.is_empty() { section { h2 { (w.open_batches) } (links(&batches)) } }
         section { h2 { (w.people) } (people(&visit, &waiting, &rates)) }
     };
     Ok(visit.page(

@@ -63,6 +63,13 @@ pub struct Consignment {
     pub is_return: bool,
 }
 
+impl Consignment {
+    /// The number of its commercial invoice: that of its shipment, or of its return.
+    pub fn invoice_number(&self) -> &str {
+        self.name.rsplit(' ').next().unwrap_or_default()
+    }
+}
+
 /// The customs area of somebody's address.
 pub fn area_of(party: &CustomerDetails) -> String {
     party.address.as_ref().map(|address| area(&address.country_code, &address.postal_code)).unwrap_or_default()

@@ -75,7 +75,7 @@ fn exemption(parcel: &Consignment, declaration: &Declaration) -> Result<Option<&
 }
 
 fn declare(shipment: &mut Value, parcel: &Consignment, declaration: &Declaration) -> Result<(), CarrierError> {
-    let Consignment { terms, is_return, from, order_id, .. } = parcel;
+    let Consignment { terms, is_return, from, .. } = parcel;
     let items: Vec<_> = declaration.lines.iter().map(|line| customs_item(line, &declaration.currency_code)).collect();
     shipment["customs_info"] = json!({
         "customs_certify": true, "customs_signer": if terms.signer.is_empty() { &from.name } else { &terms.signer },
@@ -85,7 +85,7 @@ fn declare(shipment: &mut Value, parcel: &Consignment, declaration: &Declaration
     if let Some(exemption) = exemption(parcel, declaration)? {
         shipment["customs_info"]["eel_pfc"] = json!(exemption);
     }
-    shipment["options"]["invoice_number"] = json!(order_id);
+    shipment["options"]["invoice_number"] = json!(parcel.invoice_number());
     if *is_return {
         return Ok(());
     }
@@ -139,7 +139,7 @@ mod tests {
         let item = ItemData { description, customs_code, origin, sku: "SHIRT".into(), ..ItemData::default() };
         let lines = vec![DeclaredLine { item, quantity: 2, value_minor, weight_grams: 311 }];
         Consignment {
-            order_id: "123".into(),
+            name: "dc-1 123".into(),
             from: party(from),
             to: party("FR"),
             weight_grams: 436,
