@@ -179,7 +179,7 @@ def packing(shift: Shift, cem: Hand, dee: Hand, kinds: dict[str, Json]) -> None:
     shift.checks.that(jobs[0]["orders"] != jobs[1]["orders"], "two packers who scan one item get different orders")
     shift.page(cem, "parcel")
     for hand, job, printer in zip((cem, dee), jobs, shift.site.printers.values(), strict=True):
-        job["lines"].sort(key=lambda line: line["item"] != shared)  # type: ignore[unused-ignore]
+        job["lines"].sort(key=lambda line: line["item"] != shared)
         shift.pack_rest(hand, job, scanned=1)
         shift.equal(lambda: [job["orders"][0] in label for label in printer.labels], [True], "one label prints, at the packer's own station")  # noqa: B023
     shift.site.read("FulfillmentService/SetEquipment", weighs_parcels=True)
@@ -235,6 +235,13 @@ def customs(shift: Shift, hand: Hand) -> None:
         if shift.checks.shots:
             (shift.checks.shots / start[1:]).write_bytes(paper)
         shift.checks.that(all(word.encode() in paper for word in words), f"{start} says {words}")
+
+
+def return_label(shift: Shift) -> None:
+    owner, of = shift.site.owner, {"order_id": "PARIS-1", "authorisation_id": "R-PARIS1"}
+    owner.do("RefundService/AuthoriseReturn", authorisation=of | {"lines": [{"line": 1, "quantity": 2}]})
+    labels = [owner.call("ParcelService/CreateReturnLabel", of) for _ in range(2)]
+    shift.checks.that(labels[0]["tracking"] == labels[1]["tracking"] and len(labels[0]["customs_forms"]) == 1, "a return gets one label, with its invoice")
 
 
 def lead(shift: Shift, hand: Hand) -> None:
@@ -296,6 +303,7 @@ def main() -> int:
             totes(Shift(site, checks), list(hands), networks[0])
         if "customs" in arguments.only:
             customs(Shift(site, checks), hands[0])
+            return_label(Shift(site, checks))
         site.check_books()
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
     return 1 if checks.wrong else 0

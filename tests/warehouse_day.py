@@ -259,7 +259,7 @@ def pick(hand: Handheld) -> bool:
     empty = re.findall(r'name=(T\d+)"[^>]*><b>T\d+</b>', page)
     if not (trolley := trolley or hand.random.choice(waiting or empty or [""])):
         return False
-    answer = hand.step(waits=True, do="batch-start", trolley=trolley, **{"from": left_by})  # type: ignore[arg-type]
+    answer = hand.step(waits=True, do="batch-start", trolley=trolley, **{"from": left_by})
     if "batch=" not in (answer.get("go") or ""):
         return False
     day.count(scans=1, batches=1)

@@ -10,6 +10,7 @@
 
 mod authorisations;
 pub(crate) mod changes;
+mod labels;
 mod list_page;
 pub(crate) mod methods;
 mod return_page;
@@ -27,6 +28,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::routing::{get, post};
 use kit::approvals::Source;
+use kit::config::Config;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::flash::Flash;
@@ -35,7 +37,7 @@ use kit::web::problem::{is_generated, receipt_number};
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Counting, Icon, Search, Tone};
-use kit::{Capability, Desk, Screening};
+use kit::{Capability, Desk, Screening, StartError, TypeMap};
 use stockmesh_desk_core::returns::till;
 use stockmesh_office_proto::v1::ListedReturn;
 use stockmesh_office_proto::v1::return_list_service_server::ReturnListServiceServer;
@@ -43,6 +45,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
 
 use crate::orders::list::methods::today;
+use crate::shipping::return_labels::FindReturn;
 
 pub(crate) use list_page::order_card;
 pub(crate) use risk_card::{order_risk_card, risk_card, risk_effects};
@@ -142,6 +145,11 @@ impl Capability for Returns {
         let sql = "DELETE FROM return_row WHERE order_id = ''; DELETE FROM return_count; \
                    INSERT INTO return_count SELECT node, state, count(*) FROM return_row GROUP BY node, state;";
         connection.execute_batch(sql)
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(FindReturn(|desk, order_id, id| Box::pin(labels::find(desk, order_id, id))));
+        Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -5,21 +5,29 @@
 use std::sync::Arc;
 
 use desk_base::order_facts;
+use futures::future::BoxFuture;
 use kit::Desk;
 use kit::store::{Connection, StoreError, audit, from_row, params};
 use kit::writer::Writer;
 use stockmesh_proto::common::v1::PackedLine;
-use stockmesh_proto::coordinator::v1::{ReturnAuthorisation, ReturnAuthorisationState};
-use stockmesh_proto::desk::v1::CreateReturnLabelResponse;
+use stockmesh_proto::coordinator::v1::ReturnAuthorisation;
+use stockmesh_proto::desk::v1::{CreateReturnLabelResponse, CustomerDetails};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{LogTime, Principal, Reason, Reject};
 
 use super::carrier::{Bought, Carrier, CarrierError, Consignment, Gateway};
 use super::{customs, papers};
-use crate::{customer_portal, customers};
 
 pub(crate) const CREATE: &str = "stockmesh.desk.v1.ParcelService/CreateReturnLabel";
+
+/// A return that expects goods, and who sends them.
+pub(crate) type ExpectedReturn = (ReturnAuthorisation, Option<CustomerDetails>);
+
+/// Finds an expected return by order and authorisation. The capability of returns provides it.
+pub(crate) struct FindReturn(pub fn(Arc<Desk>, String, String) -> Finding);
+
+type Finding = BoxFuture<'static, Result<Option<ExpectedReturn>, Reject>>;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReturnLabel {
@@ -45,12 +53,10 @@ pub(crate) async fn bought(desk: &Desk, authorisation_id: &str) -> Result<Option
 fn consignment(
     connection: &Connection,
     desk: &Desk,
-    of: &ReturnAuthorisation,
+    (of, to): ExpectedReturn,
 ) -> Result<Result<Consignment, String>, StoreError> {
     let (gateway, order_id) = (desk.get::<Gateway>(), of.order_id.as_str());
-    let customer = order_facts::customer_of(connection, order_id)?.unwrap_or_default();
-    let to = customers::recipient(connection, &desk.keys, order_id, &customer)?.filter(|to| to.address.is_some());
-    let Some(to) = to else { return Ok(Err("the order has no address".to_owned())) };
+    let Some(to) = to.filter(|to| to.address.is_some()) else { return Ok(Err("the order has no address".to_owned())) };
     let facts = order_facts::facts(connection, order_id)?;
     let shipment = facts.iter().find(|told| matches!(told.body.fact, Some(Fact::ShipmentDispatched(_))));
     let shipper = shipment.and_then(|told| told.participant.strip_prefix("node/")).unwrap_or_default();
@@ -139,11 +145,11 @@ pub(crate) async fn create(
     authorisation_id: &str,
 ) -> Result<CreateReturnLabelResponse, Reject> {
     let carrier = desk.get::<Gateway>().required()?;
-    let returns = customer_portal::returns_of(desk, order_id).await?.into_iter();
-    let mut open = returns.filter(|one| one.order_id == order_id && one.state() == ReturnAuthorisationState::Open);
     let over = || Reject::new(Reason::ParcelState, "no goods of such a return are expected").field("authorisation_id");
-    let (of, reading) = (open.find(|one| one.authorisation_id == authorisation_id).ok_or_else(over)?, Arc::clone(desk));
-    let parcel = desk.readers.read(move |connection| Ok(consignment(connection, &reading, &of)?)).await?;
+    let found =
+        (desk.get::<FindReturn>().0)(Arc::clone(desk), order_id.to_owned(), authorisation_id.to_owned()).await?;
+    let (expected, reading) = (found.ok_or_else(over)?, Arc::clone(desk));
+    let parcel = desk.readers.read(move |connection| Ok(consignment(connection, &reading, expected)?)).await?;
     let parcel =
         parcel.map_err(|why| Reject::new(Reason::CarrierRefuses, format!("the return gets no label: {why}")))?;
     buy(&desk.writer, &*carrier, &parcel).await

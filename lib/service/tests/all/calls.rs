@@ -4,8 +4,8 @@ use prost::Message;
 use stockmesh_proto::desk::v1::site_service_client::SiteServiceClient;
 use stockmesh_proto::desk::v1::site_service_server::{SiteService, SiteServiceServer};
 use stockmesh_proto::desk::v1::{
-    FetchBadgesRequest, FetchBadgesResponse, FetchRecipientsRequest, FetchRecipientsResponse, ReportMattersRequest,
-    ReportMattersResponse, RequestLabelRequest, RequestLabelResponse,
+    FetchBadgesRequest, FetchBadgesResponse, FetchManifestsRequest, FetchManifestsResponse, FetchRecipientsRequest,
+    FetchRecipientsResponse, ReportMattersRequest, ReportMattersResponse, RequestLabelRequest, RequestLabelResponse,
 };
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
@@ -39,6 +39,13 @@ impl SiteService for Sites {
 
     async fn fetch_badges(&self, _: Request<FetchBadgesRequest>) -> Result<Response<FetchBadgesResponse>, Status> {
         Err(Status::unimplemented("this server has no badges"))
+    }
+
+    async fn fetch_manifests(
+        &self,
+        _: Request<FetchManifestsRequest>,
+    ) -> Result<Response<FetchManifestsResponse>, Status> {
+        Err(Status::unimplemented("this server has no carrier"))
     }
 
     async fn request_label(&self, _: Request<RequestLabelRequest>) -> Result<Response<RequestLabelResponse>, Status> {

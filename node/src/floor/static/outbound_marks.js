@@ -145,7 +145,7 @@ export class Marks {
     const pairs = isOfBin ? [[{ do: 'empty-bin', ...goods }, { do: 'bin-not-empty', ...goods }]]
       : marks.map(({ allocation, n: quantity }) => (isWeighed ? [{ do: 'weigh', allocation, grams: n }] : this.stepOf(line, as, { allocation, quantity })));
     if (as === 'spoilt') pairs.push(this.stepOf(line, 'swap', { allocation: '', quantity: n }));
-    const back = pairs.flatMap(([, inverse]) => inverse ?? []);
+    const back = pairs.flatMap(([, inverse]) => (inverse ? [inverse] : []));
     const noted = (/** @type {number[]} */ steps) => { this.all.push(...marks.map((mark) => ({ ...mark, steps, back }))); return this.notes(); };
     await keep(pairs.map(([step]) => Object.entries(step)), noted, as !== 'good' || !back.length);
     return undefined;
