@@ -66,7 +66,7 @@ async fn parcel_page(floor: &Floor, person: &Person, headers: &HeaderMap, order:
     job_page(floor, person, job(floor, person, headers, "NodeService/ShipItems", look).await)
 }
 
-/// What keeps a trolley from being free, once none of its orders can be packed.
+/// Orders and goods that keep a trolley from being free, though they can't be packed.
 fn leftovers(floor: &Floor, person: &Person, waiting: &Waiting, load: &Load) -> Markup {
     let (t, here) = (person.texts, |stage| waiting.at(stage).filter(|order| order.trolley == load.batch.trolley));
     let rows = |path, stage| order_rows(floor, person, path, waiting.now_ms, here(stage));

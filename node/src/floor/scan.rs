@@ -67,7 +67,7 @@ fn is_return(code: &str) -> bool {
     code.strip_prefix("R-").is_some_and(|rest| rest.len() >= 4 && rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
-/// Where a scan leads.
+/// The target of a scan.
 #[derive(Debug)]
 pub enum Target {
     /// A page.
@@ -103,7 +103,7 @@ fn of_trolley(view: &View<'_>, code: &str, at: &Place, open: &[OpenOrder]) -> Op
     })
 }
 
-/// What a code opens.
+/// The target of a code.
 ///
 /// # Errors
 /// [`Reason::UnknownScan`], [`Reason::AmbiguousScan`].

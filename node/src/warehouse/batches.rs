@@ -44,7 +44,7 @@ pub struct Batch {
     /// Trolley.
     #[prost(string, tag = "2")]
     pub trolley: String,
-    /// Who picks it; empty: nobody.
+    /// Its picker; empty: nobody.
     #[prost(string, tag = "3")]
     pub picker: String,
     /// It was left for the packers. Units that its orders lack after that are picked one by one.
@@ -213,7 +213,7 @@ fn candidate(view: &View<'_>, work: &[&Allocation]) -> Option<Candidate> {
     })
 }
 
-/// Who starts a batch, and how.
+/// A request for a new batch.
 #[derive(Clone, Debug)]
 pub struct Start {
     /// Picker.

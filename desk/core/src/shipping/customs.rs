@@ -46,7 +46,7 @@ pub fn crosses_border(from: &str, to: &str) -> bool {
     !from.is_empty() && !to.is_empty() && from != to && !is_open
 }
 
-/// What the item master says about an item.
+/// An item's customs data, from the item master.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ItemData {
     pub sku: String,
@@ -125,7 +125,7 @@ fn share(minor: i64, units: i64, of: i64) -> i64 {
 /// Declares a parcel's units at the price paid. Free goods get their usual price.
 ///
 /// # Errors
-/// What is missing, in words.
+/// The missing data, in words.
 pub fn declare(
     sale: Sale<'_>,
     packed: &[PackedLine],

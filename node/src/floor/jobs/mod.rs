@@ -72,7 +72,7 @@ pub struct Job {
     pub kind: Kind,
 }
 
-/// What a packer chooses from, and must know.
+/// Boxes, weighing and tote of a parcel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Packing {
     /// Name and weight of each box.
@@ -109,7 +109,7 @@ pub struct Kind {
     pub from_bins: bool,
 }
 
-/// What "Missing" means on a line.
+/// The effect of "Missing" on a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Short {

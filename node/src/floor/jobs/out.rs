@@ -54,7 +54,7 @@ pub enum Walk {
     Batch(i64),
 }
 
-/// What "Missing" means at a place. An item in one bin is counted, as nothing of it is left to sell; in a batch, the report must be undoable.
+/// The effect of "Missing" at a place. An item in one bin is counted, as nothing of it is left to sell; in a batch, the report must be undoable.
 fn short_at(view: &View<'_>, key: &StockKey, place: &str, picked: Quantity, is_batch: bool) -> Short {
     let attributes = view.state.item(&key.item).and_then(|item| item.attributes.as_ref());
     let others = refills::places(view, key).into_iter().filter(|holding| holding.bin != place);

@@ -79,7 +79,7 @@ pub fn area_of(party: &CustomerDetails) -> String {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct CustomsTerms {
-    /// Who certifies declarations. None: the sender's name.
+    /// The person who certifies declarations. None: the sender's name.
     pub signer: String,
     /// The business pays duty and import tax (DDP). Otherwise the recipient does (DAP).
     pub duty_paid: bool,
