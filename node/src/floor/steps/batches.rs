@@ -21,7 +21,10 @@ pub(super) async fn start(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (t, form, site) = (&doing.t().warehouse, doing.form, &doing.person.node);
     let (name, from, picker) =
         (form.get("trolley").to_owned(), form.get("from").to_owned(), doing.person.name().to_owned());
-    let most = form.optional("orders")?.map_or(usize::MAX, |most| usize::try_from(most).unwrap_or(0).max(1));
+    let most = form.optional("orders")?.map_or(usize::MAX, |most| usize::try_from(most).unwrap_or(0));
+    if most == 0 {
+        return Err(Reject::new(Reason::QuantityNotPositive, t.at_least_one).field("orders"));
+    }
     let others = doing.floor.team.owners(site, now_ms()).into_iter().filter(|(_, owner)| *owner != picker);
     let claimed = others.filter_map(|(job, _)| Some(job.split_once("?order=")?.1.to_owned())).collect();
     let change = move |view: &View<'_>| {
@@ -124,7 +127,8 @@ pub(super) async fn equip(doing: &Doing<'_>) -> Result<Done, Reject> {
             request.boxes.push(ShippingBox { name, length_mm, width_mm, height_mm, weight_grams: number("grams")? });
         }
         "remove" => request.removed.push(name),
-        _ => request.weighs_parcels = Some(form.get("weighs") == "yes"),
+        "scale" => request.weighs_parcels = Some(form.get("weighs") == "yes"),
+        other => return Err(Reject::new(Reason::InvalidValue, format!("{other:?} is no equipment")).field("what")),
     }
     doing.node().call(request).await?;
     Done::said(doing.t().warehouse.saved)

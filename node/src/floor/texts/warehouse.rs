@@ -19,6 +19,7 @@ area! {
         picks_it: "{name} is picking this trolley", "{name} kommissioniert diesen Wagen";
         picked_of: "{n} of {of} units picked", "{n} von {of} Stück entnommen";
         most_orders: "Orders at most", "Höchstens so viele Aufträge";
+        at_least_one: "Enter at least 1 order, or leave the field empty", "Mindestens 1 Auftrag eingeben oder das Feld leer lassen";
         as_many_as_fit: "As many as fit", "So viele wie passen";
         take_over_how: "Take it over only if the trolley is with you.", "Nur übernehmen, wenn der Wagen hier steht.";
         nothing_for_trolley: "No order waits for a trolley. Begun orders and pickups are picked one by one", "Kein Auftrag wartet auf einen Wagen. Begonnene Aufträge und Abholungen werden einzeln entnommen";
