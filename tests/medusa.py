@@ -185,6 +185,22 @@ class Network(Shop):
         secret.write_text(key)
         self.configure(f'[shops.web]\nkind = "medusa"\nurl = "{url}"\nkey = "{secret}"\n')
 
+    def connect_stored(self, url: str, key: str) -> None:
+        """Takes the steps of the Connections page."""
+        owner = Session(self.pages)
+        owner.submit("/sign-in", {"name": self.door["name"], "password": self.door["password"]})
+
+        def call(method: str, **request: object) -> dict:
+            return owner.call(f"ShopifyService/{method}", {"name": "web", **request})["shop"]
+
+        shop = call("ConnectShop", platform="medusa", address=f"{url}/app/orders", secret=key)
+        call("UpdateShopifySettings", revision=shop["revision"], settings=shop["settings"])
+        eventually(lambda: call("GetShopifyShop")["preview_ready"])
+        shop = call("GetShopifyShop")
+        variants = sum(count["rows"] for count in shop["counts"] if count["view"] in ("matched", "shop_only"))
+        check(shop["preview_ready"] and variants == len(ITEMS) + 3, f"the preview has the items, the mug, the bulky item and the gift card: {shop['counts']} {shop['findings']}")
+        check(call("StartShopifyShop", revision=shop["revision"])["state"] == "active", "the shop starts")
+
     def configure(self, table: str) -> None:
         """Adds a table to the desk's settings, and restarts the desk as a child of this script."""
         with_shop = self.config.with_name("desk-with-shop.toml")
@@ -672,7 +688,7 @@ def main() -> int:
     parser.add_argument("--orders", type=int, default=400, help="orders of each rush")
     parser.add_argument("--units", type=int, default=100, help="units that there are")
     parser.add_argument("--cut", type=float, default=60.0, help="seconds for which the link is cut")
-    parser.add_argument("--short", action="store_true", help="one small rush, and nothing is killed or cut")
+    parser.add_argument("--short", action="store_true", help="one small rush in a shop that is connected as in the browser, and nothing is killed or cut")
     parser.add_argument("--catalog", action="store_true", help="instead: the shop gets products and prices, and orders are held to the price list")
     arguments = parser.parse_args()
     # Started processes end with this script.
@@ -690,7 +706,7 @@ def main() -> int:
             shop = Medusa((arguments.shop or folder / "shop").absolute(), database.url, to_desk.address, network.key)
             running.append(shop)
             to_shop = Link(f"127.0.0.1:{shop.port}")
-            network.connect(to_shop.address, shop.made["secret"])
+            (network.connect_stored if arguments.short else network.connect)(to_shop.address, shop.made["secret"])
             if arguments.catalog:
                 catalog(network, shop)
             else:

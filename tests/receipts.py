@@ -219,7 +219,7 @@ class Day:
         until(lambda: re.search(r"orders\s+£34.80.*By till", self.go("/report"), re.DOTALL), 60)
         self.has("and a manager no tenders", self.go("/report"), "Total sales £37.35", without="Cash")
         self.step("do=cash-count&name=till-1&line.5=3043")
-        self.has("the drawer expects the order's cash once", self.go("/drawer"), "Paid in £24.80", "Expected £152.15")
+        self.has("the drawer expects the order's cash once", self.go("/drawer"), "Cash for orders £24.80", "Expected £152.15")
         self.go("/order/pay?order=POS-1002")
         self.hand.tap("Cash")
         self.shows("a closed drawer takes no cash", "Open the drawer before")

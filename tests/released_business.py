@@ -27,6 +27,8 @@ FIRST_PORT = 30110
 LEFT_OUT = ("programs", "config", "logs", "mails", "backups", "cold", "ballast", "LOCK", "lock", "*.lock", "*-shm")
 # Fields that follow the calendar.
 CHANGING = {"as_of_index", "as_of_time_ms", "overdue_days", "days_late", "is_late"}
+# A promotion begins and ends by itself.
+CALENDAR_STEPS = [("scheduled", "running"), ("scheduled", "ended"), ("running", "ended")]
 
 
 def answers(office: Office) -> dict[str, Any]:
@@ -42,7 +44,7 @@ def differences(before: Any, now: Any, at: str = "") -> Iterator[str]:
     elif isinstance(before, list) and isinstance(now, list) and len(before) == len(now):
         for place, (old, new) in enumerate(zip(before, now, strict=True)):
             yield from differences(old, new, f"{at}[{place}]")
-    elif before != now:
+    elif before != now and (before, now) not in CALENDAR_STEPS:
         yield f"{at}: {before} became {now}"
 
 
@@ -96,6 +98,8 @@ def require_answers(shop: Shop, image: Path, what: str) -> None:
         eventually(what, lambda: list(differences(before, answers(office))))
         office.order("AFTER-1")
         shop.sell()
+        # The image's last backup is as old as the image, and `status` fails for one that is overdue.
+        shop.run("backup")
         shop.run("status", "--check")
     errors = [line for log in (shop.folder / "logs").iterdir() for line in log.read_text().splitlines() if " ERROR " in line]
     expect(not errors, f"{what}: {errors}")

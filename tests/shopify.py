@@ -10,6 +10,7 @@ The double throttles calls, and drops, repeats and reorders webhooks throughout.
 
 import collections
 import contextlib
+import re
 import signal
 import sys
 import time
@@ -85,12 +86,24 @@ def connect(world: World) -> None:
     with shop_with(world, scopes=[scope for scope in shop("set")["scopes"] if scope != "write_inventory"]):
         world.connection("ConnectShopify", **shop.credentials)
         wait("the check names the missing scope", lambda: "write_inventory" in blockers())
+    with shop_with(world, isForeignApp=True):
+        world.connection("CheckShopifyShop")
+        wait("the check names the app's organisation", lambda: "another organisation" in blockers())
+    shop("add", variants=[{"sku": "SAMPLE", "pence": CUP, "available": 1}])
+    # Only an order that is listed can show that its fields are withheld.
+    with shop_with(world, indexLagMs=0):
+        earlier = shop("buy", units={"SAMPLE": 1}, test=True)["number"]
+    for level, denied in enumerate(["Order object", "email field"]):
+        with shop_with(world, customerData=level):
+            world.connection("CheckShopifyShop")
+            wait("the check says where to turn on customer data", lambda: re.search(f"Access requests.*{denied}", found := blockers()) is not None or found)
+            expect("the start is refused", is_refused(lambda: world.connection("StartShopifyShop", revision=world.connection()["revision"])), True)
     world.connection("CheckShopifyShop")
-    wait("findings with all scopes", blockers, "")
+    wait("findings with all rights", lambda: (blockers(), world.connection()["checked_order"]), ("", earlier))
     world.preview()
     matches = dict.fromkeys([*STOCK, *SAMPLE_PRICES, "PREORDER"], "sku") | {"VASE": "barcode"}
     wait("matches", lambda: {row["item"]: row["kind"] for row in listed("matched")}, matches)
-    expect("leftovers of the shop", {row["sku"] for row in listed("shop_only")}, {*POSTERS, "GIFT"})
+    expect("leftovers of the shop", {row["sku"] for row in listed("shop_only")}, {*POSTERS, "GIFT", "SAMPLE"})
     expect("the lamp is a leftover of ours", "LAMP" in [row["item"] for row in listed("ours_only")], True)
     changes = {(row["item"], row["location"]): (row["before"], row["after"]) for row in listed("changes")}
     expect("preview", changes["CUP", WAREHOUSE], (str(OLD_LEVEL), str(STOCK["CUP"])))
@@ -204,6 +217,23 @@ def outage(world: World) -> None:
         expect("a new token was fetched", shop("status")["tokens"] > before["tokens"], True)
 
 
+def withheld_orders(world: World) -> None:
+    with shop_with(world, customerData=0):
+        wait("an exception says that no order arrives", lambda: "its orders don't arrive" in str(world.get("exceptions?page_size=1000")))
+        order = Order(world, {"CUP": 1})
+    order.taken()
+
+
+def new_secret(world: World) -> None:
+    """Shopify signs with the old secret until it is revoked."""
+    order, old = Order(world, {"CUP": 1}).taken(), world.shop.credentials["client_secret"]
+    world.shop("rotate", secret="second-secret")
+    world.shop.credentials["client_secret"] = "second-secret"
+    world.connection("ReplaceShopifyCredentials", client_id=world.shop.credentials["client_id"], client_secret="second-secret")
+    answers = [order.staff("erase", topic="shop/update", secret=secret)["status"] for secret in (old, "second-secret", "third-secret")]
+    expect("answers to the old, the new and another secret", answers, [200, 200, 401])
+
+
 def retired_version(world: World) -> None:
     with shop_with(world, servedVersion="2099-01"):
         wait("an exception names the version", lambda: "2099-01" in str(world.get("exceptions?page_size=1000")))
@@ -229,8 +259,8 @@ def agreement(world: World) -> None:
     wait("webhooks on their way", lambda: shop("status")["webhooks"]["pending"], 0)
     for order in orders:
         def kept() -> Any:
-            account = world.call("BillingService/GetOrderAccount", order_id=PREFIX + order["number"])["account"]
-            return account["received_minor"] - account["refunded_minor"]
+            accounts = [world.call("BillingService/GetOrderAccount", order_id=PREFIX + one)["account"] for one in [order["number"], *order["exchanges"]]]
+            return sum(account["received_minor"] - account["refunded_minor"] for account in accounts)
 
         wait(f"money of order {order['number']} in the books", kept, order["paid"] - order["extras"])
     wait("orders with problems", lambda: problems(world), [])
@@ -283,7 +313,8 @@ def problems(world: World) -> list[str]:
 
 SIDE_BY_SIDE = [*shopify_orders.SCENARIOS, scarce_stock]
 # These change the whole shop.
-IN_TURN = [compare_and_set, flash_sale, sale_while_desk_is_down, outage, products, retired_version, agreement, unpaid_goods, disconnect, reconnect]
+IN_TURN = [compare_and_set, flash_sale, sale_while_desk_is_down, outage, products, retired_version, withheld_orders, agreement, unpaid_goods,
+           new_secret, disconnect, reconnect]
 
 
 def run(world: World, names: list[str]) -> list[str]:

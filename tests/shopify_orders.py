@@ -1,10 +1,11 @@
 """The scenarios of shopify.py that follow one order each. They run side by side."""
 
+import copy
 import json
-from typing import Any
+from typing import Any, Self
 
 from medusa import request_id
-from shopify_world import PREFIX, SHOP, STORE, World, expect, retry, wait
+from shopify_world import PREFIX, STORE, Desk, World, expect, retry, wait
 
 # Prices in pence, with VAT.
 CUP, BOWL, DELIVERY = 900, 1499, 395
@@ -12,33 +13,25 @@ CUP, BOWL, DELIVERY = 900, 1499, 395
 PARTS = [f"PART-{number:02}" for number in range(12)]
 
 
-class Order:
-    """An order that a customer places in the shop."""
+class NetworkOrder:
+    """The network's side of an order of any shop."""
 
-    def __init__(self, world: World, units: dict[str, int], **checkout: object) -> None:
-        self.world = world
-        bought = world.shop("buy", units=units, **checkout)
-        self.id: str = bought["id"]
-        self.number: str = PREFIX + bought["number"]
-
-    def staff(self, action: str, **arguments: object) -> Any:
-        return self.world.shop(action, id=self.id, **arguments)
+    world: Desk
+    id: str
+    number: str
 
     def story(self) -> Any:
         return self.world.get(f"orders/{self.number}")
 
     def row(self) -> Any:
-        return self.world.network.orders(SHOP).get(self.id, {})
+        return self.world.network.orders(self.world.name).get(self.id, {})
 
-    def taken(self) -> "Order":
+    def taken(self) -> Self:
         retry(self.story)
         return self
 
     def has_units(self, **units: int) -> None:
         wait(f"units of {self.number}", lambda: {line["item"]: line["ordered"] - line["cancelled"] for line in self.story()["lines"]}, units)
-
-    def shows(self, **fields: object) -> None:
-        wait(f"{self.number} in the shop", lambda: {name: value for name, value in self.staff("order").items() if name in fields}, fields)
 
     def books(self, kept: int, refunded: int = 0) -> None:
         """Finance has the money that the shop kept and refunded, and nobody owes anything."""
@@ -47,12 +40,6 @@ class Order:
             return account["received_minor"] - account["refunded_minor"], account["refunded_minor"], account["open_minor"]
 
         wait(f"kept, refunded and open in the books of {self.number}", figures, (kept, refunded, 0))
-
-    def was_sent(self, *mutations: str) -> None:
-        def sent() -> list[str]:
-            return [write["name"] for write in self.world.shop("writes") if write["order"] == self.id and not write["replayed"]]
-
-        wait(f"changes to {self.number}", sent, list(mutations))
 
     def tasks(self, node: str = "dc-1") -> Any:
         """Waits until the site has work for all open units."""
@@ -64,6 +51,42 @@ class Order:
 
         return retry(look)
 
+    def cancel(self, units: int = 0) -> None:
+        self.world.call(f"orders/{self.number}/cancel", lines=[{"line": 1, "quantity": units}] if units else [])
+
+    def take_back(self, units: int = 1) -> None:
+        name = f"R-{self.number}"
+        self.world.network.at("dc-1", "return", "receive", "CUP", str(units), "--order", self.number, "--line", "1", "--return-id", name)
+        self.world.network.at("dc-1", "return", "inspect", name, str(units), "--disposition", "resale")
+
+    def grant(self, **refund: object) -> None:
+        name = request_id()
+        retry(lambda: self.world.call("RefundService/RequestRefund", order_id=self.number, refund_id=name, **refund))
+
+
+class Order(NetworkOrder):
+    """An order that a customer places in the shop."""
+
+    world: World
+
+    def __init__(self, world: World, units: dict[str, int], **checkout: object) -> None:
+        self.world = world
+        bought = world.shop("buy", units=units, **checkout)
+        self.id = bought["id"]
+        self.number = PREFIX + bought["number"]
+
+    def staff(self, action: str, **arguments: object) -> Any:
+        return self.world.shop(action, id=self.id, **arguments)
+
+    def shows(self, **fields: object) -> None:
+        wait(f"{self.number} in the shop", lambda: {name: value for name, value in self.staff("order").items() if name in fields}, fields)
+
+    def was_sent(self, *mutations: str) -> None:
+        def sent() -> list[str]:
+            return [write["name"] for write in self.world.shop("writes") if write["order"] == self.id and not write["replayed"]]
+
+        wait(f"changes to {self.number}", sent, list(mutations))
+
     def ship(self, units: int = 0) -> str:
         """Ships some units of the first line, or everything. Returns the tracking number once the shop has it."""
         tasks, parcels = self.tasks(), len(self.staff("order")["parcels"]) + 1
@@ -72,18 +95,6 @@ class Order:
         self.world.network.at("dc-1", "ship", *goods, "--carrier", "own", "--tracking", tracking)
         wait(f"parcel {tracking} in the shop", lambda: tracking in [parcel["tracking"] for parcel in self.staff("order")["parcels"]])
         return tracking
-
-    def cancel(self, units: int = 0) -> None:
-        self.world.call(f"orders/{self.number}/cancel", lines=[{"line": 1, "quantity": units}] if units else [])
-
-    def take_back(self) -> None:
-        name = f"R-{self.number}"
-        self.world.network.at("dc-1", "return", "receive", "CUP", "1", "--order", self.number, "--line", "1", "--return-id", name)
-        self.world.network.at("dc-1", "return", "inspect", name, "1", "--disposition", "resale")
-
-    def grant(self, **refund: object) -> None:
-        name = request_id()
-        retry(lambda: self.world.call("RefundService/RequestRefund", order_id=self.number, refund_id=name, **refund))
 
 
 def discounts_and_taxes(world: World) -> None:
@@ -213,6 +224,48 @@ def shop_refunds(world: World) -> None:
     order.was_sent("fulfillmentCreate")
 
 
+def shop_takes_return(world: World) -> None:
+    order = Order(world, {"CUP": 2}).taken()
+    order.ship()
+    order.staff("return", units={"CUP": 1})
+    wait("the refund waits for its goods", lambda: "receive the return here" in order.row()["trouble"])
+    order.take_back()
+    order.books(CUP + DELIVERY, CUP)
+    refunds = world.call("RefundService/GetRefunds", order_id=order.number)["refunds"]
+    expect("refunds with a return", [refund["with_return"] for refund in refunds], [True])
+
+
+def shop_exchanges(world: World) -> None:
+    """The return is refunded in full, and pays for an order of its own, whether the new goods cost the same, more or less."""
+    for cups, item, price in [(1, PARTS[0], CUP), (1, "BOWL", BOWL), (2, "BOWL", BOWL)]:
+        order = Order(world, {"CUP": 2}).taken()
+        order.ship()
+        order.staff("return", units={"CUP": cups}, exchange={item: 1})
+        order.take_back(cups)
+        exchange = copy.copy(order)
+        exchange.number += "-R1"
+        if price > cups * CUP:
+            wait("the unpaid exchange", lambda: [row["state"] for row in world.network.orders(world.name).values() if row["id"].startswith(f"{order.id}/")], ["new"])
+            order.staff("pay")
+        exchange.has_units(**{item: 1})
+        exchange.ship()
+        exchange.books(price)
+        order.books((2 - cups) * CUP + DELIVERY, cups * CUP)
+    exchange.grant(line=1, quantity=1)
+    exchange.books(0, BOWL)
+    order.shows(paid=DELIVERY)
+
+
+def order_of_another_app(world: World) -> None:
+    order = Order(world, {"CUP": 2}, merchantEditable=False).taken()
+    order.cancel(1)
+    order.shows(units={"CUP": 1})
+    order.grant(cancelled=True)
+    order.ship()
+    order.shows(refunds=[CUP])
+    order.books(CUP + DELIVERY, CUP)
+
+
 def network_cancels(world: World) -> None:
     order = Order(world, {"CUP": 2}, loseAnswers=["orderCancel"]).taken()
     order.cancel()
@@ -277,5 +330,5 @@ def erasure(world: World) -> None:
 SCENARIOS = [
     two_parcels, discounts_and_taxes, long_order, barcode, gift_card_and_tip, pickup, late_payment, authorised_payment, test_order, shop_removes_units,
     shop_adds_line, shop_swaps_line, shop_changes_address, shop_cancels, shop_refunds, network_cancels, network_removes_units, network_refunds,
-    failed_refund, erasure,
+    failed_refund, erasure, shop_takes_return, shop_exchanges, order_of_another_app,
 ]

@@ -63,11 +63,12 @@ class Double:
         return sum(sum(variant["available"].values()) for variant in self("variants", sku=sku))
 
 
-class World:
-    def __init__(self, network: Network, shop: Double) -> None:
-        self.network, self.shop, self.owner = network, shop, Session(network.pages)
-        network.configure(f'[shopify]\nredirect = "{shop.url}"\nurl = "{network.pages}"\npoll_seconds = 1\n')
-        shop("set", complianceUrl=f"{network.pages}/hooks/shopify/{SHOP}")
+class Desk:
+    """A network and its owner, with a stored shop of any platform. The shop's name is also its channel."""
+
+    def __init__(self, network: Network, name: str, settings: str = "") -> None:
+        self.network, self.name, self.owner = network, name, Session(network.pages)
+        network.configure(f'[shopify]\n{settings}\nurl = "{network.pages}"\npoll_seconds = 1\n')
         self.owner.submit("/sign-in", {"name": network.door["name"], "password": network.door["password"]})
 
     def call(self, method: str, **request: object) -> Any:
@@ -92,14 +93,21 @@ class World:
         retry(lambda: self.network.at(node, "receive", *lines, "--currency", "GBP", "--receipt-id", receipt))
 
     def free(self, item: str) -> int:
-        return int(self.get(f"availability?item={item}&channel={SHOP}")["availability"][0]["available_to_fulfill"])
+        return int(self.get(f"availability?item={item}&channel={self.name}")["availability"][0]["available_to_fulfill"])
 
     def set_aside(self, item: str) -> int:
-        held = self.get(f"reservations?channel={SHOP}&state=open&page_size=1000")["reservations"]
+        held = self.get(f"reservations?channel={self.name}&state=open&page_size=1000")["reservations"]
         return sum(line["quantity"] - line["lapsed"] for one in held for line in one["lines"] if line["stock_key"]["item"] == item)
 
     def connection(self, method: str = "GetShopifyShop", **request: object) -> Any:
-        return self.call(f"ShopifyService/{method}", name=SHOP, **request)["shop"]
+        return self.call(f"ShopifyService/{method}", name=self.name, **request)["shop"]
+
+
+class World(Desk):
+    def __init__(self, network: Network, shop: Double) -> None:
+        super().__init__(network, SHOP, f'redirect = "{shop.url}"')
+        self.shop = shop
+        shop("set", complianceUrl=f"{network.pages}/hooks/shopify/{SHOP}")
 
     def preview(self, **changes: object) -> None:
         stored = self.connection()

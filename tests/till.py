@@ -157,11 +157,16 @@ def back(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:
     till.approve(shop.badges["morgan"])
     checks.that(hand.sees("Approval needed for"), f"a second person looks at them: {hand.see('body')!r}")
     checks.page("refund-waits")
+    hand.home()
+    hand.tap("Your refund to finish")
+    checks.that(hand.sees("Approval needed for"), f"the cashier finds the way back: {hand.see('body')!r}")
     second(hand, shop, "Approve")
     checks.that(hand.sees("Refund in cash") and "£15.00" in plate(hand), f"and the customer is paid: {hand.see('body')!r}")
     printed(hand, checks, shop, "Teapot, white", "15.00")
     checks.page("refund-receipt")
     hand.count("take back without a receipt", 1)
+    hand.home()
+    checks.that("refund to finish" not in hand.see(), f"a paid refund has left the cashier's list: {hand.see()!r}")
 
 
 def closing(hand: Hand, checks: FloorChecks, shop: Shop, _: Wifi) -> None:

@@ -16,8 +16,10 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode
 
 from callers import Json
+from cashier import Cashier
 from driver import Refused
 from handheld import FloorChecks, Hand, Wifi, until
 from store_staff import sign_in, visit, words_on
@@ -202,6 +204,23 @@ def packing(shift: Shift, cem: Hand, dee: Hand, kinds: dict[str, Json]) -> None:
     shift.site.read("FulfillmentService/SetEquipment", weighs_parcels=False)
 
 
+def held_and_missing(shift: Shift, hand: Hand) -> None:
+    site = shift.site
+    site.order("HELD-1", [("TEE-NAVY-L", 40, 1500)])
+    [task] = until(lambda: [one for one in site.listed("NodeService/ListTasks", "tasks") if one["order_id"] == "HELD-1"], 60)
+    visit(hand, "/pick?order=HELD-1")
+    line = shift.job(hand)["lines"][0]
+    units = {"allocation": line["parts"][0]["allocation"], "quantity": 1, "bin": line["place"]}
+    for step in ({"do": "pick"}, {"do": "unpick", "at": "pack"}):
+        Cashier(hand).refusal(urlencode(step | units))
+    counts = [one["scope"]["bins"] for one in site.listed("CountService/ListCounts", "counts")]
+    shift.checks.that([line["place"]] in counts, f"a unit that an associate misses in a tote has its bin counted: {counts}")
+    site.change("FulfillmentService/HoldFulfillmentOrder", order_id=task["order_id"], reason="address")
+    for page in ("pick", "pack"):
+        visit(hand, f"/{page}?order=HELD-1")
+        shift.sees(hand, "on hold", f"a held order says so before anybody can {page} it")
+
+
 def customs(shift: Shift, hand: Hand) -> None:
     site = shift.site
 
@@ -304,6 +323,7 @@ def main() -> int:
         if "customs" in arguments.only:
             customs(Shift(site, checks), hands[0])
             return_label(Shift(site, checks))
+            held_and_missing(Shift(site, checks), hands[0])
         site.check_books()
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
     return 1 if checks.wrong else 0

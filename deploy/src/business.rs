@@ -183,6 +183,25 @@ pub struct Mail {
     pub user: String,
     /// The user's password.
     pub password: String,
+    /// In place of the password. Left out unless set, so that an earlier release takes the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oauth: Option<MailApp>,
+}
+
+/// An app that signs in to a mail server by OAuth.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MailApp {
+    /// `microsoft` or `google`.
+    pub provider: String,
+    /// Microsoft: the directory.
+    pub tenant: String,
+    /// Id of the app.
+    pub client_id: String,
+    /// Its secret.
+    pub client_secret: String,
+    /// Google: the user's grant.
+    pub refresh_token: String,
 }
 
 /// An account at a payment provider or a carrier.

@@ -11,7 +11,9 @@ use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::time_zones;
 use stockmesh_types::{Country, Currency, NodeId, Reason, Reject};
 
-use crate::business::{Address, Approvals, Business, Company, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
+use crate::business::{
+    Address, Approvals, Business, Company, Mail, MailApp, Placement, Provider, SIMULATED, Site, SiteKind,
+};
 use crate::launcher::Snapshot;
 use crate::supervisor::Health;
 
@@ -112,6 +114,7 @@ fn mail(entered: &BusinessMail, stored: &Mail) -> Result<Mail, Reject> {
         tls: entered.tls.clone(),
         user: text("user", &entered.user, 254)?,
         password: String::new(),
+        oauth: None,
     };
     if mail.sender.is_empty() {
         return Ok(Mail::default());
@@ -122,13 +125,37 @@ fn mail(entered: &BusinessMail, stored: &Mail) -> Result<Mail, Reject> {
     if !["", "on", "starttls", "off"].contains(&mail.tls.as_str()) {
         return Err(invalid("tls", "choose on, starttls or off"));
     }
-    if !mail.user.is_empty() {
-        // Otherwise anybody who may edit the server could have the stored password sent to their own.
-        let is_same = (&mail.server, mail.port, &mail.user) == (&stored.server, stored.port, &stored.user);
+    // Otherwise anybody who may edit the server could have the stored password, or a token, sent to their own.
+    let is_same = (&mail.server, mail.port, &mail.user) == (&stored.server, stored.port, &stored.user);
+    if !entered.oauth.is_empty() {
+        required("server", &mail.server, 254, "enter the mail server")?;
+        required("user", &mail.user, 254, "enter the mailbox's address as the user name")?;
+        mail.oauth = Some(mail_app(entered, stored.oauth.as_ref().filter(|_| is_same))?);
+    } else if !mail.user.is_empty() {
         let password = if is_same && entered.password.is_empty() { &stored.password } else { &entered.password };
         mail.password = required("password", password, MAX_SECRET, "enter the password for this server and user")?;
     }
     Ok(mail)
+}
+
+fn mail_app(entered: &BusinessMail, stored: Option<&MailApp>) -> Result<MailApp, Reject> {
+    let (provider, is_google) = (entered.oauth.clone(), entered.oauth == "google");
+    let tenant = match provider.as_str() {
+        "microsoft" => required("tenant", &entered.tenant, MAX_TEXT, "enter the tenant ID")?,
+        "google" => String::new(),
+        _ => return Err(invalid("oauth", "choose microsoft or google")),
+    };
+    let client_id = required("client_id", &entered.client_id, 254, "enter the client ID")?;
+    let same = stored.filter(|app| (&app.provider, &app.tenant, &app.client_id) == (&provider, &tenant, &client_id));
+    let stored = same.cloned().unwrap_or_default();
+    let secret = |field: &str, entered: &str, stored: &str| {
+        let message = format!("enter the {} for this server, user and app", field.replace('_', " "));
+        required(field, if entered.is_empty() { stored } else { entered }, MAX_SECRET, &message)
+    };
+    let client_secret = secret("client_secret", &entered.client_secret, &stored.client_secret)?;
+    let refresh_token = is_google.then(|| secret("refresh_token", &entered.refresh_token, &stored.refresh_token));
+    let refresh_token = refresh_token.transpose()?.unwrap_or_default();
+    Ok(MailApp { provider, tenant, client_id, client_secret, refresh_token })
 }
 
 /// `real` is the one provider of this kind that takes a key.
@@ -293,6 +320,7 @@ pub(crate) fn postal_address(address: &Address) -> PostalAddress {
 pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
     let Snapshot { business, locked, changing, undone, .. } = snapshot;
     let Business { company, mail, machine, .. } = business;
+    let app = mail.oauth.unwrap_or_default();
     let provider = |provider: Provider| BusinessProvider {
         has_event_secret: !provider.event_secret.is_empty(),
         name: provider.name,
@@ -302,6 +330,10 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
         kind: node_kind(site.kind).into(),
         address: Some(postal_address(&site.address)),
         remote: matches!(site.placement, Placement::Elsewhere { .. }),
+        node_address: match site.placement {
+            Placement::Here { port, .. } => crate::settings::local(port),
+            Placement::Elsewhere { .. } => String::new(),
+        },
         floor_url: match site.placement {
             Placement::Here { floor_port, .. } => machine.url(floor_port),
             Placement::Elsewhere { floor_url } => floor_url,
@@ -337,7 +369,10 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
             port: mail.port.into(),
             tls: mail.tls,
             user: mail.user,
-            password: String::new(),
+            oauth: app.provider,
+            tenant: app.tenant,
+            client_id: app.client_id,
+            ..BusinessMail::default()
         }),
         payments: Some(provider(business.payments)),
         carrier: Some(provider(business.carrier)),
@@ -378,5 +413,29 @@ mod tests {
         let stored = mail(&entered("smtp.example", "hunter2"), &Mail::default()).unwrap();
         assert_eq!(mail(&entered("smtp.example", ""), &stored).unwrap().password, "hunter2");
         assert_eq!(mail(&entered("other.example", ""), &stored).err().unwrap().field, "password");
+    }
+
+    #[test]
+    fn an_apps_secrets_are_kept_only_for_the_same_server_and_app() {
+        let same = || BusinessMail {
+            sender: "shop@example.com".into(),
+            server: "smtp.example".into(),
+            user: "shop".into(),
+            oauth: "google".into(),
+            client_id: "app".into(),
+            ..BusinessMail::default()
+        };
+        let first = BusinessMail { client_secret: "s3cret".into(), refresh_token: "again".into(), ..same() };
+        let stored = mail(&first, &Mail::default()).unwrap();
+        assert!(mail(&same(), &stored).unwrap() == stored);
+        for (entered, field) in [
+            (BusinessMail { server: "other.example".into(), ..same() }, "client_secret"),
+            (BusinessMail { client_id: "other".into(), client_secret: "new".into(), ..same() }, "refresh_token"),
+            (BusinessMail { oauth: "microsoft".into(), ..same() }, "tenant"),
+            (BusinessMail { oauth: "other".into(), ..same() }, "oauth"),
+            (BusinessMail { oauth: String::new(), ..same() }, "password"),
+        ] {
+            assert_eq!(mail(&entered, &stored).err().unwrap().field, field);
+        }
     }
 }

@@ -4,10 +4,10 @@
 //!
 //! Must not know: gRPC, how matches are proposed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_finance_core::accounts::{PAYMENT_FEES, Role, chart_line, part};
-use stockmesh_finance_core::bank_proposals::OpenItem;
+use stockmesh_finance_core::bank_proposals::{OpenItem, order_number, order_numbers};
 use stockmesh_finance_core::records::{
     BankPart, OfficeRecord, PartKind, Statement, TRANSFER_PREFIX, buyer_key, exchange_keys, invoice_key,
     order_bills_key, payee_key, payment_key, payout_key,
@@ -203,6 +203,7 @@ pub(crate) fn named(
         | PartKind::VatReturn
         | PartKind::Account
         | PartKind::Prepayment
+        | PartKind::Order
         | PartKind::Journal => {}
     }
     Ok(item)
@@ -228,6 +229,17 @@ pub(crate) fn open_items(reader: &Reader, account: &Account) -> Result<Vec<OpenI
     {
         let orders = reader.orders_open_on(key, chart_line(role).name)?;
         parts.extend(orders.into_iter().map(|(id, minor, since)| (BankPart::new(kind, &id, minor), since)));
+    }
+    let lines = account.statements.iter().flat_map(Statement::numbered).filter(|(.., is_open)| *is_open);
+    let said: BTreeSet<&str> = lines.flat_map(|(_, line, _)| order_numbers(line)).collect();
+    for (role, sign) in [(Role::PspClearing, 1), (Role::RefundsPayable, -1)] {
+        let orders = reader.orders_awaiting_money(key, chart_line(role).name, |id| said.contains(order_number(id)))?;
+        parts.extend(
+            orders
+                .into_iter()
+                .filter(|(_, minor, _)| minor.signum() == sign)
+                .map(|(id, minor, since)| (BankPart::new(PartKind::Order, &id, minor), since)),
+        );
     }
     for (site, _, minor) in site_balances(reader, key, Role::CashClearing)? {
         parts.push((BankPart::new(PartKind::Cash, &site, minor), last.to_date));

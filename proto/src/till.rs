@@ -61,6 +61,13 @@ pub fn whole(tender: Tender, minor: i64) -> Vec<TenderPart> {
     if minor == 0 { Vec::new() } else { vec![TenderPart::new(kind, minor)] }
 }
 
+/// The parts in cash and by card, as another site needs to know them.
+#[must_use]
+pub fn money_parts(parts: &[TenderPart]) -> Vec<TenderPart> {
+    let money = parts.iter().filter(|part| matches!(part.kind(), TenderKind::Cash | TenderKind::Card));
+    money.map(|part| TenderPart { card_text: String::new(), ..part.clone() }).collect()
+}
+
 impl TenderPart {
     /// An amount of one kind.
     #[must_use]

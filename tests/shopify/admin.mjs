@@ -36,6 +36,7 @@ const rootValue = {
 export function grant({ grant_type, client_id, client_secret }) {
   if (grant_type !== "client_credentials") return [400, { error: "unsupported_grant_type" }];
   if (client_id !== APP.id || client_secret !== APP.secret) return [400, { error: "invalid_request", error_description: "Missing or invalid client secret" }];
+  if (settings.isForeignApp) return [400, { error: "shop_not_permitted", error_description: "Client credentials cannot be performed on this shop." }];
   const token = randomBytes(16).toString("hex");
   tokens.set(token, Date.now() + settings.tokenSeconds * 1000);
   counts.tokens++;
@@ -80,6 +81,11 @@ function fieldResolver(source, args, call, info) {
     throw new graphql.GraphQLError(`Access denied for ${fieldName} field. Required access: ${requiredAccess}`, {
       extensions: { code: "ACCESS_DENIED", requiredAccess },
     });
+  }
+  const isPersonal = /^(Order\.(email|phone)|MailingAddress\.(name|address[12]|zip|phone))$/.test(`${parentType}.${fieldName}`);
+  if (settings.customerData < (isPersonal ? 2 : Number(/^Order(Connection)?$/.test(type.name)))) {
+    const denied = isPersonal ? `use the ${fieldName} field` : "access the Order object";
+    throw new graphql.GraphQLError(`This app is not approved to ${denied}.`, { extensions: { code: "ACCESS_DENIED" } });
   }
   // A silent null would hide a gap in the double.
   if (source[fieldName] === undefined) throw new Error(`The double has no ${parentType}.${fieldName}`);

@@ -6,7 +6,11 @@ export const APP = { id: "test-client", secret: "test-client-secret" };
 /** Changed by `/control/set`. Shares run from 0 to 1. */
 export const settings = {
   scopes: ["write_orders", "read_all_orders", "write_order_edits", "write_merchant_managed_fulfillment_orders", "read_locations", "write_inventory",
-    "write_products"],
+    "write_products", "read_returns"],
+  // Protected customer data that the app may read. 0: none, as for a new app; 1: orders; 2: also names, addresses, email and phone.
+  customerData: 2,
+  // The app belongs to another organisation than the shop.
+  isForeignApp: false,
   tokenSeconds: 86399,
   // Cost points, and points per second, of the Standard plan.
   bucket: 2000,

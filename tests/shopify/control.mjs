@@ -1,25 +1,27 @@
 // Actions of the shop's customers and staff, and views for tests: POST /control/NAME with JSON. Amounts are pence, and `id` is an order's number in URLs.
 import { bucket, counts, mistakes, tokens, writes } from "./admin.mjs";
-import { all, DOMAIN, find, objects, refuse, restId, settings, sum } from "./common.mjs";
+import { all, APP, DOMAIN, find, objects, refuse, restId, settings, sum } from "./common.mjs";
 import { adjust, activate, locationNamed, locations } from "./inventory.mjs";
 import { addLine, checkOut, currentTotal, netPayment, pay, route, share, touch } from "./orders.mjs";
 import { roots as products, variantWith } from "./products.mjs";
-import { announceEdit, payments, roots as refunds } from "./refunds.mjs";
+import { announceEdit, payments, processReturn, roots as refunds } from "./refunds.mjs";
 import { deliveries, post } from "./webhooks.mjs";
 
 const HELP = {
-  buy: '{"units": {"MUG-BLUE": 2}}; also payment (paid, authorized, pending), percentOff, shipping, tip, pickup (a location), taxesIncluded, test, loseAnswers',
+  buy: '{"units": {"MUG-BLUE": 2}}; also payment (paid, authorized, pending), percentOff, shipping, tip, pickup (a location), taxesIncluded, test, loseAnswers, merchantEditable',
   race: '{"sku": "JUG", "quantity": 1, "times": 1}: sells just before the next writes of that stock',
   pay: '{"id": ID}',
   edit: '{"id": ID, "units": {"MUG-BLUE": 1}}: lowers quantities, or adds lines',
   cancel: '{"id": ID}',
   refund: '{"id": ID, "units": {"MUG-BLUE": 1}, "restock": "CANCEL"} (or RETURN, NO_RESTOCK); also pence, shipping (true)',
+  return: '{"id": ID, "units": {"MUG-BLUE": 1}}; also exchange, such as {"JUG": 1}',
   provider: '{"id": ID, "status": "PENDING"} (or FAILURE, SUCCESS): the status of its pending and future refunds',
   readdress: '{"id": ID, "address1": "9 New Street", "zip": "YO1 7HH"}',
   erase: '{"id": ID}: sends customers/redact to the setting complianceUrl; also topic, secret',
   add: '{"variants": [{"sku": "JUG", "pence": 900, "available": 5}]}; also title, barcode, giftCard, oversells',
   count: '{"sku": "JUG", "available": 3}; also location',
   unsubscribe: "deletes all webhook subscriptions, as Shopify does after failed deliveries",
+  rotate: '{"secret": "second-secret"}: gives the app another secret',
   set: "changes and returns the settings of common.mjs",
   "expire, drain, touch": "end all access tokens; empty the bucket before the next call; announce every order again",
   "order, orders, variants, writes, status": "views",
@@ -31,7 +33,8 @@ const bySku = (lines, value) => Object.fromEntries(lines.filter(value).map((line
 const view = (order) => ({
   id: order.legacyResourceId, number: order.name.slice(1), email: order.email, status: order.displayFinancialStatus(), cancelled: Boolean(order.cancelledAt),
   total: currentTotal(order), paid: netPayment(order), tax: sum([...order.lines, order.shipping], (line) => share(line, line.tax, line.currentQuantity)),
-  test: order.test, extras: sum(order.lines, (line) => (line.requiresShipping ? 0 : share(line, line.total, line.currentQuantity))),
+  test: order.test, exchanges: order.allReturns.filter((one) => one.exchangeLineItems({ first: 1 }).nodes.length).map((one) => one.name.slice(1)),
+  extras: sum(order.lines, (line) => (line.requiresShipping ? 0 : share(line, line.total, line.currentQuantity))),
   units: bySku(order.lines, (line) => line.currentQuantity), ready: order.work.some((work) => work.isReady),
   parcels: order.fulfillments.map((one) => ({ tracking: one.trackingInfo[0]?.number ?? "", units: bySku(one.lines, (line) => line.quantity) })),
   refunds: order.transactions.filter((one) => one.kind === "REFUND" && one.status === "SUCCESS").map((one) => one.pence),
@@ -42,6 +45,8 @@ export const control = {
   buy: (cart) => view(checkOut(cart)),
   pay: ({ id }) => pay(orderOf(id)),
   cancel: ({ id }) => void refunds.orderCancel({ orderId: orderOf(id).id, restock: true, refundMethod: { originalPaymentMethodsRefund: true } }),
+
+  return: ({ id, units, exchange = {} }) => processReturn(orderOf(id), units, exchange),
 
   race({ sku, quantity = 1, times = 1 }) {
     const item = variantWith(sku).inventoryItem;
@@ -108,6 +113,7 @@ export const control = {
     for (const name of Object.keys(changes)) if (!(name in settings)) refuse(`There is no setting ${name}`);
     return Object.assign(settings, changes);
   },
+  rotate: ({ secret }) => void Object.assign(APP, { secret }),
   expire: () => tokens.clear(),
   drain: () => void Object.assign(bucket, { isDrained: true }),
   unsubscribe: () => all("WebhookSubscription").forEach(({ id }) => objects.delete(id)),

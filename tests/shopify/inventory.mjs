@@ -71,7 +71,9 @@ function change({ name, reason, referenceDocumentUri: uri, ...input }, list) {
 export const roots = {
   locations: (args) => page(locations, args),
 
-  inventoryActivate({ inventoryItemId, locationId }) {
+  inventoryActivate({ inventoryItemId, locationId, available }) {
+    // A level that was deactivated would come back with its old quantity.
+    if (available !== 0) throw new Error("inventoryActivate must set the available quantity");
     const item = find("InventoryItem", inventoryItemId) ?? refuse("The product couldn't be found.", ["inventoryItemId"]);
     return { inventoryLevel: activate(item, find("Location", locationId) ?? refuse("The location couldn't be found.", ["locationId"])) };
   },

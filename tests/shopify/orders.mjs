@@ -96,11 +96,13 @@ export function addLine(order, { variant, quantity, parts, each = toPence(varian
   });
   order.lines.push(line);
   for (const [location, units] of parts) assign(line, location, units);
+  return line;
 }
 
 let lastNumber = 1000;
 
-export function checkOut({ units, payment = "paid", percentOff = 0, shipping = 395, tip = 0, pickup, taxesIncluded = true, test = false, loseAnswers = [] }) {
+export function checkOut({ units, payment = "paid", percentOff = 0, shipping = 395, tip = 0, pickup, taxesIncluded = true, test = false, loseAnswers = [],
+  merchantEditable = true }) {
   const routed = Object.entries(units).map(([sku, quantity]) => route(sku, quantity, pickup));
   const number = ++lastNumber;
   const address = {
@@ -112,7 +114,9 @@ export function checkOut({ units, payment = "paid", percentOff = 0, shipping = 3
     customer: create("Customer", {}), email: `customer${number}@example.com`, phone: null, billingAddress: address, shippingAddress: pickup ? null : address,
     discountCodes: percentOff ? [`SAVE${percentOff}`] : [], presentmentCurrencyCode: "GBP", currentTotalDutiesSet: null, currentTotalAdditionalFeesSet: null,
     method: pickup ? "PICK_UP" : "SHIPPING", gateway: payment === "pending" ? "Bank Deposit" : "shopify_payments",
-    lines: [], work: [], transactions: [], fulfillments: [], refunds: [], refundStatus: "SUCCESS", loseAnswers,
+    lines: [], work: [], transactions: [], fulfillments: [], refunds: [], refundStatus: "SUCCESS", loseAnswers, merchantEditable, note: null, allReturns: [],
+    returns: (args) => page(order.allReturns, args),
+    returnStatus: () => (order.allReturns.length ? "RETURNED" : "NO_RETURN"),
     displayFinancialStatus: () => financialStatus(order),
     totalPriceSet: () => money(sum([...order.lines, order.shipping], (line) => line.total)),
     currentTotalPriceSet: () => money(currentTotal(order)),

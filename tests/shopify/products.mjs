@@ -1,5 +1,5 @@
 // Products and variants. As in Shopify, SKUs need not be unique, and searches find a new variant only after a while.
-import { all, create, find, page, refuse, restId, search, settings } from "./common.mjs";
+import { all, create, find, now, page, refuse, restId, search, settings } from "./common.mjs";
 import { activate, createItem, locations } from "./inventory.mjs";
 import { publish } from "./webhooks.mjs";
 
@@ -32,7 +32,7 @@ function updateVariant(variant, { inventoryItem, ...input }) {
 }
 
 function createVariant(product, input) {
-  const variant = create("ProductVariant", {
+  const variant = create("ProductVariant", { createdAt: now(),
     product, sku: null, barcode: null, price: 0, inventoryPolicy: "DENY", inventoryItem: createItem(), indexedMs: Date.now() + settings.indexLagMs,
     displayName: () => `${product.title} - ${variant.title}`,
   });

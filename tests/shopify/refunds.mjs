@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { create, find, now, objects, page, refuse, restId, settings, sum } from "./common.mjs";
 import { adjust } from "./inventory.mjs";
-import { capturable, money, netPayment, share, toPence, touch, transact, workOf } from "./orders.mjs";
+import { addLine, capturable, money, netPayment, route, share, toPence, touch, transact, workOf } from "./orders.mjs";
 import { publish } from "./webhooks.mjs";
 
 export const payments = (order) => order.transactions.filter((one) => one.status === "SUCCESS" && ["SALE", "CAPTURE"].includes(one.kind));
@@ -13,11 +13,11 @@ function refundable(order, payment) {
 }
 
 /** Unfulfilled units go first, unless these are returns. They stop being committed, but only a restock makes them available. */
-function removeUnits({ line, quantity, restockType, location }) {
+function removeUnits({ line, quantity, restockType, location, isShipped = restockType === "RETURN" }) {
   const item = line.variant?.inventoryItem;
   line.currentQuantity -= quantity;
   if (restockType === "RETURN") adjust(item, location, quantity);
-  let rest = restockType === "RETURN" ? 0 : quantity;
+  let rest = isShipped ? 0 : quantity;
   for (const entry of workOf(line)) {
     const units = Math.min(rest, entry.remainingQuantity);
     rest -= units;
@@ -76,6 +76,21 @@ export function announceEdit(order) {
   touch(order);
 }
 
+/** Return > Process. Goods are restocked apart from the refund, and an exchange adds lines whose price is set off against it. */
+export function processReturn(order, units, exchange) {
+  const lines = order.lines.filter((line) => units[line.sku]);
+  const added = Object.entries(exchange).map(([sku, quantity]) => addLine(order, route(sku, quantity)));
+  const pence = sum(lines, (line) => share(line, line.total, units[line.sku])) - sum(added, (line) => line.total);
+  const removals = lines.map((line) => ({ line, quantity: units[line.sku], restockType: "NO_RESTOCK", isShipped: true }));
+  const refund = record(order, { removals, payouts: pence > 0 ? [{ payment: payments(order)[0], pence }] : [] });
+  const exchanged = added.map((line) => create("ExchangeLineItem", { lineItems: [line] }));
+  order.allReturns.push(create("Return", {
+    name: `${order.name}-R${order.allReturns.length + 1}`, createdAt: now(),
+    refunds: (args) => page([refund], args), exchangeLineItems: (args) => page(exchanged, args),
+  }));
+  touch(order);
+}
+
 const editOf = (id) => find("CalculatedOrder", id) ?? refuse("The calculated order does not exist.", ["id"]);
 
 export const roots = {
@@ -114,7 +129,7 @@ export const roots = {
 
   orderEditBegin({ id }) {
     const order = find("Order", id) ?? refuse("The order does not exist.", ["id"]);
-    if (order.closed || order.cancelledAt) refuse("The order cannot be edited.");
+    if (order.closed || order.cancelledAt || !order.merchantEditable) refuse("The order cannot be edited.");
     const lines = order.lines.map((line) => ({
       line, id: line.id.replace("LineItem", "CalculatedLineItem"), quantity: line.currentQuantity, editableQuantity: line.unfulfilledQuantity(), removed: 0,
     }));

@@ -139,6 +139,7 @@ impl State {
                     refundable_minor: account.refundable_minor(),
                     cancelled: line.cancelled,
                     cancelled_minor,
+                    ordered: account.ordered,
                 });
                 answer.refunds.extend(known.refunds);
             }

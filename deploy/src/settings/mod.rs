@@ -397,7 +397,7 @@ impl Generator<'_> {
 
     fn mail(&self, process: &mut ProcessSettings) {
         let Business { mail, sites, machine, .. } = self.business;
-        let Mail { sender, reply_to, server, port, tls, user, password } = mail;
+        let Mail { sender, reply_to, server, port, tls, user, password, oauth } = mail;
         if sender.is_empty() {
             return;
         }
@@ -421,7 +421,18 @@ impl Generator<'_> {
         process.set("mail.server", server.as_str());
         process.set_text("mail.tls", tls);
         process.set_text("mail.user", user);
-        process.set_secret("mail.password", password, folder);
+        // The desk takes one way to sign in, and the operator's wins.
+        let has_own_app = overrides.sets(DESK, "mail.oauth");
+        if !has_own_app {
+            process.set_secret("mail.password", password, folder);
+        }
+        if let Some(app) = oauth.as_ref().filter(|_| !has_own_app && !overrides.sets(DESK, "mail.password")) {
+            process.set("mail.oauth", app.provider.as_str());
+            process.set_text("mail.tenant", &app.tenant);
+            process.set_text("mail.client_id", &app.client_id);
+            process.set_secret("mail.client_secret", &app.client_secret, folder);
+            process.set_secret("mail.refresh_token", &app.refresh_token, folder);
+        }
         if *port != 0 {
             process.set("mail.port", u32::from(*port));
         }

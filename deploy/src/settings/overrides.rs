@@ -18,7 +18,7 @@ const WIRING: [&str; 8] =
     ["listen", "data_dir", "customer_key", "tls", "launcher", "replica_id", "pages.listen", "floor.listen"];
 
 /// Keys that override a field of the business, with `*` for one segment.
-const FIELDS: [(&str, &str); 38] = [
+const FIELDS: [(&str, &str); 43] = [
     ("nodes.rules.correction_units", "approvals.write_off_units"),
     ("nodes.rules.cash_difference_minor", "approvals.cash_difference_minor"),
     ("approvals.owner_decides", "approvals.style"),
@@ -40,6 +40,11 @@ const FIELDS: [(&str, &str); 38] = [
     ("mail.tls", "mail.tls"),
     ("mail.user", "mail.user"),
     ("mail.password", "mail.password"),
+    ("mail.oauth", "mail.oauth"),
+    ("mail.tenant", "mail.tenant"),
+    ("mail.client_id", "mail.client_id"),
+    ("mail.client_secret", "mail.client_secret"),
+    ("mail.refresh_token", "mail.refresh_token"),
     ("payments.provider", "payments.name"),
     ("payments.key", "payments.key"),
     ("payments.event_secrets", "payments.event_secret"),
@@ -148,7 +153,10 @@ impl Overrides {
         for (name, table) in &self.files {
             for (key, value) in leaves(table) {
                 let field = FIELDS.iter().find(|(pattern, _)| fits(pattern, &key)).map_or("", |(_, field)| *field);
-                let is_secret = matches!(key.rsplit('.').next(), Some("password" | "key" | "event_secrets"));
+                let is_secret = matches!(
+                    key.rsplit('.').next(),
+                    Some("password" | "client_secret" | "refresh_token" | "key" | "event_secrets")
+                );
                 let value = match value {
                     _ if field.is_empty() || is_secret => String::new(),
                     Value::String(text) => text.clone(),

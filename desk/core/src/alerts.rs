@@ -200,6 +200,8 @@ pub fn name(code: u32) -> &'static str {
         Code::GiftCardUncovered => "Gift card did not cover a sale",
         Code::RestoreUnchecked => "Check after a restore",
         Code::LimitExceeded => "A till went beyond a limit",
+        Code::CashDifference => "A drawer was over or short",
+        Code::CardNotSettled => "A card payment or refund failed",
     }
 }
 

@@ -31,6 +31,12 @@ pub struct Topic {
 }
 
 impl Topic {
+    /// Whether it is about one order of a connected shop, and not about the connection.
+    #[must_use]
+    pub fn is_shop_order(&self) -> bool {
+        self.document.strip_prefix("deliveries/shop ").is_some_and(|rest| rest.split(' ').count() == 2)
+    }
+
     /// The topic of an exception of a node or the coordinator.
     #[must_use]
     pub fn new(kind: &str, id: &str, stock_key: Option<&StockKey>) -> Self {

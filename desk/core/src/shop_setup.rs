@@ -1,4 +1,4 @@
-//! Rules for connecting a Shopify shop: its address, and the scopes of its app.
+//! Rules for connecting a shop: its address, and the scopes of a Shopify app.
 
 use stockmesh_types::{Reason, Reject};
 
@@ -14,6 +14,9 @@ pub const SCOPES: [&str; 6] = [
     "write_orders",
     "write_products",
 ];
+
+/// Needed only once the shop has a return, so that apps from before it work on.
+pub const RETURNS_SCOPE: &str = "read_returns";
 
 /// Whether a scope is granted. Writing includes reading, and Shopify may list only the former.
 #[must_use]
@@ -48,6 +51,29 @@ pub fn domain(address: &str) -> Result<String, Reject> {
     Err(Reject::new(Reason::InvalidValue, message).field("address"))
 }
 
+/// The address of a shop on its own server, from any address in its admin or its API.
+///
+/// # Errors
+/// Text that is no address of a site.
+pub fn site_address(address: &str) -> Result<String, Reject> {
+    const INNER: [&str; 6] = ["wp-admin", "wp-json", "wp-login.php", "index.php", "admin", "app"];
+    let address = address.trim().split(['?', '#']).next().unwrap_or_default();
+    let (scheme, rest) = address.split_once("://").unwrap_or(("https", address));
+    let mut parts = rest.split('/');
+    let [scheme, host] = [scheme, parts.next().unwrap_or_default()].map(str::to_ascii_lowercase);
+    let path: Vec<&str> = parts.filter(|part| !part.is_empty()).take_while(|part| !INNER.contains(part)).collect();
+    let is_plain = |text: &str, more: &str| text.chars().all(|one| one.is_ascii_alphanumeric() || more.contains(one));
+    if !matches!(scheme.as_str(), "https" | "http")
+        || !(1..=253).contains(&host.len())
+        || !is_plain(&host, ".-:[]")
+        || !path.iter().all(|part| is_plain(part, "-_~%."))
+    {
+        let message = "enter the shop's address, such as https://shop.example";
+        return Err(Reject::new(Reason::InvalidValue, message).field("address"));
+    }
+    Ok(path.iter().fold(format!("{scheme}://{host}"), |address, part| format!("{address}/{part}")))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -66,6 +92,20 @@ mod tests {
                       tea.myshopify.com:8 a.tea.myshopify.com .myshopify.com admin.shopify.com/store/ té";
         for other in others.split(' ') {
             assert_eq!(domain(other).unwrap_err().field, "address", "{other}");
+        }
+    }
+
+    #[test]
+    fn a_sites_address_ends_before_its_admin() {
+        for (pasted, address) in [
+            (" Tea.example/ ", "https://tea.example"),
+            ("https://tea.example/shop/wp-admin/admin.php?page=wc-settings", "https://tea.example/shop"),
+            ("http://127.0.0.1:9000/app/orders#top", "http://127.0.0.1:9000"),
+        ] {
+            assert_eq!(site_address(pasted).unwrap(), address);
+        }
+        for other in ["", "ftp://tea.example", "https://me:secret@tea.example", "tea shop"] {
+            assert_eq!(site_address(other).unwrap_err().field, "address", "{other}");
         }
     }
 

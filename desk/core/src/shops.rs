@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{OrderStory, StoryLine, StoryParcel};
 
-use crate::payments::Grant;
+use crate::payments::{Grant, named_refund};
 
 pub use bundles::next_with_bundles;
 pub use details::{OrderDetails, reconcile};
@@ -73,6 +73,10 @@ pub struct ShopParcel {
     pub url: String,
     /// Contents, by the shop's ids of lines.
     pub units: BTreeMap<String, i64>,
+    /// Carrier; may be empty.
+    pub carrier: String,
+    /// When it left, milliseconds since 1970-01-01T00:00:00Z.
+    pub left_ms: i64,
 }
 
 /// An update for a shop.
@@ -92,6 +96,8 @@ pub enum News {
         name: String,
         /// Amount that is still to be paid back, minor units.
         minor: i64,
+        /// The shop's id of the line that it is for; empty: cancelled goods, or a charge.
+        line: String,
     },
 }
 
@@ -143,7 +149,7 @@ fn name_of(parcel: &StoryParcel) -> String {
 
 /// A refund, unless nothing is owed.
 fn refund(name: &str, minor: i64) -> Option<Next> {
-    (minor > 0).then(|| Next::Tell(News::Refunded { name: name.to_owned(), minor }))
+    (minor > 0).then(|| Next::Tell(News::Refunded { name: name.to_owned(), minor, line: String::new() }))
 }
 
 /// An order whose authorisation the shop released.
@@ -204,6 +210,16 @@ impl Sold<'_> {
                 *told.entry(id).or_default() += quantity;
             }
             let name = name_of(parcel);
+            let tracking = &parcel.tracking;
+            let tell = |units| {
+                let (name, tracking, url) = (name.clone(), tracking.clone(), parcel.tracking_url.clone());
+                let (carrier, left_ms) = (parcel.carrier.clone(), parcel.left_time_ms);
+                Some(Next::Tell(News::Shipped(ShopParcel { name, tracking, url, units, carrier, left_ms })))
+            };
+            let takes_late_tracking = shop.details.as_ref().is_some_and(|details| details.takes_late_tracking);
+            if takes_late_tracking && shop.parcels.get(&name) == Some(&false) && !tracking.is_empty() {
+                return tell(contents.clone());
+            }
             if units.is_empty() || shop.parcels.get(&name) == Some(&true) {
                 continue;
             }
@@ -215,17 +231,25 @@ impl Sold<'_> {
                 )));
             }
             let until_ms = parcel.left_time_ms + LABEL_MS;
-            if parcel.tracking.is_empty() && !parcel.fetched_by_customer && now_ms < until_ms {
+            if tracking.is_empty() && !parcel.fetched_by_customer && !takes_late_tracking && now_ms < until_ms {
                 return Some(Next::Later(until_ms));
             }
-            let (tracking, url) = (parcel.tracking.clone(), parcel.tracking_url.clone());
-            return Some(Next::Tell(News::Shipped(ShopParcel { name, tracking, url, units })));
+            return tell(units);
         }
         None
     }
 
     /// Units that the network cancelled and the shop did not.
     fn cancelled(&self, shop: &InShop) -> Option<Next> {
+        // Staff have undone their cancellation. Repeating it would refund a customer who expects the goods.
+        let is_reopened = |(line, id): (&StoryLine, &String)| {
+            let asked = self.asked.get(&line.line).copied().unwrap_or(0).min(line.cancelled);
+            shop.lines.get(id).is_some_and(|there| (line.ordered - asked + 1..=line.ordered).contains(there))
+        };
+        if shop.details.is_some() && self.lines().any(is_reopened) {
+            let why = "the shop had cancelled goods, and has them open again: cancel them there, and place a new order";
+            return Some(Next::Differs(why.to_owned()));
+        }
         let is_over = self.story.lines.iter().all(|line| line.cancelled >= line.ordered);
         if is_over && shop.parcels.is_empty() && !shop.has_own_lines {
             return Some(Next::Tell(News::Cancelled));
@@ -263,8 +287,20 @@ impl Sold<'_> {
     fn refunded(&self, shop: &InShop) -> Option<Next> {
         self.grants.iter().find_map(|grant| {
             let minor = grant.amount_minor - grant.credited_minor - shop.refunded_minor(&grant.cause);
-            refund(&grant.cause, if grant.cancelled { minor.min(self.excess_minor(shop)) } else { minor })
+            let minor = if grant.cancelled { minor.min(self.excess_minor(shop)) } else { minor };
+            let line = self.line_of(grant).cloned().unwrap_or_default();
+            (minor > 0).then(|| Next::Tell(News::Refunded { name: grant.cause.clone(), minor, line }))
         })
+    }
+
+    /// The shop's id of the line that a grant refunds.
+    fn line_of(&self, grant: &Grant) -> Option<&String> {
+        let is_named = |id: &str| {
+            let rest = grant.cause.strip_prefix(&named_refund(id, ""));
+            rest.is_some_and(|node| node.is_empty() || node.starts_with(" of "))
+        };
+        let refund = self.story.refunds.iter().find(|refund| !grant.cancelled && is_named(&refund.refund_id))?;
+        self.lines().find(|(line, _)| line.line == refund.line).map(|(_, id)| id)
     }
 
     /// Money that the shop captured for units that the network cancelled, although they were to be paid on shipment.
@@ -291,7 +327,9 @@ impl Sold<'_> {
         // Staff may have chosen to refund later, or not at all.
         if shop.held_minor > 0 && shop.details.as_ref().is_some_and(|details| !details.cancelled_by_desk) {
             let held = self.money(shop.held_minor);
-            let why = format!("the shop cancelled the order, and has not refunded {held}: refund it there, or here");
+            let why = format!(
+                "the shop cancelled the order, and has not refunded {held}: refund it there, or here. If it was never collected, record a refund there, and pay nothing"
+            );
             return self.refunded(shop).or(Some(Next::Differs(why)));
         }
         refund(CANCELLED_ORDER, shop.held_minor).or_else(|| {

@@ -2,6 +2,7 @@
 //!
 //! Must not know: stock levels, suppliers, the books, the APIs of shops.
 
+pub mod card_readers;
 pub mod counter;
 pub mod customer_portal;
 pub mod customers;
@@ -31,6 +32,7 @@ const CAPABILITIES: kit::Capabilities = &[
     &desk_catalog::promotions::budgets::Budgets,
     &desk_catalog::prices::Prices,
     &desk_base::webhooks::Webhooks,
+    &orders::shop_sync::ShopOrders,
     &shipping::Shipping,
     &customers::Customers,
     &orders::list::OrderList,
@@ -39,7 +41,6 @@ const CAPABILITIES: kit::Capabilities = &[
     &desk_base::mail::OutgoingMail,
     &customer_portal::CustomerPortal,
     &returns::Returns,
-    &orders::shop_sync::ShopOrders,
     &payments::Payments,
     &exchanges::Exchanges,
     &messages::Messages,

@@ -122,7 +122,7 @@ fn words(decision: &Decision) -> (String, String) {
         }
         Some(About::Loss(of)) => (format!("loss {}", of.exception_id), format!("{} found", of.found)),
         Some(About::Stock(of)) => (format!("opening stock {}", of.receipt_id), "book".to_owned()),
-        Some(About::Cash(_) | About::CheckedCount(_)) | None => Default::default(),
+        Some(About::Cash(_) | About::Hold(_) | About::CheckedCount(_)) | None => Default::default(),
     }
 }
 

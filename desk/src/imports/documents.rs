@@ -1,6 +1,7 @@
 //! Adapters for files in other systems' formats: orders, bank statements, payouts and suppliers' invoices.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use desk_books::bookkeeping::{account_part, due_by_terms, with_money};
 use desk_orders::orders::import::run::{self, Fate as OrderFate};
@@ -10,6 +11,7 @@ use kit::store::Connection;
 use stockmesh_formats::invoices::Invoice;
 use stockmesh_formats::kept::{BankTable, Kept};
 use stockmesh_formats::orders::{Handlings, ShopOrder};
+use stockmesh_formats::payouts::Payout;
 use stockmesh_formats::{Content, Options, Understood, Unread, read_with_handling};
 use stockmesh_imports::{Books, Choices, Fate, hold_back, look, take};
 use stockmesh_proto::coordinator::v1::ListNodesRequest;
@@ -165,6 +167,29 @@ async fn use_supplier_record(
     Ok(())
 }
 
+/// Providers know an order by its shop's number. An unknown one gets the prefix of the only connected shop that has it.
+async fn with_shop_prefixes(job: &Job<'_>, mut payouts: Vec<Payout>) -> Result<Vec<Payout>, Reject> {
+    let desk = Arc::clone(&job.visitor.desk);
+    let read = move |connection: &Connection| {
+        let shops = desk_connect::shops::all(connection, &desk.config)?;
+        let prefixes: BTreeSet<String> = shops.iter().map(|(name, shop)| shop.prefix(name)).collect();
+        let lines = payouts.iter_mut().flat_map(|payout| &mut payout.lines);
+        for line in lines.filter(|line| !line.order.is_empty() && !prefixes.is_empty()) {
+            let mut known = Vec::new();
+            for id in
+                std::iter::once("").chain(prefixes.iter().map(String::as_str)).map(|of| format!("{of}{}", line.order))
+            {
+                known.extend(desk_base::order_facts::customer_of(connection, &id)?.map(|_| id));
+            }
+            if let [id] = known.as_mut_slice() {
+                line.order = std::mem::take(id);
+            }
+        }
+        Ok(payouts)
+    };
+    job.visitor.desk.readers.read(read).await
+}
+
 async fn finance(
     job: &Job<'_>,
     mut kept: Kept,
@@ -183,6 +208,9 @@ async fn finance(
     };
     if let Content::Invoice(invoice) = &mut content {
         use_supplier_record(job, invoice, &mut choices, &mut kept).await?;
+    }
+    if let Content::Payouts(payouts) = &mut content {
+        *payouts = with_shop_prefixes(job, std::mem::take(payouts)).await?;
     }
     let books = books(job);
     let mut all = look(&books, &choices, &kept, content).await?;

@@ -48,6 +48,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .route(preview::ADDRESS, get(preview::show).post(preview::submit))
         .route(preview::SKIPPED, get(preview::skipped))
         .route(products::pages::ADDRESS, get(products::pages::show).post(products::pages::upload))
+        .route(desk_connect::shops::setup::IMPORT, axum::routing::post(products::pages::from_shop))
         .route(SAMPLE, get(sample))
         .route(REMOVAL, get(confirm_removal).post(remove))
         .with_state(Arc::clone(desk))

@@ -128,6 +128,9 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
         ("mail.port", if mail.port == 0 { String::new() } else { mail.port.to_string() }),
         ("mail.tls", or(mail.tls, "on")),
         ("mail.user", mail.user),
+        ("mail.oauth", or(mail.oauth, NONE)),
+        ("mail.tenant", mail.tenant),
+        ("mail.client_id", mail.client_id),
         ("payments.name", provider(business.payments.clone())),
         ("carrier.name", provider(business.carrier.clone())),
     ];
@@ -163,8 +166,11 @@ fn differences(before: &BusinessProfile, after: &BusinessProfile, request: &Upda
     let changed = pairs.filter(|(old, new)| old != new).map(|((field, old), (_, new))| (field.to_owned(), old, new));
     let payments = request.payments.clone().unwrap_or_default();
     let carrier = request.carrier.clone().unwrap_or_default();
+    let mail = request.mail.clone().unwrap_or_default();
     let secrets = [
-        ("mail.password", request.mail.clone().unwrap_or_default().password),
+        ("mail.password", mail.password),
+        ("mail.client_secret", mail.client_secret),
+        ("mail.refresh_token", mail.refresh_token),
         ("payments.key", payments.key),
         ("payments.event_secret", payments.event_secret),
         ("carrier.key", carrier.key),

@@ -10,7 +10,7 @@ use desk_base::launcher;
 use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
-use kit::web::{Editor, Field, Head, Reply, Tone, card, hidden, notice};
+use kit::web::{Editor, Field, Head, Reply, Tone, action, card, hidden, notice};
 use maud::{Markup, html};
 use stockmesh_desk_core::usual_rates::{self, COUNTRIES};
 use stockmesh_office_proto::v1::{
@@ -72,6 +72,13 @@ const PORT: Field = Field::number("mail.port", say::PORT, 1, 65_535).optional().
 const TLS: Field = Field::choice("mail.tls", say::ENCRYPTION, say::ENCRYPTIONS);
 const USER: Field = Field::text("mail.user", say::USER).optional().autocomplete("off");
 const PASSWORD: Field = secret("mail.password", say::PASSWORD);
+const OAUTH: Field = Field::choice("mail.oauth", say::SIGN_IN, say::SIGN_INS);
+const APP: [Field; 4] = [
+    Field::text("mail.tenant", say::TENANT).optional().max_length(100),
+    Field::text("mail.client_id", say::CLIENT_ID).optional().autocomplete("off"),
+    secret("mail.client_secret", say::CLIENT_SECRET),
+    secret("mail.refresh_token", say::REFRESH_TOKEN),
+];
 const RECIPIENT: Field = Field::text("recipient", say::RECIPIENT).optional().hint(say::RECIPIENT_HINT);
 
 const PAYMENTS: [Field; 3] = [
@@ -91,7 +98,7 @@ fn fields(part: Part) -> Vec<Field<'static>> {
             [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, SORT_CODE, ACCOUNT, CURRENCY, ZONE]).collect()
         }
         Part::Approvals => Vec::new(),
-        Part::Mail => vec![SENDER, REPLY_TO, SERVER, PORT, TLS, USER, PASSWORD],
+        Part::Mail => vec![SENDER, REPLY_TO, SERVER, PORT, TLS, OAUTH, USER, PASSWORD],
         Part::Payments => PAYMENTS.into(),
         Part::Carrier => CARRIER.into(),
     }
@@ -109,7 +116,10 @@ pub fn routes(router: Router<Arc<Desk>>) -> Router<Arc<Desk>> {
 fn input(editor: &Editor, field: &Field<'_>, business: &BusinessProfile, has_traded: bool, may: bool) -> Markup {
     let stored = editor.get(field);
     let is_fixed = has_traded && !stored.is_empty() && [CURRENCY.name, ZONE.name].contains(&field.name);
-    let is_secret = matches!(field.name.rsplit('.').next(), Some("password" | "key" | "event_secret"));
+    let is_secret = matches!(
+        field.name.rsplit('.').next(),
+        Some("password" | "client_secret" | "refresh_token" | "key" | "event_secret")
+    );
     let (value, why) = match business.locked.iter().find(|setting| setting.field == field.name) {
         Some(setting) => (setting.value.as_str(), say::set_in(&setting.file)),
         None if is_fixed => (stored, say::FIXED.to_owned()),
@@ -137,7 +147,14 @@ async fn page(part: Part, visitor: &Visitor, business: &BusinessProfile, editor:
             Part::Carrier => { p.quiet { (say::events_at(&business.desk_url, "shipping")) } }
         }
     } };
-    let details = html! { div.narrow { (card(say::SETTINGS, inputs)) } };
+    let app = html! { @if part == Part::Mail {
+        @let is_used = !["", NONE].contains(&editor.get(&OAUTH));
+        (action(say::APP, is_used, html! { div.body {
+            p.quiet { (say::APP_HELP) }
+            @for field in &APP { (input(editor, field, business, has_traded, may)) }
+        } }))
+    } };
+    let details = html! { div.narrow { (card(say::SETTINGS, html! { (inputs) (app) })) } };
     let main = match allowed {
         Err(reject) => html! { (notice(Tone::Neutral, reject.message)) (details) },
         Ok(()) => editor.form(&visitor.path, html! {
@@ -189,7 +206,13 @@ fn read(part: Part, editor: &Editor) -> Result<UpdateBusinessRequest, Reject> {
         }
         Part::Approvals => {}
         Part::Mail => {
+            let [tenant, client_id, client_secret, refresh_token] = APP.map(|field| editor.text(&field));
             request.mail = Some(BusinessMail {
+                oauth: Some(editor.text(&OAUTH.optional())?).filter(|name| name != NONE).unwrap_or_default(),
+                tenant: tenant?,
+                client_id: client_id?,
+                client_secret: client_secret?,
+                refresh_token: refresh_token?,
                 sender: editor.text(&SENDER)?,
                 reply_to: editor.text(&REPLY_TO)?,
                 server: editor.text(&SERVER)?,
@@ -246,7 +269,7 @@ async fn submit(part: Part, visitor: Visitor, form: Form) -> Reply {
         Err(reject) => reject,
     };
     // No page shows a secret, so the form has lost it, and would go on with the saved one.
-    let secrets = [PASSWORD, PAYMENTS[1], PAYMENTS[2], CARRIER[1], CARRIER[2]];
+    let secrets = [PASSWORD, APP[2], APP[3], PAYMENTS[1], PAYMENTS[2], CARRIER[1], CARRIER[2]];
     if secrets.iter().any(|field| !editor.get(field).is_empty()) {
         reject.message = format!("{}. {}", reject.message.trim_end_matches('.'), say::ENTER_AGAIN);
     }

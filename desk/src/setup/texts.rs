@@ -100,6 +100,15 @@ pub const ENCRYPTIONS: &[(&str, &str)] =
     &[("on", "TLS"), ("starttls", "STARTTLS"), ("off", "None, for a server on this machine")];
 pub const USER: &str = "User name";
 pub const PASSWORD: &str = "Password";
+pub const SIGN_IN: &str = "Sign in with";
+pub const SIGN_INS: &[(&str, &str)] =
+    &[("none", "A password"), ("microsoft", "Microsoft 365 (OAuth)"), ("google", "Gmail (OAuth)")];
+pub const APP: &str = "App for Microsoft 365 or Gmail";
+pub const APP_HELP: &str = "Use smtp.office365.com or smtp.gmail.com with STARTTLS, and the mailbox's address as the user name. The manual's page on mail shows how to register the app.";
+pub const TENANT: &str = "Tenant ID (Microsoft 365 only)";
+pub const CLIENT_ID: &str = "Client ID";
+pub const CLIENT_SECRET: &str = "Client secret";
+pub const REFRESH_TOKEN: &str = "Refresh token (Gmail only)";
 pub const RECIPIENT: &str = "Send the test mail to";
 pub const RECIPIENT_HINT: &str = "Empty: the sender's address.";
 pub const PROVIDER: &str = "Provider";
@@ -223,7 +232,7 @@ pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
         "tax" => ("Tax rates", "Each country that you sell in needs its rates. The usual ones of the UK and the EU are ready.", "Choose tax rates"),
         "sites" => ("Sites", "Add each place that holds stock. Each gets a floor for handhelds, and a store gets a till.", "Add sites"),
         "dispatch" => ("Dispatch days", "Say when each site sends orders out. Each order then gets its day, and late ones show on Today.", "Set dispatch days"),
-        "shop" => ("Web shop", "Connect Shopify, so that it sells from the same stock and its orders arrive here.", "Connect web shop"),
+        "shop" => ("Web shop", "Connect Shopify, WooCommerce, Medusa or Amazon, so that it sells from the same stock and its orders arrive here.", "Connect web shop"),
         "items" => ("Items, prices and stock", "Upload the spreadsheet that you have, with names, prices, costs and quantities. You see a preview first.", "Import spreadsheet"),
         "staff" => ("Staff and badges", "A badge and a PIN open the floors and tills. Open your own name under People, and issue yourself a badge: it works at every site.", "Open People"),
         "limits" => ("Refund limits", "A refund above a role's limit waits for somebody with a higher one. Owners and controllers have no limit.", "Set limits"),

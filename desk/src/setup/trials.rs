@@ -2,6 +2,7 @@
 //!
 //! Must not know: forms.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use axum::http::{Method, StatusCode};
@@ -87,23 +88,47 @@ async fn typed_mail(typed: &BusinessMail, saved: Option<&mail::Settings>) -> Res
     let some = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
     let server = some(&typed.server).ok_or_else(|| invalid("mail.server", say::ENTER_SERVER))?;
     let port = u16::try_from(typed.port).map_err(|error| invalid("mail.port", error.to_string()))?;
-    let value = serde_json::json!({ "from": typed.sender, "tls": some(&typed.tls).unwrap_or_else(|| "on".to_owned()) });
+    let (user, oauth) = (some(&typed.user), some(&typed.oauth));
+    if oauth.as_deref().is_some_and(|name| !["microsoft", "google"].contains(&name)) {
+        return Err(invalid("mail.oauth", "choose microsoft or google"));
+    }
+    let tls = some(&typed.tls).unwrap_or_else(|| "on".to_owned());
+    let (is_app, is_google) = (oauth.is_some(), oauth.as_deref() == Some("google"));
+    // In these settings, the path of a secret is the name of its field.
     let tried = mail::Settings {
         reply_to: some(&typed.reply_to),
         server: Some(server),
         port: Some(port).filter(|port| *port != 0),
+        password: (user.is_some() && !is_app).then(|| "mail.password".into()),
+        user,
+        tenant: some(&typed.tenant).filter(|_| is_app && !is_google),
+        client_id: some(&typed.client_id).filter(|_| is_app),
+        client_secret: is_app.then(|| "mail.client_secret".into()),
+        refresh_token: is_google.then(|| "mail.refresh_token".into()),
         ca: saved.and_then(|saved| saved.ca.clone()),
-        ..settings(value, "mail.tls")?
+        token_url: saved.and_then(|saved| saved.token_url.clone()),
+        token_scope: saved.and_then(|saved| saved.token_scope.clone()),
+        token_proxy: saved.and_then(|saved| saved.token_proxy.clone()),
+        ..settings(serde_json::json!({ "from": typed.sender, "tls": tls, "oauth": oauth }), "mail.tls")?
     };
     let path = |field: &str| format!("mail.{}", if field == "from" { "sender" } else { field });
     tried.check().map_err(|reject| invalid(&path(&reject.field), reject.message))?;
-    let opened = Mail::open(Some(&tried)).map_err(|error| invalid("mail.server", error.to_string()))?;
-    let mail = opened.ok_or_else(|| invalid("mail.server", say::ENTER_SERVER))?;
-    let Some(user) = some(&typed.user) else { return Ok(mail) };
-    let same = saved.filter(|saved| (&saved.server, saved.port) == (&tried.server, tried.port));
-    let file = same.filter(|saved| saved.user.as_ref() == Some(&user)).and_then(|saved| saved.password.as_deref());
-    let password = secret(&typed.password, file, "mail.password").await?;
-    Ok(mail.with_login(user, password))
+    let account = |of: &mail::Settings| {
+        (of.server.clone(), of.port, of.user.clone(), of.oauth, of.tenant.clone(), of.client_id.clone())
+    };
+    let same = saved.filter(|saved| account(saved) == account(&tried));
+    let mut secrets = BTreeMap::new();
+    for (field, typed, file) in [
+        (&tried.password, &typed.password, same.and_then(|saved| saved.password.as_deref())),
+        (&tried.client_secret, &typed.client_secret, same.and_then(|saved| saved.client_secret.as_deref())),
+        (&tried.refresh_token, &typed.refresh_token, same.and_then(|saved| saved.refresh_token.as_deref())),
+    ] {
+        if let Some(field) = field {
+            secrets.insert(field.clone(), secret(typed, file, &field.to_string_lossy()).await?);
+        }
+    }
+    let opened = Mail::open_with(tried, |field| Ok(secrets.get(field).cloned().unwrap_or_default()));
+    opened.map_err(|error| invalid("mail.server", error.to_string()))
 }
 
 async fn send(mail: &Mail, recipient: &str) -> Result<(), Reject> {
@@ -113,6 +138,11 @@ async fn send(mail: &Mail, recipient: &str) -> Result<(), Reject> {
     let message = message.map_err(|reject| reject.field("recipient"))?;
     mail.send_now(&message).await.map_err(|reject| {
         let why = reject.message;
+        if why.contains(mail::NEEDS_PERSON) || why.contains(mail::NO_TOKEN) {
+            let named = ["client secret", "refresh token"].into_iter().find(|name| why.contains(name));
+            let field = format!("mail.{}", named.unwrap_or("oauth").replace(' ', "_"));
+            return Reject::new(Reason::MailNotTaken, why).field(field);
+        }
         // RFC 4954's codes for a missing, weak or wrong sign-in.
         let (field, advice) = if ["530", "534", "535"].iter().any(|code| why.contains(&format!("answers {code}"))) {
             ("mail.password", say::WRONG_LOGIN)

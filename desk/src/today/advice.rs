@@ -49,6 +49,12 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
 pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
     use ExceptionCode as Code;
     let Some(code) = Code::from_number(code) else { return LOOK };
+    if subject.topic.is_shop_order() {
+        return (
+            "Do what it says",
+            "The case closes once the shop and Stockmesh agree. Otherwise settle it under Connections.",
+        );
+    }
     if let Some(advice) = by_document(Document::of(&subject.topic.document), code) {
         return advice;
     }
@@ -115,6 +121,12 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
             ("Ask the store about the sale", "If nobody pays the amount, write it off on the page Gift cards.")
         }
         Code::RestoreUnchecked => ("Make the check", "Then mark it as checked, under Checks after a restore."),
+        Code::CashDifference => {
+            ("Look into the difference", "Compare the store's day report with its receipts. Then mark it as resolved.")
+        }
+        Code::CardNotSettled => {
+            ("Check the payment at the provider", "Settle the amount with the customer, then mark it as resolved.")
+        }
         Code::LimitExceeded => (
             "Compare the receipt with the money that came",
             "If the sale is wrong, void it at the till. Then somebody other than the cashier marks it as resolved, which frees its gift cards.",

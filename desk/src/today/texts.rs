@@ -183,6 +183,9 @@ pub fn title(locale: &Locale, case: &Case) -> String {
                 many => format!("{} orders are on hold for {reason}", many.len()),
             };
         }
+        Cause::Raised(_) if case.subjects.iter().all(|subject| subject.topic.is_shop_order()) => {
+            "A shop's order needs attention"
+        }
         Cause::Raised(_) if case.is(ExceptionCode::NodeUnreachable) => {
             let (offline, has) = (format!("{} is offline", locale.site(&case.node)), case.orders().len());
             return if has == 0 { offline } else { format!("{offline}, and has {} to ship", orders(has)) };

@@ -1,6 +1,6 @@
 //! Proposes a match for each open line of a bank account. Nothing is proposed for two lines.
 //!
-//! In order: a document with the line's amount, a rule, banked cash, card takings, and a guess from the text. Card takings arrive days late and less
+//! In order: a document with the line's amount, the orders that it names, a rule, banked cash, card takings, and a guess from the text. Card takings arrive days late and less
 //! a fee, so many runs of days fit one line. The run wins whose fee is nearest to the usual one, and which leaves no earlier day behind.
 //!
 //! Must not know: where lines and open items come from, who accepts a proposal.
@@ -25,7 +25,7 @@ const MAX_CHARGE_MINOR: i64 = 5_000;
 
 const CARD_WORDS: &str = "ADYEN AMEX BARCLAYCARD CARD CARDNET CARDS CONCARDIS DOJO ELAVON EVO KARTENZAHLUNG MERCHANT NEXI PAYONE SQUARE STRIPE \
                           SUMUP TAKEPAYMENTS TEYA TYL WORLDLINE WORLDPAY ZETTLE";
-const CASH_WORDS: &str = "BAREINZAHLUNG BRANCH CASH COUNTER EINZAHLUNG LODGEMENT POST TAKINGS";
+const CASH_WORDS: &str = "BAREINZAHLUNG BRANCH CASH COUNTER EINZAHLUNG LODGEMENT POST";
 const CHARGE_WORDS: &str = "CHARGE CHARGES CHG ENTGELT FEE FEES";
 
 /// Something in the books that a bank line may settle.
@@ -102,6 +102,33 @@ fn several(line: &BankItem, items: &[&OpenItem]) -> Option<Proposal> {
     }
 }
 
+/// The digits at the end of an order's id: customers know the shop's number, without our prefix.
+#[must_use]
+pub fn order_number(order_id: &str) -> &str {
+    order_id.rsplit(|letter: char| !letter.is_ascii_digit()).next().unwrap_or_default()
+}
+
+/// The numbers in a line, any of which may be an order's.
+pub fn order_numbers(line: &BankItem) -> impl Iterator<Item = &str> {
+    let runs = [&line.reference, &line.text].into_iter().flat_map(|text| text.split(|one: char| !one.is_ascii_digit()));
+    runs.filter(|run| !run.is_empty())
+}
+
+/// Orders that a line names, if one of them or all together have its amount. An equal amount alone says nothing: most orders wait for a payout.
+fn named_orders(line: &BankItem, orders: &BTreeMap<&str, Vec<&OpenItem>>) -> Option<Proposal> {
+    let named = order_numbers(line).collect::<BTreeSet<_>>().into_iter().filter_map(|number| orders.get(number));
+    let parts = named.flatten().map(|item| item.part.clone());
+    let parts: Vec<BankPart> = parts.filter(|part| part.amount_minor.signum() == line.amount_minor.signum()).collect();
+    let equal: Vec<BankPart> = parts.iter().filter(|part| part.amount_minor == line.amount_minor).cloned().collect();
+    // A number below 100 may be a day.
+    let is_distinct = |parts: &[BankPart]| parts.iter().all(|part| order_number(&part.id).len() > 2);
+    match equal.as_slice() {
+        [] if parts.iter().map(|part| part.amount_minor).sum::<i64>() != line.amount_minor || parts.is_empty() => None,
+        [] => proposal(parts.clone(), is_distinct(&parts)),
+        [first, ..] => proposal(vec![first.clone()], equal.len() == 1 && is_distinct(&equal)),
+    }
+}
+
 fn document(line: &BankItem, items: &[&OpenItem], currency: Currency) -> Option<Proposal> {
     let said = squeezed(&text_of(line));
     let same = items.iter().enumerate().filter(|(_, item)| item.part.amount_minor == line.amount_minor);
@@ -149,7 +176,8 @@ fn cash(line: &BankItem, items: &[OpenItem], held: &mut BTreeMap<String, i64>) -
     };
     let left = |site: &BankPart| site.amount_minor - held.get(&site.id).copied().unwrap_or(0);
     let able: Vec<_> = sites.iter().filter(|site| line.amount_minor > 0 && left(site) >= line.amount_minor).collect();
-    let site = able.iter().max_by_key(|site| (is_named(site), left(site))).filter(|_| has_word(line, CASH_WORDS))?;
+    let says_cash = has_word(line, CASH_WORDS) || (has_word(line, "TAKINGS") && !has_word(line, CARD_WORDS));
+    let site = able.iter().max_by_key(|site| (is_named(site), left(site))).filter(|_| says_cash)?;
     let is_clear = sites.len() == 1 || (is_named(site) && sites.iter().filter(|site| is_named(site)).count() == 1);
     *held.entry(site.id.clone()).or_default() += line.amount_minor;
     proposal(vec![BankPart::new(PartKind::Cash, &site.id, line.amount_minor)], is_clear)
@@ -242,7 +270,11 @@ pub fn propose(
     currency: Currency,
 ) -> Vec<Proposal> {
     let of = |wanted: fn(PartKind) -> bool| items.iter().filter(|item| wanted(item.part.kind)).collect::<Vec<_>>();
-    let mut documents = of(|kind| !matches!(kind, PartKind::CardTakings | PartKind::Cash));
+    let mut documents = of(|kind| !matches!(kind, PartKind::CardTakings | PartKind::Cash | PartKind::Order));
+    let mut orders = BTreeMap::<&str, Vec<&OpenItem>>::new();
+    for item in of(|kind| kind == PartKind::Order) {
+        orders.entry(order_number(&item.part.id)).or_default().push(item);
+    }
     let mut takings = of(|kind| kind == PartKind::CardTakings);
     takings.retain(|item| item.part.date.is_some());
     let take = |items: &mut Vec<&OpenItem>, found: &Option<Proposal>| {
@@ -261,9 +293,13 @@ pub fn propose(
     }
     for (line, found) in lines.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
         *found = several(line, &documents)
+            .or_else(|| named_orders(line, &orders))
             .or_else(|| document(line, &documents, currency))
             .or_else(|| by_rule(line, rules, &documents));
         take(&mut documents, found);
+        for part in found.iter().flat_map(|found| &found.parts) {
+            orders.get_mut(order_number(&part.id)).into_iter().for_each(|same| same.retain(|item| item.part != *part));
+        }
         *found = found.take().or_else(|| cash(line, items, &mut banked));
     }
     let left = lines.iter().zip(&found).filter(|(_, found)| found.is_none());
@@ -274,4 +310,63 @@ pub fn propose(
         take(&mut takings, found);
     }
     found.into_iter().map(Option::unwrap_or_default).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn takings_are_cash_unless_the_line_names_cards() {
+        let date = BusinessDate::from_days(20_000);
+        let item = |kind, minor| OpenItem {
+            part: BankPart { date: Some(date), ..BankPart::new(kind, "york", minor) },
+            document_kind: String::new(),
+            party: String::new(),
+            number: String::new(),
+            date,
+        };
+        let items = [item(PartKind::Cash, 40_000), item(PartKind::CardTakings, 4_498)];
+        for (text, kind) in [
+            ("SUMUP YORK CARD TAKINGS", PartKind::CardTakings),
+            ("YORK TAKINGS", PartKind::Cash),
+            ("CARD CASH DEPOSIT", PartKind::Cash),
+        ] {
+            let (reference, document) = Default::default();
+            let line = BankItem { date, amount_minor: 4_422, reference, text: text.into(), document, matched: None };
+            assert_eq!(
+                propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap())[0].parts[0].kind,
+                kind,
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn orders_are_proposed_once_and_only_by_their_numbers() {
+        let date = BusinessDate::from_days(20_000);
+        let items =
+            [("WEB-1001", 3_000), ("WEB-1002", 3_000), ("WEB-1003", 500), ("WEB-1004", 700), ("WEB-1001", -900)].map(
+                |(id, minor)| {
+                    let (document_kind, party, number) = Default::default();
+                    OpenItem { part: BankPart::new(PartKind::Order, id, minor), document_kind, party, number, date }
+                },
+            );
+        let cases = [
+            ("J SMITH ORDER1002", 3_000, "WEB-1002"),
+            ("J SMITH ORDER1002", 3_000, ""),
+            ("A JONES 31001", 3_000, ""),
+            ("COURIER COD 1003/1004", 1_200, "WEB-1003 WEB-1004"),
+            ("REFUND WEB-1001", -900, "WEB-1001"),
+        ];
+        let lines = cases.map(|(text, amount_minor, _)| {
+            let (reference, document) = Default::default();
+            BankItem { date, amount_minor, reference, text: text.into(), document, matched: None }
+        });
+        let found = propose(&lines.each_ref(), &items, &[], &[], Currency::new("GBP").unwrap());
+        for ((text, _, expected), found) in cases.into_iter().zip(found) {
+            let ids: Vec<&str> = found.parts.iter().map(|part| part.id.as_str()).collect();
+            assert_eq!((ids.join(" ").as_str(), found.is_clear), (expected, !expected.is_empty()), "{text}");
+        }
+    }
 }

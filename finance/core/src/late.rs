@@ -19,6 +19,7 @@ use crate::passages::passage_changed;
 use crate::records::{CellKey, Inspection, Issue, IssueId, Layer, Taker};
 use crate::returned::{enter_inspected, return_changed};
 use crate::rules::{COST_LATE, Line};
+use crate::settings::practice::WORTHLESS_UNITS_WAKE;
 use crate::tables::{Costs, Ledger, Read, Stock, Suspense, Trails};
 use crate::wakes;
 
@@ -224,6 +225,9 @@ fn taker_changed<B: Ledger + Stock + Suspense>(
     let changed = cost_minor != 0 || settled != issue.settled(taker.from, taker.to);
     if issue.currency.is_none() && currency.is_some() {
         issue.currency = currency;
+        books.wake(wakes::cost(&taker.issue));
+    } else if issue.currency.is_none() && settled && books.settings().practice >= WORTHLESS_UNITS_WAKE {
+        // No receipt will give these units a cost any more.
         books.wake(wakes::cost(&taker.issue));
     }
     if let Some(currency) = issue.currency {

@@ -164,6 +164,10 @@ pub mod practice {
     pub const VAT_RETURNS: u32 = 13;
     /// Credit notes correct bills, bills clear free goods and use deposits, and a closed order's missing goods become claims.
     pub const SUPPLIER_ACCOUNTS: u32 = 13;
+    /// Cards of tills' connected readers are cleared by payouts, and an order's goods may be exchanged at a till.
+    pub const CARD_READERS: u32 = 13;
+    /// A kit, transfer or return stops waiting once its units turn out to be worth nothing.
+    pub const WORTHLESS_UNITS_WAKE: u32 = 13;
     /// The practice of this release.
     pub const PRESENT: u32 = 13;
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::accounts::Role;
+use crate::post::readers::AT_TILL;
 use crate::records::{
     Exception, Mismatch, OfficeRecord, Payout, PayoutItem, PayoutKind, order_payments_key, payment_reference_key,
 };
@@ -56,11 +57,13 @@ pub fn find_payments<E>(
 ) -> Result<(), E> {
     let Payout { provider, entity, currency, lines, .. } = payout;
     for line in lines.iter_mut().filter(|line| !line.order_id.is_empty()) {
-        if !line.reference.is_empty()
-            && let Some(OfficeRecord::PaymentReference(known)) =
-                record(&payment_reference_key(provider, &line.reference))?
-        {
-            line.order_id = known.order_id;
+        for holder in [provider.as_str(), AT_TILL].into_iter().filter(|_| !line.reference.is_empty()) {
+            if let Some(OfficeRecord::PaymentReference(known)) =
+                record(&payment_reference_key(holder, &line.reference))?
+            {
+                line.order_id = known.order_id;
+                break;
+            }
         }
         let payments = record(&order_payments_key(&line.order_id))?;
         line.at_desk = matches!(payments, Some(OfficeRecord::OrderPayments(of)) if of.are_paid_to(entity, *currency));

@@ -165,6 +165,27 @@ impl Reader {
         Ok(found)
     }
 
+    /// Like [`Self::orders_open_on`], without orders whose payments a desk keeps. Most wait for a payout, so named ones don't count towards the limit.
+    pub(crate) fn orders_awaiting_money(
+        &self,
+        key: &BankKey,
+        account: &str,
+        is_named: impl Fn(&str) -> bool,
+    ) -> Result<Vec<(String, i64, BusinessDate)>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT order_id, amount_minor, since FROM open_order WHERE entity = ?1 AND account = ?2 AND currency = ?3 \
+             AND NOT EXISTS (SELECT 1 FROM office WHERE id = 'order-payments:' || order_id) ORDER BY since, order_id",
+        )?;
+        let (mut rows, mut found) = (select.query(params![key.entity, account, key.currency])?, Vec::new());
+        while let Some(row) = rows.next()? {
+            let id: String = row.get(0)?;
+            if found.len() < MAX_ITEMS as usize || is_named(&id) {
+                found.push((id, row.get(1)?, date(&row.get::<_, String>(2)?)?));
+            }
+        }
+        Ok(found)
+    }
+
     /// Ids of the suppliers' invoices that are to be paid, oldest first.
     pub(crate) fn payable_ids(&self, key: &BankKey) -> Result<Vec<String>, StoreError> {
         let mut select = self.connection().prepare_cached(

@@ -175,6 +175,7 @@ impl DrawerVerb {
                     drawer: drawer.clone(),
                     counted: Some(money(&amount, currency)?),
                     pieces: Vec::new(),
+                    begun_time_ms: 0,
                 };
                 let counted = ask!(client.cluster, Api, count_drawer, request)?.drawer;
                 if counted.as_ref().is_some_and(|drawer| drawer.waits) {

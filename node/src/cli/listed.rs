@@ -18,6 +18,7 @@ pub(super) fn without_price(line: &GoodsLine, units: &mut NamedUnits) -> Counter
         price: None,
         units: units.of_line(line),
         promotions: Vec::new(),
+        bundle: String::new(),
     }
 }
 

@@ -182,6 +182,7 @@ impl Reading<'_> {
                 price: Some(self.price(line)?),
                 units: units(line),
                 promotions: Vec::new(),
+                bundle: String::new(),
             })
         };
         Ok(RecordSaleRequest {
@@ -210,6 +211,7 @@ impl Reading<'_> {
             quantity: -line.quantity,
             disposition,
             units: units(line),
+            sale_line: 0,
         };
         let minor: i64 = document.lines.iter().map(|line| line.paid_minor).sum();
         let refund = common::Money { currency_code: self.args.currency.code().to_owned(), minor };

@@ -331,5 +331,6 @@ fn sale_line(
         price: Some(price),
         units: units.of_line(line),
         promotions: Vec::new(),
+        bundle: String::new(),
     })
 }

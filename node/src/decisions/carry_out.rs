@@ -1,6 +1,6 @@
 //! Decides whether a received decision may be executed now and in whose name, and turns the answer into an outcome.
 //!
-//! Must not know: the kinds of decisions, except that the cash of an order has no person.
+//! Must not know: the kinds of decisions, except that the cash and the hold of an order have no person.
 
 use std::sync::Arc;
 
@@ -44,9 +44,10 @@ fn is_passing(reason: Reason, waited_ms: i64) -> bool {
 impl Following {
     /// The person who decided, with their roles.
     fn credentials(&self, waiting: &Waiting, made: &SiteDecisionMade) -> Result<Arc<Credentials>, Reject> {
-        // Nobody decides about the cash of an order: it has moved, and the desk has judged who may record that.
-        if made.decision.as_ref().is_some_and(|decision| matches!(decision.about, Some(About::Cash(_)))) {
-            return Ok(self.local().own_credentials());
+        // These report what has happened already, and the desk or the coordinator has judged who may do it.
+        let about = made.decision.as_ref().and_then(|decision| decision.about.as_ref());
+        if matches!(about, Some(About::Cash(_) | About::Hold(_))) {
+            return Ok(super::own_credentials(&self.local().node));
         }
         let principal = waiting.body.principal.as_ref().and_then(convert::principal);
         // A desk must not decide as a service, which the table of access lets pass.

@@ -194,6 +194,7 @@ impl LocalNode {
                 let path = "stockmesh.node.v1.NodeService/ReceiveStock";
                 api.receive_stock(request(credentials, path, message)?).await?;
             }
+            About::Hold(notice) => self.follow_hold(credentials, request_id, notice).await?,
             About::Cash(cash) => {
                 let cash = request(credentials, "stockmesh.node.v1.DrawerService/MoveCash", cash)?;
                 api.expect_order_cash(&cash, &node, &request_id).await.map_err(refused)?;

@@ -33,12 +33,13 @@ pub(super) fn request<T>(credentials: &Arc<Credentials>, path: &str, message: T)
     Ok(request)
 }
 
-impl LocalNode {
-    pub(super) fn own_credentials(&self) -> Arc<Credentials> {
-        let principal = Principal { kind: PrincipalKind::Node, id: self.node.to_string() };
-        Arc::new(Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles: Vec::new() })
-    }
+/// The credentials with which a node acts by itself.
+pub(crate) fn own_credentials(node: &NodeId) -> Arc<Credentials> {
+    let principal = Principal { kind: PrincipalKind::Node, id: node.to_string() };
+    Arc::new(Credentials { caller: Arc::new(Caller { principals: vec![principal] }), roles: Vec::new() })
+}
 
+impl LocalNode {
     /// Reads the state between two commands.
     pub(super) async fn read<T: Send + 'static>(
         &self,

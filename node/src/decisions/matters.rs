@@ -96,7 +96,7 @@ impl LocalNode {
     /// # Errors
     /// The node can't be read now.
     pub async fn report(&self) -> Result<Report, Status> {
-        let (own, node) = (self.own_credentials(), self.node.to_string());
+        let (own, node) = (super::own_credentials(&self.node), self.node.to_string());
         let list = ListPendingRefundsRequest { node: node.clone(), page_size: MOST.into(), page_token: String::new() };
         let list = request(&own, "stockmesh.node.v1.ReturnService/ListPendingRefunds", list)?;
         let refunds = self.api.list_pending_refunds(list).await?.into_inner().refunds;

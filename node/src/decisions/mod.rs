@@ -20,6 +20,7 @@ pub(crate) mod guards;
 pub(crate) mod held_goods;
 mod local;
 mod matters;
+mod order_holds;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +42,7 @@ use crate::grpc::NodeApi;
 pub use execute::Executed;
 use file::File;
 pub use local::LocalNode;
+pub(crate) use local::own_credentials;
 pub use matters::Report;
 
 /// Longest time between two reports.
@@ -50,7 +52,7 @@ const LATER: Duration = Duration::from_secs(1);
 /// Outcomes in one report.
 const AT_ONCE: usize = 500;
 /// Tells the desk which kinds of decisions this build knows. Raise it with each new kind.
-const DECISION_LEVEL: u32 = 2;
+const DECISION_LEVEL: u32 = 3;
 
 /// An error of the decisions file.
 #[derive(Debug, thiserror::Error)]

@@ -65,6 +65,14 @@ pub(super) struct CodeEntry {
     /// Rates of taxes that are added to its prices, parts per million.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     taxes_ppm: Vec<u32>,
+    /// Rates of taxes that its prices include.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    included_ppm: Vec<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    multibuy: Option<crate::promotions::Multibuy>,
+    /// Items and units of a bundle.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    parts: Vec<(String, i64)>,
     /// Units that no order holds.
     available: Quantity,
     /// Lots or serial numbers are read from the scans.
@@ -113,14 +121,23 @@ struct Bundle {
 impl CodeEntry {
     fn priced(view: &View<'_>, sku: &str, prices: &DayList, price: Option<&CounterPrice>) -> Self {
         let offer = price.and_then(|price| prices.offer(sku, price, view.now.0));
-        let taxes = price.filter(|price| !price.taxes_inside).map(|price| price.taxes.as_slice()).unwrap_or_default();
+        let rates = |inside: bool| {
+            price
+                .iter()
+                .filter(|price| price.taxes_inside == inside)
+                .flat_map(|price| &price.taxes)
+                .map(|tax| tax.rate_ppm)
+                .collect()
+        };
         Self {
             offer: offer.map(|one| {
                 json!({ "name": one.name, "each_minor": one.each_minor, "prior_minor": one.prior_each_minor, "until_ms": one.until_ms })
             }),
             price_minor: price.map(|price| price.each_minor(1)),
             steps: price.filter(|price| price.steps.len() > 1).map(|price| price.steps.clone()).unwrap_or_default(),
-            taxes_ppm: taxes.iter().map(|tax| tax.rate_ppm).collect(),
+            taxes_ppm: rates(false),
+            included_ppm: rates(true),
+            multibuy: price.and_then(|price| prices.multibuy(sku, price, view.now.0)),
             ..Self::default()
         }
     }
@@ -154,6 +171,7 @@ pub(super) fn known_bundle(view: &View<'_>, bundles: &Bundles, bundle: &SiteItem
         name: full_name(bundle),
         contents: part_names(view, bundle).join(" + "),
         item: bundle.sku.clone(),
+        parts: bundle.parts.iter().map(|part| (part.item.clone(), part.units)).collect(),
         codes: bundle.barcodes.iter().chain([&bundle.sku]).filter(is_own).map(|code| (lookup_code(code), 1)).collect(),
         age: bundle.parts.iter().filter_map(|part| minimum_age(view, &part.item)).max(),
         ..CodeEntry::priced(

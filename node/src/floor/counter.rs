@@ -19,12 +19,16 @@ pub const DRAWER: &str = "floor_drawer";
 /// The method whose permission allows approving refunds and prices below the list price.
 pub const APPROVES: &str = "ReturnService/ApproveRefund";
 
-/// A handheld's drawer: the drawer that its users chose, or else the first drawer.
+/// The drawer that a device's users chose, while its till exists.
 #[must_use]
-pub fn drawer(floor: &Floor, headers: &HeaderMap) -> String {
-    let drawers = floor.settings.counter.as_ref().map(|counter| counter.drawers.as_slice()).unwrap_or_default();
-    let chosen = cookie(headers, DRAWER).filter(|chosen| drawers.contains(chosen));
-    chosen.or_else(|| drawers.first().cloned()).unwrap_or_default()
+pub fn chosen_drawer(floor: &Floor, person: &Person, headers: &HeaderMap) -> Option<String> {
+    cookie(headers, DRAWER).filter(|chosen| floor.drawers(&person.node).contains(chosen))
+}
+
+/// A device's drawer: the chosen one, or else the first.
+#[must_use]
+pub fn drawer(floor: &Floor, person: &Person, headers: &HeaderMap) -> String {
+    chosen_drawer(floor, person, headers).or_else(|| floor.drawers(&person.node).into_iter().next()).unwrap_or_default()
 }
 
 /// Has a second person approve a discount, or a refund in another tender, by badge and PIN. The step carries the proof of approval.

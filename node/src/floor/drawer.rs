@@ -6,20 +6,21 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
-use axum::response::{AppendHeaders, IntoResponse, Response};
+use axum::response::Response;
 use maud::{Markup, html};
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::feed::v1::DrawerCounted;
 use stockmesh_proto::node::v1::{Drawer, SignDrawerCountRequest};
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{Currency, Reject, same_person};
+use stockmesh_types::{Currency, Reason, Reject, same_person};
 
 use super::coins::pieces;
 use super::counter::{DRAWER, drawer as chosen};
 use super::lists::{links, nothing};
-use super::page::{Head, huge, page, redirect, refused, step};
-use super::people::{Person, second, second_fields};
+use super::page::{Head, huge, page, redirect, refused, remember, step};
+use super::people::{Person, path, second, second_fields};
+use super::receipts::till_name;
 use super::steps::Form;
 use super::texts::{Texts, filled};
 use super::{Floor, query};
@@ -27,20 +28,17 @@ use super::{Floor, query};
 /// The method whose permission allows working with a drawer.
 const METHOD: &str = "DrawerService/CountDrawer";
 /// The method whose permission the second person needs.
-const SIGNS: &str = "DrawerService/SignDrawerCount";
-/// How long a handheld remembers its drawer, seconds.
-const YEAR: u32 = 31_536_000;
+pub(super) const SIGNS: &str = "DrawerService/SignDrawerCount";
 
-/// The configured drawers, with their state at the node.
+/// The tills' drawers, with their state at the node.
 pub async fn drawers(floor: &Floor, person: &Person) -> Result<Vec<Drawer>, Reject> {
     let look = |view: &crate::writer::View<'_>| Ok(view.archive.drawers());
     let known = floor.look(person, METHOD, look).await?;
-    let names = floor.settings.counter.as_ref().map(|counter| counter.drawers.clone()).unwrap_or_default();
     let drawer = |name: String| {
         let found = known.iter().find(|(id, _)| id.as_str() == name).map(|(id, drawer)| drawer.view(id));
         found.unwrap_or_else(|| Drawer { drawer: name, ..Drawer::default() })
     };
-    Ok(names.into_iter().map(drawer).collect())
+    Ok(floor.drawers(&person.node).into_iter().map(drawer).collect())
 }
 
 /// All drawers, or one of them.
@@ -66,11 +64,12 @@ async fn one(
     let Some(drawer) = wanted else {
         let state = |drawer: &Drawer| match drawer.opened_time_ms {
             0 => t.is_closed.to_owned(),
+            _ if drawer.waits => t.drawer_unsigned.to_owned(),
             opened => filled(t.open_since, &[("time", &floor.clock(&person.node).time(opened, now_ms, t))]),
         };
         let row = |drawer: &Drawer| {
             let href = format!("/drawer?name={}", encoded(&drawer.drawer));
-            (href, title_of(t, &drawer.drawer), state(drawer), String::new())
+            (href, till_name(t, &drawer.drawer), state(drawer), String::new())
         };
         let rows: Vec<_> = all.iter().map(row).collect();
         if rows.is_empty() {
@@ -91,12 +90,12 @@ async fn one(
         (true, "in" | "out") => moves(t, drawer, &at, does == "out"),
         (true, "count") => {
             let unsent = floor.handhelds(&person.node).iter().filter(|seen| seen.unsent > 0).count();
-            counts(t, drawer, &at, currency, unsent)
+            counts(t, drawer, &at, currency, (unsent, now_ms))
         }
         (true, _) if drawer.waits => differs(floor, person, drawer, &at),
         (true, _) => {
             let main = html! {
-                section.plate { h1 { (title_of(t, &drawer.drawer)) } p { (filled(t.open_since, &[("time", &since)])) } }
+                section.plate { h1 { (till_name(t, &drawer.drawer)) } p { (filled(t.open_since, &[("time", &since)])) } }
                 (uses(floor, person, headers, drawer))
             };
             let foot = html! {
@@ -119,9 +118,9 @@ async fn one(
 /// The drawer that the handheld uses, where there are several.
 fn uses(floor: &Floor, person: &Person, headers: &HeaderMap, drawer: &Drawer) -> Markup {
     let t = person.texts;
-    let several = floor.settings.counter.as_ref().is_some_and(|counter| counter.drawers.len() > 1);
+    let several = floor.drawers(&person.node).len() > 1;
     html! {
-        @if several && chosen(floor, headers) == drawer.drawer { p { (t.used_here) } }
+        @if several && chosen(floor, person, headers) == drawer.drawer { p { (t.used_here) } }
         @else if several {
             form method="post" action="/drawer/use" {
                 input type="hidden" name="name" value=(drawer.drawer);
@@ -136,7 +135,7 @@ fn opens(t: &Texts, drawer: &Drawer, at: &str, uses: &Markup) -> (Markup, Markup
     let main = html! {
         @match &drawer.counted {
             Some(count) => (outcome(t, count)),
-            None => section.plate { h1 { (title_of(t, &drawer.drawer)) } p { (t.is_closed) } },
+            None => section.plate { h1 { (till_name(t, &drawer.drawer)) } p { (t.is_closed) } },
         }
         form #open method="post" action="/do" {
             (step("cash-open", at))
@@ -144,6 +143,7 @@ fn opens(t: &Texts, drawer: &Drawer, at: &str, uses: &Markup) -> (Markup, Markup
             h2 { (t.open_drawer) }
             label for="amount" { (t.float) }
             input id="amount" name="amount" inputmode="decimal" autocomplete="off" required;
+            small { (t.till.till_count_all) }
         }
         @if let Some(count) = &drawer.counted { (sums(t, count)) }
         (uses)
@@ -176,13 +176,22 @@ fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool) -> (Markup, Markup) {
 }
 
 /// The form of a blind count.
-fn counts(t: &Texts, drawer: &Drawer, at: &str, currency: Currency, unsent: usize) -> (Markup, Markup) {
+fn counts(
+    t: &Texts,
+    drawer: &Drawer,
+    at: &str,
+    currency: Currency,
+    (unsent, now_ms): (usize, i64),
+) -> (Markup, Markup) {
     let places = currency.exponent();
     let main = html! {
         h1 { (t.count_pieces) }
+        @if drawer.waits { p { span.care { (t.till.put_kept_back) } } }
+        p { (t.till.count_from_now) }
         @if unsent > 0 { p { span.care { (t.n(t.unsent_cash, unsent)) } } }
         form #count method="post" action="/do" data-sum=(currency.code()) data-digits=(places) {
             (step("cash-count", at))
+            input type="hidden" name="begun" value=(now_ms);
             input type="hidden" name="name" value=(drawer.drawer);
             ol.lines.pieces { @for value in pieces(currency) {
                 li { label for=(format!("p{value}")) { (t.money(value, currency.code())) }
@@ -207,21 +216,25 @@ fn outcome(t: &Texts, count: &DrawerCounted) -> Markup {
     html! { section.plate { h1 { (head) " " (huge(&t.money(amount, &count.currency_code))) } } }
 }
 
-/// The breakdown of the expected amount.
-fn sums(t: &Texts, count: &DrawerCounted) -> Markup {
-    let rows = [
+/// The parts of the expected amount that are not 0, and that amount.
+pub(super) fn breakdown(t: &Texts, count: &DrawerCounted) -> Vec<(&'static str, i64)> {
+    let parts = [
         (t.float_was, count.float_minor),
         (t.cash_sales, count.sales_minor),
         (t.cash_refunds, -count.refunds_minor),
-        (t.was_paid_in, count.paid_in_minor),
-        (t.was_paid_out, -count.paid_out_minor),
-        (t.should_be, count.expected_minor()),
+        (t.till.orders_cash, count.orders_in_minor - count.orders_out_minor),
+        (t.was_paid_in, count.paid_in_minor - count.orders_in_minor),
+        (t.was_paid_out, count.orders_out_minor - count.paid_out_minor),
     ];
+    parts.into_iter().filter(|(_, minor)| *minor != 0).chain([(t.should_be, count.expected_minor())]).collect()
+}
+
+fn sums(t: &Texts, count: &DrawerCounted) -> Markup {
     let amount = |minor| t.money(minor, &count.currency_code);
     let [by, second] = [&count.counted_by, &count.signed_by].map(|person| principal_text(person.as_ref()));
     html! {
         ul.lines {
-            @for (name, minor) in rows.into_iter().filter(|(_, minor)| *minor != 0) { li { span { (name) } " " b { (amount(minor)) } } }
+            @for (name, minor) in breakdown(t, count) { li { span { (name) } " " b { (amount(minor)) } } }
             li { span { (filled(t.was_counted, &[("person", &by)])) } " " b { (amount(count.counted_minor)) }
                 @if !second.is_empty() { " " small { (filled(t.signed_by, &[("person", &second)])) } } }
         }
@@ -257,7 +270,10 @@ pub async fn sign(State(floor): State<Arc<Floor>>, person: Person, headers: Head
         let second = second(&floor, &person, &form).await?;
         let (node, request_id) = (person.node.to_string(), new_request_id());
         let request = SignDrawerCountRequest { node, request_id, drawer: name.to_owned() };
-        floor.inside(&second, None).call(request).await
+        floor.inside(&second, None).call(request).await.map_err(|reject| match reject.reason {
+            Reason::NotAllowed | Reason::SamePerson => Reject::new(reject.reason, person.texts.till.manager_signs),
+            _ => reject,
+        })
     };
     match signed.await {
         Ok(_) => redirect(&format!("/drawer?name={}", encoded(name))),
@@ -268,12 +284,6 @@ pub async fn sign(State(floor): State<Arc<Floor>>, person: Person, headers: Head
 /// Assigns a drawer to the handheld.
 pub async fn choose(State(floor): State<Arc<Floor>>, _: Person, form: Form) -> Response {
     let name = form.get("name");
-    let secure = if floor.settings.cert.is_some() { "; Secure" } else { "" };
-    let cookie = format!("{DRAWER}={}; Path=/; HttpOnly; SameSite=Strict; Max-Age={YEAR}{secure}", encoded(name));
-    (AppendHeaders([("set-cookie", cookie)]), redirect(&format!("/drawer?name={}", encoded(name)))).into_response()
-}
-
-/// `Drawer 1` for `till-1`.
-fn title_of(t: &Texts, name: &str) -> String {
-    filled(t.drawer_is, &[("name", &name.trim_start_matches("till-"))])
+    let own_page = format!("/drawer?name={}", encoded(name));
+    remember(&floor, (DRAWER, name), if form.get("then").is_empty() { &own_page } else { path(form.get("then")) })
 }

@@ -8,6 +8,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 
 use super::counter::APPROVES;
+use super::drawer::SIGNS;
 use super::page::{Head, page, refused};
 use super::parcels::late_labels;
 use super::people::Person;
@@ -41,7 +42,17 @@ fn entries(floor: &Floor, person: &Person, waiting: &Waiting) -> Vec<Entry> {
     let first = waiting.deliveries.iter().map(|delivery| delivery.expected_date.as_str()).find(|date| !date.is_empty());
     let (aside, staged) = (waiting.at(Stage::SetAside).count(), waiting.pickups.len());
     let loose: i64 = waiting.loose.iter().map(|holding| holding.quantity).sum();
+    let own = floor.unfinished_refunds.of(person);
+    let amount = own.first().map(|(_, amount)| amount.clone()).unwrap_or_default();
     let all = [
+        (
+            "ReturnService/GetRefund",
+            Entry { href: "/refund?own=yes", name: t.till.refund_to_finish, small: amount, count: own.len() },
+        ),
+        (
+            SIGNS,
+            Entry { href: "/drawer", name: t.drawer_unsigned, small: String::new(), count: waiting.unsigned_drawers },
+        ),
         (
             "ExceptionService/ListExceptions",
             Entry {
@@ -203,6 +214,7 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
         ("StockService/ListBins", "/bins", t.where_it_is),
         (LEADS, "/equipment", t.warehouse.equipment),
         ("NodeService/ListTasks", "/scanner", t.scanner),
+        (super::receipts::MANAGES, "/tills", t.till.tills),
         (super::receipts::MANAGES, "/printer", t.receipts.printer),
     ];
     let has_counter = floor.settings.counter.is_some();
@@ -210,7 +222,7 @@ pub async fn more(State(floor): State<Arc<Floor>>, person: Person) -> Response {
     let shown = |method: &str, href: &str| {
         floor.may(&person, method)
             && (has_carrier || href != "/manifest")
-            && (has_counter || !["/drawer", "/sales", "/report", "/printer"].contains(&href))
+            && (has_counter || !["/drawer", "/sales", "/report", "/tills", "/printer"].contains(&href))
     };
     let main = html! {
         h1 { (filled(t.signed_in, &[("name", &person.name())])) }

@@ -41,6 +41,8 @@ pub struct Inside {
     pub agreed: Option<Agreed>,
     /// The limit that a sale exceeds by the floor's own check; `None`: the floor has made none.
     pub(crate) excess: Option<crate::grpc::controls::Excess>,
+    /// The request's refund pays for an exchange.
+    pub(crate) is_exchange: bool,
 }
 
 impl Service<Request<Body>> for Inside {
@@ -70,6 +72,9 @@ impl Service<Request<Body>> for Inside {
         }
         if let Some(excess) = self.excess.clone() {
             extensions.insert(excess);
+        }
+        if self.is_exchange {
+            extensions.insert(crate::grpc::controls::ForExchange);
         }
         Service::call(&mut self.routes, request).boxed()
     }

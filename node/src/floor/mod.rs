@@ -126,6 +126,8 @@ pub struct Floor {
     pub tickets: Tickets,
     prices: Prices,
     pinned_keys: till::catalog::PinnedKeys,
+    card_turns: till::attempts::Turns,
+    unfinished_refunds: refunds::Unfinished,
     /// The label printer, if any.
     pub printer: Option<Printer>,
     /// The office printer, if any.
@@ -183,6 +185,8 @@ impl Floor {
             team: team::Team::default(),
             pace: pace::Pace::new(now),
             pinned_keys: till::catalog::PinnedKeys::new(data_dir),
+            card_turns: till::attempts::Turns::default(),
+            unfinished_refunds: refunds::Unfinished::default(),
             seen: Mutex::default(),
             settings,
             api,
@@ -252,6 +256,7 @@ impl Floor {
             step,
             agreed: None,
             excess: None,
+            is_exchange: false,
         }
     }
 
@@ -379,7 +384,8 @@ pub async fn start(floor: Floor, stopping: watch::Receiver<bool>) -> anyhow::Res
     let floor = Arc::new(floor);
     let pages = serve(router(&floor), HEADERS, listener, tls, stopping.clone());
     Ok(async move {
-        tokio::join!(pages, receipts::follow(&floor, stopping.clone()), stock::office::follow(&floor, stopping));
+        let cards = till::attempts::follow(&floor, stopping.clone());
+        tokio::join!(pages, cards, receipts::follow(&floor, stopping.clone()), stock::office::follow(&floor, stopping));
     })
 }
 

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
@@ -39,6 +40,8 @@ pub struct BackLine {
     pub quantity: Quantity,
     /// Refund that is due for all of them, minor units; `None`: not known here.
     pub due_minor: Option<i64>,
+    /// Refund for the first of them. After an allowance it is above the mean.
+    pub unit_minor: Option<i64>,
 }
 
 /// An order whose goods may come back.
@@ -81,6 +84,64 @@ async fn authorised(network: &Cluster, code: &str) -> Result<Option<ReturnAuthor
     Ok(found)
 }
 
+/// The number and the goods of a form's line: `2@MUG`.
+///
+/// # Errors
+/// [`Reason::InvalidValue`].
+pub fn line_of(id: &str) -> Result<(u32, StockKey), Reject> {
+    let wrong = || Reject::new(Reason::InvalidValue, format!("{id:?} is no line of an order")).field("line");
+    let (line, key) = id.split_once('@').ok_or_else(wrong)?;
+    Ok((line.parse().map_err(|_| wrong())?, crate::grpc::parse::stock_key_of_token(key)?))
+}
+
+/// The refund for some of a line's units that are with the customer, rounded down. An allowance lowers only that of the last units.
+fn due_minor(refunds: &LineRefunds, quantity: Quantity) -> i64 {
+    let part = |minor: i64, whole: Quantity| i128::from(minor) * i128::from(quantity) / i128::from(whole.max(1));
+    let mean = part(refunds.refundable_minor, refunds.shipped - refunds.refunded_with_return);
+    let has_allowance = refunds.refunded_without_return > 0 && refunds.ordered > 0;
+    let price = if has_allowance { part(refunds.charged_minor, refunds.ordered) } else { mean };
+    i64::try_from(price).unwrap_or(0).min(refunds.refundable_minor)
+}
+
+/// The amounts that an order's lines can still be refunded, as the coordinator says now.
+pub struct Prices(GetRefundsResponse);
+
+impl Prices {
+    /// Asks the coordinator.
+    ///
+    /// # Errors
+    /// [`Reason::InvalidValue`] while it is out of reach.
+    pub async fn of(floor: &Floor, order_id: &str) -> Result<Self, Reject> {
+        let silent = || {
+            Reject::new(
+                Reason::InvalidValue,
+                "an order's goods can't be exchanged while the store is offline: refund them",
+            )
+        };
+        let (network, request) =
+            (floor.network.as_ref().ok_or_else(silent)?, &GetRefundsRequest { order_id: order_id.to_owned() });
+        let ask =
+            |channel: Channel| async move { RefundServiceClient::new(channel).get_refunds(request.clone()).await };
+        asked(network.call(ask)).await.map(Self).ok_or_else(silent)
+    }
+
+    /// The refund for units of a line.
+    ///
+    /// # Errors
+    /// [`Reason::ExceedsReturnable`].
+    pub fn refund(&self, line: u32, quantity: Quantity) -> Result<Money, Reject> {
+        let left = self
+            .0
+            .lines
+            .iter()
+            .find(|one| one.line == line && (1..=one.shipped - one.refunded_with_return).contains(&quantity));
+        let left = left.ok_or_else(|| {
+            Reject::new(Reason::ExceedsReturnable, "these goods were refunded meanwhile: begin the return again")
+        })?;
+        Ok(Money { currency_code: self.0.currency_code.clone(), minor: due_minor(left, quantity) })
+    }
+}
+
 /// An order's returnable units, according to the coordinator.
 fn left(
     order: &OrderStatus,
@@ -98,12 +159,9 @@ fn left(
         if quantity <= 0 {
             continue;
         }
-        let due = refunds.get(&line.line).map(|refund| {
-            let whole = i128::from((refund.shipped - refund.refunded_with_return).max(1));
-            i64::try_from(i128::from(refund.refundable_minor) * i128::from(quantity) / whole).unwrap_or(0)
-        });
+        let due = |units| refunds.get(&line.line).map(|refunds| due_minor(refunds, units));
         let stock_key = convert::stock_key(&line.stock_key, "stock_key")?;
-        lines.push(BackLine { line: line.line, stock_key, quantity, due_minor: due });
+        lines.push(BackLine { line: line.line, stock_key, quantity, due_minor: due(quantity), unit_minor: due(1) });
     }
     Ok(lines)
 }
@@ -117,7 +175,9 @@ fn shipped_here(view: &View<'_>, order: &OrderId) -> Vec<BackLine> {
         }
     }
     let lines = lines.into_iter().filter(|(_, quantity)| *quantity > 0);
-    lines.map(|((line, stock_key), quantity)| BackLine { line, stock_key, quantity, due_minor: None }).collect()
+    lines
+        .map(|((line, stock_key), quantity)| BackLine { line, stock_key, quantity, due_minor: None, unit_minor: None })
+        .collect()
 }
 
 /// Finds an order by its number or by the number of an announced return; `None`: the order is unknown, or has no returnable units.
@@ -163,6 +223,13 @@ mod tests {
     use stockmesh_proto::coordinator::v1::{OrderLineStatus, ReturnAuthorisationLine};
 
     use super::*;
+
+    #[test]
+    fn an_allowance_lowers_the_refund_of_the_last_unit() {
+        let allowed = LineRefunds { refunded_without_return: 1, refundable_minor: 2_380, ..LineRefunds::default() };
+        let refunds = LineRefunds { ordered: 2, shipped: 2, charged_minor: 2_880, ..allowed };
+        assert_eq!([1, 2].map(|units| due_minor(&refunds, units)), [1_440, 2_380]);
+    }
 
     /// Three units of line 1 were shipped for 30.00, and one was returned and refunded. Line 2 is still on its way.
     #[test]

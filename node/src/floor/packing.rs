@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
-use axum::response::{AppendHeaders, IntoResponse, Response};
+use axum::response::Response;
 use maud::{Markup, html};
-use stockmesh_service::web::forms::{cookie, encoded, pairs};
+use stockmesh_service::web::forms::{cookie, pairs};
 use stockmesh_types::OrderId;
 
 use super::jobs::out;
@@ -23,7 +23,6 @@ use crate::warehouse::batches::{Load, loads};
 use crate::writer::View;
 
 const STATION: &str = "floor_station";
-const YEAR_SECONDS: u32 = 31_536_000;
 
 /// The packing station of a handheld; empty: none.
 pub(super) fn station(headers: &HeaderMap) -> String {
@@ -33,10 +32,7 @@ pub(super) fn station(headers: &HeaderMap) -> String {
 
 pub(super) async fn choose_station(State(floor): State<Arc<Floor>>, _: Person, form: Form) -> Response {
     let name = Some(form.get("name")).filter(|name| floor.settings.stations.contains_key(*name)).unwrap_or_default();
-    let secure = if floor.settings.cert.is_some() { "; Secure" } else { "" };
-    let cookie =
-        format!("{STATION}={}; Path=/; HttpOnly; SameSite=Strict; Max-Age={YEAR_SECONDS}{secure}", encoded(name));
-    (AppendHeaders([("set-cookie", cookie)]), redirect("/pack")).into_response()
+    super::page::remember(&floor, (STATION, name), "/pack")
 }
 
 fn stations(floor: &Floor, person: &Person, chosen: &str) -> Markup {

@@ -122,6 +122,15 @@ pub fn refused(floor: &Floor, person: &Person, reject: &Reject) -> Response {
     (StatusCode::CONFLICT, page(floor, person, head, &main, &foot)).into_response()
 }
 
+/// Has the device remember a choice for a year, and goes on to a page.
+#[must_use]
+pub fn remember(floor: &Floor, (name, value): (&str, &str), then: &str) -> Response {
+    let secure = if floor.settings.cert.is_some() { "; Secure" } else { "" };
+    let value = stockmesh_service::web::forms::encoded(value);
+    let cookie = format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict; Max-Age=31536000{secure}");
+    ([("set-cookie", cookie)], redirect(then)).into_response()
+}
+
 /// Sends a browser elsewhere.
 #[must_use]
 pub fn redirect(path: &str) -> Response {

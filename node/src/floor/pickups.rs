@@ -143,6 +143,9 @@ async fn one(floor: &Floor, person: &Person, pickup: &Pickup, all: usize, code: 
     };
     let units: i64 = goods.iter().filter_map(|line| line.quantity).sum();
     let age = pickup.minimum_age_years;
+    let may_be_unpaid = floor.settings.counter.is_some()
+        && floor.is_linked(&person.node)
+        && !super::desk::is_paid(floor, person, &pickup.order_id).await;
     let main = html! {
         section.plate {
             h1 { (t.n(t.fetch, units)) " " (huge(&pickup.order_id)) }
@@ -163,7 +166,7 @@ async fn one(floor: &Floor, person: &Person, pickup: &Pickup, all: usize, code: 
             @if floor.printer.is_some() { button { (t.outbound.print_bag) } }
             a.button href=(format!("/bag.pdf?pickup={}", encoded(&pickup.pickup_id))) { (t.outbound.open_bag) }
         }
-        @if floor.settings.counter.is_some() {
+        @if may_be_unpaid {
             a.button href=(format!("/order/pay?order={}", encoded(&pickup.order_id))) { (t.receipts.pay_order) }
         }
         @if all > 1 { p { a href="/pickup" { (t.n(t.others_wait, all - 1)) } } }

@@ -53,6 +53,15 @@ impl DayList {
         self.desk.unit_offer(item, price, now_ms)
     }
 
+    pub(super) fn multibuy(
+        &self,
+        item: &str,
+        price: &CounterPrice,
+        now_ms: i64,
+    ) -> Option<crate::promotions::Multibuy> {
+        self.desk.multibuy(item, price, now_ms)
+    }
+
     /// Whether the counter has a tax rate for goods of a class that have no price.
     pub(super) fn has_rate(&self, class: &str) -> bool {
         self.desk.taxed(self.desk.unlisted(&self.prices), "", class, self.day).is_ok()

@@ -2,7 +2,8 @@
 //!
 //! Must not know: limits. The node's methods check the approver.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::extract::State;
@@ -16,14 +17,14 @@ use stockmesh_proto::node::v1::{ApproveRefundRequest, Refund, RefundState, Rejec
 use stockmesh_proto::till::summary;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{OrderId, Reason, Reject, same_person};
+use stockmesh_types::{NodeId, OrderId, Reason, Reject, same_person};
 use tokio::time::Instant;
 
 use super::counter::APPROVES;
 use super::lists::{links, nothing};
 use super::page::{Head, huge, page, redirect, refused};
 use super::people::{Person, second, second_fields};
-use super::receipts::{actions, number_of, place};
+use super::receipts::{actions, new_credit, number_of, place};
 use super::steps::Form;
 use super::texts::{Texts, filled, sentence};
 use super::till::tenders::check_drawer;
@@ -37,6 +38,25 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const LOOK: Duration = Duration::from_millis(50);
 /// Most refunds in one return. Each order line has its own refund.
 const MOST: usize = 100;
+
+/// Requesters and amounts of the refunds that waited for approval, until the requester has seen the decision. It may be made on another device, and
+/// books the refund before the customer has it.
+#[derive(Default)]
+pub(super) struct Unfinished(Mutex<BTreeMap<(NodeId, String), (String, String)>>);
+
+impl Unfinished {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(NodeId, String), (String, String)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The page and the amount of each of a person's.
+    pub fn of(&self, person: &Person) -> Vec<(String, String)> {
+        let all = self.lock();
+        let own =
+            all.iter().filter(|((node, _), (asker, _))| *node == person.node && same_person(asker, person.name()));
+        own.map(|((_, id), (_, amount))| (format!("/refund?id={}", encoded(id)), amount.clone())).collect()
+    }
+}
 
 /// A refund with its goods.
 #[derive(Clone, Debug)]
@@ -58,8 +78,20 @@ pub fn named(view: &View<'_>, key: &Option<StockKey>) -> String {
     key.map(|key| name(&key)).unwrap_or_default()
 }
 
+/// A refund with its tenders, also for an order's goods that pay for an exchange.
+pub(super) fn with_tenders(view: &View<'_>, id: &OrderId) -> Result<Refund, Reject> {
+    let mut refund = view.state.refund(id, view.archive)?;
+    if let Some(Document::Refund(document)) = view.archive.document(DocumentKind::Refund, id)
+        && document.asked.is_some_and(|asked| asked.pay_offline == Some(Tender::Split.into()))
+    {
+        refund.details.get_or_insert_default().tenders =
+            vec![TenderPart::new(TenderKind::Exchange, refund.amount_minor)];
+    }
+    Ok(refund)
+}
+
 fn shown(view: &View<'_>, id: &OrderId) -> Result<Shown, Reject> {
-    let refund = view.state.refund(id, view.archive)?;
+    let refund = with_tenders(view, id)?;
     let Some(Document::Refund(document)) = view.archive.document(DocumentKind::Refund, id) else {
         return Ok(Shown { refund, goods: Vec::new(), tender: Tender::Unspecified });
     };
@@ -101,6 +133,9 @@ pub async fn refunds(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) 
     let id = query(&uri, "id");
     if !id.is_empty() {
         return one(&floor, &person, &id, None).await;
+    }
+    if !query(&uri, "own").is_empty() {
+        return redirect(floor.unfinished_refunds.of(&person).first().map_or("/", |(page, _)| page));
     }
     let look = |view: &View<'_>| Ok(view.state.pending_refunds(None, 200, view.archive).found);
     let waiting = match floor.look(&person, "ReturnService/ListPendingRefunds", look).await {
@@ -167,11 +202,30 @@ async fn one(floor: &Floor, person: &Person, id: &str, wrong: Option<&Reject>) -
     } else {
         let foot = html! { a.button href="/return" { (t.next_return) } a.button.main href="/sell" { (t.sell) } };
         let is_order = found[0].tender == Tender::Unspecified;
-        let main = html! { (receipt(floor, person, &sum)) @if !is_order && !is_exchange { (actions(id)) } };
+        let credit = if is_order { Vec::new() } else { new_credit(floor, person, id).await };
+        let main = html! { (receipt(floor, person, &sum, &credit)) @if !is_order && !is_exchange { (actions(id)) } };
         (main, if is_order { done(t, id) } else { foot })
     };
     let is_decided = !any(RefundState::WaitingForApproval);
-    let foot = if is_exchange && is_decided {
+    let asked_by = asker(&found[0].refund);
+    let is_own = same_person(&asked_by, person.name());
+    let key = (person.node.clone(), id.to_owned());
+    if is_own && is_decided {
+        floor.unfinished_refunds.lock().remove(&key);
+    } else if is_own {
+        floor.unfinished_refunds.lock().insert(key, (asked_by.clone(), sum.amount.clone()));
+    }
+    let is_others = is_decided && !sum.tenders.is_empty() && !asked_by.is_empty() && !is_own;
+    let main = if is_others {
+        // No amount stands out, so that nobody pays it twice.
+        let decision = if any(RefundState::Refused) { t.refund_refused } else { t.till.is_approved };
+        html! { section.plate { h1 { (decision) } p { (t.n(t.till.paid_at_their_till, &asked_by)) } } (list(&sum.goods)) }
+    } else {
+        main
+    };
+    let foot = if is_others {
+        html! { a.button.main href="/" { (t.home) } }
+    } else if is_exchange && is_decided {
         html! { a.button.main href="/sell" { (t.till.continue_exchange) } }
     } else {
         foot
@@ -198,13 +252,17 @@ fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum
     let first = found.first().map(|one| asker(&one.refund)).unwrap_or_default();
     let is_second = floor.may(person, APPROVES) && !same_person(&first, person.name());
     let main = html! {
-        section.plate { h1 { (t.second_person) " " (huge(&sum.amount)) } }
+        section.plate { h1 { (t.second_person) " " (huge(&sum.amount)) }
+            @if found.iter().any(|one| one.refund.without_receipt) { p { b { (t.without_receipt) } } }
+            @for part in &sum.tenders { p { (t.n(t.till.goes_to, tender_name(t, part))) } }
+        }
         (list(&sum.goods))
         p { (filled(t.asked_for, &[("person", &first)])) }
         form #second method="post" action="/refund" data-scan=[(!is_second).then_some("badge")] {
             input type="hidden" name="id" value=(id);
             @if !is_second { (second_fields(t)) }
         }
+        @if !is_second { a.button href={ "/refund?id=" (encoded(id)) } { (t.till.decided_elsewhere) } }
     };
     // Enter in a field presses the first button.
     let foot = html! {
@@ -248,9 +306,14 @@ impl Sum {
             )
             .collect();
         numbers.dedup();
+        let tenders: Vec<_> = refunds().flat_map(|refund| refund.details.clone().unwrap_or_default().tenders).collect();
         Self {
             head: match found.first().map(|one| one.tender).unwrap_or_default() {
                 _ if counted.is_empty() => t.refund_refused,
+                Tender::Card if tenders.iter().all(|part| !part.reference.is_empty()) && !tenders.is_empty() => {
+                    t.till.back_on_card
+                }
+                Tender::Unspecified if !tenders.is_empty() => t.till.till_exchange_credit,
                 Tender::Cash => t.pay_back_cash,
                 Tender::Card => t.pay_back_card,
                 Tender::Split => t.till.till_refund,
@@ -260,27 +323,35 @@ impl Sum {
             amount: code.map(|code| t.money(minor, code)).unwrap_or_default(),
             goods: found.iter().flat_map(|one| one.goods.clone()).collect(),
             second: second.map(|second| filled(t.agreed_by, &[("person", &second.id)])).unwrap_or_default(),
-            tenders: refunds().flat_map(|refund| refund.details.clone().unwrap_or_default().tenders).collect(),
+            tenders,
             numbers: numbers.join(", "),
         }
     }
 }
 
-fn receipt(floor: &Floor, person: &Person, sum: &Sum) -> Markup {
-    let t = person.texts;
-    let name = |part: &TenderPart| match part.kind() {
+fn tender_name(t: &Texts, part: &TenderPart) -> &'static str {
+    match part.kind() {
         TenderKind::Cash | TenderKind::Unspecified => t.till.till_cash,
+        TenderKind::Card if !part.reference.is_empty() => t.till.till_card_by_itself,
         TenderKind::Card => t.till.till_card,
         TenderKind::GiftCard => t.till.till_gift_card,
         TenderKind::StoreCredit => t.till.till_store_credit,
         TenderKind::Exchange => t.till.till_exchange,
-    };
+    }
+}
+
+/// `credit`: the numbers of new store credit.
+fn receipt(floor: &Floor, person: &Person, sum: &Sum, credit: &[String]) -> Markup {
+    let t = person.texts;
+    let grouped =
+        |number: &String| number.as_bytes().chunks(4).map(String::from_utf8_lossy).collect::<Vec<_>>().join(" ");
     html! {
         section.plate { h1 { (sum.head) " " (huge(&sum.amount)) }
             @if sum.head == t.goes_back { p { (t.office_pays) } }
-            @if summary(&sum.tenders) == Tender::Split {
-                @for part in &sum.tenders { p { (name(part)) " " (t.money(part.amount_minor, &sum.currency_code)) } }
+            @if summary(&sum.tenders) == Tender::Split || sum.tenders.len() > 1 {
+                @for part in &sum.tenders { p { (tender_name(t, part)) " " (t.money(part.amount_minor, &sum.currency_code)) } }
             }
+            @for number in credit { p { (t.till.till_store_credit) " " b { (grouped(number)) } } }
         }
         (list(&sum.goods))
         p { @if !sum.second.is_empty() { (sum.second) br; }

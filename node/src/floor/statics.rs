@@ -43,8 +43,11 @@ pub(super) static FILES: LazyLock<Vec<(&str, &str, String)>> = LazyLock::new(|| 
         ("texts.js", SCRIPT, texts::script::module()),
         ("till.css", "text/css; charset=utf-8", include_str!("static/till.css").to_owned()),
         ("till-basket.js", SCRIPT, include_str!("static/till-basket.js").to_owned()),
+        ("till-card.js", SCRIPT, include_str!("static/till-card.js").to_owned()),
+        ("till-cashier.js", SCRIPT, include_str!("static/till-cashier.js").to_owned()),
         ("till-catalog.js", SCRIPT, include_str!("static/till-catalog.js").to_owned()),
         ("till-edit.js", SCRIPT, include_str!("static/till-edit.js").to_owned()),
+        ("till-offers.js", SCRIPT, include_str!("static/till-offers.js").to_owned()),
         ("till-pay.js", SCRIPT, include_str!("static/till-pay.js").to_owned()),
         ("till-refund.js", SCRIPT, include_str!("static/till-refund.js").to_owned()),
         ("till-return.js", SCRIPT, include_str!("static/till-return.js").to_owned()),
@@ -108,7 +111,7 @@ mod tests {
             }
         }
         let is_on_demand =
-            |name: &str| ["till", "outbound", "tally", "barcode"].iter().any(|page| name.starts_with(page));
+            |name: &str| ["till", "outbound", "tally", "barcode", "receipt"].iter().any(|page| name.starts_with(page));
         let bytes: usize =
             FILES.iter().filter(|(name, ..)| !is_on_demand(name)).map(|(.., content)| content.len()).sum();
         assert!(bytes < 100_000, "{bytes} bytes before the first page");

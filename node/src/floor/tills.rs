@@ -117,7 +117,14 @@ async fn answered(
         set_text(&mut message, "request_id", &new_request_id());
     }
     let path: PathAndQuery = format!("/{PACKAGE}.{service}/{name}").parse().map_err(|_| unknown())?;
-    let inside = Inside { routes: floor.routes.clone(), credentials, step: None, agreed: None, excess: None };
+    let inside = Inside {
+        routes: floor.routes.clone(),
+        credentials,
+        step: None,
+        agreed: None,
+        excess: None,
+        is_exchange: false,
+    };
     let answer = inside.forward(path, encode(&message)).await?;
     let answer = decode(&method.output(), &answer);
     let unread = || Reject::new(Reason::OutcomeUnknown, "the answer can't be read: send the request again");

@@ -25,6 +25,10 @@ use crate::config::Config;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FromOffice;
 
+/// Marks the floor's request to refund goods of an order as the credit of an exchange. The floor has the amount from the coordinator.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ForExchange;
+
 /// The limit that a request exceeds, in words. The floor sets it for every sale, because only the floor knows a manager's approval.
 #[derive(Clone, Debug)]
 pub(crate) struct Excess(pub Option<String>);

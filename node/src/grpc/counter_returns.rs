@@ -99,7 +99,8 @@ impl NodeApi {
             refund_id: refund_id.clone(),
             sale_id: back.sale_id,
             sale_node: back.sale_node,
-            units: back.lines.into_iter().map(|line| (line.stock_key, line.quantity)).collect(),
+            units: back.lines.iter().map(|line| line.sale_units()).collect(),
+            details: back.terms.details,
         });
         hosted.node.command(by, None, ask).await.ok()?;
         let until = Instant::now() + PATIENCE;

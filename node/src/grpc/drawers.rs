@@ -87,7 +87,7 @@ fn check_pieces(pieces: &[CashPieces], counted: Money) -> Result<(), Reject> {
 }
 
 fn count(request: &CountDrawerRequest, stamp: RequestId) -> Result<Command, Reject> {
-    let CountDrawerRequest { node: _, request_id: _, drawer, counted, pieces } = request;
+    let CountDrawerRequest { node: _, request_id: _, drawer, counted, pieces, begun_time_ms } = request;
     let counted = not_negative(money(counted, "counted")?, "counted")?;
     check_pieces(pieces, counted)?;
     let count_id = OrderId::new(&stamp.to_string())?;
@@ -96,6 +96,7 @@ fn count(request: &CountDrawerRequest, stamp: RequestId) -> Result<Command, Reje
         drawer: drawer_name(drawer)?,
         counted,
         pieces: pieces.clone(),
+        begun_ms: *begun_time_ms,
     }))
 }
 

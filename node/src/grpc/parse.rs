@@ -160,6 +160,7 @@ pub(super) fn sale_line(line: &feed::CounterSaleLine, at: &str) -> Result<SaleLi
         return Err(Reject::new(Reason::UnitsMismatch, message).field(format!("{at}.units")));
     }
     Ok(SaleLine {
+        bundle: line.bundle.chars().take(200).collect(),
         stock_key,
         quantity,
         price,
@@ -275,6 +276,7 @@ fn origin(request: &ReceiveReturnRequest, quantity: Quantity) -> Result<Origin, 
         units: units(&request.units, quantity, "units")?,
         reason_code: request.reason.clone(),
         currency_code: String::new(),
+        sale_line: 0,
     })
 }
 

@@ -161,6 +161,8 @@ pub(super) fn return_at_counter(request: &ReturnAtCounterRequest, stamp: Request
                 given => Some(specified(given, &format!("{at}.disposition"))?),
             },
             units: units(&line.units, quantity, &format!("{at}.units"))?,
+            // Goods that stay with the customer, or have no receipt, are not counted by line.
+            sale_line: if request.kept || request.without_receipt { 0 } else { line.sale_line },
         })
     };
     let refund = match &request.refund {
@@ -183,6 +185,7 @@ pub(super) fn return_at_counter(request: &ReturnAtCounterRequest, stamp: Request
     let terms = core::CounterTerms {
         has_happened: request.has_happened,
         details: request.details.clone(),
+        known_price: request.known_price.as_ref().map(|price| amount(price, "known_price")).transpose()?,
         due: if request.refund_due { Some(parse_tenders::of_refund(request)?) } else { None },
         reason: request.reason.clone(),
         cashier: short_text(&request.cashier, 64, "cashier")?,

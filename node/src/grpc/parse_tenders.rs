@@ -63,6 +63,13 @@ fn check_parts(parts: &[TenderPart], least_minor: i64, is_sale: bool) -> Result<
         } else if part.card.is_some() {
             return Err(invalid(at("card"), "only a gift card or store credit has a number"));
         }
+        short_text(&part.card_text, MAX_TEXT, &at("card_text"))?;
+        if !part.reference.is_empty() {
+            OrderId::check(&part.reference).map_err(|reject| reject.field(at("reference")))?;
+            if kind != TenderKind::Card {
+                return Err(invalid(at("reference"), "only a card has a provider's reference"));
+            }
+        }
         if is_sale && kind == TenderKind::Exchange {
             OrderId::new(&part.return_id).map_err(|reject| reject.field(at("return_id")))?;
         } else if !part.return_id.is_empty() {

@@ -31,8 +31,12 @@ impl NodeApi {
         let roles = self.roles(&request, &body.node)?;
         let reason =
             self.return_reason(&request, ("reason_code", &body.reason_code), !body.return_id.is_empty()).await?;
+        let is_exchange = request.extensions().get::<super::controls::ForExchange>().is_some();
         let given = |command: &mut Command| {
             if let Command::RequestRefund(refund) = command {
+                if is_exchange {
+                    refund.pay_offline = Some(stockmesh_proto::common::v1::Tender::Split);
+                }
                 refund.limit = self.refund_limits().of(&roles, refund.return_id.is_some());
                 refund.fee_ppm = if refund.return_id.is_some() { reason.fee_ppm } else { 0 };
             }

@@ -125,6 +125,7 @@ fn part_lines(bundle: &SiteItem, line: &CounterSaleLine, prices: &DayPrices) -> 
             price: Some(own),
             units: Vec::new(),
             promotions,
+            bundle: full_name(bundle),
         });
     }
     Ok(lines)
@@ -237,8 +238,14 @@ mod tests {
     /// Sales value, discount, coupon and tax of each part.
     fn expanded(price: LinePrice) -> Vec<[i64; 4]> {
         let stock_key = Some(StockKey { item: "SET".into(), ..StockKey::default() });
-        let line =
-            CounterSaleLine { stock_key, quantity: 1, price: Some(price), units: Vec::new(), promotions: Vec::new() };
+        let line = CounterSaleLine {
+            stock_key,
+            quantity: 1,
+            price: Some(price),
+            units: Vec::new(),
+            promotions: Vec::new(),
+            bundle: String::new(),
+        };
         let amounts = |line: CounterSaleLine| {
             check_price(&line.price, "price").unwrap();
             let price = line.price.unwrap();

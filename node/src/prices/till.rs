@@ -4,7 +4,7 @@
 //!   list, group and quantity prices ──▶ promotions ──▶ offer ──▶ manual discounts, taxes ──▶ lines of the sale
 //! ```
 //!
-//! A paid basket gets no new promotions: it takes the earlier offer that gives the shown amounts, or else the unit offers that tablets know.
+//! A paid basket gets no new promotions: it takes the earlier offer that gives the shown amounts, or else the offers that tablets know.
 
 use std::collections::BTreeMap;
 
@@ -16,13 +16,18 @@ use stockmesh_types::{BusinessDate, ItemId, LogTime, OrderId, Reason, Reject};
 use super::basket::check_amount;
 use super::{Basket, BasketLine, CounterPrice, DayPrices, PricedBasket, SitePrices, tax_class};
 use crate::grpc::Hosted;
-use crate::promotions::{Ending, Offer, OfferedLine, Shopper, SitePromotions, UnitOffer, claimed};
+use crate::promotions::{Ending, Multibuy, Offer, OfferedLine, Shopper, SitePromotions, UnitOffer, claimed};
 use crate::writer::View;
 
 /// One unit, for the engine.
 fn unit<'a>(item: &'a str, price: &CounterPrice) -> Line<'a> {
     let included_tax_ppm = price.taxes.iter().filter(|_| price.taxes_inside).map(|tax| tax.rate_ppm).sum();
     Line { included_tax_ppm, ..Line::new(item, 1, price.each_minor(1)) }
+}
+
+/// A quantity break would compete with a multi-buy.
+fn multibuy(promotions: &SitePromotions, item: &str, price: &CounterPrice, time_ms: i64) -> Option<Multibuy> {
+    promotions.multibuy(&unit(item, price), time_ms).filter(|_| price.steps.len() == 1)
 }
 
 fn is_exempt(line: &BasketLine) -> bool {
@@ -106,6 +111,23 @@ async fn as_paid(
             line.promotions.extend((part > 0).then_some(promotion));
         }
     }
+    let counted = |((line, price), entered): ((&OfferedLine, &CounterPrice), &BasketLine)| {
+        (
+            line.item.clone(),
+            line.quantity,
+            is_exempt(entered) || multibuy(promotions, &line.item, price, time_ms).is_none(),
+        )
+    };
+    let counted: Vec<_> = offer.lines.iter().zip(prices).zip(&basket.lines).map(counted).collect();
+    let lines = counted.iter().zip(prices).map(|((item, quantity, exempt), price)| Line {
+        quantity: *quantity,
+        exempt: *exempt,
+        ..unit(item, price)
+    });
+    for (line, found) in offer.lines.iter_mut().zip(promotions.multibuy_discounts(&lines.collect::<Vec<_>>(), time_ms))
+    {
+        line.promotions.extend(found);
+    }
     let priced = basket.priced(&offer, prices)?;
     for (line, charged) in offer.lines.iter_mut().zip(&priced.lines) {
         line.promotions = claimed(&charged.line).cloned().collect();
@@ -120,6 +142,11 @@ impl SitePrices {
     /// The reduced price that a tablet may charge without asking the node.
     pub(crate) fn unit_offer(&self, item: &str, price: &CounterPrice, now_ms: i64) -> Option<UnitOffer> {
         self.promotions()?.unit_offer(&unit(item, price), now_ms)
+    }
+
+    /// The multi-buy that a tablet may give without asking the node.
+    pub(crate) fn multibuy(&self, item: &str, price: &CounterPrice, now_ms: i64) -> Option<Multibuy> {
+        multibuy(self.promotions()?, item, price, now_ms)
     }
 
     /// Names of today's promotions for everybody.

@@ -1,11 +1,11 @@
-//! The desk's promotions, indexed for the engine, and the unit prices of tablets that have no engine.
+//! The desk's promotions, indexed for the engine, and the reductions and multi-buys of tablets, which have no engine.
 
 use std::collections::BTreeMap;
 
 use stockmesh_pricing::Market;
 use stockmesh_pricing::budgets::Limited;
 use stockmesh_pricing::promotions::{Allowance, Basket, Level, Line, Promotions, Rule, Share};
-use stockmesh_proto::desk::v1::{PromotedItem, PromotionCatalog};
+use stockmesh_proto::desk::v1::{PromotedItem, PromotionCatalog, PromotionKind};
 use stockmesh_proto::feed::v1::LinePromotion;
 use stockmesh_types::{BusinessDate, LogTime};
 
@@ -26,10 +26,23 @@ pub struct Catalog {
     pub rules: Promotions,
     /// Price reductions without any limit.
     unconditional: Promotions,
+    /// Multi-buys without any limit or further condition.
+    multibuys: Promotions,
     limits: BTreeMap<String, Limits>,
     /// Promotions by their unlimited codes.
     pub codes: BTreeMap<String, String>,
     items: BTreeMap<String, PromotedItem>,
+}
+
+fn is_plain_multibuy(rule: &Rule) -> bool {
+    let terms = rule.terms();
+    matches!(terms.kind(), PromotionKind::BuyGet | PromotionKind::SetPrice)
+        && (terms.min_spend_minor, terms.min_quantity, terms.max_units_per_item, terms.max_discount_minor)
+            == (0, 0, 0, 0)
+        && terms.qualifiers.is_none()
+        && terms.floors.is_empty()
+        && terms.customer_groups.is_empty()
+        && !(terms.needs_code || terms.first_order_only)
 }
 
 impl Catalog {
@@ -46,7 +59,9 @@ impl Catalog {
         }
         let is_plain = |rule: &&Rule| rule.is_price_reduction() && catalog.limits(rule.id()) == Limits::default();
         let unconditional = rules.iter().filter(is_plain).cloned().collect();
-        Self { unconditional, rules: rules.into_iter().collect(), ..catalog }
+        let is_free = |rule: &&Rule| is_plain_multibuy(rule) && catalog.limits(rule.id()) == Limits::default();
+        let multibuys = rules.iter().filter(is_free).cloned().collect();
+        Self { unconditional, multibuys, rules: rules.into_iter().collect(), ..catalog }
     }
 
     pub fn limits(&self, promotion_id: &str) -> Limits {
@@ -101,6 +116,22 @@ pub struct UnitOffer {
     pub until_ms: i64,
 }
 
+/// A multi-buy as `static/till-offers.js` computes it: `get` of each `buy + get` units are reduced, or else each `set` costs `amount_minor`.
+#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+pub struct Multibuy {
+    id: String,
+    name: String,
+    buy: i64,
+    get: i64,
+    percent_ppm: u32,
+    set: i64,
+    amount_minor: i64,
+    /// Most sets in a basket; 0: any number.
+    most: i64,
+    /// 0: no end.
+    until_ms: i64,
+}
+
 /// Minutes for which a rule that applies now goes on without a break; `None`: it has no end.
 fn minutes_left(rule: &Rule, basket: &Basket<'_>) -> Option<i64> {
     let (terms, minute) = (rule.terms(), i64::from(basket.minute));
@@ -128,6 +159,48 @@ impl SitePromotions {
             prior_each_minor: self.prior_each_minor(unit.item),
             until_ms: minutes.map_or(0, |minutes| (time_ms / MINUTE_MS + minutes) * MINUTE_MS),
         })
+    }
+
+    /// An item's multi-buy, if it has exactly one and no reduction. The engine then has nothing to choose among.
+    pub fn multibuy(&self, unit: &Line<'_>, time_ms: i64) -> Option<Multibuy> {
+        let catalog = self.catalog();
+        if catalog.multibuys.is_empty()
+            || self.counter.currency.step_minor() > 1
+            || self.unit_offer(unit, time_ms).is_some()
+        {
+            return None;
+        }
+        let lines = [catalog.categorised(unit)];
+        let basket = self.counter.basket(&lines, time_ms);
+        let verdicts = catalog.multibuys.apply(&basket, &|_| Allowance::Unlimited).ok()?.verdicts;
+        let [only] = verdicts.as_slice() else { return None };
+        let terms = only.rule.terms();
+        Some(Multibuy {
+            id: terms.promotion_id.clone(),
+            name: terms.name.clone(),
+            buy: terms.buy_quantity,
+            get: terms.get_quantity,
+            percent_ppm: terms.percent_ppm,
+            set: terms.set_quantity,
+            amount_minor: terms.amount_minor,
+            most: terms.max_applications,
+            until_ms: minutes_left(only.rule, &basket).map_or(0, |minutes| (time_ms / MINUTE_MS + minutes) * MINUTE_MS),
+        })
+    }
+
+    /// The discounts of each line by the multi-buys that tablets know.
+    pub fn multibuy_discounts(&self, lines: &[Line<'_>], time_ms: i64) -> Vec<Vec<LinePromotion>> {
+        let catalog = self.catalog();
+        let lines: Vec<_> = lines.iter().map(|line| catalog.categorised(line)).collect();
+        let found = catalog
+            .multibuys
+            .apply(&self.counter.basket(&lines, time_ms), &|_| Allowance::Unlimited)
+            .unwrap_or_default();
+        found
+            .lines
+            .iter()
+            .map(|shares| shares.iter().map(|share| line_promotion(share, String::new())).collect())
+            .collect()
     }
 
     /// Lowest price of the 30 days before an item's reduction.

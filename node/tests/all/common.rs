@@ -223,6 +223,7 @@ pub fn sale(id: &str, item: &str, quantity: i64) -> Command {
             price: common::LinePrice::default(),
             units: Vec::new(),
             promotions: Vec::new(),
+            bundle: String::new(),
         }],
         tender: common::Tender::Cash,
         sold_time_ms: None,

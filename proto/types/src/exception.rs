@@ -109,6 +109,8 @@ exceptions! {
     39 RestoreUnchecked "RESTORE_UNCHECKED" Critical "controller" "a person who has made the check",
     40 LimitExceeded "LIMIT_EXCEEDED" Warning "store manager" "a manager who had no hand in it",
     41 CustomsDataMissing "CUSTOMS_DATA_MISSING" Warning "controller" "the data in the item master",
+    42 CashDifference "CASH_DIFFERENCE" Warning "controller" "a person who has looked into it",
+    43 CardNotSettled "CARD_NOT_SETTLED" Critical "controller" "a person who has settled it with the customer",
 }
 
 impl ExceptionCode {

@@ -132,7 +132,14 @@ pub(super) fn till(
 ) -> Result<CounterSale, Broken> {
     let currency =
         Currency::new("GBP").map_err(|reject| Broken { invariant: "the story goes on", what: reject.message })?;
-    let lines = vec![SaleLine { stock_key: item()?, quantity, price, units: Vec::new(), promotions: Vec::new() }];
+    let lines = vec![SaleLine {
+        stock_key: item()?,
+        quantity,
+        price,
+        units: Vec::new(),
+        promotions: Vec::new(),
+        bundle: String::new(),
+    }];
     Ok(CounterSale { sale_id: id, currency, lines, tender: Tender::Cash, sold_time_ms, details: None })
 }
 
@@ -157,5 +164,5 @@ pub(super) fn over_the_counter(
 
 /// Units that somebody puts on a counter.
 pub(super) fn over_counter(quantity: i64) -> Result<Vec<CounterReturnLine>, Broken> {
-    Ok(vec![CounterReturnLine { stock_key: item()?, quantity, disposition: None, units: Vec::new() }])
+    Ok(vec![CounterReturnLine { stock_key: item()?, quantity, disposition: None, units: Vec::new(), sale_line: 0 }])
 }

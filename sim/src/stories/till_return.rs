@@ -2,6 +2,7 @@
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{AskSaleRefund, Sell};
+use stockmesh_proto::feed::v1::SaleUnits;
 use stockmesh_types::NodeId;
 
 use super::Story;
@@ -34,7 +35,13 @@ fn tell(stage: &mut Stage) -> Result<(), Broken> {
     let sale_node =
         NodeId::new("st-1").map_err(|reject| Broken { invariant: "the story goes on", what: reject.message })?;
     let (refund_id, sale_id) = (document("r-1")?, document("till-1")?);
-    let ask = AskSaleRefund { refund_id, sale_id, sale_node, units: vec![(item()?, 1)] };
+    let ask = AskSaleRefund {
+        refund_id,
+        sale_id,
+        sale_node,
+        units: vec![SaleUnits { stock_key: Some((&item()?).into()), quantity: 1, sale_line: 0 }],
+        details: None,
+    };
     stage.at("dc-1", Command::AskSaleRefund(ask))?;
     stage.at("dc-1", over_the_counter("r-1", ("till-1", "st-1"), 1, 100_000)?)?;
     stage.books(

@@ -267,7 +267,12 @@ async fn an_unbound_quote_has_only_open_offers_and_its_order_is_recorded_with_th
     let quote = shop.quote(&[("SET-1", 1)], json!({ "delivery_minor": 495 })).await;
     assert_eq!([&quote["total_minor"], &quote["discount_minor"]], [2_700, 795], "{quote}");
     for (id, total_minor) in [("FIRST", 2_400), ("SECOND", 2_700)] {
-        assert_eq!(shop.quote(&[("SET-1", 1)], json!({ "order_id": id })).await["total_minor"], total_minor);
+        // A part of the budget may be lent to the store, and comes back only after a quote has asked for it.
+        eventually("the quote has its offer", || async {
+            let quote = shop.quote(&[("SET-1", 1)], json!({ "order_id": id })).await;
+            if quote["total_minor"] == total_minor { Ok(()) } else { Err(quote.to_string()) }
+        })
+        .await;
     }
     // The customer pays a moment after the offer has ended.
     shop.ok(&shop.mia, "PromotionService/ChangePromotionState", json!({ "promotion_id": "open", "action": "end" }))

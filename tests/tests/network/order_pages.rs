@@ -1,6 +1,8 @@
-//! Tests the pages of orders and returns over HTTP: bulk actions, a plain return, and the second person for a customer with a high return risk.
+//! Tests the pages of orders and returns over HTTP: bulk actions, holds, a plain return, and the second person for a customer with a high return risk.
 
 use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::known_reason;
+use stockmesh_types::Reason;
 
 use crate::customers::ask;
 use crate::restores::ITEM;
@@ -92,4 +94,46 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
         "Return cancelled",
     );
     shows(world, dana, "/returns?view=cancelled", "/returns/return?id=R-7").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hold_stops_the_site_that_has_the_order_until_its_last_reason_is_released() {
+    let world = &World::start_with_desk().await;
+    let desk = crate::desk::Desk::of(world);
+    world.master_data(&[ITEM]).await;
+    world.receive("dc-1", ITEM, 20, 400).await;
+    world.wait_until_available(ITEM, 20).await;
+    let is_held_for = |order: &'static str, reason: &'static str| {
+        eventually(reason, move || async move {
+            let (_, task) = world.work_of(order, 2).await.remove(0);
+            if task.hold_reason == reason { Ok(task) } else { Err(task.hold_reason) }
+        })
+    };
+    for id in ["W-1", "W-2"] {
+        world.place(&web_order(id, &[(ITEM, 2)])).await.unwrap();
+        is_held_for(id, "").await;
+    }
+    world.settle().await;
+    desk.node("dc-1", &["work", "hold", "W-2", "--reason", "crushed box"]).await;
+    for (order, reason) in [("W-2", "fraud"), ("W-1", "fraud"), ("W-1", "review")] {
+        desk.coordinator(&["order", "hold", order, "--reason", reason]).await;
+    }
+    let task = is_held_for("W-1", "Office: Suspected fraud").await;
+    let refused = world.clients.ship_items(shipment("dc-1", &task, 2)).await.unwrap_err();
+    assert_eq!(known_reason(&refused), Some(Reason::OnHold));
+
+    // The site ends its own hold, and the office's takes its place.
+    is_held_for("W-2", "crushed box").await;
+    desk.node("dc-1", &["work", "resume", "W-2"]).await;
+    is_held_for("W-2", "Office: Suspected fraud").await;
+
+    // Notices arrive in order, so W-1 has had its own when W-2 goes on.
+    for order in ["W-1", "W-2"] {
+        desk.coordinator(&["order", "lift-hold", order, "--reason", "fraud"]).await;
+    }
+    is_held_for("W-2", "").await;
+    is_held_for("W-1", "Office: Suspected fraud").await;
+    desk.coordinator(&["order", "lift-hold", "W-1", "--reason", "review"]).await;
+    let task = is_held_for("W-1", "").await;
+    world.clients.ship_items(shipment("dc-1", &task, 2)).await.unwrap();
 }

@@ -11,9 +11,13 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
     CounterRefundPaid, RefundDecided, ReturnAuthorised, SaleRefund, SaleRefundJudged, SaleRefundStep,
 };
+use stockmesh_proto::till::money_parts;
 use stockmesh_types::{Reason, Reject};
 
 use super::Tx;
+
+/// Feature level from which a refund's lines and tenders are passed on. Replicas of earlier releases drop them.
+const LINES_LEVEL: u32 = 6;
 
 impl Tx<'_> {
     /// Forwards a node's request to refund another node's sale, or the withdrawal of that request. Refuses the request if no node can judge it.
@@ -40,15 +44,21 @@ impl Tx<'_> {
             step: SaleRefundStep::Paid.into(),
             amount_minor: fact.amount_minor.saturating_add(fact.fee_minor),
             currency_code: fact.currency_code.clone(),
+            tenders: money_parts(&fact.tenders()),
+            tenders_may_differ: fact.details.as_ref().is_none_or(|details| !details.override_by.is_empty()),
             ..SaleRefund::default()
         };
         // Of a sale that no node has made, the payer has told people.
         let _ = self.pass_to_seller(node, refund);
     }
 
-    fn pass_to_seller(&mut self, node: u32, refund: SaleRefund) -> Result<(), Reject> {
+    fn pass_to_seller(&mut self, node: u32, mut refund: SaleRefund) -> Result<(), Reject> {
         if self.state.feature_level() < 4 {
             return Ok(());
+        }
+        if self.state.feature_level() < LINES_LEVEL {
+            refund.units.iter_mut().for_each(|units| units.sale_line = 0);
+            (refund.tenders, refund.tenders_may_differ) = (Vec::new(), false);
         }
         let known = self.state.nodes.known(&refund.sale_node, "sale_node").map_err(|reject| {
             let shown: String = refund.sale_node.chars().take(80).collect();

@@ -17,7 +17,7 @@ fn of_sale(sale_node: &str, step: SaleRefundStep) -> SaleRefund {
     SaleRefund {
         sale_id: "t-77".into(),
         sale_node: sale_node.into(),
-        units: vec![SaleUnits { stock_key: Some(key("A")), quantity: 1 }],
+        units: vec![SaleUnits { stock_key: Some(key("A")), quantity: 1, sale_line: 0 }],
         step: step.into(),
         ..SaleRefund::default()
     }

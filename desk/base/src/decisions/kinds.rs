@@ -70,7 +70,7 @@ pub(super) fn subject<'a>(about: &'a About, decision_id: &'a str) -> Option<Subj
         About::Exception(resolution) => Subject::Exception(&resolution.exception_id),
         About::HeldStock(decision) => Subject::Stock(decision.stock.as_ref()?),
         About::Correction(correction) => Subject::Item(&correction.stock_key.as_ref()?.item),
-        About::Stock(_) | About::Cash(_) => return None,
+        About::Stock(_) | About::Cash(_) | About::Hold(_) => return None,
     })
 }
 
@@ -87,8 +87,8 @@ pub(super) fn method(about: &About) -> Option<&'static str> {
         About::HeldStock(_) => MOVE_STOCK,
         About::Correction(_) => ADJUST_STOCK,
         About::Stock(_) => "stockmesh.node.v1.NodeService/ReceiveStock",
-        // Only a payment sends its cash to a site.
-        About::Cash(_) => return None,
+        // Only the desk sends these, after a payment or an order's hold.
+        About::Cash(_) | About::Hold(_) => return None,
     })
 }
 
@@ -103,6 +103,7 @@ pub(super) fn level(about: &About) -> u32 {
         | About::HeldStock(_)
         | About::Exception(_) => 1,
         About::Correction(_) => 2,
+        About::Hold(_) => 3,
     }
 }
 
@@ -142,7 +143,9 @@ pub(super) fn check(about: &About) -> Result<(), Reject> {
             given(&resolution.resolution, "resolution")?;
             short_text(&resolution.resolution, MAX_NOTE, "resolution")
         }
-        About::Refund(_) | About::Count(_) | About::Loss(_) | About::Stock(_) | About::Cash(_) => Ok(()),
+        About::Refund(_) | About::Count(_) | About::Loss(_) | About::Stock(_) | About::Cash(_) | About::Hold(_) => {
+            Ok(())
+        }
     }
 }
 

@@ -22,7 +22,7 @@ pub mod texts;
 
 use std::sync::Arc;
 
-use kit::store::{Connection, Stop, StoreError, audit};
+use kit::store::{Connection, Stop, StoreError, audit, params};
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
@@ -42,7 +42,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{NodeId, Reason, Reject, RequestId};
 use tonic::service::RoutesBuilder;
 
-use crate::outbox::{self, Links};
+use crate::outbox::{self, Links, Sent};
 
 pub use tables::{all_matters, decision};
 
@@ -51,6 +51,8 @@ const DECIDE: &str = "stockmesh.desk.v1.DecisionService/Decide";
 const LEVEL: u32 = 1;
 /// How long a decision may take to reach its site.
 const LASTS_MS: i64 = 24 * 3_600_000;
+/// How long a notice waits for a site that is offline.
+const NOTICE_LASTS_MS: i64 = 30 * 24 * 3_600_000;
 /// Maximum size of a decision, bytes.
 const MAX_BYTES: usize = 4 * 1_024;
 /// Maximum size of a decision that lists stock or serial numbers, bytes.
@@ -227,6 +229,21 @@ pub async fn decide(desk: &Arc<Desk>, credentials: &Credentials, request: Decide
         desk.get::<Links>().tell(&sent);
     }
     Ok(made)
+}
+
+/// Sends a node a notice of the desk's own, which no person decided and no page follows. The caller wakes the link after its commit.
+pub fn notify(connection: &Connection, node: &str, decision_id: String, about: About) -> Result<Sent, StoreError> {
+    let time_ms = now_ms();
+    let (decision, until_time_ms) = (Some(SiteDecision { about: Some(about) }), time_ms + NOTICE_LASTS_MS);
+    let made = SiteDecisionMade { decision_id, decision, until_time_ms, ..SiteDecisionMade::default() };
+    let body = EntryBody { time_ms, fact: Some(Fact::SiteDecisionMade(made)), ..EntryBody::default() };
+    let desk: String = connection.one("SELECT desk_id FROM meta", params![])?;
+    outbox::append(connection, &desk, &format!("node/{node}"), &body)
+}
+
+/// Whether a node has reported that it lacks this kind of decision. One that has not reported yet may well know it.
+pub fn is_outdated(connection: &Connection, node: &str, about: &About) -> Result<bool, StoreError> {
+    Ok(tables::decision_level(connection, node)?.is_some_and(|level| level < kinds::level(about)))
 }
 
 /// Lists, by node, the matters waiting at nodes where the caller has a role. Pages call this as well.

@@ -64,6 +64,12 @@ fn desk() -> Connection {
     connection
 }
 
+#[test]
+fn a_site_that_has_not_reported_yet_is_not_outdated() {
+    let (connection, hold) = (desk(), About::Hold(Default::default()));
+    assert_eq!([OUTDATED, "store-3"].map(|node| is_outdated(&connection, node, &hold).unwrap()), [true, false]);
+}
+
 fn add(connection: &Connection, decision_id: &str, about: About) {
     let made = Decision {
         decision_id: decision_id.into(),

@@ -98,6 +98,8 @@ pub fn summary(about: &About) -> String {
         About::Correction(correction) => format!("Adjust from {} to {}", correction.seen, correction.quantity),
         About::Stock(_) => "Book opening stock".to_owned(),
         About::Cash(_) => "Expect the cash of an order".to_owned(),
+        About::Hold(notice) if notice.reason.is_empty() => "Release an order".to_owned(),
+        About::Hold(_) => "Hold an order".to_owned(),
     }
 }
 

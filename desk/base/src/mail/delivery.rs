@@ -15,7 +15,7 @@ use kit::Desk;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Message, MultiPart};
 use lettre::transport::smtp::Error as SmtpError;
-use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail as MailFrom, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
@@ -24,9 +24,10 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Backoff, Reason, Reject};
 use tokio::net::TcpStream;
 
+use super::oauth::{self, Tokens};
 use super::settings::{Settings, Tls, mailbox};
 
-/// Timeout for connecting and logging in.
+/// Timeout for connecting, and for logging in.
 const CONNECTING: Duration = Duration::from_secs(30);
 /// Timeout for the server to accept a mail.
 const SENDING: Duration = Duration::from_secs(60);
@@ -40,7 +41,7 @@ const SENDER_CODES: [&str; 4] = ["5.1.7", "5.1.8", "5.2.252", "5.7.60"];
 pub enum MailError {
     #[error("mail: {0}")]
     Settings(#[from] Reject),
-    /// The password.
+    /// The file of a secret.
     #[error("{path}: {error}")]
     File {
         /// File.
@@ -112,8 +113,14 @@ struct Server {
     port: u16,
     tls: Option<TlsParameters>,
     starts_plain: bool,
-    login: Option<Credentials>,
+    login: Login,
     hello: ClientId,
+}
+
+enum Login {
+    None,
+    Password(Credentials),
+    Token(Box<Tokens>),
 }
 
 enum Way {
@@ -201,6 +208,54 @@ fn verdict(error: &SmtpError, is_reply_to_rcpt: bool) -> Outcome {
     }
 }
 
+impl Server {
+    async fn in_time<T>(&self, work: impl Future<Output = T>) -> Result<T, String> {
+        let late = |_| format!("the mail server {} does not answer in time", self.host);
+        tokio::time::timeout(CONNECTING, work).await.map_err(late)
+    }
+
+    /// An encrypted connection, before any sign-in.
+    async fn open(&self) -> Result<AsyncSmtpConnection, String> {
+        let Self { host, port, tls, starts_plain, hello, .. } = self;
+        let connected = async {
+            let at_once = tls.clone().filter(|_| !starts_plain);
+            let address = (host.as_str(), *port);
+            let connection = if at_once.is_some() {
+                AsyncSmtpConnection::connect_tokio1(address, Some(CONNECTING), hello, at_once, None).await
+            } else {
+                let stream = TcpStream::connect(address).await.map_err(|error| format!("Connection error: {error}"))?;
+                // A mail's final dot is a write of its own, which would wait 40 ms for a delayed ACK. Only speed depends on this.
+                let _ = stream.set_nodelay(true);
+                AsyncSmtpConnection::connect_with_transport(Box::new(stream), hello).await
+            };
+            let mut connection = connection.map_err(|error| told(&error))?;
+            if let Some(tls) = tls.clone().filter(|_| *starts_plain) {
+                connection.starttls(tls, hello).await.map_err(|error| told(&error))?;
+            }
+            Ok(connection)
+        };
+        self.in_time(connected).await?
+    }
+
+    /// A token can be revoked before its end, so a refused one is renewed once.
+    async fn open_with_token(&self, tokens: &Tokens) -> Result<AsyncSmtpConnection, String> {
+        let mut refused = String::new();
+        loop {
+            let token = tokens.get(&refused).await?;
+            let mut connection = self.open().await?;
+            if !connection.server_info().supports_auth_mechanism(Mechanism::Xoauth2) {
+                return Err(format!("the mail server {} offers no sign-in by OAuth", self.host));
+            }
+            match self.in_time(oauth::sign_in(&mut connection, &tokens.user, &token)).await? {
+                Ok(()) => return Ok(connection),
+                Err(error) if !error.is_permanent() => return Err(told(&error)),
+                Err(_) if refused.is_empty() => refused = token,
+                Err(error) => return Err(tokens.refusal(&told(&error))),
+            }
+        }
+    }
+}
+
 impl Mail {
     /// The desk's outgoing mail; `None`: its settings have no `[mail]`.
     pub fn of(desk: &Desk) -> Option<&Self> {
@@ -209,37 +264,42 @@ impl Mail {
 
     /// Prepares the configured server or folder; `None`: neither is configured.
     pub fn open(settings: Option<&Settings>) -> Result<Option<Self>, MailError> {
-        let Some(settings) = settings.cloned() else { return Ok(None) };
+        let read = |path: &Path| {
+            std::fs::read_to_string(path).map_err(|error| MailError::File { path: path.to_owned(), error })
+        };
+        settings.map(|settings| Self::open_with(settings.clone(), read)).transpose()
+    }
+
+    /// Like [`Self::open`], for secrets that are in no file yet. `read` gives the secret that a path of the settings stands for.
+    pub fn open_with(settings: Settings, read: impl Fn(&Path) -> Result<String, MailError>) -> Result<Self, MailError> {
         settings.check()?;
         let from = mailbox(&settings.from, "from")?;
         let reply_to = settings.reply_to.as_deref().map(|to| mailbox(to, "reply_to")).transpose()?;
         let way = match (&settings.server, &settings.folder) {
             (Some(host), _) => {
-                let read = |path: &PathBuf| {
-                    std::fs::read_to_string(path).map_err(|error| MailError::File { path: path.clone(), error })
+                let secret = |path: &Option<PathBuf>| path.as_deref().map_or_else(|| Ok(String::new()), &read);
+                let login = match (settings.oauth, settings.user.clone()) {
+                    (Some(provider), _) => {
+                        let (secret, refresh) = (secret(&settings.client_secret)?, secret(&settings.refresh_token)?);
+                        Login::Token(Box::new(Tokens::new(provider, &settings, &secret, &refresh)?))
+                    }
+                    (None, Some(user)) => {
+                        Login::Password(Credentials::new(user, secret(&settings.password)?.trim().to_owned()))
+                    }
+                    (None, None) => Login::None,
                 };
-                let password = settings.password.as_ref().map(read).transpose()?;
-                let login = settings.user.clone().zip(password);
                 Way::Server(Box::new(Server {
                     host: host.clone(),
                     port: settings.port(),
                     tls: tls(&settings, host)?,
                     starts_plain: settings.tls == Tls::Starttls,
-                    login: login.map(|(user, password)| Credentials::new(user, password.trim().to_owned())),
+                    login,
                     hello: ClientId::Domain(from.email.domain().to_owned()),
                 }))
             }
             (None, folder) => Way::Folder(folder.clone().unwrap_or_default()),
         };
-        Ok(Some(Self { settings, from, reply_to, way, trouble: Mutex::default() }))
-    }
-
-    /// Signs in with a password that is in no file yet.
-    pub fn with_login(mut self, user: String, password: String) -> Self {
-        if let Way::Server(server) = &mut self.way {
-            server.login = Some(Credentials::new(user, password));
-        }
-        self
+        Ok(Self { settings, from, reply_to, way, trouble: Mutex::default() })
     }
 
     /// Encodes the test mail. `id` is the first part of its Message-ID.
@@ -340,32 +400,16 @@ impl Mail {
             Way::Folder(folder) => return Ok(Session::Folder(folder.clone())),
             Way::Server(server) => server,
         };
-        let Server { host, port, tls, starts_plain, login, hello } = &**server;
-        let connected = async {
-            let at_once = tls.clone().filter(|_| !starts_plain);
-            let address = (host.as_str(), *port);
-            let connection = if at_once.is_some() {
-                AsyncSmtpConnection::connect_tokio1(address, Some(CONNECTING), hello, at_once, None).await
-            } else {
-                let stream = TcpStream::connect(address).await.map_err(|error| format!("Connection error: {error}"))?;
-                // A mail's final dot is a write of its own, which would wait 40 ms for a delayed ACK. Only speed depends on this.
-                let _ = stream.set_nodelay(true);
-                AsyncSmtpConnection::connect_with_transport(Box::new(stream), hello).await
-            };
-            let mut connection = connection.map_err(|error| told(&error))?;
-            if let Some(tls) = tls.clone().filter(|_| *starts_plain) {
-                connection.starttls(tls, hello).await.map_err(|error| told(&error))?;
+        let connection = match &server.login {
+            Login::None => server.open().await?,
+            Login::Password(login) => {
+                let mut connection = server.open().await?;
+                server.in_time(connection.auth(DEFAULT_MECHANISMS, login)).await?.map_err(|error| told(&error))?;
+                connection
             }
-            if let Some(login) = login {
-                connection.auth(DEFAULT_MECHANISMS, login).await.map_err(|error| told(&error))?;
-            }
-            Ok(connection)
+            Login::Token(tokens) => server.open_with_token(tokens).await?,
         };
-        match tokio::time::timeout(CONNECTING, connected).await {
-            Ok(Ok(connection)) => Ok(Session::Server(Box::new(connection))),
-            Ok(Err(why)) => Err(why),
-            Err(_) => Err(format!("the mail server {host} does not answer in time")),
-        }
+        Ok(Session::Server(Box::new(connection)))
     }
 
     /// Sends one mail by a connection of its own.

@@ -16,10 +16,14 @@
 //! | `store...` | after the mail's text, with Microsoft 365's general code |
 //! | `unlisted...`, `nowhere...` | in reply to the recipient, as Postfix refuses an unknown sender or its domain |
 //! | `unverified...` | in reply to the recipient, without an enhanced code, as Exim does |
+//!
+//! An OAuth token is refused, in Gmail's two steps, if it has the word `revoked`.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -76,7 +80,9 @@ async fn serve(stream: TcpStream, state: State) -> std::io::Result<()> {
         }
         let word: String = line.chars().take(4).collect::<String>().to_uppercase();
         let answer = match word.as_str() {
-            "EHLO" => "250-small.example\r\n250 AUTH PLAIN LOGIN",
+            "EHLO" => "250-small.example\r\n250 AUTH PLAIN LOGIN XOAUTH2",
+            "AUTH" if line.len() > 512 => "500 5.5.2 line too long",
+            "AUTH" if line.contains("XOAUTH2") => check_token(&mut stream, &line).await?,
             "AUTH" if line.trim_end().ends_with(WRONG) => "535 5.7.8 wrong password",
             "AUTH" => "235 welcome",
             "MAIL" => {
@@ -124,6 +130,21 @@ async fn serve(stream: TcpStream, state: State) -> std::io::Result<()> {
         };
         stream.write_all(format!("{answer}\r\n").as_bytes()).await?;
     }
+}
+
+async fn check_token(stream: &mut BufReader<TcpStream>, command: &str) -> std::io::Result<&'static str> {
+    let mut proof = command.split_whitespace().nth(2).unwrap_or_default().to_owned();
+    if proof.is_empty() {
+        stream.write_all(b"334 \r\n").await?;
+        stream.read_line(&mut proof).await?;
+    }
+    let proof = String::from_utf8(BASE64_STANDARD.decode(proof.trim()).unwrap_or_default()).unwrap_or_default();
+    if proof.starts_with("user=shop\x01auth=Bearer ") && !proof.contains("revoked") {
+        return Ok("235 welcome");
+    }
+    stream.write_all(b"334 e30=\r\n").await?;
+    stream.read_line(&mut String::new()).await?;
+    Ok("535 5.7.8 bad credentials")
 }
 
 /// End of the log-in of `shop` with the password `wrong`, as clients encode it.

@@ -6,6 +6,7 @@ mod delivery;
 #[cfg(test)]
 mod fake;
 pub mod html;
+mod oauth;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use kit::problems::{Problem, Source};
 use kit::{Capability, Desk, StartError, TypeMap};
 
 pub use delivery::{Attachment, Draft, Mail, Outcome, Session};
+pub use oauth::{NEEDS_PERSON, NO_TOKEN};
 pub use settings::Settings;
 
 /// Cause and start of the mail server's outage, as the desk that sends the mails sees it.
@@ -49,6 +51,10 @@ impl Capability for OutgoingMail {
         let outage = outage(desk).map(|(why, since_ms)| {
             Problem::delivery("mail".to_owned(), format!("mails are not taken: {why}"), since_ms)
         });
-        vec![Source::outage(outage)]
+        match outage {
+            // Waiting mends nothing, so there is no grace.
+            Some(one) if one.text.contains(NEEDS_PERSON) => vec![Source::deliveries(move |_| Ok(vec![one.clone()]))],
+            outage => vec![Source::outage(outage)],
+        }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use kit::http::is_secured;
+use kit::http::{Proxy, is_secured};
 use lettre::message::Mailbox;
 use serde::Deserialize;
 use stockmesh_types::{Reason, Reject};
@@ -31,6 +31,30 @@ pub struct Settings {
     /// File with the password.
     #[serde(default)]
     pub password: Option<PathBuf>,
+    /// Provider at which `user` signs in by OAuth. None: by password.
+    #[serde(default)]
+    pub oauth: Option<Provider>,
+    /// Microsoft: id or domain of the directory.
+    #[serde(default)]
+    pub tenant: Option<String>,
+    /// Id of the app at the provider.
+    #[serde(default)]
+    pub client_id: Option<String>,
+    /// File with the app's secret.
+    #[serde(default)]
+    pub client_secret: Option<PathBuf>,
+    /// Google: file with the user's refresh token.
+    #[serde(default)]
+    pub refresh_token: Option<PathBuf>,
+    /// Address that issues tokens. None: the provider's usual one.
+    #[serde(default)]
+    pub token_url: Option<String>,
+    /// Scope of tokens. None: the provider's usual one.
+    #[serde(default)]
+    pub token_scope: Option<String>,
+    /// Proxy for token requests.
+    #[serde(default)]
+    pub token_proxy: Option<Proxy>,
     /// Accepted CAs of the server's certificate (PEM). None: the CAs that this machine trusts.
     #[serde(default)]
     pub ca: Option<PathBuf>,
@@ -73,6 +97,23 @@ pub enum Tls {
     Off,
 }
 
+/// An issuer of tokens for mail.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
+pub enum Provider {
+    Microsoft,
+    Google,
+}
+
+impl Provider {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Microsoft => "Microsoft",
+            Self::Google => "Google",
+        }
+    }
+}
+
 fn usual_settling() -> u32 {
     10
 }
@@ -108,7 +149,8 @@ impl Settings {
                 return Err(Reject::new(Reason::MissingField, message).field("server"));
             }
         }
-        if self.user.is_some() != self.password.is_some() {
+        self.check_oauth()?;
+        if self.oauth.is_none() && self.user.is_some() != self.password.is_some() {
             let message = "a name and the file of its password go together: give both, or none";
             return Err(Reject::new(Reason::MissingField, message).field("password"));
         }
@@ -120,6 +162,40 @@ impl Settings {
         if let Some(url) = self.url.as_ref().filter(|url| !is_secured(url)) {
             let message = format!("{url:?} is no address with https");
             return Err(Reject::new(Reason::InvalidValue, message).field("url"));
+        }
+        Ok(())
+    }
+
+    fn check_oauth(&self) -> Result<(), Reject> {
+        let invalid = |field, message: &str| Err(Reject::new(Reason::InvalidValue, message).field(field));
+        let Some(provider) = self.oauth else {
+            let is_meant = self.client_id.is_some() || self.client_secret.is_some() || self.refresh_token.is_some();
+            return if is_meant { invalid("oauth", "name the app's provider: microsoft or google") } else { Ok(()) };
+        };
+        for (field, name, is_set, is_needed) in [
+            ("user", "user name", self.user.is_some(), true),
+            ("password", "password", self.password.is_some(), false),
+            ("tenant", "tenant ID", self.tenant.is_some(), provider == Provider::Microsoft),
+            ("client_id", "client ID", self.client_id.is_some(), true),
+            ("client_secret", "client secret", self.client_secret.is_some(), true),
+            ("refresh_token", "refresh token", self.refresh_token.is_some(), provider == Provider::Google),
+        ] {
+            if is_set != is_needed {
+                let (reason, verb) =
+                    if is_set { (Reason::InvalidValue, "takes no") } else { (Reason::MissingField, "needs a") };
+                return Err(Reject::new(reason, format!("OAuth at {} {verb} {name}", provider.name())).field(field));
+            }
+        }
+        // It becomes a part of the token address.
+        let is_plain = |tenant: &String| {
+            tenant.starts_with(|letter: char| letter.is_ascii_alphanumeric())
+                && tenant.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte))
+        };
+        if !self.tenant.as_ref().is_none_or(is_plain) {
+            return invalid("tenant", "enter the directory's ID, or its domain, such as example.onmicrosoft.com");
+        }
+        if !self.token_url.as_deref().is_none_or(is_secured) {
+            return invalid("token_url", "the address needs https");
         }
         Ok(())
     }
@@ -163,6 +239,19 @@ mod tests {
         ] {
             let expected = if field.is_empty() { Ok(()) } else { Err(field.to_owned()) };
             assert_eq!(wrong(&format!("{from}{text}")), expected, "{text}");
+        }
+        let app = "server = 's'\nuser = 'u'\noauth = 'microsoft'\ntenant = 't'\nclient_id = 'i'\nclient_secret = 'f'\n";
+        assert_eq!(wrong(&format!("{from}{app}")), Ok(()));
+        for (old, new, field) in [
+            ("oauth = 'microsoft'", "", "oauth"),
+            ("user = 'u'", "", "user"),
+            ("user = 'u'", "user = 'u'\npassword = 'p'", "password"),
+            ("'t'", "'t/other'", "tenant"),
+            ("client_secret = 'f'", "", "client_secret"),
+            ("'microsoft'\ntenant = 't'", "'google'", "refresh_token"),
+            ("user = 'u'", "user = 'u'\ntoken_url = 'http://login.example'", "token_url"),
+        ] {
+            assert_eq!(wrong(&format!("{from}{}", app.replace(old, new))), Err(format!("mail.{field}")), "{new}");
         }
         assert_eq!(wrong("from = \"shop\"\nfolder = \"b\""), Err("mail.from".to_owned()));
     }

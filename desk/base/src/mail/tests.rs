@@ -1,12 +1,17 @@
 //! Tests sending mail to a fake server: accepted, refused permanently, refused temporarily, and a connection that breaks after the mail was
 //! sent.
 
+use std::sync::{Arc, Mutex};
+
 use crate::CAPABILITIES;
+use axum::http::StatusCode;
+use serde_json::{Value, json};
 use stockmesh_types::Reason;
 
+use super::NEEDS_PERSON;
 use super::delivery::{Draft, Mail, Outcome};
 use super::fake::FakeMailServer;
-use super::settings::{Settings, Tls};
+use super::settings::{Provider, Settings, Tls};
 
 fn settings(port: u16) -> Settings {
     let text = format!(
@@ -105,6 +110,85 @@ async fn a_wrong_password_is_no_fault_of_a_mail() {
     let refused = with("wrong\n").connect().await.err().unwrap();
     assert_eq!(refused, "the mail server answers 535 5.7.8");
     with("right\n").connect().await.ok().unwrap().end().await;
+}
+
+/// Mail whose token server gives these answers in turn, and the requests that it got.
+async fn with_tokens(provider: Provider, port: u16, answers: Vec<(u16, Value)>) -> (Mail, Arc<Mutex<Vec<String>>>) {
+    let requests = Arc::new(Mutex::new(Vec::new()));
+    let seen = Arc::clone(&requests);
+    let answer = move |request: String| {
+        let mut seen = seen.lock().unwrap();
+        let (status, body) = answers[seen.len()].clone();
+        seen.push(request);
+        std::future::ready((StatusCode::from_u16(status).unwrap(), body.to_string()))
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let token_url = Some(format!("http://{}/token", listener.local_addr().unwrap()));
+    tokio::spawn(async move {
+        let (_stop, stopping) = tokio::sync::watch::channel(false);
+        kit::web::serve(axum::Router::new().route("/token", axum::routing::post(answer)), listener, None, stopping)
+            .await
+    });
+    let settings = Settings {
+        oauth: Some(provider),
+        user: Some("shop".into()),
+        tenant: (provider == Provider::Microsoft).then(|| "example".into()),
+        client_id: Some("app".into()),
+        client_secret: Some("s3cret&".into()),
+        refresh_token: (provider == Provider::Google).then(|| "1//again".into()),
+        token_url,
+        ..settings(port)
+    };
+    (Mail::open_with(settings, |path| Ok(format!("{}\n", path.display()))).unwrap(), requests)
+}
+
+fn token(token: &str, seconds: i64) -> (u16, Value) {
+    (200, json!({ "access_token": token, "expires_in": seconds }))
+}
+
+#[tokio::test]
+async fn a_token_serves_until_it_is_about_to_end() {
+    let server = FakeMailServer::start(0).await;
+    for (provider, grant) in [
+        (Provider::Microsoft, "client_credentials&scope=https%3A%2F%2Foutlook.office365.com%2F.default"),
+        (Provider::Google, "refresh_token&refresh_token=1%2F%2Fagain"),
+    ] {
+        let answers = vec![token("short", 30), token(&"long".repeat(500), 3_600)];
+        let (mail, requests) = with_tokens(provider, server.port, answers).await;
+        for _ in 0..3 {
+            assert_eq!(sent(&mail, "ann@customer.example").await, Outcome::Taken);
+        }
+        let request = format!("client_id=app&client_secret=s3cret%26&grant_type={grant}");
+        assert_eq!(*requests.lock().unwrap(), [request.clone(), request]);
+    }
+}
+
+#[tokio::test]
+async fn a_refused_token_is_renewed_once() {
+    let server = FakeMailServer::start(0).await;
+    let answers = ["revoked-1", "revoked-2", "good"].map(|name| token(name, 3_600));
+    let (mail, requests) = with_tokens(Provider::Google, server.port, answers.into()).await;
+    let why = mail.connect().await.err().unwrap();
+    assert!(why.contains(NEEDS_PERSON) && why.contains("535 5.7.8") && !why.contains("revoked"), "{why}");
+    assert_eq!(requests.lock().unwrap().len(), 2);
+    assert_eq!(sent(&mail, "ann@customer.example").await, Outcome::Taken);
+}
+
+#[tokio::test]
+async fn a_refused_secret_names_its_remedy_and_an_outage_needs_nobody() {
+    let server = FakeMailServer::start(0).await;
+    for (provider, status, error, description, says, needs_person) in [
+        (Provider::Microsoft, 401, "invalid_client", "AADSTS7000222: s3cret", "has expired. Create a new one", true),
+        (Provider::Microsoft, 401, "invalid_client", "AADSTS7000215: s3cret", "client secret is wrong", true),
+        (Provider::Google, 400, "invalid_grant", "", "Authorise the app again", true),
+        (Provider::Google, 503, "temporarily_unavailable", "", "it answers 503", false),
+        (Provider::Google, 200, "", "", "gives no token", false),
+    ] {
+        let answer = (status, json!({ "error": error, "error_description": description }));
+        let why = with_tokens(provider, server.port, vec![answer]).await.0.connect().await.err().unwrap();
+        assert!(why.contains(says) && !why.contains("s3cret"), "{why}");
+        assert_eq!(why.contains(NEEDS_PERSON), needs_person, "{why}");
+    }
 }
 
 #[test]

@@ -84,6 +84,12 @@ pub fn count(connection: &Connection) -> Result<u64, StoreError> {
     connection.one("SELECT orders FROM placed_count", params![])
 }
 
+/// A customer's latest orders.
+pub fn latest_of_customer(connection: &Connection, customer: &str, limit: usize) -> Result<Vec<String>, StoreError> {
+    let sql = "SELECT order_id FROM placed_order WHERE customer = ?1 ORDER BY placed_ms DESC LIMIT ?2";
+    connection.all(sql, params![customer, limit])
+}
+
 #[cfg(test)]
 mod tests {
     use kit::Capability;

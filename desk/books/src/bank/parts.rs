@@ -67,7 +67,8 @@ impl Part {
     }
 
     pub fn has_same_subject(&self, other: &Self) -> bool {
-        (self.kind, &self.id, &self.date) == (other.kind, &other.id, &other.date)
+        let is_refund = |part: &Self| part.kind() == Kind::Order && part.minor < 0;
+        (self.kind, &self.id, &self.date, is_refund(self)) == (other.kind, &other.id, &other.date, is_refund(other))
     }
 
     pub fn wire(&self) -> BankLinePart {
@@ -128,6 +129,7 @@ pub fn title(visitor: &Visitor, item: &BankItem) -> String {
         Kind::VatReturn => say::document("vat").to_owned(),
         Kind::Account => account_name(visitor, &part.id),
         Kind::Prepayment => say::order(&part.id, party),
+        Kind::Order => say::order_money(&part.id, part.minor > 0),
         Kind::Journal => say::JOURNAL.to_owned(),
     }
 }
@@ -141,7 +143,7 @@ pub fn detail(visitor: &Visitor, item: &BankItem) -> String {
         Kind::CardTakings => visitor.locale.day(&part.date),
         Kind::Bill if item.document_kind == "in-payment" => say::IN_PAYMENT.to_owned(),
         Kind::Bill if item.document_kind == "on-hold" => say::ON_HOLD.to_owned(),
-        Kind::Document | Kind::Bill => visitor.locale.day(&item.date),
+        Kind::Document | Kind::Bill | Kind::Order => visitor.locale.day(&item.date),
         Kind::Prepayment if !item.number.is_empty() => say::due(&item.number),
         _ => String::new(),
     }

@@ -135,10 +135,10 @@ impl<'a> Sheet<'a> {
         };
         let is_alone = items.len() == 1 && rest.is_none();
         for part in items.iter_mut().filter_map(|item| item.part.as_mut()) {
-            // One item that is more than the line is paid in part, and a drawer is hardly ever emptied.
+            // One item that is more than the line is paid in part, and a drawer is hardly ever emptied. An order's rest is a courier's fee.
             let is_more =
                 part.amount_minor.signum() == left_minor.signum() && part.amount_minor.abs() > left_minor.abs();
-            if (is_more && is_alone && part.kind() != Kind::Document)
+            if (is_more && is_alone && !matches!(part.kind(), Kind::Document | Kind::Order))
                 || (part.kind() == Kind::Cash && (is_more || left_minor < 0))
             {
                 part.amount_minor = left_minor;

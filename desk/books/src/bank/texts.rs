@@ -123,6 +123,7 @@ kit::texts! {
     cash(site: &str) = "Cash, {site}";
     transfer(account: &str, is_incoming: bool) = "Transfer {} {account}", if is_incoming { "from" } else { "to" };
     order(id: &str, customer: &str) = "Order {id}{}{customer}, paid by transfer", if customer.is_empty() { "" } else { " of " };
+    order_money(id: &str, is_incoming: bool) = "{} {id}", if is_incoming { "Order" } else { "Refund of order" };
     stays_paid(orders: &str) = "Order {orders} still counts as paid, and may ship. If this money was not for it, put it on hold now.";
     due(amount: &str) = "{amount} is due";
     days(first: &str, last: &str) = "{first} to {last}";

@@ -120,6 +120,7 @@ pub(super) async fn show_details(visitor: Visitor) -> Reply {
 }
 
 async fn save_details(visitor: &Visitor, account: &Account, editor: &Editor, request_id: String) -> Result<(), Reject> {
+    crate::invoices::check_billable(&visitor.desk, &account.customer).await?;
     let details = read_details(editor)?;
     let client = visitor.client();
     let current = account.details(&client).await?.unwrap_or_default();

@@ -14,7 +14,7 @@ use stockmesh_types::{Reason, Reject};
 use super::customer_forms::{DETAILS, details_editor, read_details};
 use super::finance::{admit, document_id, plain, read};
 use super::{invoices, texts as say};
-use crate::invoices::{ISSUE, ISSUE_ADDRESS};
+use crate::invoices::{ISSUE, ISSUE_ADDRESS, check_billable};
 
 const SITE: Field = Field::site("site", say::STORE).path("node");
 const RECEIPT: Field = Field::text("receipt", say::RECEIPT_NUMBER).max_length(64).path("sale_id");
@@ -44,6 +44,7 @@ fn page(visitor: &Visitor, editor: &Editor) -> Reply {
 pub(super) async fn show(visitor: Visitor) -> Reply {
     admit(&visitor, ISSUE)?;
     let (client, (_, customer)) = (visitor.client(), subject(&visitor));
+    check_billable(&visitor.desk, customer).await?;
     let request = GetCustomerDetailsRequest { customer: customer.to_owned() };
     let stored = if customer.is_empty() {
         None
@@ -55,6 +56,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
 
 /// Returns the number of the sale's first invoice; `None`: nothing has shipped.
 async fn issue(visitor: &Visitor, editor: &Editor, request_id: String) -> Result<Option<String>, Reject> {
+    check_billable(&visitor.desk, subject(visitor).1).await?;
     let (client, (order, customer), details) = (visitor.client(), subject(visitor), Some(read_details(editor)?));
     let (node, sale_id) = if order.is_empty() {
         (editor.text(&SITE)?, editor.text(&RECEIPT)?)

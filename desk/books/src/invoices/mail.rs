@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use desk_base::mail::{Attachment, Draft, Mail};
 use desk_orders::customers;
+use desk_orders::orders::shop_sync::marketplace;
 use kit::Desk;
 use kit::jobs::{Cause, Next, Pace, Queue, Task};
 use kit::store::{Connection, StoreError, from_row, params};
@@ -112,8 +113,25 @@ pub async fn remind(desk: &Desk, reminder: Reminder) -> Result<(), Reject> {
         .await
 }
 
-/// Billing details from what was typed for a customer; `None`: their name or country is not known.
+/// Refuses billing details for a marketplace's buyer. They must be erased within weeks, and finance's feed can't forget them.
+pub async fn check_billable(desk: &Desk, customer: &str) -> Result<(), Reject> {
+    if is_buyer(desk, customer).await? {
+        Err(Reject::new(Reason::InvalidValue, say::MARKETPLACE_BUYER))
+    } else {
+        Ok(())
+    }
+}
+
+pub(super) async fn is_buyer(desk: &Desk, customer: &str) -> Result<bool, Reject> {
+    let customer = customer.to_owned();
+    desk.readers.read(move |connection| Ok(marketplace::is_buyer(connection, &customer)?)).await
+}
+
+/// Billing details from what was typed for a customer; `None`: their name or country is not known, or they are a marketplace's buyer.
 pub async fn typed_details(desk: &Arc<Desk>, customer: &str) -> Result<Option<CustomerDetails>, Reject> {
+    if is_buyer(desk, customer).await? {
+        return Ok(None);
+    }
     let (shared, customer) = (Arc::clone(desk), customer.to_owned());
     let typed =
         desk.readers.read(move |connection| Ok(customers::details(connection, &shared.keys, &customer)?)).await?;
@@ -269,7 +287,11 @@ async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Caus
             }
         }
     };
-    let to = if customer.is_empty() { None } else { recipient(&desk, &customer).await? };
+    let to = if customer.is_empty() || is_buyer(&desk, &customer).await? {
+        None
+    } else {
+        recipient(&desk, &customer).await?
+    };
     let (Some(mail), Some(to)) = (Mail::of(&desk), to.filter(|to| !to.email.is_empty())) else { return Ok(Next::Done) };
     let id = key.clone();
     if desk.readers.read(move |connection| Ok(was_sent(connection, &id)?)).await? {

@@ -115,6 +115,9 @@ pub(crate) async fn of_order(visitor: &Visitor, order: &OrderInvoicesSlot) -> Ma
         Err(_) if *is_on_account => return notice(Tone::Care, say::NOT_LISTED),
         Err(_) => return html! {},
     };
+    if bills.is_empty() && mail::is_buyer(&visitor.desk, customer).await.unwrap_or(false) {
+        return html! {};
+    }
     if bills.is_empty() && !is_on_account && client.may(ISSUE) {
         let href = address(ISSUE_ADDRESS, &[("order", order_id.as_str()), ("customer", customer)]);
         return card(say::INVOICES, html! { div.body { a.button href=(href) { (say::ISSUE_INVOICE) } } });

@@ -109,3 +109,5 @@ pub fn bank_details(issuer: &BillIssuer) -> Vec<String> {
         (!pairs.is_empty()).then(|| format!("Sort code {}, account number {}", pairs.join("-"), issuer.account_number));
     uk.into_iter().chain((!issuer.iban.is_empty()).then(|| iban(&issuer.iban))).collect()
 }
+
+pub const MARKETPLACE_BUYER: &str = "the books can't forget a name or an address, so they get none of a marketplace's buyer: invoice through the marketplace";

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use desk_base::sales::Combined;
 use desk_base::sales::report::{self, LIST as SHOW, NONE, Query};
 use desk_catalog::items::{self, catalog};
+use desk_orders::orders::shop_sync::marketplace;
 use kit::web::locale::percent;
 use kit::web::request::{Visitor, address};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs};
@@ -36,6 +37,7 @@ struct Line {
     item_name: Option<String>,
     product: Option<ProductName>,
     last_year_minor: i64,
+    fees_minor: i64,
 }
 
 impl Line {
@@ -85,7 +87,7 @@ fn entries(scope: &SalesScope, by: SalesBy, key: &str) -> String {
 }
 
 #[rustfmt::skip]
-fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Table<'a, Line> {
+fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize, has_fees: bool) -> Table<'a, Line> {
     let ((by, name, _, label), scope) = (DIMENSIONS[at], &summary.scope);
     let currency = summary.currency(&visitor.locale);
     let money = move |minor: i64| Cell::money(minor, currency);
@@ -120,6 +122,11 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize) -> Tabl
         .column(Column::page_only(say::MARGIN_SHARE).total().group(group).class("number"), |line| {
             Cell::text(percent(line.booked().margin_minor, line.booked().net_minor.max(0)))
         });
+    if has_fees {
+        table = table
+            .column(sum(say::FEES, "marketplace_fees"), move |line| money(line.fees_minor))
+            .column(sum(say::AFTER_FEES, "margin_after_fees"), move |line| money(line.booked().margin_minor - line.fees_minor));
+    }
     if summary.now.has_history {
         let imported = |label: &'static str, name: &'static str| Column::new(label, name).total().group(say::HISTORY);
         let has_costs = summary.now.costed_minor != summary.now.net_minor - summary.now.imported_minor;
@@ -164,12 +171,32 @@ async fn last_year(
     Ok(sales)
 }
 
+/// Marketplaces' fees by channel. They belong to no site or item, and only readers of the books see them.
+async fn fees(visitor: &Visitor, scope: &SalesScope, by: SalesBy) -> Result<BTreeMap<String, i64>, Reject> {
+    if by != SalesBy::Channel
+        || !scope.site.is_empty()
+        || !scope.item.is_empty()
+        || !visitor.client().may(journal::SHOW)
+    {
+        return Ok(BTreeMap::new());
+    }
+    let (books, days) = (scope.books.clone(), [scope.period.first, scope.period.last].map(|day| day.to_string()));
+    let mut fees = visitor
+        .desk
+        .readers
+        .read(move |connection| Ok(marketplace::fees(connection, &books.entity, &books.currency, days)?))
+        .await?;
+    fees.retain(|channel, _| scope.channel.is_empty() || *channel == scope.channel);
+    Ok(fees)
+}
+
 /// The rows and their total. Only items and products come a page at a time.
 async fn load(
     visitor: &Visitor,
     summary: &SalesSummary,
     by: SalesBy,
     selection: Selection,
+    mut fees: BTreeMap<String, i64>,
 ) -> Result<(Batch<Line>, Line), Reject> {
     let (column, is_descending) = selection.sort().unwrap_or(("net", true));
     let (sort, reverse) = match column {
@@ -193,18 +220,26 @@ async fn load(
         .map(|dimension| Vec::from_iter(answer.rows.iter().filter(|_| by == dimension).map(|row| row.key.clone())));
     let mut names = item_names(&visitor.desk, item_ids).await?;
     let mut products = product_names(visitor, product_ids).await?;
-    let mut rows = Vec::new();
+    let (mut rows, fees_minor) = (Vec::new(), fees.values().sum());
     for row in answer.rows {
         rows.push(Line {
             item_name: names.remove(&row.key),
             product: products.remove(&row.key),
             last_year_minor: before.remove(&row.key).unwrap_or(0),
+            fees_minor: fees.remove(&row.key).unwrap_or(0),
             row,
         });
     }
-    // Days, channels and sites that sold only last year are part of its total.
+    // Days, channels and sites that have only fees, or sold only last year, are part of those totals.
+    before.extend(Vec::from_iter(fees.keys().filter(|key| !before.contains_key(*key)).map(|key| (key.clone(), 0))));
     for (key, last_year_minor) in before {
-        rows.push(Line { row: SalesRow { key, ..SalesRow::default() }, last_year_minor, ..Line::default() });
+        let fees_minor = fees.remove(&key).unwrap_or(0);
+        rows.push(Line {
+            row: SalesRow { key, ..SalesRow::default() },
+            last_year_minor,
+            fees_minor,
+            ..Line::default()
+        });
     }
     if column == "day" {
         rows.sort_by(|one, other| one.row.key.cmp(&other.row.key));
@@ -216,6 +251,7 @@ async fn load(
     let total = Line {
         row: SalesRow { key: String::new(), booked: total.booked, imported: total.imported },
         last_year_minor: summary.last_year.map_or(0, |sales| sales.net_minor),
+        fees_minor,
         ..Line::default()
     };
     Ok((Batch { rows, next_page_token: answer.next_page_token }, total))
@@ -244,9 +280,11 @@ pub async fn show(visitor: Visitor) -> Reply {
     let (sites, channels) = (sites.pairs(), channels.pairs());
     let filters =
         [(Field::choice("site", say::SITE, &sites), ""), (Field::choice("channel", say::CHANNEL, &channels), "")];
-    let list = LIST.open_with(&visitor, table(&visitor, &summary, at), &filters)?;
+    let fees = fees(&visitor, scope, by).await?;
+    let has_fees = !fees.is_empty();
+    let list = LIST.open_with(&visitor, table(&visitor, &summary, at, has_fees), &filters)?;
     let list = list.sorted_by(if by == SalesBy::Day { "-day" } else { "-net" })?;
-    let (batch, total) = load(&visitor, &summary, by, list.selection()).await?;
+    let (batch, total) = load(&visitor, &summary, by, list.selection(), fees).await?;
     if list.is_export() {
         return list.export_rows(&format!("sales-by-{name}"), &batch.rows).await;
     }
@@ -269,7 +307,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         (tabs(say::GROUPING, &links, at))
         @if by == SalesBy::Day { (summary.card(&visitor, true)) }
         (rows)
-        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) && by != SalesBy::Product { " " (say::MARGIN_OPENS) } }
+        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) && by != SalesBy::Product { " " (say::MARGIN_OPENS) } @if has_fees { " " (say::FEES_BASIS) } }
     };
     Ok(visitor.page(Head::new(say::SALES).line(summary.line(&visitor)).actions(actions), main))
 }

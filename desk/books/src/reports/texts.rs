@@ -51,6 +51,9 @@ pub const ORDERS_BASIS: &str = "Per day, shipped or sold at a till";
 pub const SALES_BASIS: &str =
     "Amounts exclude tax. An order counts on the day that it first ships. Cost includes stock losses.";
 pub const MARGIN_OPENS: &str = "Each margin opens its journal entries.";
+pub const FEES: &str = "Marketplace fees";
+pub const AFTER_FEES: &str = "Margin after fees";
+pub const FEES_BASIS: &str = "Fees come with each settlement, so the latest sales have none yet.";
 pub const LAST_YEAR_IMPORTED: &str = "Last year includes imported history.";
 pub const UPDATED: &str = "Updated";
 pub const SALES_BEHIND: &str = "The books can't be reached, so the latest sales may be missing.";

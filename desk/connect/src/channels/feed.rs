@@ -38,6 +38,8 @@ use crate::shops::port::{ListedVariant, Listing};
 const FEEDS: &str = "/public/products";
 pub const MAX_LINK: usize = 500;
 const MAX_REQUEST_ID: usize = 64;
+/// Google's limit for `id` and `item_group_id`.
+const MAX_ID: usize = 50;
 const PAGE_PRODUCTS: usize = 200;
 const STOCK_KEYS: usize = 5_000;
 const HEAD: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<rss version=\"2.0\" xmlns:g=\"http://base.google.com/ns/1.0\">\n<channel>";
@@ -153,6 +155,15 @@ fn element(xml: &mut String, name: &str, text: &str, limit: usize) {
     }
 }
 
+/// An id that Google takes. A longer one keeps its beginning, and ends in its hash, so it stays unique and never changes.
+fn short_id(id: &str) -> String {
+    if id.chars().count() <= MAX_ID {
+        return id.to_owned();
+    }
+    let hash = hex(&digest(&SHA256, id.as_bytes()).as_ref()[..8]);
+    id.chars().take(MAX_ID - hash.len() - 1).chain(['-']).chain(hash.chars()).collect()
+}
+
 /// A variant's entry; `None`: it is not on sale.
 pub fn entry(link: &str, listing: &Listing, variant: &ListedVariant, is_in_stock: bool) -> Option<String> {
     let price = Money { currency: listing.currency, minor: variant.price.as_ref()?.each_minor(1) };
@@ -168,8 +179,8 @@ pub fn entry(link: &str, listing: &Listing, variant: &ListedVariant, is_in_stock
     let weight = if variant.weight_grams == 0 { String::new() } else { format!("{} g", variant.weight_grams) };
     let mut xml = String::from("<item>");
     let mut add = |name: &str, text: &str, limit: usize| element(&mut xml, name, text, limit);
-    add("g:id", &variant.sku, usize::MAX);
-    add("g:item_group_id", if variant.options.is_empty() { "" } else { listing.product_id.as_str() }, usize::MAX);
+    add("g:id", &short_id(&variant.sku), usize::MAX);
+    add("g:item_group_id", &short_id(if variant.options.is_empty() { "" } else { &listing.product_id }), usize::MAX);
     add("g:title", &variant.name, 150);
     add("g:description", description, 5_000);
     add("g:link", &link, usize::MAX);
@@ -182,6 +193,7 @@ pub fn entry(link: &str, listing: &Listing, variant: &ListedVariant, is_in_stock
     add("g:condition", "new", usize::MAX);
     add("g:brand", &listing.brand, 70);
     add("g:gtin", &variant.barcode, usize::MAX);
+    add("g:identifier_exists", if variant.barcode.is_empty() && listing.brand.is_empty() { "no" } else { "" }, 2);
     add("g:product_type", &listing.category, 750);
     add("g:size", &option(&["size"]), 100);
     add("g:color", &option(&["colour", "color"]), 100);

@@ -177,6 +177,28 @@ fn a_site_gets_each_change_once_and_starts_over_after_a_restore() {
 }
 
 #[test]
+fn a_feed_has_ids_that_google_takes_and_says_when_goods_have_no_identifier() {
+    let ((store, _dir), today) = (open(), "2027-01-01");
+    let connection = store.connection();
+    let entry = |sku: &str, barcode: &str| {
+        put(connection, sku, "Mug", "active");
+        put_price(connection, sku, 950, today, "");
+        let mut listing = listing(connection, sku, today);
+        listing.variants[0].barcode = barcode.to_owned();
+        feed::entry("https://shop.example/{sku}", &listing, &listing.variants[0], true).unwrap()
+    };
+    let value =
+        |entry: &str, name: &str| Some(entry.split_once(&format!("<g:{name}>"))?.1.split('<').next()?.to_owned());
+    let fits = "M".repeat(50);
+    let entries = [entry(&fits, "4006381333931"), entry(&format!("{fits}-1"), ""), entry(&format!("{fits}-2"), "")];
+    for name in ["id", "item_group_id"] {
+        let ids = entries.each_ref().map(|entry| value(entry, name).unwrap());
+        assert!(ids[0] == fits && ids[1] != ids[2] && ids.iter().all(|id| id.len() == 50), "{ids:?}");
+    }
+    assert_eq!([0, 1].map(|at| value(&entries[at], "identifier_exists")), [None, Some("no".to_owned())]);
+}
+
+#[test]
 fn a_feed_lists_only_priced_items_and_text_stays_text() {
     let ((store, _dir), today) = (open(), "2027-01-01");
     let connection = store.connection();

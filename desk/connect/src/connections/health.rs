@@ -141,6 +141,29 @@ fn mail(connection: &Connection, desk: &Desk) -> Result<ConnectionStatus, StoreE
     })
 }
 
+/// Only stored partners have a host.
+fn of_partners(connection: &Connection, desk: &Desk) -> Result<Vec<ConnectionStatus>, Stop> {
+    use partners::stored::{self, Phase};
+    let mut all = Vec::new();
+    for partner in partners::list(connection, desk)? {
+        let reached_ms = if partner.trouble.is_empty() { partner.looked_time_ms } else { 0 };
+        all.push(status(Kind::Partner, &partner.partner, partner.trouble, reached_ms, [0, partner.waiting.into()]));
+    }
+    let in_file = desk.config.get::<partners::PartnerSettings>();
+    for account in stored::all(connection)?.into_iter().filter(|account| !in_file.contains_key(&account.name)) {
+        let listed = all.iter().position(|one| one.name == account.name).map(|at| all.remove(at));
+        let mut one = listed.unwrap_or_else(|| ConnectionStatus { name: account.name, ..not_set_up(Kind::Partner) });
+        if account.status.phase == Phase::Paused {
+            one.set_health(Health::Paused);
+            one.trouble.clear();
+        }
+        let host = Some(account.details.host).filter(|host| !host.is_empty());
+        all.push(ConnectionStatus { host: host.unwrap_or_else(|| "This machine".to_owned()), ..one });
+    }
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(all)
+}
+
 fn stored(connection: &Connection, desk: &Desk) -> Result<Vec<ConnectionStatus>, Stop> {
     let mut all: Vec<ConnectionStatus> = Vec::new();
     for shop in shops::list(connection, desk)? {
@@ -156,14 +179,11 @@ fn stored(connection: &Connection, desk: &Desk) -> Result<Vec<ConnectionStatus>,
             Phase::Disconnecting | Phase::Disconnected if data_requests == 0 => continue,
             _ => {}
         }
-        all.push(ConnectionStatus { host: account.domain, ..one });
+        all.push(ConnectionStatus { host: account.address(), ..one });
     }
     all.sort_by(|one, other| one.name.cmp(&other.name));
     all.extend([provider(connection, desk)?, carrier(connection, desk)?, mail(connection, desk)?]);
-    for partner in partners::list(connection, desk)? {
-        let reached_ms = if partner.trouble.is_empty() { partner.looked_time_ms } else { 0 };
-        all.push(status(Kind::Partner, &partner.partner, partner.trouble, reached_ms, [0, partner.waiting.into()]));
-    }
+    all.extend(of_partners(connection, desk)?);
     all.extend(webhooks::list(connection)?.into_iter().map(webhook));
     Ok(all)
 }

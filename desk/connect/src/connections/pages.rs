@@ -23,6 +23,7 @@ use stockmesh_types::{BusinessDate, Reason, Reject};
 use super::actions::{Action, Calls};
 use super::backlog::{self, Work};
 use super::{ADDRESS, SHOW, health, texts as say};
+use crate::partners::setup as partner_setup;
 use crate::shops;
 use crate::shops::setup::pages::{SHOP, of_shop};
 
@@ -86,6 +87,8 @@ fn table(visitor: &Visitor) -> Table<'static, ConnectionStatus> {
     let (locale, sees_setup) = (visitor.locale.clone(), visitor.client().may(shops::setup::SHOW));
     // Among shops, only stored ones have a host.
     let link = move |one: &ConnectionStatus| if sees_setup && one.kind() == Kind::Shop && !one.host.is_empty() { of_shop(SHOP, &one.name) } else { address_of(one) };
+    let edits_partners = visitor.client().may(partner_setup::CHANGE);
+    let link = move |one: &ConnectionStatus| if edits_partners && one.kind() == Kind::Partner && !one.host.is_empty() { partner_setup::address_of(&one.name) } else { link(one) };
     Table::<ConnectionStatus>::new()
         .column(Column::new(say::CONNECTION, "connection").sort("connection"), move |one| Cell::text(title(&locale, one)).link(link(one)).note(for_people(&one.trouble)))
         .column(Column::new(say::KIND, "type").sort("type"), |one| Cell::text(say::kind(one.kind())))
@@ -111,7 +114,8 @@ async fn list(visitor: Visitor) -> Reply {
     }
     let buttons = html! {
         (export_menu(&visitor))
-        @if visitor.client().may(shops::setup::CHANGE) { a.button.main href=(shops::setup::CONNECT) { (say::CONNECT_SHOPIFY) } }
+        (partner_setup::add_menu(&visitor))
+        @if visitor.client().may(shops::setup::CHANGE) { a.button.main href=(shops::setup::CHOOSE) { (say::CONNECT_SHOP) } }
     };
     Ok(visitor.page(Head::new(say::CONNECTIONS).line(line).actions(buttons), list.card_of_rows(&rows, html! {})?))
 }
@@ -188,7 +192,7 @@ async fn page(calls: &Calls<'_>, one: &ConnectionStatus, refused: Option<(Action
         (say::PROBLEMS, &count(one.problems)),
     ]);
     let main = html! {
-        @if !is_set_up && one.kind() != Kind::Shop { (notice(Tone::Neutral, say::NOT_SET_UP)) }
+        @if !is_set_up && !matches!(one.kind(), Kind::Shop | Kind::Partner) { (notice(Tone::Neutral, say::NOT_SET_UP)) }
         @if !one.trouble.is_empty() { (notice(Tone::Stop, for_people(&one.trouble))) }
         @if work.is_none() && one.problems > 0 { (notice(Tone::Care, say::FOR_OTHERS)) }
         div.split {

@@ -7,7 +7,7 @@ use stockmesh_office_proto::v1::{ConnectionHealth as Health, ConnectionKind as K
 pub const CONNECTIONS: &str = "Connections";
 pub const CONNECTION: &str = "Connection";
 pub const TO_CHECK: &str = "to check";
-pub const CONNECT_SHOPIFY: &str = "Connect Shopify";
+pub const CONNECT_SHOP: &str = "Connect web shop";
 pub const ALL: &str = "All";
 pub const ATTENTION: &str = "Needs attention";
 pub const FILTER: &str = "Filter connections";

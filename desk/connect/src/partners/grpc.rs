@@ -22,6 +22,8 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 use tonic::{Request, Status};
 
+use super::settings::Settings;
+use super::stored::{self, Phase};
 use super::tables::files::{self, File, State};
 use super::tables::orders::{self, State as OrderState};
 use super::tables::{standing, steps, stock};
@@ -53,15 +55,23 @@ fn open(connection: &Connection, number: u64) -> Result<File, Stop> {
     Err(Reject::new(Reason::PartnerFileState, message).field("number").into())
 }
 
+fn unknown(name: &str) -> Status {
+    refused(Reject::new(Reason::UnknownPartner, format!("the settings name no partner {name:?}")).field("partner"))
+}
+
 impl Handlers {
-    fn partner(&self, name: &str) -> Result<Partner, Status> {
-        let unknown = || Reject::new(Reason::UnknownPartner, format!("the settings name no partner {name:?}"));
-        Partner::of(&self.0, name).ok_or_else(|| refused(unknown().field("partner")))
+    async fn partner(&self, name: &str) -> Result<Partner, Status> {
+        Partner::of(&self.0, name).await.map_err(refused)?.ok_or_else(|| unknown(name))
+    }
+
+    async fn all(&self) -> Result<PartnerSettings, Status> {
+        let phases = &[Phase::Draft, Phase::Active, Phase::Paused];
+        self.0.read(move |connection, desk| Ok(stored::with_file(connection, desk.config.get(), phases)?)).await
     }
 
     /// Refuses an empty list if the partner is unknown. A partner removed from the settings still has its files.
-    fn check_listed<T>(&self, name: &str, found: &[T]) -> Result<(), Status> {
-        if name.is_empty() || !found.is_empty() { Ok(()) } else { self.partner(name).map(drop) }
+    async fn check_listed(&self, name: &str, found: usize) -> Result<(), Status> {
+        if name.is_empty() || found > 0 || self.all().await?.contains_key(name) { Ok(()) } else { Err(unknown(name)) }
     }
 
     async fn view(&self, number: u64) -> Result<PartnerFile, Status> {
@@ -87,9 +97,9 @@ impl Handlers {
     }
 }
 
-/// All partners, by name.
+/// All partners that have been started, by name.
 pub fn list(connection: &Connection, desk: &Desk) -> Result<Vec<PartnerState>, Stop> {
-    let state = |(name, settings): (&String, &super::settings::Settings)| {
+    let state = |(name, settings): (&String, &Settings)| {
         let standing = standing(connection, name)?;
         Ok(PartnerState {
             partner: name.clone(),
@@ -100,7 +110,7 @@ pub fn list(connection: &Connection, desk: &Desk) -> Result<Vec<PartnerState>, S
             waiting: files::waiting(connection, name)?,
         })
     };
-    desk.config.get::<PartnerSettings>().iter().map(state).collect()
+    stored::with_file(connection, desk.config.get(), &[Phase::Active, Phase::Paused])?.iter().map(state).collect()
 }
 
 impl PartnerService for Handlers {
@@ -125,7 +135,7 @@ impl PartnerService for Handlers {
             Ok(ListPartnerFilesResponse { files, next_page_token: next.unwrap_or_default() })
         });
         let found = read.await?;
-        self.check_listed(&name, &found.files)?;
+        self.check_listed(&name, found.files.len()).await?;
         reply(found)
     }
 
@@ -189,7 +199,7 @@ impl PartnerService for Handlers {
             Ok(ListShippingOrdersResponse { orders, next_page_token: next.unwrap_or_default() })
         });
         let found = read.await?;
-        self.check_listed(&name, &found.orders)?;
+        self.check_listed(&name, found.orders.len()).await?;
         reply(found)
     }
 
@@ -224,9 +234,10 @@ impl PartnerService for Handlers {
         let partner = request.into_inner().partner;
         let name = partner.clone();
         let mut differences = self.0.read(move |connection, _| Ok(stock::differences(connection, &partner)?)).await?;
-        self.check_listed(&name, &differences)?;
+        self.check_listed(&name, differences.len()).await?;
+        let all = self.all().await?;
         for one in &mut differences {
-            let settings = self.0.config.get::<PartnerSettings>().get(&one.partner);
+            let settings = all.get(&one.partner);
             let warehouse = settings.and_then(|settings| settings.warehouse.as_ref());
             one.node = warehouse.map(|warehouse| warehouse.node.clone()).unwrap_or_default();
         }
@@ -239,7 +250,8 @@ impl PartnerService for Handlers {
     ) -> Reply<CountStockDifferenceResponse> {
         let credentials = self.0.credentials(&request)?;
         let CountStockDifferenceRequest { partner, item } = request.into_inner();
-        let counted = self.partner(&partner)?.count(Credentials::clone(&credentials), &item).await.map_err(refused)?;
+        let counted =
+            self.partner(&partner).await?.count(Credentials::clone(&credentials), &item).await.map_err(refused)?;
         let by = credentials.caller.principal().clone();
         let subject = format!("{partner} {item}");
         let action = "partner.difference_counted";

@@ -21,7 +21,10 @@ mod poll;
 mod problems;
 mod send;
 mod settings;
+pub mod setup;
 mod site;
+pub(crate) mod stored;
+mod supervisor;
 mod suppliers;
 mod tables;
 mod warehouse;
@@ -37,6 +40,8 @@ use kit::config::Config;
 use kit::config::Section;
 use kit::jobs::Task;
 use kit::problems::Source;
+use kit::restore_log::{Entry, Replay};
+use kit::store::Stop;
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
@@ -49,6 +54,7 @@ use tonic::service::RoutesBuilder;
 
 use folder::FolderError;
 use settings::{Settings, Warehouse};
+use stored::Phase;
 use tables::files::File;
 
 pub(crate) use grpc::list;
@@ -78,19 +84,31 @@ fn silent(trouble: FolderError) -> Reject {
 }
 
 impl Partner {
-    /// Looks up a configured partner.
-    fn of(desk: &Arc<Desk>, name: &str) -> Option<Self> {
-        let settings = desk.config.get::<PartnerSettings>().get(name)?.clone();
+    /// Looks up a partner of the settings file, or a stored one that runs.
+    async fn of(desk: &Arc<Desk>, name: &str) -> Result<Option<Self>, Reject> {
+        if let Some(settings) = desk.config.get::<PartnerSettings>().get(name) {
+            return Ok(Some(Self::new(desk, name, settings.clone())));
+        }
+        let with = Arc::clone(desk);
+        let stored = desk.readers.read(move |connection| Ok(stored::in_force(connection, with.config.get())?)).await?;
+        let Some(account) = stored.into_iter().find(|account| account.name == name) else { return Ok(None) };
+        if account.status.phase != Phase::Active {
+            return Err(Reject::new(SILENT, format!("the partner {name} is paused")));
+        }
+        Ok(Some(Self::new(desk, name, account.open(desk).await?)))
+    }
+
+    fn new(desk: &Arc<Desk>, name: &str, settings: Settings) -> Self {
         let dial = |warehouse: &Warehouse| {
             Cluster::new(Dialer::new(desk.security.clone()), warehouse.address.clone(), TIMEOUT)
         };
-        Some(Self {
+        Self {
             name: name.to_owned(),
             node: settings.warehouse.as_ref().map(dial),
             settings,
             desk: Arc::clone(desk),
             locale: Locale::new(&desk.config),
-        })
+        }
     }
 
     fn warehouse(&self) -> Option<(&Warehouse, &Cluster)> {
@@ -134,12 +152,19 @@ impl Capability for Partners {
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
-        let names = desk.config.get::<PartnerSettings>().keys();
-        names.filter_map(|name| Partner::of(desk, name)).map(poll::task).collect()
+        let in_file = desk.config.get::<PartnerSettings>().iter();
+        let polls = in_file.map(|(name, settings)| poll::task(Partner::new(desk, name, settings.clone())));
+        polls.chain([supervisor::task(desk)]).collect()
+    }
+
+    fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), Stop> {
+        Ok(entry.of::<String>(stored::REMOVED).map_or(Ok(()), |name| stored::delete(with.connection, &name))?)
     }
 
     fn problems(&self, desk: &Desk) -> Vec<Source> {
-        let partners = desk.config.get::<PartnerSettings>().clone();
-        vec![Source::capped("partners", LIST, move |connection| problems::problems(connection, &partners, now_ms()))]
+        let in_file = desk.config.get::<PartnerSettings>().clone();
+        vec![Source::capped("partners", LIST, move |connection| {
+            problems::problems(connection, &stored::with_file(connection, &in_file, &[Phase::Active])?, now_ms())
+        })]
     }
 }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use russh::keys::PrivateKey;
 use russh::keys::ssh_key::Fingerprint;
 use serde::Deserialize;
 use stockmesh_formats::x12::Address;
@@ -141,6 +142,22 @@ pub struct Sftp {
     /// File of our password.
     #[serde(default)]
     pub password: Option<PathBuf>,
+    /// A stored partner's, in place of a file.
+    #[serde(skip)]
+    pub secret: Option<Secret>,
+}
+
+/// The desk's password or key at an SFTP server.
+#[derive(Clone)]
+pub enum Secret {
+    Key(Arc<PrivateKey>),
+    Password(String),
+}
+
+impl std::fmt::Debug for Secret {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("Secret")
+    }
 }
 
 /// A warehouse that communicates only by X12.
@@ -166,11 +183,11 @@ pub struct Warehouse {
     pub partial_stock: bool,
 }
 
-fn half_a_minute() -> u32 {
+pub fn half_a_minute() -> u32 {
     30
 }
 
-fn web() -> String {
+pub fn web() -> String {
     "web".to_owned()
 }
 

@@ -4,24 +4,31 @@ use std::sync::Arc;
 
 use desk_supply::purchases::documents::SupplierFolders;
 use kit::Desk;
-use kit::config::Config;
 use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::purchase_documents::OrderDocument;
 use stockmesh_formats::x12::{Acknowledged, Address, Envelope, Interchange, written};
 use stockmesh_types::{Reason, Reject};
 
 use super::outcome::Booked;
+use super::stored::{self, Phase};
 use super::tables::files::State;
-use super::{OrderFormat, Partner, PartnerSettings, folder, silent, tables};
+use super::{OrderFormat, Partner, folder, silent, tables};
 
 pub struct Folders;
 
 #[tonic::async_trait]
 impl SupplierFolders for Folders {
-    fn partner_of(&self, config: &Config, references: &[String]) -> Option<String> {
-        let mut partners = config.get::<PartnerSettings>().iter();
+    fn partner_of(
+        &self,
+        connection: &Connection,
+        desk: &Desk,
+        references: &[String],
+    ) -> Result<Option<String>, StoreError> {
+        // A paused partner's orders wait, and don't go by mail.
+        let mut partners =
+            stored::with_file(connection, desk.config.get(), &[Phase::Active, Phase::Paused])?.into_iter();
         let found = partners.find(|(_, partner)| partner.supplier.as_ref().is_some_and(|id| references.contains(id)));
-        found.map(|(name, _)| name.clone())
+        Ok(found.map(|(name, _)| name))
     }
 
     fn draw_control(&self, connection: &Connection, partner: &str, now_ms: i64) -> Result<u32, StoreError> {
@@ -38,7 +45,7 @@ impl SupplierFolders for Folders {
     ) -> Result<(), Reject> {
         let invalid = |why: String| Reject::new(Reason::InvalidValue, why);
         let unset = || invalid(format!("the desk's settings have no [partners.{name}.purchase_orders]"));
-        let partner = Partner::of(desk, name).ok_or_else(unset)?;
+        let partner = Partner::of(desk, name).await?.ok_or_else(unset)?;
         let (file, text) = match partner.settings.purchase_orders.as_ref().ok_or_else(unset)? {
             OrderFormat::Csv {} => (format!("{}.csv", order.file_stem()), order.csv()?),
             OrderFormat::Ubl {} => (format!("{}.xml", order.file_stem()), order.ubl()?),

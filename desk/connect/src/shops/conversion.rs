@@ -13,6 +13,7 @@ use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
 use stockmesh_types::{ItemId, OrderId};
 
+use super::port::marketplace::MarketplaceOrder;
 use super::port::{Amount, Goods, Placed, Settings};
 
 /// Longest postal code.
@@ -39,7 +40,9 @@ pub fn line(recipient: &Person, goods: &Goods, number: u32) -> Result<wire::Orde
     if item.is_empty() {
         return Err(format!("{name:?} has no SKU in the shop: give it the number of its item"));
     }
-    ItemId::check(item).map_err(|reject| format!("{name:?}: {}", reject.message))?;
+    ItemId::check(item).map_err(|_| {
+        format!("\"{name}\" has the SKU {item}, which no item can have: give it its item's SKU in the shop")
+    })?;
     Ok(wire::OrderLine {
         line: number,
         stock_key: Some(wire::StockKey { item: item.clone(), ..wire::StockKey::default() }),
@@ -58,6 +61,37 @@ pub fn place(recipient: &Person) -> wire::Place {
     }
 }
 
+/// The part of a postal code that names a district. A whole British or Canadian one names a few houses.
+fn district(recipient: &Person) -> String {
+    let code = recipient.postal_code.split([' ', '-']).next().unwrap_or_default();
+    let is_whole = matches!(recipient.country.as_str(), "GB" | "CA" | "IE") && code.len() > 4;
+    let length = match recipient.country.as_str() {
+        "GB" if is_whole => code.chars().count().saturating_sub(3),
+        _ if is_whole => 3,
+        "NL" => 4,
+        _ => 5,
+    };
+    code.chars().take(length).collect()
+}
+
+/// Adds a marketplace's terms. Feeds can't forget, so they get no more of its buyer's address than sourcing needs.
+fn add_terms(order: &mut wire::Order, terms: &MarketplaceOrder, recipient: &Person) {
+    order.ship_to = Some(wire::Place { postal_code: district(recipient), ..place(recipient) });
+    if let Some(day) = terms.deliver_by {
+        order.delivery.get_or_insert_default().deliver_by = day.to_string();
+    }
+    let are_charges_remitted = terms.remitted.len() == order.lines.len();
+    let lines = order.lines.iter_mut().enumerate().filter(|(at, _)| terms.remitted.contains(at));
+    let charges = order.charges.iter_mut().filter(|_| are_charges_remitted).map(|charge| &mut charge.price);
+    // A rate of 0 keeps the coordinator from taking its own VAT out of the price.
+    for price in lines.map(|(_, line)| &mut line.price).chain(charges).flatten().filter(|price| price.taxes.is_empty())
+    {
+        let (jurisdiction, regime) = (recipient.country.clone(), wire::TaxRegime::Vat.into());
+        let taxable_minor = price.sales_minor - price.discount_minor;
+        price.taxes.push(wire::TaxLine { jurisdiction, regime, taxable_minor, ..wire::TaxLine::default() });
+    }
+}
+
 /// The order with its customer, as the desk takes it.
 ///
 /// # Errors
@@ -66,9 +100,11 @@ pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<Place
     let recipient = &placed.recipient;
     let line = |(goods, number)| line(recipient, goods, number);
     let mut charges = Vec::new();
-    if placed.delivery.paid_minor > 0 {
-        let price = Some(price(recipient, &placed.delivery).map_err(|why| format!("delivery: {why}"))?);
-        charges.push(wire::OrderCharge { charge: 1, kind: wire::ChargeKind::Delivery.into(), price });
+    let all =
+        [("delivery", wire::ChargeKind::Delivery, &placed.delivery), ("fees", wire::ChargeKind::Service, &placed.fees)];
+    for ((word, kind, amount), charge) in all.into_iter().filter(|(.., amount)| amount.paid_minor > 0).zip(1..) {
+        let price = Some(price(recipient, amount).map_err(|why| format!("{word}: {why}"))?);
+        charges.push(wire::OrderCharge { charge, kind: kind.into(), price });
     }
     let terms = match placed.paid {
         Paid::Before => wire::PaymentTerms::Prepaid,
@@ -79,7 +115,7 @@ pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<Place
     let delivery = service.map(|service| wire::DeliveryTerms { service: service.clone(), ..Default::default() });
     let pickup = wire::DeliveryTerms { pickup_node: placed.pickup_site.clone(), ..Default::default() };
     let delivery = if placed.pickup_site.is_empty() { delivery } else { Some(pickup) };
-    let order = wire::Order {
+    let mut order = wire::Order {
         order_id: order_id(placed, name, settings)?,
         channel: settings.channel(name).to_owned(),
         placed_time_ms: placed.placed_ms,
@@ -92,6 +128,9 @@ pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<Place
         delivery,
         charges,
     };
+    if let Some(terms) = &placed.marketplace {
+        add_terms(&mut order, terms, recipient);
+    }
     let (customer, recipient) = (details(&placed.customer), details(recipient));
     let is_other = (&customer.name, &customer.address) != (&recipient.name, &recipient.address);
     // An odd code must not stop a paid order.
@@ -101,6 +140,8 @@ pub fn request(placed: &Placed, name: &str, settings: &Settings) -> Result<Place
         customer: Some(customer),
         recipient: is_other.then_some(recipient),
         reservation_id: placed.reservation_id.clone(),
+        // A marketplace may state no VAT where it is owed.
+        compute_taxes: placed.marketplace.is_some(),
         discount_codes: placed.codes.iter().take(MAX_CODES).map(printable).collect(),
         ..PlaceOrderForCustomerRequest::default()
     })

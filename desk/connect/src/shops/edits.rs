@@ -9,12 +9,15 @@ use kit::Desk;
 use kit::store::Connection;
 use stockmesh_desk_core::bundles::item_of;
 use stockmesh_desk_core::shops::Unbooked;
-use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::common::v1::{HoldReason, Order};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
-use stockmesh_proto::coordinator::v1::{AmendOrderRequest, GetOrderRequest, GetRefundsRequest, RequestRefundRequest};
+use stockmesh_proto::coordinator::v1::{
+    AmendOrderRequest, GetOrderRequest, GetRefundsRequest, HoldOrderRequest, RequestRefundRequest,
+};
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::Reason;
@@ -23,6 +26,9 @@ use tonic::Status;
 use super::orders::{Failure, ask, keep};
 use super::port::Placed;
 use super::{ShopConnection, conversion};
+
+const READDRESSED: &str = "the shop changed the address after the order was taken";
+const OTHER_COUNTRY: &str = "the shop changed the country after a site had the order, which changes its tax and carrier: cancel it, and place a new one";
 
 /// Puts the shop's change before the reason of a refusal.
 fn refusal(change: &str, status: Status) -> Failure {
@@ -73,7 +79,16 @@ pub(super) async fn add(
     Ok(())
 }
 
-/// Sends an order to the shop's new address, unless a site works on it already.
+/// Stops the work at sites. Holds that a person has lifted are not placed again: the address is then stored, or its problem is.
+async fn hold(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow, note: &str) -> Result<(), Failure> {
+    let (request_id, order_id, reason) = (new_request_id(), order.order_id.clone(), HoldReason::Address.into());
+    let request = HoldOrderRequest { request_id, order_id, reason, note: note.to_owned(), only_note: false };
+    ask!(desk, link, OrderHoldServiceClient, hold_order, request)
+        .map(drop)
+        .map_err(|status| refusal(READDRESSED, status))
+}
+
+/// Sends an order to the shop's new address. A site that has its work may have a label with the old one, so the order is then held.
 pub(super) async fn readdress(
     desk: &Arc<Desk>,
     link: &ShopConnection,
@@ -85,8 +100,19 @@ pub(super) async fn readdress(
         return Ok(());
     };
     let request = AmendOrderRequest { ship_to: Some(conversion::place(&placed.recipient)), ..amendment(order) };
-    let change = "the shop changed the address after the order was taken";
-    ask!(desk, link, AmendmentServiceClient, amend_order, request).map_err(|status| refusal(change, status))?;
+    match ask!(desk, link, AmendmentServiceClient, amend_order, request) {
+        Err(status) if known_reason(&status) == Some(Reason::AtNodes) => {
+            let country = current(desk, link, order).await?.ship_to.unwrap_or_default().country_code;
+            if country != placed.recipient.country {
+                if order.trouble != OTHER_COUNTRY {
+                    hold(desk, link, order, "The customer has chosen another country in the shop.").await?;
+                }
+                return Err(Failure::Order(OTHER_COUNTRY.to_owned()));
+            }
+            hold(desk, link, order, "The shop changed the address. If a parcel has its label, pack it again.").await?;
+        }
+        answer => drop(answer.map_err(|status| refusal(READDRESSED, status))?),
+    }
     let (with, row) = (
         Arc::clone(desk),
         ShopOrderRow { recipient: conversion::checksum(&placed.recipient, &desk.keys), ..order.clone() },

@@ -40,7 +40,7 @@ pub fn worker(desk: &Arc<Desk>) -> Task {
     queue().worker(&desk.readers, &desk.writer, 1, Backoff::doubling(2_000, WAIT_MS), run)
 }
 
-async fn erase(client: ServiceClient, customer: String) -> Result<Next, Cause> {
+pub async fn erase(client: ServiceClient, customer: String) -> Result<Next, Cause> {
     match customers::records::erase(&client, &customer).await {
         Ok(_) => Ok(Next::Done),
         Err(reject) if reject.reason == Reason::CustomerHasOpenOrders => Ok(Next::At(now_ms() + WAIT_MS)),

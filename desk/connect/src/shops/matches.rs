@@ -38,6 +38,8 @@ ALTER TABLE shop_variant ADD COLUMN lost_ms INTEGER NOT NULL DEFAULT 0;
 CREATE INDEX shop_variant_lost ON shop_variant (shop, lost_ms) WHERE lost_ms > 0;
 ";
 
+/// The kind of a variant that [`Variant::is_left_alone`].
+pub const LEFT_ALONE: &str = "left_alone";
 const MATCHED: &str =
     "SELECT * FROM shop_variant INDEXED BY shop_variant_match WHERE kind IN ('sku', 'barcode') AND shop = ?1";
 
@@ -56,11 +58,16 @@ pub struct Variant {
     pub tracked: bool,
     /// The shop sells it without stock.
     pub oversells: bool,
+    /// It sells other stock than the network's, so it matches no item.
+    pub is_left_alone: bool,
     /// Set by [`put`]; empty: none matches.
     pub item: String,
 }
 
-from_row! { Variant { variant_id, product_id, inventory_item_id, sku, barcode, title, price, tracked, oversells, item } }
+from_row! { |row| Variant {
+    variant_id, product_id, inventory_item_id, sku, barcode, title, price, tracked, oversells, item,
+    is_left_alone: row.get::<String>("kind")? == LEFT_ALONE,
+} }
 
 /// The variant that gets an item's stock.
 pub fn of_item(connection: &Connection, shop: &str, item: &str) -> Result<Option<Variant>, StoreError> {
@@ -69,6 +76,9 @@ pub fn of_item(connection: &Connection, shop: &str, item: &str) -> Result<Option
 
 /// The item of a variant, and the kind of the match.
 pub fn find(connection: &Connection, shop: &str, variant: &Variant) -> Result<(String, &'static str), StoreError> {
+    if variant.is_left_alone {
+        return Ok((String::new(), LEFT_ALONE));
+    }
     let sql = "SELECT 1 FROM catalog_item WHERE item = ?1 AND status != 'ended' AND lifecycle != 'draft'";
     let named = catalog::item_of_sku(connection, variant.sku.trim())?;
     let (item, kind) = if connection.exists(sql, params![named])? {
@@ -120,8 +130,19 @@ pub fn put(
             let sql = "UPDATE shop_variant SET lost_ms = ?3 WHERE shop = ?1 AND variant_id = ?2";
             connection.execute(sql, params![shop, variant.variant_id, lost_ms])?;
         }
-        let Variant { variant_id, product_id, inventory_item_id, sku, barcode, title, price, tracked, oversells, item } =
-            variant;
+        let Variant {
+            variant_id,
+            product_id,
+            inventory_item_id,
+            sku,
+            barcode,
+            title,
+            price,
+            tracked,
+            oversells,
+            item,
+            is_left_alone: _,
+        } = variant;
         let row = columns! {
             shop, variant_id, product_id, inventory_item_id, sku, barcode, title, price, tracked, oversells, item, kind,
             seen_ms,
@@ -164,6 +185,11 @@ impl Matches {
             item.map_or_else(|| catalog::item_of_sku(connection, &sku), Ok)
         };
         self.read(read).await
+    }
+
+    pub async fn has_variant(&self, variant_id: &str) -> Result<bool, ShopError> {
+        let (sql, id) = ("SELECT 1 FROM shop_variant WHERE shop = ?1 AND variant_id = ?2", variant_id.to_owned());
+        self.read(move |connection, shop| connection.exists(sql, params![shop, id])).await
     }
 
     /// The variants of items: for each, its match and then the duplicates.

@@ -15,10 +15,12 @@ mod conversion;
 mod edits;
 pub(crate) mod erasure;
 mod grpc;
+mod marketplace;
 pub(crate) mod matches;
 mod orders;
 mod poll;
 pub(crate) mod port;
+pub mod settlements;
 pub mod setup;
 pub(crate) mod stock;
 pub(crate) mod stored;
@@ -143,7 +145,10 @@ fn problems(connection: &Connection, now_ms: i64) -> Result<Vec<Problem>, StoreE
     let mut found = Vec::new();
     for name in tables::names(connection)? {
         let Some(standing) = tables::standing(connection, &name)? else { continue };
-        if !standing.trouble.is_empty() && now_ms - standing.heard_ms >= GRACE_MS {
+        if standing.trouble.starts_with(poll::NO_ORDERS) {
+            let why = format!("shop {name}: {}", standing.trouble);
+            found.push(Problem::delivery(format!("shop {name}"), why, standing.heard_ms));
+        } else if !standing.trouble.is_empty() && now_ms - standing.heard_ms >= GRACE_MS {
             let why = format!("shop {name} does not answer: {}", standing.trouble);
             found.push(Problem::delivery(format!("shop {name}"), why, standing.heard_ms));
         } else if !standing.stock_trouble.is_empty() && now_ms - standing.stock_ms >= GRACE_MS {
@@ -169,7 +174,7 @@ impl Capability for Shops {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[matches::MIGRATION, stock::MIGRATION, stored::MIGRATION, matches::LOST_MIGRATION]
+        &[matches::MIGRATION, stock::MIGRATION, stored::MIGRATION, matches::LOST_MIGRATION, stored::PLATFORM_MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {
@@ -189,6 +194,7 @@ impl Capability for Shops {
         }
         resources.insert(links);
         resources.insert(supervisor::Registry::default());
+        resources.insert(port::amazon::Sessions::default());
         resources.insert(CartObserver(|desk, carts| Box::pin(stock::sample_set_aside(desk, carts))));
         Ok(())
     }
@@ -210,7 +216,7 @@ impl Capability for Shops {
         let mut tasks = supervisor::for_each(desk, "stored shops", |desk, link| {
             [poll::task(desk, link), orders::worker(desk, link)].into_iter().chain(stock::tasks(desk, link)).collect()
         });
-        tasks.push(erasure::worker(desk));
+        tasks.extend([erasure::worker(desk), marketplace::eraser(desk)]);
         tasks
     }
 

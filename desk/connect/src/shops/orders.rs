@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use desk_catalog::prices::bundles;
+use desk_catalog::prices::{self, bundles};
 use desk_orders::orders::history::story_of;
+use desk_orders::orders::list::notes;
 use desk_orders::orders::shop_sync::tables::{self, Cancelling, ShopOrderRow};
 use desk_orders::payments::claims_of;
 use kit::Desk;
@@ -17,13 +18,13 @@ use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::shops::{InShop, News, Next, ShopCancelled, Sold, Unbooked, reconcile};
 use stockmesh_desk_core::story::Words;
 use stockmesh_formats::orders::Person;
+use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationServiceClient;
 use stockmesh_proto::coordinator::v1::{
     CancelLine, CancelOrderRequest, ExtendReservationRequest, GetOrderRequest, ListReservationsRequest,
     ReleaseReservationRequest, Reservation, ReservationState,
 };
-use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
@@ -31,8 +32,8 @@ use stockmesh_service::status::{explain, known_reason, retry_delay};
 use stockmesh_types::{Backoff, Reason, Reject, Terms};
 use tonic::Status;
 
-use super::port::{Kind, Placed, ShopError, State};
-use super::{ShopConnection, conversion, edits, stock};
+use super::port::{Kind, Placed, Settings, ShopError, State};
+use super::{ShopConnection, conversion, edits, marketplace, stock};
 
 /// Orders of one shop that are checked at a time.
 const AT_ONCE: usize = 8;
@@ -40,6 +41,8 @@ const AT_ONCE: usize = 8;
 pub(super) const NEVER: i64 = i64::MAX;
 /// Maximum steps per check. An order that needs more continues in the next check.
 const STEPS: usize = 20;
+/// Characters of a customer's note that are kept.
+const MAX_NOTE: usize = 1_900;
 /// Delay before rechecking an order whose facts have not arrived yet.
 const SOON_MS: i64 = 3_000;
 /// Delays after each check that failed because of its order.
@@ -53,9 +56,11 @@ const PAUSES_MS: [(i64, i64); 4] =
     [(2 * MINUTE_MS, 2_000), (LONG_MS, MINUTE_MS / 2), (24 * HOUR_MS, LONG_MS), (30 * 24 * HOUR_MS, 2 * HOUR_MS)];
 /// Age from which an unpaid order's units are reserved for longer.
 const LONG_MS: i64 = 10 * MINUTE_MS;
+/// Age at which a waiting order of Shopify is about to leave the app's sight.
+const HIDDEN_SOON_MS: i64 = 53 * 24 * HOUR_MS;
 /// Longest time that a shop waits for its payment provider.
 const PROVIDER_MS: i64 = 10 * MINUTE_MS;
-/// Time that a shop gets to finish a fulfilment whose answer was lost.
+/// Time that a shop gets to finish an update whose answer was lost.
 const IN_FLIGHT_MS: i64 = 30_000;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
@@ -122,6 +127,10 @@ pub fn worker(desk: &Arc<Desk>, link: &Arc<ShopConnection>) -> Task {
 async fn check(desk: Arc<Desk>, link: Arc<ShopConnection>, job: Job) -> Result<jobs::Next, Cause> {
     // `link` holds the sender, so this can't fail.
     let _ = link.online.subscribe().wait_for(|is_online| *is_online).await;
+    // A rebuild has every order checked.
+    if let Some(pause) = link.shop.marketplace().and_then(|marketplace| marketplace.put_off(&job.key)) {
+        return Ok(jobs::Next::At(now_ms() + pause.as_millis() as i64));
+    }
     let (shop, waited) = (link.name.clone(), job.clone());
     let read = move |connection: &Connection| {
         Ok(if waited.is_current(connection)? { tables::get(connection, &shop, &waited.key)? } else { None })
@@ -193,11 +202,17 @@ async fn steps(desk: &Arc<Desk>, link: &ShopConnection, order: &mut ShopOrderRow
             return Ok(None);
         };
         stock::note_order(desk, link, &order.lines, &placed, &shop).await?;
+        for id in placed.exchanges.clone() {
+            let name = link.name.clone();
+            desk.writer.run(move |connection| Ok(tables::recheck(connection, &name, &id)?)).await?;
+        }
         if order.state != tables::State::Taken {
             return begin(desk, link, order, &placed).await.map(Some);
         }
+        pass_note(desk, link, order, &placed).await;
+        let deadline_ms = marketplace::follow(desk, link, order, &placed).await?;
         if let Some(due_ms) = step(desk, link, order, &placed, &shop, &mut told).await? {
-            return Ok(Some(due_ms));
+            return Ok(Some(due_ms.min(deadline_ms)));
         }
     }
     Ok(Some(now_ms()))
@@ -257,22 +272,42 @@ async fn begin(
         }
         State::Wrong(why) => Err(Failure::Order(why.clone())),
         State::Unpaid => {
-            let now = now_ms();
-            let age_ms = now - placed.placed_ms;
-            if age_ms > LONG_MS {
-                // A reservation that is over is no failure: the order takes other units then.
-                let _ = extend(desk, link, &placed.reservation_id).await;
+            let age_ms = now_ms() - placed.placed_ms;
+            // A reservation that is over is no failure: the order takes other units then.
+            if age_ms > LONG_MS && extend(desk, link, &placed.reservation_id).await.is_err() {
+                let _ = stock::checkout::renew(desk, link, placed).await;
             }
-            let pause_ms = PAUSES_MS.iter().find(|(until_ms, _)| age_ms < *until_ms);
-            let least_ms = link.settings.poll_interval().as_millis() as i64;
-            Ok(pause_ms.map_or(NEVER, |(_, pause_ms)| now + least_ms.max(*pause_ms)))
+            unpaid_due_ms(&link.settings, placed, now_ms())
         }
         State::Open => {
             place(desk, link, order, placed).await?;
+            if !placed.pickup_site.is_empty() {
+                // Only now, so that the order comes first for these units.
+                let _ = release(desk, link, &placed.reservation_id).await;
+            }
             stock::note_imported(desk, link, &order.lines, &placed.goods).await?;
             order.state = tables::State::Taken;
             Ok(now_ms() + SOON_MS)
         }
+    }
+}
+
+/// The time of the next check of an order that waits in its shop.
+pub(super) fn unpaid_due_ms(settings: &Settings, placed: &Placed, now_ms: i64) -> Result<i64, Failure> {
+    let age_ms = now_ms - placed.placed_ms;
+    let pause_ms = PAUSES_MS.iter().find(|(until_ms, _)| age_ms < *until_ms).map(|(_, pause_ms)| *pause_ms);
+    match pause_ms {
+        // Its units are set aside, and its payment is a change like any other.
+        _ if placed.marketplace.is_some() => Ok(NEVER),
+        Some(_) if stock::checkout::is_renewed(&placed.reservation_id) => Ok(now_ms + LONG_MS),
+        Some(pause_ms) => Ok(now_ms + pause_ms.max(settings.poll_interval().as_millis() as i64)),
+        None if settings.kind != Kind::Shopify => Ok(NEVER),
+        None if age_ms < HIDDEN_SOON_MS => Ok(placed.placed_ms + HIDDEN_SOON_MS),
+        None => Err(Failure::Order(format!(
+            "order {} still waits for its payment or release, and Shopify hides it from day 60 unless the app has the \
+             scope read_all_orders: add that scope, or enter the order here when it is due",
+            placed.number
+        ))),
     }
 }
 
@@ -292,15 +327,40 @@ async fn place(
     order.recipient = conversion::checksum(&placed.recipient, &desk.keys);
     // Its facts may arrive before the answer.
     keep(desk, order).await?;
+    request.review_note = marketplace::prepare(desk, link, order, placed).await?;
     request.reservation_id = stock::reservation_for(desk, link, placed).await?;
-    let answer = match desk_orders::orders::place(desk, &link.credentials, request.clone()).await {
-        Err(status) if is_about_reservation(&status) => {
-            let request = PlaceOrderForCustomerRequest { reservation_id: String::new(), ..request };
-            desk_orders::orders::place(desk, &link.credentials, request).await
+    if let Some(order) = request.order.clone().filter(|_| link.settings.own_prices) {
+        // A faulty order is refused below, with its reason.
+        request.price_signature = signature(desk, order).await.unwrap_or_default();
+    }
+    loop {
+        match desk_orders::orders::place(desk, &link.credentials, request.clone()).await {
+            Err(status) if is_about_reservation(&status) && !request.reservation_id.is_empty() => {
+                request.reservation_id.clear();
+            }
+            // The table has no rate for it, as for an export.
+            Err(status) if request.compute_taxes && known_reason(&status) == Some(Reason::InvalidValue) => {
+                request.compute_taxes = false;
+            }
+            answer => return answer.map(drop).map_err(Failure::from),
         }
-        answer => answer,
-    };
-    answer.map(drop).map_err(Failure::from)
+    }
+}
+
+/// Signs an order's prices, as a quote would.
+async fn signature(desk: &Desk, mut order: Order) -> Result<String, Reject> {
+    Box::pin(bundles::preview_order(desk, &mut order)).await?;
+    prices::sign(&desk.keys, &order, now_ms() + HOUR_MS, &order.lines)
+}
+
+/// Puts the customer's note on an order that has yet to ship.
+async fn pass_note(desk: &Arc<Desk>, link: &ShopConnection, order: &ShopOrderRow, placed: &Placed) {
+    let text: String = placed.note.chars().take(MAX_NOTE).collect();
+    if placed.state == State::Open && !text.is_empty() {
+        let (with, by, id) = (Arc::clone(desk), link.credentials.caller.principal().clone(), order.order_id.clone());
+        // It must not hold the order up, and the next check tries again.
+        let _ = desk.writer.run(move |connection| notes::add_from_shop(connection, &with.keys, &by, &id, &text)).await;
+    }
 }
 
 /// Whether the reservation has expired or belongs to another channel. The order then takes units like any other order.
@@ -354,8 +414,8 @@ async fn step(
     }
     // A change that the network refuses is reported last, so that it holds up no other.
     let mut edited = match &shop.details {
-        Some(_) if goes_elsewhere => edits::readdress(desk, link, order, placed).await,
-        None if goes_elsewhere => Err(Failure::Order(ELSEWHERE.to_owned())),
+        Some(_) if goes_elsewhere && placed.marketplace.is_none() => edits::readdress(desk, link, order, placed).await,
+        _ if goes_elsewhere => Err(Failure::Order(ELSEWHERE.to_owned())),
         _ => Ok(()),
     };
     edited = edited.and(edits::book(desk, link, &order.order_id, &unbooked).await);
@@ -374,8 +434,8 @@ async fn step(
             if shop.details.is_some() && std::mem::replace(told, update) == *told {
                 return Err(Failure::Order("the shop accepted an update, but its order does not show it".to_owned()));
             }
-            // A shop can't recognise the repeat of a parcel that has no name there.
-            if shop.details.is_some() && matches!(news, News::Shipped(_)) {
+            // A shop can't recognise the repeat of a parcel that has no name there. WooCommerce recognises no repeat.
+            if link.settings.kind == Kind::WooCommerce || (shop.details.is_some() && matches!(news, News::Shipped(_))) {
                 if now_ms() < order.sent_ms + IN_FLIGHT_MS {
                     return Ok(Some(order.sent_ms + IN_FLIGHT_MS));
                 }

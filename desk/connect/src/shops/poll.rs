@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use desk_orders::orders::shop_sync::tables::{self, Changed};
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
-use kit::store::Connection;
+use kit::store::{Connection, StoreError};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::explain;
 use stockmesh_types::Backoff;
@@ -27,9 +27,15 @@ pub(super) const OVERLAP_MS: i64 = 60_000;
 const SWEEP_MS: i64 = 3_600_000;
 /// Interval for storing an unchanged status, and for extending the reservations of an unreachable shop.
 const REFRESH: Duration = Duration::from_secs(5 * 60);
+/// Age at which polls must have listed an order.
+const LISTED_MS: i64 = 15 * 60_000;
+/// How long a missed order keeps its exception open.
+const MISSED_FOR: Duration = Duration::from_secs(24 * 3_600);
+/// Begins the trouble of a shop that answers, but gives no orders.
+pub(super) const NO_ORDERS: &str = "it sells your stock, but its orders don't arrive";
 
 pub fn task(desk: &Arc<Desk>, link: &Arc<ShopConnection>) -> Task {
-    let poller = Poller { desk: Arc::clone(desk), link: Arc::clone(link), stored: None, extended: None };
+    let poller = Poller { desk: Arc::clone(desk), link: Arc::clone(link), stored: None, extended: None, missed: None };
     let name = format!("orders of shop {}", link.name);
     Task::periodic(name, link.settings.poll_interval(), poller, |poller| Box::pin(poller.turn())).backoff(RETRY)
 }
@@ -41,19 +47,28 @@ struct Poller {
     stored: Option<([String; 2], Instant)>,
     /// Last extension of reservations in this outage.
     extended: Option<Instant>,
+    /// When an order was last found that no poll had listed.
+    missed: Option<Instant>,
 }
 
 impl Poller {
     async fn turn(&mut self) -> Result<Pace, Cause> {
-        let Self { desk, link, stored, extended } = self;
+        let Self { desk, link, stored, extended, missed } = self;
         let is_due = stored.as_ref().is_none_or(|(_, since)| since.elapsed() > REFRESH);
-        let trouble = match read_changes(desk, link, is_due && link.settings.kind == Kind::Shopify).await {
+        let trouble = match read_changes(desk, link, is_due && link.settings.kind != Kind::Medusa).await {
             Ok(()) => String::new(),
-            Err(Failure::Order(why) | Failure::Shop(why)) => why,
+            Err(Failure::Order(why)) => format!("{NO_ORDERS}: {why}"),
+            Err(Failure::Shop(why)) => why,
             Err(Failure::Network(why)) => return Err(Cause(why)),
         };
         link.online.send_replace(trouble.is_empty());
-        let status = [trouble.clone(), link.shop.warning(now_ms()).unwrap_or_default()];
+        if is_due && trouble.is_empty() && find_missed(desk, link).await.unwrap_or(false) {
+            *missed = Some(Instant::now());
+        }
+        let unlisted = missed.filter(|since| since.elapsed() < MISSED_FOR).map(|_| {
+            format!("{NO_ORDERS}: its list of changes misses new ones. Check its clock, and that no cache keeps the answers of its API")
+        });
+        let status = [trouble.clone(), unlisted.or_else(|| link.shop.warning(now_ms())).unwrap_or_default()];
         if is_due || stored.as_ref().is_some_and(|(last, _)| *last != status) {
             let (name, [why, warning]) = (link.name.clone(), status.clone());
             let store = move |connection: &Connection| {
@@ -95,6 +110,31 @@ async fn read_changes(desk: &Arc<Desk>, link: &ShopConnection, sweeps: bool) -> 
         }
     }
     Ok(())
+}
+
+/// Whether the shop has new orders that no poll has listed. They are then checked.
+async fn find_missed(desk: &Desk, link: &ShopConnection) -> Result<bool, Failure> {
+    let (name, newest) = (link.name.clone(), link.shop.newest().await?);
+    Ok(desk.writer.run(move |connection| Ok(note_missed(connection, &name, &newest, now_ms())?)).await?)
+}
+
+pub(super) fn note_missed(
+    connection: &Connection,
+    shop: &str,
+    newest: &[Changed],
+    now_ms: i64,
+) -> Result<bool, StoreError> {
+    let since_ms = tables::standing(connection, shop)?.map_or(0, |standing| standing.since_ms);
+    let mut has_missed = false;
+    for order in
+        newest.iter().filter(|order| since_ms > 0 && (since_ms..now_ms - LISTED_MS).contains(&order.changed_ms))
+    {
+        if tables::get(connection, shop, &order.id)?.is_none() {
+            tables::recheck(connection, shop, &order.id)?;
+            has_missed = true;
+        }
+    }
+    Ok(has_missed)
 }
 
 /// Start of the next page of changes: a time, and the number of known changes with that time. Paging is by time, because an order that changes

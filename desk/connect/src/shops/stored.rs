@@ -2,11 +2,13 @@
 //!
 //! Must not know: how a shop is checked and started, which is in `shops::setup`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use desk_base::webhooks;
 use kit::Desk;
 use kit::http::{Proxy, is_secured};
-use kit::keys::Keys;
+use kit::keys::{Keys, hex};
 use kit::store::{Connection, StoreError, columns, from_row, params, to_json};
 use prost::Message;
 use serde::{Deserialize, Serialize};
@@ -16,9 +18,9 @@ use stockmesh_types::{Reason, Reject};
 
 use super::ShopConnection;
 use super::matches::Matches;
-use super::port::shopify::Shopify;
-use super::port::shopify::setup::Profile;
-use super::port::{CatalogSettings, NETWORK, Settings};
+use super::port::amazon::{self, Amazon};
+use super::port::setup::{Profile, Setup};
+use super::port::{self, CatalogSettings, Kind, NETWORK, Settings};
 
 pub const MIGRATION: &str = "
 CREATE TABLE shop_account (
@@ -36,13 +38,15 @@ CREATE TABLE shop_account (
 ) STRICT, WITHOUT ROWID;
 ";
 
+pub const PLATFORM_MIGRATION: &str = "ALTER TABLE shop_account ADD COLUMN platform TEXT NOT NULL DEFAULT 'shopify';";
+
 const SALT: &[u8] = b"credentials of shops";
 
-/// The table `[shopify]` of the settings file.
+/// The table `[shopify]` of the settings file. Its name is older than the other platforms, for which it holds too.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ShopifyConfig {
-    /// Address at which Shopify reaches the desk's pages. None: that of `[channels]`.
+    /// Address at which shops reach the desk's pages. None: that of `[channels]`.
     pub url: Option<String>,
     pub proxy: Option<Proxy>,
     pub poll_seconds: Option<u32>,
@@ -66,12 +70,20 @@ impl ShopifyConfig {
 }
 
 /// Credentials of a shop's app. No `Debug`, so that they can't be logged.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Secrets {
+    /// WooCommerce: the consumer key. Medusa has none.
     pub client_id: String,
     pub client_secret: String,
     /// Empty: tokens are fetched with the client id.
     pub access_token: String,
+    /// The secret that this one replaced, and the end of its use. Shopify signs webhooks with it until it is revoked.
+    pub replaced: Option<(String, i64)>,
+    /// Amazon: buys access tokens.
+    pub refresh_token: String,
+    /// Amazon: the last day of the client secret.
+    pub expiry_date: String,
 }
 
 impl Secrets {
@@ -115,6 +127,12 @@ pub struct AccountStatus {
     pub trouble: String,
     /// Why webhooks could not be subscribed to.
     pub webhook_trouble: String,
+    /// Why the check could read no order.
+    pub order_trouble: String,
+    /// Number of the order that it read with its address.
+    pub checked_order: String,
+    /// Why the shop's checkout can't reserve.
+    pub checkout_trouble: String,
     pub webhook_ms: i64,
     pub uninstalled_ms: i64,
     pub scanned_ms: i64,
@@ -125,6 +143,8 @@ pub struct AccountStatus {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Account {
     pub name: String,
+    pub platform: Kind,
+    /// Shopify: a host. Amazon: region and seller. Other platforms: an address.
     pub domain: String,
     pub state: Phase,
     pub revision: u64,
@@ -141,6 +161,7 @@ pub struct Account {
 
 from_row! { |row| Account {
     name, domain, revision, secrets, started_ms, state: row.parse("state", Phase::from_word)?,
+    platform: row.parse("platform", Kind::from_word)?,
     saved: row.message("saved")?, in_force: row.message("in_force")?, retired: row.message("retired")?,
     profile: row.json("profile")?, status: row.json("status")?,
 } }
@@ -155,10 +176,22 @@ pub fn get(connection: &Connection, name: &str) -> Result<Option<Account>, Store
 
 impl Account {
     pub fn put(&self, connection: &Connection) -> Result<(), StoreError> {
-        let Self { name, domain, state, revision, secrets, saved, in_force, retired, started_ms, profile, status } =
-            self;
+        let Self {
+            name,
+            platform,
+            domain,
+            state,
+            revision,
+            secrets,
+            saved,
+            in_force,
+            retired,
+            started_ms,
+            profile,
+            status,
+        } = self;
         let row = columns! {
-            name, domain, state: state.word(), revision, secrets, saved: saved.encode_to_vec(),
+            name, platform: platform.word(), domain, state: state.word(), revision, secrets, saved: saved.encode_to_vec(),
             in_force: in_force.encode_to_vec(), retired: retired.encode_to_vec(), started_ms,
             profile: to_json(profile)?, status: to_json(status)?,
         };
@@ -176,12 +209,13 @@ impl Account {
         let site = |one: &ShopifyLocation| if one.network { NETWORK.to_owned() } else { one.site.clone() };
         let ShopifySetAside { threshold, share_percent, last_unit, max_units } = chosen.set_aside.unwrap_or_default();
         let currency = self.profile.currency_code.clone();
-        Settings {
+        let settings = Settings {
             channel: Some(chosen.channel.clone()),
             prefix: Some(chosen.prefix.clone()),
             locations: chosen.locations.iter().map(|one| (one.id.clone(), site(one))).collect(),
             services: chosen.services.iter().map(|rate| (rate.name.clone(), rate.service.clone())).collect(),
             test_orders: chosen.test_orders,
+            own_prices: chosen.own_prices,
             catalog: chosen.send_products.then_some(CatalogSettings {
                 currency,
                 sales_channel: None,
@@ -190,7 +224,29 @@ impl Account {
             set_aside: Rule { threshold, share_percent, last_unit, max_units },
             started_ms: self.started_ms,
             ..Settings::shopify(&format!("https://{}", self.domain))
+        };
+        if self.platform == Kind::Shopify {
+            return settings;
         }
+        Settings {
+            kind: self.platform,
+            url: self.domain.clone(),
+            private_hosts: Some(BTreeSet::new()),
+            locations: BTreeMap::new(),
+            location: chosen.locations.first().map(|one| one.id.clone()),
+            reserves_at_checkout: chosen.reserves_at_checkout,
+            ..settings
+        }
+    }
+
+    /// The domain as people read it.
+    pub fn address(&self) -> String {
+        if self.platform == Kind::Amazon { amazon::address_in_words(&self.domain) } else { self.domain.clone() }
+    }
+
+    /// Signs WooCommerce's webhooks and the requests of its plugin.
+    pub fn hook_secret(&self, keys: &Keys) -> String {
+        hex(&keys.word(&format!("webhooks of shop {}", self.domain)))
     }
 
     pub fn matches(&self, desk: &Desk) -> Matches {
@@ -198,18 +254,35 @@ impl Account {
     }
 
     /// Makes the shop's client, and a link that uses it. Sends nothing.
-    pub fn open(&self, desk: &Desk, chosen: &ShopifySettings) -> Result<(Arc<Shopify>, ShopConnection), Reject> {
-        let Secrets { client_id, client_secret, access_token } = self.open_secrets(&desk.keys)?;
+    pub fn open(&self, desk: &Desk, chosen: &ShopifySettings) -> Result<(Arc<dyn Setup>, ShopConnection), Reject> {
+        let secrets = self.open_secrets(&desk.keys)?;
+        let ShopifyConfig { proxy, poll_seconds, redirect, .. } = desk.config.get::<ShopifyConfig>().clone();
+        let unopened = |error: &dyn std::error::Error| Reject::new(Reason::NoAnswer, error.to_string());
+        if self.platform == Kind::Amazon {
+            let shop = Arc::new(Amazon::open(desk, self, chosen, secrets).map_err(|error| unopened(&error))?);
+            let settings = Settings { poll_seconds, ..self.settings(chosen) };
+            return Ok((shop.clone(), ShopConnection::new(&self.name, &settings, shop)));
+        }
+        let Secrets { client_id, client_secret, access_token, .. } = secrets;
         let (client_id, key) =
             if access_token.is_empty() { (Some(client_id), client_secret) } else { (None, access_token) };
-        let ShopifyConfig { proxy, poll_seconds, redirect, .. } = desk.config.get::<ShopifyConfig>().clone();
-        let mut settings =
-            Settings { client_id, proxy, poll_seconds, matches: Some(self.matches(desk)), ..self.settings(chosen) };
-        if let Some(url) = redirect {
+        let mut settings = Settings {
+            client_id: client_id.filter(|_| self.platform != Kind::Medusa),
+            proxy,
+            poll_seconds,
+            // Medusa's module reserves by SKU, so its SKUs must be item numbers.
+            matches: (self.platform != Kind::Medusa).then(|| self.matches(desk)),
+            hook_secret: self.hook_secret(&desk.keys),
+            site_directory: desk.sites.clone(),
+            ..self.settings(chosen)
+        };
+        if self.platform != Kind::Shopify {
+            let webhooks::Settings { private_hosts, ca, .. } = desk.config.get::<webhooks::Settings>().clone();
+            (settings.private_hosts, settings.ca) = (Some(private_hosts), ca);
+        } else if let Some(url) = redirect {
             (settings.url, settings.proxy) = (url, None);
         }
-        let shop = Shopify::open(&settings, &key).map_err(|error| Reject::new(Reason::NoAnswer, error.to_string()))?;
-        let shop = Arc::new(shop);
+        let shop = port::open_with_key(&self.name, &settings, &key).map_err(|error| unopened(&error))?;
         Ok((Arc::clone(&shop), ShopConnection::new(&self.name, &settings, shop)))
     }
 }

@@ -12,14 +12,14 @@ use stockmesh_types::Reject;
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinSet;
 
-use super::port::shopify::Shopify;
+use super::port::setup::Setup;
 use super::stored::{self, Account, Phase};
 use super::{ShopConnection, ShopConnections};
 
 /// An active stored shop. It lives as long as a supervisor has tasks for it.
 pub struct RunningShop {
     account: Account,
-    pub client: Arc<Shopify>,
+    pub client: Arc<dyn Setup>,
     pub link: Arc<ShopConnection>,
 }
 

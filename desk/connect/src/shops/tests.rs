@@ -172,7 +172,10 @@ fn the_shop_hears_of_no_refund_that_pays_for_another_order() {
     tell(refund("r-1", 900, "WEB-3-x1"));
     assert_eq!(next(), Next::Nothing);
     tell(refund("r-2", 100, ""));
-    assert_eq!(next(), Next::Tell(News::Refunded { name: "refund r-2".to_owned(), minor: 100 }));
+    assert_eq!(
+        next(),
+        Next::Tell(News::Refunded { name: "refund r-2".to_owned(), minor: 100, line: "line LAMP".to_owned() })
+    );
 }
 
 #[test]

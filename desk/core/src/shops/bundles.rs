@@ -118,7 +118,10 @@ mod tests {
     fn a_cancelled_part_gives_back_its_share_once() {
         let grants = [Grant { cause: "tea".into(), amount_minor: 200, cancelled: true, ..Grant::default() }];
         let (story, mut shop) = (story([0, 1]), shop(2));
-        assert_eq!(step(&story, &grants, &shop), Next::Tell(News::Refunded { name: "tea".into(), minor: 200 }));
+        assert_eq!(
+            step(&story, &grants, &shop),
+            Next::Tell(News::Refunded { name: "tea".into(), minor: 200, line: String::new() })
+        );
         shop.refunds.insert("tea".into(), 200);
         shop.held_minor -= 200;
         assert_eq!(step(&story, &grants, &shop), Next::Nothing);

@@ -26,8 +26,12 @@ pub struct OrderDetails {
     pub cancelled_by_desk: bool,
     /// The order is a pickup that is not marked as ready.
     pub awaits_ready: bool,
+    /// A parcel is reported at once, and its tracking number when it comes.
+    pub takes_late_tracking: bool,
     /// A reason why the goods should not leave now.
     pub stop: Option<String>,
+    /// A task for a person that holds nothing up.
+    pub notice: Option<String>,
 }
 
 impl OrderDetails {
@@ -52,8 +56,7 @@ impl OrderDetails {
     /// The step for an order whose goods and money agree.
     pub(super) fn remaining(&self, sold: &Sold<'_>) -> Option<Next> {
         if self.deduct(&mut sold.contents()) {
-            let why =
-                "the shop has goods as fulfilled that have not left here: if it sent them itself, cancel them here";
+            let why = "the shop has goods as fulfilled that have not left here: if they came from your stock, pick and pack them here, so that the sale is booked. If somebody else supplied them, cancel them here";
             return sold.is_open().then(|| Next::Differs(why.to_owned()));
         }
         let mut open = sold.story.parcels.iter().filter(|parcel| parcel.left_time_ms == 0).peekable();
@@ -98,6 +101,7 @@ pub fn reconcile(
         }
         (Next::Nothing, _, Some(why)) => Next::Differs(why),
         (Next::Nothing, ..) if details.refunds.iter().any(|of| of.is_pending) => Next::Later(now_ms + PENDING_MS),
+        (Next::Nothing, ..) => details.notice.clone().map_or(Next::Nothing, Next::Differs),
         (step, ..) => step,
     };
     let waits = matches!(step, Next::Cancel(_) | Next::Add(..)) || matches!(&step, Next::Differs(why) if why == MOVED);

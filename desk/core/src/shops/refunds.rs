@@ -37,6 +37,8 @@ pub struct RefundedLine {
     pub id: String,
     /// Their price, minor units.
     pub minor: i64,
+    /// Their number; 0: it only lowers their price.
+    pub units: i64,
     /// Units that the shop says have come back.
     pub returned: i64,
 }
@@ -77,8 +79,13 @@ fn owed_minor(grant: &Grant, shop: &InShop) -> i64 {
 }
 
 /// Credits up to an amount to the open grants for cancelled goods, or to the others. Returns the amount used.
-fn set_off(grants: &mut [Grant], shop: &InShop, cancelled: bool, most_minor: i64) -> i64 {
-    grants.iter_mut().filter(|grant| grant.cancelled == cancelled).fold(0, |used, grant| {
+fn set_off<'a>(
+    grants: impl IntoIterator<Item = &'a mut Grant>,
+    shop: &InShop,
+    cancelled: bool,
+    most_minor: i64,
+) -> i64 {
+    grants.into_iter().filter(|grant| grant.cancelled == cancelled).fold(0, |used, grant| {
         let minor = owed_minor(grant, shop).min(most_minor - used).max(0);
         grant.credited_minor += minor;
         used + minor
@@ -91,6 +98,16 @@ fn equal_run<'a>(grants: &'a mut [Grant], shop: &InShop, minor: i64) -> &'a mut 
     let mut runs = (1..=count).flat_map(|to| (0..to).map(move |from| from..to));
     let run = runs.find(|run| grants[run.clone()].iter().map(|grant| owed_minor(grant, shop)).sum::<i64>() == minor);
     &mut grants[run.unwrap_or_default()]
+}
+
+/// Whether an amount is the price of some of a line's shipped units, but not of all.
+fn is_price_of_some(line: &StoryLine, minor: i64) -> bool {
+    if line.total_minor <= 0 || !(1..=line.total_minor).contains(&minor) {
+        return false;
+    }
+    let units = share(line.ordered, 0, minor, line.total_minor);
+    let fits = |units: i64| (share(line.total_minor, 0, units, line.ordered) - minor).abs() <= units;
+    [units, units + 1].into_iter().any(|units| (1..line.left).contains(&units) && fits(units))
 }
 
 /// The network's lines for goods of a refund, each with its share of the amount.
@@ -135,7 +152,12 @@ pub(super) fn settle(
     });
     let is_over = all.iter().all(|line| line.cancelled >= line.ordered);
     let mut returned = BTreeMap::<u32, i64>::new();
-    for refund in details.refunds.iter().filter(|refund| ["", CANCELLED_ORDER].contains(&refund.name.as_str())) {
+    let mut refunded = BTreeMap::<&str, i64>::new();
+    for refund in &details.refunds {
+        refund.lines.iter().for_each(|named| *refunded.entry(&named.id).or_default() += named.units);
+        if !["", CANCELLED_ORDER].contains(&refund.name.as_str()) {
+            continue;
+        }
         let (mut lines, mut outside_minor, mut cancelled_minor) = (BTreeMap::new(), 0, 0);
         let (mut is_back, mut awaits_goods) = (false, false);
         for named in &refund.lines {
@@ -147,8 +169,25 @@ pub(super) fn settle(
                 *units = (*units + named.returned).min(line.left);
                 is_back |= line.returned > 0;
                 awaits_goods |= named.returned > 0 && line.returned < *units;
+                // An allowance lowers only the last units' refund, so it guards against a second one only if it covers all.
+                let shipped = refunded[named.id.as_str()] - line.cancelled;
+                awaits_goods |= named.units > 0 && (line.returned + 1..line.left).contains(&shipped);
                 cancelled_minor += if line.cancelled > 0 && named.returned.min(line.left) == 0 { minor } else { 0 };
             }
+        }
+        // Staff may type the price of some units, and name none.
+        let guessed = sold.lines().filter(|(line, id)| {
+            let minor = match refund.lines.iter().find(|named| named.id == **id) {
+                Some(named) if named.units == 0 => named.minor,
+                None if refund.lines.is_empty() && !refund.has_delivery => refund.minor,
+                _ => 0,
+            };
+            all.iter().all(|line| line.cancelled == 0) && is_price_of_some(line, minor)
+        });
+        let guessed: Vec<(&StoryLine, &String)> = guessed.collect();
+        if !guessed.is_empty() {
+            is_back |= guessed.iter().any(|(line, _)| line.returned > 0);
+            awaits_goods |= !is_back;
         }
         let names_cancelled = cancelled_minor > 0;
         if is_over || (refund.lines.is_empty() && !refund.has_delivery) {
@@ -170,7 +209,7 @@ pub(super) fn settle(
         let mut for_cancelled: i64 = booked.iter().filter(|of| of.cancelled).map(|of| of.amount_minor).sum();
         if !names_cancelled && !is_cancelling {
             let run = equal_run(&mut settled.grants, shop, minor);
-            let paid_minor = set_off(run, shop, true, minor);
+            let paid_minor = set_off(&mut *run, shop, true, minor);
             (minor, for_cancelled) =
                 (minor - paid_minor - set_off(run, shop, false, minor), for_cancelled + paid_minor);
         }
@@ -179,11 +218,21 @@ pub(super) fn settle(
         // Grants wait for nothing, so a refund that may be theirs must hold them back.
         if is_back || (is_cancelling && !names_cancelled) {
             minor -= set_off(&mut settled.grants, shop, false, minor);
+        } else if awaits_goods {
+            // A person has decided that the customer keeps them, perhaps for an amount that is rounded otherwise.
+            let ids = refund.lines.iter().map(|named| &named.id).chain(guessed.iter().map(|(_, id)| *id));
+            let is_named = |id: &String| ids.clone().any(|named| named == id);
+            let allowances = settled.grants.iter_mut().filter(|grant| sold.line_of(grant).is_some_and(is_named));
+            let paid_minor = set_off(allowances, shop, false, minor);
+            (minor, awaits_goods) = (minor - paid_minor, paid_minor == 0);
         }
         settled.allowed_minor += refund.minor - outside_minor - for_cancelled;
         if minor > 0 && awaits_goods {
             // Booked as goods that the customer keeps, they could be refunded again when they arrive.
-            let why = format!("the shop refunded {} for returned goods: receive the return here", sold.money(minor));
+            let why = format!(
+                "the shop refunded {} for shipped goods: receive the return here. If the customer keeps them, choose Refund without return for them. Nothing is paid twice",
+                sold.money(minor)
+            );
             settled.problem = Some(why);
         } else if minor > 0 && !refund.is_pending && !is_cancelling {
             settled.unbooked.push(Unbooked {

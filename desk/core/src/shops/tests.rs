@@ -1,7 +1,7 @@
 //! Tests the steps that reconcile an order with its copy in a shop.
 
 use stockmesh_proto::coordinator::v1::{GetRefundsResponse, LineRefunds};
-use stockmesh_proto::desk::v1::StoryUnits;
+use stockmesh_proto::desk::v1::{StoryRefund, StoryUnits};
 
 use super::*;
 
@@ -50,7 +50,7 @@ fn short_of_a_mug() -> World {
 }
 
 fn refund(name: &str, minor: i64) -> Next {
-    Next::Tell(News::Refunded { name: name.to_owned(), minor })
+    Next::Tell(News::Refunded { name: name.to_owned(), minor, line: String::new() })
 }
 
 fn reduced(lines: &[(&str, i64)]) -> Next {
@@ -121,7 +121,7 @@ impl World {
                 Next::Tell(News::Shipped(parcel)) => _ = self.shop.parcels.insert(parcel.name.clone(), true),
                 Next::Tell(News::Cancelled) => (self.shop.cancelled, self.shop.held_minor) = (true, 0),
                 Next::Tell(News::Reduced(lines)) => self.reduce(lines),
-                Next::Tell(News::Refunded { name, minor }) => self.refund(name, *minor),
+                Next::Tell(News::Refunded { name, minor, .. }) => self.refund(name, *minor),
                 Next::Cancel(lines) => {
                     self.asked.extend(lines.iter().map(|(line, of)| (*line, of.in_all)));
                 }
@@ -305,8 +305,10 @@ impl World {
 
     /// Staff refund an amount, and may name a line with its returned units.
     fn refund_there(&mut self, minor: i64, line: Option<(&str, i64)>) {
-        let lines =
-            line.map(|(id, returned)| RefundedLine { id: id.to_owned(), minor, returned }).into_iter().collect();
+        let lines = line
+            .map(|(id, returned)| RefundedLine { id: id.to_owned(), minor, units: minor / UNIT_MINOR, returned })
+            .into_iter()
+            .collect();
         let id = self.details().refunds.len().to_string();
         self.details().refunds.push(ShopRefund { id, minor, lines, ..ShopRefund::default() });
         self.shop.held_minor -= minor;
@@ -378,6 +380,27 @@ fn a_shops_refund_is_booked_once_for_what_it_pays() {
 }
 
 #[test]
+fn a_shops_refund_of_some_shipped_units_pays_for_their_return_or_for_an_allowance() {
+    for (returned, named) in [(0, Some(("mugs", 0))), (1, Some(("mugs", 0))), (0, None), (1, None)] {
+        let mut world = two_mugs_fulfilled();
+        world.refund_there(UNIT_MINOR, named);
+        assert!(matches!(world.reconciled(), (Next::Differs(_), unbooked) if unbooked.is_empty()));
+        world.story.lines[0].returned = returned;
+        world.grant("r-1", UNIT_MINOR, false);
+        assert_eq!(world.reconciled(), AGREED);
+    }
+    let mut world = two_mugs_fulfilled();
+    world.refund_there(UNIT_MINOR + 1, Some(("mugs", 0)));
+    world.story.refunds.push(StoryRefund { refund_id: "r-1".into(), line: 1, ..StoryRefund::default() });
+    world.grant("refund r-1", UNIT_MINOR, false);
+    assert_eq!(world.book(), (1, false, 1), "the shop rounds otherwise");
+
+    let mut world = two_mugs_fulfilled();
+    world.refund_there(2 * UNIT_MINOR, Some(("mugs", 0)));
+    assert_eq!(world.book(), (1, false, 2 * UNIT_MINOR), "nothing is left for a later return");
+}
+
+#[test]
 fn a_shops_refund_books_nothing_for_an_open_grant_or_for_goods_that_the_network_never_had() {
     let mut world = two_mugs_fulfilled();
     world.shop.held_minor += 500;
@@ -429,4 +452,19 @@ fn units_that_the_shop_moved_are_cancelled_only_by_a_person_or_with_the_order() 
     (world.shop.cancelled, world.story.lines[0].cancelled) = (false, 3);
     (world.details().own_minor, world.details().is_paid) = (3 * UNIT_MINOR, true);
     assert_eq!(world.book(), (0, false, 3 * UNIT_MINOR));
+}
+
+#[test]
+fn a_shop_that_takes_late_tracking_hears_of_a_parcel_at_once_and_of_its_number_once() {
+    let mut world = world();
+    world.details().takes_late_tracking = true;
+    world.ship("s-1", "", &[(1, 2)]);
+    let Next::Tell(News::Shipped(parcel)) = world.reconciled().0 else { panic!("the parcel waits") };
+    world.fulfil("", 2);
+    world.shop.parcels.insert(parcel.name.clone(), false);
+    assert_eq!(world.reconciled(), AGREED);
+    world.story.parcels[0].tracking = "T1".to_owned();
+    assert!(matches!(world.reconciled().0, Next::Tell(News::Shipped(again)) if again.tracking == "T1"));
+    world.shop.parcels.insert(parcel.name, true);
+    assert_eq!(world.reconciled(), AGREED);
 }

@@ -1,10 +1,12 @@
-//! The service for the counters of sites: customers, orders, their payments, and receipts by mail.
+//! The service for the counters of sites: customers, their purchases, orders, payments, card readers, and receipts by mail.
 //!
 //! A node names its cashier, and the desk acts with the roles of that person's badge there. So a node can do no more than its own staff.
 //! Must not know: the pages of a till, the layout of receipts.
 
 mod customer;
 mod order;
+mod order_lines;
+mod purchases;
 
 use std::sync::Arc;
 
@@ -28,7 +30,8 @@ use tonic::{Request, Status};
 
 use crate::customers::pages::PLACE;
 use crate::customers::records;
-use crate::payments;
+use crate::payments::provider::Gateway;
+use crate::{card_readers, payments};
 
 pub struct Counter;
 
@@ -140,11 +143,17 @@ impl SiteCounterService for Handlers {
             Ok((
                 payments::counter::due(connection, &order_id, &payment_id)?,
                 order_facts::customer_of(connection, &order_id)?,
+                order_lines::describe(connection, &order_id)?,
             ))
         });
-        let ((due, has_payment), customer) = found.await?;
+        let ((due, has_payment), customer, lines) = found.await?;
         let details = records::get(&self.0, customer.unwrap_or_default()).await.ok().and_then(|known| known.details);
-        reply(GetAmountDueResponse { due: Some(due), customer_name: details.unwrap_or_default().name, has_payment })
+        reply(GetAmountDueResponse {
+            due: Some(due),
+            customer_name: details.unwrap_or_default().name,
+            has_payment,
+            ..lines
+        })
     }
 
     async fn take_counter_payment(
@@ -161,11 +170,44 @@ impl SiteCounterService for Handlers {
                 ));
             }
         };
-        let TakeCounterPaymentRequest { payment_id, order_id, amount, .. } = request.into_inner();
-        let (kind, site, by) = (kind.to_owned(), node.to_string(), client.credentials().caller.principal().clone());
-        let payment = AddPaymentRequest { payment_id, order_id, kind, amount, site, ..AddPaymentRequest::default() };
-        self.0.write(move |connection, _| payments::counter::take(connection, &payment, &by)).await?;
+        let TakeCounterPaymentRequest { payment_id, order_id, amount, reference, .. } = request.into_inner();
+        let by = client.credentials().caller.principal().clone();
+        // A reader's payment is the provider's, which also refunds it.
+        let is_at_reader = kind == "terminal" && !reference.is_empty();
+        let (kind, site) =
+            if is_at_reader { ("card".to_owned(), String::new()) } else { (kind.to_owned(), node.to_string()) };
+        let provider = self.0.get::<Gateway>().provider().map_or("", |provider| provider.name());
+        let payment =
+            AddPaymentRequest { payment_id, order_id, kind, amount, site, reference, ..AddPaymentRequest::default() };
+        let take = move |connection: &kit::store::Connection, _: &Desk| {
+            payments::counter::take(connection, &payment, provider, &by)?;
+            let Some(amount) = payment.amount.as_ref().filter(|_| is_at_reader) else { return Ok(()) };
+            Ok(card_readers::capture_for_order(
+                connection,
+                (node.as_str(), &payment.order_id),
+                &payment.reference,
+                amount,
+            )?)
+        };
+        self.0.write(take).await?;
         reply(TakeCounterPaymentResponse {})
+    }
+
+    async fn find_purchases(&self, request: Request<FindPurchasesRequest>) -> Reply<FindPurchasesResponse> {
+        self.cashier(&request, &request.get_ref().cashier, PLACE).await?;
+        reply(FindPurchasesResponse {
+            purchases: purchases::find(&self.0, request.into_inner().query).await.map_err(refused)?,
+        })
+    }
+
+    async fn list_card_readers(&self, request: Request<ListCardReadersRequest>) -> Reply<ListCardReadersResponse> {
+        self.node(&request, &request.get_ref().node).map_err(refused)?;
+        reply(ListCardReadersResponse { readers: card_readers::list(&self.0).await.map_err(refused)? })
+    }
+
+    async fn use_card_reader(&self, request: Request<UseCardReaderRequest>) -> Reply<UseCardReaderResponse> {
+        self.node(&request, &request.get_ref().node).map_err(refused)?;
+        reply(card_readers::step(&self.0, request.into_inner()).await.map_err(refused)?)
     }
 
     async fn mail_receipt(&self, request: Request<MailReceiptRequest>) -> Reply<MailReceiptResponse> {

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use desk_base::mail::{Draft, Mail, Outcome, Session, html};
+use desk_base::mail::{Draft, Mail, NEEDS_PERSON, Outcome, Session, html};
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task, idle_end_ms};
 use kit::store::Connection;
@@ -103,6 +103,9 @@ async fn deliver(
                 Ok(session) => session,
                 Err(why) => {
                     mail.note(Some(&why), now_ms());
+                    if why.contains(NEEDS_PERSON) {
+                        stories.desk.writer.run(move |connection| Ok(tables::hold(connection, &why)?)).await?;
+                    }
                     return Ok(());
                 }
             },
@@ -137,6 +140,11 @@ fn ended(row: &MessageRow, state: &str, trouble: String, now_ms: i64) -> Message
     MessageRow { state: state.to_owned(), trouble, ended_ms: now_ms, next_ms: 0, ..row.clone() }
 }
 
+/// A message that waited for a new OAuth secret is never too old: getting one can take longer than any outage.
+fn is_given_up(row: &MessageRow, now_ms: i64) -> bool {
+    now_ms - row.created_ms > GIVEN_UP_MS && !row.trouble.contains(NEEDS_PERSON)
+}
+
 /// The message's state after a try.
 fn after(row: &MessageRow, outcome: Outcome, now_ms: i64) -> MessageRow {
     let tries = row.tries + 1;
@@ -158,7 +166,7 @@ fn after(row: &MessageRow, outcome: Outcome, now_ms: i64) -> MessageRow {
 /// The mail of a message; `None`: it is not sent.
 async fn formed(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<Option<lettre::Message>, Reject> {
     let now_ms = now_ms();
-    if now_ms - row.created_ms > GIVEN_UP_MS {
+    if is_given_up(row, now_ms) {
         keep(&stories.desk, row, ended(row, LATE, row.trouble.clone(), now_ms)).await?;
         return Ok(None);
     }
@@ -207,6 +215,8 @@ mod tests {
             ended_ms: 0,
             trouble: String::new(),
         };
+        let held = MessageRow { trouble: format!("Microsoft {NEEDS_PERSON}"), ..row.clone() };
+        assert_eq!([&row, &held].map(|row| is_given_up(row, GIVEN_UP_MS + 1)), [true, false]);
         let unclear = after(&row, Outcome::Unclear("broke".into()), 0);
         assert_eq!((unclear.next_ms, unclear.state.as_str()), (UNCLEAR_MS, "waiting"));
         let silent = after(&row, Outcome::Silent("down".into()), 9);

@@ -22,6 +22,7 @@ use stockmesh_types::Reject;
 
 use super::backorders;
 use super::tables::{self, Head, Text};
+use crate::orders::shop_sync::marketplace;
 use crate::{customer_portal, customers, exchanges, payments};
 
 /// Maximum facts per pass.
@@ -58,7 +59,7 @@ fn placed(facts: &[Told]) -> Option<&Order> {
     })
 }
 
-/// Whether an order's customer gets messages: the channel does not send its own, and the customer's address is known.
+/// Whether an order's customer gets messages: the channel does not send its own, no marketplace forbids them, and the customer's address is known.
 pub fn is_told(
     connection: &Connection,
     keys: &Keys,
@@ -67,7 +68,7 @@ pub fn is_told(
     customer: &str,
 ) -> Result<bool, StoreError> {
     let is_ours = settings.channels.is_empty() || settings.channels.contains(channel);
-    if !is_ours || customer.is_empty() {
+    if !is_ours || customer.is_empty() || marketplace::is_buyer(connection, customer)? {
         return Ok(false);
     }
     Ok(customers::details(connection, keys, customer)?.is_some_and(|details| !details.email.is_empty()))

@@ -175,6 +175,11 @@ pub fn note(connection: &Connection, before: &MessageRow, after: &MessageRow) ->
     connection.update("message", &["number", "created_ms"], row)
 }
 
+/// Notes why all queued messages wait.
+pub fn hold(connection: &Connection, why: &str) -> Result<(), StoreError> {
+    connection.execute("UPDATE message SET trouble = ?1 WHERE state = 'waiting' AND trouble <> ?1", params![why])
+}
+
 /// Queues a message for resending under a new identity, because mail programs would hide a duplicate.
 pub fn repeat(connection: &Connection, number: u64, now_ms: i64) -> Result<Option<MessageRow>, StoreError> {
     let sql = "UPDATE message SET state = 'waiting', tries = 0, \

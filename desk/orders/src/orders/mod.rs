@@ -16,11 +16,17 @@ mod live_order;
 pub mod pages;
 mod place;
 pub mod shop_sync;
+mod site_holds;
 mod taxes;
 pub mod texts;
 
-use kit::Capability;
+use std::sync::Arc;
+
+use kit::jobs::Task;
+use kit::store::{Arrived, Connection, StoreError};
 use kit::web::service_client::ServiceClient;
+use kit::{Capability, Desk};
+use stockmesh_proto::feed::v1::entry_body::Fact;
 
 pub(crate) use expected_dates::expect;
 pub use live_order::{LiveOrder, known, waiting_refunds};
@@ -34,6 +40,26 @@ impl Capability for Orders {
     /// `orders` is the stored name of `order_facts`.
     fn name(&self) -> &'static str {
         "order_status"
+    }
+
+    fn migrations(&self) -> &'static [&'static str] {
+        site_holds::MIGRATIONS
+    }
+
+    fn uses(&self, _participant: &str, fact: &Fact) -> bool {
+        site_holds::order_of(fact).is_some()
+    }
+
+    fn fills_itself(&self) -> bool {
+        true
+    }
+
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        site_holds::apply(connection, arrived.fact)
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![site_holds::worker(desk)]
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {

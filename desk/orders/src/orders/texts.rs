@@ -1,6 +1,7 @@
 //! Texts about orders that the pages of several capabilities share.
 
 use kit::web::texts::count;
+use stockmesh_proto::common::v1::HoldReason;
 
 pub(crate) const ORDER: &str = "Order";
 pub(crate) const ACTIONS: &str = "Actions";
@@ -27,4 +28,20 @@ pub fn units(number: i64) -> String {
 
 pub fn title(order: &str) -> String {
     format!("{ORDER} {order}")
+}
+
+/// Reasons for which people put orders on hold.
+pub(crate) const HOLDS: [(HoldReason, &str); 4] = [
+    (HoldReason::Review, "Manual review"),
+    (HoldReason::Address, "Address check"),
+    (HoldReason::Payment, "Payment check"),
+    (HoldReason::Fraud, "Suspected fraud"),
+];
+
+pub(crate) fn hold(reason: HoldReason) -> &'static str {
+    match reason {
+        HoldReason::Credit => "Credit check",
+        HoldReason::Price => "Prices differ from the list",
+        other => HOLDS.iter().find(|(known, _)| *known == other).map_or("On hold", |(_, text)| text),
+    }
 }

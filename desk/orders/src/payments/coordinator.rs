@@ -60,8 +60,8 @@ async fn hold(coordinator: &Cluster, command: &Command) -> Result<Outcome, Strin
         Ok(answer) => {
             let note = match answer.units_at_nodes {
                 0 => String::new(),
-                1 => "a site works on one unit already: hold it there".to_owned(),
-                units => format!("sites work on {units} units already: hold them there"),
+                1 => "a site has one unit already, and stops unless it is offline or a logistics partner".to_owned(),
+                units => format!("sites have {units} units already, and stop unless offline or a logistics partner"),
             };
             Ok(Outcome::Done { note })
         }

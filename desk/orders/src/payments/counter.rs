@@ -30,8 +30,8 @@ pub fn due(connection: &Connection, order_id: &str, payment_id: &str) -> Result<
 }
 
 /// Adds a payment. The check shares its transaction, so two tills can't both take cash for the same debt.
-pub fn take(connection: &Connection, request: &AddPaymentRequest, by: &Principal) -> Result<(), Stop> {
-    let payment = grpc::read(request, "", now_ms())?;
+pub fn take(connection: &Connection, request: &AddPaymentRequest, provider: &str, by: &Principal) -> Result<(), Stop> {
+    let payment = grpc::read(request, provider, now_ms())?;
     let (due, is_repeat) = due(connection, &payment.order_id, &payment.payment_id)?;
     if payment.kind == Kind::Cash && !is_repeat && payment.amounts.asked_minor > due.minor {
         let message = format!("the order has only {} to pay", money_text(due.minor, &due.currency_code));

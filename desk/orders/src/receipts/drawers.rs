@@ -42,6 +42,7 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
         .column(wide("Refunds", "refunds"), amount(|count| -count.refunds_minor))
         .column(wide("Paid in", "paid_in"), amount(|count| count.paid_in_minor))
         .column(wide("Paid out", "paid_out"), amount(|count| -count.paid_out_minor))
+        .column(Column::export_only("of_which_orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
         .column(Column::new("Expected", "expected"), amount(expected_minor))
         .column(Column::new("Counted", "counted"), amount(|count| count.counted_minor))
         .column(Column::new("Difference", "difference"), |row| {

@@ -5,6 +5,7 @@
 mod drawers;
 mod grpc;
 mod list_page;
+pub(crate) mod purchases;
 mod receipt_page;
 mod tables;
 mod texts;

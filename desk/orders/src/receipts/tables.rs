@@ -53,7 +53,7 @@ CREATE INDEX drawer_count_by_time ON drawer_count (time_ms, node, id);
 ";
 
 /// The form of a number or id that is stored and searched: `3-42` for `3-0042`, `3 42` and `till-1.3-0042.k7fq`.
-fn number_key(text: &str) -> String {
+pub(super) fn number_key(text: &str) -> String {
     let number = receipt_number(text);
     parse_receipt_number(number).map_or_else(|| number.to_lowercase(), |(series, count)| format!("{series}-{count}"))
 }
@@ -132,7 +132,7 @@ pub fn apply(connection: &Connection, node: &str, body: &EntryBody, fact: &Fact)
     )
 }
 
-fn receipt(row: &Row<'_>) -> Result<TillReceipt, StoreError> {
+pub(super) fn receipt(row: &Row<'_>) -> Result<TillReceipt, StoreError> {
     Ok(TillReceipt { voided: row.get("voided")?, ..row.message("body")? })
 }
 

@@ -203,6 +203,12 @@ pub fn has_sscc(connection: &Connection, sscc: &str) -> Result<bool, StoreError>
 
 /// Writes a parcel's mutable fields.
 pub fn update(connection: &Connection, parcel: &Parcel) -> Result<(), StoreError> {
+    // No fact tells a shop's order of a tracking number that comes after its parcel has left.
+    if connection
+        .exists("SELECT 1 FROM parcel WHERE number = ?1 AND tracking != ?2", params![parcel.number, parcel.tracking])?
+    {
+        crate::orders::shop_sync::tables::note_news(connection, &parcel.order_id)?;
+    }
     let Parcel {
         number,
         node: _,

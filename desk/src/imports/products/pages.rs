@@ -2,8 +2,9 @@
 
 use axum::http::HeaderValue;
 use desk_catalog::{items, prices};
+use desk_connect::shops;
 use kit::web::page::redirect;
-use kit::web::request::{Visitor, address};
+use kit::web::request::{Form, Visitor, address};
 use kit::web::upload::Upload;
 use kit::web::{
     Editor, Field, Head, KeyFigure, Reply, Tone, badge, card, card_with, figures, hidden, link_row, notice, row, steps,
@@ -170,4 +171,15 @@ pub async fn upload(visitor: Visitor, upload: Upload) -> Reply {
             upload_page(&visitor, &editor).await
         }
     }
+}
+
+/// Previews the products that only a connected shop has, as if they had been uploaded.
+pub async fn from_shop(visitor: Visitor, _: Form) -> Reply {
+    visitor.may(IMPORT)?;
+    visitor.may(shops::setup::SHOW)?;
+    let shop = visitor.query.get("name");
+    let form = [(preview::KIND.to_owned(), KIND.to_owned())].into_iter().collect();
+    let upload =
+        Upload { file: shops::setup::export(&visitor.desk, shop).await?, name: format!("Products of {shop}"), form };
+    Ok(redirect(&preview::address_of(&receive(&visitor, upload).await?)))
 }

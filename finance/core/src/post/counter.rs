@@ -9,6 +9,7 @@ use stockmesh_types::{NodeId, OrderId, Reason, Reject};
 use super::estimates::{Sold, expect_returns};
 use super::incoming::{Incoming, fingerprint, is_new_document, posted_key, price, units, writer};
 use super::passages::cost_passages;
+use super::readers::Cards;
 use super::shipments::{Leave, Leaving, take_out};
 use super::tenders::{Split, as_known, tender};
 use crate::accounts::Role;
@@ -21,12 +22,12 @@ use crate::records::{
 };
 use crate::rules::{COUNTER_COST, COUNTER_REVENUE, Line, REFUND_PAID, VOID_REVENUE};
 use crate::settings::practice::RETURNS_BY_TERMS;
-use crate::tables::{Costs, Documents, Ledger, Pools, Posted, Sales, Suspense, Trails};
+use crate::tables::{Banking, Costs, Documents, Ledger, Pools, Posted, Sales, Suspense, Trails};
 
 /// Channel of every counter sale.
 const CHANNEL: &str = "store";
 
-pub(super) fn sold_at_counter<B: Documents + Ledger + Pools + Sales + Suspense + Trails>(
+pub(super) fn sold_at_counter<B: Banking + Documents + Ledger + Pools + Sales + Suspense + Trails>(
     books: &mut B,
     incoming: &Incoming<'_>,
     fact: &SoldAtCounter,
@@ -79,6 +80,8 @@ pub(super) fn sold_at_counter<B: Documents + Ledger + Pools + Sales + Suspense +
     if let Some(split) = &split {
         split.enter(books, (&node, &record.entity), currency, &stamp, &about, 1)?;
     }
+    Cards { tenders: &fact.tenders(), sale_id: id.as_str(), node: &node, entity: &record.entity, currency }
+        .charged(books, &stamp, &about)?;
     let leaving: Vec<_> = lines
         .iter()
         .enumerate()
@@ -118,7 +121,7 @@ pub(super) fn sold_at_counter<B: Documents + Ledger + Pools + Sales + Suspense +
     Ok(())
 }
 
-pub(super) fn sale_voided<B: Costs + Documents + Sales>(
+pub(super) fn sale_voided<B: Banking + Costs + Documents + Sales>(
     books: &mut B,
     incoming: &Incoming<'_>,
     fact: &SaleVoided,
@@ -163,6 +166,9 @@ pub(super) fn sale_voided<B: Costs + Documents + Sales>(
         if let Some(split) = &split {
             split.enter(books, (&node, &sale.entity), sale.currency, &stamp, &about, -1)?;
         }
+        let (entity, currency) = (&sale.entity, sale.currency);
+        Cards { tenders: &voided.tenders(), sale_id: sale_id.as_str(), node: &node, entity, currency }
+            .refunded(books, &stamp, &about)?;
         let first = lines.iter().find(|(_, line)| line.returned > 0);
         twice = first.map(|(number, line)| came_back(*number, line, &about));
         for ((number, mut line), passage) in lines.into_iter().zip(&passages) {

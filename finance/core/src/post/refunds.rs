@@ -16,6 +16,7 @@ use charges::{cancelled_refunded, charge_refunded};
 use counter::{refund_terms, refund_unproven};
 use exchanges::pay_other_order;
 use paid::{Judged, Paid, name_as_sold, note_elsewhere, paid_amount, pay, price_of, refunded, remember_people};
+use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, currency, required};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CounterRefundPaid, RefundCommitted, RefundPaidOffline};
@@ -25,13 +26,15 @@ use stockmesh_types::{LegalEntity, NodeId, OrderId, Reason, Reject};
 use super::billing::note_refund;
 use super::credits::{OfLine, bill_credit, write_line};
 use super::incoming::{Incoming, check_coordinator, fingerprint, is_new_document, units, writer};
+use super::readers::Cards;
 use super::tenders::{refund_as_known, refund_tenders, tender};
+use crate::accounts::Role;
 use crate::journal::Stamp;
 use crate::outcome::Wait;
 use crate::records::{Price, Sale, SaleId, SaleLine, Stage, Tax, VoucherRefund, counter_key, order_key};
 use crate::rules::{Line, REFUND_ALLOWANCE, REFUND_FEE};
 use crate::settings::{Settings, practice};
-use crate::tables::{Customers, Documents, Ledger, Nodes, Posted, Sales, Stock};
+use crate::tables::{Banking, Customers, Documents, Ledger, Nodes, Posted, Sales, Stock};
 use crate::wakes;
 
 pub use counter::COUNTER_RULES;
@@ -180,7 +183,8 @@ pub(super) fn refund_paid_offline<B: Customers + Documents + Ledger + Sales + St
     let stamp = incoming.stamp()?;
     let key = order_key(OrderId::new(&fact.order_id)?.as_str());
     let (amount_minor, currency) = paid_amount(fact.amount_minor, &fact.currency_code)?;
-    let tender = tender(fact.tender)?;
+    let is_exchange = fact.tender() == Tender::Split && books.settings().practice >= practice::CARD_READERS;
+    let account = if is_exchange { Role::TillClearing } else { tender(fact.tender)?.role() };
     let (sale, mut line, seller) = refundable(books, &key, &fact.order_id, fact.line)?;
     let quantity = positive(fact.quantity, "quantity")?;
     if currency != sale.currency {
@@ -194,7 +198,7 @@ pub(super) fn refund_paid_offline<B: Customers + Documents + Ledger + Sales + St
         seller,
         currency,
         amount_minor,
-        tenders: vec![(tender.role(), amount_minor)],
+        tenders: vec![(account, amount_minor)],
     };
     let with_return = !fact.return_id.is_empty();
     let share = line.price.part(0, quantity.min(line.quantity), line.quantity);
@@ -243,7 +247,7 @@ pub(super) fn refund_paid_offline<B: Customers + Documents + Ledger + Sales + St
     Ok(())
 }
 
-pub(super) fn counter_refund_paid<B: Customers + Documents + Ledger + Nodes + Sales>(
+pub(super) fn counter_refund_paid<B: Banking + Customers + Documents + Ledger + Nodes + Sales>(
     books: &mut B,
     incoming: &Incoming<'_>,
     fact: &CounterRefundPaid,
@@ -280,6 +284,8 @@ pub(super) fn counter_refund_paid<B: Customers + Documents + Ledger + Nodes + Sa
         refund_terms(books, incoming, fact, &key, &paid, &stamp)?;
     }
     pay(books, &node, &record, &paid, &stamp)?;
+    Cards { tenders: &fact.tenders(), sale_id: &fact.sale_id, node: &node, entity: &record.entity, currency }
+        .refunded(books, &stamp, &paid.about)?;
     books.put_document(document, fingerprint(&refund_as_known(fact)));
     Ok(())
 }

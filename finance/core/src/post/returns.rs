@@ -98,7 +98,7 @@ fn return_origin<B: Costs + Customers + Documents + Pools + Sales>(
         return Err(Wait::partner(Stage::ReturnOrigin, reason, sale_id, message).into());
     };
     let by_terms = books.settings().practice >= RETURNS_BY_TERMS;
-    let numbers = if fact.order_id.is_empty() { sale.lines.clone() } else { vec![fact.line] };
+    let numbers = if fact.order_id.is_empty() && fact.line == 0 { sale.lines.clone() } else { vec![fact.line] };
     let mut lines: Vec<(u32, SaleLine, Vec<usize>)> = Vec::new();
     for number in numbers {
         let Some(mut line) = books.sale_line(&sale_id, number)? else { continue };
@@ -262,8 +262,7 @@ fn check_returnable<B: Documents + Sales>(
     Err(Wait::person(Stage::ReturnOrigin, reason.code(), message).into())
 }
 
-/// Sorts a till's lines into the order in which their units come back. Two lines of the same goods can't be told apart, so tills refund the dearest
-/// first.
+/// Sorts a till's lines into the order in which their units come back. A till that names no line refunds the dearest first.
 fn dearest_first(lines: &mut [(u32, SaleLine, Vec<usize>)]) {
     let each = |of: &SaleLine, other: &SaleLine| i128::from(of.price.owed_minor()) * i128::from(other.quantity);
     lines.sort_by(|(_, a, _), (_, b, _)| each(b, a).cmp(&each(a, b)));

@@ -74,8 +74,11 @@ pub(super) fn as_known(fact: &SoldAtCounter) -> Cow<'_, SoldAtCounter> {
     if fact.details.is_some() && fact.tender() != Tender::Split {
         known.to_mut().details = None;
     }
-    if fact.lines.iter().any(|line| !line.promotions.is_empty()) {
-        known.to_mut().lines.iter_mut().for_each(|line| line.promotions.clear());
+    if fact.lines.iter().any(|line| !line.promotions.is_empty() || !line.bundle.is_empty()) {
+        for line in &mut known.to_mut().lines {
+            line.promotions.clear();
+            line.bundle.clear();
+        }
     }
     known
 }

@@ -32,7 +32,7 @@ macro_rules! kinds {
     };
 }
 
-kinds!(Document Bill Invoice CardTakings Cash Transfer VatReturn Account Prepayment Journal);
+kinds!(Document Bill Invoice CardTakings Cash Transfer VatReturn Account Prepayment Journal Order);
 
 /// A part of a bank line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +95,7 @@ pub fn judged_minor(parts: &[BankPart]) -> i64 {
         PartKind::Bill => part.amount_minor < 0,
         PartKind::Document
         | PartKind::Invoice
+        | PartKind::Order
         | PartKind::CardTakings
         | PartKind::Cash
         | PartKind::Transfer

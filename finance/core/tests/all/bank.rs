@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_proto::common::v1::Tender;
+use stockmesh_proto::common::v1::{PaymentTerms, Tender};
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
     BankLineUnmatched, BankOpeningBooked, BankPartKind as Kind, BankStatementWithdrawn, SupplierInvoiceHeld,
@@ -123,4 +123,28 @@ fn no_payment_pays_a_bill_on_hold() {
     );
     desk.take(&mut ledger, "ann", hold(""));
     desk.take(&mut ledger, "ann", payment("P", &[("I-1", 0)]));
+}
+
+#[test]
+fn a_line_settles_an_order_that_no_payout_will() {
+    let (mut ledger, mut desk) = shop(&[(1_200, "", "1001"), (1_200, "", "1001 AGAIN"), (-1_200, "", "REFUND")]);
+    ledger.send("coordinator/1", ordered("WEB-1001", PaymentTerms::Prepaid, &[("A", 1, vat_price(1_000, 0, 0))]));
+    ledger.send("coordinator/1", cancelled("WEB-1001", 1, 1));
+    let (before, part) = (ledger.balances(), |minor| vec![bank_part(Kind::Order, "WEB-1001", minor)]);
+    desk.take(&mut ledger, "ann", matched_line("B", 1, part(1_200)));
+    let again = desk.offer(&mut ledger, "ann", matched_line("B", 2, part(1_200)));
+    assert_eq!(again.unwrap_err().reason, Reason::MoreThanOpen);
+    desk.take(&mut ledger, "ann", matched_line("B", 3, part(-1_200)));
+    expect(
+        changes(&before, &mut ledger),
+        "uk Assets:PspClearing GBP -1200
+         uk Liabilities:RefundsPayable GBP 1200",
+    );
+    for line in [1, 3] {
+        desk.take(&mut ledger, "ann", undone(line));
+    }
+    assert_eq!(ledger.balances(), before);
+    // A refused parcel cancels out on any line.
+    let parts = [part(1_200), part(-1_200), vec![bank_part(Kind::Cash, "st-1", 1_200)]].concat();
+    desk.take(&mut ledger, "ann", matched_line("B", 1, parts));
 }

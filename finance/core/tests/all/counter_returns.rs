@@ -23,7 +23,7 @@ fn refund(id: &str, (node, sale): (&str, &str), return_id: &str, (amount_minor, 
         fee_minor,
         currency_code: "GBP".into(),
         tender: Tender::Cash.into(),
-        units: vec![SaleUnits { stock_key: key("A"), quantity: 1 }],
+        units: vec![SaleUnits { stock_key: key("A"), quantity: 1, sale_line: 0 }],
         ..Default::default()
     })
 }

@@ -5,8 +5,10 @@ use stockmesh_finance_core::settings::practice;
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::feed::v1::PaymentMove::{self, CardAtTill, CardExpired, CardWrittenOff};
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    Disposition, PaymentMoved, SaleDetails, SaleVoided, SoldAtCounter, TenderKind, TenderPart,
+    Disposition, PaymentMoved, PayoutLine, PayoutLineKind, SaleDetails, SaleVoided, SoldAtCounter, TenderKind,
+    TenderPart,
 };
 
 use crate::common::*;
@@ -42,6 +44,27 @@ fn a_split_sale_posts_each_tender_and_its_void_reverses_them() {
         STORE,
         Fact::SaleVoided(SaleVoided { void_id: "V1".into(), sale: Some(split(700)), reason: String::new() }),
     );
+    assert_eq!((ledger.balances(), ledger.reasons()), Default::default());
+}
+
+#[test]
+fn a_payout_clears_a_readers_payment_and_its_refund_by_their_reference() {
+    let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
+    let mut sale = split(700);
+    sale.details.as_mut().unwrap().tenders[1].reference = "pi_1".into();
+    let charged = ledger.send(STORE, Fact::SoldAtCounter(sale.clone()));
+    expect(
+        charged[charged.len() - 3..].to_vec(),
+        "counter.reader/1 uk 2026-01-05/2026-01-07
+         Assets:PspClearing 300
+         Assets:CardClearing:St-1 -300",
+    );
+    let refunded = ledger
+        .send(STORE, Fact::SaleVoided(SaleVoided { void_id: "V1".into(), sale: Some(sale), reason: String::new() }));
+    assert!(refunded.iter().any(|line| line.starts_with("counter.reader-refund/1")), "{refunded:?}");
+    let line = |kind, minor| PayoutLine { reference: "pi_1".into(), ..paid_line(kind, "unknown", minor, 0) };
+    let lines = vec![line(PayoutLineKind::Sale, 300), line(PayoutLineKind::Refund, -300)];
+    desk.take(&mut ledger, "ann", Document::PayoutReceived(paid_out("P1", lines)));
     assert_eq!((ledger.balances(), ledger.reasons()), Default::default());
 }
 

@@ -82,6 +82,14 @@ const MONTHLY: &str = "it is PayPal's monthly statement, which does not say what
 const OTHER_LANGUAGE: &str = "it is PayPal's activity in a language that is not read: download it in English or German";
 const NO_PAYOUTS: &str = "it is a list of Stripe's transactions that names no payouts: export the report \"Payout reconciliation\", itemised";
 
+const NO_ROWS: &str = "it has no row of a payout";
+
+/// Whether a file of payouts was refused only because it moves no money, as the settlement of an idle period.
+#[must_use]
+pub fn is_empty(faults: &Faults) -> bool {
+    matches!(&faults.0[..], [only] if only.message == NO_ROWS)
+}
+
 /// Says which columns a provider's table lacks; `None`: the table is not from a known provider.
 pub(crate) fn lacks(opened: &Opened) -> Option<&'static str> {
     LACKING.iter().find(|(columns, _)| columns.fit(opened)).map(|(_, why)| *why)
@@ -387,7 +395,7 @@ impl Payouts {
             return Err(Fault::file(why).into());
         }
         if payouts.is_empty() && self.unpaid == 0 && self.notes.is_empty() {
-            return Err(Fault::file("it has no row of a payout").into());
+            return Err(Fault::file(NO_ROWS).into());
         }
         let understood = Understood::new(title, Content::Payouts(payouts));
         let mut understood = understood

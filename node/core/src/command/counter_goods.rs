@@ -4,7 +4,7 @@
 
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;
-use stockmesh_proto::feed::v1::{BoughtHere, Disposition};
+use stockmesh_proto::feed::v1::{BoughtHere, Disposition, SaleUnits};
 use stockmesh_proto::node::v1 as api;
 use stockmesh_types::{OrderId, Quantity, Reject, StockKey};
 
@@ -22,15 +22,26 @@ pub struct CounterReturnLine {
     pub disposition: Option<Disposition>,
     /// The units.
     pub units: Vec<common::UnitGroup>,
+    /// Line of the sale, from 1; 0: its dearest lines of these goods.
+    pub sale_line: u32,
+}
+
+impl CounterReturnLine {
+    /// The goods, as facts name them.
+    #[must_use]
+    pub fn sale_units(&self) -> SaleUnits {
+        SaleUnits { stock_key: Some((&self.stock_key).into()), quantity: self.quantity, sale_line: self.sale_line }
+    }
 }
 
 /// Converts lines to their stored form.
 pub(super) fn kept_lines(lines: Vec<CounterReturnLine>) -> Vec<api::CounterReturnLine> {
-    let kept = |CounterReturnLine { stock_key, quantity, disposition, units }| api::CounterReturnLine {
+    let kept = |CounterReturnLine { stock_key, quantity, disposition, units, sale_line }| api::CounterReturnLine {
         stock_key: Some((&stock_key).into()),
         quantity,
         disposition: disposition.map_or(0, Into::into),
         units,
+        sale_line,
     };
     lines.into_iter().map(kept).collect()
 }
@@ -43,6 +54,7 @@ pub(super) fn handed_in(line: &api::CounterReturnLine) -> Result<CounterReturnLi
         quantity: line.quantity,
         disposition: Some(disposition).filter(|disposition| *disposition != Disposition::Unspecified),
         units: line.units.clone(),
+        sale_line: line.sale_line,
     })
 }
 
@@ -74,8 +86,8 @@ fn take_back(
     line: CounterReturnLine,
     origin: &Origin,
 ) -> Result<BoughtHere, Reject> {
-    let CounterReturnLine { stock_key, quantity, disposition, units } = line;
-    let (return_id, origin) = (id.clone(), Origin { units: units.clone(), ..origin.clone() });
+    let CounterReturnLine { stock_key, quantity, disposition, units, sale_line } = line;
+    let (return_id, origin) = (id.clone(), Origin { units: units.clone(), sale_line, ..origin.clone() });
     let (bought_here, _) = receive(draft, ReceiveReturn { return_id, bought_on, stock_key, quantity, origin })?;
     if let Some(disposition) = disposition {
         let (inspection_id, return_id) = (id.clone(), id.clone());

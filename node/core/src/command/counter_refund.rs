@@ -43,6 +43,8 @@ pub struct CounterTerms {
     pub limit: Option<common::RefundLimit>,
     /// Tenders that pay the refund, instead of its one tender. The cards' numbers are sealed.
     pub details: Option<RefundDetails>,
+    /// Price of another node's goods, in case that node does not answer.
+    pub known_price: Option<Money>,
 }
 
 impl CounterTerms {

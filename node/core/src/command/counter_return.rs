@@ -60,9 +60,7 @@ impl ReturnAtCounter {
         }
         let Self { return_id, sale_id, sale_node, lines, refund, terms } = self;
         let keys: Vec<StockKey> = lines.iter().map(|line| line.stock_key.clone()).collect();
-        let units =
-            lines.iter().map(|line| SaleUnits { stock_key: Some((&line.stock_key).into()), quantity: line.quantity });
-        let units: Vec<SaleUnits> = units.collect();
+        let units: Vec<SaleUnits> = lines.iter().map(CounterReturnLine::sale_units).collect();
         let before_minor = refundable(draft, &sale_id);
         let bought_on = BoughtOn::Sale { sale_id: sale_id.clone(), node: sale_node.clone() };
         let origin = Origin { reason_code: terms.reason.clone(), ..Origin::default() };
@@ -145,7 +143,10 @@ impl ReturnAtCounter {
             Some(Document::Sale(sale)) if sale.voided => return None,
             Some(Document::Sale(mut sale)) if sale.is_known() => {
                 let (currency, before_minor) = (Currency::new(&sale.currency_code).ok()?, sale.refundable_minor());
-                self.lines.iter().try_for_each(|line| sale.take_back(&line.stock_key, line.quantity)).ok()?;
+                self.lines
+                    .iter()
+                    .try_for_each(|line| sale.take_back(&line.stock_key, line.sale_line, line.quantity))
+                    .ok()?;
                 let due_minor = sale.refundable_minor() - before_minor;
                 let fee_minor = if given.is_some() { 0 } else { self.terms.fee_of(due_minor) };
                 let amount = given.unwrap_or(Money { currency, minor: due_minor - fee_minor });
@@ -169,8 +170,8 @@ impl ReturnAtCounter {
 }
 
 fn line_of(units: &SaleUnits) -> api::CounterReturnLine {
-    let SaleUnits { stock_key, quantity } = units.clone();
-    api::CounterReturnLine { stock_key, quantity, ..api::CounterReturnLine::default() }
+    let SaleUnits { stock_key, quantity, sale_line } = units.clone();
+    api::CounterReturnLine { stock_key, quantity, sale_line, ..api::CounterReturnLine::default() }
 }
 
 fn refundable(draft: &Draft<'_>, sale_id: &OrderId) -> i64 {
@@ -242,7 +243,9 @@ fn pay_for_other_node(context: &Context, draft: &mut Draft<'_>, back: ReturnAtCo
         ..CounterRefund::default()
     };
     let given = refund.map(|(amount, _)| amount);
-    let amount = match (sale_refund::heard(draft, &return_id, &counter)?, given) {
+    let heard = sale_refund::heard(draft, &return_id, &counter)?;
+    counter.unasked = heard.is_none();
+    let amount = match (heard.or(terms.known_price.filter(|_| given.is_none())), given) {
         (Some(due), Some(given)) => {
             check_below(given, due, &sale_node)?;
             given
@@ -251,10 +254,7 @@ fn pay_for_other_node(context: &Context, draft: &mut Draft<'_>, back: ReturnAtCo
             counter.fee_minor = terms.fee_of(due.minor);
             Money { minor: due.minor - counter.fee_minor, ..due }
         }
-        (None, Some(given)) => {
-            counter.unasked = true;
-            given
-        }
+        (None, Some(given)) => given,
         (None, None) => {
             let message = format!(
                 "node {sale_node} can't be asked now: give the amount on the receipt, and it is paid within today's limit of node {}",

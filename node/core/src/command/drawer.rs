@@ -5,15 +5,19 @@
 //!
 //! Must not know: sales and refunds; drawers are updated from their facts ([`crate::documents::drawer`]).
 
+use stockmesh_proto::convert::{money_text, principal_text};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted};
 use stockmesh_proto::node::v1::{CountDrawerResponse, Drawer, MoveCashResponse, SignDrawerCountResponse};
 use stockmesh_types::person::{is_person, is_second_person};
-use stockmesh_types::{Money, OrderId, Reason, Reject};
+use stockmesh_types::{ExceptionCode, Money, OrderId, Reason, Reject};
 
 use crate::documents::{Document, DocumentKind, DrawerDocument};
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
+
+/// Longest count. A form that is older was left open, and is filled in now.
+const LONGEST_COUNT_MS: i64 = 3_600_000;
 
 /// Puts cash into a drawer, or takes it out.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +58,8 @@ pub struct CountDrawer {
     pub counted: Money,
     /// Breakdown into coins and notes.
     pub pieces: Vec<CashPieces>,
+    /// When the counting began, milliseconds since 1970-01-01T00:00:00Z; 0: now.
+    pub begun_ms: i64,
 }
 
 /// Signs a drawer count that waits for a second person.
@@ -131,16 +137,17 @@ impl ExpectOrderCash {
 
 impl CountDrawer {
     pub(super) fn execute(self, context: &Context, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
-        let Self { count_id, drawer, counted, pieces } = self;
+        let Self { count_id, drawer, counted, pieces, begun_ms } = self;
         let known = draft.drawer(&drawer).filter(DrawerDocument::is_open).ok_or_else(|| closed(&drawer))?;
         check_currency(&known, counted, "counted")?;
+        let now_ms = draft.meta.time.0;
+        let is_plausible = ((now_ms - LONGEST_COUNT_MS).max(known.since.opened_time_ms)..now_ms).contains(&begun_ms);
         let count = DrawerCounted {
             count_id: count_id.to_string(),
             counted_minor: counted.minor,
             pieces,
             counted_by: Some((&context.principal).into()),
-            counted_time_ms: draft.meta.time.0,
-            ..known.since.clone()
+            ..known.until(if is_plausible { begun_ms } else { now_ms })
         };
         if count.difference_minor().saturating_abs() > draft.state().rules().cash_difference_minor {
             let waiting = DrawerDocument { counted: Some(count), waits: true, ..known };
@@ -168,6 +175,15 @@ impl SignDrawerCount {
             let message =
                 format!("{} counted the drawer, or is no person: somebody else signs the difference", second.id);
             return Err(Reject::new(Reason::SamePerson, message));
+        }
+        let minor = count.difference_minor();
+        // A sale that arrived meanwhile may have explained it.
+        if minor.saturating_abs() > draft.state().rules().cash_difference_minor {
+            let (amount, till) =
+                (money_text(minor.saturating_abs(), &count.currency_code), drawer.as_str().trim_start_matches("till-"));
+            let (side, by) = (if minor < 0 { "short" } else { "over" }, principal_text(count.counted_by.as_ref()));
+            let words = format!("Till {till} was {amount} {side}, counted by {by} and signed by {}", second.id);
+            draft.except(ExceptionCode::CashDifference, None, 0, "drawer_count", &count.count_id, words);
         }
         draft.say(Fact::DrawerCounted(DrawerCounted { signed_by: Some(second.into()), ..count }));
         draft.count_cash();

@@ -36,7 +36,7 @@ pub struct RequestRefund {
     pub return_id: Option<OrderId>,
     /// Amount, positive; `None`: the units' share of the price.
     pub amount: Option<Money>,
-    /// Pay at once, with this tender.
+    /// Pay at once, with this tender; `Split`: as the credit of an exchange.
     pub pay_offline: Option<common::Tender>,
     /// Limit of the caller for refunds of an order; `None`: no limit.
     pub limit: Option<common::RefundLimit>,
@@ -131,7 +131,10 @@ pub(super) fn give(
         let amount = (amount_minor > 0)
             .then(|| Currency::new(&currency_code).map(|currency| Money { currency, minor: amount_minor }))
             .transpose()?;
-        spend(context, draft, amount)?;
+        // The credit of an exchange stays in the till.
+        if tender != i32::from(common::Tender::Split) {
+            spend(context, draft, amount)?;
+        }
         count_for_day(context, draft, limit.as_ref(), (&currency_code, amount_minor));
         document.state = RefundState::PaidOffline.into();
         draft.say(Fact::RefundPaidOffline(RefundPaidOffline {

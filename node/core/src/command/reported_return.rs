@@ -6,7 +6,7 @@
 
 use prost::Message;
 use stockmesh_proto::common::v1 as common;
-use stockmesh_proto::convert::{self, money_text};
+use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CounterRefundPaid, ExceptionRaised, SaleUnits};
 use stockmesh_proto::node::v1::{RecordOutcome, RefundState, ReturnAtCounterResponse};
@@ -96,9 +96,7 @@ impl ReportedReturn {
     }
 
     fn units(&self) -> Vec<SaleUnits> {
-        let units =
-            |line: &CounterReturnLine| SaleUnits { stock_key: Some((&line.stock_key).into()), quantity: line.quantity };
-        self.lines.iter().map(units).collect()
+        self.lines.iter().map(CounterReturnLine::sale_units).collect()
     }
 
     /// Compares the return with its sale.
@@ -116,7 +114,7 @@ impl ReportedReturn {
             return Fit::Wrong(format!("sale {sale_id} is voided: its goods never left"));
         }
         for line in &self.lines {
-            if let Err(reject) = sale.take_back(&line.stock_key, line.quantity) {
+            if let Err(reject) = sale.take_back(&line.stock_key, line.sale_line, line.quantity) {
                 return Fit::Wrong(format!("sale {sale_id}: {}", reject.message));
             }
         }
@@ -281,12 +279,8 @@ pub(super) fn settle_early(draft: &mut Draft<'_>, sale_id: &OrderId, mut sale: S
     }
     for back in early.returns.iter().filter(|back| sold_time_ms <= back.time_ms) {
         let mut counted = sale.clone();
-        let take = |units: &SaleUnits| {
-            let key = convert::stock_key(&units.stock_key, "stock_key");
-            key.and_then(|key| counted.take_back(&key, units.quantity)).is_ok()
-        };
         let is_paid = !back.currency_code.is_empty();
-        if !back.units.iter().all(take) || (is_paid && back.currency_code != sale.currency_code) {
+        if counted.take_all_back(&back.units).is_err() || (is_paid && back.currency_code != sale.currency_code) {
             continue;
         }
         let fits = back.refunded_minor <= counted.refundable_minor();

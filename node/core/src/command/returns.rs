@@ -80,6 +80,8 @@ pub struct Origin {
     pub reason_code: String,
     /// Currency of the refund for goods without a receipt; empty: no refund.
     pub currency_code: String,
+    /// Line of the counter sale, from 1; 0: not known.
+    pub sale_line: u32,
 }
 
 impl ReceiveReturn {
@@ -107,7 +109,7 @@ pub(super) fn tell_unknown_sale(draft: &mut Draft<'_>, sale_id: &OrderId, node: 
 /// Books returned goods in; returns how they compare with the units that left, and the exception for a difference.
 pub(super) fn receive(draft: &mut Draft<'_>, command: ReceiveReturn) -> Result<(BoughtHere, String), Reject> {
     let ReceiveReturn { return_id, bought_on, stock_key, quantity, origin } = command;
-    let Origin { authorisation_id, shipment_id, shipment_node, units, reason_code, currency_code } = origin;
+    let Origin { authorisation_id, shipment_id, shipment_node, units, reason_code, currency_code, sale_line } = origin;
     let without_receipt = bought_on == BoughtOn::Unproven;
     let document = ReturnDocument::new(stock_key.clone(), quantity, None);
     draft.new_document(DocumentKind::Return, &return_id, Document::Return(document), "return_id")?;
@@ -125,8 +127,8 @@ pub(super) fn receive(draft: &mut Draft<'_>, command: ReceiveReturn) -> Result<(
             (order_id.into(), line, String::new(), String::new())
         }
         BoughtOn::Sale { sale_id, node } => {
-            bought_here = returned_of_sale(draft, &sale_id, &node, &stock_key, quantity)?;
-            (String::new(), 0, sale_id.into(), node.into())
+            bought_here = returned_of_sale(draft, (&sale_id, sale_line), &node, &stock_key, quantity)?;
+            (String::new(), sale_line, sale_id.into(), node.into())
         }
         BoughtOn::Said { sale_id, node } => (String::new(), 0, sale_id.into(), node.into()),
         BoughtOn::Unproven => (String::new(), 0, String::new(), String::new()),
@@ -177,7 +179,7 @@ pub(super) fn receive(draft: &mut Draft<'_>, command: ReceiveReturn) -> Result<(
 /// voided sale has no goods to return.
 fn returned_of_sale(
     draft: &mut Draft<'_>,
-    sale_id: &OrderId,
+    (sale_id, line): (&OrderId, u32),
     node: &NodeId,
     stock_key: &StockKey,
     quantity: Quantity,
@@ -194,7 +196,7 @@ fn returned_of_sale(
     }
     let is_known = sale.is_known();
     if is_known {
-        sale.take_back(stock_key, quantity)?;
+        sale.take_back(stock_key, line, quantity)?;
     }
     sale.returned = true;
     draft.put_document(DocumentKind::Sale, sale_id, Document::Sale(sale));

@@ -58,6 +58,8 @@ pub struct SaleLine {
     pub units: Vec<UnitGroup>,
     /// Promotions within the price's discount.
     pub promotions: Vec<LinePromotion>,
+    /// Name of the bundle that it is a part of; empty: none.
+    pub bundle: String,
 }
 
 impl CounterSale {
@@ -69,6 +71,7 @@ impl CounterSale {
             price: Some(line.price.clone()),
             units: UnitGroup::to_wire(&line.units),
             promotions: line.promotions.clone(),
+            bundle: line.bundle.clone(),
         };
         SoldAtCounter {
             sale_id: self.sale_id.to_string(),
@@ -205,7 +208,7 @@ fn beyond(draft: &mut Draft<'_>, stock_key: &StockKey, quantity: Quantity) -> Re
 
 /// Books out the units of a line as the till names them. They have already left.
 fn book(draft: &mut Draft<'_>, line: &SaleLine, said: &mut CounterSaleLine) -> Result<(), Reject> {
-    let SaleLine { stock_key, quantity, price: _, units, promotions: _ } = line;
+    let SaleLine { stock_key, quantity, units, .. } = line;
     let here = draft.cell(stock_key).sell(*quantity);
     let taken = draft.take_as_said(stock_key, Condition::Sellable, here, units)?;
     // Units that the till named stand; for others, the fact names the units that the node took.

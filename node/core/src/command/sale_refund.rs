@@ -8,9 +8,11 @@
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{RefundDecided, RefundRequested, SaleRefund, SaleRefundJudged, SaleRefundStep};
+use stockmesh_proto::feed::v1::{
+    RefundDecided, RefundDetails, RefundRequested, SaleRefund, SaleRefundJudged, SaleRefundStep, SaleUnits, TenderPart,
+};
 use stockmesh_proto::node::v1::{CounterReturnLine, RefundState};
-use stockmesh_types::{Currency, ExceptionCode, Money, NodeId, OrderId, Quantity, Reason, Reject, StockKey};
+use stockmesh_types::{Currency, ExceptionCode, Money, NodeId, OrderId, Reason, Reject};
 
 use crate::documents::{CounterRefund, Document, DocumentKind, RefundDocument};
 use crate::draft::Draft;
@@ -19,7 +21,8 @@ use crate::outbound::OutboundKey;
 use crate::site::ExceptionId;
 
 /// Refusals that come from the selling node, or mean that no such node exists. After any other refusal the refund is still unjudged.
-const JUDGED: [Reason; 6] = [
+const JUDGED: [Reason; 7] = [
+    Reason::RefundTenderDiffers,
     Reason::UnknownNode,
     Reason::UnknownSale,
     Reason::SaleIsVoided,
@@ -38,12 +41,14 @@ pub struct AskSaleRefund {
     /// Node of the till.
     pub sale_node: NodeId,
     /// Goods.
-    pub units: Vec<(StockKey, Quantity)>,
+    pub units: Vec<SaleUnits>,
+    /// Tenders that are to pay; `None`: not stated.
+    pub details: Option<RefundDetails>,
 }
 
 impl AskSaleRefund {
     pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
-        let Self { refund_id, sale_id, sale_node, units } = self;
+        let Self { refund_id, sale_id, sale_node, units, details } = self;
         if let Some(Document::Refund(known)) = draft.document(DocumentKind::Refund, &refund_id)
             && known.counter.as_ref().is_some_and(|counter| counter.is_of(sale_id.as_str(), sale_node.as_str()))
         {
@@ -54,15 +59,17 @@ impl AskSaleRefund {
         } else {
             draft.check_new_document(DocumentKind::Refund, &refund_id, "return_id")?;
         }
-        let line = |(stock_key, quantity): &(StockKey, Quantity)| CounterReturnLine {
-            stock_key: Some(stock_key.into()),
-            quantity: *quantity,
+        let line = |SaleUnits { stock_key, quantity, sale_line }| CounterReturnLine {
+            stock_key,
+            quantity,
+            sale_line,
             ..CounterReturnLine::default()
         };
         let counter = CounterRefund {
             sale_id: sale_id.into(),
             sale_node: sale_node.into(),
-            lines: units.iter().map(line).collect(),
+            lines: units.into_iter().map(line).collect(),
+            details,
             ..CounterRefund::default()
         };
         tell(draft, &refund_id, &counter, SaleRefundStep::Asked);
@@ -75,7 +82,12 @@ impl AskSaleRefund {
 
 /// Reports a refund's progress to the selling node.
 fn tell(draft: &mut Draft<'_>, refund_id: &OrderId, counter: &CounterRefund, step: SaleRefundStep) {
+    let details = counter.details.clone().filter(|_| step == SaleRefundStep::Asked).unwrap_or_default();
+    // Other kinds only take their share of the amount.
+    let plain = |part: TenderPart| TenderPart { card: None, card_text: String::new(), ..part };
     let sale = SaleRefund {
+        tenders: details.tenders.into_iter().map(plain).collect(),
+        tenders_may_differ: !details.override_by.is_empty(),
         refund_id: refund_id.to_string(),
         sale_id: counter.sale_id.clone(),
         sale_node: counter.sale_node.clone(),
@@ -189,7 +201,10 @@ pub(super) fn judge(draft: &mut Draft<'_>, refund: SaleRefund) {
     if step == SaleRefundStep::Paid {
         let why = match &outcome {
             Ok((_, 0)) => None,
-            Ok((_, beyond)) => Some(format!("{beyond} minor units were more than was paid for the goods")),
+            Ok((_, beyond)) => {
+                let beyond = money_text(*beyond, &refund.currency_code);
+                Some(format!("{beyond} were more than was paid for the goods, or in that tender"))
+            }
             Err(reject) => Some(reject.message.clone()),
         };
         if let Some(why) = why {

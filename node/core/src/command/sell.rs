@@ -84,7 +84,7 @@ fn sell(draft: &mut Draft<'_>, sale: CounterSale, sold_time_ms: i64) -> Result<(
 
 /// Takes the units that the customer has in hand. The node does not choose them, but serialised units must be named.
 fn take(draft: &mut Draft<'_>, line: &SaleLine) -> Result<Vec<UnitGroup>, Reject> {
-    let SaleLine { stock_key, quantity, price: _, units, promotions: _ } = line;
+    let SaleLine { stock_key, quantity, units, .. } = line;
     draft.ranged(&stock_key.item).map_err(|reject| reject.field("stock_key.item"))?;
     let cell = draft.cell(stock_key);
     let retained = cell.retained().min(cell.on_hand);

@@ -7,7 +7,7 @@ use stockmesh_proto::feed::v1::{RefundDetails, SoldAtCounter, TenderKind, Tender
 use stockmesh_proto::till::{sum_minor, sum_of_kind, summary, whole};
 use stockmesh_types::{Money, OrderId, Reason, Reject};
 
-use crate::documents::tenders::{add, is_same};
+use crate::documents::tenders::{add, excess_minor, filled, is_same};
 use crate::documents::{CounterRefund, Document, DocumentKind};
 use crate::draft::Draft;
 
@@ -48,8 +48,16 @@ pub(super) fn spread(draft: &Draft<'_>, refund: &mut CounterRefund, amount: Mone
         };
     };
     let tenders = fill(&asked.tenders, received.as_deref().unwrap_or_default(), amount)?;
-    if let Some(received) = received.filter(|_| asked.override_by.is_empty()) {
-        check_received(&tenders, &received, amount)?;
+    if let Some(received) = received {
+        if asked.override_by.is_empty() {
+            check_received(&tenders, &received, amount)?;
+        }
+        // No manager can make a provider pay back more than it took.
+        let at_readers: Vec<_> = tenders.iter().filter(|part| !part.reference.is_empty()).cloned().collect();
+        if excess_minor(&at_readers, &received) > 0 {
+            let message = "that card did not pay so much of this sale, or has got it back already";
+            return Err(Reject::new(Reason::RefundTenderDiffers, message).field("details.tenders"));
+        }
     }
     refund.set_tender(summary(&tenders));
     refund.details = Some(RefundDetails { tenders, ..asked });
@@ -57,12 +65,8 @@ pub(super) fn spread(draft: &Draft<'_>, refund: &mut CounterRefund, amount: Mone
 }
 
 fn fill(asked: &[TenderPart], received: &[TenderPart], amount: Money) -> Result<Vec<TenderPart>, Reject> {
-    let (mut tenders, mut left_minor) = (Vec::new(), amount.minor);
-    for part in asked {
-        let minor = if part.amount_minor == 0 { left_minor } else { part.amount_minor.min(left_minor) };
-        add(&mut tenders, part, minor);
-        left_minor -= minor;
-    }
+    let mut tenders = filled(asked, received, amount.minor);
+    let mut left_minor = amount.minor - sum_minor(&tenders);
     for part in received.iter().filter(|part| part.kind() != TenderKind::Exchange) {
         let given_minor = sum_minor(tenders.iter().filter(|given| is_same(given, part)));
         let minor = (part.amount_minor - given_minor).min(left_minor).max(0);

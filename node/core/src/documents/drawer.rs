@@ -3,7 +3,8 @@
 //! Drawers are derived from facts alone. Sale and refund numbers begin with the drawer's name and a dot (`till-1.m3k9x2`). So each fact identifies
 //! its drawer, and the sale and refund commands need not know of drawers. Cash is totalled only after a drawer has been opened.
 //!
-//! Cash that is reported after a count belongs to the next count.
+//! Cash that moves during or after a count belongs to the next count. It lies in the drawer when the next float is counted, so it is taken off that
+//! float. Cash from before a count that is reported after it shows as a gain in that count, and as an equal loss in the next.
 //!
 //! Must not know: limits, second persons.
 
@@ -18,11 +19,13 @@ use stockmesh_types::{LogTime, OrderId, Reason, Reject};
 
 /// Longest name of a drawer.
 const MAX_NAME: usize = 16;
+/// Most movements that a drawer remembers. Of more between the start of a count and the next opening, the oldest count twice.
+const MAX_RECENT: usize = 256;
 
 /// The drawer of a till.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct DrawerDocument {
-    /// Cash since the last count; `opened_time_ms` is 0 while the drawer is closed.
+    /// Cash since the last count; `opened_time_ms` is 0 while the drawer is closed, and `counted_time_ms` is that count's.
     #[prost(message, required, tag = "1")]
     pub since: DrawerCounted,
     /// Last count.
@@ -31,6 +34,9 @@ pub struct DrawerDocument {
     /// The last count waits for a second person, and is not in the feed yet.
     #[prost(bool, tag = "3")]
     pub waits: bool,
+    /// The latest movements since the last count and the opening, each with its time as `counted_time_ms`.
+    #[prost(message, repeated, tag = "4")]
+    pub recent: Vec<DrawerCounted>,
 }
 
 /// Checks the name of a drawer.
@@ -51,8 +57,8 @@ pub fn drawer_name(text: &str) -> Result<OrderId, Reject> {
 
 /// Cash that a fact moved.
 enum Cash<'a> {
-    /// Sales, less voided ones.
-    Sold(i64, &'a str),
+    /// Sales, less voided ones, and the customer's time; 0: now.
+    Sold(i64, &'a str, i64),
     /// Refunds.
     Refunded(i64, &'a str),
     /// Beside sales.
@@ -82,7 +88,8 @@ pub fn drawer_for(drawers: Vec<(OrderId, DrawerDocument)>, payment_id: &str, cur
 
 fn sold(sale: &SoldAtCounter, sign: i64) -> Option<(OrderId, Cash<'_>)> {
     let (drawer, minor) = (drawer_of(&sale.sale_id)?, sum_of_kind(&sale.tenders(), TenderKind::Cash));
-    (minor != 0).then(|| (drawer, Cash::Sold(sign * minor, &sale.currency_code)))
+    let time_ms = if sign > 0 { sale.sold_time_ms } else { 0 };
+    (minor != 0).then(|| (drawer, Cash::Sold(sign * minor, &sale.currency_code, time_ms)))
 }
 
 /// Cash that a fact moved, and its drawer.
@@ -123,6 +130,20 @@ pub(crate) fn moved<'f>(
     drawers
 }
 
+/// Adds the movements of `other` to `sums`, or with a `sign` of -1 takes them off.
+fn add(sums: &mut DrawerCounted, other: &DrawerCounted, sign: i64) {
+    for (sum, minor) in [
+        (&mut sums.sales_minor, other.sales_minor),
+        (&mut sums.refunds_minor, other.refunds_minor),
+        (&mut sums.paid_in_minor, other.paid_in_minor),
+        (&mut sums.paid_out_minor, other.paid_out_minor),
+        (&mut sums.orders_in_minor, other.orders_in_minor),
+        (&mut sums.orders_out_minor, other.orders_out_minor),
+    ] {
+        *sum = sum.saturating_add(minor.saturating_mul(sign));
+    }
+}
+
 impl DrawerDocument {
     /// Whether the drawer was opened and not counted since.
     #[must_use]
@@ -142,38 +163,53 @@ impl DrawerDocument {
         }
     }
 
+    /// The cash that had moved by a time.
+    pub(crate) fn until(&self, time_ms: i64) -> DrawerCounted {
+        let mut sums = DrawerCounted { counted_time_ms: time_ms, ..self.since.clone() };
+        self.recent.iter().filter(|one| one.counted_time_ms > time_ms).for_each(|one| add(&mut sums, one, -1));
+        sums
+    }
+
     fn take(&mut self, cash: &Cash<'_>, time: LogTime) {
-        let since = &mut self.since;
-        match cash {
+        let (since, mut one) = (&mut self.since, DrawerCounted { counted_time_ms: time.0, ..DrawerCounted::default() });
+        match *cash {
             // A drawer has one currency: other money lies elsewhere.
-            Cash::Sold(minor, currency) if *currency == since.currency_code => {
-                since.sales_minor = since.sales_minor.saturating_add(*minor);
+            Cash::Sold(_, currency, _) | Cash::Refunded(_, currency) if currency != since.currency_code => return,
+            Cash::Sold(minor, _, time_ms) => {
+                one.sales_minor = minor;
+                one.counted_time_ms = if time_ms > 0 { time_ms.min(time.0) } else { time.0 };
             }
-            Cash::Refunded(minor, currency) if *currency == since.currency_code => {
-                since.refunds_minor = since.refunds_minor.saturating_add(*minor);
-            }
-            Cash::Sold(..) | Cash::Refunded(..) => {}
+            Cash::Refunded(minor, _) => one.refunds_minor = minor,
             Cash::Moved(moved) => {
                 since.drawer.clone_from(&moved.drawer);
                 since.currency_code.clone_from(&moved.currency_code);
                 let minor = moved.amount_minor;
                 if moved.reason() == CashReason::Float {
-                    (since.float_minor, since.opened_time_ms) = (minor, time.0.max(1));
-                } else if minor > 0 {
-                    since.paid_in_minor = since.paid_in_minor.saturating_add(minor);
-                } else {
-                    since.paid_out_minor = since.paid_out_minor.saturating_sub(minor);
+                    let carried = self.recent.drain(..).map(|one| one.expected_minor()).fold(0, i64::saturating_add);
+                    (since.float_minor, since.opened_time_ms) = (minor.saturating_sub(carried), time.0.max(1));
+                    return;
+                }
+                (one.paid_in_minor, one.paid_out_minor) = (minor.max(0), minor.saturating_neg().max(0));
+                if !moved.payment_id.is_empty() {
+                    (one.orders_in_minor, one.orders_out_minor) = (one.paid_in_minor, one.paid_out_minor);
                 }
             }
             Cash::Counted(counted) => {
-                since.float_minor = 0;
-                since.opened_time_ms = 0;
-                since.sales_minor = since.sales_minor.saturating_sub(counted.sales_minor);
-                since.refunds_minor = since.refunds_minor.saturating_sub(counted.refunds_minor);
-                since.paid_in_minor = since.paid_in_minor.saturating_sub(counted.paid_in_minor);
-                since.paid_out_minor = since.paid_out_minor.saturating_sub(counted.paid_out_minor);
-                (self.counted, self.waits) = (Some((*counted).clone()), false);
+                (since.float_minor, since.opened_time_ms, since.counted_time_ms) = (0, 0, counted.counted_time_ms);
+                add(since, counted, -1);
+                self.recent.retain(|one| one.counted_time_ms > counted.counted_time_ms);
+                (self.counted, self.waits) = (Some(counted.clone()), false);
+                return;
             }
+        }
+        add(since, &one, 1);
+        let is_earlier = |count: &&mut DrawerCounted| one.counted_time_ms < count.counted_time_ms;
+        if let Some(waiting) = self.counted.as_mut().filter(|_| self.waits).filter(is_earlier) {
+            add(waiting, &one, 1);
+        }
+        if one.counted_time_ms >= since.counted_time_ms {
+            self.recent.push(one);
+            self.recent.drain(..self.recent.len().saturating_sub(MAX_RECENT));
         }
     }
 }

@@ -1,15 +1,16 @@
-//! Refunds that other nodes give for this node's sales. The sale's document records them, so that its goods are refunded only once, whichever counter
-//! they come back to.
+//! Refunds that other nodes give for this node's sales. The sale's document records them, so that its goods are refunded only once, and no
+//! tender gets back more than it paid, whichever counter they come back to.
 //!
 //! Must not know: facts, people's refund limits.
 
 use prost::Message;
-use stockmesh_proto::convert;
-use stockmesh_proto::feed::v1::{SaleRefund, SaleRefundStep, SaleUnits};
-use stockmesh_types::quantity::positive;
+use stockmesh_proto::convert::money_text;
+use stockmesh_proto::feed::v1::{SaleRefund, SaleRefundStep, SaleUnits, TenderPart};
+use stockmesh_proto::till::money_parts;
 use stockmesh_types::{Reason, Reject};
 
 use super::sale::{RefundElsewhere, SaleDocument};
+use super::tenders::{add, deduct, excess_minor, filled};
 
 /// Limits on the number and bytes of one sale's refunds by other nodes: the sale's document must fit into one value of the store.
 const MAX_ELSEWHERE: usize = 64;
@@ -56,20 +57,38 @@ impl SaleDocument {
             return Err(Reject::new(Reason::TooManyDocuments, message));
         }
         let before = self.refundable_minor();
-        for SaleUnits { stock_key, quantity } in &refund.units {
-            let stock_key = convert::stock_key(stock_key, "stock_key")?;
-            let taken = self.take_back(&stock_key, positive(*quantity, "quantity")?);
-            taken.map_err(|reject| self.told_where(reject))?;
-        }
+        self.take_all_back(&refund.units).map_err(|reject| self.told_where(reject))?;
         let minor = self.refundable_minor() - before;
         if minor <= 0 {
             let message = "nothing is left of what was paid for these goods";
             return Err(self.told_where(Reject::new(Reason::RefundExceedsCharge, message)));
         }
         self.refunded_minor += minor;
+        let tenders = if refund.step() == SaleRefundStep::Paid { Vec::new() } else { self.set_aside(refund, minor)? };
         let SaleRefund { node, refund_id, units, .. } = refund.clone();
-        self.elsewhere.push(RefundElsewhere { node, refund_id, units, minor });
+        self.elsewhere.push(RefundElsewhere { node, refund_id, units, minor, tenders });
         Ok(minor)
+    }
+
+    /// Sets aside the cash and card amounts that a refund of `minor` asks for, so that no other counter pays them out meanwhile.
+    fn set_aside(&mut self, refund: &SaleRefund, minor: i64) -> Result<Vec<TenderPart>, Reject> {
+        if self.details.is_none() || refund.tenders_may_differ {
+            return Ok(Vec::new());
+        }
+        let tenders = money_parts(&filled(&refund.tenders, &self.refundable, minor));
+        let excess = excess_minor(&tenders, &self.refundable);
+        if excess > 0 {
+            let excess = money_text(excess, &self.currency_code);
+            let message =
+                format!("{excess} of this was not paid that way, or has gone back already: begin the return again");
+            return Err(self.told_where(Reject::new(Reason::RefundTenderDiffers, message)));
+        }
+        tenders.iter().for_each(|part| deduct(&mut self.refundable, part));
+        Ok(tenders)
+    }
+
+    fn release(&mut self, tenders: &[TenderPart]) {
+        tenders.iter().for_each(|part| add(&mut self.refundable, part, part.amount_minor));
     }
 
     /// Adds to a reject where the goods were returned before.
@@ -85,11 +104,12 @@ impl SaleDocument {
     /// Forgets a refund that another node abandoned. Its goods may be returned again.
     pub fn give_up(&mut self, refund: &SaleRefund) {
         let Some(at) = self.place_of(refund) else { return };
-        let RefundElsewhere { units, minor, .. } = self.elsewhere.remove(at);
+        let RefundElsewhere { units, minor, tenders, .. } = self.elsewhere.remove(at);
         self.refunded_minor -= minor;
-        for SaleUnits { stock_key, quantity } in units {
+        self.release(&tenders);
+        for SaleUnits { stock_key, quantity, sale_line } in units {
             let mut left = quantity;
-            for line in self.dearest_first(&stock_key).into_iter().rev() {
+            for line in self.dearest_first(&stock_key, sale_line).into_iter().rev() {
                 let here = left.min(line.returned);
                 line.returned -= here;
                 left -= here;
@@ -98,8 +118,8 @@ impl SaleDocument {
         self.returned = self.lines.iter().any(|line| line.returned > 0);
     }
 
-    /// Records a refund that another node paid, with or without an answer. Returns the amount overpaid, minor units. After an error, drop the
-    /// document.
+    /// Records a refund that another node paid, with or without an answer. Returns the amount overpaid, for the goods or else in a
+    /// tender, minor units. After an error, drop the document.
     ///
     /// # Errors
     /// The refusals of [`Self::grant`].
@@ -114,8 +134,13 @@ impl SaleDocument {
             // Less than the price may have been asked for: the rest is still due.
             self.elsewhere[at].minor = paid;
             self.refunded_minor += paid - due;
+            let set_aside = std::mem::take(&mut self.elsewhere[at].tenders);
+            self.release(&set_aside);
         }
-        Ok(refund.amount_minor - paid)
+        let is_bound = self.details.is_some() && !refund.tenders_may_differ;
+        let in_tenders = if is_bound { excess_minor(&refund.tenders, &self.refundable) } else { 0 };
+        refund.tenders.iter().for_each(|part| deduct(&mut self.refundable, part));
+        Ok((refund.amount_minor - paid).max(in_tenders))
     }
 }
 
@@ -143,7 +168,7 @@ mod tests {
     }
 
     fn refund(id: &str, quantity: i64, amount_minor: i64) -> SaleRefund {
-        let units = vec![SaleUnits { stock_key: key(), quantity }];
+        let units = vec![SaleUnits { stock_key: key(), quantity, sale_line: 0 }];
         SaleRefund { refund_id: id.into(), node: "store-2".into(), units, amount_minor, ..SaleRefund::default() }
     }
 

@@ -84,7 +84,11 @@ impl CounterRefund {
     /// The goods, in the form sent to other nodes.
     #[must_use]
     pub fn units(&self) -> Vec<SaleUnits> {
-        let units = |line: &CounterReturnLine| SaleUnits { stock_key: line.stock_key.clone(), quantity: line.quantity };
+        let units = |line: &CounterReturnLine| SaleUnits {
+            stock_key: line.stock_key.clone(),
+            quantity: line.quantity,
+            sale_line: line.sale_line,
+        };
         self.lines.iter().map(units).collect()
     }
 }

@@ -9,11 +9,13 @@ use sha2::{Digest, Sha256};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;
 use stockmesh_proto::feed::v1::{
-    CounterSaleLine, LinePromotion, SaleDetails, SaleUnits, SoldAtCounter, TenderKind, TenderPart,
+    CounterRefundPaid, CounterSaleLine, LinePromotion, SaleDetails, SaleUnits, SoldAtCounter, TenderKind, TenderPart,
 };
 use stockmesh_proto::till::paid_minor;
 use stockmesh_types::quantity::positive;
 use stockmesh_types::{Charge, Quantity, Reason, Reject, StockKey, share};
+
+use super::tenders::{deduct, in_refund_order};
 
 /// Longest record of a sale: it must fit into one value of the store.
 const MAX_SALE_BYTES: usize = 64 * 1024;
@@ -89,6 +91,9 @@ pub struct SoldLine {
     /// Promotions within its discount.
     #[prost(message, repeated, tag = "8")]
     pub promotions: Vec<LinePromotion>,
+    /// Name of the bundle that it is a part of; empty: none.
+    #[prost(string, tag = "9")]
+    pub bundle: String,
 }
 
 impl SoldLine {
@@ -126,12 +131,13 @@ impl SoldLine {
     }
 }
 
-/// Hash that distinguishes till documents under the same number. It omits the time, because tills resend a document later. It omits lots and bins,
-/// because the node adds them.
+/// Hash that distinguishes till documents under the same number. It omits the time, because tills resend a document later. It omits lots, bins and
+/// bundles, because the node adds them.
 #[must_use]
 pub fn sale_content(fact: &SoldAtCounter) -> Vec<u8> {
     let mut said = SoldAtCounter { sold_time_ms: 0, ..fact.clone() };
     for line in &mut said.lines {
+        line.bundle.clear();
         let serials: Vec<String> = line.units.drain(..).flat_map(|group| group.serials).collect();
         if !serials.is_empty() {
             line.units.push(common::UnitGroup { serials, ..common::UnitGroup::default() });
@@ -157,6 +163,7 @@ impl SaleDocument {
             units: line.units.clone(),
             price: line.price.clone().filter(|_| fact.details.is_some() || !line.promotions.is_empty()),
             promotions: line.promotions.clone(),
+            bundle: line.bundle.clone(),
             ..SoldLine::default()
         };
         let mut document = Self {
@@ -177,12 +184,13 @@ impl SaleDocument {
     /// The sale as it was booked; `None` for a sale without details.
     #[must_use]
     pub fn fact(&self, sale_id: &str) -> Option<SoldAtCounter> {
-        let line = |SoldLine { stock_key, quantity, price, units, promotions, .. }| CounterSaleLine {
+        let line = |SoldLine { stock_key, quantity, price, units, promotions, bundle, .. }| CounterSaleLine {
             stock_key,
             quantity,
             price,
             units,
             promotions,
+            bundle,
         };
         Some(SoldAtCounter {
             details: Some(self.details.clone()?),
@@ -210,12 +218,12 @@ impl SaleDocument {
         !self.lines.is_empty() || self.details.is_some()
     }
 
-    /// Records returned units. Lines of the same goods can't be told apart, so the most expensive line is used first.
+    /// Records returned units of a line, from 1. With line 0, the most expensive line of the goods is used first.
     ///
     /// # Errors
     /// [`Reason::ExceedsReturnable`].
-    pub fn take_back(&mut self, stock_key: &StockKey, quantity: Quantity) -> Result<(), Reject> {
-        let lines = self.dearest_first(&Some(stock_key.into()));
+    pub fn take_back(&mut self, stock_key: &StockKey, line: u32, quantity: Quantity) -> Result<(), Reject> {
+        let lines = self.dearest_first(&Some(stock_key.into()), line);
         let sold: Quantity = lines.iter().map(|line| line.quantity).sum();
         let back: Quantity = lines.iter().map(|line| line.returned).sum();
         if quantity > sold - back {
@@ -233,9 +241,11 @@ impl SaleDocument {
         Ok(())
     }
 
-    /// Lines of a stock key, in the order in which returns use them.
-    pub(crate) fn dearest_first(&mut self, stock_key: &Option<common::StockKey>) -> Vec<&mut SoldLine> {
-        let mut lines: Vec<&mut SoldLine> = self.lines.iter_mut().filter(|line| line.stock_key == *stock_key).collect();
+    /// The named line, or for 0 all lines of a stock key, in the order in which returns use them.
+    pub(crate) fn dearest_first(&mut self, stock_key: &Option<common::StockKey>, named: u32) -> Vec<&mut SoldLine> {
+        let fitting =
+            (1..).zip(&mut self.lines).filter(|(n, line)| line.stock_key == *stock_key && [0, *n].contains(&named));
+        let mut lines: Vec<&mut SoldLine> = fitting.map(|(_, line)| line).collect();
         lines.sort_by(|a, b| {
             let each = |of: &SoldLine, other: &SoldLine| i128::from(of.paid_minor) * i128::from(other.quantity);
             each(b, a).cmp(&each(a, b))
@@ -249,12 +259,12 @@ impl SaleDocument {
     /// [`Reason::ExceedsReturnable`], [`Reason::RefundExceedsCharge`], and a reject for an invalid line.
     pub fn allow(&mut self, units: &[SaleUnits], minor: i64) -> Result<(), Reject> {
         let (mut goods, mut most) = (BTreeMap::<StockKey, Quantity>::new(), Vec::new());
-        for SaleUnits { stock_key, quantity } in units {
+        for SaleUnits { stock_key, quantity, sale_line: _ } in units {
             *goods.entry(convert::stock_key(stock_key, "stock_key")?).or_default() += positive(*quantity, "quantity")?;
         }
         for (stock_key, quantity) in &goods {
             let mut left = *quantity;
-            for line in self.dearest_first(&Some(stock_key.into())) {
+            for line in self.dearest_first(&Some(stock_key.into()), 0) {
                 let here = left.min(line.quantity - line.returned);
                 most.push(line.allowable_minor(here));
                 left -= here;
@@ -272,12 +282,42 @@ impl SaleDocument {
         }
         let (mut at, mut most) = (0, most.into_iter());
         for stock_key in goods.keys() {
-            for (line, part) in self.dearest_first(&Some(stock_key.into())).into_iter().zip(&mut most) {
+            for (line, part) in self.dearest_first(&Some(stock_key.into()), 0).into_iter().zip(&mut most) {
                 line.allowed_minor += share(minor, at, at + part, whole);
                 at += part;
             }
         }
         Ok(())
+    }
+
+    /// A sale as another site sees it, from its fact and its paid refunds. A refund that does not fit is left out.
+    #[must_use]
+    pub fn replayed(fact: &SoldAtCounter, refunds: &[CounterRefundPaid]) -> Self {
+        let mut sale = Self { refundable: in_refund_order(&fact.tenders()), ..Self::sold(fact) };
+        for refund in refunds {
+            let mut next = sale.clone();
+            let applied = if refund.return_ids.is_empty() {
+                next.allow(&refund.units, refund.amount_minor)
+            } else {
+                next.refunded_minor += refund.amount_minor + refund.fee_minor;
+                next.take_all_back(&refund.units)
+            };
+            if applied.is_ok() {
+                refund.tenders().iter().for_each(|part| deduct(&mut next.refundable, part));
+                sale = next;
+            }
+        }
+        sale
+    }
+
+    /// As [`Self::take_back`], for several goods. After an error, drop the document.
+    ///
+    /// # Errors
+    /// Also a reject for invalid units.
+    pub fn take_all_back(&mut self, units: &[SaleUnits]) -> Result<(), Reject> {
+        units.iter().try_for_each(|SaleUnits { stock_key, quantity, sale_line }| {
+            self.take_back(&convert::stock_key(stock_key, "stock_key")?, *sale_line, positive(*quantity, "quantity")?)
+        })
     }
 
     /// Paid back for goods that the customer keeps, minor units.
@@ -295,7 +335,7 @@ impl SaleDocument {
 }
 
 /// A refund that another node gives, or has paid.
-#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[derive(Clone, PartialEq, prost::Message)]
 pub struct RefundElsewhere {
     /// Node.
     #[prost(string, tag = "1")]
@@ -309,6 +349,9 @@ pub struct RefundElsewhere {
     /// Part of the paid price that the refund uses up, minor units.
     #[prost(int64, tag = "4")]
     pub minor: i64,
+    /// Money of the sale's tenders that is set aside for it, until it is paid.
+    #[prost(message, repeated, tag = "5")]
+    pub tenders: Vec<TenderPart>,
 }
 
 #[cfg(test)]

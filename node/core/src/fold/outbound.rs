@@ -119,7 +119,7 @@ impl<B: Base> Fold<B> {
         }
         let sale_id = OrderId::new(&fact.sale_id)?;
         if let Some(Document::Sale(mut sale)) = self.known(DocumentKind::Sale, &sale_id) {
-            sale.take_back(stock_key, fact.quantity)?;
+            sale.take_back(stock_key, fact.line, fact.quantity)?;
             self.documents.insert((DocumentKind::Sale, sale_id), Document::Sale(sale));
         }
         Ok(())

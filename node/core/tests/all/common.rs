@@ -253,6 +253,7 @@ pub fn sale(id: &str, lines: &[(&str, Quantity)]) -> Command {
         price: common::LinePrice { sales_minor: 500, ..Default::default() },
         units: Vec::new(),
         promotions: Vec::new(),
+        bundle: String::new(),
     };
     Command::Sell(Sell::plain(CounterSale {
         sale_id: doc(id),

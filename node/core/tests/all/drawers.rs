@@ -34,6 +34,7 @@ fn count(drawer: &str, minor: i64) -> Command {
         drawer: doc(drawer),
         counted: euros(minor),
         pieces: Vec::new(),
+        begun_ms: 0,
     })
 }
 
@@ -56,6 +57,15 @@ fn drawers(node: &TestNode) -> Vec<(String, DrawerDocument)> {
     found.into_iter().map(|(name, drawer)| (name.to_string(), drawer)).collect()
 }
 
+/// The texts of the exceptions about cash.
+fn differences(node: &TestNode) -> Vec<String> {
+    let text = |fact: &Fact| match fact {
+        Fact::ExceptionRaised(raised) if raised.document_kind == "drawer_count" => Some(raised.description.clone()),
+        _ => None,
+    };
+    node.facts().into_iter().filter_map(text).collect()
+}
+
 /// A store with 50 units; each is sold for 5.00.
 fn store() -> TestNode {
     let mut node = TestNode::new(GrantPolicy { floor: 99, walk_in_reserve: 0 });
@@ -76,6 +86,7 @@ fn give_back(node: &mut TestNode, id: &str, sale: &str) {
         quantity: 1,
         disposition: Some(Disposition::Resale),
         units: Vec::new(),
+        sale_line: 0,
     };
     node.ask(Command::ReturnAtCounter(ReturnAtCounter {
         return_id: doc(id),
@@ -125,9 +136,11 @@ fn a_day_of_a_drawer_ends_with_its_difference() {
     assert_eq!(signed.counted.unwrap().signed_by.unwrap().id, "mona");
     assert_eq!(node.reason(sign()), Some(Reason::DrawerNotPending));
 
-    // A sale that a till reports after the count belongs to the next one.
+    assert_eq!(differences(&node), ["Till 1 was 6.00 EUR short, counted by ann and signed by mona"]);
+
+    // A sale after the count belongs to the next one. Its cash is counted with the float.
     sell(&mut node, "till-1.4", Tender::Cash);
-    node.ask(cash("till-1", 10_000, CashReason::Float)).unwrap();
+    node.ask(cash("till-1", 10_500, CashReason::Float)).unwrap();
     let counted = seen(node.ask(count("till-1", 10_500)).unwrap()).counted.unwrap();
     assert_eq!((counted.sales_minor, counted.refunds_minor, counted.difference_minor()), (500, 0, 0));
     let told = node.facts().into_iter().filter(|fact| matches!(fact, Fact::DrawerCounted(_))).count();
@@ -142,6 +155,26 @@ fn a_count_that_waits_may_be_made_again() {
     sell(&mut node, "till-1.1", Tender::Cash);
     let again = seen(node.ask(count("till-1", 10_500)).unwrap());
     assert_eq!((again.waits, again.counted.unwrap().difference_minor()), (false, 0));
+}
+
+#[test]
+fn cash_that_is_taken_during_a_count_belongs_to_the_next() {
+    let mut node = store();
+    node.ask(cash("till-1", 10_000, CashReason::Float)).unwrap();
+    sell(&mut node, "till-1.before", Tender::Cash);
+    node.now += 60_000;
+    let Command::CountDrawer(counted) = count("till-1", 10_500) else { panic!("no count") };
+    let begun = Command::CountDrawer(CountDrawer { begun_ms: node.now, ..counted });
+    node.now += 60_000;
+    sell(&mut node, "till-1.during", Tender::Cash);
+    node.now += 60_000;
+    let first = seen(node.ask(begun).unwrap()).counted.unwrap();
+    node.now += 60_000;
+    sell(&mut node, "till-1.after", Tender::Cash);
+    node.ask(cash("till-1", 11_000, CashReason::Float)).unwrap();
+    let next = seen(node.ask(count("till-1", 11_000)).unwrap()).counted.unwrap();
+    let sums = [first, next].map(|one| (one.float_minor, one.sales_minor, one.difference_minor()));
+    assert_eq!((sums, differences(&node)), ([(10_000, 500, 0), (10_000, 1_000, 0)], vec![]));
 }
 
 #[test]
@@ -184,7 +217,7 @@ fn a_drawer_expects_the_cash_of_orders() {
     for (payment_id, minor) in [("p-1", 3_600), ("till-3.p-2", 1_000), ("till-3.p-2", -400), ("till-1.p-3", 50)] {
         expect(&mut node, payment_id, minor);
     }
-    node.ask(cash("till-1", 8_000, CashReason::Float)).unwrap();
+    node.ask(cash("till-1", 8_050, CashReason::Float)).unwrap();
     for (drawer, minor) in [("till-1", 8_050), ("till-2", 11_600), ("till-3", 8_600)] {
         let counted = seen(node.ask(count(drawer, minor)).unwrap()).counted.unwrap();
         assert_eq!(counted.difference_minor(), 0, "{drawer}");

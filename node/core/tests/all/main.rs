@@ -16,3 +16,4 @@ mod site;
 mod store_day;
 mod tenders;
 mod timed_counts;
+mod two_stores;

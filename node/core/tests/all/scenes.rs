@@ -130,7 +130,7 @@ pub fn counter_return(id: &str, sale: &str, quantity: Quantity, disposition: Opt
         return_id: doc(id),
         sale_id: doc(sale),
         sale_node: NodeId::new("dc-1").unwrap(),
-        lines: vec![CounterReturnLine { stock_key: key("A"), quantity, disposition, units: Vec::new() }],
+        lines: vec![CounterReturnLine { stock_key: key("A"), quantity, disposition, units: Vec::new(), sale_line: 0 }],
         refund: Some((euros(500), wire::Tender::Cash)),
         terms: CounterTerms::default(),
     })

@@ -73,6 +73,7 @@ fn back(id: &str, of: (&str, &str), item: &str, units: Vec<UnitGroup>, refund: i
             quantity: UnitGroup::total(&units),
             disposition: Some(Disposition::Resale),
             units: UnitGroup::to_wire(&units),
+            sale_line: 0,
         }],
         refund: (refund > 0).then(|| (euros(refund), wire::Tender::Cash)),
         terms: CounterTerms::default(),

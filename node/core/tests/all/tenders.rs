@@ -53,7 +53,7 @@ fn parts(tenders: Tenders<'_>) -> Vec<TenderPart> {
 
 fn line(item: &str, quantity: i64, sales_minor: i64, discount_minor: i64) -> SaleLine {
     let price = LinePrice { sales_minor, discount_minor, ..LinePrice::default() };
-    SaleLine { stock_key: key(item), quantity, price, units: Vec::new(), promotions: Vec::new() }
+    SaleLine { stock_key: key(item), quantity, price, units: Vec::new(), promotions: Vec::new(), bundle: String::new() }
 }
 
 fn paid(id: &str, lines: Vec<SaleLine>, tenders: Tenders<'_>) -> CounterSale {
@@ -84,7 +84,8 @@ fn refund(
     (item, quantity): (&str, i64),
     terms: CounterTerms,
 ) -> Result<Vec<(TenderKind, i64)>, Reason> {
-    let lines = vec![CounterReturnLine { stock_key: key(item), quantity, disposition: None, units: Vec::new() }];
+    let lines =
+        vec![CounterReturnLine { stock_key: key(item), quantity, disposition: None, units: Vec::new(), sale_line: 0 }];
     let back = ReturnAtCounter {
         return_id: doc(id),
         sale_id: doc(sale),

@@ -32,6 +32,7 @@ pub(super) async fn take_back(back: CounterReturnArgs, call: &CallFlags) -> Resu
         quantity: line.units(),
         disposition: disposition.map_or(0, crate::cli::args::DispositionArg::wire),
         units: units.of_line(&line),
+        sale_line: 0,
     };
     let lines = client.find_lines(lines).await?.into_iter().map(line).collect();
     units.finish()?;
@@ -52,6 +53,7 @@ pub(super) async fn take_back(back: CounterReturnArgs, call: &CallFlags) -> Resu
         cashier,
         has_happened: false,
         details: None,
+        known_price: None,
     };
     let done = ask!(client.cluster, counter_service_client::CounterServiceClient, return_at_counter, request)?;
     if !done.exception_id.is_empty() {

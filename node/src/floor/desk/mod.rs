@@ -1,4 +1,4 @@
-//! The counter's work that needs the desk: customers, orders for them, and payments for orders. None of it is stored or queued here.
+//! The counter's work that needs the desk: customers, their purchases, orders for them, and payments for orders. None of it is stored or queued here.
 //!
 //! Must not know: how orders are priced or sourced.
 
@@ -17,7 +17,8 @@ use maud::{Markup, html};
 use serde_json::json;
 use stockmesh_proto::desk::v1::site_counter_service_client::SiteCounterServiceClient;
 use stockmesh_proto::desk::v1::{
-    AddCounterCustomerRequest, Cashier, CounterCustomer, CustomerDetails, ListCounterCustomersRequest,
+    AddCounterCustomerRequest, Cashier, CounterCustomer, CustomerDetails, FindPurchasesRequest, GetAmountDueRequest,
+    ListCounterCustomersRequest, Purchase,
 };
 use stockmesh_service::Cluster;
 use stockmesh_service::status::{explain, reject_of};
@@ -33,7 +34,7 @@ use super::{Floor, query};
 /// Deadline of a look-up. After 3 seconds a device takes the node itself for unreachable.
 pub(super) const QUICK: Duration = Duration::from_millis(2_500);
 /// Deadline of a change.
-const SLOW: Duration = Duration::from_secs(10);
+pub(super) const SLOW: Duration = Duration::from_secs(10);
 
 /// Calls a method of the desk: `ask!(floor.desk, QUICK, get_amount_due, request)`.
 macro_rules! ask {
@@ -83,6 +84,20 @@ async fn customers(floor: &Floor, person: &Person, query: &str, id: &str) -> Res
     let request = ListCounterCustomersRequest { cashier: cashier(floor, person)?, query, customer_id };
     let found = ask!(floor.desk, QUICK, list_counter_customers, request);
     Ok(found.map_err(if_silent(person.texts.receipts.offline))?.customers)
+}
+
+/// Receipts of any site and orders, by a receipt's code or number, or by their customer. There are none while the desk is silent.
+pub(super) async fn purchases(floor: &Floor, person: &Person, query: &str) -> Vec<Purchase> {
+    let Ok(cashier) = cashier(floor, person) else { return Vec::new() };
+    let found = ask!(floor.desk, QUICK, find_purchases, FindPurchasesRequest { cashier, query: query.to_owned() });
+    found.map(|found| found.purchases).unwrap_or_default()
+}
+
+/// Whether the desk says that an order has nothing to pay.
+pub(super) async fn is_paid(floor: &Floor, person: &Person, order_id: &str) -> bool {
+    let Ok(cashier) = cashier(floor, person) else { return false };
+    let request = GetAmountDueRequest { cashier, order_id: order_id.to_owned(), payment_id: String::new() };
+    ask!(floor.desk, QUICK, get_amount_due, request).is_ok_and(|found| found.due.unwrap_or_default().minor == 0)
 }
 
 async fn add_customer(floor: &Floor, person: &Person, form: &Form) -> Result<CounterCustomer, Reject> {

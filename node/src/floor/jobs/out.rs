@@ -105,10 +105,14 @@ fn walk_lines(
     Ok(lines)
 }
 
+fn check_not_held(view: &View<'_>, t: &Texts, order: &OrderId) -> Result<(), Reject> {
+    if is_held(view, order) { Err(Reject::new(Reason::OnHold, t.warehouse.order_is_held)) } else { Ok(()) }
+}
+
 /// Goods to take from the shelves, in the order of the walk. `loads`: the trolleys in use.
 ///
 /// # Errors
-/// [`Reason::UnknownOrder`], [`Reason::UnknownWave`].
+/// [`Reason::UnknownOrder`], [`Reason::UnknownWave`], [`Reason::OnHold`].
 pub fn pick(view: &View<'_>, t: &Texts, walk: &Walk, loads: &[Load]) -> Result<Job, Reject> {
     let batch = loads.iter().map(|load| &load.batch).find(|batch| match walk {
         Walk::Order(order) => batch.slot(order.as_str()).is_some(),
@@ -130,6 +134,7 @@ pub fn pick(view: &View<'_>, t: &Texts, walk: &Walk, loads: &[Load]) -> Result<J
     let (url, title, next, then) = match (walk, batch) {
         (Walk::Order(order), _) => {
             view.state.work_of_order(order, view.archive)?;
+            check_not_held(view, t, order)?;
             orders.insert(order.to_string());
             let fetched = work.iter().any(|(_, work)| work.handling.is_fetched());
             let next = if fetched { format!("/set-aside?order={order}") } else { format!("/pack?order={order}") };
@@ -172,7 +177,7 @@ pub fn pick(view: &View<'_>, t: &Texts, walk: &Walk, loads: &[Load]) -> Result<J
 /// Goods for the parcel of an order. From a tote, only picked units are packed.
 ///
 /// # Errors
-/// [`Reason::UnknownOrder`]; [`Reason::ExceedsAllocation`] when the order has no units left.
+/// [`Reason::UnknownOrder`], [`Reason::OnHold`]; [`Reason::ExceedsAllocation`] when the order has no units left.
 pub fn pack(
     view: &View<'_>,
     t: &Texts,
@@ -186,6 +191,7 @@ pub fn pack(
         let message = format!("nothing of {} is left to send", t.order(order.as_str()));
         return Err(Reject::new(Reason::ExceedsAllocation, message));
     }
+    check_not_held(view, t, order)?;
     let slot = loads.iter().find_map(|load| Some((&load.batch, load.batch.slot(order.as_str())?)));
     let unpicked = |work: &Allocation| if slot.is_some() { work.to_pick() } else { 0 };
     let line = |(id, work): &(AllocationId, Allocation)| {

@@ -1,11 +1,11 @@
-//! An entry of the till's journal: one sale, return, void or payment, made from the fact that booked it.
+//! An entry of the till's journal: one sale, return, void, payment or drawer count, made from the fact that booked it.
 //!
 //! Must not know: how entries are stored or shown.
 
 use stockmesh_proto::common::v1::{LinePrice, TaxLine, Tender};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    CounterSaleLine, EntryBody, GiftCardLoad, SaleUnits, SoldAtCounter, TenderKind, TenderPart,
+    CounterSaleLine, DrawerCounted, EntryBody, GiftCardLoad, SaleUnits, SoldAtCounter, TenderKind, TenderPart,
 };
 pub(super) use stockmesh_proto::till::parse_receipt_number as parse_number;
 pub use stockmesh_proto::till::receipt_number as number_of;
@@ -24,6 +24,8 @@ pub(in crate::floor) enum Kind {
     Payment = 3,
     /// Money for an order that entered or left a till. It has no receipt of its own.
     OrderMoney = 4,
+    /// A drawer's count, for the day's report.
+    Count = 5,
 }
 
 /// Amounts are positive as in the facts; [`Entry::sign`] gives their direction.
@@ -68,6 +70,16 @@ pub(in crate::floor) struct Entry {
     /// The returned goods were sold at another site.
     #[prost(bool, tag = "16")]
     pub sold_elsewhere: bool,
+    /// For each line of a return, its line in the sale, from 1; 0 or missing: the dearest.
+    #[prost(uint32, repeated, tag = "17")]
+    pub sale_lines: Vec<u32>,
+    #[prost(message, optional, tag = "18")]
+    pub count: Option<DrawerCounted>,
+    /// Of a payment's order, ISO 8601; may be empty.
+    #[prost(string, tag = "19")]
+    pub promised_date: String,
+    #[prost(bool, tag = "20")]
+    pub is_pickup: bool,
 }
 
 pub(super) fn charge(line: &CounterSaleLine) -> Charge {
@@ -129,6 +141,7 @@ impl Entry {
                     person: asker.map_or(&base.person, |asker| &asker.id).clone(),
                     currency: paid.currency_code.clone(),
                     lines: paid.units.iter().map(line).collect(),
+                    sale_lines: paid.units.iter().map(|units| units.sale_line).collect(),
                     tenders: paid.tenders(),
                     fee_minor: paid.fee_minor,
                     kept: paid.return_ids.is_empty(),
@@ -137,14 +150,25 @@ impl Entry {
                 }
             }
             Fact::RefundPaidOffline(paid) => {
-                let is_card = paid.tender() == Tender::Card;
-                let kind = if is_card { TenderKind::Card } else { TenderKind::Cash };
+                let kind = match paid.tender() {
+                    Tender::Card => TenderKind::Card,
+                    Tender::Split => TenderKind::Exchange,
+                    Tender::Cash | Tender::Unspecified => TenderKind::Cash,
+                };
                 base.order_money(paid.refund_id.clone(), &paid.currency_code, TenderPart::new(kind, -paid.amount_minor))
             }
             Fact::CashMoved(moved) if !moved.payment_id.is_empty() => {
                 let id = format!("{}.{}", moved.drawer, moved.movement_id);
                 base.order_money(id, &moved.currency_code, TenderPart::new(TenderKind::Cash, moved.amount_minor))
             }
+            Fact::DrawerCounted(count) => Self {
+                kind: Kind::Count.into(),
+                id: format!("{}.{}", count.drawer, count.count_id),
+                time_ms: count.counted_time_ms,
+                currency: count.currency_code.clone(),
+                count: Some(count.clone()),
+                ..base
+            },
             _ => return None,
         })
     }
@@ -166,16 +190,19 @@ impl Entry {
         }
     }
 
-    /// Gives returned goods their share of the sale's prices and taxes by finance's rule: the dearest units come back first.
+    /// Gives returned goods their share of the sale's prices and taxes by finance's rule: those of their line, or else the dearest.
     pub fn price_return(&mut self, sale: &Self, earlier: &[Self]) {
-        let mut sold: Vec<(&CounterSaleLine, i64)> = sale.lines.iter().map(|line| (line, 0)).collect();
+        let mut sold: Vec<(&CounterSaleLine, u32, i64)> =
+            sale.lines.iter().zip(1..).map(|(line, n)| (line, n, 0)).collect();
         let each = |of: &CounterSaleLine, other: &CounterSaleLine| {
             i128::from(charge(of).owed_minor()) * i128::from(other.quantity)
         };
-        sold.sort_by(|(a, _), (b, _)| each(b, a).cmp(&each(a, b)));
-        let mut take = |back: &CounterSaleLine| {
+        sold.sort_by(|(a, ..), (b, ..)| each(b, a).cmp(&each(a, b)));
+        let mut take = |(back, named): (&CounterSaleLine, u32)| {
             let (mut left, mut parts) = (back.quantity, Vec::new());
-            for (line, returned) in sold.iter_mut().filter(|(line, _)| line.stock_key == back.stock_key) {
+            for (line, _, returned) in
+                sold.iter_mut().filter(|(line, n, _)| line.stock_key == back.stock_key && [0, *n].contains(&named))
+            {
                 let quantity = left.min(line.quantity - *returned);
                 if quantity > 0 {
                     let part = charge(line).part(*returned, *returned + quantity, line.quantity).net();
@@ -188,13 +215,14 @@ impl Entry {
             parts.extend((left > 0).then(|| CounterSaleLine { quantity: left, ..back.clone() }));
             parts
         };
-        for line in earlier.iter().filter(|one| !one.kept && !one.sold_elsewhere).flat_map(|one| &one.lines) {
+        for line in earlier.iter().filter(|one| !one.kept && !one.sold_elsewhere).flat_map(Self::numbered_lines) {
             take(line);
         }
-        let named = self.lines.iter().zip(&self.names);
-        let priced: Vec<_> =
-            named.flat_map(|(line, name)| take(line).into_iter().map(move |part| (part, name.clone()))).collect();
-        (self.lines, self.names) = priced.into_iter().unzip();
+        let named = self.numbered_lines().zip(&self.names);
+        let priced: Vec<_> = named
+            .flat_map(|(line, name)| take(line).into_iter().map(move |part| (part, name.clone(), line.1)))
+            .collect();
+        (self.lines, self.names, self.sale_lines) = priced.into_iter().collect();
 
         let whole: i64 = self.lines.iter().map(|line| charge(line).owed_minor().max(0)).sum();
         let spread_minor = if self.kept { self.total_minor() } else { self.fee_minor };
@@ -212,6 +240,10 @@ impl Entry {
                 card.sealed.clear();
             }
         }
+    }
+
+    fn numbered_lines(&self) -> impl Iterator<Item = (&CounterSaleLine, u32)> {
+        self.lines.iter().zip(self.sale_lines.iter().copied().chain(std::iter::repeat(0)))
     }
 
     /// The id that the entries of one receipt share.
@@ -239,6 +271,11 @@ impl Entry {
     /// The total without gift cards that were sold.
     pub fn goods_minor(&self) -> i64 {
         self.total_minor() - self.loads.iter().map(|load| load.amount_minor).sum::<i64>()
+    }
+
+    /// Goods of an order came back, and their price pays for a sale.
+    pub fn is_order_exchange(&self) -> bool {
+        self.kind() == Kind::OrderMoney && self.tenders.iter().any(|tender| tender.kind() == TenderKind::Exchange)
     }
 
     pub fn has_cash(&self) -> bool {

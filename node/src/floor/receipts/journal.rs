@@ -1,5 +1,6 @@
 //! The till's journal: a file that indexes the node's own facts by receipt, number and day. It follows the feed, and stores its cursor with each
-//! batch. The file also holds the devices' number series, the printers, and receipts that wait to be mailed.
+//! batch. The file also holds the devices' number series, the tills with their printers, attempts at card readers, and receipts that wait
+//! to be mailed.
 //!
 //! Must not know: layouts, pages.
 
@@ -12,6 +13,8 @@ use stockmesh_proto::feed::v1::{CounterSaleLine, EntryBody};
 use stockmesh_types::{NodeId, Reason, Reject};
 
 use super::entry::{Entry, Kind, charge, parse_number};
+use crate::floor::till::attempts;
+use crate::floor::till::setup::{self, Setup};
 use crate::floor::{Floor, refunds};
 use crate::items::{SiteItems, full_name};
 use crate::writer::View;
@@ -55,6 +58,8 @@ CREATE TABLE mail (id TEXT PRIMARY KEY, queued_ms INTEGER NOT NULL, due_ms INTEG
 pub(in crate::floor) struct Journal {
     file: Arc<Mutex<Connection>>,
     following: Arc<tokio::sync::Mutex<()>>,
+    /// As the file has it.
+    setup: Arc<Mutex<Arc<Setup>>>,
 }
 
 /// Entries that match the end of a query: `WHERE …`.
@@ -64,7 +69,7 @@ pub(super) fn select(connection: &Connection, clause: &str, values: impl Params)
     rows.collect()
 }
 
-pub(super) fn decoded<M: Message + Default>(bytes: &[u8]) -> rusqlite::Result<M> {
+pub(in crate::floor) fn decoded<M: Message + Default>(bytes: &[u8]) -> rusqlite::Result<M> {
     M::decode(bytes)
         .map_err(|error| rusqlite::Error::FromSqlConversionFailure(0, rusqlite::types::Type::Blob, error.into()))
 }
@@ -156,8 +161,28 @@ pub fn skip_series(journal: &Path, skipped: i64) -> rusqlite::Result<()> {
 
 impl Journal {
     pub fn open(path: &Path) -> anyhow::Result<Self> {
-        let file = Arc::new(Mutex::new(side_file::open::<anyhow::Error>(path, &KIND)?));
-        Ok(Self { file, following: Arc::default() })
+        let file = side_file::open::<anyhow::Error>(path, &KIND)?;
+        // Another format would make an earlier release replace the file.
+        file.execute_batch(&[setup::TABLES, attempts::TABLES].concat())?;
+        let setup = Arc::new(Mutex::new(Arc::new(Setup::load(&file)?)));
+        Ok(Self { file: Arc::new(Mutex::new(file)), following: Arc::default(), setup })
+    }
+
+    pub fn setup(&self) -> Arc<Setup> {
+        Arc::clone(&self.setup.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub async fn change_setup(
+        &self,
+        change: impl FnOnce(&Connection) -> rusqlite::Result<usize> + Send + 'static,
+    ) -> Result<(), Reject> {
+        let setup = Arc::clone(&self.setup);
+        self.with(move |file| {
+            change(file)?;
+            *setup.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(Setup::load(file)?);
+            Ok(())
+        })
+        .await
     }
 
     pub async fn with<T: Send + 'static>(

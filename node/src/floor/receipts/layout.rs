@@ -18,6 +18,8 @@ pub(super) struct Letterhead<'a> {
     pub clock: &'a SiteClock,
     /// The shop's name, then its address and VAT number.
     pub seller: Vec<String>,
+    /// The returns policy; may be empty.
+    pub policy: String,
 }
 
 /// Taxable amount and tax, by rate, jurisdiction and regime.
@@ -78,11 +80,12 @@ pub(super) fn kind_name(t: &Texts, kind: Kind) -> &'static str {
         Kind::Return => t.receipts.refund,
         Kind::Void => t.receipts.void,
         Kind::Payment | Kind::OrderMoney => t.receipts.payment,
+        Kind::Count => t.drawer,
     }
 }
 
 /// A drawer's name for people: `Till 1`.
-pub(super) fn till_name(t: &Texts, drawer: &str) -> String {
+pub(in crate::floor) fn till_name(t: &Texts, drawer: &str) -> String {
     let name = drawer.strip_prefix("till-").unwrap_or(drawer);
     if name.is_empty() { t.receipts.other_tills.to_owned() } else { t.n(t.receipts.till, name) }
 }
@@ -144,7 +147,11 @@ fn goods(t: &Texts, entry: &Entry, taxes: &TaxTable) -> Vec<Row> {
     }
     let owed: i64 = entry.lines.iter().map(|line| charge(line).owed_minor()).sum();
     let added_tax = owed - entry.lines.iter().map(shown_minor).sum::<i64>();
-    let rest_name = if owed == 0 { kind_name(t, entry.kind()) } else { r.adjustment };
+    let rest_name = match entry.kind() {
+        kind if owed == 0 => kind_name(t, kind),
+        Kind::Payment => r.paid_apart,
+        _ => r.adjustment,
+    };
     let rest = entry.goods_minor() + entry.fee_minor - owed;
     let more = [(r.tax, added_tax), (rest_name, rest), (r.fee, -entry.fee_minor)].into_iter();
     rows.extend(more.filter(|(_, minor)| *minor != 0).map(|(name, minor)| Row::Pair(name.to_owned(), money(minor))));
@@ -162,7 +169,10 @@ fn tenders(t: &Texts, entries: &[Entry], currency: &str) -> Vec<Row> {
                 TenderKind::Unspecified => {}
                 TenderKind::Exchange => credit += minor,
                 kind => {
-                    rows.push(Row::Pair(masked(tender_name(t, kind), tender.card.as_ref()), t.money(minor, currency)))
+                    rows.push(Row::Pair(masked(tender_name(t, kind), tender.card.as_ref()), t.money(minor, currency)));
+                    rows.extend(
+                        (!tender.card_text.is_empty()).then(|| Row::Detail(tender.card_text.clone(), String::new())),
+                    );
                 }
             }
         }
@@ -206,10 +216,32 @@ impl Letterhead<'_> {
         rows.extend(tenders(t, entries, &last.currency));
         rows.push(Row::Rule);
         rows.extend(taxes.rows(t, &last.currency, true));
-        // Another store finds a sale only by its whole id.
+        if !last.promised_date.is_empty() {
+            let text = if last.is_pickup { t.receipts.pickup_from } else { t.receipts.delivery_by };
+            rows.push(Row::Centre(t.n(text, long_date(t, &last.promised_date))));
+        }
+        rows.extend(self.end(last));
+        rows
+    }
+
+    /// A sale's goods without their prices, for the person who gets them.
+    pub fn gift_receipt(&self, sale: &Entry) -> Vec<Row> {
+        let mut rows = self.rows();
+        rows.extend([
+            Row::Title(self.t.receipts.receipt_gift.to_owned()),
+            Row::Centre(self.moment(sale.time_ms)),
+            Row::Rule,
+        ]);
+        let goods = sale.lines.iter().zip(&sale.names);
+        rows.extend(goods.map(|(line, name)| Row::Pair(format!("{} × {name}", line.quantity), String::new())));
+        [rows, vec![Row::Rule], self.end(sale)].concat()
+    }
+
+    fn end(&self, last: &Entry) -> Vec<Row> {
+        let is_purchase = matches!(last.kind(), Kind::Sale | Kind::Payment) && !self.policy.is_empty();
         let code = if last.kind() == Kind::Payment { last.number() } else { last.receipt() };
         let bars = if code.len() <= MAX_CODE { code } else { last.number() };
-        rows.extend([Row::Barcode(bars.to_owned()), Row::Centre(code.to_owned())]);
-        rows
+        let policy = is_purchase.then(|| [Row::Rule, Row::Centre(self.policy.clone())]);
+        policy.into_iter().flatten().chain([Row::Barcode(bars.to_owned()), Row::Centre(code.to_owned())]).collect()
     }
 }

@@ -41,8 +41,10 @@ use layout::Letterhead;
 
 pub use entry::number_of;
 pub use journal::{copy_journal, skip_series};
+pub(super) use layout::till_name;
 pub use pages::actions;
 pub(super) use pages::answer;
+pub(super) use print::new_credit;
 
 /// The method whose permission allows work at the till.
 pub(super) const SELLS: &str = "CounterService/Sell";
@@ -84,7 +86,12 @@ pub fn seller(floor: &Floor) -> Vec<String> {
 fn letterhead<'a>(floor: &'a Floor, person: &Person) -> Letterhead<'a> {
     let seller = Some(seller(floor)).filter(|lines| !lines.is_empty());
     let seller = seller.unwrap_or_else(|| floor.api.sites().address(person.node.as_str()));
-    Letterhead { t: person.texts, clock: floor.clock(&person.node), seller }
+    Letterhead {
+        t: person.texts,
+        clock: floor.clock(&person.node),
+        seller,
+        policy: floor.setup(&person.node).policy.clone(),
+    }
 }
 
 /// Entries with a number or id that somebody typed or scanned, the latest first.

@@ -56,7 +56,7 @@ fn address(entry: &Entry) -> String {
 
 async fn recent(floor: &Floor, person: &Person, skip: u32) -> Result<Vec<Entry>, Reject> {
     floor.judged(person, SELLS)?;
-    let clause = "WHERE kind <> ?1 ORDER BY position DESC LIMIT ?2 OFFSET ?3";
+    let clause = "WHERE kind < ?1 ORDER BY position DESC LIMIT ?2 OFFSET ?3";
     let journal = floor.journal(&person.node).await?;
     journal.with(move |file| select(file, clause, params![Kind::OrderMoney as i32, PAGE, skip])).await
 }

@@ -53,11 +53,11 @@ async fn output(floor: &Floor, person: &Person, drawer: &str, name: &str, rows: 
     Ok(json!({ "ok": true, "said": person.texts.receipts.printing }))
 }
 
-/// Slips with the numbers of the cards that were just loaded. A number is as good as money, so only the cashier gets it.
-async fn vouchers(floor: &Floor, person: &Person, entry: &Entry) -> Result<Vec<Row>, Reject> {
-    let (t, mut cards, mut rows) = (person.texts, Vec::new(), Vec::new());
+/// Name, amount and number of the cards that were just loaded. A number is as good as money, so only the cashier gets it.
+async fn new_cards(floor: &Floor, person: &Person, entry: &Entry) -> Result<Vec<[String; 3]>, Reject> {
+    let (t, mut cards, mut found) = (person.texts, Vec::new(), Vec::new());
     if entry.person != person.name() || now_ms() - entry.booked_ms > VOUCHER_MS {
-        return Ok(rows);
+        return Ok(found);
     }
     match entry.kind() {
         Kind::Sale => cards.extend(entry.loads.iter().map(|load| (&load.card, load.amount_minor, load.store_credit))),
@@ -65,16 +65,32 @@ async fn vouchers(floor: &Floor, person: &Person, entry: &Entry) -> Result<Vec<R
             let credits = entry.tenders.iter().filter(|tender| tender.kind() == TenderKind::StoreCredit);
             cards.extend(credits.map(|tender| (&tender.card, tender.amount_minor, true)));
         }
-        Kind::Void | Kind::Payment | Kind::OrderMoney => {}
+        Kind::Void | Kind::Payment | Kind::OrderMoney | Kind::Count => {}
     }
     for (card, minor, is_credit) in cards {
         let Some(card) = card else { continue };
         let Some(number) = floor.hosted(&person.node)?.card_number(card).await else { continue };
         let name = if is_credit { t.receipts.store_credit } else { t.receipts.gift_card };
+        found.push([name.to_owned(), t.money(minor, &entry.currency), number]);
+    }
+    Ok(found)
+}
+
+/// The numbers of the store credit that a booked refund has made.
+pub(in crate::floor) async fn new_credit(floor: &Floor, person: &Person, refund_id: &str) -> Vec<String> {
+    let refund =
+        entries(floor, person, refund_id).await.unwrap_or_default().into_iter().find(|entry| entry.id == refund_id);
+    let cards = new_cards(floor, person, &refund.unwrap_or_default()).await.unwrap_or_default();
+    cards.into_iter().map(|[.., number]| number).collect()
+}
+
+async fn vouchers(floor: &Floor, person: &Person, entry: &Entry) -> Result<Vec<Row>, Reject> {
+    let mut rows = Vec::new();
+    for [name, amount, number] in new_cards(floor, person, entry).await? {
         rows.push(Row::Cut);
         rows.extend(letterhead(floor, person).rows());
-        rows.extend([Row::Total(name.to_owned(), t.money(minor, &entry.currency)), Row::Barcode(number.clone())]);
-        rows.extend([Row::Title(number), Row::Centre(t.receipts.like_cash.to_owned())]);
+        rows.extend([Row::Total(name, amount), Row::Barcode(number.clone())]);
+        rows.extend([Row::Title(number), Row::Centre(person.texts.receipts.like_cash.to_owned())]);
     }
     Ok(rows)
 }
@@ -92,7 +108,14 @@ async fn print_receipt(floor: &Floor, person: &Person, drawer: &str, form: &Form
         printer.send(DRAWER_KICK).await?;
     }
     if form.get("paper") == "no" {
-        return Ok(json!({ "ok": true }));
+        return Ok(json!({ "ok": true, "has_goods": last.kind() == Kind::Sale && !last.lines.is_empty() }));
+    }
+    if form.get("gift") == "yes" {
+        if last.kind() != Kind::Sale || last.lines.is_empty() {
+            return Err(Reject::new(Reason::InvalidValue, person.texts.receipts.no_gift_receipt));
+        }
+        let rows = letterhead(floor, person).gift_receipt(&last);
+        return output(floor, person, drawer, person.texts.receipts.receipt_gift, &rows).await;
     }
     let is_original = last.booked_ms > 0 && mark(floor, person, &last, "print", true).await?;
     let mut rows = letterhead(floor, person).receipt(&found, !is_original);
@@ -110,7 +133,7 @@ async fn print_receipt(floor: &Floor, person: &Person, drawer: &str, form: &Form
 
 /// Prints a receipt (`sale`), the refunds of an order (`refund`), or a report (`day`).
 pub(super) async fn print(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, form: Form) -> Response {
-    let drawer = counter::drawer(&floor, &headers);
+    let drawer = counter::drawer(&floor, &person, &headers);
     let printed = async {
         let (name, body) = match (form.get("refund"), form.get("day")) {
             ("", "") => return print_receipt(&floor, &person, &drawer, &form).await,
@@ -123,16 +146,13 @@ pub(super) async fn print(State(floor): State<Arc<Floor>>, person: Person, heade
     answer(&person, printed.await)
 }
 
-fn drawers(floor: &Floor) -> &[String] {
-    floor.settings.counter.as_ref().map(|counter| counter.drawers.as_slice()).unwrap_or_default()
-}
-
 async fn printer_page(floor: &Floor, person: &Person, form: &Form, outcome: Result<&str, Reject>) -> Response {
     if let Err(reject) = floor.judged(person, MANAGES) {
         return refused(floor, person, &reject);
     }
     let (t, mut tills) = (person.texts, Vec::new());
-    for drawer in drawers(floor) {
+    let drawers = floor.drawers(&person.node);
+    for drawer in &drawers {
         let stored = printer_of(floor, person, drawer).await.ok().flatten().map(|printer| printer.0.to_string());
         let typed = (form.get("drawer") == drawer).then(|| form.get("address").to_owned());
         tills.push((drawer, typed.or(stored)));
@@ -168,7 +188,7 @@ pub(super) async fn set_printer(State(floor): State<Arc<Floor>>, person: Person,
     let (t, drawer, address) = (person.texts, form.get("drawer").to_owned(), form.get("address").to_owned());
     let stored = async {
         floor.judged(&person, MANAGES)?;
-        if !drawers(&floor).contains(&drawer) {
+        if !floor.drawers(&person.node).contains(&drawer) {
             return Err(Reject::new(Reason::InvalidValue, "this site has no such till").field("drawer"));
         }
         let said = if address.is_empty() { t.receipts.printer_removed } else { t.receipts.printer_saved };

@@ -10,7 +10,8 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::response::Response;
 use maud::html;
-use stockmesh_proto::feed::v1::TenderKind;
+use stockmesh_proto::convert::principal_text;
+use stockmesh_proto::feed::v1::{DrawerCounted, TenderKind};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Reject};
 
@@ -18,9 +19,10 @@ use super::entry::{Entry, Kind, discounts};
 use super::journal::select;
 use super::layout::{TaxTable, long_date, tender_name, till_name};
 use super::{MANAGES, SELLS, letterhead};
+use crate::floor::drawer::breakdown;
 use crate::floor::page::{Head, page, refused};
 use crate::floor::people::Person;
-use crate::floor::texts::Texts;
+use crate::floor::texts::{Texts, filled};
 use crate::floor::{Floor, query};
 use crate::paper::roll::{Row, to_html};
 
@@ -47,6 +49,12 @@ impl<'a> Totals<'a> {
         let sign = entry.sign();
         for tender in &entry.tenders {
             add(self.tenders.entry(tender.kind()).or_default(), sign * tender.amount_minor);
+        }
+        if entry.is_order_exchange() {
+            let (count, amount) = self.goods.entry(Kind::Return).or_default();
+            *count += 1;
+            add(amount, entry.total_minor());
+            return add(&mut self.untaxed, entry.total_minor());
         }
         if matches!(entry.kind(), Kind::Payment | Kind::OrderMoney) {
             return add(&mut self.orders, entry.total_minor());
@@ -98,7 +106,7 @@ pub(super) fn rows(t: &Texts, entries: &[Entry], currency: &str, shows_tenders: 
             all.add(entry);
             tills.entry(till_name(t, entry.till())).or_default().add(entry);
         }
-        if entry.kind() != Kind::OrderMoney {
+        if entry.kind() != Kind::OrderMoney || entry.is_order_exchange() {
             people.entry(entry.person.clone()).or_default().add(entry);
         }
     }
@@ -138,6 +146,20 @@ pub(super) fn rows(t: &Texts, entries: &[Entry], currency: &str, shows_tenders: 
     rows
 }
 
+/// A drawer's cash from its opening to its count.
+fn count_rows(t: &Texts, count: &DrawerCounted, time: &str) -> Vec<Row> {
+    let (r, money) = (&t.receipts, |minor| t.money(minor, &count.currency_code));
+    let heading = filled(r.cash_count, &[("till", &till_name(t, &count.drawer)), ("time", &time)]);
+    let mut rows = vec![Row::Rule, Row::Heading(heading)];
+    rows.extend(breakdown(t, count).into_iter().map(|(name, minor)| Row::Pair(name.to_owned(), money(minor))));
+    let by = filled(t.was_counted, &[("person", &principal_text(count.counted_by.as_ref()))]);
+    rows.extend([
+        Row::Pair(by, money(count.counted_minor)),
+        Row::Total(r.over_short.to_owned(), money(count.difference_minor())),
+    ]);
+    rows
+}
+
 /// Title and rows of a day's report, as a person may see them.
 pub(super) async fn of_day(floor: &Floor, person: &Person, day: &str) -> Result<(String, Vec<Row>), Reject> {
     floor.judged(person, SELLS)?;
@@ -146,7 +168,8 @@ pub(super) async fn of_day(floor: &Floor, person: &Person, day: &str) -> Result<
         let has_gap: bool = file.query_row("SELECT gap_until >= ?1 FROM state", [&date], |row| row.get(0))?;
         Ok((select(file, "WHERE day = ?1", [&date])?, has_gap))
     });
-    let (mut entries, has_gap) = read.await?;
+    let (entries, has_gap) = read.await?;
+    let (counts, mut entries): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.kind() == Kind::Count);
     let mut drawers = floor.look(person, SELLS, |view| Ok(view.archive.drawers())).await?;
     drawers.retain(|(name, drawer)| {
         let counted_ms = drawer.counted.as_ref().map_or(0, |count| count.counted_time_ms);
@@ -167,6 +190,9 @@ pub(super) async fn of_day(floor: &Floor, person: &Person, day: &str) -> Result<
         for same in entries.chunk_by(|a, b| a.currency == b.currency) {
             all.extend(rows(t, same, &same[0].currency, drawers.is_empty()));
         }
+    }
+    for (count, ms) in counts.iter().filter_map(|entry| Some((entry.count.as_ref()?, entry.time_ms))) {
+        all.extend(count_rows(t, count, &floor.clock(&person.node).time(ms, ms, t)));
     }
     Ok((format!("{}, {}", r.day_report, long_date(t, day)), all))
 }

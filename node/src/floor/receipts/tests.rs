@@ -43,7 +43,10 @@ fn words(rows: &[Row]) -> String {
 }
 
 fn receipt(entries: &[Entry]) -> String {
-    words(&Letterhead { t: Texts::of("en"), clock: &SiteClock::default(), seller: Vec::new() }.receipt(entries, false))
+    words(
+        &Letterhead { t: Texts::of("en"), clock: &SiteClock::default(), seller: Vec::new(), policy: String::new() }
+            .receipt(entries, false),
+    )
 }
 
 #[test]

@@ -2,11 +2,10 @@
 
 import * as store from './store.js';
 import { ask, begin, flush, isReached, look, send } from './send.js';
-import { answer, camera, codeAmong, listen, plain } from './scan.js';
+import { answer, camera, codeAmong, isBadge, listen, plain } from './scan.js';
 import { el, go, money, say, sayAgain, steps, time } from './parts.js';
 import { drawCached, search, wanting } from './lookup.js';
 import { showTeam } from './team.js';
-import { enableReceipts } from './receipt.js';
 import t from './texts.js';
 
 /** Age at which this handheld fetches anew what it needs out of reach. */
@@ -55,7 +54,7 @@ async function open(code) {
   const table = document.querySelector('[data-trolley]');
   const at = table ? 'pack' : location.search && location.pathname !== '/trolley' ? '' : location.pathname.slice(1).replace('trolley', 'pick');
   const trolley = table?.dataset.trolley ?? '';
-  if (isReached()) return go(`/scan?${new URLSearchParams({ code, at, trolley })}`);
+  if (isReached() && !isBadge(code)) return go(`/scan?${new URLSearchParams({ code, at, trolley })}`);
   const bundle = await store.get('bundle');
   const found = bundle?.codes[codeAmong(Object.values(bundle.codes), code)] ?? bundle?.codes[code.trim()];
   if (found?.url) return go(found.url);
@@ -63,7 +62,7 @@ async function open(code) {
   if (parcel) return go(`${parcel.url}&scanned=${encodeURIComponent(code)}`);
   if (found?.item) return go(`/item?item=${encodeURIComponent(found.item)}${at === 'put-away' ? '&from=' : ''}`);
   if (!found && bundle && search(code, bundle).length) return go(`/find?q=${encodeURIComponent(code)}`);
-  say('stop', found ? t('nothing_to_do', { name: found.name }) : t('unknown', { code: code.trim() }));
+  say('stop', found ? t('nothing_to_do', { name: found.name }) : isBadge(code) ? t('till_is_badge') : t('unknown', { code: code.trim() }));
   return answer('wrong');
 }
 
@@ -129,7 +128,6 @@ function help() {
   document.querySelector('form[action="/transfer"]')?.addEventListener('submit', ({ submitter }) => {
     if (submitter?.formMethod === 'post') history.replaceState(null, '', '/transfer');
   });
-  enableReceipts();
   const pieces = document.querySelector('form[data-sum]');
   pieces?.addEventListener('input', () => {
     const minor = [...pieces.querySelectorAll('[data-value]')].reduce((sum, one) => sum + Number(one.dataset.value) * (Number(one.value) || 0), 0);
@@ -144,6 +142,7 @@ async function start() {
     await store.name();
     return;
   }
+  if (location.pathname === '/order/pay' || document.querySelector('[data-receipt], [data-print]')) (await import('./receipt.js')).enableReceipts();
   await store.name();
   sayAgain();
   steps(ask, answer);

@@ -8,7 +8,7 @@ const LETTERS = '0123456789abcdefghjkmnpqrstvwxyz';
 /**
  * @param {string} path
  * @param {string | Record<string, string>} fields
- * @returns {Promise<{ ok?: boolean, said?: string, html?: string, series?: number }>}
+ * @returns {Promise<{ ok?: boolean, said?: string, html?: string, series?: number, has_goods?: boolean }>}
  */
 const post = (path, fields, timeout = 15000) => fetch(path, { method: 'POST', body: new URLSearchParams(fields), signal: AbortSignal.timeout(timeout) })
   .then((answer) => answer.json())
@@ -58,7 +58,11 @@ async function printOut(fields) {
  * @param {string} sale
  */
 export function receiptActions(sale) {
-  post('/print', { sale, paper: 'no' }).then(({ ok, said }) => { if (!ok) say('care', said ?? ''); });
+  const gift = el('button', { type: 'button', onclick: () => printOut({ sale, gift: 'yes' }) }, t('receipt_gift'));
+  post('/print', { sale, paper: 'no' }).then(({ ok, said, has_goods: hasGoods }) => {
+    if (!ok) say('care', said ?? '');
+    gift.disabled = ok === true && !hasGoods;
+  });
   const address = el('input', { id: 'receipt-address', type: 'email', required: 'required', autocomplete: 'off', maxlength: 200 });
   const send = el('button', {}, t('receipt_send'));
   const form = el('form', {}, el('label', { for: address.id }, t('receipt_address')), el('div', { class: 'field' }, address, send));
@@ -72,7 +76,7 @@ export function receiptActions(sale) {
   });
   const actions = el('div', { class: 'receipt-actions' },
     el('button', { type: 'button', onclick: () => printOut({ sale }) }, t('receipt_print')),
-    el('button', { type: 'button', onclick: () => { actions.append(form); address.focus(); } }, t('receipt_mail')));
+    el('button', { type: 'button', onclick: () => { actions.append(form); address.focus(); } }, t('receipt_mail')), gift);
   return actions;
 }
 
@@ -81,6 +85,10 @@ export function enableReceipts() {
   // The till empties this basket, by whichever way the cashier comes back.
   const ordered = location.pathname === '/order/pay' && new URLSearchParams(location.search).get('ordered');
   if (ordered) localStorage.setItem('ordered', ordered);
+  // A page that waits for the card reader asks again, until somebody cancels.
+  const waiting = /** @type {HTMLFormElement | null} */ (document.querySelector('form[data-repeats]'));
+  const again = waiting && setTimeout(() => waiting.submit(), 2000);
+  if (again) document.getElementById('cancel')?.addEventListener('submit', () => clearTimeout(again));
   // Enter would choose the first tender.
   document.getElementById('pay')?.addEventListener('keydown', (event) => { if (event.key === 'Enter') event.preventDefault(); });
   for (const place of document.querySelectorAll('[data-receipt]')) place.replaceWith(receiptActions(place.getAttribute('data-receipt') ?? ''));

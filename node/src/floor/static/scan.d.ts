@@ -5,3 +5,4 @@ export function codeAmong(lines: { sku?: string, item?: string, codes?: Record<s
 export function listen(scanned: (text: string) => unknown, typed?: (n: number) => unknown): void;
 export function answer(kind: 'good' | 'done' | 'wrong'): void;
 export function camera(place: Element, scanned: (text: string) => unknown): Promise<void>;
+export function isBadge(text: string): boolean;

@@ -131,3 +131,6 @@ export function codeAmong(lines, text) {
   const renamed = lines.find((line) => line.sku === code);
   return renamed && !lines.some((line) => line.codes?.[code]) ? plain(renamed.item) : code;
 }
+
+/** Whether a code has the form of a badge's, which no message may repeat. */
+export const isBadge = (text) => /^[0-9A-Z]{4}(-[0-9A-Z]{4}){2}$/i.test(text.trim().replace(/^\][A-Za-z]\w/, ''));

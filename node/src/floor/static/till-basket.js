@@ -1,11 +1,12 @@
 // A basket's arithmetic, and its fields in a step. Pure.
 
+import { byItem, multibuySavings, spread, sum } from './till-offers.js';
+
 /** @import { Basket, Discount, Fields, Goods, Line, Payment, Quote, Terms, Unit } from './till-types.js' */
 
 const MILLION = 1000000;
 
-/** @type {<T>(list: T[], figure: (one: T) => number) => number} */
-export const sum = (list, figure) => list.reduce((all, one) => all + figure(one), 0);
+export { sum };
 
 /** @returns {Basket} */
 export const emptyBasket = () => ({
@@ -20,7 +21,7 @@ export const total = (basket) => sum(basket.quote.lines, (line) => line.paid) + 
 /** Negative: the customer gets money. @param {Basket} basket */
 export const due = (basket) => total(basket) - sum(basket.payments, (one) => one.minor) - (basket.tradeIn?.minor ?? 0);
 /** Prices must not move once the customer has begun to pay. @param {Basket} basket */
-export const isLocked = (basket) => basket.payments.some((one) => one.kind !== 'exchange');
+export const isLocked = (basket) => Boolean(basket.attempt) || basket.payments.some((one) => one.kind !== 'exchange');
 
 /** A typed decimal number, scaled by 10^digits; null: it is none. @param {string} text @param {number} digits */
 export function decimal(text, digits) {
@@ -28,45 +29,53 @@ export function decimal(text, digits) {
   return whole === undefined || fraction.length > digits ? null : Number(whole + fraction.padEnd(digits, '0'));
 }
 
-/** Adds taxes, each rounded half to even, as the node books them. @param {number} minor @param {number[]} rates */
-const taxed = (minor, rates = []) => minor + sum(rates, (ppm) => {
-  const rest = (minor * ppm) % MILLION;
-  const tax = (minor * ppm - rest) / MILLION;
-  return tax + Number(2 * rest > MILLION || (2 * rest === MILLION && tax % 2 === 1));
-});
+/** A share, rounded half to even as the node books it. @param {number} minor @param {number} part @param {number} whole */
+function share(minor, part, whole) {
+  const rest = (minor * part) % whole;
+  const below = (minor * part - rest) / whole;
+  return below + Number(2 * rest > whole || (2 * rest === whole && below % 2 === 1));
+}
+
+/** @param {number} minor @param {number[]} rates */
+const taxed = (minor, rates = []) => minor + sum(rates, (ppm) => share(minor, ppm, MILLION));
+
+/** The taxes that a basket's prices include, by rate. @param {Basket} basket */
+export function includedTaxes({ lines, quote }) {
+  /** @type {Map<number, number>} */
+  const taxes = new Map();
+  lines.forEach(({ goods: { included_ppm: rates = [] } }, at) => {
+    for (const ppm of rates) taxes.set(ppm, (taxes.get(ppm) ?? 0) + share(quote.lines[at].shown, ppm, MILLION + sum(rates, (one) => one)));
+  });
+  return [...taxes].sort(([a], [b]) => b - a);
+}
 
 /** @param {number} minor @param {Discount} [discount] */
 const off = (minor, discount) => Math.min(minor, discount?.kind === 'percent' ? Math.round((minor * discount.value) / MILLION) : discount?.value ?? 0);
-
-/** Spreads an amount by largest remainder, ties by SKU. @param {number} minor @param {{ item: string, left: number }[]} lines */
-function spread(minor, lines) {
-  const whole = sum(lines, (line) => line.left) || 1;
-  const shares = lines.map(({ item, left }) => ({ item, share: Math.floor((minor * left) / whole), rest: (minor * left) % whole }));
-  const odd = minor - sum(shares, (one) => one.share);
-  for (const one of [...shares].sort((a, b) => b.rest - a.rest || (a.item < b.item ? -1 : 1)).slice(0, odd)) one.share += 1;
-  return shares.map((one) => one.share);
-}
 
 /** @param {Goods} goods @param {number} now */
 export const runningOffer = ({ offer }, now) => (offer && (!offer.until_ms || now < offer.until_ms) ? offer : undefined);
 
 /**
- * Prices a basket from the device's cache: list prices, quantity breaks, plain reductions and the cashier's discounts.
+ * Prices a basket from the device's cache: list prices, quantity breaks, plain reductions, multi-buys and the cashier's discounts.
  * @param {Basket} basket @param {Terms} terms @param {number} now @returns {Quote}
  */
 export function offlineQuote(basket, terms, now) {
-  const priced = basket.lines.map(({ goods, quantity, typed, discount }) => {
-    const listed = goods.steps?.filter(([from]) => from <= quantity).at(-1)?.[1] ?? goods.price_minor ?? 0;
+  const units = (/** @type {Goods} */ { item }) => sum(basket.lines, (line) => (line.goods.item === item ? line.quantity : 0));
+  const multibuys = multibuySavings(basket.lines.map(({ goods: { item, price_minor: each = 0, multibuy }, quantity, typed }) => (
+    { item, each, quantity, offer: typed === undefined && (!multibuy?.until_ms || now < multibuy.until_ms) ? multibuy : undefined })));
+  const priced = basket.lines.map(({ goods, quantity, typed, discount }, at) => {
+    const listed = goods.steps?.filter(([from]) => from <= units(goods)).at(-1)?.[1] ?? goods.price_minor ?? 0;
     const offer = typed === undefined ? runningOffer(goods, now) : undefined;
-    const saved = Math.max(0, listed - (offer?.each_minor ?? listed)) * quantity;
+    const saved = multibuys[at] || Math.max(0, listed - (offer?.each_minor ?? listed)) * quantity;
     const before = (typed ?? listed) * quantity - saved;
     /** @type {[string, number][]} */
-    const offers = offer && saved ? [[offer.name, saved]] : [];
+    const offers = saved ? [[(offer ?? goods.multibuy)?.name ?? '', saved]] : [];
     return { goods, item: goods.item, each: typed ?? listed, offers, regular: listed * quantity - saved, before, left: before - off(before, discount) };
   });
-  const shares = spread(off(sum(priced, (line) => line.left), basket.discount), priced);
+  const sorted = [...priced].sort((a, b) => byItem(a, b) || a.left - b.left);
+  const shares = spread(off(sum(priced, (line) => line.left), basket.discount), sorted.map((line) => line.left));
   const lines = priced.map(({ goods, each, offers, regular, before, left }, at) => {
-    const shown = left - shares[at];
+    const shown = left - shares[sorted.indexOf(priced[at])];
     const cut = Math.max(0, regular - shown);
     const isDeep = goods.price_minor === undefined ? !terms.manager : cut > Math.ceil((regular * (terms.limit_ppm ?? MILLION)) / MILLION);
     return { each, prior: goods.offer?.prior_minor, offers, shown, cut, isDeep, manual: before - shown, paid: taxed(shown, goods.taxes_ppm), ended: goods.ended };
@@ -89,19 +98,28 @@ export const unitFields = (id, { units, quantity }) => (units.length === quantit
 /** @param {Payment[]} payments @returns {Fields} */
 export const paymentFields = (payments) => payments.flatMap((one, at) => Object.entries({
   [`pay.${at}`]: one.minor, [`kind.${at}`]: one.kind, [`tendered.${at}`]: one.tendered ?? '', [`card.${at}`]: one.reference ?? '',
+  ...(one.approval && { [`attempt.${at}`]: one.approval.attempt, [`reference.${at}`]: one.approval.reference }),
 }));
+
+/** A line's name in forms. An item may stand on several lines. @param {Basket} basket @param {number} at */
+function keyOf({ lines }, at) {
+  const { item } = lines[at].goods;
+  return lines.findIndex((line) => line.goods.item === item) === at ? item : `${item}~${at}`;
+}
 
 /** The fields by which the node prices a basket. @param {Basket} basket */
 export function basketFields(basket) {
   /** @type {Fields} */
   const fields = [['sale', basket.id], ['customer', basket.customer], ['agreed', basket.agreed?.proof ?? '']];
-  for (const { goods: { item }, quantity, typed, rate, discount } of basket.lines) {
-    fields.push([`line.${item}`, quantity]);
-    if (typed !== undefined) fields.push([`price.${item}`, typed], [`typed.${item}`, 1], [`rate.${item}`, rate ?? '']);
-    if (discount) fields.push([`${discount.kind}.${item}`, discount.value]);
+  for (const [at, { quantity, typed, rate, discount }] of basket.lines.entries()) {
+    const key = keyOf(basket, at);
+    fields.push([`line.${key}`, quantity]);
+    if (typed !== undefined) fields.push([`price.${key}`, typed], [`typed.${key}`, 1], [`rate.${key}`, rate ?? '']);
+    if (discount) fields.push([`${discount.kind}.${key}`, discount.value]);
   }
   if (basket.discount) fields.push([basket.discount.kind, basket.discount.value]);
   for (const code of basket.codes) fields.push(['code', code]);
+  for (const ticket of basket.swaps ?? []) fields.push(['swap', ticket]);
   return fields;
 }
 
@@ -110,10 +128,10 @@ export function saleFields(basket) {
   /** @type {Fields} */
   const fields = [['do', 'sell'], ...basketFields(basket), ['why', basket.why], ['age', basket.age], ...paymentFields(basket.payments)];
   basket.lines.forEach((line, at) => {
-    const { item } = line.goods;
+    const key = keyOf(basket, at);
     const { shown, paid } = basket.quote.lines[at];
-    fields.push([`shown.${item}`, shown], [`paid.${item}`, paid], ...unitFields(item, line));
-    if (line.confirmed) fields.push(['ended', item]);
+    fields.push([`shown.${key}`, shown], [`paid.${key}`, paid], ...unitFields(key, line));
+    if (line.confirmed) fields.push(['ended', line.goods.item]);
   });
   basket.loads.forEach((load, at) => fields.push([`load.l${at}`, load.minor], [`card.l${at}`, load.number], [`kind.l${at}`, load.credit ? 'store_credit' : 'gift_card']));
   return fields;

@@ -2,7 +2,7 @@
 
 import { el } from './parts.js';
 import { numberOf } from './receipt.js';
-import { camera, codeAmong, plain } from './scan.js';
+import { camera, codeAmong, isBadge, plain } from './scan.js';
 import * as store from './store.js';
 import t from './texts.js';
 import { runningOffer } from './till-basket.js';
@@ -13,14 +13,48 @@ import { Refusal, amount, button, described, inTurn, input, request, terms } fro
 const RESULTS = 24;
 /** Pause in typing after which the search runs. A scanner never pauses so long. */
 const PAUSE = 150;
+/** The catalog is kept for a minute a page, and for at most an hour. */
+const PAGE_AGE = 60000;
+const MOST_PAGES_AGE = 60;
+
+/** Names of the offers that need no Wi-Fi. @type {Set<string>} */
+export const knownMultibuys = new Set();
 
 /** @type {Record<string, Goods> | undefined} */
 let codes;
 addEventListener('bundle', () => { codes = undefined; });
 
 async function cached() {
-  codes ??= (await store.get('bundle'))?.codes;
+  if (codes) return codes;
+  /** @type {Goods[]} */
+  const all = (await store.get('catalog'))?.goods ?? [];
+  // The bundle is newer, and knows the barcodes that several items share.
+  codes = { ...Object.fromEntries(all.flatMap((goods) => Object.keys(goods.codes ?? {}).map((code) => [code, goods]))), ...(await store.get('bundle'))?.codes };
+  for (const goods of Object.values(codes ?? {})) if (goods?.multibuy) knownMultibuys.add(goods.multibuy.name);
   return codes ?? {};
+}
+
+let isRenewing = false;
+
+/** Fetches every priced item for the time without Wi-Fi. The more pages there are, the longer they are kept. */
+export async function renewCatalog() {
+  const { got = 0, pages = 0 } = await store.get('catalog') ?? {};
+  const age = Date.now() - got;
+  if (isRenewing || (age >= 0 && age < Math.min(pages, MOST_PAGES_AGE) * PAGE_AGE)) return;
+  isRenewing = true;
+  try {
+    const fetched = [];
+    for (let after = ''; after || !fetched.length;) {
+      const page = await fetch(`/till/catalog.json?after=${encodeURIComponent(after)}`).then((answer) => answer.json()).catch(() => null);
+      if (!page?.ok) return;
+      fetched.push(page.goods);
+      after = page.next;
+    }
+    await store.put('catalog', { goods: fetched.flat(), got: Date.now(), pages: fetched.length });
+    codes = undefined;
+  } finally {
+    isRenewing = false;
+  }
 }
 
 /** The goods that a code stands for, and its number of units. @param {string} text @returns {Promise<[Goods, number]>} */
@@ -31,7 +65,7 @@ export async function lookUp(text) {
   /** @type {Goods | undefined} */
   const goods = known?.price_minor ? known : await request(`/code.json?code=${encodeURIComponent(text)}`) ?? known;
   if (goods?.shared) throw new Refusal(t('shared_code', { items: goods.name }));
-  if (!goods?.item) throw new Refusal(t('unknown', { code: text.trim() }));
+  if (!goods?.item) throw new Refusal(isBadge(text) ? t('till_is_badge') : t('unknown', { code: text.trim() }));
   return [goods, goods.codes?.[code] ?? 1];
 }
 
@@ -76,6 +110,7 @@ export function finder(chosen, scanned) {
     inTurn(async () => {
       const text = field.value.trim();
       if (!text) return;
+      if (isBadge(text)) clear();
       const found = await lookUp(text).then(() => [], () => search(text));
       if (found.length > 1) return;
       await (found.length ? chosen(found[0]) : scanned(text));

@@ -21,6 +21,7 @@ export async function remove(...entries) {
   await change((basket) => {
     Object.assign(basket, { lines: basket.lines.filter(stays), loads: basket.loads.filter(stays), codes: basket.codes.filter(stays) });
     for (const part of /** @type {const} */ (['discount', 'tradeIn'])) if (!stays(basket[part])) delete basket[part];
+    if (!basket.tradeIn && !basket.payments.length) delete basket.swaps;
   });
   if (isEmpty(state.basket)) await replace(emptyBasket());
 }
@@ -55,7 +56,11 @@ function ppmOf(text) {
 
 /** @param {Goods} goods @param {number} quantity @param {{ unit?: Unit, typed?: number, rate?: number }} [given] @returns {Promise<unknown>} */
 export async function add(goods, quantity = 1, { unit, typed, rate } = {}) {
-  const line = state.basket.lines.find((one) => one.goods.item === goods.item);
+  const same = state.basket.lines.filter((one) => one.goods.item === goods.item);
+  // A discount, another price or a swap is for the units that it was given for.
+  const isPlain = (/** @type {Line} */ one) => !one.discount && (one.typed === undefined || goods.price_minor === undefined)
+    && !state.basket.quote.lines[state.basket.lines.indexOf(one)]?.is_swap;
+  const line = same.find(isPlain);
   if (isLocked(state.basket)) throw new Refusal(t('till_locked'));
   if (!line && state.basket.lines.length >= MOST.lines) throw new Refusal(t('not_so_many', { n: MOST.lines }));
   if (!line && goods.price_minor === undefined && typed === undefined) {
@@ -67,7 +72,7 @@ export async function add(goods, quantity = 1, { unit, typed, rate } = {}) {
     });
   }
   if (goods.serials && !unit) { answer('wrong'); return askSerial(goods, (serial) => add(goods, 1, { unit: serial, typed, rate })); }
-  if (goods.serials && line?.units.some(([, text]) => text === unit?.[1])) throw new Refusal(t('till_serial_twice'));
+  if (goods.serials && same.some((one) => one.units.some(([, text]) => text === unit?.[1]))) throw new Refusal(t('till_serial_twice'));
   answer('good');
   await change((basket) => {
     const added = line ?? { goods, quantity: 0, units: [], typed, rate };
@@ -111,6 +116,14 @@ function discountFields(given) {
 export function editLine(line) {
   const { item, name, price_minor: listed } = line.goods;
   const each = state.basket.quote.lines[state.basket.lines.indexOf(line)]?.each;
+  const split = async () => {
+    const one = { ...line, quantity: 1, units: line.units.slice(-1), discount: undefined };
+    await change((basket) => {
+      Object.assign(line, { quantity: line.quantity - 1, units: line.units.slice(0, -1) });
+      basket.lines = [one, ...basket.lines];
+    });
+    editLine(one);
+  };
   const [quantity, price] = [input('n', { inputmode: 'numeric', value: line.quantity, required: 'required' }), amountInput('price', each)];
   const { fields, read } = discountFields(line.discount);
   const apply = () => {
@@ -122,7 +135,8 @@ export function editLine(line) {
   const pin = async () => { terms.keys = (await need('/till/keys', [[isPinned ? 'unpin' : 'pin', item]])).goods; close(); };
   open(name, [
     choices(labelled(t('quantity'), quantity), labelled(t('till_unit_price'), price)), ...fields,
-    choices(button(t('till_remove'), () => remove(line)), el('a', { class: 'button', href: `/item?item=${encodeURIComponent(item)}` }, t('till_stock')),
+    choices(button(t('till_remove'), () => remove(line)), line.quantity > 1 && state.basket.lines.length < MOST.lines ? button(t('till_only_one'), split) : null,
+      el('a', { class: 'button', href: `/item?item=${encodeURIComponent(item)}` }, t('till_stock')),
       terms.manager ? button(t(isPinned ? 'till_unpin' : 'till_pin'), pin) : null),
   ], { submit: [t('till_apply'), apply] });
 }
@@ -190,8 +204,9 @@ export const showBalance = () => askText(t('till_balance'), t('till_card_number'
 /** Makes the basket's goods the draft of an order. */
 export function order() {
   const { id, lines, loads, codes, discount, customer, payments, tradeIn } = state.basket;
-  if (payments.length || tradeIn) throw new Refusal(t(tradeIn ? 'till_finish_exchange' : 'till_locked'));
-  const draft = () => go(`/order?${new URLSearchParams([...lines.map((line) => [`line.${line.goods.item}`, `${line.quantity}`]), ['customer', customer], ['ordered', id]])}`);
+  if (isLocked(state.basket) || payments.length || tradeIn) throw new Refusal(t(tradeIn ? 'till_finish_exchange' : 'till_locked'));
+  const units = new Map(lines.map(({ goods: { item } }) => [`line.${item}`, `${sum(lines, (one) => (one.goods.item === item ? one.quantity : 0))}`]));
+  const draft = () => go(`/order?${new URLSearchParams([...units, ['customer', customer], ['ordered', id]])}`);
   const dropsSome = loads.length || codes.length || discount || lines.some((line) => line.discount || line.typed !== undefined);
   return dropsSome ? open(t('till_order'), [el('p', {}, t('till_order_drops'))], { submit: [t('till_continue'), draft] }) : draft();
 }

@@ -6,6 +6,7 @@ import { isReached, look } from './send.js';
 import * as store from './store.js';
 import t from './texts.js';
 import { due, emptyBasket, isEmpty, paymentFields, saleFields, total } from './till-basket.js';
+import * as reader from './till-card.js';
 import { confirmGoods } from './till-edit.js';
 import { chooseRefund, tenderName, withDrawerFor } from './till-refund.js';
 import {
@@ -88,11 +89,23 @@ export const payCash = paying((left) => withDrawer(() => {
   ], { submit: [t('till_take_cash'), () => tender(amountOf(other, 1, most))], quiet: true });
 }));
 
-export const payCard = paying((left) => {
+export const resumeCard = () => reader.watch(take);
+
+export const payCard = paying((left) => (terms.reader && isReached() ? payAtReader(left) : payAtTerminal(left)));
+
+/** @param {number} left */
+function payAtReader(left) {
+  const value = amountInput('amount', left);
+  const standalone = choices(button(t('till_standalone'), () => payAtTerminal(left)));
+  open(t('till_card'), [labelled(t('till_amount_or_part'), value), standalone], { submit: [t('till_charge'), () => reader.charge(amountOf(value, 1, left), take)] });
+}
+
+/** @param {number} left */
+function payAtTerminal(left) {
   const { basket } = state;
   const value = amountInput('amount', left);
   // The node's terminal is reached by way of the node.
-  const isLinked = terms.terminal && isReached();
+  const isLinked = terms.terminal && !terms.reader && isReached();
   const charge = async () => {
     const minor = amountOf(value, 1, left);
     // A repeat after a lost answer has the same reference, and charges nothing more.
@@ -101,7 +114,7 @@ export const payCard = paying((left) => {
     return take({ kind: 'card', minor });
   };
   open(t('till_card'), [labelled(t('till_amount_or_part'), value), isLinked ? null : el('p', {}, t('till_use_terminal'))], { submit: [t(isLinked ? 'till_charge' : 'till_card_paid'), charge] });
-});
+}
 
 export const payGiftCard = paying((left) => askText(t('till_card_or_credit'), t('till_card_number'), async (text) => {
   const reference = cardNumber(text);
@@ -121,7 +134,13 @@ export function removePayment(payment) {
     close();
     return save();
   };
+  if (state.basket.attempt) throw new Refusal(t('till_locked'));
   if (payment.reference) return removed();
+  const { approval } = payment;
+  if (approval) {
+    const drop = () => { state.basket.payments = state.basket.payments.filter((one) => one.approval?.attempt !== approval.attempt); };
+    return open(t('till_release_card', { amount: amount(payment.minor) }), [], { submit: [t('till_cancel_card'), () => reader.release(approval.attempt, drop)] });
+  }
   return open(t('till_give_back', { amount: amount(payment.tendered ?? payment.minor), tender: tenderName(payment.kind) }), [], { submit: [t('till_given_back'), removed] });
 }
 
@@ -130,17 +149,17 @@ async function collectCredit() {
   const { basket } = state;
   const { sent = '', drawn } = basket.tradeIn ?? {};
   if ((await store.queue()).count) throw new Refusal(t('needs_wifi'));
-  /** @type {{ waits: boolean, tenders: Payment[] }} */
+  /** @type {{ waits: string, tenders: Payment[] }} */
   const { waits, tenders } = await need(`/till/refund.json?id=${encodeURIComponent(sent)}`);
-  if (waits) return go(`/refund?id=${encodeURIComponent(sent)}`);
+  if (waits) return go(`/refund?id=${encodeURIComponent(waits)}`);
   delete basket.tradeIn;
   if (!tenders.length) {
-    await replace(basket);
+    await replace({ ...basket, swaps: [] });
     throw new Refusal(t('till_no_credit'));
   }
   for (const one of tenders) {
-    if (one.kind === 'exchange') basket.payments.push({ ...one, reference: sent });
-    else basket.paidOut.push({ ...one, reference: drawn });
+    if (one.kind === 'exchange') basket.payments.push(one);
+    else basket.paidOut.push({ ...one, reference: one.kind === 'store_credit' ? drawn : undefined });
   }
   await save();
   return book();
@@ -152,7 +171,7 @@ export const confirmExchange = () => checked(() => {
   const { tradeIn } = basket;
   if (!tradeIn) return undefined;
   if (tradeIn.sent) return collectCredit();
-  if (!total(basket)) throw new Refusal(t('till_scan_new_goods'));
+  if (!basket.lines.length && !basket.loads.length) throw new Refusal(t('till_scan_new_goods'));
   const id = `${basket.id}.r`;
   /** @param {Payment[]} rest @param {Fields} more */
   const send = async (rest, more) => {
@@ -163,6 +182,7 @@ export const confirmExchange = () => checked(() => {
     if (!said.ok) throw new Refusal(said.said ?? t('needs_wifi'));
     return collectCredit();
   };
-  if (tradeIn.minor !== null && due(basket) >= 0) return send([], []);
+  // The rest of an order's credit becomes store credit.
+  if (tradeIn.is_order || (tradeIn.minor !== null && due(basket) >= 0)) return send([], []);
   return chooseRefund({ id, minor: tradeIn.minor === null ? null : -due(basket), original: tradeIn.original }, send);
 });

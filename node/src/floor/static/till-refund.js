@@ -13,6 +13,9 @@ export const tenderName = (kind) => ({
   cash: t('till_cash'), card: t('till_card'), gift_card: t('till_gift_card'), store_credit: t('till_store_credit'), exchange: t('till_exchange_credit'),
 })[kind];
 
+/** The tender that money goes back to. @param {Payment} one */
+export const refundName = (one) => (one.by_reader ? t('till_card_by_itself') : tenderName(one.kind));
+
 /** @param {Payment[]} payments @param {() => unknown} then */
 export const withDrawerFor = (payments, then) => (payments.some((one) => one.kind === 'cash') ? withDrawer(then) : then());
 
@@ -38,9 +41,16 @@ export function chooseRefund({ id, minor, original }, then) {
   };
   // Goods that an exchange paid for may have no tender to go back to.
   const isCovered = original !== null && sum(original, (one) => one.minor) >= (minor ?? 0);
-  const names = [...new Set(original?.map((one) => tenderName(one.kind)))].join(' + ');
+  /** @type {Payment[]} */
+  const parts = [];
+  for (const one of [...original ?? [], /** @type {Payment} */ ({ kind: 'store_credit', minor: Infinity })]) {
+    const left = (minor ?? 0) - sum(parts, (part) => part.minor);
+    if (left > 0) parts.push({ ...one, minor: Math.min(one.minor, left) });
+  }
+  const names = parts.map((one) => `${tenderName(one.kind)} ${amount(one.minor)}`).join(' + ');
+  const back = () => withDrawerFor(parts, () => (isCovered ? then([], []) : to('store_credit', newCardNumber(), [['original', 'yes']])));
   open(t('till_refund_to', { amount: minor === null ? '' : amount(minor) }), [
-    choices(isCovered ? button([t('till_original'), el('small', {}, names)], () => withDrawerFor(original, () => then([], [])), MAIN) : null),
+    choices(isCovered || original?.length ? button([t('till_original'), el('small', {}, names)], back, MAIN) : null),
     choices(
       button(t('till_store_credit'), () => to('store_credit', newCardNumber())),
       button(t('till_gift_card'), () => askText(t('till_gift_card'), t('till_card_number'), toCard)),

@@ -7,22 +7,24 @@ import { ask, isReached } from './send.js';
 import t from './texts.js';
 import { emptyBasket, paymentFields, sum, unitFields, unitOf } from './till-basket.js';
 import { finder, lookUp } from './till-catalog.js';
-import { chooseRefund, tenderName, withDrawerFor } from './till-refund.js';
+import { chooseRefund, refundName, withDrawerFor } from './till-refund.js';
 import {
-  FIRST, MAIN, Refusal, amount, amountInput, amountOf, askSerial, button, choices, close, described, fill, grouped, inTurn, input, labelled, need, noteDrawer, open,
+  FIRST, MAIN, Refusal, amount, amountInput, amountOf, askSerial, button, choices, close, described, fill, inTurn, input, labelled, need, noteDrawer, open,
   openPanel, plate, request, root, row, run, stepper, terms,
 } from './till-screen.js';
 import { load, park } from './till-state.js';
 
 /** @import { Fields, Goods, Payment, Returnable, Unit } from './till-types.js' */
-/** @typedef {{ id: string, goods: Goods, most: number, paid: number | null, each?: number, typed?: boolean, quantity: number, damaged: number, units: Unit[] }} Line */
+/** @typedef {{ id: string, goods: Goods, most: number, paid: number | null, unit?: number | null, each?: number, typed?: boolean, quantity: number, damaged: number, units: Unit[], bundle?: string, offers?: string[] }} Line */
 
 const { proof, title, step, reasons, void: voidable, lines: bought } = /** @type {Returnable} */ (terms.returnable);
 /** Without a record of the sale, any goods may come back. */
 const isOpen = proof === 'none' || proof === 'other_store';
+/** A void takes its cash out of the drawer that has the sale. */
+const isOwnTill = step.some(([name, value]) => name === 'of' && `${value}`.startsWith(`${terms.drawer}.`));
 
 /** @type {Line[]} */
-const lines = bought.map(({ id, goods, quantity, paid_minor: paid }) => ({ id, goods, most: quantity, paid, quantity: 0, damaged: 0, units: [] }));
+const lines = bought.map(({ id, goods, quantity, paid_minor: paid, unit_minor: unit, bundle, offers }) => ({ id, goods, most: quantity, paid, unit, bundle, offers, quantity: 0, damaged: 0, units: [] }));
 /** @type {Line | undefined} */
 let last;
 /** @type {Returnable['reasons'][number] | undefined} */
@@ -52,7 +54,10 @@ async function reckon() {
     noteDrawer(said.drawer_open);
     refund = said;
   } else if (chosen().every((line) => line.paid !== null || line.each !== undefined)) {
-    const price = sum(chosen(), ({ paid, each = 0, quantity, most }) => (paid === null ? each * quantity : Math.floor((paid * quantity) / most)));
+    const price = sum(chosen(), ({ paid, unit, each = 0, quantity, most }) => {
+      if (paid === null) return each * quantity;
+      return Math.min(paid, Math.max(Math.floor((paid * quantity) / most), (unit ?? 0) * quantity));
+    });
     refund.fee = Math.floor((price * (reason?.fee_ppm ?? 0)) / 1000000);
     refund.minor = price - refund.fee;
   }
@@ -79,10 +84,29 @@ function askPrice(line, then) {
   open(line.goods.name, [why, labelled(t('till_unit_price'), price)], { submit: [t('till_set_price'), set] });
 }
 
+/** Takes the parts of one bundle back, from the lines that they were sold on. @param {Goods} goods */
+function addBundle({ name, parts = [] }) {
+  const own = lines.filter((line) => line.bundle === name);
+  if (!own.length) throw new Refusal(t('scan_parts', { name }));
+  const of = (/** @type {string} */ item) => own.filter((line) => line.goods.item === item);
+  if (parts.some(([item, units]) => sum(of(item), (line) => line.most - line.quantity) < units)) throw new Refusal(t('scan_parts', { name }));
+  for (const [item, units] of parts) {
+    let left = units;
+    for (const line of of(item)) {
+      const here = Math.min(left, line.most - line.quantity);
+      line.quantity += here;
+      left -= here;
+    }
+  }
+  answer('good');
+  return reckon();
+}
+
 /** @param {Goods} goods @param {Unit} [unit] */
 async function add(goods, n = 1, unit) {
-  if (goods.contents) throw new Refusal(t('scan_parts', { name: goods.name }));
-  const fitting = lines.filter((line) => line.goods.item === goods.item);
+  if (goods.contents) return addBundle(goods);
+  // A scan of the item itself means one that was bought by itself, if there is one.
+  const fitting = lines.filter((line) => line.goods.item === goods.item).sort((a, b) => Number(Boolean(a.bundle)) - Number(Boolean(b.bundle)));
   if (fitting.length) return count(fitting.find((line) => line.quantity < line.most) ?? fitting[0], n, unit);
   if (!isOpen) throw new Refusal(t('till_not_on_receipt', { name: goods.name }));
   const lowest = proof === 'none' ? await request(`/code.json?lowest=yes&code=${encodeURIComponent(goods.item)}`) : {};
@@ -101,7 +125,7 @@ async function scanned(text) {
 }
 
 /** @param {Fields} all */
-async function send(all, message = '') {
+async function send(all) {
   if (isDone) return;
   // Money leaves only with the node's answer. An order's refund is not paid here.
   if (proof !== 'order' && !isReached()) throw new Refusal(t('needs_wifi'));
@@ -110,7 +134,7 @@ async function send(all, message = '') {
   isDone = true;
   answer('done');
   if (said.later) say('care', t('till_no_answer'), true);
-  else if (message || !said.go) say('fine', message || (said.said ?? ''), true);
+  else if (!said.go) say('fine', said.said ?? '', true);
   go(said.go ?? '/');
 }
 
@@ -128,16 +152,16 @@ const ifComplete = (then) => async () => {
 const payBack = ifComplete(() => {
   if (proof === 'order') return send(fields());
   id ||= nextId(terms.drawer);
-  return chooseRefund({ id, ...refund }, (tenders, more) => {
-    const credit = tenders.find((one) => one.kind === 'store_credit')?.reference;
-    return send([...fields(), ['id', id], ...paymentFields(tenders), ...more], credit && `${t('till_store_credit')} ${grouped(credit)}`);
-  });
+  return chooseRefund({ id, ...refund }, (tenders, more) => send([...fields(), ['id', id], ...paymentFields(tenders), ...more]));
 });
 
 const exchange = ifComplete(async () => {
   const names = chosen().map((line) => `${line.quantity} × ${line.goods.name}`).join('; ');
+  const { swaps } = isOpen ? { swaps: [] } : await need('/till/swaps', fields());
+  // An order's goods are exchanged without a fee.
+  const minor = proof === 'order' && refund.minor !== null ? refund.minor + refund.fee : refund.minor;
   await load();
-  await park({ ...emptyBasket(), tradeIn: { fields: fields(), names, minor: refund.minor, original: refund.original } });
+  await park({ ...emptyBasket(), swaps, tradeIn: { fields: fields(), names, minor, original: refund.original, is_order: proof === 'order' } });
   isDone = true;
   go('/sell');
 });
@@ -145,14 +169,16 @@ const exchange = ifComplete(async () => {
 /** @param {Payment[]} tenders */
 const voidSale = (tenders) => withDrawerFor(tenders, () => {
   const why = input('text', { ...FIRST, maxlength: 64, required: 'required' });
-  const back = el('ul', { class: 'lines' }, ...tenders.map((one) => row(tenderName(one.kind), amount(one.minor))));
-  const confirm = () => send([['do', 'void'], ...step.filter(([name]) => name === 'of'), ['why', why.value]]);
+  const back = el('ul', { class: 'lines' }, ...tenders.map((one) => row(refundName(one), amount(one.minor))));
+  const confirm = () => send([['do', 'void'], ...step.filter(([name]) => name === 'of'), ['drawer', terms.drawer], ['why', why.value]]);
   open(t('till_void'), [el('p', {}, t('till_void_how')), back, labelled(t('till_reason'), why)], { submit: [t('till_void'), confirm] });
 });
 
 /** @param {Line} line */
 function lineRow(line) {
-  const { goods, quantity, most, damaged, each } = line;
+  const { goods, quantity, most, damaged, each, paid, bundle, offers = [] } = line;
+  const price = paid === null ? each === undefined ? '' : amount(each) : t('till_paid_each', { amount: amount(Math.max(Math.round(paid / most), line.unit ?? 0)) });
+  const notes = [bundle && t('till_in_bundle', { name: bundle }), ...offers.map((name) => name || t('till_discount'))].filter(Boolean).join(' · ');
   // Numbered units of a line are all intact, or all damaged.
   const mark = () => { line.damaged = line.units.length ? line.quantity - line.damaged : (line.damaged + 1) % (line.quantity + 1); };
   const more = [
@@ -160,8 +186,8 @@ function lineRow(line) {
     isOpen ? button(t('till_unit_price'), () => askPrice(line, reckon)) : null,
   ];
   return row(
-    el('div', { class: 'name' }, ...described(goods, each === undefined ? '' : amount(each))), isOpen ? '' : t('till_of', { n: most }),
-    stepper(goods.name, `${quantity}`, (by) => count(line, by)), quantity && more.some(Boolean) ? choices(...more) : null,
+    el('div', { class: 'name' }, ...described(goods, price)), isOpen ? '' : t('till_of', { n: most }),
+    stepper(goods.name, `${quantity}`, (by) => count(line, by)), notes && el('small', {}, notes), quantity && more.some(Boolean) ? choices(...more) : null,
   );
 }
 
@@ -176,8 +202,8 @@ function draw() {
   const note = refund.fee ? t('till_fee', { amount: amount(refund.fee) }) : proof === 'order' ? t('till_as_paid') : proof === 'other_store' && refund.minor === null ? t('till_told_later') : '';
   const head = units ? plate(t('till_refund'), refund.minor === null ? `${units} ×` : amount(refund.minor), note) : plate(t(isOpen || lines.length ? 'till_scan_back' : 'till_all_returned'), '');
   const buttons = units
-    ? [proof === 'order' || refund.minor === 0 ? null : button(t('till_exchange'), exchange), button(t('till_refund'), payBack, MAIN)]
-    : [voidable && button(t('till_void'), () => voidSale(voidable))];
+    ? [(proof === 'order' && (!terms.drawer || refund.minor === null)) || refund.minor === 0 ? null : button(t('till_exchange'), exchange), button(t('till_refund'), payBack, MAIN)]
+    : [voidable && (isOwnTill || voidable.every((one) => one.kind !== 'cash')) ? button(t('till_void'), () => voidSale(voidable)) : null];
   const scrolled = root.querySelector('.basket')?.scrollTop ?? 0;
   const basket = el('section', { class: 'basket' }, el('h2', {}, title), el('ol', { class: 'lines' }, ...lines.map(lineRow)));
   fill(side, ...(panel ? [panel] : [search, reasons.length ? why : null]));
@@ -187,5 +213,5 @@ function draw() {
 
 export function start() {
   run({ draw, scanned, typed: (n) => last && count(last, n - last.quantity) });
-  return inTurn(() => proof === 'order' || prepare());
+  return inTurn(() => (proof === 'order' && !terms.drawer) || prepare());
 }

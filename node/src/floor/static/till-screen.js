@@ -203,7 +203,7 @@ export function withDrawer(then) {
     noteDrawer(true);
     return then();
   };
-  return open(t('till_drawer_closed'), [labelled(t('till_float'), float)], { submit: [t('till_open_drawer'), openDrawer] });
+  return open(t('till_drawer_closed'), [labelled(t('till_float'), float), el('p', {}, t('till_count_all'))], { submit: [t('till_open_drawer'), openDrawer] });
 }
 
 /** A number for a new gift card or store credit. */

@@ -27,7 +27,7 @@ export const state = fresh();
 let version = -1;
 
 /** @returns {store.Notes} */
-function notes(from = state) {
+export function notes(from = state) {
   version = Math.random();
   const { basket, parked, sold, names } = from;
   return [[BASKETS, { basket, parked, version }], [SESSION, { sold, names }]];
@@ -84,8 +84,8 @@ export async function change(edit) {
 
 /** Gives up the basket's number, and with it the limited offers that the node holds for it. @param {Basket} next */
 export async function replace(next, parked = state.parked) {
-  const { id, payments, tradeIn } = state.basket;
-  if (payments.length || tradeIn?.sent) throw new Refusal(t('till_locked'));
+  const { id, payments, tradeIn, attempt } = state.basket;
+  if (payments.length || tradeIn?.sent || attempt) throw new Refusal(t('till_locked'));
   Object.assign(state, { basket: { ...next, id: '', agreed: undefined }, parked });
   await keep(id ? [{ do: 'release-basket', sale: id }] : [], () => notes());
   // The next basket may want the same single-use code.
@@ -94,9 +94,12 @@ export async function replace(next, parked = state.parked) {
   if (!isEmpty(next)) await change(() => {});
 }
 
+/** Whether the basket has become an order. @param {Basket} basket */
+export const isOrdered = ({ id }) => id === localStorage.getItem('ordered');
+
 /** Parks the basket, and goes on with a parked or an empty one. */
 export async function park(next = emptyBasket()) {
-  const parked = [...state.parked, state.basket].filter((one) => one !== next && !isEmpty(one));
+  const parked = [...state.parked, state.basket].filter((one) => one !== next && !isEmpty(one) && !isOrdered(one));
   if (parked.length > MOST_PARKED) throw new Refusal(t('till_too_many_parked', { n: MOST_PARKED }));
   const isParked = parked.includes(state.basket);
   await replace(next, parked);

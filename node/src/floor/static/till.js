@@ -3,16 +3,18 @@
 import { barcode } from './barcode.js';
 import { el, go, time } from './parts.js';
 import { numberOf, prepare, receiptActions } from './receipt.js';
+import { isBadge } from './scan.js';
 import { isReached } from './send.js';
 import * as store from './store.js';
 import t from './texts.js';
-import { due, emptyBasket, isEmpty, isLocked, sum, total, unitOf } from './till-basket.js';
-import { finder, lookUp, tiles } from './till-catalog.js';
+import { due, emptyBasket, includedTaxes, isEmpty, isLocked, sum, total, unitOf } from './till-basket.js';
+import { changeCashier } from './till-cashier.js';
+import { finder, knownMultibuys, lookUp, renewCatalog, tiles } from './till-catalog.js';
 import * as edit from './till-edit.js';
 import * as pay from './till-pay.js';
-import { tenderName } from './till-refund.js';
+import { refundName, tenderName } from './till-refund.js';
 import { MAIN, amount, button, choices, described, editable, fill, grouped, inTurn, openPanel, plate, root, row, run, stepper, terms } from './till-screen.js';
-import { load, park, replace, reprice, save, state } from './till-state.js';
+import { isOrdered, load, park, replace, reprice, save, state } from './till-state.js';
 
 /** @import { Basket, Line, Payment, QuotedLine } from './till-types.js' */
 
@@ -28,7 +30,8 @@ let actions;
 async function scanned(text) {
   const code = text.trim();
   const found = await lookUp(text).catch(async (error) => {
-    if (numberOf(code) !== code || /^\d{1,3}-\d+$/.test(code)) go(`/return?sale=${encodeURIComponent(code)}`);
+    if (isBadge(code)) changeCashier(code);
+    else if (numberOf(code) !== code || /^\d{1,3}-\d+$/.test(code)) go(`/return?sale=${encodeURIComponent(code)}`);
     // An unknown item's barcode, of up to 14 digits, must not wait for the desk.
     else if (/^\d{15,}$/.test(code) && isReached()) await edit.tellBalance(code).catch(() => { throw error; });
     else throw error;
@@ -43,7 +46,7 @@ const side = el('div', { class: 'side' });
 const saving = (name, minor) => el('small', { class: 'saving' }, `${name} −${amount(minor)}`);
 
 /** @param {Line} line @param {QuotedLine} quoted @param {boolean} isOpen */
-function lineRow(line, { each, prior, shown, manual, offers }, isOpen) {
+function lineRow(line, { each, prior, shown, manual, offers, is_swap: isSwap }, isOpen) {
   const { goods, quantity, typed } = line;
   const label = described(goods, quantity > 1 || shown !== each ? `${quantity} × ${amount(each)}` : '');
   const notes = [goods.contents, typed !== undefined && goods.price_minor ? t('till_was', { amount: amount(goods.price_minor) }) : '', ...(goods.serials ? line.units.map(([, text]) => text) : [])];
@@ -51,7 +54,7 @@ function lineRow(line, { each, prior, shown, manual, offers }, isOpen) {
   return row(
     isOpen ? button(label, () => edit.editLine(line), { class: 'name' }) : el('div', { class: 'name' }, ...label), amount(shown),
     isOpen ? stepper(goods.name, `${quantity}`, step) : null,
-    ...notes.map((text) => text && el('small', {}, text)), ...offers.map((offer) => saving(...offer)), manual ? saving(t('till_discount'), manual) : null,
+    ...notes.map((text) => text && el('small', {}, text)), ...offers.map((offer) => saving(...offer)), manual ? saving(t(isSwap ? 'till_swap' : 'till_discount'), manual) : null,
     prior && offers.length ? el('small', {}, t('till_prior', { amount: amount(prior) })) : null,
   );
 }
@@ -64,7 +67,7 @@ function rows(basket) {
   /** @param {string} name @param {string} figure @param {false | (() => unknown)} remove */
   const entry = (name, figure, remove) => row(name, figure, remove ? button('×', remove, { class: 'drop', 'aria-label': `${t('till_remove')}: ${name}` }) : null);
   const removing = (/** @type {unknown} */ one) => isOpen && (() => edit.remove(one));
-  const given = (/** @type {Payment} */ one) => (one.kind === 'exchange' ? sum([one, ...paidOut], (part) => part.minor) : one.tendered ?? one.minor);
+  const given = (/** @type {Payment} */ one) => (one.kind === 'exchange' && one === payments[0] ? sum([one, ...paidOut], (part) => part.minor) : one.tendered ?? one.minor);
   const tax = sum(quote.lines, (line) => line.paid - line.shown);
   return el('ol', { class: 'lines' },
     customer && row(`${t('till_customer')}: ${state.names[customer] ?? '✓'}`, ''),
@@ -73,15 +76,16 @@ function rows(basket) {
     ...(isCurrent ? codes : []).map((code) => entry(`${t('till_code')} ${code}`, '', removing(code))),
     discount && entry(`${t('till_basket_discount')}: ${discount.kind === 'off' ? amount(discount.value) : `${editable(discount.value, 4, 0)} %`}`, '', removing(discount)),
     tax ? row(t('till_tax'), amount(tax)) : null,
+    ...(isCurrent ? [] : includedTaxes(basket)).map(([ppm, minor]) => row(t('till_vat_in', { rate: editable(ppm, 4, 0) }), amount(minor))),
     payments.length || tradeIn ? row(el('strong', {}, t('till_total')), amount(total(basket))) : null,
     tradeIn && entry(t('till_returned', { names: tradeIn.names }), tradeIn.minor === null ? '' : `−${amount(tradeIn.minor)}`, !tradeIn.sent && removing(tradeIn)),
-    ...payments.map((one) => entry(tenderName(one.kind), amount(given(one)), isCurrent && one.kind !== 'exchange' && (() => pay.removePayment(one)))),
-    ...paidOut.map((one) => row(`${t('till_refund')}: ${tenderName(one.kind)} ${grouped(one.reference ?? '')}`, amount(one.minor))));
+    ...payments.map((one) => entry(`${tenderName(one.kind)} ${one.approval?.card ?? ''}`.trim(), amount(given(one)), isCurrent && one.kind !== 'exchange' && (() => pay.removePayment(one)))),
+    ...paidOut.map((one) => row(`${t('till_refund')}: ${refundName(one)} ${grouped(one.reference ?? '')}`, amount(one.minor))));
 }
 
 /** Offers that did not apply, and anything else that the cashier should know before the payment. @param {Basket} basket */
 function hints({ quote, online, problem, codes, lines }) {
-  const applied = quote.lines.flatMap((line) => line.offers.map(([name]) => name));
+  const applied = [...quote.lines.flatMap((line) => line.offers.map(([name]) => name)), ...lines.map((line) => line.goods.multibuy?.name), ...knownMultibuys];
   const missed = online || problem || !lines.length ? [] : [...codes, ...terms.offers.filter((name) => !applied.includes(name))];
   const names = missed.slice(0, 5).join(', ') + (missed.length > 5 ? ' …' : '');
   const warnings = [problem, quote.approval && t('till_manager_later'), names && t('till_offers_offline', { names })];
@@ -103,8 +107,9 @@ function tools() {
 /** @param {Basket} basket */
 function selling(basket) {
   const left = due(basket);
-  const head = left < 0 ? t(basket.tradeIn ? 'till_refund' : 'till_store_credit') : t(basket.payments.length ? 'till_left_to_pay' : 'till_to_pay');
+  const head = left < 0 ? t(basket.tradeIn && !basket.tradeIn.is_order ? 'till_refund' : 'till_store_credit') : t(basket.payments.length ? 'till_left_to_pay' : 'till_to_pay');
   const tenders = () => {
+    if (basket.attempt) return [button(t('till_card'), pay.resumeCard, MAIN)];
     if (basket.tradeIn) return [button(t('till_confirm_exchange'), pay.confirmExchange, MAIN)];
     if (left <= 0) return [button(t('till_complete'), pay.complete, MAIN)];
     return [button(t('till_gift_card'), pay.payGiftCard), button(t('till_cash'), pay.payCash), button(t('till_card'), pay.payCard, MAIN)];
@@ -122,7 +127,7 @@ function receipt(basket) {
   const change = sum(payments, (one) => (one.tendered ?? one.minor) - one.minor);
   const refund = sum(paidOut, (one) => one.minor);
   const sold = `${t('till_sold')} ${amount(total(basket))}`;
-  const back = paidOut.map((one) => `${tenderName(one.kind)} ${amount(one.minor)}`).join(', ');
+  const back = paidOut.map((one) => `${refundName(one)} ${amount(one.minor)}`).join(', ');
   // Creating these buttons opens the cash drawer.
   if (!isUnsent && actions?.id !== id) actions = { id, element: receiptActions(id) };
   return {
@@ -131,7 +136,7 @@ function receipt(basket) {
       isUnsent ? choices(el('p', { class: 'care' }, t('till_unsent')), button(t('till_print_slip'), () => print())) : actions?.element,
       basket.loads.some((one) => one.drawn) || paidOut.some((one) => one.reference) ? choices(el('p', { class: 'care' }, t('till_print_card'))) : null,
       rows(basket), el('p', { 'data-sale': id }, `${t('till_receipt', { number: numberOf(id) })} · ${time(basket.at, true)}`),
-      el('div', { class: 'on-paper' }, ...terms.seller.map((text) => el('p', {}, text)), barcode(id)),
+      el('div', { class: 'on-paper' }, ...[...terms.seller, terms.policy].map((text) => el('p', {}, text)), barcode(id)),
     ],
     buttons: [button(t('till_new_sale'), () => { state.sold = null; return save(); }, MAIN)],
   };
@@ -162,7 +167,7 @@ async function watch() {
   const { basket } = state;
   const wasUnsent = isUnsent;
   await noteUnsent();
-  const isFree = () => basket === state.basket && !openPanel() && !isEmpty(basket) && !basket.payments.length && !basket.tradeIn;
+  const isFree = () => basket === state.basket && !openPanel() && !isEmpty(basket) && !basket.attempt && !basket.payments.length && !basket.tradeIn;
   if (isFree() && Date.now() - basket.at > IDLE) inTurn(() => { basket.at = Date.now(); return isFree() && park(); });
   else if (wasUnsent !== isUnsent || (isFree() && !basket.online && !basket.problem && isReached())) inTurn(() => isFree() && reprice());
 }
@@ -170,12 +175,15 @@ async function watch() {
 /** Quick keys and offers change while the page stays open. */
 async function renewTerms() {
   const html = await fetch('/sell').then((answer) => answer.text()).catch(() => '');
-  const { keys, offers } = JSON.parse(new DOMParser().parseFromString(html, 'text/html').getElementById('terms')?.textContent ?? '{}');
-  if (keys) Object.assign(terms, { keys, offers });
+  const { keys, offers, reader, policy } = JSON.parse(new DOMParser().parseFromString(html, 'text/html').getElementById('terms')?.textContent ?? '{}');
+  if (keys) Object.assign(terms, { keys, offers, reader, policy });
 }
 
 export function start() {
   addEventListener('bundle', renewTerms);
+  addEventListener('bundle', () => renewCatalog().catch(console.error));
+  renewCatalog().catch(console.error);
+  document.getElementById('link')?.before(button(terms.seat, () => changeCashier(), { class: 'seat', 'aria-label': `${t('till_change_cashier')}: ${terms.seat}` }));
   run({ before: load, draw, scanned, typed: (n) => state.basket.lines[0] && edit.setQuantity(state.basket.lines[0], n) });
   const query = new URLSearchParams(location.search);
   history.replaceState(null, '', '/sell');
@@ -184,10 +192,11 @@ export function start() {
   return inTurn(async () => {
     await prepare();
     const { basket } = state;
-    if (basket.id && basket.id === localStorage.getItem('ordered')) await replace(emptyBasket());
+    if (basket.attempt) return pay.resumeCard();
+    if (isOrdered(basket)) await replace(emptyBasket());
     // A sale's number names its drawer, and the device has changed to another one.
     else if (basket.id && terms.drawer && !basket.id.startsWith(`${terms.drawer}.`) && !basket.payments.length) await replace(basket);
     const code = query.get('scanned');
-    await (code ? scanned(code) : reprice());
+    return code ? scanned(code) : reprice();
   });
 }

@@ -13,20 +13,23 @@ use stockmesh_types::{Reason, Reject};
 
 use super::{Doing, Done, Form};
 use crate::floor::inside::Inside;
-use crate::floor::till::basket::{self, Review, sku};
-use crate::floor::till::returns::OwnSale;
+use crate::floor::till::basket::{self, Review};
+use crate::floor::till::known_sale::KnownSale;
 use crate::floor::till::tenders::{self, check_drawer, check_loads};
+use crate::floor::till::{cards, swaps};
 use crate::grpc::controls::Excess;
 use crate::prices::Basket;
 
 /// Override reason for a price that no longer matches the list.
 const AS_SHOWN: &str = "the handheld showed this price";
+/// Override reason for goods that replace others at their price.
+const SWAPPED: &str = "swap of size or colour";
 /// Pauses between attempts at a sale while recalled units are on their way.
 const RECALL_PAUSES_MS: [u64; 5] = [50, 100, 200, 400, 800];
 
 /// A device without Wi-Fi may have added tax at a rate that has changed since. The tax is then taken out of the amount that the customer paid.
-fn keep_amount_paid(form: &Form, line: &mut CounterSaleLine) -> Result<(), Reject> {
-    let (Some(paid), Some(price)) = (form.optional(&format!("paid.{}", sku(line)))?, &mut line.price) else {
+fn keep_amount_paid(form: &Form, key: &str, line: &mut CounterSaleLine) -> Result<(), Reject> {
+    let (Some(paid), Some(price)) = (form.optional(&format!("paid.{key}"))?, &mut line.price) else {
         return Ok(());
     };
     if paid != paid_minor(price) {
@@ -73,9 +76,12 @@ pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
         time_ms: sold_time_ms,
         ..basket::entered(floor, form, doing.today)?
     };
-    let priced = floor.price_basket(&person.node, &entered).await?;
-    let review = Review::of(floor, person, form, &priced).await?;
+    let (priced, swapped) = swaps::priced(floor, person, form, entered.clone()).await?;
+    let mut review = Review::of(floor, person, form, &priced).await?;
     let mut tenders = tenders::entered(form, priced.due_minor)?;
+    cards::add_references(floor, person, form, &mut tenders).await?;
+    let is_swap = swapped.iter().any(|one| one.paid_minor > 0);
+    review.lacks_approval |= is_swap && tenders.iter().all(|part| part.kind() != TenderKind::Exchange);
     tenders.retain(|part| part.amount_minor != 0);
     let mut lines: Vec<_> = priced.lines.iter().map(|line| line.line.clone()).collect();
     let waits = form.get("waits") == "yes";
@@ -84,12 +90,16 @@ pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
         check_drawer(floor, person, &sale_id, &tenders).await?;
         check_loads(floor, person, form).await?;
     } else {
-        lines.iter_mut().try_for_each(|line| keep_amount_paid(form, line))?;
+        lines.iter_mut().zip(basket::keys(form)?).try_for_each(|(line, (key, _))| keep_amount_paid(form, key, line))?;
     }
     // A card that was charged, or a return that was booked, outweighs the recorded stock.
     let is_settled = tenders.iter().any(|part| matches!(part.kind(), TenderKind::Card | TenderKind::Exchange));
-    let price_reason =
-        if priced.as_shown && form.get("why").is_empty() { AS_SHOWN } else { form.get("why") }.to_owned();
+    let price_reason = match form.get("why") {
+        "" if is_swap => SWAPPED,
+        "" if priced.as_shown => AS_SHOWN,
+        why => why,
+    }
+    .to_owned();
     let currency_code = floor.prices(&person.node).currency()?.to_string();
     let details = Some(SaleDetails { tenders, gift_cards: tenders::loads(form)?, customer_id: entered.customer_id });
     let excess = review.lacks_approval.then(|| {
@@ -136,8 +146,14 @@ pub(super) async fn void(doing: &Doing<'_>) -> Result<Done, Reject> {
     if reason.is_empty() {
         return Err(Reject::new(Reason::InvalidValue, t.till.till_say_why).field("why"));
     }
-    let sale = OwnSale::find(doing.floor, doing.person, &sale_id).await?;
+    let sale = KnownSale::find(doing.floor, doing.person, &sale_id, "").await?;
     let tenders = sale.voidable.ok_or_else(|| Reject::new(Reason::InvalidValue, t.till.not_voidable).field("of"))?;
+    // A void takes its cash out of the drawer that has the sale. Pages of earlier releases name no drawer.
+    let drawer = doing.form.get("drawer");
+    let is_other_till = !drawer.is_empty() && !sale_id.starts_with(&format!("{drawer}."));
+    if is_other_till && tenders.iter().any(|part| part.kind() == TenderKind::Cash) {
+        return Err(Reject::new(Reason::InvalidValue, t.till.void_at_own_till).field("of"));
+    }
     check_drawer(doing.floor, doing.person, &sale_id, &tenders).await?;
     let go = Some(format!("/receipt?sale={}", encoded(&sale_id)));
     let (node, request_id) = (doing.site(), doing.request_id.clone());
@@ -149,5 +165,12 @@ pub(super) async fn void(doing: &Doing<'_>) -> Result<Done, Reject> {
 pub(super) async fn release(doing: &Doing<'_>) -> Result<Done, Reject> {
     doing.floor.judged(doing.person, "CounterService/Sell")?;
     doing.floor.release_basket(&doing.person.node, doing.form.get("sale")).await?;
+    Ok(Done::default())
+}
+
+/// Gives up a payment at the card reader.
+pub(super) async fn release_card(doing: &Doing<'_>) -> Result<Done, Reject> {
+    doing.floor.judged(doing.person, "CounterService/Sell")?;
+    doing.floor.attempts(&doing.person.node)?.release(doing.form.get("attempt")).await?;
     Ok(Done::default())
 }

@@ -59,6 +59,7 @@ pub(super) async fn count(doing: &Doing<'_>) -> Result<Done, Reject> {
         drawer: doing.form.get("name").to_owned(),
         counted: Some(Money { currency_code: currency.code().to_owned(), minor: sum }),
         pieces: found,
+        begun_time_ms: doing.form.optional("begun")?.unwrap_or(0),
     };
     doing.node().call(request).await?;
     Done::said(doing.t().said_counted)

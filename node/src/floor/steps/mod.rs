@@ -278,6 +278,7 @@ impl Doing<'_> {
             "sell" => counter::sell(self).await,
             "void" => counter::void(self).await,
             "release-basket" => counter::release(self).await,
+            "release-card" => counter::release_card(self).await,
             "return" => returns::take_back(self).await,
             "return-order" => returns::of_order(self).await,
             "cash-open" | "cash-move" => drawer::move_cash(self).await,

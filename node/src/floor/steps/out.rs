@@ -7,6 +7,8 @@ use stockmesh_proto::node::v1::*;
 use stockmesh_types::{AllocationId, Reason, Reject};
 
 use super::{Doing, Done};
+use crate::decisions::own_credentials;
+use crate::floor::inside::Inside;
 use crate::floor::pace::Units;
 use crate::floor::pickups;
 use crate::grpc::parse::stock_key_of_token;
@@ -69,7 +71,9 @@ pub(super) async fn unpick(doing: &Doing<'_>) -> Result<Done, Reject> {
             scope: Some(scope),
             ..RequestCountRequest::default()
         };
-        if let Err(reject) = doing.before().call(request).await {
+        // Only managers may request counts, so the site does.
+        let site = Inside { credentials: own_credentials(&doing.person.node), ..doing.before() };
+        if let Err(reject) = site.call(request).await {
             tracing::info!(%reject, "no count is requested for units that a tote lacks");
         }
     }

@@ -6,14 +6,15 @@ use stockmesh_proto::node::v1::*;
 use stockmesh_proto::till::sum_minor;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{ItemId, Reason, Reject, StockKey};
+use stockmesh_types::{ItemId, OrderId, Reason, Reject, StockKey};
 
 use super::{Doing, Done};
 use crate::floor::counter::{APPROVES, agreed};
 use crate::floor::inside::Inside;
-use crate::floor::till::returns::{OwnSale, fee_minor, is_unsellable};
+use crate::floor::orders;
+use crate::floor::till::known_sale::{KnownSale, sale_line};
+use crate::floor::till::returns::{MOST_EXCHANGED, fee_minor, is_unsellable};
 use crate::floor::till::tenders::{self, check_cards, check_drawer};
-use crate::grpc::parse::stock_key_of_token;
 
 /// The intact and the damaged units of a line.
 fn units_of(id: &str, good: &[(&str, i64)], bad: &[(&str, i64)]) -> (i64, i64) {
@@ -30,7 +31,7 @@ fn graded(doing: &Doing<'_>, (good, bad): (i64, i64)) -> (i64, i64) {
 fn lines_of(
     doing: &Doing<'_>,
     id: &str,
-    stock_key: &Option<WireKey>,
+    (stock_key, sale_line): (&Option<WireKey>, u32),
     counted: (i64, i64),
 ) -> Result<Vec<CounterReturnLine>, Reject> {
     let (good, bad) = graded(doing, counted);
@@ -40,19 +41,20 @@ fn lines_of(
         quantity,
         disposition: disposition.into(),
         units,
+        sale_line,
     };
     let good = (good > 0).then(|| line(good, Disposition::Resale, std::mem::take(&mut units)));
     Ok(good.into_iter().chain((bad > 0).then(|| line(bad, Disposition::Unspecified, units))).collect())
 }
 
-/// The lines and the refund for goods of this store's sale. `None`: the amount due, less the reason's fee.
-fn of_receipt(doing: &Doing<'_>, sale: &OwnSale) -> Result<(Vec<CounterReturnLine>, Option<Money>), Reject> {
+/// The lines and the refund for goods of a sale whose lines are known. `None`: the amount due, less the reason's fee.
+fn of_receipt(doing: &Doing<'_>, sale: &KnownSale) -> Result<(Vec<CounterReturnLine>, Option<Money>), Reject> {
     let (form, mut lines, mut minor) = (doing.form, Vec::new(), 0);
     let (good, bad) = (form.lines("line")?, form.lines("bad")?);
     for (n, sold) in sale.document.lines.iter().enumerate() {
         let id = n.to_string();
         let (good, bad) = units_of(&id, &good, &bad);
-        lines.extend(lines_of(doing, &id, &sold.stock_key, (good, bad))?);
+        lines.extend(lines_of(doing, &id, (&sold.stock_key, sale_line(form, n)), (good, bad))?);
         minor += sold.payable_minor(good.saturating_add(bad));
     }
     // A handheld of an earlier release has paid this amount without Wi-Fi. With a fee, the node books what it keeps.
@@ -71,7 +73,7 @@ fn of_items(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option<Money>)
     for id in ids {
         let key: WireKey = (&StockKey::of(ItemId::new(id).map_err(|reject| reject.field("line"))?)).into();
         let units = units_of(id, &good, &bad);
-        lines.extend(lines_of(doing, id, &Some(key), units)?);
+        lines.extend(lines_of(doing, id, (&Some(key), 0), units)?);
         let each = prices.iter().find(|(of, _)| *of == id).map_or(0, |(_, minor)| *minor);
         minor = minor.saturating_add(each.saturating_mul(units.0 + units.1));
     }
@@ -89,24 +91,24 @@ fn receipt(ids: &str) -> String {
 /// Takes goods back over the counter, and pays the refund. If the refund needs a second person, nothing is booked until they decide.
 pub(super) async fn take_back(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (store, is_without) = (doing.form.get("at"), doing.form.get("none") == "yes");
-    let is_here = store.is_empty() && !is_without;
     let Doing { floor, person, form, .. } = *doing;
-    let sale = if is_here { Some(OwnSale::find(floor, person, form.get("of")).await?) } else { None };
+    let has_lines = (store.is_empty() && !is_without) || form.get("by_line") == "yes";
+    let sale = if has_lines { Some(KnownSale::find(floor, person, form.get("of"), store).await?) } else { None };
     let due_minor = sale.as_ref().map_or(Ok(0), |sale| sale.due_minor(form))?;
     let (lines, refund) = sale.as_ref().map_or_else(|| of_items(doing), |sale| of_receipt(doing, sale))?;
     let refund_due = refund.is_none();
     let refund = refund.filter(|refund| refund.minor > 0);
     let return_id = if form.get("id").is_empty() { doing.of_drawer("back") } else { form.get("id").to_owned() };
     // A tender without an amount takes the rest. Otherwise the rest goes back as it was paid.
-    let tenders = tenders::entered(form, 0)?;
+    let mut tenders = tenders::entered(form, 0)?;
     let rest_minor = (due_minor - fee_minor(floor, form.get("reason"), due_minor)).saturating_sub(sum_minor(&tenders));
     let agreed = agreed(floor, form, &format!("refund {return_id}"), rest_minor);
+    let goes_back = form.get("original") == "yes" || tenders.iter().all(|part| part.amount_minor > 0);
+    let original = sale.as_ref().filter(|_| goes_back).map(|sale| sale.original(rest_minor)).unwrap_or_default();
     if form.get("waits") == "yes" {
-        // The core compares a refund only with a sale that lists its tenders.
-        let is_known = sale.as_ref().is_some_and(|sale| sale.document.details.is_some());
-        let original =
-            sale.filter(|_| tenders.iter().all(|part| part.amount_minor > 0)).map(|sale| sale.original(rest_minor));
-        check_drawer(floor, person, &return_id, &[tenders.clone(), original.unwrap_or_default()].concat()).await?;
+        // The core compares a refund only with a sale that it has, and that lists its tenders.
+        let is_known = sale.as_ref().is_some_and(|sale| sale.document.details.is_some() && !sale.is_elsewhere);
+        check_drawer(floor, person, &return_id, &[tenders.as_slice(), &original].concat()).await?;
         check_cards(floor, person, tenders.iter().filter_map(|part| part.card.clone()).collect()).await?;
         // These goods may have been paid by card. Forms of earlier releases, which have `tender`, can't ask a manager.
         let is_doubtful =
@@ -115,6 +117,14 @@ pub(super) async fn take_back(doing: &Doing<'_>) -> Result<Done, Reject> {
             return Err(Reject::new(Reason::InvalidValue, doing.t().till.cash_needs_manager).field("why"));
         }
     }
+    let elsewhere = sale.filter(|sale| sale.is_elsewhere);
+    if elsewhere.is_some() || form.get("original") == "yes" {
+        let rest = tenders.iter().position(|part| part.amount_minor == 0).unwrap_or(tenders.len());
+        tenders.splice(rest..rest, original);
+    }
+    let known_price = elsewhere
+        .filter(|_| due_minor > 0)
+        .map(|sale| Money { currency_code: sale.document.currency_code, minor: due_minor });
     let details = RefundDetails { tenders, override_reason: form.get("why").to_owned(), ..RefundDetails::default() };
     let request = ReturnAtCounterRequest {
         node: doing.site(),
@@ -125,6 +135,7 @@ pub(super) async fn take_back(doing: &Doing<'_>) -> Result<Done, Reject> {
         details: (refund.is_some() || refund_due).then_some(details),
         refund,
         refund_due,
+        known_price,
         without_receipt: is_without,
         reason: doing.form.get("reason").to_owned(),
         lines,
@@ -150,8 +161,43 @@ fn once<T>(answer: Result<T, Reject>) -> Result<Option<T>, Reject> {
     }
 }
 
-/// Takes goods of an order back, and asks the coordinator for their refund. Document numbers derive from the step's number, so an interrupted step
-/// resumes where it stopped.
+/// Id and amount of each line's credit in an exchange. A credit that an interrupted attempt has booked keeps its amount.
+async fn credits(
+    doing: &Doing<'_>,
+    ids: &[&str],
+    good: &[(&str, i64)],
+    bad: &[(&str, i64)],
+) -> Result<Vec<(String, Money)>, Reject> {
+    let Doing { floor, person, form, .. } = *doing;
+    if ids.len() > MOST_EXCHANGED {
+        return Err(Reject::new(Reason::TooManyLines, doing.t().n(doing.t().till.most_exchanged, MOST_EXCHANGED)));
+    }
+    let (prices, currency) =
+        (orders::Prices::of(floor, form.get("order")).await?, floor.prices(&person.node).currency()?);
+    let mut credits = Vec::new();
+    for (id, n) in ids.iter().zip(1..) {
+        let (refund_id, (good, bad)) = (OrderId::new(&format!("{}{n}", form.get("id")))?, units_of(id, good, bad));
+        let wanted = refund_id.clone();
+        let amount = match floor
+            .look(person, "CounterService/Sell", move |view| Ok(view.state.refund(&wanted, view.archive)))
+            .await?
+        {
+            Ok(booked) => Money { currency_code: booked.currency_code, minor: booked.amount_minor },
+            Err(_) => prices.refund(orders::line_of(id)?.0, good.saturating_add(bad))?,
+        };
+        if amount.currency_code != currency.code() {
+            return Err(Reject::new(
+                Reason::CurrencyMismatch,
+                format!("this order was paid in {}: refund it", amount.currency_code),
+            ));
+        }
+        credits.push((refund_id.to_string(), amount));
+    }
+    Ok(credits)
+}
+
+/// Takes goods of an order back, and asks the coordinator for their refund. In an exchange, whose form has an `id`, their price becomes
+/// the till's credit instead. Document numbers derive from the step's number, so an interrupted step resumes where it stopped.
 pub(super) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (order_id, reason) = (doing.form.get("order").to_owned(), doing.form.get("reason").to_owned());
     let (good, bad) = (doing.form.lines("line")?, doing.form.lines("bad")?);
@@ -162,11 +208,10 @@ pub(super) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject> {
     if ids.is_empty() {
         return Err(Reject::new(Reason::InvalidValue, "no units come back").field("line"));
     }
+    let credits = if doing.form.get("id").is_empty() { Vec::new() } else { credits(doing, &ids, &good, &bad).await? };
     let mut refunds = Vec::new();
     for (n, id) in ids.iter().enumerate() {
-        let wrong = || Reject::new(Reason::InvalidValue, format!("{id:?} is no line of an order")).field("line");
-        let (line, key) = id.split_once('@').ok_or_else(wrong)?;
-        let (line, key): (u32, _) = (line.parse().map_err(|_| wrong())?, stock_key_of_token(key)?);
+        let (line, key) = orders::line_of(id)?;
         let (good, bad) = units_of(id, &good, &bad);
         let return_id = doing.document(&format!("back{}-{order_id}", n + 1));
         // Scans don't tell intact units from damaged ones.
@@ -199,10 +244,13 @@ pub(super) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject> {
             };
             once(doing.before().call(inspected).await)?;
         }
+        // Goods that were free give no credit, and are refunded as usual.
+        let credit = credits.get(n).filter(|(_, amount)| amount.minor > 0);
         let asked = RequestRefundRequest {
             node: doing.site(),
             request_id: new_request_id(),
-            refund_id: return_id.clone(),
+            refund_id: credit.map_or(&return_id, |(id, _)| id).clone(),
+            amount: credit.map(|(_, amount)| amount.clone()),
             order_id: order_id.clone(),
             line,
             quantity: good + bad,
@@ -213,7 +261,10 @@ pub(super) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject> {
         };
         // The last effect takes the number of the step.
         let node = if n + 1 == ids.len() { doing.node() } else { doing.before() };
-        once(node.call(asked).await)?;
+        match once(Inside { is_exchange: credit.is_some(), ..node }.call(asked).await) {
+            Err(reject) if reject.reason == Reason::RefundNeedsApproval => {}
+            answer => drop(answer?),
+        }
         refunds.push(return_id);
     }
     Ok(Done { said: doing.t().said_back.to_owned(), go: Some(receipt(&refunds.join(","))) })

@@ -188,7 +188,6 @@ area! {
         drawer: "Cash drawer", "Kassenlade";
         drawers: "Cash drawers", "Kassenladen";
         no_drawers: "No cash drawer is set up", "Keine Kassenlade eingerichtet";
-        drawer_is: "Drawer {name}", "Lade {name}";
         open_drawer: "Open it with its float", "Mit Wechselgeld öffnen";
         float: "Opening float", "Anfangsbestand";
         open_it: "Open the drawer", "Lade öffnen";
@@ -220,7 +219,7 @@ area! {
         should_be: "Expected", "Soll";
         was_counted: "Counted by {person}", "Gezählt von {person}";
         signed_by: "Signed by {person}", "Bestätigt von {person}";
-        second_signs: "The difference is large: count again, or have a second person sign.", "Die Abweichung ist groß: noch einmal zählen, oder eine zweite Person bestätigt.";
+        second_signs: "The difference is large: count again, or have a manager who did not count sign.", "Die Abweichung ist groß: noch einmal zählen, oder eine Leitung bestätigt, die nicht gezählt hat.";
         count_it_again: "Count again", "Noch einmal zählen";
         sign: "Sign", "Bestätigen";
         use_here: "Use it on this handheld", "Auf diesem Gerät benutzen";

@@ -276,6 +276,10 @@ impl Texts {
         {
             return self.order_changed.to_owned();
         }
+        // The access table's refusals name a method.
+        if reject.reason == Reason::NotAllowed && reject.message.contains("Service/") {
+            return self.till.role_may_not.to_owned();
+        }
         let known = self.refusals.iter().find(|(reason, _)| *reason == reject.reason);
         known.map_or_else(|| sentence(&reject.message), |(_, text)| (*text).to_owned())
     }

@@ -57,7 +57,7 @@ area! {
         out_short: "{n} not picked. Now", "{n} nicht entnommen. Jetzt";
         out_nothing_left: "Nothing left to do here. Now", "Hier ist nichts mehr zu tun. Jetzt";
         out_count_follows: "A count is requested. Until then, no new order gets this item from here.", "Eine Zählung ist angefordert. Bis dahin erhält kein neuer Auftrag diesen Artikel von hier.";
-        out_changed: "Cancelled, or done by someone else: {goods}", "Storniert oder von anderen erledigt: {goods}";
+        out_changed: "Cancelled, on hold, or done by someone else: {goods}", "Storniert, angehalten oder von anderen erledigt: {goods}";
         out_scan_anew: "The order changed. Scan this parcel again.", "Der Auftrag wurde geändert. Das Paket neu scannen.";
         out_cancelled: "{order}: cancelled", "{order}: storniert";
         out_cancelled_part: "{order}: partly cancelled", "{order}: teilweise storniert";

@@ -14,6 +14,13 @@ area! {
         returned_from: "From receipt {n}", "Aus Beleg {n}";
         each: "{n} each", "je {n}";
         serial: "Serial no. {n}", "Seriennr. {n}";
+        paid_apart: "Paid earlier, or still to pay", "Früher bezahlt oder noch offen";
+        delivery_charge: "Delivery", "Lieferung";
+        pickup_from: "Pickup from {n}", "Abholung ab {n}";
+        delivery_by: "Delivery by {n}", "Lieferung bis {n}";
+        no_gift_receipt: "Only a sale of goods has a gift receipt", "Nur ein Verkauf von Ware hat einen Geschenkbeleg";
+        cash_count: "Cash of {till}, counted at {time}", "Bargeld von {till}, gezählt um {time}";
+        over_short: "Over/short", "Differenz";
         discount: "Discount", "Rabatt";
         fee: "Restocking fee", "Rücknahmegebühr";
         adjustment: "Adjustment", "Ausgleich";
@@ -125,6 +132,7 @@ area! {
     }
     scripts {
         receipt_print: "Print receipt", "Beleg drucken";
+        receipt_gift: "Gift receipt", "Geschenkbeleg";
         receipt_mail: "Email receipt", "Beleg per E-Mail";
         receipt_address: "Email address, used for this receipt only", "E-Mail-Adresse, nur für diesen Beleg";
         receipt_send: "Send", "Senden";

@@ -21,8 +21,67 @@ area! {
         offer_used_up: "used up", "aufgebraucht";
         offer_offline: "can’t be checked while the store is offline", "nicht prüfbar, solange die Filiale offline ist";
         offer_unknown: "unknown code", "unbekannter Code";
+        // Tills.
+        tills: "Tills", "Kassen";
+        which_till: "Which till is this device?", "Welche Kasse ist dieses Gerät?";
+        which_till_why: "Its cash goes into that till’s drawer, and its cards to that till’s reader.", "Bargeld geht in die Lade dieser Kasse, Karten an ihr Terminal.";
+        change_till: "This device’s till", "Kasse dieses Geräts";
+        this_device: "this device", "dieses Gerät";
+        add_till: "Add {n}", "{n} hinzufügen";
+        remove_till: "Remove {n}", "{n} entfernen";
+        most_tills: "A store has at most {n} tills", "Eine Filiale hat höchstens {n} Kassen";
+        no_such_till: "This till was removed", "Diese Kasse wurde entfernt";
+        till_is_fixed: "This till belongs to the store’s settings, and stays", "Diese Kasse steht in den Einstellungen der Filiale und bleibt";
+        count_before_removing: "Count this till’s drawer before you remove it", "Vor dem Entfernen die Lade dieser Kasse zählen";
+        card_reader: "Card reader", "Kartenterminal";
+        reader_offline: "offline", "offline";
+        no_readers: "Stripe lists no card reader. Register yours in Stripe’s dashboard, under Terminal.", "Stripe nennt kein Terminal. Im Stripe-Dashboard unter Terminal registrieren.";
+        no_such_reader: "The provider no longer lists this card reader", "Der Anbieter nennt dieses Terminal nicht mehr";
+        returns_policy: "Returns policy on receipts", "Rückgaberegeln auf dem Beleg";
+        policy_too_long: "The returns policy has at most {n} characters", "Die Rückgaberegeln haben höchstens {n} Zeichen";
+        save: "Save", "Speichern";
+        count_from_now: "Cash that is taken from now on belongs to the next count: keep it apart.", "Bargeld, das ab jetzt eingeht, gehört zur nächsten Zählung: getrennt halten.";
+        put_kept_back: "First put back any cash that you kept apart during the last count.", "Zuerst das Bargeld zurücklegen, das seit der letzten Zählung getrennt liegt.";
+        void_at_own_till: "This sale’s cash is in another till. Void it there, or refund its goods here", "Das Bargeld dieses Verkaufs liegt in einer anderen Kasse. Dort stornieren, oder die Ware hier erstatten";
+        manager_signs: "Not signed: only a manager who did not count can sign", "Nicht bestätigt: Das kann nur eine Leitung, die nicht gezählt hat";
+        is_approved: "Approved: pay nothing here", "Genehmigt: hier nichts auszahlen";
+        refund_to_finish: "Your refund to finish", "Eigene Erstattung abschließen";
+        role_may_not: "Your role does not allow this here", "Das darf diese Rolle hier nicht";
+        paid_at_their_till: "{n} asked for this refund, and finishes it at their own till.", "{n} hat die Erstattung beantragt und schließt sie an der eigenen Kasse ab.";
+        decided_elsewhere: "Decided on another device? Go on", "Auf einem anderen Gerät entschieden? Weiter";
+        orders_cash: "Cash for orders", "Bargeld für Aufträge";
+        // Cards.
+        reader_out_of_reach: "The card provider can’t be reached. Nothing is charged: wait, or cancel and use the standalone terminal.",
+            "Der Kartenanbieter ist nicht erreichbar. Nichts ist belastet: warten, oder abbrechen und das separate Terminal nutzen.";
+        no_card: "No card was presented.", "Es wurde keine Karte vorgelegt.";
+        card_released: "This card payment was cancelled. Nothing is charged.", "Diese Kartenzahlung wurde abgebrochen. Nichts ist belastet.";
+        card_not_approved: "This card payment has been released: remove it, and take the card again", "Diese Kartenzahlung wurde freigegeben: entfernen und die Karte erneut nehmen";
+        back_on_card: "Goes back to the card by itself", "Geht von selbst auf die Karte zurück";
+        // Returns.
+        receipt_or_customer: "Receipt, order or return number, or the customer’s name or email", "Nummer von Beleg, Auftrag oder Rückgabe, oder Name oder E-Mail";
+        which_purchase: "Which purchase?", "Welcher Einkauf?";
+        receipt_out_of_reach: "The other store’s receipt can’t be read now: begin the return again", "Der Beleg der anderen Filiale ist jetzt nicht lesbar: die Rückgabe neu beginnen";
+        most_exchanged: "Exchange at most {n} lines of an order at once", "Höchstens {n} Positionen eines Auftrags auf einmal umtauschen";
+        goes_to: "To: {n}", "An: {n}";
     }
     scripts {
+        till_count_all: "Count all of it, with any cash that came after the last count.", "Alles zählen, auch Bargeld, das nach der letzten Zählung kam.";
+        till_change_cashier: "Change cashier", "Bediener wechseln";
+        till_own_badge: "Badge", "Ausweis";
+        till_own_pin: "PIN", "PIN";
+        till_is_badge: "That is a badge.", "Das ist ein Ausweis.";
+        till_only_one: "Split off one", "Eines abtrennen";
+        till_swap: "Swap", "Tausch";
+        till_in_bundle: "Part of {name}", "Teil von {name}";
+        till_paid_each: "Paid {amount} each", "Bezahlt je {amount}";
+        till_vat_in: "Includes {rate}% VAT", "Enthält {rate} % MwSt.";
+        till_standalone: "Standalone terminal", "Separates Terminal";
+        till_present_card: "The reader asks for the card.", "Das Terminal wartet auf die Karte.";
+        till_checking: "Checking the payment. Don’t take the card again yet.", "Die Zahlung wird geprüft. Die Karte noch nicht erneut nehmen.";
+        till_cancel_card: "Cancel card payment", "Kartenzahlung abbrechen";
+        till_card_again: "Try again", "Erneut versuchen";
+        till_release_card: "Release {amount} on the card? Nothing is charged.", "{amount} auf der Karte freigeben? Nichts wird belastet.";
+        till_card_by_itself: "Card (goes back by itself)", "Karte (geht von selbst zurück)";
         // The basket.
         till_scan: "Scan or tap an item", "Artikel scannen oder antippen";
         till_search: "Name, SKU or barcode", "Name, Artikelnummer oder Barcode";

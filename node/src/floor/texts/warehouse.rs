@@ -45,7 +45,7 @@ area! {
         choose_station: "Choose your packing station", "Packplatz wählen";
         prints_at: "Labels print at {name}. Change to", "Etiketten kommen an {name}. Wechseln zu";
         parcel_changed: "The order has changed, or has shipped. Check the parcel", "Der Auftrag wurde geändert oder versendet. Das Paket prüfen";
-        order_is_held: "This order is on hold. Leave it in its tote", "Dieser Auftrag ist angehalten. In der Kiste lassen";
+        order_is_held: "This order is on hold. Leave its goods where they are", "Dieser Auftrag ist angehalten. Die Ware lassen, wo sie ist";
         attach_customs: "Attach the customs papers", "Die Zollpapiere anbringen";
         print_customs: "Print customs papers", "Zollpapiere drucken";
         open_customs: "Open customs papers", "Zollpapiere öffnen";

@@ -13,7 +13,7 @@ use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::till::paid_minor;
 use stockmesh_types::{BusinessDate, ItemId, Reason, Reject, StockKey};
 
-use super::{SELLS, catalog, reply, tenders};
+use super::{SELLS, catalog, reply, swaps, tenders};
 use crate::floor::Floor;
 use crate::floor::bundle::CodeEntry;
 use crate::floor::counter::{APPROVES, agreed};
@@ -43,26 +43,31 @@ fn discount(form: &Form, suffix: &str) -> Result<Option<Manual>, Reject> {
     Ok(ppm(form, &format!("percent{suffix}"))?.map(Manual::PercentPpm).or(amount))
 }
 
-/// Reads a basket. It has one line for each SKU.
+/// The keys of a basket's lines, with their quantities. A key is a SKU, with `~` and a number for an item's further lines.
+pub(in crate::floor) fn keys(form: &Form) -> Result<Vec<(&str, i64)>, Reject> {
+    Ok(form.lines("line")?.into_iter().filter(|(_, quantity)| *quantity > 0).collect())
+}
+
 pub(in crate::floor) fn entered(floor: &Floor, form: &Form, today: BusinessDate) -> Result<Basket, Reject> {
-    let wanted: Vec<_> = form.lines("line")?.into_iter().filter(|(_, quantity)| *quantity > 0).collect();
+    let wanted = keys(form)?;
     if wanted.len() > MAX_LINES {
         return Err(Reject::new(Reason::TooManyLines, format!("a sale has at most {MAX_LINES} lines")).field("line"));
     }
-    let line = |(sku, quantity): (&str, i64)| {
-        let field = |name: &str| form.optional(&format!("{name}.{sku}"));
+    let line = |(key, quantity): (&str, i64)| {
+        let field = |name: &str| form.optional(&format!("{name}.{key}"));
+        let sku = key.split('~').next().unwrap_or_default();
         let stock_key = Some((&StockKey::of(ItemId::new(sku).map_err(|reject| reject.field("line"))?)).into());
         let each_minor = field("price")?;
         Ok(BasketLine {
-            line: CounterSaleLine { stock_key, quantity, units: form.units(sku, today)?, ..CounterSaleLine::default() },
+            line: CounterSaleLine { stock_key, quantity, units: form.units(key, today)?, ..CounterSaleLine::default() },
             typed_each_minor: field("typed")?.and(each_minor),
             typed_tax: floor
                 .settings
                 .counter
                 .as_ref()
                 .map(|counter| counter.tax_jurisdiction.clone())
-                .zip(ppm(form, &format!("rate.{sku}"))?),
-            discount: discount(form, &format!(".{sku}"))?,
+                .zip(ppm(form, &format!("rate.{key}"))?),
+            discount: discount(form, &format!(".{key}"))?,
             // Steps of earlier releases state only the price of a unit.
             shown_minor: field("shown")?
                 .or(each_minor.filter(|_| !form.get("tender").is_empty()).map(|each| each.saturating_mul(quantity))),
@@ -167,12 +172,13 @@ pub(super) async fn quote(State(floor): State<Arc<Floor>>, person: Person, form:
     let quoted = async {
         floor.judged(&person, SELLS)?;
         let basket = entered(&floor, &form, floor.today(&person.node).await?)?;
-        let priced = floor.price_basket(&person.node, &basket).await?;
+        let (priced, swapped) = swaps::priced(&floor, &person, &form, basket.clone()).await?;
         let review = Review::of(&floor, &person, &form, &priced).await?;
         let drawer_open = tenders::takes_cash(&floor, &person, &basket.sale_id).await?;
         let currency = floor.prices(&person.node).currency()?;
-        let line = |one: &PricedLine| {
+        let line = |(one, swapped): (&PricedLine, &swaps::Swapped)| {
             json!({
+                "is_swap": swapped.paid_minor > 0,
                 "each": one.each_minor,
                 "prior": one.prior_each_minor,
                 "shown": one.total_minor,
@@ -185,7 +191,7 @@ pub(super) async fn quote(State(floor): State<Arc<Floor>>, person: Person, form:
         };
         let verdict = |one| explained(person.texts, one, currency.code(), !basket.codes.is_empty());
         Ok(json!({
-            "lines": priced.lines.iter().map(line).collect::<Vec<_>>(),
+            "lines": priced.lines.iter().zip(&swapped).map(line).collect::<Vec<_>>(),
             "verdicts": priced.verdicts.iter().filter_map(verdict).collect::<Vec<_>>(),
             "age": review.age(),
             "approval": review.lacks_approval.then(|| json!({ "sale": review.subject, "cut": priced.cut_minor })),

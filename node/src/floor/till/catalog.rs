@@ -1,8 +1,9 @@
-//! Goods that the till offers without a scan: search results and quick keys.
+//! Goods that the till offers without a scan: search results and quick keys. Also every priced item, for the time without Wi-Fi.
 //!
 //! Must not know: baskets.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -28,6 +29,8 @@ const MOST: usize = 24;
 const DEFAULT_KEYS: usize = 12;
 /// Stock keys among which default quick keys are chosen.
 const CANDIDATES: usize = 3_000;
+/// Items on a page of the catalog. The node reads a page between two commands.
+const PAGE: usize = 500;
 
 /// The quick keys that managers have pinned: a file for each site, with one SKU a line.
 pub(in crate::floor) struct PinnedKeys(Mutex<PathBuf>);
@@ -86,6 +89,18 @@ pub(super) async fn search(State(floor): State<Arc<Floor>>, person: Person, uri:
     };
     let found = async { goods(&floor, &person, floor.look(&person, SELLS, look).await?).await };
     reply(&person, found.await.map(|goods| json!({ "goods": goods })))
+}
+
+/// A page of the goods that have a price, after a SKU. `next` is empty on the last one.
+pub(super) async fn priced(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
+    let found = async {
+        let list = floor.prices(&person.node).list(floor.today(&person.node).await?).await;
+        let later = list.untaxed().range((Bound::Excluded(query(&uri, "after")), Bound::Unbounded));
+        let skus: Vec<String> = later.map(|(sku, _)| sku.clone()).take(PAGE).collect();
+        let next = skus.get(PAGE - 1).cloned().unwrap_or_default();
+        Ok(json!({ "goods": goods(&floor, &person, skus).await?, "next": next }))
+    };
+    reply(&person, found.await)
 }
 
 /// Pinned goods, then priced goods in stock. Goods without a barcode come first among these, because nobody can scan them.

@@ -9,16 +9,21 @@
 //!
 //! Must not know: how prices and promotions are computed, how tenders are booked.
 
+pub(super) mod attempts;
 pub(super) mod basket;
+pub(super) mod cards;
 pub(super) mod catalog;
+pub(super) mod known_sale;
 pub(super) mod returns;
+pub(super) mod setup;
+pub(super) mod swaps;
 pub(super) mod tenders;
 
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use maud::{Markup, html};
@@ -46,8 +51,15 @@ struct Terms {
     /// Banknotes, minor units.
     notes: Vec<i64>,
     seller: Vec<String>,
+    /// The returns policy; may be empty.
+    policy: String,
+    /// The simulated terminal of the settings.
     terminal: bool,
+    /// The till has a card reader.
+    reader: bool,
     drawer: String,
+    /// The till and its cashier, in words.
+    seat: String,
     drawer_open: bool,
     manager: bool,
     /// Discount on a sale that the person may give alone; `None`: any.
@@ -70,7 +82,8 @@ impl Terms {
         headers: &HeaderMap,
         currency: Option<Currency>,
     ) -> Result<Self, Reject> {
-        let (t, drawer) = (person.texts, drawer(floor, headers));
+        let (t, drawer) = (person.texts, drawer(floor, person, headers));
+        let setup = floor.setup(&person.node);
         let (code, digits) = currency.map(|currency| (currency.to_string(), currency.exponent())).unwrap_or_default();
         Ok(Self {
             site: person.node.to_string(),
@@ -81,6 +94,9 @@ impl Terms {
                 .collect(),
             seller: receipts::seller(floor),
             terminal: floor.terminal.is_some(),
+            policy: setup.policy.clone(),
+            reader: setup.reader(&drawer).is_some(),
+            seat: format!("{} · {}", receipts::till_name(t, &drawer), person.name()),
             drawer_open: tenders::takes_cash(floor, person, &drawer).await?,
             manager: floor.may(person, APPROVES),
             limit_minor: floor.may_give(person, &code),
@@ -127,7 +143,10 @@ fn reply(person: &Person, result: Result<Value, Reject>) -> Response {
     }
 }
 
-async fn sell(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap) -> Response {
+async fn sell(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMap, uri: Uri) -> Response {
+    if let Some(choice) = setup::unassigned(&floor, &person, &headers, &uri) {
+        return choice;
+    }
     let terms = async {
         let terms = Terms::new(&floor, &person, &headers, Some(floor.prices(&person.node).currency()?)).await?;
         let offers = floor.hosted(&person.node)?.prices.offer_names(now_ms());
@@ -148,5 +167,10 @@ pub(super) fn routes() -> Router<Arc<Floor>> {
         .route("/till/keys", post(catalog::pin))
         .route("/till/balance", post(tenders::balance))
         .route("/till/due", post(returns::due))
+        .route("/till/swaps", post(swaps::offer))
+        .route("/till/card", post(cards::pay))
+        .route("/till/catalog.json", get(catalog::priced))
+        .route("/till/choose", get(setup::choose))
+        .route("/tills", get(setup::tills).post(setup::submit))
         .route("/till/refund.json", get(returns::outcome))
 }

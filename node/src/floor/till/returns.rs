@@ -2,7 +2,6 @@
 //!
 //! Must not know: refund limits; the node's methods check them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -11,32 +10,36 @@ use axum::response::Response;
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::{Value, json};
-use stockmesh_node_core::documents::SaleDocument;
-use stockmesh_node_core::{Document, DocumentKind};
+use stockmesh_node_core::documents::SoldLine;
 use stockmesh_proto::convert;
-use stockmesh_proto::feed::v1::{TenderKind, TenderPart};
+use stockmesh_proto::desk::v1::Purchase;
 use stockmesh_proto::node::v1::RefundState;
-use stockmesh_types::{Currency, LogTime, NodeId, OrderId, Reason, Reject, StockKey};
+use stockmesh_proto::till::parse_receipt_number;
+use stockmesh_service::web::forms::encoded;
+use stockmesh_types::{Currency, NodeId, OrderId, Reason, Reject, StockKey};
 
-use super::{Terms, reply, tenders};
+use super::known_sale::{KnownSale, REFUNDS};
+use super::{Terms, reply, setup, tenders};
 use crate::floor::bundle::{CodeEntry, complete, known};
 use crate::floor::jobs::key_text;
-use crate::floor::page::{Head, page, refused, step};
+use crate::floor::lists::links;
+use crate::floor::page::{Head, page, redirect, refused, step};
 use crate::floor::people::Person;
 use crate::floor::receipts::{number_of, resolve};
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
-use crate::floor::{Floor, orders, query};
+use crate::floor::{Floor, desk, orders, query, refunds};
 use crate::writer::View;
 
 /// The method whose permission allows taking goods back.
 pub(in crate::floor) const RECEIVES: &str = "NodeService/ReceiveReturn";
-const REFUNDS: &str = "CounterService/ReturnAtCounter";
+/// Most lines of an order in one exchange: each is a payment of the new sale.
+pub(in crate::floor) const MOST_EXCHANGED: usize = 10;
 
 /// Goods that may come back.
 #[derive(Default, Serialize)]
 pub(super) struct Returnable {
-    /// Proof of purchase: `receipt`, `other_store`, `order` or `none`.
+    /// Proof of purchase: `receipt`, `order`, `none`, or `other_store` for a receipt whose lines are not known here.
     proof: &'static str,
     title: String,
     /// The step that books the return, without its lines.
@@ -54,8 +57,14 @@ struct Line {
     key: StockKey,
     goods: CodeEntry,
     quantity: i64,
-    /// Refund for all units of an order's line, if it is known.
+    /// Refund for all these units, if it is known.
     paid_minor: Option<i64>,
+    /// Refund for one of them; `None`: its share.
+    unit_minor: Option<i64>,
+    /// Name of the bundle that they were sold in; may be empty.
+    bundle: String,
+    /// Names of their promotions; empty for a discount by hand.
+    offers: Vec<String>,
 }
 
 /// Whether goods that come back for a reason wait for an inspection, whatever they look like.
@@ -69,74 +78,22 @@ pub(in crate::floor) fn fee_minor(floor: &Floor, reason: &str, minor: i64) -> i6
     i64::try_from(i128::from(minor) * i128::from(ppm) / 1_000_000).unwrap_or(0)
 }
 
-/// A sale of this site.
-pub(in crate::floor) struct OwnSale {
-    pub document: SaleDocument,
-    /// Its tenders, if it can be voided: it is of today, it was no exchange, and nothing of it has come back.
-    pub voidable: Option<Vec<TenderPart>>,
-}
-
-impl OwnSale {
-    pub async fn find(floor: &Floor, person: &Person, id: &str) -> Result<Self, Reject> {
-        let id = OrderId::new(id).map_err(|reject| reject.field("of"))?;
-        let look = move |view: &View<'_>| match view.archive.document(DocumentKind::Sale, &id) {
-            Some(Document::Sale(document)) if document.voided => {
-                Err(Reject::new(Reason::SaleIsVoided, "this sale was voided"))
-            }
-            Some(Document::Sale(document)) if document.is_known() => {
-                let is_today = |time_ms| view.state.date_of(LogTime(time_ms)) == view.state.date_of(view.now);
-                let fact = document.fact(id.as_str()).filter(|fact| is_today(fact.sold_time_ms) && !document.returned);
-                let voidable = fact
-                    .map(|fact| fact.tenders())
-                    .filter(|parts| parts.iter().all(|part| part.kind() != TenderKind::Exchange));
-                Ok(Self { document, voidable })
-            }
-            _ => Err(Reject::new(Reason::UnknownSale, format!("no receipt {id} is known here"))),
-        };
-        floor.look(person, REFUNDS, look).await
-    }
-
-    /// Refund for the units in a form, before any fee. Of one item at two prices, the dearer units come back first.
-    pub fn due_minor(&self, form: &Form) -> Result<i64, Reject> {
-        let mut after = self.document.clone();
-        for (at, units) in [form.lines("line")?, form.lines("bad")?].concat() {
-            let line = at.parse().ok().and_then(|at: usize| self.document.lines.get(at)).filter(|_| units >= 0);
-            let wrong = || {
-                Reject::new(Reason::InvalidValue, format!("the receipt has no {units} units on line {at}"))
-                    .field("line")
-            };
-            after.take_back(&convert::stock_key(&line.ok_or_else(wrong)?.stock_key, "stock_key")?, units)?;
-        }
-        Ok(after.refundable_minor() - self.document.refundable_minor())
-    }
-
-    /// The sale's tenders that an amount goes back to.
-    pub fn original(&self, mut minor: i64) -> Vec<TenderPart> {
-        let mut parts = self.document.refundable_tenders();
-        parts.retain_mut(|part| {
-            part.amount_minor = part.amount_minor.min(minor);
-            minor -= part.amount_minor;
-            part.amount_minor > 0
-        });
-        parts
-    }
-
-    /// One line for each item, named after its first line in the sale.
-    fn lines(&self) -> Result<Vec<Line>, Reject> {
-        let mut lines = BTreeMap::new();
-        for (at, sold) in self.document.lines.iter().enumerate().filter(|(_, line)| line.returned < line.quantity) {
-            let key = convert::stock_key(&sold.stock_key, "stock_key")?;
-            let line = Line {
-                id: at.to_string(),
-                key: key.clone(),
-                goods: CodeEntry::default(),
-                quantity: 0,
-                paid_minor: None,
-            };
-            lines.entry(key).or_insert(line).quantity += sold.quantity - sold.returned;
-        }
-        Ok(lines.into_values().collect())
-    }
+/// The lines of a sale that have units left.
+fn lines_of(sale: &KnownSale) -> Result<Vec<Line>, Reject> {
+    let left = sale.document.lines.iter().enumerate().filter(|(_, sold)| sold.returned < sold.quantity);
+    let line = |(at, sold): (usize, &SoldLine)| {
+        Ok(Line {
+            id: at.to_string(),
+            key: convert::stock_key(&sold.stock_key, "stock_key")?,
+            goods: CodeEntry::default(),
+            quantity: sold.quantity - sold.returned,
+            paid_minor: Some(sold.payable_minor(sold.quantity)),
+            unit_minor: None,
+            bundle: sold.bundle.clone(),
+            offers: sold.promotions.iter().map(|one| one.name.clone()).collect(),
+        })
+    };
+    left.map(line).collect()
 }
 
 /// The goods behind a number, and their currency if it is known; `None`: the number is unknown.
@@ -156,20 +113,23 @@ async fn returnable(
         found.step.push(("none", "yes".to_owned()));
         return Ok(Some((Returnable { proof: "none", title: t.without_receipt.to_owned(), ..found }, Some(own?))));
     }
-    if NodeId::new(store).is_ok_and(|store| store != person.node) {
+    let is_elsewhere = NodeId::new(store).is_ok_and(|store| store != person.node);
+    if is_elsewhere {
         found.step.push(("at", store.to_owned()));
-        let title = format!("{}, {}", found.title, floor.api.sites().name(store));
-        return Ok(Some((Returnable { proof: "other_store", title, ..found }, Some(own?))));
+        found.title = format!("{}, {}", found.title, floor.api.sites().name(store));
     }
-    match OwnSale::find(floor, person, id).await {
+    match KnownSale::find(floor, person, id, if is_elsewhere { store } else { "" }).await {
         Ok(sale) => {
-            let (lines, void) = (sale.lines()?, sale.voidable.as_deref().map(tenders::to_json));
+            let (lines, void) = (lines_of(&sale)?, sale.voidable.as_deref().map(tenders::to_json));
+            found.step.push(("by_line", "yes".to_owned()));
             return Ok(Some((
                 Returnable { proof: "receipt", lines, void, ..found },
                 Currency::new(&sale.document.currency_code).ok(),
             )));
         }
-        Err(reject) if matches!(reject.reason, Reason::UnknownSale | Reason::NotAllowed) => {}
+        Err(_) if is_elsewhere => return Ok(Some((Returnable { proof: "other_store", ..found }, Some(own?)))),
+        Err(reject)
+            if matches!(reject.reason, Reason::UnknownSale | Reason::NotAllowed) || OrderId::check(id).is_err() => {}
         Err(reject) => return Err(reject),
     }
     let Some(order) = orders::find(floor, person, id).await? else { return Ok(None) };
@@ -183,6 +143,9 @@ async fn returnable(
         goods: CodeEntry::default(),
         quantity: back.quantity,
         paid_minor: back.due_minor,
+        unit_minor: back.unit_minor,
+        bundle: String::new(),
+        offers: Vec::new(),
     };
     let step = vec![
         ("do", "return-order".to_owned()),
@@ -213,9 +176,9 @@ fn ask(floor: &Floor, person: &Person, unknown: &str) -> Response {
         @if !unknown.is_empty() { p.said.stop role="alert" { (filled(t.not_known_here, &[("id", &unknown)])) } }
         section.plate { h1 { (if has_counter { t.scan_receipt } else { t.till.scan_order }) }
             form #receipt action="/return" data-scan="sale" {
-                label for="sale" { (t.receipt_number) }
+                label for="sale" { (if has_counter { t.till.receipt_or_customer } else { t.receipt_number }) }
                 input id="sale" name="sale" value=(unknown) autocomplete="off" required autofocus;
-                @if has_counter && !unknown.is_empty() {
+                @if has_counter && OrderId::check(unknown).is_ok() {
                     label for="at" { (t.store_on_receipt) }
                     input id="at" name="at" list="stores" autocomplete="off" autocapitalize="none" data-takes="codes";
                     datalist #stores { @for site in floor.api.sites().all() { option value=(floor.api.sites().name(&site)) {} } }
@@ -231,6 +194,37 @@ fn ask(floor: &Floor, person: &Person, unknown: &str) -> Response {
     page(floor, person, Head { title: t.take_back, ..Head::default() }, &main, &foot)
 }
 
+/// Leads to the one purchase that was found by its code, or lists several.
+fn choose(floor: &Floor, person: &Person, found: &[Purchase]) -> Response {
+    let (t, clock) = (person.texts, floor.clock(&person.node));
+    let address = |one: &Purchase| format!("/return?sale={}&at={}", encoded(&one.id), encoded(&one.node));
+    if let [only] = found
+        && only.sale.is_some()
+    {
+        return redirect(&address(only));
+    }
+    let row = |one: &Purchase| {
+        let (title, place) = match one.node.as_str() {
+            "" => (t.order(&one.id), String::new()),
+            node => (filled(t.receipt_of, &[("id", &number_of(&one.id))]), floor.api.sites().name(node)),
+        };
+        let about: Vec<_> = [t.day(&clock.day(one.time_ms)), place, one.customer_name.clone()]
+            .into_iter()
+            .filter(|text| !text.is_empty())
+            .collect();
+        let total = one.total.clone().unwrap_or_default();
+        (address(one), title, about.join(" · "), t.money(total.minor, &total.currency_code))
+    };
+    let main = html! { h1 { (t.till.which_purchase) } (links(&found.iter().map(row).collect::<Vec<_>>())) };
+    page(
+        floor,
+        person,
+        Head { title: t.take_back, ..Head::default() },
+        &main,
+        &html! { a.button href="/return" { (t.go_back) } },
+    )
+}
+
 pub(super) async fn take_back(
     State(floor): State<Arc<Floor>>,
     person: Person,
@@ -238,6 +232,9 @@ pub(super) async fn take_back(
     uri: Uri,
 ) -> Response {
     let (t, typed, store) = (person.texts, query(&uri, "sale"), query(&uri, "at"));
+    if let Some(choice) = setup::unassigned(&floor, &person, &headers, &uri) {
+        return choice;
+    }
     if typed.is_empty() && query(&uri, "none") != "yes" {
         return ask(&floor, &person, "");
     }
@@ -246,9 +243,23 @@ pub(super) async fn take_back(
     let named = sites.all().into_iter().find(|site| sites.name(site).to_lowercase() == store.to_lowercase());
     let store = named.unwrap_or(store);
     let drawn = async {
-        let id = if store.is_empty() && !typed.is_empty() { resolve(&floor, &person, &typed).await } else { typed };
+        let id =
+            if store.is_empty() && !typed.is_empty() { resolve(&floor, &person, &typed).await } else { typed.clone() };
+        let is_linked = floor.settings.counter.is_some() && floor.is_linked(&person.node);
+        // Short numbers repeat between stores.
+        if is_linked && parse_receipt_number(&typed).is_some() {
+            let mut all = desk::purchases(&floor, &person, &typed).await;
+            all.retain(|one| store.is_empty() || one.node == store);
+            if all.iter().any(|one| one.node != person.node.as_str())
+                && (id == typed || all.iter().any(|one| one.id == id))
+            {
+                return Ok(choose(&floor, &person, &all));
+            }
+        }
         let Some((mut found, currency)) = returnable(&floor, &person, &id, &store).await? else {
-            return Ok(ask(&floor, &person, &id));
+            let all =
+                if is_linked && store.is_empty() { desk::purchases(&floor, &person, &id).await } else { Vec::new() };
+            return Ok(if all.is_empty() { ask(&floor, &person, &id) } else { choose(&floor, &person, &all) });
         };
         let prices = floor.prices(&person.node).list(floor.today(&person.node).await?).await;
         let method = if found.proof == "order" { RECEIVES } else { REFUNDS };
@@ -268,10 +279,10 @@ pub(super) async fn take_back(
     drawn.await.unwrap_or_else(|reject| refused(&floor, &person, &reject))
 }
 
-/// The refund for goods of a sale of this site, and the tenders that it goes back to.
+/// The refund for goods of a sale, and the tenders that it goes back to.
 pub(super) async fn due(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
     let found = async {
-        let sale = OwnSale::find(&floor, &person, form.get("of")).await?;
+        let sale = KnownSale::find(&floor, &person, form.get("of"), form.get("at")).await?;
         let drawer_open = tenders::takes_cash(&floor, &person, form.get("drawer")).await?;
         let minor = sale.due_minor(&form)?;
         let fee = fee_minor(&floor, form.get("reason"), minor);
@@ -281,14 +292,25 @@ pub(super) async fn due(State(floor): State<Arc<Floor>>, person: Person, form: F
     reply(&person, found.await)
 }
 
-/// The tenders of an exchange's return. There are none if it was refused.
+/// The tenders of an exchange's return, each with its refund. There are none if it was refused. An order has a refund for each line.
 pub(super) async fn outcome(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
     let look = move |view: &View<'_>| {
-        let refund = view.state.refund(&OrderId::new(&query(&uri, "id"))?, view.archive).unwrap_or_default();
-        let is_paid = matches!(refund.state(), RefundState::Paid | RefundState::PaidOffline);
-        let waits = refund.state() == RefundState::WaitingForApproval;
-        let parts = refund.details.filter(|_| is_paid).unwrap_or_default().tenders;
-        Ok(json!({ "waits": waits, "tenders": tenders::to_json(&parts) }))
+        let (id, mut waiting, mut paid) = (query(&uri, "id"), Vec::new(), Vec::new());
+        for id in std::iter::once(id.clone()).chain((1..=MOST_EXCHANGED).map(|n| format!("{id}{n}"))) {
+            let Ok(refund) = refunds::with_tenders(view, &OrderId::new(&id)?) else { continue };
+            match refund.state() {
+                RefundState::WaitingForApproval => waiting.push(id),
+                RefundState::Paid | RefundState::PaidOffline => {
+                    let Value::Array(mut parts) = tenders::to_json(&refund.details.unwrap_or_default().tenders) else {
+                        continue;
+                    };
+                    parts.iter_mut().for_each(|part| part["reference"] = id.clone().into());
+                    paid.extend(parts);
+                }
+                _ => {}
+            }
+        }
+        Ok(json!({ "waits": waiting.join(","), "tenders": paid }))
     };
     reply(&person, floor.look(&person, REFUNDS, look).await)
 }

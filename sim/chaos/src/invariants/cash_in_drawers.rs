@@ -50,7 +50,11 @@ fn count(world: &mut World, n: usize, held_minor: i64) -> Result<(), Reject> {
         CounterSale { sale_id, currency, lines: Vec::new(), tender: Tender::Cash, sold_time_ms: None, details: None };
     workload::ask_counted(world, n, Command::Sell(Sell::plain(workload::tenders::split(sale, 0, SPLIT_MINOR))))?;
     let (count_id, counted) = (OrderId::new("count")?, pounds(FLOAT_MINOR + SPLIT_MINOR / 2 + held_minor));
-    workload::ask_counted(world, n, Command::CountDrawer(CountDrawer { count_id, drawer, counted, pieces: Vec::new() }))
+    workload::ask_counted(
+        world,
+        n,
+        Command::CountDrawer(CountDrawer { count_id, drawer, counted, pieces: Vec::new(), begun_ms: 0 }),
+    )
 }
 
 pub(super) fn at_rest(world: &mut World) -> Checked {

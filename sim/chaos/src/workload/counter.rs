@@ -31,7 +31,14 @@ fn basket(look: &mut Look<'_>, beyond: bool) -> Option<Vec<SaleLine>> {
     for (quantity, units) in [(alone, Vec::new()), (quantity - alone, units)] {
         if quantity > 0 {
             let price = price(quantity, look.dice(40))?;
-            lines.push(SaleLine { stock_key: stock_key.clone(), quantity, price, units, promotions: Vec::new() });
+            lines.push(SaleLine {
+                stock_key: stock_key.clone(),
+                quantity,
+                price,
+                units,
+                promotions: Vec::new(),
+                bundle: String::new(),
+            });
         }
     }
     Some(lines)
@@ -90,7 +97,14 @@ fn lines_of(sale: &SoldAtCounter) -> Option<Vec<SaleLine>> {
     let line = |line: &stockmesh_proto::feed::v1::CounterSaleLine| {
         let stock_key = stockmesh_proto::convert::stock_key(&line.stock_key, "stock_key").ok()?;
         let units = UnitGroup::of_wire(&line.units, "units").ok()?;
-        Some(SaleLine { stock_key, quantity: line.quantity, price: line.price.clone()?, units, promotions: Vec::new() })
+        Some(SaleLine {
+            stock_key,
+            quantity: line.quantity,
+            price: line.price.clone()?,
+            units,
+            promotions: Vec::new(),
+            bundle: String::new(),
+        })
     };
     sale.lines.iter().map(line).collect()
 }

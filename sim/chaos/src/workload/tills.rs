@@ -9,8 +9,8 @@ use stockmesh_proto::common::v1::{RefundLimit, Tender};
 use stockmesh_proto::convert;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    CounterSaleLine, Disposition, RefundReason, ReturnReceived, SaleRefund, SaleRefundStep, ShipmentDispatched,
-    SoldAtCounter,
+    CounterSaleLine, Disposition, RefundReason, ReturnReceived, SaleRefund, SaleRefundStep, SaleUnits,
+    ShipmentDispatched, SoldAtCounter,
 };
 use stockmesh_types::{Charge, Money, NodeId, OrderId};
 
@@ -57,7 +57,7 @@ fn handed_in(look: &mut Look<'_>, line: &CounterSaleLine, quantity: i64) -> Opti
     units.iter_mut().for_each(|group| group.bin = Label::none());
     let ways = [Some(Disposition::Resale), Some(Disposition::WriteOff), None];
     let disposition = ways[usize::try_from(look.dice(if units.is_empty() { 3 } else { 2 })).ok()?];
-    Some(CounterReturnLine { stock_key, quantity, disposition, units: UnitGroup::to_wire(&units) })
+    Some(CounterReturnLine { stock_key, quantity, disposition, units: UnitGroup::to_wire(&units), sale_line: 0 })
 }
 
 /// Price of some units of a line, minor units.
@@ -91,6 +91,7 @@ fn terms(look: &mut Look<'_>, due: Option<Tender>) -> CounterTerms {
         has_happened: false,
         limit,
         details: None,
+        known_price: None,
     }
 }
 
@@ -111,11 +112,20 @@ pub(super) fn take_back(look: &mut Look<'_>) -> Option<Command> {
     let quantity = some_units(look, line);
     let (return_id, sale_id) = (look.document()?, OrderId::new(&sale.sale_id).ok()?);
     let sale_node = NodeId::new(node).ok()?;
+    // Stockmesh's own tills name the line, and others the goods alone.
+    let sale_line =
+        (1..).zip(&sale.lines).find(|(_, one)| *one == line && sale.details.is_some()).map_or(0, |(n, _)| n);
     if sale_node != look.state.identity().node && look.dice(4) > 0 {
-        let units = vec![(convert::stock_key(&line.stock_key, "stock_key").ok()?, quantity)];
-        return Some(Command::AskSaleRefund(AskSaleRefund { refund_id: return_id, sale_id, sale_node, units }));
+        let units = vec![SaleUnits { stock_key: line.stock_key.clone(), quantity, sale_line }];
+        return Some(Command::AskSaleRefund(AskSaleRefund {
+            refund_id: return_id,
+            sale_id,
+            sale_node,
+            units,
+            details: None,
+        }));
     }
-    let lines = vec![handed_in(look, line, quantity)?];
+    let lines = vec![CounterReturnLine { sale_line, ..handed_in(look, line, quantity)? }];
     let (refund, mut terms) = money_back(look, price_of(line, quantity))?;
     terms.details = tenders::of_refund(look.number, sale.details.is_some() && sale_node == look.state.identity().node);
     Some(Command::ReturnAtCounter(ReturnAtCounter { return_id, sale_id, sale_node, lines, refund, terms }))
@@ -155,7 +165,7 @@ pub(super) fn go_on(look: &mut Look<'_>) -> Option<Command> {
     let line = sale.lines.iter().find(|line| line.stock_key == units.stock_key && line.quantity >= units.quantity)?;
     // Now and then other goods than were asked about.
     let quantity = if look.dice(12) == 0 { some_units(look, line) } else { units.quantity };
-    let lines = vec![handed_in(look, line, quantity)?];
+    let lines = vec![CounterReturnLine { sale_line: units.sale_line, ..handed_in(look, line, quantity)? }];
     let (refund, terms) = money_back(look, price_of(line, quantity))?;
     let (sale_id, sale_node) = (OrderId::new(&asked.sale_id).ok()?, NodeId::new(&asked.sale_node).ok()?);
     Some(Command::ReturnAtCounter(ReturnAtCounter { return_id, sale_id, sale_node, lines, refund, terms }))
@@ -167,7 +177,7 @@ pub(super) fn without_receipt(look: &mut Look<'_>) -> Option<Command> {
     let quantity = units_of(item, 1 + look.dice(2));
     let (return_id, stock_key) = (look.document()?, super::key(item)?);
     let disposition = (look.dice(2) == 0).then_some(Disposition::Resale);
-    let lines = vec![CounterReturnLine { stock_key, quantity, disposition, units: Vec::new() }];
+    let lines = vec![CounterReturnLine { stock_key, quantity, disposition, units: Vec::new(), sale_line: 0 }];
     let (refund, terms) = money_back(look, 100)?;
     Some(Command::ReturnWithoutReceipt(ReturnWithoutReceipt { return_id, lines, refund, terms }))
 }
@@ -180,7 +190,7 @@ pub(super) fn allow(look: &mut Look<'_>) -> Option<Command> {
     let line = one_of(look.random, &sale.lines)?;
     let quantity = look.part(line.quantity);
     let stock_key = convert::stock_key(&line.stock_key, "stock_key").ok()?;
-    let lines = vec![CounterReturnLine { stock_key, quantity, disposition: None, units: Vec::new() }];
+    let lines = vec![CounterReturnLine { stock_key, quantity, disposition: None, units: Vec::new(), sale_line: 0 }];
     Some(Command::AllowAtCounter(AllowAtCounter {
         refund_id: look.document()?,
         sale_id: OrderId::new(&sale.sale_id).ok()?,

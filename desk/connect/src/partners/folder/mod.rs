@@ -16,6 +16,7 @@ use stockmesh_desk_core::partners::files::Mark;
 use super::settings::Settings;
 use local::Local;
 use sftp::Sftp;
+pub use sftp::unknown_keys;
 
 /// Maximum size of an ingested file, bytes.
 pub const MAX_BYTES: u64 = 64 * 1024 * 1024;
@@ -56,6 +57,15 @@ fn nowhere() -> FolderError {
 }
 
 impl Visit {
+    /// Fails unless the folder can be listed, and the one for files to the partner is there. Writes nothing, because a partner may fetch any file.
+    pub async fn check(&self) -> Result<(), FolderError> {
+        self.list().await?;
+        match self {
+            Self::Local(_) => Ok(()),
+            Self::Sftp(sftp) => sftp.check_out().await,
+        }
+    }
+
     /// Files that lie in the folder, with size and time.
     pub async fn list(&self) -> Result<BTreeMap<String, Mark>, FolderError> {
         match self {

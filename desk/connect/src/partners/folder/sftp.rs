@@ -7,10 +7,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use russh::Preferred;
-use russh::client::{self, Handle};
+use russh::client::{self, AuthResult, Handle, KeyboardInteractiveAuthResponse as Interactive};
 use russh::keys::ssh_key::Fingerprint;
 use russh::keys::{Algorithm, EcdsaCurve, HashAlg, PrivateKeyWithHashAlg, PublicKeyOrCertificate, decode_secret_key};
+use russh::{MethodKind, Preferred};
 use russh_sftp::client::RawSftpSession;
 use russh_sftp::client::error::Error;
 use russh_sftp::protocol::{File, FileAttributes, OpenFlags, StatusCode};
@@ -18,7 +18,7 @@ use stockmesh_desk_core::partners::files::Mark;
 
 use super::packets::BoundedPackets;
 use super::{FolderError, MAX_BYTES, MAX_FILES, REFUSED, TAKEN};
-use crate::partners::settings::{Settings, Sftp as Server};
+use crate::partners::settings::{Secret, Settings, Sftp as Server};
 
 /// Time to connect and to sign in.
 const CONNECT: Duration = Duration::from_secs(30);
@@ -52,8 +52,8 @@ struct HostKeys(Vec<Fingerprint>);
 /// Why there is no connection.
 #[derive(Debug, thiserror::Error)]
 enum Refused {
-    #[error("its key is {0}, which `host_keys` does not name: ask them whether it is theirs")]
-    Key(Fingerprint),
+    #[error("its key is {1}")]
+    Key(Algorithm, Fingerprint),
     #[error(transparent)]
     Connection(#[from] russh::Error),
 }
@@ -62,44 +62,118 @@ impl client::Handler for HostKeys {
     type Error = Refused;
 
     async fn check_server_key(&mut self, shown: &PublicKeyOrCertificate) -> Result<bool, Refused> {
-        let key = shown.public_key().fingerprint(HashAlg::Sha256);
-        if self.0.contains(&key) { Ok(true) } else { Err(Refused::Key(key)) }
+        let (algorithm, key) = (shown.public_key().algorithm(), shown.public_key().fingerprint(HashAlg::Sha256));
+        if self.0.contains(&key) { Ok(true) } else { Err(Refused::Key(algorithm, key)) }
     }
 }
 
-async fn secret(path: &Path) -> Result<String, String> {
+/// An algorithm as people name it. RSA has one key for all its hashes.
+fn family(algorithm: &Algorithm) -> &'static str {
+    match algorithm {
+        Algorithm::Ecdsa { curve: EcdsaCurve::NistP256 } => "ECDSA",
+        Algorithm::Ecdsa { curve: EcdsaCurve::NistP384 } => "ECDSA 384",
+        Algorithm::Ecdsa { curve: EcdsaCurve::NistP521 } => "ECDSA 521",
+        Algorithm::Rsa { .. } => "RSA",
+        _ => "Ed25519",
+    }
+}
+
+/// Algorithms and fingerprints of a server's keys.
+type ShownKeys = Vec<(String, String)>;
+
+/// A connection under a known key, or else all keys of the server. A server shows one key for each connection, and a partner may have named any.
+async fn greet(server: &Server, known: &[Fingerprint]) -> Result<Result<Handle<HostKeys>, ShownKeys>, String> {
+    let (mut offered, mut shown) = (KEYS.to_vec(), Vec::new());
+    for _ in KEYS {
+        let preferred = Preferred { key: offered.clone().into(), ..Preferred::DEFAULT };
+        let config = Arc::new(client::Config { preferred, nodelay: true, ..client::Config::default() });
+        match client::connect(config, (server.host.as_str(), server.port), HostKeys(known.to_vec())).await {
+            Ok(connection) => return Ok(Ok(connection)),
+            Err(Refused::Key(algorithm, key)) => {
+                offered.retain(|other| family(other) != family(&algorithm));
+                shown.push((family(&algorithm).to_owned(), key.to_string()));
+            }
+            Err(refused) if shown.is_empty() => return Err(refused.to_string()),
+            // It has no key of the other kinds.
+            Err(_) => break,
+        }
+    }
+    Ok(Err(shown))
+}
+
+/// The server's keys, unless one of them is known. Does not sign in.
+pub async fn unknown_keys(server: &Server) -> Result<ShownKeys, FolderError> {
+    let known = server.fingerprints().unwrap_or_default();
+    Ok(in_time(server, greet(server, &known)).await?.err().unwrap_or_default())
+}
+
+async fn in_time<T>(server: &Server, connecting: impl Future<Output = Result<T, String>>) -> Result<T, FolderError> {
+    let done = tokio::time::timeout(CONNECT, connecting).await;
+    let done = done.unwrap_or_else(|_| Err(format!("no answer within {} s", CONNECT.as_secs())));
+    done.map_err(|why| FolderError(format!("{}: {why}", server.host)))
+}
+
+async fn read(path: &Path) -> Result<String, String> {
     tokio::fs::read_to_string(path).await.map_err(|error| format!("{}: {error}", path.display()))
 }
 
-async fn sign_in(connection: &mut Handle<HostKeys>, server: &Server) -> Result<(), String> {
-    let user = server.user.as_str();
-    let answer = if let Some(path) = &server.key {
-        let key = decode_secret_key(&secret(path).await?, None);
+async fn secret(server: &Server) -> Result<Secret, String> {
+    if let Some(path) = &server.key {
+        let key = decode_secret_key(&read(path).await?, None);
         let key = key.map_err(|error| format!("{}: {error}", path.display()))?;
         // RSA only verifies host keys: the `rsa` crate has leaked private keys through its timing (RUSTSEC-2023-0071).
         if matches!(key.algorithm(), Algorithm::Rsa { .. }) {
             return Err(format!("{} is an RSA key: the desk signs in with Ed25519 or ECDSA", path.display()));
         }
-        connection.authenticate_publickey(user, PrivateKeyWithHashAlg::new(Arc::new(key), None)).await
+        Ok(Secret::Key(Arc::new(key)))
     } else if let Some(path) = &server.password {
-        let password = secret(path).await?;
-        connection.authenticate_password(user, password.trim_end_matches(['\r', '\n'])).await
+        Ok(Secret::Password(read(path).await?.trim_end_matches(['\r', '\n']).to_owned()))
     } else {
-        return Err("the settings name neither a key nor a password".to_owned());
-    };
-    match answer {
-        Ok(answer) if answer.success() => Ok(()),
-        Ok(_) => Err(format!("it does not let {user} in")),
-        Err(error) => Err(error.to_string()),
+        server.secret.clone().ok_or_else(|| "the settings name neither a key nor a password".to_owned())
     }
 }
 
+/// Some servers take a password only as the answer to a prompt (RFC 4256).
+async fn with_password(connection: &mut Handle<HostKeys>, user: &str, password: &str) -> Result<bool, russh::Error> {
+    let asks = |methods: &[MethodKind]| {
+        methods.contains(&MethodKind::KeyboardInteractive) && !methods.contains(&MethodKind::Password)
+    };
+    match connection.authenticate_password(user, password).await? {
+        AuthResult::Failure { remaining_methods, .. } if asks(&remaining_methods) => {}
+        answer => return Ok(answer.success()),
+    }
+    let mut answer = connection.authenticate_keyboard_interactive_start(user, None::<String>).await?;
+    // Once only: a second prompt wants something else, such as a one-time code.
+    let mut password = Some(password.to_owned());
+    while let Interactive::InfoRequest { prompts, .. } = &answer {
+        let replies = prompts.iter().map(|prompt| password.take().filter(|_| !prompt.echo));
+        let Some(replies) = replies.collect::<Option<Vec<_>>>() else { return Ok(false) };
+        answer = connection.authenticate_keyboard_interactive_respond(replies).await?;
+    }
+    Ok(matches!(answer, Interactive::Success))
+}
+
+async fn sign_in(connection: &mut Handle<HostKeys>, server: &Server) -> Result<(), String> {
+    let user = server.user.as_str();
+    let (is_in, secret) = match secret(server).await? {
+        Secret::Key(key) => {
+            let answer = connection.authenticate_publickey(user, PrivateKeyWithHashAlg::new(key, None)).await;
+            (answer.map(|answer| answer.success()), "key")
+        }
+        Secret::Password(password) => (with_password(connection, user, &password).await, "password"),
+    };
+    let is_in = is_in.map_err(|error| error.to_string())?;
+    if is_in { Ok(()) } else { Err(format!("it does not let {user} in with this {secret}")) }
+}
+
 async fn connect(server: &Server) -> Result<(Handle<HostKeys>, RawSftpSession), String> {
-    let preferred = Preferred { key: KEYS.into(), ..Preferred::DEFAULT };
-    let config = client::Config { preferred, nodelay: true, ..client::Config::default() };
-    let known = HostKeys(server.fingerprints()?);
-    let connection = client::connect(Arc::new(config), (server.host.as_str(), server.port), known).await;
-    let mut connection = connection.map_err(|refused| refused.to_string())?;
+    let mut connection = greet(server, &server.fingerprints()?).await?.map_err(|shown| {
+        if server.secret.is_some() {
+            return "it no longer shows the confirmed fingerprint: check the connection".to_owned();
+        }
+        let keys: Vec<_> = shown.into_iter().map(|(_, key)| key).collect();
+        format!("its key is {}, which `host_keys` does not name: ask them whether it is theirs", keys.join(" or "))
+    })?;
     sign_in(&mut connection, server).await?;
     let channel = connection.channel_open_session().await.map_err(|error| error.to_string())?;
     channel.request_subsystem(true, "sftp").await.map_err(|error| error.to_string())?;
@@ -134,16 +208,14 @@ async fn patiently<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T,
 
 impl Sftp {
     pub async fn open(settings: &Settings, server: &Server) -> Result<Self, FolderError> {
-        let opened = tokio::time::timeout(CONNECT, connect(server)).await;
-        let opened = opened.unwrap_or_else(|_| Err(format!("no answer within {} s", CONNECT.as_secs())));
-        let (connection, session) = opened.map_err(|why| FolderError(format!("{}: {why}", server.host)))?;
+        let (connection, session) = in_time(server, connect(server)).await?;
         let of = |folder: &str| folder.trim_end_matches('/').to_owned();
         let (folder, out) = (of(&settings.folder), settings.out.as_deref().map(of));
         let sftp = Self { host: server.host.clone(), folder, out, session, _connection: connection };
         for below in [TAKEN, REFUSED].map(|name| sftp.below(name)) {
             if !sftp.is_there(&below).await? {
                 let made = sftp.session.mkdir(&below, FileAttributes::empty()).await;
-                made.map_err(|error| sftp.failed(&below, &error))?;
+                made.map_err(|error| sftp.failed(if is_missing(&error) { &settings.folder } else { &below }, &error))?;
             }
         }
         Ok(sftp)
@@ -154,7 +226,8 @@ impl Sftp {
     }
 
     fn failed(&self, path: &str, error: &Error) -> FolderError {
-        FolderError(format!("{}: {path}: {error}", self.host))
+        let why = if is_missing(error) { "there is no such file or folder".to_owned() } else { error.to_string() };
+        FolderError(format!("{}: {path}: {why}", self.host))
     }
 
     async fn is_there(&self, path: &str) -> Result<bool, FolderError> {
@@ -163,6 +236,11 @@ impl Sftp {
             Err(error) if is_missing(&error) => Ok(false),
             Err(error) => Err(self.failed(path, &error)),
         }
+    }
+
+    pub async fn check_out(&self) -> Result<(), FolderError> {
+        let out = format!("{}/", self.out.as_deref().unwrap_or_default());
+        self.session.stat(out.as_str()).await.map(drop).map_err(|error| self.failed(&out, &error))
     }
 
     pub async fn list(&self) -> Result<BTreeMap<String, Mark>, FolderError> {
@@ -295,6 +373,62 @@ mod tests {
             "host": "127.0.0.1", "port": port, "user": "shop", "host_keys": host_keys, secret: file.path(),
         });
         connect(&serde_json::from_value(settings).unwrap()).await.err().unwrap()
+    }
+
+    /// A server that takes a password only at a prompt.
+    struct Prompts;
+
+    impl server::Handler for Prompts {
+        type Error = russh::Error;
+
+        async fn auth_keyboard_interactive<'a>(
+            &'a mut self,
+            _: &str,
+            _: &str,
+            response: Option<server::Response<'a>>,
+        ) -> Result<server::Auth, russh::Error> {
+            let prompts = vec![("Password: ".into(), false)].into();
+            Ok(match response.map(|mut replies| replies.next()) {
+                Some(Some(reply)) if reply == "right" => server::Auth::Accept,
+                _ => server::Auth::Partial { name: "".into(), instructions: "".into(), prompts },
+            })
+        }
+    }
+
+    /// Starts [`Prompts`] with an Ed25519 and an RSA host key. The settings name only the latter.
+    async fn with_two_keys(password: &str) -> Server {
+        let rsa = decode_secret_key(RSA_KEY, None).unwrap();
+        let host_keys = vec![rsa.public_key().fingerprint(HashAlg::Sha256).to_string()];
+        let keys = vec![russh::keys::ssh_key::private::Ed25519Keypair::from_seed(&[7; 32]).into(), rsa];
+        let methods = [MethodKind::KeyboardInteractive].as_slice().into();
+        let config = server::Config { keys, methods, auth_rejection_time: Duration::ZERO, ..Default::default() };
+        let (config, listener) = (Arc::new(config), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let port = listener.local_addr().unwrap().port();
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                let config = Arc::clone(&config);
+                tokio::spawn(async move { server::run_stream(config, stream, Prompts).await?.await });
+            }
+        });
+        let (host, user, secret) = ("127.0.0.1".into(), "shop".into(), Some(Secret::Password(password.into())));
+        Server { host, port, user, host_keys, key: None, password: None, secret }
+    }
+
+    #[tokio::test]
+    async fn any_one_of_a_servers_keys_may_be_named() {
+        let server = with_two_keys("wrong").await;
+        assert_eq!(connect(&server).await.err().unwrap(), "it does not let shop in with this password");
+        assert_eq!(unknown_keys(&server).await, Ok(Vec::new()));
+        let shown = unknown_keys(&Server { host_keys: Vec::new(), ..server.clone() }).await.unwrap();
+        assert_eq!(shown.iter().map(|(algorithm, _)| algorithm).collect::<Vec<_>>(), ["Ed25519", "RSA"]);
+        assert_eq!(shown[1].1, server.host_keys[0]);
+    }
+
+    #[tokio::test]
+    async fn a_password_answers_a_prompt() {
+        let server = with_two_keys("right").await;
+        let mut connection = greet(&server, &server.fingerprints().unwrap()).await.unwrap().unwrap();
+        assert_eq!(sign_in(&mut connection, &server).await, Ok(()));
     }
 
     #[tokio::test]

@@ -15,6 +15,7 @@ pub const MIGRATIONS: &[&str] = &[
     PARTNERS,
     orders::EARLIER,
     orders::LATEST,
+    super::stored::MIGRATION,
 ];
 
 const PARTNERS: &str = "

@@ -1,8 +1,12 @@
 //! Products as a shop should sell them, and the settings that switch this on.
 
+use maud::html;
 use serde::Deserialize;
 use stockmesh_pricing::Price;
-use stockmesh_types::Currency;
+use stockmesh_types::{Currency, Money};
+
+use super::ShopError;
+use crate::shops::matches::Variant;
 
 /// Settings: `[shops.NAME.catalog]`.
 #[derive(Clone, Debug, Deserialize)]
@@ -53,7 +57,37 @@ pub struct ListedVariant {
     pub price: Option<Price>,
 }
 
+impl ListedVariant {
+    /// The price of one unit, as a decimal.
+    pub fn unit_price(&self) -> Option<String> {
+        let price = self.price.as_ref()?;
+        Some(Money { currency: price.currency, minor: price.steps.first()?.each_minor }.major().to_string())
+    }
+
+    /// The price of one unit, if it differs from the shop's.
+    pub fn new_price(&self, stored: &Variant) -> Option<String> {
+        // The shop may write more decimal places.
+        self.unit_price().filter(|price| price.parse::<f64>() != stored.price.parse())
+    }
+}
+
 impl Listing {
+    /// Refuses prices that differ from a shop's currency or tax setting: its variants have one price. `None`: the shop charges no tax.
+    pub fn check_prices(&self, currency_code: &str, includes_tax: Option<bool>) -> Result<(), ShopError> {
+        if currency_code != self.currency.code() {
+            return Err(ShopError::Refused(format!("the shop's prices are in {currency_code}, not {}", self.currency)));
+        }
+        let mut prices = self.variants.iter().filter_map(|variant| variant.price.as_ref());
+        let Some(price) = prices.find(|price| includes_tax == Some(!price.taxes_inside)) else { return Ok(()) };
+        let (list, shop) = if price.taxes_inside { ("includes", "exclude") } else { ("excludes", "include") };
+        Err(ShopError::Refused(format!("the price of {} {list} tax, but the shop's prices {shop} it", price.item)))
+    }
+
+    pub fn description_html(&self) -> String {
+        html! { @for line in self.description.lines().filter(|line| !line.trim().is_empty()) { p { (line) } } }
+            .into_string()
+    }
+
     /// The product's part of its address in a shop.
     pub fn handle(&self) -> String {
         let words = self.product_id.split(|letter: char| !letter.is_ascii_alphanumeric());

@@ -1,6 +1,7 @@
 //! The stock of a shop that can't ask at checkout, and has several locations.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::ShopError;
 
@@ -16,6 +17,8 @@ pub struct LocatedLevel {
     pub available: Option<i64>,
     /// Units of unfulfilled orders and drafts.
     pub committed: i64,
+    /// The part of `committed` that the shop's own figure still includes, so a write adds it to the available units.
+    pub held: i64,
     /// Another variant shows the item's stock.
     pub is_duplicate: bool,
     pub oversells: bool,
@@ -27,6 +30,8 @@ pub enum LevelOutcome {
     Set,
     /// A level has changed since it was read. A low level that had to fall is 0 for now.
     Stale,
+    /// The shop may still sell by an earlier level, or report such a sale. The item is checked again after this pause.
+    Pending(Duration),
     Refused(String),
 }
 
@@ -40,4 +45,9 @@ pub trait Inventory: Send + Sync {
 
     /// Compares and sets levels. Each group has the levels of one item, which change together or not at all.
     async fn write_levels(&self, groups: &[Vec<(LocatedLevel, i64)>]) -> Result<Vec<LevelOutcome>, ShopError>;
+
+    /// The outcome for an item whose levels need no write, at a shop that applies writes or reports sales late. `releases`: set-aside units would go.
+    fn standing(&self, _levels: &[LocatedLevel], _releases: bool) -> LevelOutcome {
+        LevelOutcome::Set
+    }
 }

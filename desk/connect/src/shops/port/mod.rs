@@ -3,18 +3,22 @@
 //! A shop lists changed orders, shows an order with all updates from the network, accepts updates, and lets the desk set its stock levels.
 //! An update may be resent after a crash or a lost answer. So [`Shop::order`] shows each update, by its name or its contents.
 
+pub mod amazon;
 mod catalog;
 #[cfg(test)]
 pub(super) mod fake;
 #[cfg(test)]
 mod fake_products;
 mod inventory;
+pub mod marketplace;
 mod medusa;
 #[cfg(test)]
 mod product_tests;
+pub mod setup;
 pub mod shopify;
 #[cfg(test)]
 pub(super) mod tests;
+pub mod woocommerce;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -22,17 +26,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use desk_orders::orders::shop_sync::tables::Changed;
-use kit::http::{Proxy, TrustError, is_secured};
+use kit::http::{Client, FetchError, Proxy, Reach, TrustError, is_secured};
+use kit::web::SiteDirectory;
 use serde::Deserialize;
 use stockmesh_desk_core::set_aside::Rule;
 use stockmesh_desk_core::shops::{InShop, News};
 use stockmesh_formats::orders::{Paid, Person, ShopTax};
+use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Currency, NodeId, OrderId, Reason, Reject};
 
 pub use catalog::{CatalogSettings, ListedVariant, Listing};
 pub use inventory::{Inventory, LevelOutcome, LocatedLevel};
+use marketplace::{Marketplace, MarketplaceOrder};
 use medusa::Medusa;
+use setup::Setup;
 use shopify::Shopify;
+use woocommerce::WooCommerce;
 
 /// Maximum length of a shop's name, which is also its channel unless the settings name another.
 pub const MAX_NAME: usize = 32;
@@ -40,6 +49,15 @@ pub const MAX_NAME: usize = 32;
 const MAX_TEXT: usize = 300;
 /// Stands for the whole network in `locations`.
 pub const NETWORK: &str = "*";
+/// Orders that [`Shop::newest`] lists.
+const NEWEST: usize = 5;
+/// A shop's times may have whole seconds, so a second change may not show. An order is read once more when its last change is this old.
+const SETTLED_MS: i64 = 5_000;
+
+/// The mark of a change whose time has whole seconds.
+fn mark(text: &str, changed_ms: i64) -> String {
+    format!("{text}{}", if now_ms() - changed_ms < SETTLED_MS { " fresh" } else { "" })
+}
 
 /// Words of a customer, on one line.
 fn written(text: &str) -> String {
@@ -105,6 +123,8 @@ pub struct Placed {
     pub recipient: Person,
     pub goods: Vec<Goods>,
     pub delivery: Amount,
+    /// Other charges, such as for gift wrap or for cash on delivery.
+    pub fees: Amount,
     /// Name of the delivery method that the customer chose; may be empty.
     pub service: String,
     /// Site where the customer picks the order up; empty: it is shipped.
@@ -113,6 +133,12 @@ pub struct Placed {
     pub reservation_id: String,
     /// Codes of the shop's own discounts.
     pub codes: BTreeSet<String>,
+    /// The customer's note at checkout; may be empty.
+    pub note: String,
+    /// The shop's ids of orders that replace returned goods of this one. No list of changes has them.
+    pub exchanges: Vec<String>,
+    /// `None`: the shop is the business's own.
+    pub marketplace: Option<MarketplaceOrder>,
 }
 
 /// Stock of an item as a shop has it.
@@ -144,11 +170,27 @@ impl ShopError {
     }
 }
 
+impl From<FetchError> for ShopError {
+    fn from(error: FetchError) -> Self {
+        match error {
+            FetchError::OutOfReach(host) | FetchError::Private(host) => Self::Silent(format!(
+                "{host} is no public address with https: to allow it, name it in private_hosts under [webhooks] in the \
+                 desk's settings"
+            )),
+            other => Self::silent(other),
+        }
+    }
+}
+
 #[tonic::async_trait]
 pub trait Shop: Send + Sync {
     /// Orders that changed since a time (milliseconds since 1970-01-01T00:00:00Z), the earliest first, skipping the first `skip`. Also returns
     /// whether there are more.
     async fn changed(&self, since_ms: i64, skip: usize) -> Result<(Vec<Changed>, bool), ShopError>;
+
+    /// A few of the latest orders, the newest first, each with the time at which it was placed. They are found without the filter of
+    /// [`Shop::changed`], so they show whether that misses orders.
+    async fn newest(&self) -> Result<Vec<Changed>, ShopError>;
 
     /// An order, with the updates that the shop has received for it; `None`: there is no such order.
     async fn order(&self, id: &str) -> Result<Option<(Placed, InShop)>, ShopError>;
@@ -166,6 +208,11 @@ pub trait Shop: Send + Sync {
         None
     }
 
+    /// `None`: the shop is the business's own.
+    fn marketplace(&self) -> Option<&dyn Marketplace> {
+        None
+    }
+
     /// Stock of these items, as far as the shop sells them.
     async fn levels(&self, _items: &[String]) -> Result<Vec<Level>, ShopError> {
         Ok(Vec::new())
@@ -176,9 +223,10 @@ pub trait Shop: Send + Sync {
         Ok((Vec::new(), false))
     }
 
-    /// Sets the shop's stock levels. Each level is passed as it was read, with its new number of units.
-    async fn put_levels(&self, _levels: &[(Level, i64)]) -> Result<(), ShopError> {
-        Ok(())
+    /// Sets the shop's stock levels. Each level is passed as it was read, with its new number of units. Returns the outcome of each; a shop that
+    /// takes all or none returns none.
+    async fn put_levels(&self, _levels: &[(Level, i64)]) -> Result<Vec<LevelOutcome>, ShopError> {
+        Ok(Vec::new())
     }
 
     /// Creates or updates a product with its prices. SKUs that the shop has are matched, and nothing is deleted. Safe to repeat.
@@ -189,12 +237,40 @@ pub trait Shop: Send + Sync {
 }
 
 /// Supported shop platforms.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
     /// Medusa, version 2.
     Medusa,
+    #[default]
     Shopify,
+    /// It needs stored matches, so it can't be in the settings file.
+    #[serde(skip)]
+    WooCommerce,
+    /// Likewise.
+    #[serde(skip)]
+    Amazon,
+}
+
+impl Kind {
+    pub const ALL: [Self; 4] = [Self::Shopify, Self::WooCommerce, Self::Medusa, Self::Amazon];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Medusa => "Medusa",
+            Self::Shopify => "Shopify",
+            Self::WooCommerce => "WooCommerce",
+            Self::Amazon => "Amazon",
+        }
+    }
+
+    pub fn word(self) -> String {
+        self.name().to_lowercase()
+    }
+
+    pub fn from_word(word: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.word() == word)
+    }
 }
 
 /// Settings: `[shops.NAME]`.
@@ -222,10 +298,25 @@ pub struct Settings {
     /// A stored shop's first start. Earlier orders are not the network's.
     #[serde(skip)]
     pub started_ms: i64,
+    /// A stored shop's address was typed into a page, so it must be public, or one of these hosts.
+    #[serde(skip)]
+    pub private_hosts: Option<BTreeSet<String>>,
+    /// WooCommerce: its plugin reserves at checkout.
+    #[serde(skip)]
+    pub reserves_at_checkout: bool,
+    /// Its orders need no approval of their prices, even if the price list is binding.
+    #[serde(default)]
+    pub own_prices: bool,
+    /// WooCommerce: signs its webhooks and the requests of its plugin.
+    #[serde(skip)]
+    pub hook_secret: String,
+    /// WooCommerce: its pickups name sites.
+    #[serde(skip)]
+    pub site_directory: SiteDirectory,
     /// Shopify: takes test orders like real ones.
     #[serde(default)]
     pub test_orders: bool,
-    /// Pause between two polls for changed orders. None: 1 for Medusa, 5 for Shopify.
+    /// Pause between two polls for changed orders. None: 1 for Medusa, 5 for Shopify, 15 for WooCommerce.
     #[serde(default)]
     pub poll_seconds: Option<u32>,
     /// Sales channel of its orders. None: the name of the shop.
@@ -263,6 +354,11 @@ impl Settings {
             set_aside: Rule::default(),
             matches: None,
             started_ms: 0,
+            private_hosts: None,
+            reserves_at_checkout: false,
+            own_prices: false,
+            hook_secret: String::new(),
+            site_directory: SiteDirectory::default(),
             test_orders: false,
             poll_seconds: None,
             channel: None,
@@ -294,7 +390,7 @@ impl Settings {
         if let Some(catalog) = &self.catalog {
             Currency::entered(&catalog.currency).map_err(|reject| reject.field("catalog.currency"))?;
         }
-        if !is_secured(&self.url) {
+        if self.private_hosts.is_none() && !is_secured(&self.url) {
             let message = format!("{:?} is no address with https", self.url);
             return Err(Reject::new(Reason::InvalidValue, message).field("url"));
         }
@@ -333,7 +429,23 @@ impl Settings {
 
     /// The pause between two polls.
     pub fn poll_interval(&self) -> Duration {
-        Duration::from_secs(self.poll_seconds.unwrap_or(if self.kind == Kind::Medusa { 1 } else { 5 }).into())
+        let usual = match self.kind {
+            Kind::Medusa => 1,
+            // Amazon's adapter paces its searches by itself.
+            Kind::Shopify | Kind::Amazon => 5,
+            // Each request starts all of WordPress.
+            Kind::WooCommerce => 15,
+        };
+        Duration::from_secs(self.poll_seconds.unwrap_or(usual).into())
+    }
+
+    /// The base address of the shop's API, and a client for it.
+    fn client(&self) -> Result<(String, Client), TrustError> {
+        let (ca, proxy) = (self.ca.as_deref(), self.proxy.clone());
+        match self.private_hosts.clone() {
+            Some(hosts) => Ok((self.url.clone(), Client::new(Reach::Public(hosts), ca, proxy))),
+            None => Client::for_server(&self.url, &[], ca, proxy),
+        }
     }
 
     /// The sales channel.
@@ -367,20 +479,24 @@ pub enum OpenError {
         name: String,
         error: TrustError,
     },
+    #[error("shop {0} is connected on the Connections page, not in the settings")]
+    NotStored(String),
 }
 
-/// Sets the shop of these settings up.
+/// Sets a shop of the settings file up.
 pub fn open(name: &str, settings: &Settings) -> Result<Arc<dyn Shop>, OpenError> {
     let unread = |error| OpenError::File { name: name.to_owned(), path: settings.key.clone(), error };
     let key = std::fs::read_to_string(&settings.key).map_err(unread)?;
-    open_with_key(name, settings, key.trim())
+    Ok(open_with_key(name, settings, key.trim())?)
 }
 
 /// Like [`open`], with a key that is in no file.
-pub fn open_with_key(name: &str, settings: &Settings, key: &str) -> Result<Arc<dyn Shop>, OpenError> {
+pub fn open_with_key(name: &str, settings: &Settings, key: &str) -> Result<Arc<dyn Setup>, OpenError> {
     let untrusted = |error| OpenError::Trust { name: name.to_owned(), error };
-    Ok(match settings.kind {
-        Kind::Medusa => Arc::new(Medusa::open(settings, key).map_err(untrusted)?),
-        Kind::Shopify => Arc::new(Shopify::open(settings, key).map_err(untrusted)?),
+    Ok(match (settings.kind, settings.matches.clone()) {
+        (Kind::Medusa, _) => Arc::new(Medusa::open(settings, key).map_err(untrusted)?),
+        (Kind::Shopify, _) => Arc::new(Shopify::open(settings, key).map_err(untrusted)?),
+        (Kind::WooCommerce, Some(matches)) => Arc::new(WooCommerce::open(settings, key, matches).map_err(untrusted)?),
+        (Kind::WooCommerce, None) | (Kind::Amazon, _) => return Err(OpenError::NotStored(name.to_owned())),
     })
 }

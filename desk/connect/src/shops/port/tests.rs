@@ -110,8 +110,12 @@ async fn an_order_that_lacks_a_field_names_it_and_stops_no_other() {
         let refused = ShopError::Refused(format!("the shop's order can't be read: {why}"));
         assert_eq!(shop.order("order_1").await, Err(refused.clone()));
         assert_eq!(
-            shop.tell("order_1", &InShop::default(), &News::Refunded { name: "refund r-1".to_owned(), minor: 900 })
-                .await,
+            shop.tell(
+                "order_1",
+                &InShop::default(),
+                &News::Refunded { name: "refund r-1".to_owned(), minor: 900, line: String::new() }
+            )
+            .await,
             Err(refused)
         );
         assert_eq!(with(&fake, |fake| fake.orders.clone()), orders, "nothing is refunded");
@@ -175,6 +179,7 @@ async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
         tracking: "EP1".to_owned(),
         url: "https://track.example/EP1".to_owned(),
         units: units(&[("line MUG", 2)]),
+        ..ShopParcel::default()
     };
     let news = News::Shipped(parcel);
     for (lost, known) in [("fulfillments", Some(false)), ("shipments", Some(true)), ("", Some(true))] {
@@ -199,7 +204,7 @@ async fn a_parcel_has_a_fulfillment_for_each_shipping_profile() {
     with(&fake, |fake| fake.orders.push(order));
     let (name, tracking) = ("dc-1 s-1".to_owned(), "EP1".to_owned());
     let units = units(&[("line LAMP", 1), ("line MUG", 2)]);
-    let news = News::Shipped(ShopParcel { name, tracking, url: String::new(), units });
+    let news = News::Shipped(ShopParcel { name, tracking, units, ..ShopParcel::default() });
     for (lost, is_complete) in [("fulfillments", false), ("shipments", false), ("", true)] {
         with(&fake, |fake| fake.loses = lost);
         assert_eq!(shop.tell("order_1", &InShop::default(), &news).await.is_ok(), is_complete, "{lost}");
@@ -244,7 +249,7 @@ async fn a_cancellation_whose_refund_or_release_failed_shows_the_money() {
         let InShop { authorised_minor, held_minor, .. } = in_shop(&shop).await;
         assert_eq!((authorised_minor, held_minor), expected, "{status} {is_down}");
     }
-    let refund = News::Refunded { name: "cancelled order".to_owned(), minor: 2_195 };
+    let refund = News::Refunded { name: "cancelled order".to_owned(), minor: 2_195, line: String::new() };
     let failed = shop.tell("order_1", &InShop::default(), &refund).await.unwrap_err();
     assert!(matches!(&failed, ShopError::Refused(why) if why.contains("could not refund 21.95 GBP")), "{failed:?}");
     with(&fake, |fake| fake.provider_down = false);
@@ -294,7 +299,7 @@ async fn cancelled_units_and_refunds_arrive_once_though_answers_get_lost() {
     assert_eq!((lines, overpaid_minor), (units(&[("line LAMP", 1), ("line MUG", 1)]), 900));
 
     with(&fake, |fake| fake.loses = "refund");
-    let refund = |minor| News::Refunded { name: "refund r-1".to_owned(), minor };
+    let refund = |minor| News::Refunded { name: "refund r-1".to_owned(), minor, line: String::new() };
     assert!(matches!(shop.tell("order_1", &InShop::default(), &refund(900)).await, Err(ShopError::Silent(_))));
     let InShop { refunds, overpaid_minor, .. } = in_shop(&shop).await;
     assert_eq!((refunds, overpaid_minor), (units(&[("refund r-1", 900)]), 0));

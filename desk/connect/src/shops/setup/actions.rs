@@ -8,19 +8,21 @@ use kit::config::Config;
 use kit::store::{Connection, Stop, audit, params};
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::set_aside::Rule;
-use stockmesh_desk_core::shop_setup::{SUFFIX, domain};
+use stockmesh_desk_core::shop_setup::{SUFFIX, domain, site_address};
 use stockmesh_office_proto::v1::{ShopifyLocation, ShopifySetAside, ShopifySettings};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Principal, Reason, Reject};
+use stockmesh_types::{Principal, Reason, Reject, Role};
 
-use super::{check, maintenance};
-use crate::shops::port::shopify::gid;
-use crate::shops::port::{MAX_NAME, ShopError};
+use super::{amazon, check, maintenance, webhooks};
+use crate::shops::port::shopify::number;
+use crate::shops::port::{Kind, MAX_NAME, ShopError};
 use crate::shops::stored::{self, Account, AccountStatus, Phase, Secrets};
 use crate::shops::{self, ShopSettings};
 
 const MAX_TEXT: usize = 200;
 const MAX_SERVICES: usize = 100;
+/// How long webhooks may be signed with a secret that was replaced.
+const ROTATION_MS: i64 = 48 * 3_600_000;
 
 pub enum Command {
     Save {
@@ -43,12 +45,20 @@ pub fn invalid(field: &str, message: impl Into<String>) -> Reject {
 }
 
 pub fn find(connection: &Connection, name: &str) -> Result<Account, Stop> {
-    Ok(stored::get(connection, name)?.ok_or_else(|| invalid("name", format!("no Shopify shop is called {name:?}")))?)
+    Ok(stored::get(connection, name)?.ok_or_else(|| invalid("name", format!("no shop is called {name:?}")))?)
 }
 
 /// Tries credentials at a shop, and returns a draft with them.
-async fn sign_in(desk: &Desk, domain: String, mut secrets: Secrets) -> Result<Account, Reject> {
-    let needs_id = secrets.access_token.trim().is_empty();
+async fn sign_in(desk: &Desk, platform: Kind, domain: String, mut secrets: Secrets) -> Result<Account, Reject> {
+    if platform != Kind::Shopify {
+        secrets.access_token.clear();
+    }
+    if platform == Kind::Amazon {
+        amazon::check_secrets(&mut secrets)?;
+    } else {
+        (secrets.refresh_token, secrets.expiry_date) = Default::default();
+    }
+    let needs_id = secrets.access_token.trim().is_empty() && platform != Kind::Medusa;
     for (field, value, is_needed) in [
         ("client_id", &mut secrets.client_id, needs_id),
         ("client_secret", &mut secrets.client_secret, true),
@@ -61,16 +71,20 @@ async fn sign_in(desk: &Desk, domain: String, mut secrets: Secrets) -> Result<Ac
         {
             return Err(invalid(
                 field,
-                format!("copy the {} from the app's settings in Shopify", field.replace('_', " ")),
+                match platform {
+                    Kind::Shopify => format!("copy the {} from the app's settings in Shopify", field.replace('_', " ")),
+                    Kind::Amazon => format!("copy the {} from the app's LWA credentials", field.replace('_', " ")),
+                    other => format!("copy the whole key or secret, as {} shows it when you create it", other.name()),
+                },
             ));
         }
     }
-    let mut account = Account { secrets: secrets.seal(&desk.keys, &domain)?, domain, ..Account::default() };
+    let mut account = Account { secrets: secrets.seal(&desk.keys, &domain)?, platform, domain, ..Account::default() };
     let (shop, _) = account.open(desk, &account.saved)?;
     account.profile =
         shop.profile().await.map_err(|(ShopError::Refused(why) | ShopError::Silent(why))| invalid("", why))?;
     // A shop may have a second address, under which it could be connected twice.
-    if account.profile.myshopify_domain != account.domain {
+    if platform == Kind::Shopify && account.profile.myshopify_domain != account.domain {
         return Err(invalid(
             "address",
             format!("enter this shop's permanent address, {}", account.profile.myshopify_domain),
@@ -79,31 +93,72 @@ async fn sign_in(desk: &Desk, domain: String, mut secrets: Secrets) -> Result<Ac
     Ok(account)
 }
 
-/// Stores a shop as a draft, and returns its name.
-pub async fn connect(client: &ServiceClient, name: &str, address: &str, secrets: Secrets) -> Result<String, Reject> {
+/// Whether the caller may free a shop from the price list. An operator alone could then order at any price.
+pub fn is_controller(client: &ServiceClient) -> bool {
+    client.credentials().roles.iter().any(|grant| grant.role == Role::Controller)
+}
+
+/// Stores a shop as a draft, and returns its name. Amazon's address is checked already.
+pub async fn connect(
+    client: &ServiceClient,
+    name: &str,
+    platform: Kind,
+    address: &str,
+    secrets: Secrets,
+) -> Result<String, Reject> {
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     if name.len() > MAX_NAME || !name.bytes().all(is_plain) {
         return Err(invalid("name", format!("a name has up to {MAX_NAME} small letters, digits and hyphens")));
     }
-    let draft = Account { name: name.to_owned(), ..sign_in(&client.desk, domain(address)?, secrets).await? };
+    let address = match platform {
+        Kind::Shopify => domain(address)?,
+        Kind::WooCommerce | Kind::Medusa => site_address(address)?,
+        Kind::Amazon => address.to_owned(),
+    };
+    let mut draft = Account { name: name.to_owned(), ..sign_in(&client.desk, platform, address, secrets).await? };
+    draft.saved.own_prices = is_controller(client);
+    draft.saved.reserves_at_checkout = draft.profile.has_plugin && webhooks::base_url(&client.desk).is_some();
     let (desk, by) = (Arc::clone(&client.desk), client.credentials().caller.principal().clone());
     client.desk.writer.run(move |connection| add(connection, &desk.config, &by, draft)).await
 }
 
+/// The first word of an address that tells shops apart.
+fn usual_name(address: &str) -> String {
+    let mut words = address.rsplit("://").next().unwrap_or_default().split(['.', ':', '/', '[', ']']);
+    let word = words.find(|word| !matches!(*word, "www" | "shop" | "store") && word.contains(char::is_alphabetic));
+    let own = address.strip_suffix(SUFFIX).or(word).unwrap_or("web");
+    own.chars()
+        .filter(|one| one.is_ascii_alphanumeric() || *one == '-')
+        .take(MAX_NAME)
+        .collect::<String>()
+        .to_lowercase()
+}
+
 pub fn add(connection: &Connection, config: &Config, by: &Principal, mut draft: Account) -> Result<String, Stop> {
-    let twice = |name: &str| invalid("address", format!("this shop is connected already, as {name}"));
+    let field = if draft.platform == Kind::Amazon { "seller_id" } else { "address" };
+    let twice = |name: &str| invalid(field, format!("this shop is connected already, as {name}"));
     let in_file = config.get::<ShopSettings>();
-    if let Some((name, _)) = in_file.iter().find(|(_, shop)| domain(&shop.url).is_ok_and(|own| own == draft.domain)) {
+    let is_it = |url: &str| [domain(url), site_address(url)].into_iter().flatten().any(|own| own == draft.domain);
+    if let Some((name, _)) = in_file.iter().find(|(_, shop)| is_it(&shop.url)) {
         return Err(twice(name).into());
     }
     match stored::all(connection)?.into_iter().find(|known| known.domain == draft.domain) {
         Some(known) if known.state != Phase::Disconnected => return Err(twice(&known.name).into()),
+        // Its orders' ids would be taken for those of the old shop.
+        Some(known) if known.platform != draft.platform => {
+            return Err(invalid(
+                "address",
+                format!("shop {} of {} had this address", known.name, known.platform.name()),
+            )
+            .into());
+        }
         Some(Account { name, saved, started_ms, revision, .. }) => {
             draft = Account { name, saved, started_ms, revision, ..draft };
         }
         None => {
             if draft.name.is_empty() {
-                draft.name = draft.domain.trim_end_matches(SUFFIX).chars().take(MAX_NAME).collect();
+                draft.name =
+                    if draft.platform == Kind::Amazon { draft.platform.word() } else { usual_name(&draft.domain) };
             }
             let has_orders =
                 connection.exists("SELECT 1 FROM shop_order WHERE shop = ?1 LIMIT 1", params![draft.name])?;
@@ -122,15 +177,40 @@ pub fn add(connection: &Connection, config: &Config, by: &Principal, mut draft: 
     Ok(draft.name)
 }
 
-pub async fn replace(client: &ServiceClient, name: &str, secrets: Secrets) -> Result<(), Reject> {
+pub async fn replace(client: &ServiceClient, name: &str, mut secrets: Secrets) -> Result<(), Reject> {
     let wanted = name.to_owned();
     let account = client.desk.readers.read(move |connection| find(connection, &wanted)).await?;
-    let tried = sign_in(&client.desk, account.domain, secrets).await?;
+    let old = account.open_secrets(&client.desk.keys).ok();
+    // A new client secret needs no new authorisation, and Amazon shows a refresh token only once.
+    if let Some(old) = old.as_ref().filter(|_| secrets.refresh_token.trim().is_empty()) {
+        secrets.refresh_token.clone_from(&old.refresh_token);
+    }
+    secrets.replaced = old.and_then(|old| {
+        if old.client_secret == secrets.client_secret.trim() {
+            old.replaced
+        } else {
+            Some((old.client_secret, now_ms() + ROTATION_MS))
+        }
+    });
+    let tried = sign_in(&client.desk, account.platform, account.domain, secrets).await?;
     run(client, name, Command::Replace(Box::new(tried))).await
 }
 
 pub async fn run(client: &ServiceClient, name: &str, command: Command) -> Result<(), Reject> {
     if let Command::Save { settings, .. } = &command {
+        let wanted = name.to_owned();
+        let before = client.desk.readers.read(move |connection| find(connection, &wanted)).await?;
+        if settings.own_prices && !before.saved.own_prices && !is_controller(client) {
+            let why = "only an owner, or an operator who is also a controller, can switch this on";
+            return Err(Reject::new(Reason::NotAllowed, why).field("own_prices"));
+        }
+        if let Some(chosen) = settings.marketplace.as_ref().filter(|_| before.platform == Kind::Amazon) {
+            amazon::check_books(client, chosen, &before.saved.marketplace.unwrap_or_default()).await?;
+        }
+        if settings.reserves_at_checkout && webhooks::base_url(&client.desk).is_none() {
+            let why = "the shop can't reach Stockmesh, which has no public address with https: switch this off, or have whoever installed Stockmesh set one";
+            return Err(invalid("reserves_at_checkout", why));
+        }
         for ShopifyLocation { site, .. } in &settings.locations {
             if !site.is_empty()
                 && sites::known(&client.desk, site).await.map_err(|reject| reject.field("locations"))?.is_retired
@@ -154,12 +234,26 @@ fn completed(account: &Account, mut settings: ShopifySettings) -> Result<Shopify
         }
     }
     settings.set_aside = settings.set_aside.or(account.saved.set_aside);
+    settings.reserves_at_checkout &= account.platform == Kind::WooCommerce;
+    settings.test_orders &= account.platform == Kind::Shopify;
     settings.locations.retain(|one| one.network || !one.site.is_empty());
+    settings.marketplace = match account.platform {
+        Kind::Amazon => Some(amazon::completed(account, &mut settings)?),
+        _ => None,
+    };
+    if matches!(account.platform, Kind::WooCommerce | Kind::Medusa) {
+        let id = match (&settings.locations[..], &account.profile.locations[..]) {
+            (_, [only]) => only.id.clone(),
+            ([one], _) if one.network => one.id.clone(),
+            _ => return Err(invalid("locations", "choose the one stock location that shows the stock of all sites")),
+        };
+        settings.locations = vec![ShopifyLocation { id, network: true, ..ShopifyLocation::default() }];
+    }
     let mut free = account.profile.locations.clone();
     for one in &mut settings.locations {
         let at = free
             .iter()
-            .position(|known| known.id == gid("Location", &one.id))
+            .position(|known| number(&known.id) == number(&one.id))
             .filter(|_| one.network == one.site.is_empty());
         let wrong =
             || invalid("locations", format!("location {:?} is not active in the shop, or is mapped twice", one.id));
@@ -204,7 +298,18 @@ fn check_unique(connection: &Connection, config: &Config, account: &Account) -> 
 
 /// Settings in words, for the audit log.
 fn summary(settings: &ShopifySettings) -> String {
-    let ShopifySettings { channel, prefix, locations, send_products, services, test_orders, set_aside } = settings;
+    let ShopifySettings {
+        channel,
+        prefix,
+        locations,
+        send_products,
+        services,
+        test_orders,
+        set_aside,
+        reserves_at_checkout,
+        own_prices,
+        marketplace,
+    } = settings;
     let ShopifySetAside { threshold, share_percent, last_unit, max_units } = set_aside.unwrap_or_default();
     let locations =
         locations.iter().map(|one| format!("{} = {}", one.name, if one.network { "network" } else { &one.site }));
@@ -212,7 +317,10 @@ fn summary(settings: &ShopifySettings) -> String {
         locations.chain(services.iter().map(|rate| format!("{} = {}", rate.name, rate.service))).collect();
     format!(
         "channel {channel}, prefix {prefix}, products {send_products}, test orders {test_orders}, set aside {share_percent}% \
-         from {threshold} down, last unit {last_unit}, at most {max_units}, {}",
+         from {threshold} down, last unit {last_unit}, at most {max_units}, {}{}{}{}",
+        marketplace.as_ref().map(amazon::summary).unwrap_or_default(),
+        if *own_prices { "own prices, " } else { "" },
+        if *reserves_at_checkout { "reserves at checkout, " } else { "" },
         pairs.join(", ")
     )
 }
@@ -222,12 +330,15 @@ fn start(account: &mut Account) -> Result<(), Reject> {
         return Err(invalid("", why));
     }
     account.settings(&account.saved).check(&account.name)?;
-    if account.saved != account.in_force && account.status.previewed != account.revision {
+    if account.saved.locations.is_empty() {
+        return Err(invalid("locations", "save the shop's settings first"));
+    } else if account.saved != account.in_force && account.status.previewed != account.revision {
         return Err(invalid("", "the preview is not ready yet: look at it first"));
     }
     match account.state {
         Phase::Draft => account.started_ms = now_ms(),
         Phase::Paused => account.status.scanned_ms = 0,
+        Phase::Active if account.platform == Kind::Amazon => account.status.scanned_ms = 0,
         _ => {}
     }
     (account.state, account.in_force) = (Phase::Active, account.saved.clone());
@@ -303,9 +414,8 @@ pub fn apply(
             "shop.disconnected"
         }
     };
-    if let Some(old) =
-        running.filter(|old| account.state != Phase::Active || old.locations != account.in_force.locations)
-    {
+    let stock = |of: &ShopifySettings| (of.locations.clone(), of.reserves_at_checkout);
+    if let Some(old) = running.filter(|old| account.state != Phase::Active || stock(old) != stock(&account.in_force)) {
         account.retired = old;
     }
     account.revision += 1;

@@ -9,6 +9,7 @@ use tonic::{Request, Status};
 
 use super::actions::{self, Command};
 use super::{check, products};
+use crate::shops::port::{Kind, amazon};
 use crate::shops::stored::Secrets;
 
 pub struct Handlers(pub Context);
@@ -37,8 +38,46 @@ impl ShopifyService for Handlers {
     ) -> Reply<api::ConnectShopifyResponse> {
         let client = self.0.client(&request)?;
         let api::ConnectShopifyRequest { name, address, client_id, client_secret, access_token } = request.into_inner();
-        let name = actions::connect(&client, &name, &address, Secrets { client_id, client_secret, access_token }).await;
+        let secrets = Secrets { client_id, client_secret, access_token, ..Secrets::default() };
+        let name = actions::connect(&client, &name, Kind::Shopify, &address, secrets).await;
         reply(api::ConnectShopifyResponse { shop: self.shop(&name.map_err(refused)?).await? })
+    }
+
+    async fn connect_shop(&self, request: Request<api::ConnectShopRequest>) -> Reply<api::ConnectShopResponse> {
+        let client = self.0.client(&request)?;
+        let api::ConnectShopRequest {
+            name,
+            platform,
+            address,
+            key,
+            secret,
+            region,
+            seller_id,
+            refresh_token,
+            secret_expiry_date,
+        } = request.into_inner();
+        let unknown =
+            || refused(actions::invalid("platform", "the platforms are shopify, woocommerce, medusa and amazon"));
+        let platform = Kind::from_word(&platform).ok_or_else(unknown)?;
+        let address =
+            if platform == Kind::Amazon { amazon::address(&region, &seller_id).map_err(refused)? } else { address };
+        let secrets = Secrets {
+            client_id: key,
+            client_secret: secret,
+            refresh_token,
+            expiry_date: secret_expiry_date,
+            ..Secrets::default()
+        };
+        let name = actions::connect(&client, &name, platform, &address, secrets).await;
+        reply(api::ConnectShopResponse { shop: self.shop(&name.map_err(refused)?).await? })
+    }
+
+    async fn export_shop_products(
+        &self,
+        request: Request<api::ExportShopProductsRequest>,
+    ) -> Reply<api::ExportShopProductsResponse> {
+        let content = products::export(&self.0, &request.get_ref().name).await.map_err(refused)?;
+        reply(api::ExportShopProductsResponse { content })
     }
 
     async fn get_shopify_shop(
@@ -100,9 +139,23 @@ impl ShopifyService for Handlers {
         request: Request<api::ReplaceShopifyCredentialsRequest>,
     ) -> Reply<api::ReplaceShopifyCredentialsResponse> {
         let client = self.0.client(&request)?;
-        let api::ReplaceShopifyCredentialsRequest { name, client_id, client_secret, access_token } =
-            request.into_inner();
-        actions::replace(&client, &name, Secrets { client_id, client_secret, access_token }).await.map_err(refused)?;
+        let api::ReplaceShopifyCredentialsRequest {
+            name,
+            client_id,
+            client_secret,
+            access_token,
+            refresh_token,
+            secret_expiry_date,
+        } = request.into_inner();
+        let secrets = Secrets {
+            client_id,
+            client_secret,
+            access_token,
+            refresh_token,
+            expiry_date: secret_expiry_date,
+            replaced: None,
+        };
+        actions::replace(&client, &name, secrets).await.map_err(refused)?;
         reply(api::ReplaceShopifyCredentialsResponse { shop: self.shop(&name).await? })
     }
 

@@ -1,4 +1,4 @@
-//! The one job of each stored shop: reads its profile, repairs its webhooks, matches its variants, makes the preview, and ends a disconnect.
+//! The one job of each stored shop: reads its profile and an order, repairs its webhooks, matches its variants, makes the preview, and ends a disconnect.
 //!
 //! Being one job, these never overlap. It writes nothing to a shop that was never started.
 
@@ -14,7 +14,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::Backoff;
 
 use super::{actions, check, products, webhooks};
-use crate::shops::port::ShopError;
+use crate::shops::port::{Kind, Shop, ShopError, amazon};
 use crate::shops::stored::{self, Account, AccountStatus, Phase};
 use crate::shops::{stock, supervisor};
 
@@ -90,23 +90,64 @@ async fn run(desk: Arc<Desk>, job: Job) -> Result<Next, Cause> {
     outcome.map(|()| if account.state == Phase::Active { Next::At(now_ms() + CHECK_MS) } else { Next::Done })
 }
 
+/// An outcome with the shop's refusal; empty: there was none.
+fn refusal<T: Default>(outcome: Result<T, ShopError>) -> Result<(T, String), Cause> {
+    match outcome {
+        Ok(value) => Ok((value, String::new())),
+        Err(ShopError::Refused(why)) => Ok((T::default(), why)),
+        Err(silent) => Err(cause(silent)),
+    }
+}
+
+/// Takes the way of an order: the list of changes, and a whole order. Returns the number of one that has an address; empty: none has.
+async fn read_an_order(shop: &dyn Shop) -> Result<String, ShopError> {
+    // A marketplace's adapter gives each change once, and searches for its latest orders in the same way.
+    if shop.marketplace().is_none() {
+        shop.changed(now_ms(), 0).await?;
+    }
+    let (mut refused, mut has_read) = (None, false);
+    for listed in shop.newest().await? {
+        match shop.order(&listed.id).await {
+            Ok(Some((placed, _))) if !placed.recipient.lines.is_empty() => return Ok(placed.number),
+            Ok(_) => has_read = true,
+            // One odd order has its own exception.
+            Err(why @ ShopError::Refused(_)) => refused = Some(why),
+            Err(silent) => return Err(silent),
+        }
+    }
+    refused.filter(|_| !has_read).map_or(Ok(String::new()), Err)
+}
+
 async fn inspect(desk: &Arc<Desk>, job: &Job, account: &Account) -> Result<(), Cause> {
     let (shop, link) = account.open(desk, &account.saved)?;
     let (name, profile) = (&account.name, shop.profile().await.map_err(cause)?);
-    let mut webhook_trouble = String::new();
-    if account.state == Phase::Active {
-        match shop.subscribe(&webhooks::path(name), webhooks::url(desk, name).as_deref()).await {
-            Err(ShopError::Refused(why)) => webhook_trouble = why,
-            other => other.map_err(cause)?,
-        }
+    let (checked_order, order_trouble) =
+        refusal(read_an_order(&*shop).await).map_err(|Cause(why)| Cause(format!("its orders can't be read: {why}")))?;
+    let (mut webhook_trouble, mut checkout_trouble) = (String::new(), String::new());
+    if account.state == Phase::Active && profile.faults.is_empty() {
+        let url = webhooks::url(desk, account);
+        let checkout = url.as_deref().filter(|_| account.in_force.reserves_at_checkout);
+        checkout_trouble = refusal(shop.direct_checkout(checkout).await)?.1;
+        webhook_trouble = refusal(shop.subscribe(&webhooks::path(account), url.as_deref()).await)?.1;
     }
     let answered = move |account: &mut Account| {
-        (account.profile, account.status.webhook_trouble, account.status.uninstalled_ms) =
-            (profile, webhook_trouble, 0);
+        let before = account.status.clone();
+        let status = AccountStatus {
+            webhook_trouble,
+            order_trouble,
+            checked_order,
+            checkout_trouble,
+            uninstalled_ms: 0,
+            ..before
+        };
+        (account.profile, account.status) = (profile, status);
     };
     let account = store(desk, job, answered).await?;
-    if has_scope(&account.profile.scopes, "read_products") && now_ms() - account.status.scanned_ms > SCAN_MS {
-        products::scan(desk, &shop, name, None).await?;
+    let reads_products = account.platform != Kind::Shopify || has_scope(&account.profile.scopes, "read_products");
+    // Amazon's offers depend on the settings.
+    let has_news = account.platform == Kind::Amazon && account.status.previewed != account.revision;
+    if reads_products && (has_news || now_ms() - account.status.scanned_ms > SCAN_MS) {
+        products::scan(desk, &*shop, name, None).await?;
         // Stored even if settings were saved meanwhile, which is usual during the first scan of a large catalog.
         let name = name.clone();
         let scanned = move |connection: &Connection| {
@@ -126,8 +167,10 @@ async fn inspect(desk: &Arc<Desk>, job: &Job, account: &Account) -> Result<(), C
 async fn disconnect(desk: &Arc<Desk>, account: Account) -> Result<Next, Cause> {
     if let (false, Ok((shop, _))) = (account.in_force.locations.is_empty(), account.open(desk, &account.in_force)) {
         // The app may be gone. Shopify drops leftover subscriptions once the desk refuses their deliveries.
-        let _ = shop.subscribe(&webhooks::path(&account.name), None).await;
+        let _ = shop.subscribe(&webhooks::path(&account), None).await;
+        let _ = shop.direct_checkout(None).await;
     }
+    desk.get::<amazon::Sessions>().forget(&account.domain);
     let forget = move |connection: &Connection| {
         let name = params![account.name];
         connection.execute("DELETE FROM shop_variant WHERE shop = ?1", name)?;

@@ -1,4 +1,4 @@
-//! Connects Shopify shops without the settings file, and receives their webhooks.
+//! Connects shops without the settings file, and receives their webhooks.
 //!
 //! ```text
 //!   connect ──▶ draft ── settings, preview, start ──▶ active ◀──▶ paused ── disconnect ──▶ disconnecting ──▶ disconnected
@@ -7,11 +7,14 @@
 //! A request changes only the shop's row, and wakes its job ([`maintenance`]), so any desk can serve it. Must not know: orders and stock, which `shops` syncs.
 
 mod actions;
+mod amazon;
 mod check;
+mod credentials;
 mod forms;
 mod grpc;
 mod maintenance;
 pub(crate) mod pages;
+mod plugin;
 mod products;
 #[cfg(test)]
 mod tests;
@@ -31,9 +34,11 @@ use crate::shops::stored::ShopifyConfig;
 use crate::shops::supervisor;
 
 pub(crate) use check::{AccountHealth, accounts_health};
-pub(crate) use forms::CONNECT;
+pub(crate) use credentials::CHOOSE;
+pub use pages::IMPORT;
+pub use products::export;
 
-pub(crate) const SHOW: &str = "stockmesh.office.v1.ShopifyService/GetShopifyShop";
+pub const SHOW: &str = "stockmesh.office.v1.ShopifyService/GetShopifyShop";
 /// All methods that change a shop have the same callers.
 pub(crate) const CHANGE: &str = "stockmesh.office.v1.ShopifyService/ConnectShopify";
 
@@ -91,7 +96,8 @@ impl Capability for ShopSetup {
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
-        pages::routes().merge(forms::routes()).merge(webhooks::routes()).with_state(Arc::clone(desk))
+        let pages = pages::routes().merge(credentials::routes()).merge(forms::routes());
+        pages.merge(webhooks::routes()).merge(plugin::routes()).with_state(Arc::clone(desk))
     }
 
     fn problems(&self, _: &Desk) -> Vec<Source> {

@@ -19,11 +19,17 @@ use stockmesh_proto::desk::v1::Shop;
 use stockmesh_types::Reject;
 
 use super::actions::{self, Command, invalid};
-use super::forms::{CONNECT, SETTINGS};
-use super::{CHANGE, SHOW, check, products};
+use super::credentials::CONNECT;
+use super::forms::SETTINGS;
+use super::{CHANGE, SHOW, amazon, check, products};
 use crate::shops;
+use crate::shops::matches::LEFT_ALONE;
+use crate::shops::port::Kind;
 
-pub const SHOP: &str = "/settings/connections/shopify";
+pub const SHOP: &str = "/settings/connections/shop";
+/// Previews the import of a shop's own products. It belongs to the imports.
+pub const IMPORT: &str = "/items/import/shop";
+const MAY_IMPORT: &str = "stockmesh.office.v1.ImportService/ImportProducts";
 const CONNECTIONS: &str = "/settings/connections";
 const SHOW_CUSTOMER: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
 
@@ -31,7 +37,7 @@ const PREVIEW: List = List {
     views: &[
         ("changes", "Would change", ""),
         ("matched", "Matched", ""),
-        ("shop_only", "Only in Shopify", ""),
+        ("shop_only", "Only in the shop", ""),
         ("ours_only", "Only in Stockmesh", ""),
     ],
     filters: &[(
@@ -43,15 +49,19 @@ const PREVIEW: List = List {
 const MATCHES: List = List { views: PREVIEW.views.split_at(1).1, ..PREVIEW };
 
 pub fn routes() -> Router<Arc<Desk>> {
-    Router::new().route(SHOP, get(show).post(act))
+    Router::new().route(SHOP, get(show).post(act)).route("/settings/connections/shopify", get(show).post(act))
 }
 
 pub fn of_shop(path: &str, name: &str) -> String {
     address(path, &[("name", name)])
 }
 
+pub fn platform(shop: &ShopifyShop) -> Kind {
+    Kind::from_word(&shop.platform).unwrap_or_default()
+}
+
 pub fn progress(step: usize) -> Markup {
-    steps(&["App", "Settings", "Preview"], step)
+    steps(&["Access", "Settings", "Preview"], step)
 }
 
 pub fn findings(shop: &ShopifyShop, blocking: bool) -> Markup {
@@ -66,11 +76,15 @@ fn meaning(product: &ShopifyProduct) -> String {
         "duplicate" if !product.location.is_empty() => {
             return format!("Second variant, available at {}", product.location);
         }
+        "sku" | "barcode" if product.untracked => {
+            "Its stock is not tracked, or is its parent product's: the shop gets none for it"
+        }
         "price" => "Price",
         "new" => "New, at this price",
         "sku" => "By SKU",
         "barcode" => "By barcode",
         "duplicate" => "Another variant has this item, so this one shows no stock",
+        LEFT_ALONE => "Left alone: Amazon fulfils it, it is not new, or it takes no quantity",
         "unknown" => "No item has its SKU or barcode, so its orders will wait",
         _ => "No variant has its SKU or barcode",
     };
@@ -90,7 +104,7 @@ fn table(view: &str) -> Table<'static, ShopifyProduct> {
             .column(Column::new("After", "after"), move |one| figure(&one.after)),
         "ours_only" => table,
         _ => table
-            .column(Column::new("SKU in Shopify", "sku"), |one| Cell::text(&one.sku))
+            .column(Column::new("SKU in the shop", "sku"), |one| Cell::text(&one.sku))
             .column(Column::new("Match", "match"), |one| Cell::text(meaning(one))),
     }
 }
@@ -110,14 +124,16 @@ fn preview(shop: &ShopifyShop, may_change: bool) -> Markup {
     let content = html! {
         div.body {
             @if shop.findings.iter().any(|one| one.blocks) { p { "Fix the problems above, then check again." } }
-            @else if settings.locations.is_empty() { p { "Choose in the settings whose stock the shop shows." } }
+            @else if settings.locations.is_empty() { p { "Save the shop's " a href=(of_shop(SETTINGS, &shop.name)) { "settings" } " to see what would change." } }
             @else if !shop.preview_ready { p role="status" { "Reading the shop's products and stock. This page updates by itself." } }
             @else {
                 p {
-                    @if is_draft { b { "Nothing has been written to Shopify yet." } " Orders come in from the start on: ship earlier ones as before. " }
+                    @if is_draft { b { "Nothing has been written to the shop yet." } " Orders come in from the start on: ship earlier ones as before. " }
                     @else { b { "The new settings are not in force yet." } " " }
-                    "The changes below follow your stock as it was at the last check."
-                    @if settings.send_products { " Matched products also get their details from Stockmesh." }
+                    @if !shop.checked_order.is_empty() { "The check has read order " (shop.checked_order) " with its address. " }
+                    "The changes below follow your stock as it was at the last check. Stores keep a part of theirs for their tills."
+                    @if platform(shop) == Kind::Amazon { " Quantities fall at once, and rise after about ten minutes, when Amazon has reported its latest sales." }
+                    @else if settings.send_products { " Matched products also get their details from Stockmesh." }
                 }
                 @if may_change { (form(shop, "start", html! { button.main { @if shop.state == "active" { "Apply settings" } @else { "Start syncing" } } })) }
             }
@@ -133,14 +149,17 @@ fn preview(shop: &ShopifyShop, may_change: bool) -> Markup {
 fn details(visitor: &Visitor, shop: &ShopifyShop, health: Option<&Shop>) -> Markup {
     let (locale, settings) = (&visitor.locale, shop.settings.clone().unwrap_or_default());
     let time = |time_ms| html! { @if time_ms > 0 { (locale.time(time_ms)) } @else { "None yet" } };
-    let webhook = html! { @if shop.webhook_url.is_empty() { "Polling only" } @else { (time(shop.webhook_time_ms)) } };
-    let products = if settings.send_products { "Sent to Shopify" } else { "Kept in Shopify" };
+    let webhook = html! { @if !shop.webhook_url.is_empty() { (time(shop.webhook_time_ms)) } @else if platform(shop) != Kind::Amazon { "Polling only" } };
+    let products = if settings.send_products { "Sent to the shop" } else { "Kept in the shop" };
+    let is_amazon = platform(shop) == Kind::Amazon;
+    let reserves = settings.reserves_at_checkout || platform(shop) == Kind::Medusa;
+    let scarce = if reserves { "Reserved at checkout" } else { "Set aside for the shop" };
     html! {
         @if let Some(health) = health {
             (card("Status", facts(&[("Orders taken", &health.orders), ("Orders under way", &health.waiting), ("Last answer", &time(health.heard_time_ms)), ("Last webhook", &webhook)])))
         }
         (card("Settings", html! {
-            (facts(&[("Sales channel", &settings.channel), ("Order prefix", &settings.prefix), ("Currency", &shop.currency_code), ("Products", &products)]))
+            (facts(&[("Sales channel", &settings.channel), ("Order prefix", &settings.prefix), ("Currency", &shop.currency_code), (if is_amazon { "Prices" } else { "Products" }, &products), ("Scarce stock", &scarce)]))
             ul.rows { @for one in &settings.locations { (row(&one.name, "", if one.network { "All sites together".to_owned() } else { locale.site(&one.site) })) } }
         }))
     }
@@ -152,12 +171,12 @@ fn rare_actions(shop: &ShopifyShop) -> Markup {
     };
     html! {
         (action("Replace credentials", false, html! { p { a.button href=(of_shop(CONNECT, &shop.name)) { "Enter new credentials" } } }))
-        (action("Receive privacy requests", false, html! {
+        @if platform(shop) == Kind::Shopify { (action("Receive privacy requests", false, html! {
             @if shop.webhook_url.is_empty() { p.quiet { "Stockmesh has no public address, so erase a customer here too when you erase them in Shopify." } }
             @else { p { label for="hook" { "Set this address for the app's compliance webhooks" } input id="hook" type="text" readonly value=(shop.webhook_url); } }
-        }))
-        @if shop.state == "active" { (entry("pause", "Pause syncing", "Scarce items go off sale. The shop keeps selling the other stock that it shows, and its orders and cancellations come in only when you resume.")) }
-        (entry("disconnect", "Disconnect shop", "Deletes the credentials. Orders that were taken still ship, but Shopify hears no more of parcels, refunds or stock: pay later refunds in Shopify too. Settle waiting orders first, because their cases leave Today."))
+        })) }
+        @if shop.state == "active" { (entry("pause", "Pause syncing", "Units that are set aside go off sale. The shop keeps selling the other stock that it shows, and its orders and cancellations come in only when you resume.")) }
+        (entry("disconnect", "Disconnect shop", "Deletes the credentials. Orders that were taken still ship, but the shop hears no more of parcels, refunds or stock: pay later refunds there too. Settle waiting orders first, because their cases leave Today."))
     }
 }
 
@@ -173,7 +192,7 @@ fn data_requests(visitor: &Visitor, shop: &ShopifyShop) -> Markup {
 async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let (desk, shop) = (Arc::clone(&visitor.desk), check::shop(&visitor.desk, visitor.query.get("name")).await?);
-    let head = Head::new(&shop.name).line(&shop.domain);
+    let head = Head::new(&shop.name).line(format!("{}, {}", platform(&shop).name(), shop.domain));
     if shop.state.starts_with("disconnect") {
         return Ok(visitor.page(
             head,
@@ -186,7 +205,7 @@ async fn show(visitor: Visitor) -> Reply {
     let counts: Vec<_> = views.views.iter().map(|(view, ..)| (*view, rows(view))).collect();
     let list = views.open(&visitor, table(view))?.counts(&counts);
     if list.is_export() {
-        return list.export("shopify-products", |selection| load(&visitor, selection)).await;
+        return list.export(&format!("{}-products", shop.platform), |selection| load(&visitor, selection)).await;
     }
     let batch = load(&visitor, list.selection()).await?;
     let health = visitor.desk.readers.read(move |connection| shops::list(connection, &desk)).await?;
@@ -208,15 +227,25 @@ async fn show(visitor: Visitor) -> Reply {
             @if shop.state == "paused" && shop.settings_in_force { (form(&shop, "start", html! { button.main { "Resume syncing" } })) }
         }
     };
+    let settlements = amazon::settlements(&visitor, &shop).await?;
     let orders = address(&format!("{CONNECTIONS}/connection"), &[("kind", "shop"), ("name", &shop.name)]);
     let content = html! {
         (findings(&shop, true))
         @if tone == Tone::Stop && !is_blocked { (notice(Tone::Stop, for_people(&trouble))) }
         @if problems > 0 { (notice(Tone::Care, html! { a href=(orders) { "Orders that wait for a person: " (problems) } })) }
         (findings(&shop, false))
+        @if (rows("shop_only") > 0 || shop.state == "draft") && platform(&shop) == Kind::WooCommerce && visitor.client().may(MAY_IMPORT) {
+            (notice(if rows("shop_only") > 0 { Tone::Care } else { Tone::Info }, post_form(&of_shop(IMPORT, &shop.name), &[], html! {
+                p {
+                    @if rows("shop_only") > 0 { "Variants without an item here: " (rows("shop_only")) ". Their orders would wait. Each needs its item's SKU in the shop. " }
+                    "The shop knows no costs, so an import brings its stock only if you let it book stock at no value."
+                }
+                button { "Import from the shop" }
+            })))
+        }
         div.split {
             div.stack { (data_requests(&visitor, &shop)) @if !shop.settings_in_force { (preview(&shop, may_change)) } (list.card(&batch, html! {})) }
-            div.stack { (details(&visitor, &shop, health.as_ref())) @if may_change { (card("Actions", rare_actions(&shop))) } }
+            div.stack { (details(&visitor, &shop, health.as_ref())) (settlements) @if may_change { (card("Actions", rare_actions(&shop))) } }
         }
     };
     let mut page = visitor.page(head.badges(badge(tone, word)).actions(buttons), content);

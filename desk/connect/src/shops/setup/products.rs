@@ -10,12 +10,14 @@ use kit::store::{Connection, Row, Stop, StoreError, columns, params};
 use kit::web::{Batch, Selection};
 use stockmesh_office_proto::v1::{ShopifyProduct, ShopifyViewCount};
 use stockmesh_service::clock::now_ms;
+use stockmesh_types::Reject;
 
-use super::actions::invalid;
+use super::actions::{self, invalid};
 use super::maintenance::cause;
 use crate::channels;
 use crate::shops::matches::{self, Variant};
-use crate::shops::port::shopify::Shopify;
+use crate::shops::port::Kind;
+use crate::shops::port::setup::Setup;
 use crate::shops::stored::Account;
 use crate::shops::{ShopConnection, ShopSettings, stock, supervisor};
 
@@ -34,7 +36,7 @@ const VIEWS: [(&str, &str, &[&str]); 4] = [
     ("matched", "(SELECT * FROM shop_variant WHERE shop = {shop} AND kind IN ('sku', 'barcode')) AS one", &["item"]),
     (
         "shop_only",
-        "(SELECT * FROM shop_variant WHERE shop = {shop} AND kind IN ('unknown', 'duplicate')) AS one",
+        "(SELECT * FROM shop_variant WHERE shop = {shop} AND kind IN ('unknown', 'duplicate', 'left_alone')) AS one",
         &["variant_id"],
     ),
     (
@@ -67,8 +69,27 @@ pub fn list(
         let change = |column| if view == "changes" { row.get(column) } else { Ok(String::new()) };
         let (item, title, sku, kind) = (row.get("item")?, row.get("title")?, row.get("sku")?, row.get("kind")?);
         let (location, before, after) = (change("location")?, change("old_value")?, change("new_value")?);
-        Ok([ShopifyProduct { item, title, sku, kind, location, before, after }])
+        let untracked = matches!(view, "matched" | "shop_only") && !row.get::<bool>("tracked")?;
+        Ok([ShopifyProduct { item, title, sku, kind, location, before, after, untracked }])
     })
+}
+
+/// The shop's products that have a variant without an item, as a file for the import of spreadsheets. Before its first start it has all products,
+/// because their stock is still the shop's own.
+pub async fn export(desk: &Desk, name: &str) -> Result<Vec<u8>, Reject> {
+    let name = name.to_owned();
+    let read = move |connection: &Connection| {
+        let account = actions::find(connection, &name)?;
+        let sql = "SELECT DISTINCT product_id FROM shop_variant WHERE shop = ?1 AND (kind = 'unknown' OR ?2 = 0) ORDER BY product_id";
+        let product_ids: Vec<String> = connection.all(sql, params![name, account.started_ms])?;
+        Ok((account, product_ids))
+    };
+    let (account, product_ids) = desk.readers.read(read).await?;
+    if product_ids.is_empty() {
+        return Err(invalid("name", "the shop has no product to import"));
+    }
+    let csv = account.open(desk, &account.saved)?.0.export(&product_ids).await;
+    Ok(csv.map_err(|error| invalid("name", cause(error).0))?.into_bytes())
 }
 
 /// Changes matches, and has the stock of the returned items set.
@@ -87,7 +108,7 @@ async fn write(
 }
 
 /// Reads the variants of the whole shop or of one product, and forgets those that are gone.
-pub async fn scan(desk: &Desk, client: &Shopify, shop: &str, product_id: Option<&str>) -> Result<(), Cause> {
+pub async fn scan(desk: &Desk, client: &dyn Setup, shop: &str, product_id: Option<&str>) -> Result<(), Cause> {
     let (begun_ms, mut after, mut has_changed) = (now_ms(), None, false);
     loop {
         let (variants, next) = client.variant_page(product_id, after).await.map_err(cause)?;
@@ -179,7 +200,7 @@ pub async fn preview(desk: &Arc<Desk>, job: &Job, account: &Account, link: &Shop
     for items in matched.chunks(PAGE) {
         let mut changes = Vec::new();
         for change in stock::preview(desk, link, items).await? {
-            let location = saved.locations.iter().find(|one| one.id == change.location);
+            let location = saved.locations.iter().find(|one| change.location.as_ref().is_none_or(|id| one.id == *id));
             changes.push(ShopifyProduct {
                 item: change.item,
                 kind: if change.is_duplicate { "duplicate" } else { "stock" }.to_owned(),
@@ -200,7 +221,9 @@ pub async fn preview(desk: &Arc<Desk>, job: &Job, account: &Account, link: &Shop
             let kind = if before.is_some() { "price" } else { "new" }.to_owned();
             ShopifyProduct { item, kind, before: before.unwrap_or_default(), after, ..Default::default() }
         };
-        let changes = found.into_iter().map(row).collect();
+        // A marketplace gets no new offers.
+        let is_sent = |change: &channels::ProductChange| change.before.is_some() || account.platform != Kind::Amazon;
+        let changes = found.into_iter().filter(is_sent).map(row).collect();
         next = if add_changes(desk, job, changes).await? { last } else { None };
     }
     Ok(())

@@ -13,7 +13,7 @@ use stockmesh_types::Principal;
 use super::actions::{self, Command};
 use super::{check, products, webhooks};
 use crate::shops::matches::{self, Variant};
-use crate::shops::port::shopify::setup::{Location, Profile};
+use crate::shops::port::setup::{Location, Profile};
 use crate::shops::port::shopify::webhooks::{Event, event, is_signed};
 use crate::shops::stored::{Account, Phase};
 
@@ -148,6 +148,11 @@ fn a_webhook_needs_its_signature_and_a_body_that_fits_its_topic() {
         Some(Event::EraseCustomer { orders: vec!["820982911946154508".into()] })
     );
     assert_eq!(event("customers/redact", "cups", redact), None);
+    let with_text_ids = br#"{"shop_domain": "tea", "customer": {}, "orders_to_redact": ["7"]}"#;
+    assert_eq!(
+        event("customers/redact", "tea", with_text_ids),
+        Some(Event::EraseCustomer { orders: vec!["7".into()] })
+    );
     assert_eq!(event("shop/redact", "tea", redact), Some(Event::Ignored));
     assert_eq!(event("orders/create", "tea", redact), None);
 }
@@ -188,4 +193,25 @@ fn a_lost_match_is_an_exception_until_it_is_mended_or_checked() {
     }
     assert_eq!(office.run("tea", Command::Check), "");
     assert_eq!(problems_with("x"), 0);
+}
+
+#[test]
+fn an_order_that_no_poll_has_listed_is_found_once() {
+    const MINUTE_MS: i64 = 60_000;
+    let office = Office::new();
+    office.save("tea", 1, "", "leeds");
+    office.preview_and_start();
+    let start_ms = tables::standing(&office.file, "tea").unwrap().unwrap().since_ms;
+    let placed = |id: &str, changed_ms| tables::Changed {
+        id: id.into(),
+        mark: String::new(),
+        changed_ms,
+        reservation_id: String::new(),
+    };
+    let newest = [placed("2", start_ms + MINUTE_MS), placed("1", start_ms - MINUTE_MS)];
+    let is_missed = |minutes| {
+        crate::shops::poll::note_missed(&office.file, "tea", &newest, start_ms + minutes * MINUTE_MS).unwrap()
+    };
+    assert_eq!([is_missed(2), is_missed(20), is_missed(25)], [false, true, false]);
+    assert_eq!(tables::checks("tea").count_due(&office.file, i64::MAX).unwrap(), 1);
 }

@@ -186,7 +186,8 @@ pub async fn release(desk: &Desk, link: &ShopConnection, id: &str) -> Result<(),
 /// The reservation that an order takes over; empty: none.
 pub async fn reservation_for(desk: &Desk, link: &ShopConnection, placed: &Placed) -> Result<String, Status> {
     if link.shop.inventory().is_none() {
-        return Ok(placed.reservation_id.clone());
+        // A checkout reserves at any site, and an order is promised where its reservation is.
+        return Ok(if placed.pickup_site.is_empty() { placed.reservation_id.clone() } else { String::new() });
     }
     load(desk, link).await?;
     let mut cache = cache(link);

@@ -8,6 +8,7 @@
 //!
 //! A shop that can't ask at checkout gets its levels from [`set_aside`] instead.
 
+pub(crate) mod checkout;
 mod holds;
 mod offer;
 mod set_aside;
@@ -40,9 +41,9 @@ use super::orders::{ask, reservations};
 use super::poll::{OVERLAP_MS, onward};
 use super::port::{Level, Shop, ShopError};
 pub(super) use holds::{Holds, reservation_for, shop_of};
-use set_aside::Publisher;
 pub(super) use set_aside::note_order;
-pub use set_aside::{preview, release};
+pub use set_aside::release;
+use set_aside::{Publisher, StockChange};
 pub(super) use tables::{MIGRATION, note_imported};
 pub use tables::{sample_set_aside, set_aside_of};
 
@@ -195,7 +196,7 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
     while totals.message().await?.is_some_and(|message| message.cursor.is_none() && !message.totals.is_empty()) {}
     let (mut looked, mut rested, mut again) = (Instant::now(), Instant::now(), BTreeSet::new());
     let (mut reported, mut ordered, mut publisher) = (None, Ordered::default(), Publisher::default());
-    let mut last_change = 0;
+    let (mut last_change, mut paged) = (0, Instant::now());
     loop {
         let pause = if wanted.is_none() { Duration::from_millis(GATHERED_MS.into()) } else { Duration::ZERO };
         tokio::select! {
@@ -224,19 +225,25 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
         if looked.elapsed() > ALL {
             (looked, wanted.from) = (Instant::now(), Some(0));
         }
+        let (is_idle, is_quiet) = (wanted.is_none(), wanted.items.is_empty());
         let items: Vec<String> = wanted.items.iter().take(AT_ONCE).cloned().collect();
         if !items.is_empty() {
             match link.shop.inventory() {
                 Some(shop) => publisher.set(desk, link, shop, &items).await?,
-                None => again.extend(set(desk, link, &items, &mut ordered).await?),
+                None => again.extend(set(desk, link, &items, &mut ordered, &mut publisher).await?),
             }
             items.iter().for_each(|item| _ = wanted.items.remove(item));
             wanted.add(bundles_with(desk, items).await?);
-        } else if let Some(from) = wanted.from {
+        }
+        // Changed items come first, but a shop that always has some must still get through all.
+        if let Some(from) = wanted.from.filter(|_| wanted.items.is_empty() && (is_quiet || paged.elapsed() > REST)) {
             let (items, has_more) = all_items(desk, link, from).await?;
+            paged = Instant::now();
             wanted.from = has_more.then_some(from + items.len());
             wanted.add(items);
-        } else if reported != Some(publisher.trouble()) {
+        }
+        // A busy shop is never idle, so a trouble does not wait for that.
+        if reported != Some(publisher.trouble()) && (is_idle || !publisher.trouble().is_empty()) {
             // A trouble counts from the last time that the stock was right.
             if reported.as_deref() == Some("") {
                 hear(desk, link, "").await;
@@ -248,7 +255,7 @@ async fn watch(desk: &Arc<Desk>, link: &ShopConnection) -> Result<(), Failure> {
 
 /// A page of a pass over all items, and whether there are more.
 async fn all_items(desk: &Desk, link: &ShopConnection, skip: usize) -> Result<(Vec<String>, bool), Failure> {
-    if link.shop.inventory().is_none() {
+    if link.shop.inventory().is_none() && link.settings.matches.is_none() {
         let (levels, has_more) = link.shop.all_levels(skip).await?;
         return Ok((levels.into_iter().map(|level| level.item).collect(), has_more));
     }
@@ -296,7 +303,39 @@ async fn set(
     link: &ShopConnection,
     items: &[String],
     ordered: &mut Ordered,
+    publisher: &mut Publisher,
 ) -> Result<BTreeSet<String>, Failure> {
+    let (changed, paying) = changes(desk, link, items, ordered).await?;
+    let outcomes = if changed.is_empty() { Vec::new() } else { link.shop.put_levels(&changed).await? };
+    publisher.forget(items);
+    for ((level, _), outcome) in changed.iter().zip(outcomes) {
+        publisher.note(link, &level.item, outcome);
+    }
+    Ok(paying)
+}
+
+/// The changes that the shop's levels of these items would get. Writes nothing.
+pub async fn preview(desk: &Desk, link: &ShopConnection, items: &[String]) -> Result<Vec<StockChange>, Cause> {
+    if let Some(shop) = link.shop.inventory() {
+        return set_aside::preview(desk, link, shop, items).await;
+    }
+    let change = |(Level { item, stocked, .. }, after)| StockChange {
+        item,
+        location: None,
+        is_duplicate: false,
+        before: stocked,
+        after,
+    };
+    Ok(changes(desk, link, items, &mut Ordered::default()).await?.0.into_iter().map(change).collect())
+}
+
+/// The levels of items that differ, with their right units, and the items that customers are paying for.
+async fn changes(
+    desk: &Desk,
+    link: &ShopConnection,
+    items: &[String],
+    ordered: &mut Ordered,
+) -> Result<(Vec<(Level, i64)>, BTreeSet<String>), Failure> {
     let items: Vec<String> = items.iter().filter(|item| ItemId::check(item).is_ok()).cloned().collect();
     let parts = bundles::find(desk, items.clone()).await?;
     let counted: BTreeSet<String> = items.iter().cloned().chain(bundles::items_in(&parts).map(str::to_owned)).collect();
@@ -313,7 +352,8 @@ async fn set(
         units.extend(counted.into_iter().zip(known.available_to_fulfill));
     }
     let mut paying = BTreeSet::new();
-    let open = reservations(desk, link).await?;
+    let mut open = reservations(desk, link).await?;
+    open.retain(|one| link.shop.made(&one.reservation_id) && !checkout::is_renewed(&one.reservation_id));
     for line in ordered.paying(&*link.shop, open).await?.into_iter().flat_map(|one| one.lines) {
         let item = line.stock_key.unwrap_or_default().item;
         if let Some(units) = units.get_mut(&item) {
@@ -333,10 +373,7 @@ async fn set(
             changed.push((level, wanted));
         }
     }
-    if !changed.is_empty() {
-        link.shop.put_levels(&changed).await?;
-    }
-    Ok(paying)
+    Ok((changed, paying))
 }
 
 async fn is_item(desk: &Desk, link: &ShopConnection, item: &str) -> Result<bool, Status> {

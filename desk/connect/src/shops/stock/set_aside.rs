@@ -27,7 +27,8 @@ const OVER_LIMIT: &str = "its scarce units are not set aside: raise max_units, o
 /// A level that a start would change.
 pub struct StockChange {
     pub item: String,
-    pub location: String,
+    /// `None`: the shop's only one.
+    pub location: Option<String>,
     /// The level is that of a second variant with the item's SKU or barcode.
     pub is_duplicate: bool,
     /// `None`: not stocked there.
@@ -40,6 +41,7 @@ pub(super) struct Publisher {
     places: BTreeMap<String, Place>,
     /// By item.
     troubles: BTreeMap<String, String>,
+    /// The time of each item's next check.
     rechecks: BTreeMap<String, Instant>,
 }
 
@@ -59,7 +61,26 @@ impl Publisher {
     }
 
     pub fn due(&self) -> Vec<String> {
-        self.rechecks.iter().filter(|(_, since)| since.elapsed() > RECHECK).map(|(item, _)| item.clone()).collect()
+        self.rechecks.iter().filter(|(_, due)| **due < Instant::now()).map(|(item, _)| item.clone()).collect()
+    }
+
+    pub fn forget(&mut self, items: &[String]) {
+        for item in items {
+            self.troubles.remove(item);
+            self.rechecks.remove(item);
+        }
+    }
+
+    pub fn note(&mut self, link: &ShopConnection, item: &str, outcome: LevelOutcome) {
+        match outcome {
+            LevelOutcome::Set => {}
+            LevelOutcome::Stale => link.touch([item.to_owned()]),
+            LevelOutcome::Pending(pause) => _ = self.rechecks.insert(item.to_owned(), Instant::now() + pause),
+            LevelOutcome::Refused(why) => {
+                self.rechecks.insert(item.to_owned(), Instant::now() + RECHECK);
+                self.troubles.insert(item.to_owned(), why);
+            }
+        }
     }
 
     async fn read_places(&mut self, desk: &Desk, link: &ShopConnection) -> Result<(), Status> {
@@ -114,24 +135,16 @@ impl Publisher {
             plans.extend(try_join_all(calls).await?);
         }
         let outcomes = write_and_release(desk, link, shop, &offers, &plans).await?;
-        for item in items {
-            self.troubles.remove(item);
-            self.rechecks.remove(item);
-        }
-        for ((offer, plan), outcome) in offers.iter().zip(plans).zip(outcomes) {
-            let refusal = match outcome {
-                LevelOutcome::Set => (plan.reserve > 0).then(|| "its units can't be set aside at present".to_owned()),
-                LevelOutcome::Refused(why) => Some(why),
-                LevelOutcome::Stale => {
-                    link.touch([offer.item.clone()]);
-                    None
-                }
-            };
-            if refusal.is_some() || plan.release > 0 || offer.position(0).sold() > 0 {
-                self.rechecks.insert(offer.item.clone(), Instant::now());
+        self.forget(items);
+        for ((offer, plan), mut outcome) in offers.iter().zip(plans).zip(outcomes) {
+            if outcome == LevelOutcome::Set && plan.reserve > 0 {
+                outcome = LevelOutcome::Refused("its units can't be set aside at present".to_owned());
             }
-            let trouble = refusal.or_else(|| plan.is_over_limit.then(|| OVER_LIMIT.to_owned()));
-            self.troubles.extend(trouble.map(|why| (offer.item.clone(), why)));
+            if plan.release > 0 || offer.position(0).sold() > 0 {
+                self.rechecks.insert(offer.item.clone(), Instant::now() + RECHECK);
+            }
+            self.troubles.extend(plan.is_over_limit.then(|| (offer.item.clone(), OVER_LIMIT.to_owned())));
+            self.note(link, &offer.item, outcome);
         }
         Ok(tables::reduce_lines(desk, link, offers.into_iter().flat_map(|offer| offer.reduced).collect()).await?)
     }
@@ -145,9 +158,12 @@ async fn write_and_release(
     plans: &[Plan],
 ) -> Result<Vec<LevelOutcome>, Failure> {
     let groups: Vec<_> = offers.iter().zip(plans).map(|(offer, plan)| offer.changes(plan.levels.clone())).collect();
-    let outcomes = shop.write_levels(&groups).await?;
+    let mut outcomes = shop.write_levels(&groups).await?;
     let mut surplus = Vec::new();
-    for ((offer, plan), outcome) in offers.iter().zip(plans).zip(&outcomes) {
+    for ((offer, plan), outcome) in offers.iter().zip(plans).zip(&mut outcomes) {
+        if *outcome == LevelOutcome::Set {
+            *outcome = shop.standing(&offer.levels, plan.release > 0);
+        }
         if *outcome == LevelOutcome::Set {
             // Orders take holds from the front.
             let whole = offer.retiring.iter().chain(offer.holds.iter().rev());
@@ -171,21 +187,26 @@ pub async fn note_order(
     if link.shop.inventory().is_some() {
         let cancelled = lines.iter().filter(|_| shop.cancelled).map(|id| (id.clone(), 0)).collect();
         tables::reduce_lines(desk, link, cancelled).await?;
+    }
+    if shop.details.is_some() {
         link.touch(placed.goods.iter().map(|goods| goods.item.clone()));
     }
     Ok(())
 }
 
-/// The changes that the shop's levels of these items would get. Writes nothing.
-pub async fn preview(desk: &Desk, link: &ShopConnection, items: &[String]) -> Result<Vec<StockChange>, Cause> {
-    let (Some(shop), rule) = (link.shop.inventory(), link.settings.set_aside) else { return Ok(Vec::new()) };
-    let mut changes = Vec::new();
+pub(super) async fn preview(
+    desk: &Desk,
+    link: &ShopConnection,
+    shop: &dyn Inventory,
+    items: &[String],
+) -> Result<Vec<StockChange>, Cause> {
+    let (rule, mut changes) = (link.settings.set_aside, Vec::new());
     for offer in offer::read(desk, link, shop, items).await? {
         let position = offer.position(0);
         for (level, after) in offer.changes(rule.plan(&position.with_reserved(rule.plan(&position).reserve)).levels) {
             changes.push(StockChange {
                 item: offer.item.clone(),
-                location: level.location,
+                location: Some(level.location),
                 is_duplicate: level.is_duplicate,
                 before: level.available,
                 after,
@@ -195,8 +216,8 @@ pub async fn preview(desk: &Desk, link: &ShopConnection, items: &[String]) -> Re
     Ok(changes)
 }
 
-/// Takes the set-aside units off sale, and then releases them. Those of sales that are not imported stay until they expire. Call it after the shop's
-/// tasks have stopped, and again after a failure.
+/// Takes the set-aside units off sale, and then releases them. Those of sales that are not imported, or may yet be reported, stay until they expire.
+/// Call it after the shop's tasks have stopped, and again after a failure.
 pub async fn release(desk: &Desk, link: &ShopConnection) -> Result<(), Cause> {
     let Some(shop) = link.shop.inventory() else { return Ok(()) };
     let mut items: BTreeSet<String> = holds::items(&holds::list(desk, link).await?);
@@ -210,7 +231,7 @@ pub async fn release(desk: &Desk, link: &ShopConnection) -> Result<(), Cause> {
         outcomes.extend(write_and_release(desk, link, shop, &offers, &plans).await?);
     }
     outcomes.into_iter().try_for_each(|outcome| match outcome {
-        LevelOutcome::Set => Ok(()),
+        LevelOutcome::Set | LevelOutcome::Pending(_) => Ok(()),
         LevelOutcome::Stale => Err(Cause("the shop sold units while they were taken off sale".to_owned())),
         LevelOutcome::Refused(why) => Err(Cause(why)),
     })

@@ -5,7 +5,7 @@
 //! Must not know: payments, pages.
 
 pub mod methods;
-mod notes;
+pub mod notes;
 mod queries;
 mod refresh;
 #[cfg(test)]
@@ -29,7 +29,8 @@ use tonic::service::RoutesBuilder;
 
 use crate::customers;
 
-pub(crate) use queries::{channels, customer_references, customer_totals, is_filling};
+pub use queries::customer_references;
+pub(crate) use queries::{channels, customer_totals, is_filling};
 pub(crate) use refresh::{dequeue_returns, queued_returns};
 
 pub struct OrderList;

@@ -63,6 +63,23 @@ pub(super) fn add(
     Ok(OrderNote { note_id, text, author, time_ms })
 }
 
+/// Adds a note from a shop's checkout, unless the shop has added one to this order.
+pub fn add_from_shop(
+    connection: &Connection,
+    keys: &Keys,
+    shop: &Principal,
+    order_id: &str,
+    text: &str,
+) -> Result<(), Stop> {
+    let sql = "SELECT 1 FROM order_note WHERE order_id = ?1 AND author = ?2";
+    if connection.exists(sql, params![order_id, principal_text(Some(&shop.into()))])? {
+        return Ok(());
+    }
+    let (request_id, text) = (stockmesh_service::request::new_request_id(), text.to_owned());
+    let request = AddOrderNoteRequest { request_id, order_id: order_id.to_owned(), text };
+    add(connection, keys, shop, &request, stockmesh_service::clock::now_ms()).map(drop)
+}
+
 /// Notes on an order, the latest first.
 pub(super) fn of_order(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Vec<OrderNote>, Stop> {
     customer(connection, order_id)?;

@@ -1,4 +1,4 @@
-//! Cards of an order's page with their own data: its lines, its payment link, its notes, and its payment exceptions.
+//! Cards of an order's page with their own data: its lines, its payment link, its notes, its marketplace's terms, and its payment exceptions.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use desk_catalog::prices::discounts::{self, OrderDiscount};
 use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
-use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, history, notice, post_form};
+use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, facts, history, notice, post_form};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::AddOrderNoteRequest;
 use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order};
@@ -17,6 +17,7 @@ use stockmesh_types::{Charge, ExceptionCode, Reject};
 use super::texts as say;
 use crate::orders::forms::order_address;
 use crate::orders::list::methods::{add_note, list_notes};
+use crate::orders::shop_sync::marketplace;
 use crate::orders::texts::{ITEM, QUANTITY, back, title};
 use crate::payments::provider::Gateway;
 use crate::{customer_portal, payments};
@@ -177,6 +178,16 @@ pub async fn close_problem(visitor: Visitor, Path(id): Path<String>, form: Form)
     let closed =
         visitor.desk.writer.run(move |connection| payments::close_problem(connection, &order_id, &code, &about, &by));
     Ok(visitor.finish(&order_address(&id), closed.await.map(|()| Flash::done(say::RECORDED))))
+}
+
+pub(super) async fn marketplace(visitor: &Visitor, story: &OrderStory) -> Result<Markup, Reject> {
+    let order_id = story.order_id.clone();
+    let terms = visitor.desk.readers.read(move |connection| Ok(marketplace::get(connection, &order_id)?)).await?;
+    let Some(terms) = terms.filter(|terms| terms.ship_by_ms > 0 || !terms.ioss_number.is_empty()) else {
+        return Ok(html! {});
+    };
+    let ship_by = html! { @if terms.ship_by_ms > 0 { (visitor.locale.time(terms.ship_by_ms)) } };
+    Ok(card(say::MARKETPLACE, facts(&[(say::SHIP_BY, &ship_by), (say::IOSS_NUMBER, &terms.ioss_number)])))
 }
 
 #[cfg(test)]

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use axum::extract::{Path, State};
+use kit::store::Connection;
 use kit::web::fill_slot;
 use kit::web::locale::Locale;
+use kit::web::page::sentence;
 use kit::web::request::{Visitor, encoded};
 use kit::web::{Cell, Head, Reply, Table, Tone, badge, card, facts, history, notice};
 use maud::{Markup, html};
@@ -21,6 +23,7 @@ use super::tracking_form;
 use super::view::OrderView;
 use super::{GET, action_forms, cards, list, money, review_page, texts as say, with_money};
 use crate::orders::history::Stories;
+use crate::orders::shop_sync;
 use crate::orders::texts::{ACTIONS, STATUS, title};
 use crate::payments::PAID_ONLY;
 use crate::{exchanges, messages, returns};
@@ -36,8 +39,10 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     // The terms are unknown while the coordinator is down.
     let is_on_account = subject.as_ref().is_none_or(|subject| subject.standing.terms() == Terms::OnAccount);
     let order_id = story.order_id.clone();
-    let placed_for =
-        visitor.desk.readers.read(move |connection| Ok(crate::customers::of_placed(connection, &order_id)?)).await?;
+    let read = move |connection: &Connection| {
+        Ok((crate::customers::of_placed(connection, &order_id)?, shop_sync::tables::problem_of(connection, &order_id)?))
+    };
+    let (placed_for, shop_problem) = visitor.desk.readers.read(read).await?;
     let slot = OrderInvoicesSlot {
         order_id: story.order_id.clone(),
         customer: placed_for.unwrap_or_else(|| story.customer_id.clone()),
@@ -46,6 +51,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     let invoices = fill_slot(&visitor, &slot).await?;
     let (notes, returned) =
         (cards::notes(&visitor, &story.order_id).await?, returns::order_card(&visitor, &story.order_id).await?);
+    let terms = cards::marketplace(&visitor, story).await?;
     let discounts = cards::discounts(&visitor, story).await?;
     let editable = tracking_form::editable(&visitor, story).await?;
     let has_shipped = story.lines.iter().any(|line| line.left > 0);
@@ -94,6 +100,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
             div.stack {
                 (review_page::notices(&visitor, &view.reviews))
                 (warnings(&visitor, &view, subject.as_ref()))
+                @if let Some(why) = &shop_problem { (notice(Tone::Care, sentence(&with_money(locale, why, &story.currency_code)) + ".")) }
                 section.plate { h2 { (say::SAY) } p { (locale.with_site_names(summary(story, subject.as_ref()))) } }
                 (cards::lines(&visitor, story, order))
                 (discounts)
@@ -107,6 +114,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
             div.stack {
                 @if !actions.0.is_empty() { (card(ACTIONS, actions)) }
                 @else if is_fresh { (card(ACTIONS, html! { div.body { p.quiet { (say::NO_ACTIONS) } } })) }
+                (terms)
                 (customer(&visitor, &view))
                 (risk)
                 (notes)

@@ -2,6 +2,7 @@
 //!
 //! Must not know: other capabilities, shops' APIs.
 
+pub mod marketplace;
 pub mod tables;
 
 use kit::Capability;

@@ -67,6 +67,7 @@ ALTER TABLE shop ADD COLUMN since_ms INTEGER NOT NULL DEFAULT 0;       -- when i
 ALTER TABLE shop ADD COLUMN warning TEXT NOT NULL DEFAULT '';          -- why its connection will stop working
 ALTER TABLE shop_order ADD COLUMN sent_ms INTEGER NOT NULL DEFAULT 0;  -- last fulfilment without an answer; 0: none
 ",
+    super::marketplace::MIGRATION,
 ];
 
 /// Orders that a person has to look at, as an index with its condition. Unless a query names its index, SQLite reads all orders of the shop.
@@ -204,6 +205,13 @@ pub fn unknown(connection: &Connection, shop: &str, changed: Vec<Changed>) -> Re
 /// Whether an order came from a connected shop.
 pub(crate) fn has_order(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM shop_order WHERE order_id = ?1 AND order_id != ''", params![order_id])
+}
+
+/// The reason why a person has to look at an order of a shop.
+pub(crate) fn problem_of(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
+    let sql = "SELECT trouble FROM shop_order INDEXED BY shop_order_of \
+               WHERE order_id = ?1 AND order_id != '' AND trouble != '' AND closed = 0";
+    connection.optional(sql, params![order_id])
 }
 
 /// Records that an order changed in the network.

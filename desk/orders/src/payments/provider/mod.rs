@@ -8,9 +8,11 @@ mod disputes;
 #[cfg(test)]
 pub(super) mod fake;
 mod objects;
+pub mod readers;
 mod signature;
 mod simulated;
 mod stripe;
+mod stripe_terminal;
 #[cfg(test)]
 pub(super) mod tests;
 
@@ -61,6 +63,11 @@ pub struct PaymentPage {
 pub trait PaymentProvider: Send + Sync {
     /// Name stored with payments.
     fn name(&self) -> &'static str;
+
+    /// Its card readers for tills, if it has any.
+    fn readers(&self) -> Option<&dyn readers::CardReaders> {
+        None
+    }
 
     /// Carries out a command. `Err`: there is no answer yet, and the command is retried.
     async fn carry_out(&self, task: &Task) -> Result<Outcome, String>;

@@ -27,6 +27,51 @@ pub(super) struct Intent {
     /// Only an id, unless the request expands it.
     #[serde(default, deserialize_with = "lenient")]
     pub latest_charge: Charge,
+    #[serde(default, deserialize_with = "lenient")]
+    pub metadata: IntentMetadata,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct IntentMetadata {
+    /// Of a payment at a reader.
+    pub site: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Reader {
+    pub id: String,
+    #[serde(default)]
+    pub label: String,
+    pub status: Option<String>,
+    /// The latest one.
+    pub action: Option<Action>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Action {
+    pub status: String,
+    pub failure_message: Option<String>,
+    #[serde(default, deserialize_with = "lenient")]
+    pub process_payment_intent: Processed,
+}
+
+#[derive(Default, Deserialize)]
+pub(super) struct Processed {
+    pub payment_intent: String,
+}
+
+#[derive(Default, Deserialize)]
+pub(super) struct PresentCard {
+    pub brand: Option<String>,
+    pub last4: Option<String>,
+    pub receipt: Option<CardReceipt>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct CardReceipt {
+    pub application_preferred_name: Option<String>,
+    pub dedicated_file_name: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -48,6 +93,8 @@ pub(super) struct Fee {
 #[serde(default)]
 pub(super) struct MethodDetails {
     pub card: Card,
+    #[serde(deserialize_with = "lenient")]
+    pub card_present: PresentCard,
 }
 
 #[derive(Default, Deserialize)]

@@ -22,7 +22,7 @@ const VERSION: &str = "2025-08-27.basil";
 /// Lifetime of an authorisation when Stripe does not state it, seconds.
 const VALID_S: i64 = 7 * 24 * 3_600;
 /// Refunds or disputes of one payment that are looked through.
-const LISTED: &str = "100";
+pub(super) const LISTED: &str = "100";
 /// Limit of a response. A dispute comes with its evidence, of up to 150,000 characters.
 const MAX_BYTES: usize = 16 * 1024 * 1024;
 /// Prefix of the references of payment pages. References of payments begin with `pi_`.
@@ -38,8 +38,8 @@ pub struct Stripe {
 }
 
 /// A refusal, in Stripe's words.
-struct Refusal {
-    why: String,
+pub(super) struct Refusal {
+    pub why: String,
 }
 
 /// Final answer to a request; `Err`: there is none or it can't be read, so the outcome is unknown.
@@ -82,11 +82,11 @@ impl Stripe {
         Ok(Self { url, authorization, secrets, several_captures: settings.several_captures, client })
     }
 
-    async fn get<T: DeserializeOwned>(&self, path: &str, fields: &[(&str, &str)]) -> Reply<T> {
+    pub(super) async fn get<T: DeserializeOwned>(&self, path: &str, fields: &[(&str, &str)]) -> Reply<T> {
         self.request(Method::GET, &format!("{path}?{}", form(fields)), String::new(), "").await
     }
 
-    async fn post<T: DeserializeOwned>(&self, path: &str, fields: &[(&str, &str)], key: &str) -> Reply<T> {
+    pub(super) async fn post<T: DeserializeOwned>(&self, path: &str, fields: &[(&str, &str)], key: &str) -> Reply<T> {
         self.request(Method::POST, path, form(fields), key).await
     }
 
@@ -392,6 +392,10 @@ fn unreadable(why: String) -> Reject {
 
 #[tonic::async_trait]
 impl PaymentProvider for Stripe {
+    fn readers(&self) -> Option<&dyn super::readers::CardReaders> {
+        Some(self)
+    }
+
     fn name(&self) -> &'static str {
         "stripe"
     }

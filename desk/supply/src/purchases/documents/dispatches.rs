@@ -8,7 +8,6 @@ use stockmesh_proto::convert::money_text;
 
 use desk_base::mail::Mail;
 use kit::Desk;
-use kit::config::Config;
 use kit::jobs::Queue;
 use kit::problems::Problem;
 use kit::store::{Connection, Stop, StoreError, columns, from_row, params};
@@ -74,7 +73,12 @@ from_row! { |row| Dispatch {
 #[tonic::async_trait]
 pub trait SupplierFolders: Send + Sync {
     /// The partner of the supplier with one of these references.
-    fn partner_of(&self, config: &Config, references: &[String]) -> Option<String>;
+    fn partner_of(
+        &self,
+        connection: &Connection,
+        desk: &Desk,
+        references: &[String],
+    ) -> Result<Option<String>, StoreError>;
 
     /// Allocates the control number of the next file to a partner.
     fn draw_control(&self, connection: &Connection, partner: &str, now_ms: i64) -> Result<u32, StoreError>;
@@ -111,7 +115,7 @@ impl Route {
         // A blocked supplier is still told of a cancellation.
         let is_approved = supplier.state() == SupplierState::Active
             || (supplier.state() == SupplierState::Blocked && !is_open(order));
-        Ok(match folders(desk).partner_of(&desk.config, &references) {
+        Ok(match folders(desk).partner_of(connection, desk, &references)? {
             _ if !is_approved => Self::None(say::NOT_APPROVED),
             Some(name) => Self::Partner(name),
             None if Mail::of(desk).is_none() => Self::None(say::NO_MAIL_SERVER),

@@ -75,7 +75,8 @@ pub(super) fn match_line<B: Reconciling>(
     let (item, mut seen) = (line_of(&statement, line, true)?, BTreeSet::new());
     for (n, one) in parts.iter().enumerate() {
         let field = format!("parts[{n}]");
-        if one.kind != PartKind::Account && !seen.insert((one.kind, &one.id, one.date)) {
+        let is_refund = one.kind == PartKind::Order && one.amount_minor < 0;
+        if one.kind != PartKind::Account && !seen.insert((one.kind, &one.id, one.date, is_refund)) {
             return Err(Reject::new(Reason::DuplicateLine, "this part stands twice").field(field).into());
         }
         match check_part(books, &statement, &item.document, one) {

@@ -119,6 +119,13 @@ pub(super) fn check_part<B: Reconciling>(
             Some(sale) if (&sale.entity, sale.currency) == (entity, currency) => Ok(()),
             _ => refuse::<_, B>(Reason::UnknownOrder, format!("{id} is no order of this legal entity and currency")),
         },
+        PartKind::Order if books.order_payments(id)?.is_some() => {
+            refuse::<_, B>(Reason::NotThisDocument, format!("the payments of order {id} are recorded on its page"))
+        }
+        PartKind::Order => {
+            let open_minor = books.open_on(entity, chart_line(order_account(one)).name, currency, id)?;
+            check_open::<B>(statement, *minor, if id.is_empty() { 0 } else { open_minor }, &format!("order {id}"))
+        }
         PartKind::CardTakings | PartKind::Cash => match books.node(&NodeId::new(id)?)? {
             Some(node) if node.entity == *entity => Ok(()),
             _ => refuse::<_, B>(Reason::UnknownNode, format!("{id} is no site of this legal entity")),
@@ -158,6 +165,10 @@ pub(super) fn check_takings<B: Reconciling>(books: &mut B, statement: &Statement
         )?;
     }
     Ok(())
+}
+
+fn order_account(one: &BankPart) -> Role {
+    if one.amount_minor > 0 { Role::PspClearing } else { Role::RefundsPayable }
 }
 
 fn takings_account(one: &BankPart) -> Option<String> {
@@ -244,6 +255,7 @@ pub(super) fn apply<B: Reconciling>(
                 postings.push(of_order(Role::AccountsReceivable));
             }
             PartKind::Prepayment => postings.push(of_order(Role::TransferClearing)),
+            PartKind::Order => postings.push(of_order(order_account(one))),
             PartKind::CardTakings | PartKind::Cash => {
                 let account = takings_account(one).unwrap_or_default();
                 postings.push(Posting { node: id.to_owned(), ..posting(account, -in_minor) });

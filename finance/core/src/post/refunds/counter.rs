@@ -118,10 +118,10 @@ fn note_allowed<B: Ledger + Sales>(
 fn refunded_lines<B: Sales>(books: &mut B, key: &SaleId, units: &[SaleUnits]) -> Posted<Vec<(u32, SaleLine, i64)>, B> {
     let numbers = books.sale(key)?.map(|sale| sale.lines).unwrap_or_default();
     let mut lines = Vec::new();
-    for (n, SaleUnits { stock_key, quantity }) in units.iter().enumerate() {
+    for (n, SaleUnits { stock_key, quantity, sale_line }) in units.iter().enumerate() {
         let stock_key = posted_key(books.settings(), stock_key, &format!("units[{n}].stock_key"))?;
         let mut left = positive(*quantity, &format!("units[{n}].quantity"))?;
-        for number in &numbers {
+        for number in numbers.iter().filter(|number| [0, **number].contains(sale_line)) {
             let Some(line) = books.sale_line(key, *number)? else { continue };
             let here = left.min(line.quantity);
             if line.stock_key == stock_key && here > 0 {

@@ -34,7 +34,7 @@ fn limited(minor: i64) -> CounterTerms {
 }
 
 fn goods(item: &str, quantity: Quantity) -> Vec<CounterReturnLine> {
-    vec![CounterReturnLine { stock_key: key(item), quantity, disposition: None, units: Vec::new() }]
+    vec![CounterReturnLine { stock_key: key(item), quantity, disposition: None, units: Vec::new(), sale_line: 0 }]
 }
 
 /// Returns units of A from a sale; `None`: refunds the amount due.
@@ -113,9 +113,10 @@ fn what_is_due_is_paid_less_a_fee() {
 }
 
 fn ask(id: &str) -> Command {
-    let (refund_id, sale_id, units) = (doc(id), doc("t-77"), vec![(key("A"), 2)]);
+    let (refund_id, sale_id, units) =
+        (doc(id), doc("t-77"), vec![SaleUnits { stock_key: Some((&key("A")).into()), quantity: 2, sale_line: 0 }]);
     let sale_node = NodeId::new("store-2").unwrap();
-    Command::AskSaleRefund(AskSaleRefund { refund_id, sale_id, sale_node, units })
+    Command::AskSaleRefund(AskSaleRefund { refund_id, sale_id, sale_node, units, details: None })
 }
 
 fn decided(id: &str, minor: Option<i64>, reason: Option<Reason>) -> Work {
@@ -210,7 +211,7 @@ fn a_return_that_is_too_long_to_be_kept_is_refused() {
     let mut node = store();
     let serials = (0..500).map(|n| format!("{n:048}")).collect();
     let units = vec![wire::UnitGroup { quantity: 500, serials, ..wire::UnitGroup::default() }];
-    let line = CounterReturnLine { stock_key: key("A"), quantity: 500, disposition: None, units };
+    let line = CounterReturnLine { stock_key: key("A"), quantity: 500, disposition: None, units, sale_line: 0 };
     let (return_id, lines, refund) = (doc("b-1"), vec![line; 3], Some((euros(1), Cash)));
     let command = Command::ReturnWithoutReceipt(ReturnWithoutReceipt { return_id, lines, refund, terms: due() });
     assert_eq!(node.reason(command), Some(Reason::TooManyLines));
@@ -223,10 +224,12 @@ fn elsewhere(id: &str, step: SaleRefundStep, amount_minor: i64) -> Work {
         node: "store-2".into(),
         sale_id: "c-2".into(),
         sale_node: "dc-1".into(),
-        units: vec![SaleUnits { stock_key: Some((&key("A")).into()), quantity: 1 }],
+        units: vec![SaleUnits { stock_key: Some((&key("A")).into()), quantity: 1, sale_line: 0 }],
         step: step.into(),
         amount_minor,
         currency_code: "EUR".into(),
+        tenders: Vec::new(),
+        tenders_may_differ: false,
     }))
 }
 

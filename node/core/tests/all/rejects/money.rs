@@ -4,8 +4,8 @@ use stockmesh_node_core::command::*;
 use stockmesh_node_core::outbound::Rules;
 use stockmesh_proto::common::v1::{RefundLimit, Tender};
 use stockmesh_proto::feed::v1::{
-    CashReason, Disposition, DispositionOutcome, RefundDecided, RefundDetails, RefundReason, SaleDetails, TenderKind,
-    TenderPart,
+    CashReason, Disposition, DispositionOutcome, RefundDecided, RefundDetails, RefundReason, SaleDetails, SaleUnits,
+    TenderKind, TenderPart,
 };
 use stockmesh_types::{Currency, MAX_QUANTITY, Money, NodeId, OrderId, Principal, PrincipalKind, Reason};
 
@@ -99,7 +99,13 @@ fn due() -> CounterTerms {
 /// The coordinator knows no such store.
 fn there_is_no_such_store(node: &mut TestNode) {
     let (refund_id, sale_id, sale_node) = (doc("new"), doc("c-1"), NodeId::new("store-2").unwrap());
-    let ask = AskSaleRefund { refund_id, sale_id, sale_node, units: vec![(key("A"), 1)] };
+    let ask = AskSaleRefund {
+        refund_id,
+        sale_id,
+        sale_node,
+        units: vec![SaleUnits { stock_key: Some((&key("A")).into()), quantity: 1, sale_line: 0 }],
+        details: None,
+    };
     node.ask(Command::AskSaleRefund(ask)).unwrap();
     let (refund_id, reason) = ("new".to_owned(), Reason::UnknownNode.code().to_owned());
     node.follow(Work::DecideRefund(RefundDecided { refund_id, reason, ..RefundDecided::default() })).unwrap();
@@ -107,7 +113,13 @@ fn there_is_no_such_store(node: &mut TestNode) {
 
 /// A unit that this node never sold comes back without a receipt.
 fn without_receipt(item: &str) -> Command {
-    let lines = vec![CounterReturnLine { stock_key: key(item), quantity: 1, disposition: None, units: Vec::new() }];
+    let lines = vec![CounterReturnLine {
+        stock_key: key(item),
+        quantity: 1,
+        disposition: None,
+        units: Vec::new(),
+        sale_line: 0,
+    }];
     Command::ReturnWithoutReceipt(ReturnWithoutReceipt { return_id: doc("new"), lines, refund: None, terms: due() })
 }
 
@@ -239,7 +251,7 @@ fn opened(node: &mut TestNode) {
 fn counted(node: &mut TestNode) {
     opened(node);
     let (drawer, counted) = (doc("till-1"), euros(900_000));
-    let count = CountDrawer { count_id: doc("n"), drawer, counted, pieces: Vec::new() };
+    let count = CountDrawer { count_id: doc("n"), drawer, counted, pieces: Vec::new(), begun_ms: 0 };
     node.ask(Command::CountDrawer(count)).unwrap();
 }
 

@@ -7,6 +7,7 @@ mod objects;
 mod order;
 mod parcels;
 mod products;
+mod setup;
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,7 @@ use stockmesh_service::moment;
 use stockmesh_types::{Currency, Money};
 use tokio::sync::OnceCell;
 
-use super::{CatalogSettings, Level, Listing, Placed, Settings, Shop, ShopError, State, excerpt};
+use super::{CatalogSettings, Level, LevelOutcome, Listing, NEWEST, Placed, Settings, Shop, ShopError, State, excerpt};
 use objects::{
     Edit, InventoryItem, InventoryItems, ListedOrder, Order, OrderChange, OrderChanges, Orders, StockLocations,
 };
@@ -117,7 +118,7 @@ fn may_get_reservation(placed: &Placed, now_ms: i64) -> bool {
 impl Medusa {
     /// Sets it up.
     pub fn open(settings: &Settings, key: &str) -> Result<Self, TrustError> {
-        let (url, client) = Client::for_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
+        let (url, client) = settings.client()?;
         let location = OnceCell::new_with(settings.location.clone());
         Ok(Self { url, key: key.to_owned(), client: client.with_max_bytes(MAX_BYTES), location })
     }
@@ -130,7 +131,7 @@ impl Medusa {
     ) -> Result<T, ShopError> {
         let url = format!("{}/admin/{path}", self.url);
         let request = json::request(method, &url, &self.key, body.as_ref()).map_err(ShopError::silent)?;
-        let answer = self.client.send(request).await.map_err(ShopError::silent)?;
+        let answer = self.client.send(request).await?;
         if !answer.status.is_success() {
             return Err(trouble(answer.status, &answer.body));
         }
@@ -273,6 +274,17 @@ impl Shop for Medusa {
         Ok((changed, has_more))
     }
 
+    async fn newest(&self) -> Result<Vec<Changed>, ShopError> {
+        let Orders { orders } =
+            self.get(&format!("orders?fields=id,created_at&order=-created_at&limit={NEWEST}")).await?;
+        let placed = |order: &Value| {
+            let (id, changed_ms) =
+                (order["id"].as_str()?.to_owned(), moment::parse_ms(order["created_at"].as_str()?).ok()?);
+            Some(Changed { id, mark: String::new(), changed_ms, reservation_id: String::new() })
+        };
+        Ok(orders.iter().filter_map(placed).collect())
+    }
+
     async fn order(&self, id: &str) -> Result<Option<(Placed, InShop)>, ShopError> {
         let first = self.read(id).await?;
         if !first.as_ref().is_some_and(|(placed, _)| lacks_reservation(placed)) {
@@ -292,7 +304,7 @@ impl Shop for Medusa {
             News::Ready => Ok(()),
             News::Cancelled => self.post(&format!("orders/{}/cancel", encoded(id)), json!({})).await,
             News::Reduced(lines) => self.reduce(id, lines).await,
-            News::Refunded { name, minor } => self.refund(id, name, *minor).await,
+            News::Refunded { name, minor, .. } => self.refund(id, name, *minor).await,
         }
     }
 
@@ -311,7 +323,7 @@ impl Shop for Medusa {
         Ok((levels, has_more))
     }
 
-    async fn put_levels(&self, levels: &[(Level, i64)]) -> Result<(), ShopError> {
+    async fn put_levels(&self, levels: &[(Level, i64)]) -> Result<Vec<LevelOutcome>, ShopError> {
         let location = self.location().await?;
         let (mut create, mut update) = (Vec::new(), Vec::new());
         for (level, units) in levels {
@@ -319,7 +331,7 @@ impl Shop for Medusa {
             if level.stocked.is_some() { update.push(value) } else { create.push(value) }
         }
         let body = json!({ "create": create, "update": update });
-        self.post("inventory-items/location-levels/batch", body).await
+        self.post("inventory-items/location-levels/batch", body).await.map(|()| Vec::new())
     }
 
     async fn put_product(&self, listing: &Listing, settings: &CatalogSettings) -> Result<(), ShopError> {

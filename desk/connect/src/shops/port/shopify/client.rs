@@ -28,9 +28,11 @@ const ATTEMPTS: usize = 8;
 const FIRST_COST: f64 = 50.0;
 /// Longest sleep for the bucket. Other requests' answers may give points back meanwhile.
 const REFILL_SECONDS: f64 = 0.1;
+const PROTECTED: &str = "Shopify withholds customer data from the app. In the app's Settings, under Access requests, turn on \
+                         protected customer data with name, email, phone and address. The Basic plan may not allow it";
 
 /// A page of a connection.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Page<T> {
     pub nodes: Vec<T>,
@@ -38,7 +40,7 @@ pub struct Page<T> {
     pub page_info: PageInfo,
 }
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PageInfo {
     pub has_next_page: bool,
@@ -153,7 +155,9 @@ pub(super) fn data(mut answer: Value) -> Result<Option<Value>, ShopError> {
         "THROTTLED" => Ok(None),
         "INTERNAL_SERVER_ERROR" | "TIMEOUT" | "SHOP_INACTIVE" => Err(ShopError::Silent(said)),
         "ACCESS_DENIED" => {
-            Err(ShopError::Refused(format!("the app lacks a scope, or access to protected customer data: {said}")))
+            let remedy =
+                if error["extensions"]["requiredAccess"].is_string() { "the app lacks a scope" } else { PROTECTED };
+            Err(ShopError::Refused(format!("{remedy} ({said})")))
         }
         _ => Err(ShopError::Refused(said)),
     }
@@ -170,7 +174,7 @@ pub(super) fn payload<T: DeserializeOwned>(data: Value) -> Result<Result<T, Vec<
 
 impl Client {
     pub fn open(settings: &Settings, key: &str) -> Result<Self, TrustError> {
-        let (url, http) = http::Client::for_server(&settings.url, &[], settings.ca.as_deref(), settings.proxy.clone())?;
+        let (url, http) = settings.client()?;
         let (http, client_id) = (http.with_max_bytes(MAX_BYTES), settings.client_id.clone());
         let (token, turn, observed) = Default::default();
         Ok(Self { url, http, client_id, key: key.to_owned(), token, turn, observed })
@@ -207,7 +211,10 @@ impl Client {
         let form = http::form(&[("grant_type", "client_credentials"), ("client_id", id), ("client_secret", &self.key)]);
         let answer =
             self.post("oauth/access_token", &[("content-type", "application/x-www-form-urlencoded")], form).await?;
-        if matches!(answer.status.as_u16(), 400 | 401) {
+        if answer.status == 400 && String::from_utf8_lossy(&answer.body).contains("shop_not_permitted") {
+            let why = "the app belongs to another organisation than the shop: create it from the shop's own admin";
+            return Err(ShopError::silent(why));
+        } else if matches!(answer.status.as_u16(), 400 | 401) {
             let why = "the shop does not accept the credentials: check the client id and secret, and that the app is installed";
             return Err(ShopError::silent(why));
         } else if !answer.status.is_success() {

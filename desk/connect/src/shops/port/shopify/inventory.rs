@@ -60,6 +60,8 @@ struct Reference {
 #[serde(rename_all = "camelCase")]
 pub(super) struct VariantNode {
     id: String,
+    #[serde(default)]
+    created_at: String,
     sku: Option<String>,
     barcode: Option<String>,
     display_name: String,
@@ -81,7 +83,7 @@ impl From<VariantNode> for Variant {
             price: node.price,
             tracked: node.inventory_item.tracked,
             oversells: node.inventory_policy == "CONTINUE",
-            item: String::new(),
+            ..Self::default()
         }
     }
 }
@@ -105,7 +107,9 @@ impl Shopify {
             let terms: Vec<String> = skus.iter().map(|sku| format!("sku:{}", json!(sku))).collect();
             let (document, variables) =
                 (include_str!("graphql/shop_variants.graphql"), json!({ "query": terms.join(" OR ") }));
-            let nodes: Vec<VariantNode> = self.client.all(document, variables, "/productVariants").await?;
+            let mut nodes: Vec<VariantNode> = self.client.all(document, variables, "/productVariants").await?;
+            // Shopify sorts by id, and ids don't rise.
+            nodes.sort_by(|one, other| one.created_at.cmp(&other.created_at));
             let exact = nodes.into_iter().map(Variant::from).filter(|variant| skus.contains(&variant.sku));
             found.extend(exact.map(|variant| Variant { item: variant.sku.clone(), ..variant }));
         }
@@ -152,6 +156,7 @@ impl Inventory for Shopify {
                         site: site.clone(),
                         available: units("available"),
                         committed: units("committed").unwrap_or(0) + units("reserved").unwrap_or(0),
+                        held: 0,
                         is_duplicate,
                         oversells: variant.oversells,
                     });

@@ -8,7 +8,8 @@ mod objects;
 mod order;
 mod products;
 mod read;
-pub mod setup;
+mod returns;
+mod setup;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -23,6 +24,7 @@ use stockmesh_service::clock::now_ms;
 
 use super::{CatalogSettings, Inventory, Listing, Placed, Settings, Shop, ShopError};
 use client::Client;
+use objects::Order;
 
 /// Sites by the global ids of their locations. `None`: the whole network.
 pub type Sites = BTreeMap<String, Option<String>>;
@@ -49,6 +51,18 @@ impl Shopify {
     pub fn open(settings: &Settings, key: &str) -> Result<Self, TrustError> {
         Ok(Self { client: Client::open(settings, key)?, sites: settings.sites(), settings: settings.clone() })
     }
+
+    /// The part of an order that an id names.
+    fn convert(&self, id: &str, whole: &Order) -> Result<Option<(Placed, InShop)>, String> {
+        let Some(part) = whole.part(returns::parts(id).1)? else { return Ok(None) };
+        let (mut placed, mut shop) = order::convert(&part, &self.settings, now_ms())?;
+        if returns::parts(id).1.is_empty() {
+            placed.exchanges = whole.exchanges().map(|exchange| format!("{id}/{exchange}")).collect();
+        }
+        // A cancellation in Shopify would end all parts.
+        shop.has_own_lines |= whole.exchanges().next().is_some();
+        Ok(Some((placed, shop)))
+    }
 }
 
 #[tonic::async_trait]
@@ -57,21 +71,25 @@ impl Shop for Shopify {
         self.changed_orders(since_ms).await
     }
 
+    async fn newest(&self) -> Result<Vec<Changed>, ShopError> {
+        self.newest_orders().await
+    }
+
     async fn order(&self, id: &str) -> Result<Option<(Placed, InShop)>, ShopError> {
-        let Some(mut order) = self.read_order(id).await? else { return Ok(None) };
+        let Some(mut order) = self.read_order(returns::parts(id).0).await? else { return Ok(None) };
         for line in &mut order.line_items.nodes {
             if let (Some(matches), Some(variant)) = (&self.settings.matches, &line.variant) {
                 line.sku = matches.item_of(&variant.id, &line.sku).await?;
             }
         }
-        order::convert(&order, &self.settings, now_ms()).map(Some).map_err(ShopError::Refused)
+        self.convert(id, &order).map_err(ShopError::Refused)
     }
 
     async fn tell(&self, id: &str, seen: &InShop, news: &News) -> Result<(), ShopError> {
-        let Some(order) = self.read_order(id).await? else { return Ok(()) };
-        let (_, current) = order::convert(&order, &self.settings, now_ms()).map_err(ShopError::Refused)?;
+        let Some(order) = self.read_order(returns::parts(id).0).await? else { return Ok(()) };
+        let current = self.convert(id, &order).map_err(ShopError::Refused)?;
         // Staff, or an earlier request whose answer was lost, may just have done the same.
-        if current == *seen { self.update_order(id, &order, news).await } else { Ok(()) }
+        if current.is_some_and(|(_, shop)| shop == *seen) { self.update_order(id, &order, news).await } else { Ok(()) }
     }
 
     fn warning(&self, now_ms: i64) -> Option<String> {

@@ -21,6 +21,10 @@ impl TryFrom<serde_json::Value> for MoneyBag {
 }
 
 impl MoneyBag {
+    pub fn of(minor: i64, currency: Currency) -> Self {
+        Self(minor as f64 / f64::from(10_u32.pow(currency.exponent())))
+    }
+
     pub fn minor(self, currency: Currency) -> i64 {
         (self.0 * f64::from(10_u32.pow(currency.exponent()))).round() as i64
     }
@@ -29,7 +33,7 @@ impl MoneyBag {
 /// Declares structs whose fields are camel case in answers.
 macro_rules! objects {
     ($($name:ident { $($(#[$with:meta])* $field:ident: $kind:ty),* $(,)? })*) => {$(
-        #[derive(Deserialize)]
+        #[derive(Clone, Deserialize)]
         #[serde(rename_all = "camelCase")]
         pub struct $name { $($(#[$with])* pub $field: $kind),* }
     )*};
@@ -38,10 +42,11 @@ macro_rules! objects {
 objects! {
     Node { id: String }
     ListedOrders { orders: Page<ListedOrder> }
-    ListedOrder { id: String, updated_at: String }
+    ListedOrder { id: String, #[serde(alias = "createdAt")] updated_at: String }
     Order {
         name: String, created_at: String, cancelled_at: Option<String>, cancellation: Option<Cancellation>,
-        closed: bool, edited: bool, test: bool,
+        closed: bool, edited: bool, test: bool, merchant_editable: Option<bool>, #[serde(default)] return_status: String,
+        #[serde(default)] note: String,
         email: Option<String>, phone: Option<String>, billing_address: Option<Address>, shipping_address: Option<Address>,
         display_financial_status: Option<String>, presentment_currency_code: String, discount_codes: Vec<String>,
         taxes_included: bool, duties_included: bool, total_price_set: MoneyBag, total_capturable_set: MoneyBag,
@@ -50,7 +55,10 @@ objects! {
         line_items: Page<LineItem>, shipping_lines: Page<ShippingLine>,
         fulfillment_orders: Page<FulfillmentOrder>, fulfillments: Vec<Fulfillment>,
         transactions: Vec<Transaction>, refunds: Vec<Refund>,
+        #[serde(skip)] returns: Vec<Return>,
     }
+    Return { id: String, name: String, created_at: String, refunds: Page<Node>, exchange_line_items: Page<ExchangeLine> }
+    ExchangeLine { #[serde(default)] line_items: Vec<Node> }
     Cancellation { staff_note: Option<String> }
     Address {
         name: Option<String>, company: Option<String>, address1: Option<String>, address2: Option<String>,
@@ -86,7 +94,7 @@ objects! {
         amount_set: MoneyBag,
     }
     Refund {
-        id: String, #[serde(default)] note: String, transactions: Page<Node>, refund_shipping_lines: Page<Node>,
+        id: String, #[serde(default)] created_at: String, #[serde(default)] note: String, transactions: Page<Node>, refund_shipping_lines: Page<Node>,
         refund_line_items: Page<RefundLine>,
     }
     RefundLine { quantity: i64, restock_type: String, line_item: Node, subtotal_set: MoneyBag, total_tax_set: MoneyBag }

@@ -11,7 +11,7 @@ use stockmesh_service::moment;
 use stockmesh_types::{Currency, share};
 
 use super::super::{Amount, Goods, Placed, Settings, State, written};
-use super::objects::{Address, Adjustments, FulfillmentOrder, LineItem, Node, Order, Refund, Transaction};
+use super::objects::{Address, Adjustments, FulfillmentOrder, LineItem, Node, Order, Refund, RefundLine, Transaction};
 use super::{Sites, number};
 
 /// Note of the desk's edits and cancellations. A refund's note adds a colon and its name.
@@ -26,6 +26,10 @@ fn is_mapped(location: Option<&Node>, sites: &Sites) -> bool {
 impl FulfillmentOrder {
     pub fn is_pickup(&self) -> bool {
         self.delivery_method.as_ref().is_some_and(|method| method.method_type == "PICK_UP")
+    }
+
+    fn is_held(&self) -> bool {
+        matches!(self.status.as_str(), "ON_HOLD" | "SCHEDULED")
     }
 
     pub fn location(&self) -> &str {
@@ -103,6 +107,20 @@ impl Adjustments {
     }
 }
 
+impl LineItem {
+    pub fn amount(&self, units: i64, order: &Order, currency: Currency) -> Amount {
+        let whole = i64::from(self.quantity);
+        let price_minor = self.original_unit_price_set.minor(currency).saturating_mul(whole);
+        self.adjustments.amount(price_minor, (units, whole), order.taxes_included, currency)
+    }
+}
+
+impl RefundLine {
+    pub fn minor(&self, order: &Order, currency: Currency) -> i64 {
+        self.subtotal_set.minor(currency) + if order.taxes_included { 0 } else { self.total_tax_set.minor(currency) }
+    }
+}
+
 pub fn person(address: &Address) -> Person {
     let text = |field: &Option<String>| written(field.as_deref().unwrap_or_default());
     let lines = [&address.company, &address.address1, &address.address2].map(text);
@@ -121,6 +139,31 @@ pub fn person(address: &Address) -> Person {
 impl Order {
     pub fn currency(&self) -> Result<Currency, String> {
         Currency::entered(&self.presentment_currency_code).map_err(|reject| reject.message)
+    }
+
+    pub fn delivery(&self, currency: Currency) -> Amount {
+        let mut sum = Amount::default();
+        for line in &self.shipping_lines.nodes {
+            let price_minor = line.original_price_set.minor(currency);
+            let one = line.adjustments.amount(price_minor, (1, 1), self.taxes_included, currency);
+            (sum.full_minor, sum.paid_minor) = (sum.full_minor + one.full_minor, sum.paid_minor + one.paid_minor);
+            for tax in one.taxes {
+                match sum.taxes.iter_mut().find(|of| (&of.name, of.rate_ppm) == (&tax.name, tax.rate_ppm)) {
+                    Some(same) => same.tax_minor += tax.tax_minor,
+                    None => sum.taxes.push(tax),
+                }
+            }
+        }
+        sum
+    }
+
+    /// Duties and fees on top of the lines.
+    pub fn extras_minor(&self, currency: Currency) -> i64 {
+        let duties = if self.duties_included { 0 } else { self.current_total_duties_set.minor(currency) };
+        let goods = self.line_items.nodes.iter().map(|line| &line.adjustments);
+        let all = goods.chain(self.shipping_lines.nodes.iter().map(|line| &line.adjustments));
+        let flat_fees: i64 = all.filter(|_| !self.taxes_included).map(|of| of.fees_minor(currency)).sum();
+        duties + flat_fees + self.current_total_additional_fees_set.minor(currency)
     }
 
     /// The fulfilment orders that the network has yet to supply.
@@ -181,39 +224,11 @@ struct Conversion<'a> {
 
 impl Conversion<'_> {
     fn amount(&self, line: &LineItem, units: i64) -> Amount {
-        let whole = i64::from(line.quantity);
-        let price_minor = line.original_unit_price_set.minor(self.currency).saturating_mul(whole);
-        line.adjustments.amount(price_minor, (units, whole), self.order.taxes_included, self.currency)
+        line.amount(units, self.order, self.currency)
     }
 
     fn price_minor(&self, units: impl Fn(&LineItem) -> i64) -> i64 {
         self.order.line_items.nodes.iter().map(|line| self.amount(line, units(line)).paid_minor).sum()
-    }
-
-    fn delivery(&self) -> Amount {
-        let mut sum = Amount::default();
-        for line in &self.order.shipping_lines.nodes {
-            let price_minor = line.original_price_set.minor(self.currency);
-            let one = line.adjustments.amount(price_minor, (1, 1), self.order.taxes_included, self.currency);
-            (sum.full_minor, sum.paid_minor) = (sum.full_minor + one.full_minor, sum.paid_minor + one.paid_minor);
-            for tax in one.taxes {
-                match sum.taxes.iter_mut().find(|of| (&of.name, of.rate_ppm) == (&tax.name, tax.rate_ppm)) {
-                    Some(same) => same.tax_minor += tax.tax_minor,
-                    None => sum.taxes.push(tax),
-                }
-            }
-        }
-        sum
-    }
-
-    /// Duties and fees on top of the lines.
-    fn extras_minor(&self) -> i64 {
-        let duties =
-            if self.order.duties_included { 0 } else { self.order.current_total_duties_set.minor(self.currency) };
-        let goods = self.order.line_items.nodes.iter().map(|line| &line.adjustments);
-        let all = goods.chain(self.order.shipping_lines.nodes.iter().map(|line| &line.adjustments));
-        let flat_fees: i64 = all.filter(|_| !self.order.taxes_included).map(|of| of.fees_minor(self.currency)).sum();
-        duties + flat_fees + self.order.current_total_additional_fees_set.minor(self.currency)
     }
 
     fn refund(&self, refund: &Refund) -> ShopRefund {
@@ -221,8 +236,8 @@ impl Conversion<'_> {
         let paid = || order.transactions.iter().filter(|of| refund.has(of) && of.is_refund());
         let lines = refund.refund_line_items.nodes.iter().map(|line| RefundedLine {
             id: line.line_item.id.clone(),
-            minor: line.subtotal_set.minor(currency)
-                + if order.taxes_included { 0 } else { line.total_tax_set.minor(currency) },
+            minor: line.minor(order, currency),
+            units: line.quantity,
             returned: if line.restock_type == "RETURN" { line.quantity } else { 0 },
         });
         ShopRefund {
@@ -236,7 +251,7 @@ impl Conversion<'_> {
     }
 
     fn stop(&self) -> Option<String> {
-        let is_held = self.order.work(&self.sites).any(|of| matches!(of.status.as_str(), "ON_HOLD" | "SCHEDULED"));
+        let is_held = self.order.work(&self.sites).any(FulfillmentOrder::is_held);
         let why = match self.status {
             "EXPIRED" | "VOIDED" => {
                 "the customer's authorisation has ended: collect the payment in the shop, or cancel"
@@ -255,8 +270,9 @@ impl Conversion<'_> {
         let (lines, cancelled) = (order.units(sites), order.cancelled_at.is_some());
         let ours = |line: &LineItem| lines.get(&line.id).copied().unwrap_or(0);
         let all = |line: &LineItem| ours(line).max(line.current_quantity.into());
-        let delivery_minor = if order.goods().any(|line| all(line) > 0) { self.delivery().paid_minor } else { 0 };
-        let goods_minor = self.price_minor(all) + self.extras_minor();
+        let delivery_minor =
+            if order.goods().any(|line| all(line) > 0) { order.delivery(self.currency).paid_minor } else { 0 };
+        let goods_minor = self.price_minor(all) + self.order.extras_minor(self.currency);
         let (price_minor, own_minor) =
             if cancelled { (0, 0) } else { (goods_minor + delivery_minor, goods_minor - self.price_minor(ours)) };
         let sum = |which: fn(&&Transaction) -> bool| total(order.transactions.iter().filter(which), currency);
@@ -273,7 +289,9 @@ impl Conversion<'_> {
             is_paid: status == "PAID" || held_minor + authorised_minor >= price_minor,
             cancelled_by_desk: order.cancellation.as_ref().is_some_and(|of| of.staff_note.as_deref() == Some(NOTE)),
             awaits_ready: order.work(sites).any(|of| of.is_pickup() && of.status == "OPEN"),
+            takes_late_tracking: false,
             stop: self.stop(),
+            notice: None,
         };
         let mut refunds = BTreeMap::new();
         for refund in details.refunds.iter().filter(|refund| refund.minor > 0) {
@@ -309,18 +327,25 @@ impl Conversion<'_> {
 
     /// The state of an order that has goods for the network.
     fn state(&self, details: &OrderDetails) -> State {
-        let (order, extras_minor) = (self.order, self.extras_minor());
-        let sum = self.price_minor(|line| line.quantity.into()) + self.delivery().paid_minor + extras_minor;
+        let (order, extras_minor) = (self.order, self.order.extras_minor(self.currency));
+        let sum =
+            self.price_minor(|line| line.quantity.into()) + order.delivery(self.currency).paid_minor + extras_minor;
         // A refund hides whether the order was ever paid in full.
         let received = total(order.transactions.iter().filter(|of| of.is_payment()), self.currency);
-        let current = self.price_minor(|line| line.current_quantity.into()) + self.delivery().paid_minor;
+        let current = self.price_minor(|line| line.current_quantity.into()) + order.delivery(self.currency).paid_minor;
         let was_paid = self.status == "PARTIALLY_REFUNDED" && received >= current;
         let total = order.total_price_set.minor(self.currency);
         // Duties may have taxes of their own.
         let adds_up = order.edited || !order.refunds.is_empty() || sum == total || (sum < total && extras_minor > 0);
+        let is_partly_held = [true, false].iter().all(|held| order.work(&self.sites).any(|of| of.is_held() == *held));
         match self.pickup_site() {
             _ if matches!(self.status, "REFUNDED" | "VOIDED") => State::Over,
             _ if !adds_up => State::Wrong(format!("its lines cost {sum} minor units, and the order {total}")),
+            _ if details.is_paid && is_partly_held => State::Wrong(
+                "a part of it is on hold or scheduled, so none of it ships: release that part in the shop, or enter the \
+                 rest as an order here"
+                    .to_owned(),
+            ),
             _ if details.stop.is_some() || !(details.is_paid || was_paid) => State::Unpaid,
             _ if !details.fulfilments.is_empty() => State::Wrong(
                 "the shop has fulfilled a part of it by itself: enter the rest as an order here".to_owned(),
@@ -374,7 +399,11 @@ pub fn convert(order: &Order, settings: &Settings, now_ms: i64) -> Result<(Place
         customer,
         recipient,
         goods: goods.collect(),
-        delivery: of.delivery(),
+        delivery: order.delivery(currency),
+        fees: Amount::default(),
+        note: written(&order.note),
+        exchanges: Vec::new(),
+        marketplace: None,
         service: order.shipping_lines.nodes.first().map(|line| line.title.clone()).unwrap_or_default(),
         pickup_site: of.pickup_site().unwrap_or_default(),
         reservation_id: String::new(),

@@ -5,10 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use maud::html;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use stockmesh_types::Money;
 
 use super::super::{ListedVariant, Listing, ShopError};
 use super::Shopify;
@@ -61,44 +59,9 @@ impl Product {
     }
 }
 
-impl Pricing {
-    /// A variant has one price, in the shop's currency and under its tax setting.
-    fn check(&self, listing: &Listing) -> Result<(), ShopError> {
-        if self.currency_code != listing.currency.code() {
-            return Err(ShopError::Refused(format!(
-                "the shop's prices are in {}, not {}",
-                self.currency_code, listing.currency
-            )));
-        }
-        let mut prices = listing.variants.iter().filter_map(|variant| variant.price.as_ref());
-        let Some(price) = prices.find(|price| price.taxes_inside != self.taxes_included) else { return Ok(()) };
-        let (list, shop) = if self.taxes_included { ("excludes", "include") } else { ("includes", "exclude") };
-        Err(ShopError::Refused(format!("the price of {} {list} tax, but the shop's prices {shop} it", price.item)))
-    }
-}
-
-impl ListedVariant {
-    /// The price of one unit, as a decimal.
-    pub fn unit_price(&self) -> Option<String> {
-        let price = self.price.as_ref()?;
-        Some(Money { currency: price.currency, minor: price.steps.first()?.each_minor }.major().to_string())
-    }
-
-    /// The price of one unit, if it differs from the shop's.
-    pub fn new_price(&self, stored: &Variant) -> Option<String> {
-        // The shop may write more decimal places.
-        self.unit_price().filter(|price| price.parse::<f64>() != stored.price.parse())
-    }
-}
-
 fn options(listed: &ListedVariant) -> Vec<(&str, &str)> {
     let named: Vec<_> = listed.options.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     if named.is_empty() { vec![ONLY_OPTION] } else { named }
-}
-
-fn description(listing: &Listing) -> String {
-    html! { @for line in listing.description.lines().filter(|line| !line.trim().is_empty()) { p { (line) } } }
-        .into_string()
 }
 
 /// The fields that follow the item master in a variant that the desk created.
@@ -172,7 +135,7 @@ impl Shopify {
         loop {
             let answer: ProductAnswer =
                 self.client.query(include_str!("graphql/listed_product.graphql"), variables.clone()).await?;
-            answer.shop.check(listing)?;
+            listing.check_prices(&answer.shop.currency_code, Some(answer.shop.taxes_included))?;
             let Some(mut product) = answer.product else { return Ok(None) };
             for variant in product.page.nodes.drain(..).map(Variant::from) {
                 let matched = known.iter().find(|one| one.variant_id == variant.variant_id && one.sku == variant.sku);
@@ -249,7 +212,7 @@ impl Shopify {
         let mut fields = json!({});
         for (name, stored, wanted) in [
             ("title", &product.title, &listing.title),
-            ("descriptionHtml", &product.description_html, &description(listing)),
+            ("descriptionHtml", &product.description_html, &listing.description_html()),
             ("vendor", &product.vendor, &listing.brand),
         ] {
             if !wanted.is_empty() && wanted != stored && (is_ours || stored.is_empty()) {

@@ -3,16 +3,12 @@
 use desk_orders::orders::shop_sync::tables::Changed;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
 
-use super::super::ShopError;
+use super::super::{NEWEST, ShopError, mark};
 use super::client::{Page, read};
 use super::objects::{ListedOrder, ListedOrders, Order};
 use super::{Shopify, gid, number};
-
-/// Shopify's times have whole seconds, so a second change may not show. An order is read once more when its last change is this old.
-const SETTLED_MS: i64 = 5_000;
 
 impl Shopify {
     /// Orders that changed since a time, up to a page that ends later than that time, and whether there are more.
@@ -24,7 +20,7 @@ impl Shopify {
                 self.client.query(include_str!("graphql/changed_orders.graphql"), variables.clone()).await?;
             for ListedOrder { id, updated_at } in &orders.nodes {
                 let changed_ms = moment::parse_ms(updated_at).unwrap_or(since_ms);
-                let mark = format!("{updated_at}{}", if now_ms() - changed_ms < SETTLED_MS { " fresh" } else { "" });
+                let mark = mark(updated_at, changed_ms);
                 changed.push(Changed { id: number(id).to_owned(), mark, changed_ms, reservation_id: String::new() });
             }
             match orders.next() {
@@ -35,6 +31,18 @@ impl Shopify {
                 after => return Ok((changed, after.is_some())),
             }
         }
+    }
+
+    pub(super) async fn newest_orders(&self) -> Result<Vec<Changed>, ShopError> {
+        let ListedOrders { orders } =
+            self.client.query(include_str!("graphql/newest_orders.graphql"), json!({ "count": NEWEST })).await?;
+        let placed = |ListedOrder { id, updated_at: time }: ListedOrder| Changed {
+            id: number(&id).to_owned(),
+            mark: String::new(),
+            changed_ms: moment::parse_ms(&time).unwrap_or(0),
+            reservation_id: String::new(),
+        };
+        Ok(orders.nodes.into_iter().map(placed).collect())
     }
 
     /// Adds the further pages of an object's connection.
@@ -73,6 +81,13 @@ impl Shopify {
         for of in &mut order.refunds {
             let query = include_str!("graphql/refund_lines.graphql");
             self.complete(&mut of.refund_line_items, &of.id, query, "/refund/refundLineItems").await?;
+        }
+        order.refunds.sort_by(|one, other| one.created_at.cmp(&other.created_at));
+        // Only then is the scope for returns needed.
+        if !matches!(order.return_status.as_str(), "" | "NO_RETURN") {
+            let query = include_str!("graphql/order_returns.graphql");
+            order.returns = self.client.all(query, json!({ "id": id }), "/order/returns").await?;
+            order.returns.sort_by(|one, other| one.created_at.cmp(&other.created_at));
         }
         Ok(Some(order))
     }

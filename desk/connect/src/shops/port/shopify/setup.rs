@@ -1,44 +1,24 @@
-//! Reads what connecting a shop needs: its profile and its variants. Writes nothing.
+//! Reads what connecting a shop needs: its profile and its variants.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use stockmesh_desk_core::shop_setup::has_scope;
 
 use super::super::ShopError;
+use super::super::setup::{Profile, Setup};
 use super::Shopify;
 use super::client::{Page, read};
 use super::inventory::VariantNode;
 use crate::shops::matches::Variant;
-
-/// The shop as its app sees it. The desk stores it as JSON.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Profile {
-    pub myshopify_domain: String,
-    pub currency_code: String,
-    #[serde(default)]
-    pub scopes: Vec<String>,
-    /// Active locations.
-    #[serde(default)]
-    pub locations: Vec<Location>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Location {
-    pub id: String,
-    pub name: String,
-    pub fulfills_online_orders: bool,
-}
 
 #[derive(Deserialize)]
 struct Scope {
     handle: String,
 }
 
-impl Shopify {
-    /// Works without any scope, so that missing ones can be named.
-    pub async fn profile(&self) -> Result<Profile, ShopError> {
+#[tonic::async_trait]
+impl Setup for Shopify {
+    async fn profile(&self) -> Result<Profile, ShopError> {
         let data: Value = self.client.query(include_str!("graphql/shop_profile.graphql"), json!({})).await?;
         let mut profile: Profile = read(data["shop"].clone())?;
         let scopes: Vec<Scope> = read(data["currentAppInstallation"]["accessScopes"].clone())?;
@@ -51,8 +31,11 @@ impl Shopify {
         Ok(profile)
     }
 
-    /// A page of all variants or of one product's, and the cursor of the next page.
-    pub async fn variant_page(
+    async fn subscribe(&self, path: &str, url: Option<&str>) -> Result<(), ShopError> {
+        self.set_subscriptions(path, url).await
+    }
+
+    async fn variant_page(
         &self,
         product_id: Option<&str>,
         after: Option<String>,

@@ -12,7 +12,7 @@ use super::super::ShopError;
 use super::client::idempotency_key;
 use super::objects::{BegunEdit, EditedLine, FulfillmentOrder, Order, WithJob};
 use super::order::{NOTE, total};
-use super::{Shopify, gid, number};
+use super::{Shopify, gid, number, returns};
 
 /// Pauses between the questions whether a cancellation has finished, milliseconds.
 const JOB_PAUSES_MS: [u64; 7] = [250, 500, 1_000, 2_000, 4_000, 8_000, 16_000];
@@ -98,7 +98,8 @@ impl Shopify {
 
     /// Sends an update that was decided on `order`.
     pub(super) async fn update_order(&self, id: &str, order: &Order, news: &News) -> Result<(), ShopError> {
-        let (id, work): (_, Vec<_>) = (gid("Order", id), order.work(&self.sites).collect());
+        let (part, work) = (id, Vec::from_iter(order.work(&self.sites)));
+        let id = gid("Order", returns::parts(part).0);
         match news {
             News::Shipped(parcel) => {
                 for input in fulfilments(&work, parcel)? {
@@ -117,9 +118,11 @@ impl Shopify {
                 self.send_update(include_str!("graphql/ready_for_pickup.graphql"), variables).await
             }
             News::Cancelled => self.cancel_order(&id).await,
+            News::Reduced(lines) if order.merchant_editable == Some(false) => self.remove(&id, order, lines).await,
             News::Reduced(lines) => self.reduce(&id, order, lines).await,
-            News::Refunded { name, minor } => {
-                self.send_update(include_str!("graphql/refund_create.graphql"), refund(&id, order, name, *minor)?).await
+            News::Refunded { name, minor, .. } => {
+                let variables = refund(&id, order, &returns::refund_name(part, name), *minor)?;
+                self.send_update(include_str!("graphql/refund_create.graphql"), variables).await
             }
         }
     }
@@ -134,6 +137,17 @@ impl Shopify {
             answer = self.client.query(include_str!("graphql/job.graphql"), json!({ "id": job.id })).await?;
         }
         refused("the shop has not finished cancelling the order")
+    }
+
+    /// Sets the network's units of lines by a refund of no money. Only the app that made an order may edit it, as for a marketplace's.
+    async fn remove(&self, id: &str, order: &Order, lines: &BTreeMap<String, i64>) -> Result<(), ShopError> {
+        let units = order.units(&self.sites);
+        let removed = lines.iter().map(|(line_id, wanted)| {
+            json!({ "lineItemId": line_id, "quantity": units.get(line_id).unwrap_or(wanted) - wanted, "restockType": "NO_RESTOCK" })
+        });
+        let input = json!({ "orderId": id, "note": format!("{NOTE}: removed units"), "refundLineItems": removed.collect::<Value>() });
+        let key = idempotency_key(&[&input.to_string(), &order.refunds.len().to_string()]);
+        self.send_update(include_str!("graphql/refund_create.graphql"), json!({ "input": input, "key": key })).await
     }
 
     /// Sets the network's units of lines by an edit, which has no effect until it is committed.

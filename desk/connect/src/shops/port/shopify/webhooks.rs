@@ -9,8 +9,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::super::ShopError;
-use super::{Shopify, gid};
+use super::{Shopify, gid, number};
 
+const MAX_ID: usize = 64;
 /// Keeps personal data out of payloads. Without `updated_at`, Shopify would drop updates as repeats.
 const BRIEF: Option<&[&str]> = Some(&["id", "updated_at"]);
 /// Topics with their fields. The API can't subscribe to the privacy topics: only an app's configuration can.
@@ -49,8 +50,12 @@ pub fn is_signed(secret: &str, body: &[u8], signature: &str) -> bool {
 /// `None`: the body does not fit its topic. Headers are not signed, so a privacy request must name its shop in the body.
 pub fn event(topic: &str, domain: &str, body: &[u8]) -> Option<Event> {
     let body: Value = serde_json::from_slice(body).ok()?;
-    let id = |value: &Value| value.as_u64().map(|id| id.to_string());
-    let ids = |field: &str| body[field].as_array()?.iter().map(id).collect::<Option<Vec<_>>>();
+    // Ids are strings from version 2027-04, which an app's privacy webhooks may have already.
+    let id = |value: &Value| {
+        let text = value.as_str().map(|id| number(id).to_owned()).filter(|id| (1..=MAX_ID).contains(&id.len()));
+        text.or_else(|| value.as_u64().map(|id| id.to_string()))
+    };
+    let ids = |field: &str| body[field].as_array().into_iter().flatten().map(id).collect::<Option<Vec<_>>>();
     Some(match topic.split_once('/')? {
         ("orders", "edited") => Event::Order(id(&body["order_edit"]["order_id"])?),
         ("orders", _) => Event::Order(id(&body["id"])?),
@@ -59,11 +64,10 @@ pub fn event(topic: &str, domain: &str, body: &[u8]) -> Option<Event> {
         ("inventory_levels", _) => Event::InventoryItem(gid("InventoryItem", &id(&body["inventory_item_id"])?)),
         ("app", "uninstalled") => Event::Uninstalled,
         (_, "redact" | "data_request") if body["shop_domain"] != domain => return None,
-        ("customers", "redact") => Event::EraseCustomer { orders: ids("orders_to_redact").unwrap_or_default() },
-        ("customers", "data_request") => Event::DataRequest {
-            id: id(&body["data_request"]["id"])?,
-            orders: ids("orders_requested").unwrap_or_default(),
-        },
+        ("customers", "redact") => Event::EraseCustomer { orders: ids("orders_to_redact")? },
+        ("customers", "data_request") => {
+            Event::DataRequest { id: id(&body["data_request"]["id"])?, orders: ids("orders_requested")? }
+        }
         ("shop", "redact") if body["customer"].is_null() => Event::EraseShop,
         _ => Event::Ignored,
     })
@@ -77,8 +81,7 @@ struct Subscription {
 }
 
 impl Shopify {
-    /// Subscribes `uri` to the missing topics, and removes subscriptions of other addresses that end in `path`. `None` removes all of those.
-    pub async fn subscribe(&self, path: &str, uri: Option<&str>) -> Result<(), ShopError> {
+    pub(super) async fn set_subscriptions(&self, path: &str, uri: Option<&str>) -> Result<(), ShopError> {
         let document = include_str!("graphql/webhooks.graphql");
         let found: Vec<Subscription> = self.client.all(document, json!({}), "/webhookSubscriptions").await?;
         for old in &found {

@@ -12,6 +12,7 @@ use stockmesh_proto::common::v1::{ChargeKind, HoldReason};
 use stockmesh_types::Terms;
 
 use crate::orders::texts::units;
+pub(crate) use crate::orders::texts::{HOLDS, hold};
 
 pub(crate) const ORDERS: &str = "Orders";
 pub(crate) const FILTER: &str = "Find orders";
@@ -27,6 +28,9 @@ pub(crate) const DATE: &str = "Date";
 pub(crate) const ITEMS: &str = "Items";
 pub(crate) const SITE: &str = "Site";
 pub(crate) const HISTORY: &str = "History";
+pub(crate) const MARKETPLACE: &str = "Marketplace";
+pub(crate) const SHIP_BY: &str = "Ship by";
+pub(crate) const IOSS_NUMBER: &str = "IOSS number";
 pub(crate) const SAY: &str = "Tell the customer";
 pub(crate) const AWAITS_PAYMENT: &str =
     "We have your order, and are waiting for your payment. We prepare it once it is paid.";
@@ -258,7 +262,7 @@ kit::texts! {
     gets(customer: &str, amount: &str) =
         "{} gets {amount}, by the original payment method.", if customer.is_empty() { "The customer" } else { customer };
     for_returned(goods: &str) = "Refund returned {goods}";
-    keeps(goods: &str) = "They keep {goods}. If it is returned later, that much less is refunded.";
+    keeps(goods: &str) = "They keep {goods}. If they return all of this item later, the last refund is that much lower.";
     waits(amount: &str) = "A refund of {amount} awaits approval";
     asked_by(who: &str) = "Requested by {who}.";
     approve(amount: &str) = "Approve {amount}";
@@ -303,25 +307,12 @@ pub(crate) fn cancel(effect: &Cancelling) -> String {
     if effect.is_whole { "Cancel order".to_owned() } else { format!("Cancel {}", units(effect.units())) }
 }
 
-/// Reasons for which people put orders on hold.
-pub(crate) const HOLDS: [(HoldReason, &str); 4] = [
-    (HoldReason::Review, "Manual review"),
-    (HoldReason::Address, "Address check"),
-    (HoldReason::Payment, "Payment check"),
-    (HoldReason::Fraud, "Suspected fraud"),
-];
-
-pub(crate) fn hold(reason: HoldReason) -> &'static str {
-    match reason {
-        HoldReason::Credit => "Credit check",
-        HoldReason::Price => "Prices differ from the list",
-        other => HOLDS.iter().find(|(known, _)| *known == other).map_or("On hold", |(_, text)| text),
-    }
-}
-
 pub(crate) fn hold_effects(at_sites: i64) -> Vec<String> {
     let held = "Its items stay allocated. No site gets further work for it until the hold is released.".to_owned();
-    let released = (at_sites > 0).then(|| format!("Already at sites, and not held: {}.", units(at_sites)));
+    let released = (at_sites > 0).then(|| {
+        let late = "A site that is offline stops when it is back. A logistics partner is not told.";
+        format!("Picking and packing stop for {}. {late}", units(at_sites))
+    });
     [Some(held), released, Some(MONEY_STAYS.to_owned())].into_iter().flatten().collect()
 }
 

@@ -88,6 +88,7 @@ pub(super) fn draw(kind: Kind, [a, b, c, d]: Dice, book: &Notebook, numbers: &mu
                     stock_key: key,
                     disposition: disposition[usize::from(d / 4) % 4],
                     units: wire_units(&units),
+                    sale_line: 0,
                 }],
                 refund: (b.is_multiple_of(2))
                     .then(|| (euros(refundable.max(1) + i64::from(b % 3)), wire::Tender::Cash)),

@@ -185,7 +185,14 @@ fn euros(minor: i64) -> Money {
 
 fn sale_line(key: &StockKey, quantity: i64) -> SaleLine {
     let price = wire::LinePrice { sales_minor: 500, ..Default::default() };
-    SaleLine { stock_key: key.clone(), quantity, price, units: Vec::new(), promotions: Vec::new() }
+    SaleLine {
+        stock_key: key.clone(),
+        quantity,
+        price,
+        units: Vec::new(),
+        promotions: Vec::new(),
+        bundle: String::new(),
+    }
 }
 
 /// A line of a sale as the till told it.
