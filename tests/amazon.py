@@ -171,7 +171,7 @@ def prices(world: World) -> None:
 
 
 def settlement(world: World) -> None:
-    """Two fortnights, with all that earlier scenarios shipped, a refund, a fee, and a reserve that comes back."""
+    """Two fortnights, with all that earlier scenarios shipped, a refund that staff booked and one that they did not, a fee, and a reserve that comes back."""
     def balance(word: str) -> int:
         return sum(row["debit_minor"] - row["credit_minor"] for row in world.call("LedgerService/GetTrialBalance")["balances"] if word in row["account"])
 
@@ -182,13 +182,15 @@ def settlement(world: World) -> None:
 
     amazon = world.amazon
     kept, returned = world.buy({"CUP": 10}, delivery=DELIVERY).taken(), world.buy({"CUP": 1}).taken()
-    for order in (kept, returned):
+    by_amazon = world.buy({"CUP": 2, "SEAT": 1}, vat={"CUP": 20, "SEAT": 5}, delivery=DELIVERY).taken()
+    for order in (kept, returned, by_amazon):
         order.ship()
     returned.take_back()
     returned.grant(line=1, quantity=1, with_return=True)
     returned.asks_person("Seller Central")
     amazon.refund(returned.id)
-    # The desk does not read the orders that Amazon fulfils, so their lines would not match.
+    amazon.refund(by_amazon.id)
+    # This seller has no site for Amazon's warehouses: see amazon_fba.py.
     amazon.unsettled = [row for row in amazon.unsettled if row["fulfillment-id"] == "MFN"]
     orders = [Order(world, key) for key in {row["order-id"] for row in amazon.unsettled}]
     fees = -sum(row["amount"] for row in amazon.unsettled if row["amount-type"] == "ItemFees")
@@ -205,6 +207,8 @@ def settlement(world: World) -> None:
     wait("statements of the payouts", lambda: [payout(key)["statement_id"] for key, _ in settlements], ["S-1", "S-1"])
     found = {"clearing": balance("PspClearing") - others, "refunds": balance("RefundsPayable"), "reserve": balance("Reserve"), "fees": balance("Fee") - fees_before}
     expect("balances", found, {"clearing": 0, "refunds": 0, "reserve": 0, "fees": fees + 2500})
+    expect("the seat's VAT is left of the order whose cups and delivery Amazon refunded", by_amazon.posted("TaxPayable"), 100)
+    wait("exceptions of refunded orders", lambda: world.exceptions(returned.id) + world.exceptions(by_amazon.id), "")
     report = "/sales?by=channel"
     wait("the fees in the sales report", lambda: f"{(fees + 2500) / 100:.2f}" in world.page(report))
     print(f"      {len(orders)} orders, {fees + 2500} pence of fees, {statement['closing_minor']} at the bank")

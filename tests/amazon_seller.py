@@ -213,6 +213,11 @@ class Seller:
         offer.quantity += units * (not offer.is_fba)
         offer.updated = time.time()
 
+    @locked
+    def adjust(self, sku: str, units: int) -> None:
+        """Amazon's warehouses receive, find or lose units."""
+        self.restock(self.offers[sku], units)
+
     def reserved_at_amazon(self, sku: str) -> int:
         items = (item for order in self.orders.values() if order["fulfillment"]["fulfilledBy"] == "AMAZON" for item in order["orderItems"])
         return sum(item["fulfillment"]["quantityUnfulfilled"] for item in items if item["product"]["sellerSku"] == sku)

@@ -249,6 +249,8 @@ pub enum SiteKind {
     ThirdParty,
     /// A supplier who ships to customers.
     DropShipper,
+    /// A marketplace's warehouses, such as Amazon's (FBA).
+    Marketplace,
 }
 
 /// The machine on which a site's node runs.

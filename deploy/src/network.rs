@@ -50,7 +50,7 @@ pub(crate) async fn has_traded(launcher: &Launcher, business: &Business) -> Resu
 fn costs(kind: SiteKind) -> NodeCosts {
     let (handling_per_shipment_minor, handling_per_unit_minor) = match kind {
         SiteKind::Warehouse => (150, 4),
-        SiteKind::ThirdParty | SiteKind::DropShipper => (220, 6),
+        SiteKind::ThirdParty | SiteKind::DropShipper | SiteKind::Marketplace => (220, 6),
         SiteKind::Store | SiteKind::DarkStore => (300, 12),
     };
     NodeCosts {

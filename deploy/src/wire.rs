@@ -278,6 +278,7 @@ pub(crate) fn site(entered: BusinessSite) -> Result<(Site, Place), Reject> {
         NodeKind::DarkStore => SiteKind::DarkStore,
         NodeKind::ThirdPartyLogistics => SiteKind::ThirdParty,
         NodeKind::DropShipSupplier => SiteKind::DropShipper,
+        NodeKind::MarketplaceWarehouse => SiteKind::Marketplace,
         NodeKind::Unspecified => return Err(Reject::new(Reason::MissingField, "choose the kind of site").field("kind")),
     };
     let name = required("name", &entered.name, MAX_NAME, "enter the site's name")?;
@@ -309,6 +310,7 @@ pub(crate) fn node_kind(kind: SiteKind) -> NodeKind {
         SiteKind::DarkStore => NodeKind::DarkStore,
         SiteKind::ThirdParty => NodeKind::ThirdPartyLogistics,
         SiteKind::DropShipper => NodeKind::DropShipSupplier,
+        SiteKind::Marketplace => NodeKind::MarketplaceWarehouse,
     }
 }
 

@@ -85,6 +85,7 @@ pub(super) async fn amend(asking: &Asking, args: AmendArgs) -> Result<(), CliErr
         service: args.service.unwrap_or(terms.service),
         deliver_by: args.deliver_by.unwrap_or(terms.deliver_by),
         pickup_node: args.pickup_at.unwrap_or(terms.pickup_node),
+        ship_by: terms.ship_by,
     });
     let request = AmendOrderRequest {
         request_id: args.request_id.unwrap_or_else(|| drawn_for("--request-id")),

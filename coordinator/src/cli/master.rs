@@ -62,6 +62,7 @@ pub(super) enum KindArg {
     DarkStore,
     ThirdPartyLogistics,
     DropShipSupplier,
+    MarketplaceWarehouse,
 }
 
 impl From<KindArg> for NodeKind {
@@ -72,6 +73,7 @@ impl From<KindArg> for NodeKind {
             KindArg::DarkStore => Self::DarkStore,
             KindArg::ThirdPartyLogistics => Self::ThirdPartyLogistics,
             KindArg::DropShipSupplier => Self::DropShipSupplier,
+            KindArg::MarketplaceWarehouse => Self::MarketplaceWarehouse,
         }
     }
 }

@@ -174,6 +174,8 @@ struct DeliveryFile {
     #[serde(default)]
     deliver_by: Day,
     #[serde(default)]
+    ship_by: Day,
+    #[serde(default)]
     pickup_node: String,
 }
 
@@ -342,10 +344,8 @@ impl OrderFile {
             lines,
             shortage_policy: self.shortage_policy.wire(),
             payment_terms: self.payment_terms.wire(),
-            delivery: self.delivery.map(|DeliveryFile { service, deliver_by, pickup_node }| wire::DeliveryTerms {
-                service,
-                deliver_by: deliver_by.into(),
-                pickup_node,
+            delivery: self.delivery.map(|DeliveryFile { service, deliver_by, pickup_node, ship_by }| {
+                wire::DeliveryTerms { service, deliver_by: deliver_by.into(), ship_by: ship_by.into(), pickup_node }
             }),
             charges,
         })

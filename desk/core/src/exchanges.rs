@@ -149,7 +149,11 @@ impl Exchange {
             ..OrderLine::default()
         };
         // The day that was wished for the old goods is over.
-        let delivery = old.delivery.clone().map(|terms| DeliveryTerms { deliver_by: String::new(), ..terms });
+        let delivery = old.delivery.clone().map(|terms| DeliveryTerms {
+            deliver_by: String::new(),
+            ship_by: String::new(),
+            ..terms
+        });
         let on_account = standing.terms() == Terms::OnAccount;
         let payment_terms = if on_account { PaymentTerms::OnAccount } else { PaymentTerms::Prepaid };
         let order = Order {

@@ -64,7 +64,12 @@ pub fn floors(visitor: &Visitor, business: &BusinessProfile) -> Markup {
             @if site.floor_url.is_empty() { (say::NOT_JOINED) }
             @else { a.button href={ (site.floor_url) "/" } { (say::OPEN_FLOOR) span.unseen { " " (name) } } }
         };
-        row(&name, if site.kind() == NodeKind::Store { say::WITH_TILL } else { say::WITHOUT_TILL }, link)
+        let work = match site.kind() {
+            NodeKind::Store => say::WITH_TILL,
+            NodeKind::MarketplaceWarehouse => say::OF_MARKETPLACE,
+            _ => say::WITHOUT_TILL,
+        };
+        row(&name, work, link)
     };
     html! { @if !business.sites.is_empty() { (card(say::FLOORS, html! { ul.rows { @for site in &business.sites { (floor(site)) } } })) } }
 }
@@ -109,6 +114,7 @@ async fn save(visitor: &Visitor, editor: &Editor) -> Result<BusinessProfile, Rej
     let kind = match editor.text(&KIND)?.as_str() {
         "store" => NodeKind::Store,
         "dark-store" => NodeKind::DarkStore,
+        "marketplace" => NodeKind::MarketplaceWarehouse,
         _ => NodeKind::DistributionCenter,
     };
     let address = Some(read_address(editor, &PLACE)?);

@@ -132,11 +132,16 @@ pub const OPEN_FLOOR: &str = "Open floor";
 pub const NOT_JOINED: &str = "Its machine has not joined";
 pub const WITH_TILL: &str = "Picking, packing, stock and the till";
 pub const WITHOUT_TILL: &str = "Picking, packing and stock";
+pub const OF_MARKETPLACE: &str = "Stock that only Amazon sells";
 pub const NEW_SITE: &str = "New site";
 pub const SITE_NAME: &str = "Name";
 pub const KIND: &str = "Type";
-pub const KINDS: &[(&str, &str)] =
-    &[("warehouse", "Warehouse"), ("store", "Store, with a till"), ("dark-store", "Dark store")];
+pub const KINDS: &[(&str, &str)] = &[
+    ("warehouse", "Warehouse"),
+    ("store", "Store, with a till"),
+    ("dark-store", "Dark store"),
+    ("marketplace", "Amazon's warehouses (FBA)"),
+];
 pub const RUNS_HERE: &str = "The site runs on this machine.";
 pub const OWN_MACHINE: &str = "Give a site its own machine";
 pub const ADD_SITE: &str = "Add site";

@@ -168,6 +168,8 @@ pub mod practice {
     pub const CARD_READERS: u32 = 13;
     /// A kit, transfer or return stops waiting once its units turn out to be worth nothing.
     pub const WORTHLESS_UNITS_WAKE: u32 = 13;
+    /// A sale that a marketplace shipped from its own warehouses has that marketplace's channel.
+    pub const MARKETPLACE_SALES: u32 = 13;
     /// The practice of this release.
     pub const PRESENT: u32 = 13;
 }

@@ -34,7 +34,7 @@ mod wording;
 
 pub use model::{Item, Lot, Offer, Settings, Site, Supply, SupplyKind};
 pub use orders::{apply_budget, reach_minimum_orders};
-pub use planner::{plan, project};
+pub use planner::{plan, plan_without_senders, project};
 pub use proposal::{Action, Arithmetic, Limit, Note, Plan, Proposal, Risk, RiskKind, Source, Term};
 pub use segment::{Rule, SalesProfile, Segment};
 pub use signals::{Margin, falling_margin, silent_site};

@@ -29,6 +29,7 @@ pub(crate) struct Node<'a> {
     pub window: Window,
     pub sent: i64,
     pub received: i64,
+    pub may_send: bool,
     /// Net of resellable returns.
     demand: Cow<'a, Forecast>,
     /// A warehouse's demand with that of all its stores.
@@ -54,6 +55,7 @@ impl<'a> Node<'a> {
             window: Window { arrival, end: arrival + site.review_days.clamp(1, MAX_DAYS), spread_days: 0.0 },
             sent: 0,
             received: 0,
+            may_send: true,
             demand,
             group_demand: None,
             level: OnceCell::new(),
@@ -234,7 +236,7 @@ impl<'a> Network<'a> {
 
     /// Units that could leave today.
     pub fn available(&self, at: usize) -> i64 {
-        let Node { site, sent, .. } = &self.nodes[at];
+        let Node { site, sent, may_send: true, .. } = &self.nodes[at] else { return 0 };
         let expired: i64 = site.lots.iter().filter(|lot| lot.last_day < self.settings.today).map(|lot| lot.units).sum();
         (site.on_hand - site.committed - sent - expired).max(0)
     }

@@ -11,7 +11,13 @@ const TOP_UP_DAYS: u32 = 28;
 
 /// The item's proposals and risks.
 pub fn plan(item: &Item, settings: &Settings) -> Plan {
-    let network = Network::new(item, settings);
+    plan_without_senders(item, settings, &[])
+}
+
+/// Like [`plan`], but no goods leave the sites with these ids, such as a marketplace's warehouses.
+pub fn plan_without_senders(item: &Item, settings: &Settings, sites: &[&str]) -> Plan {
+    let mut network = Network::new(item, settings);
+    network.nodes.iter_mut().for_each(|node| node.may_send = !sites.contains(&node.site.id.as_str()));
     let buyers: Vec<usize> = (0..item.sites.len()).filter(|at| network.nodes[*at].warehouse.is_none()).collect();
     let transfer_pack = Prices { pack_units: item.transfer_pack_units.max(1), ..Prices::default() };
     let mut planner = Planner { network, transfer_pack, proposals: vec![None; item.sites.len()] };

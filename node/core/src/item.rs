@@ -25,4 +25,7 @@ pub struct Item {
     /// Barcodes that staff attached here, with 14 digits, until the item master has decided about them.
     #[prost(string, repeated, tag = "6")]
     pub local_codes: Vec<String>,
+    /// The node is a marketplace's warehouse, whose units only that marketplace sells.
+    #[prost(bool, tag = "7")]
+    pub never_promised: bool,
 }

@@ -91,6 +91,9 @@ impl Policies {
     /// Units of `on_hand` that should stay with the node.
     #[must_use]
     pub fn kept(&self, key: &StockKey, item: Option<&Item>, on_hand: Quantity) -> Quantity {
+        if item.is_some_and(|item| item.never_promised) {
+            return on_hand;
+        }
         let class = item.and_then(|item| item.attributes.as_ref()).map_or("", |of| of.abc_class.as_str());
         let is_store = item.is_some_and(|item| item.sold_at_counter);
         if self.keeps_share && is_store && (self.set.is_empty() || self.set_for(key, class).is_none()) {

@@ -175,11 +175,8 @@ pub(super) fn return_at_counter(request: &ReturnAtCounterRequest, stamp: Request
     }
     if request.has_happened {
         id(&request.return_id, "return_id")?;
-        if request.refund_due || request.kept {
-            return wrong(
-                "has_happened",
-                "a return that has happened names what was paid back for goods that came back",
-            );
+        if request.refund_due {
+            return wrong("has_happened", "a return that has happened names what was paid back");
         }
     }
     let terms = core::CounterTerms {

@@ -2,6 +2,7 @@
 //!
 //! Must not know: the node's state, the numbers of cards; they are sealed by now.
 
+use stockmesh_pricing::price::check_channel;
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, money_text, required, short_text, specified};
 use stockmesh_proto::feed::v1::{LinePromotion, RefundDetails, SoldAtCounter, TenderKind, TenderPart};
@@ -94,6 +95,9 @@ pub(super) fn complete_sale(sale: &mut SoldAtCounter) -> Result<(), Reject> {
     let Some(details) = &mut sale.details else { return tender(sale.tender).map(drop) };
     if !details.customer_id.is_empty() {
         PartyId::check(&details.customer_id).map_err(|reject| reject.field("details.customer_id"))?;
+    }
+    if !details.channel.is_empty() {
+        check_channel(&details.channel).map_err(|reject| reject.field("details.channel"))?;
     }
     for (n, load) in details.gift_cards.iter().enumerate() {
         required(&load.card, &format!("details.gift_cards[{n}].card"))?;

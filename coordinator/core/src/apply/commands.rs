@@ -4,12 +4,12 @@
 //! returns `Ok(Answer::…)`, or refuses without a change. Handlers do not deal with request ids, feature levels, the digest, stored answers or the
 //! records that an answer shows.
 
-use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
+use stockmesh_proto::common::v1::{DeliveryTerms, HoldReason, NodeKind, Order, OrderLine};
 use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{
-    AmendOrder, Command, CommitOrder, CreateItems, HoldOrder, LiftHold, RequestRefund, UpdateItems,
+    AmendOrder, Command, CommitOrder, CreateItems, HoldOrder, LiftHold, RegisterNode, RequestRefund, UpdateItems,
 };
 use stockmesh_types::{Group, Incarnation, NodeId, OrderId, Quantity, Reject};
 
@@ -26,7 +26,7 @@ commands! {
     // Command                  Level           Runs    Units   Handler
     InitializeGroup             1               always  leaves  initialize_group
     CreateItems                 level_of_items  once    leaves  create_items
-    RegisterNode                1               once    leaves  register_node
+    RegisterNode                level_of_node   once    leaves  register_node
     RangeItems                  1               once    leaves  range_items
     CommitOrder                 level_of_order  always  takes   commit_decoded
     CancelOrder                 1               once    leaves  cancel_order
@@ -85,6 +85,18 @@ commands! {
     SetBusinessSettings         5               once    leaves  set_business_settings
 }
 
+/// Earlier releases know no marketplace's warehouse, and would drop the latest shipping day.
+const MARKETPLACE_LEVEL: u32 = 6;
+
+fn level_of_node(command: &RegisterNode) -> u32 {
+    let is_new = command.node.as_ref().is_some_and(|node| node.kind() == NodeKind::MarketplaceWarehouse);
+    if is_new { MARKETPLACE_LEVEL } else { 1 }
+}
+
+fn has_ship_by(delivery: Option<&DeliveryTerms>) -> bool {
+    delivery.is_some_and(|delivery| !delivery.ship_by.is_empty())
+}
+
 /// The first release would drop attributes.
 fn level_of_items(command: &CreateItems) -> u32 {
     match () {
@@ -114,6 +126,7 @@ fn level_of_order(command: &CommitOrder) -> u32 {
     let has_terms = command.order.as_ref().is_some_and(|order| order.delivery.is_some());
     let for_price = command.holds.contains(&HoldReason::Price.into());
     match () {
+        () if has_ship_by(command.order.as_ref().and_then(|order| order.delivery.as_ref())) => MARKETPLACE_LEVEL,
         () if command.order.as_ref().is_some_and(new) || !command.tax_difference.is_empty() || for_price => 4,
         () if has_terms || !command.reservation_id.is_empty() || !command.holds.is_empty() => 3,
         () => 1,
@@ -122,6 +135,9 @@ fn level_of_order(command: &CommitOrder) -> u32 {
 
 /// Releases before level 4 would move nothing. Releases before level 5 would keep the old taxes.
 fn level_of_change(command: &AmendOrder) -> u32 {
+    if has_ship_by(command.delivery.as_ref()) {
+        return MARKETPLACE_LEVEL;
+    }
     if command.taxes.is_some() {
         return TAX_CHANGE_LEVEL;
     }

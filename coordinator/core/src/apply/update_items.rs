@@ -125,8 +125,10 @@ impl State {
         let Item { item: name, description, weight_grams, attributes, version } = self.item_message(item);
         // Entries of the first feature level keep their bytes.
         let version = if self.feature_level() >= 2 { version } else { 0 };
-        let sold_at_counter = self.feature_level() >= 4 && self.nodes[node].fixed.kind == NodeKind::Store;
-        ItemRanged { item: name, description, weight_grams, attributes, version, sold_at_counter }
+        let kind = self.nodes[node].fixed.kind;
+        let sold_at_counter = self.feature_level() >= 4 && kind == NodeKind::Store;
+        let never_promised = kind == NodeKind::MarketplaceWarehouse;
+        ItemRanged { item: name, description, weight_grams, attributes, version, sold_at_counter, never_promised }
     }
 
     /// Nodes where an item is ranged that were not told of its latest version yet.

@@ -7,7 +7,7 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use stockmesh_proto::common::v1::{DeliveryTerms, Order, Place};
+use stockmesh_proto::common::v1::{DeliveryTerms, NodeKind, Order, Place};
 use stockmesh_proto::coordinator::v1::{Fence, HandlingCosts, SourcingCost, SourcingProfile, SplitFallback};
 use stockmesh_types::{BusinessDate, Quantity, Reason, Reject, country_code};
 
@@ -33,6 +33,8 @@ pub(crate) struct Rules<'a> {
     service: &'a str,
     /// Local day of the destination.
     deliver_by: Option<i64>,
+    /// Local day of the site.
+    ship_by: Option<i64>,
     /// The order's pickup node.
     pickup: Option<u32>,
     hazardous: bool,
@@ -102,7 +104,8 @@ impl<'a> Rules<'a> {
         if let Some(node) = pickup {
             let record = &state.nodes[node];
             let site = terms.site(record.id.as_str(), record.fixed.kind);
-            if site.is_some_and(|site| site.pickup_cut_off_minute == 0) {
+            let is_closed = site.is_some_and(|site| site.pickup_cut_off_minute == 0);
+            if is_closed || record.fixed.kind == NodeKind::MarketplaceWarehouse {
                 let message = format!("nothing can be fetched at {}", record.id);
                 return Err(Reject::new(Reason::NoPickup, message).field(field));
             }
@@ -121,6 +124,7 @@ impl<'a> Rules<'a> {
             is_vague: order.ship_to.as_ref().is_some_and(|place| state.is_vague(place)),
             service,
             deliver_by: BusinessDate::parse(text(|delivery| &delivery.deliver_by)).ok().map(BusinessDate::days),
+            ship_by: BusinessDate::parse(text(|delivery| &delivery.ship_by)).ok().map(BusinessDate::days),
             pickup,
             hazardous,
             now_ms,
@@ -275,7 +279,8 @@ impl<'a> Rules<'a> {
     fn ride(&self, spot: &Spot<'_>, service: Option<usize>, leaves: Departure, delivery_day: i64) -> Ride {
         let Spot { state, overlay, node, site } = *spot;
         let days = |days: i64| u32::try_from(days).unwrap_or(0);
-        let late_days = self.deliver_by.map_or(0, |by| days(delivery_day - by));
+        let after = |latest: Option<i64>, day: i64| latest.map_or(0, |latest| days(day - latest));
+        let late_days = after(self.deliver_by, delivery_day).max(after(self.ship_by, leaves.day));
         let late_day = self.profile.map_or(minor(LATE_DAY_MINOR), |profile| minor(profile.data.late_day_minor));
         let today = self.terms.today(site, self.now_ms);
         let mut rating = late_day * Cost::from(late_days)

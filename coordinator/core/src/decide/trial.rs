@@ -71,13 +71,14 @@ pub fn try_sourcing(
     Ok(TrySourcingResponse { today: Some(today), tried: Some(tried), changed_orders: changed })
 }
 
-/// The order with its latest date as many days ahead as it was when it was committed.
+/// The order with its latest dates as many days ahead as they were when it was committed.
 fn as_if_now(state: &State, order: Order, committed_ms: i64) -> Order {
     let Some(delivery) = &order.delivery else { return order };
-    let Ok(by) = BusinessDate::parse(&delivery.deliver_by) else { return order };
     let since = state.log_time().date().days() - stockmesh_types::LogTime(committed_ms).date().days();
-    let deliver_by = BusinessDate::from_days(by.days() + since).to_string();
-    Order { delivery: Some(DeliveryTerms { deliver_by, ..delivery.clone() }), ..order }
+    let [deliver_by, ship_by] = [&delivery.deliver_by, &delivery.ship_by].map(|day| {
+        BusinessDate::parse(day).map(|day| BusinessDate::from_days(day.days() + since).to_string()).unwrap_or_default()
+    });
+    Order { delivery: Some(DeliveryTerms { deliver_by, ship_by, ..delivery.clone() }), ..order }
 }
 
 /// Sources an order and adds the outcome to the totals; returns nodes with their units.

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::coordinator::v1::{Expectation, Supply};
 use stockmesh_proto::feed::v1::InboundClaimed;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -144,7 +145,8 @@ fn take(fetched: &mut BTreeMap<u32, Quantity>, node: u32, units: Quantity) -> Qu
 impl Tx<'_> {
     /// Sets the units of a document's line that are still to arrive; 0 removes the line. [`Tx::refresh_claims`] updates the claims later.
     pub(crate) fn set_supply(&mut self, at: SupplyKey, node: u32, transfer: bool, remaining: Quantity) {
-        self.state.supply.set_supply(at, node, transfer, remaining);
+        let is_for_orders = self.state.nodes[node].fixed.kind != NodeKind::MarketplaceWarehouse;
+        self.state.supply.set_supply(at, node, transfer, if is_for_orders { remaining } else { 0 });
         self.touch_claims(at.0);
     }
 

@@ -85,6 +85,24 @@ fn open_exceptions(world: &World) -> Vec<(String, String)> {
 }
 
 #[test]
+fn no_order_waits_for_goods_that_go_to_a_marketplace() {
+    let marketplace = api::Node { kind: wire::NodeKind::MarketplaceWarehouse.into(), ..super::world::node(1) };
+    let register = || Kind::RegisterNode(log::RegisterNode { node: Some(marketplace.clone()) });
+    assert_eq!(World::of_level(5, 1, 1).write(register()).unwrap_err().reason, Reason::FeatureLevelTooLow);
+    let mut world = World::with(1, 1);
+    world.write(register()).unwrap();
+    world.write(Kind::RangeItems(log::RangeItems { node: "n1".into(), items: vec!["A".into()] })).unwrap();
+    assert!(world.sent("node/n1").iter().any(|fact| matches!(fact, Fact::ItemRanged(item) if item.never_promised)));
+    world.place(&order("o1", Backorder, &[("A", 4)])).unwrap();
+    world.write(create(purchase("soon", "n1", 5, &[line(1, "A", 6)]))).unwrap();
+    world.write(create(purchase("late", "n0", 20, &[line(1, "A", 10)]))).unwrap();
+    assert_eq!((expected(&world, "o1"), claimed(&world, "soon")), (vec![(4, day(20), "po/late".into())], vec![0]));
+    let delivery = Some(wire::DeliveryTerms { pickup_node: "n1".into(), ..Default::default() });
+    let pickup = wire::Order { delivery, ..order("o2", Backorder, &[("A", 1)]) };
+    assert_eq!(world.place(&pickup).unwrap_err().reason, Reason::NoPickup);
+}
+
+#[test]
 fn the_queue_claims_the_earliest_supply_first_and_the_node_is_told() {
     let mut world = World::with(1, 2);
     world.place(&order("o1", Backorder, &[("A", 4)])).unwrap();

@@ -65,12 +65,14 @@ pub fn order(order: &wire::Order) -> Result<(), Reject> {
 }
 
 fn check_delivery(delivery: &wire::DeliveryTerms) -> Result<(), Reject> {
-    let wire::DeliveryTerms { service, deliver_by, pickup_node } = delivery;
+    let wire::DeliveryTerms { service, deliver_by, pickup_node, ship_by } = delivery;
     if service.len() > 32 {
         return Err(Reject::new(Reason::TextTooLong, "service is longer than 32 characters").field("service"));
     }
-    if !deliver_by.is_empty() {
-        BusinessDate::parse(deliver_by).map_err(|reject| reject.field("deliver_by"))?;
+    for (day, field) in
+        [(deliver_by, "deliver_by"), (ship_by, "ship_by")].into_iter().filter(|(day, _)| !day.is_empty())
+    {
+        BusinessDate::parse(day).map_err(|reject| reject.field(field))?;
     }
     if !pickup_node.is_empty() {
         NodeId::new(pickup_node).map_err(|reject| reject.field("pickup_node"))?;

@@ -72,6 +72,7 @@ pub fn kind(kind: NodeKind) -> &'static str {
         NodeKind::DarkStore => "Dark store",
         NodeKind::ThirdPartyLogistics => "Logistics partner",
         NodeKind::DropShipSupplier => "Drop-ship supplier",
+        NodeKind::MarketplaceWarehouse => "Amazon's warehouses (FBA)",
     }
 }
 

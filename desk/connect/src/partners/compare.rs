@@ -14,8 +14,8 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Reason, Reject};
 
 use super::Partner;
-use super::site::Site;
 use super::tables::{orders, stock};
+use crate::site_client::Site;
 
 impl Partner {
     /// Compares the stock, if there is a report.

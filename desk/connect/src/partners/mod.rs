@@ -22,7 +22,6 @@ mod problems;
 mod send;
 mod settings;
 pub mod setup;
-mod site;
 pub(crate) mod stored;
 mod supervisor;
 mod suppliers;
@@ -30,7 +29,6 @@ mod tables;
 mod warehouse;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use desk_base::people::present;
 use desk_supply::purchases::documents::SupplierFolders;
@@ -48,7 +46,7 @@ use kit::{Capability, Desk};
 use stockmesh_proto::desk::v1::partner_service_server::PartnerServiceServer;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
-use stockmesh_service::{Cluster, Dialer, MAX_MESSAGE_BYTES};
+use stockmesh_service::{Cluster, MAX_MESSAGE_BYTES};
 use stockmesh_types::{Principal, Reason, Reject};
 use tonic::service::RoutesBuilder;
 
@@ -62,8 +60,6 @@ pub(crate) use settings::{OrderFormat, PartnerSettings};
 
 /// Partners' exceptions are shown to anyone who may call this method.
 const LIST: &str = "stockmesh.desk.v1.PartnerService/ListPartnerFiles";
-/// How long a call to a node may take.
-const TIMEOUT: Duration = Duration::from_secs(10);
 /// Refusal reason for an unusable folder.
 const SILENT: Reason = Reason::PartnerSilent;
 
@@ -99,9 +95,7 @@ impl Partner {
     }
 
     fn new(desk: &Arc<Desk>, name: &str, settings: Settings) -> Self {
-        let dial = |warehouse: &Warehouse| {
-            Cluster::new(Dialer::new(desk.security.clone()), warehouse.address.clone(), TIMEOUT)
-        };
+        let dial = |warehouse: &Warehouse| crate::site_client::dial(desk, warehouse.address.clone());
         Self {
             name: name.to_owned(),
             node: settings.warehouse.as_ref().map(dial),

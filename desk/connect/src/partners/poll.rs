@@ -23,10 +23,10 @@ use tokio::time::Instant;
 use super::folder::{FolderError, MAX_BYTES, Visit, visit};
 use super::outcome::Booked;
 use super::send::Settling;
-use super::site::is_later;
 use super::tables::files::{self, File, FoundFile, State};
 use super::tables::looked;
 use super::{Partner, documents, silent, warehouse};
+use crate::site_client::is_later;
 
 /// Maximum files booked per poll.
 const MOST: usize = 100;

@@ -20,9 +20,9 @@ use stockmesh_types::Reject;
 use super::Partner;
 use super::folder::Visit;
 use super::settings::Warehouse;
-use super::site::Site;
 use super::tables::draw_control;
 use super::tables::orders::{self, Order, State};
+use crate::site_client::Site;
 
 /// Maximum shipping orders written per poll.
 const MOST: usize = 200;

@@ -6,7 +6,6 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use desk_base::launcher;
 use kit::Desk;
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError, columns, from_row, params, to_json};
@@ -251,11 +250,10 @@ impl Account {
             (settings.folder, settings.out) = (folder, Some(out));
         }
         if let Some(warehouse) = settings.warehouse.as_mut().filter(|_| self.details.node_address.is_empty()) {
-            let sites = launcher::business(desk).await?.unwrap_or_default().sites;
-            let site = sites.into_iter().find(|site| site.node == warehouse.node && !site.node_address.is_empty());
+            let address = crate::site_client::local_address(desk, &warehouse.node).await?;
             let why = "enter the address of the site's service: it does not run on this machine";
-            let site = site.ok_or_else(|| Reject::new(Reason::MissingField, why).field("node_address"))?;
-            warehouse.address = vec![site.node_address];
+            warehouse.address =
+                vec![address.ok_or_else(|| Reject::new(Reason::MissingField, why).field("node_address"))?];
         }
         Ok(settings)
     }

@@ -18,11 +18,11 @@ use super::Partner;
 use super::documents::kept;
 use super::outcome::{Booked, keep_lines};
 use super::settings::{Kind, Warehouse};
-use super::site::{Site, is_later};
 use super::tables::files::{BESIDE, Fate, File, Line, State, booked, put_line};
 use super::tables::orders::{self, State as OrderState};
-use super::tables::steps::{self, Outcome, StepRow, renewed};
+use super::tables::steps::{self, Outcome, StepRow};
 use super::tables::stock;
+use crate::site_client::{Site, is_later, renewed};
 
 /// One document with its context.
 struct Part<'a> {

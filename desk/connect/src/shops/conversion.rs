@@ -80,6 +80,9 @@ fn add_terms(order: &mut wire::Order, terms: &MarketplaceOrder, recipient: &Pers
     if let Some(day) = terms.deliver_by {
         order.delivery.get_or_insert_default().deliver_by = day.to_string();
     }
+    if let Some(day) = terms.ship_by {
+        order.delivery.get_or_insert_default().ship_by = day.to_string();
+    }
     let are_charges_remitted = terms.remitted.len() == order.lines.len();
     let lines = order.lines.iter_mut().enumerate().filter(|(at, _)| terms.remitted.contains(at));
     let charges = order.charges.iter_mut().filter(|_| are_charges_remitted).map(|charge| &mut charge.price);

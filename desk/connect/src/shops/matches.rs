@@ -58,7 +58,7 @@ pub struct Variant {
     pub tracked: bool,
     /// The shop sells it without stock.
     pub oversells: bool,
-    /// It sells other stock than the network's, so it matches no item.
+    /// It sells other stock than the network's, so it gets no item's stock.
     pub is_left_alone: bool,
     /// Set by [`put`]; empty: none matches.
     pub item: String,
@@ -178,11 +178,16 @@ impl Matches {
 
     /// The item of an order's line: that of its variant, or else of its SKU.
     pub async fn item_of(&self, variant_id: &str, sku: &str) -> Result<String, ShopError> {
-        let sql = "SELECT item FROM shop_variant WHERE shop = ?1 AND variant_id = ?2 AND item != ''";
+        let sql = "SELECT * FROM shop_variant WHERE shop = ?1 AND variant_id = ?2";
         let (id, sku) = (variant_id.to_owned(), sku.trim().to_owned());
         let read = move |connection: &Connection, shop: &str| -> Result<String, StoreError> {
-            let item: Option<String> = connection.optional(sql, params![shop, id])?;
-            item.map_or_else(|| catalog::item_of_sku(connection, &sku), Ok)
+            let variant: Variant = connection.optional(sql, params![shop, id])?.unwrap_or_default();
+            let item = if variant.is_left_alone {
+                find(connection, shop, &Variant { sku: sku.clone(), is_left_alone: false, ..variant })?.0
+            } else {
+                variant.item
+            };
+            if item.is_empty() { catalog::item_of_sku(connection, &sku) } else { Ok(item) }
         };
         self.read(read).await
     }

@@ -20,6 +20,7 @@ pub(crate) mod matches;
 mod orders;
 mod poll;
 pub(crate) mod port;
+mod settled_refunds;
 pub mod settlements;
 pub mod setup;
 pub(crate) mod stock;
@@ -27,6 +28,7 @@ pub(crate) mod stored;
 pub(crate) mod supervisor;
 #[cfg(test)]
 mod tests;
+mod warehouse;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -44,11 +46,11 @@ use kit::web::{Filling, Slot};
 use kit::{Capability, Desk, StartError, TypeMap};
 use maud::html;
 use stockmesh_proto::desk::v1::shop_service_server::ShopServiceServer;
-use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
+use stockmesh_service::{Caller, Cluster};
 use stockmesh_types::{Principal, PrincipalKind, Role, RoleGrant};
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 use tonic::service::RoutesBuilder;
 
 use port::{CatalogSettings, Listing, Settings, Shop, ShopError};
@@ -72,6 +74,8 @@ pub struct ShopConnection {
     holds: Mutex<stock::Holds>,
     /// Whether the shop answers. Checks of its orders wait while it does not.
     online: watch::Sender<bool>,
+    /// The node of a marketplace's own warehouses.
+    warehouse: OnceCell<Cluster>,
 }
 
 fn credentials(shop: &str) -> Credentials {
@@ -92,6 +96,7 @@ impl ShopConnection {
             touched: Mutex::default(),
             holds: Mutex::default(),
             online: watch::Sender::new(false),
+            warehouse: OnceCell::new(),
         }
     }
 

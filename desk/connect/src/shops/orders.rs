@@ -33,7 +33,7 @@ use stockmesh_types::{Backoff, Reason, Reject, Terms};
 use tonic::Status;
 
 use super::port::{Kind, Placed, Settings, ShopError, State};
-use super::{ShopConnection, conversion, edits, marketplace, stock};
+use super::{ShopConnection, conversion, edits, marketplace, settled_refunds, stock, warehouse};
 
 /// Orders of one shop that are checked at a time.
 const AT_ONCE: usize = 8;
@@ -188,6 +188,13 @@ pub(super) async fn keep(desk: &Desk, order: &ShopOrderRow) -> Result<(), Reject
     desk.writer.run(move |connection| Ok(tables::update(connection, &order)?)).await
 }
 
+/// An order as its shop has it.
+async fn read(desk: &Desk, link: &ShopConnection, id: &str) -> Result<Option<(Placed, InShop)>, Failure> {
+    let Some((placed, mut shop)) = link.shop.order(id).await? else { return Ok(None) };
+    settled_refunds::add_to(desk, link, id, &mut shop).await?;
+    Ok(Some((placed, shop)))
+}
+
 /// Takes steps until the shop and the network agree. Returns the time of the next check; `None`: the shop has no such order.
 async fn steps(desk: &Arc<Desk>, link: &ShopConnection, order: &mut ShopOrderRow) -> Result<Option<i64>, Failure> {
     let mut told = None;
@@ -195,12 +202,15 @@ async fn steps(desk: &Arc<Desk>, link: &ShopConnection, order: &mut ShopOrderRow
         if order.state == tables::State::Taken && !is_told(desk, order).await? {
             return Ok(Some(now_ms() + SOON_MS));
         }
-        let Some((placed, shop)) = link.shop.order(&order.id).await? else {
+        let Some((placed, shop)) = read(desk, link, &order.id).await? else {
             if order.state == tables::State::Taken {
                 return Err(Failure::Order("the shop has no such order any more".to_owned()));
             }
             return Ok(None);
         };
+        if let Some(terms) = placed.marketplace.as_ref().filter(|terms| terms.is_from_its_warehouse) {
+            return warehouse::sales::check(desk, link, order, &placed, terms).await.map(|()| Some(NEVER));
+        }
         stock::note_order(desk, link, &order.lines, &placed, &shop).await?;
         for id in placed.exchanges.clone() {
             let name = link.name.clone();
@@ -399,7 +409,7 @@ async fn step(
     let Plan { mut next, unbooked, goes_elsewhere } = desk.readers.read(read).await?;
     // Such an order may take several requests to read, and a change between them can look like missing or added units.
     let is_final = shop.details.is_some() && matches!(next, Next::Cancel(_) | Next::Add(..));
-    if is_final && link.shop.order(&order.id).await?.is_none_or(|(_, again)| again != *shop) {
+    if is_final && self::read(desk, link, &order.id).await?.is_none_or(|(_, again)| again != *shop) {
         return Ok(None);
     }
     // Both sides have the same lines, including any that were added.

@@ -28,7 +28,7 @@ use super::marketplace::plain_story;
 use super::port::ShopError;
 use super::port::amazon::AmazonConfig;
 use super::port::marketplace::{Marketplace, Settlement};
-use super::{ShopConnection, stored, supervisor};
+use super::{ShopConnection, settled_refunds, stored, supervisor, warehouse};
 
 const MIGRATION: &str = "
 CREATE TABLE shop_settlement (
@@ -44,6 +44,8 @@ CREATE TABLE shop_settlement (
 ";
 
 const INTERVAL: Duration = Duration::from_secs(2);
+/// Comparisons of a settlement that differs, before it is booked with its differences.
+const LOOKS: u32 = 5;
 /// Longest pause after the marketplace or finance did not answer.
 const RETRY: Duration = Duration::from_secs(5 * 60);
 
@@ -82,7 +84,7 @@ fn problems(connection: &Connection) -> Result<Vec<Problem>, StoreError> {
     Ok(found)
 }
 
-/// Also owns the table `[amazon]` of the settings file.
+/// Also owns the counts of marketplaces' warehouses, and the table `[amazon]` of the settings file.
 pub struct Settlements;
 
 impl Capability for Settlements {
@@ -91,7 +93,7 @@ impl Capability for Settlements {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[MIGRATION]
+        &[MIGRATION, warehouse::MIGRATION, settled_refunds::MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {
@@ -105,16 +107,21 @@ impl Capability for Settlements {
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
         supervisor::for_each(desk, "settlements of stored shops", |desk, link| {
             let is_wanted = link.shop.marketplace().is_some_and(|of| !of.settings().settlement_entity.is_empty());
-            let fetcher = Fetcher { desk: Arc::clone(desk), link: Arc::clone(link), due: Instant::now() };
+            let fetcher = Fetcher {
+                desk: Arc::clone(desk),
+                link: Arc::clone(link),
+                due: Instant::now(),
+                waiting: BTreeMap::new(),
+            };
             let name = format!("settlements of shop {}", link.name);
-            Vec::from_iter(
-                is_wanted.then(|| Task::periodic(name, INTERVAL, fetcher, |fetcher| Box::pin(fetcher.step()))),
-            )
+            let fetches =
+                is_wanted.then(|| Task::periodic(name, INTERVAL, fetcher, |fetcher| Box::pin(fetcher.step())));
+            fetches.into_iter().chain(warehouse::counts::task(desk, link)).collect()
         })
     }
 
     fn problems(&self, _: &Desk) -> Vec<Source> {
-        vec![Source::deliveries(problems)]
+        vec![Source::deliveries(problems), Source::deliveries(warehouse::problems)]
     }
 }
 
@@ -132,19 +139,29 @@ fn fees_by_day(connection: &Connection, locale: &Locale, payout: &Payout) -> Res
     Ok(days)
 }
 
+enum Progress {
+    Done,
+    /// A settlement differs from the books, whose latest sales and refunds may be on their way.
+    Waiting,
+}
+
 struct Fetcher {
     desk: Arc<Desk>,
     link: Arc<ShopConnection>,
     due: Instant,
+    /// When each settlement was first compared with the books.
+    waiting: BTreeMap<String, Instant>,
 }
 
 impl Fetcher {
     async fn step(&mut self) -> Result<Pace, Cause> {
-        let Some(marketplace) = self.link.shop.marketplace().filter(|_| Instant::now() >= self.due) else {
+        let link = Arc::clone(&self.link);
+        let Some(marketplace) = link.shop.marketplace().filter(|_| Instant::now() >= self.due) else {
             return Ok(Pace::Interval);
         };
         let (trouble, pause) = match self.fetch(marketplace).await {
-            Ok(()) => (String::new(), marketplace.settlement_pause()),
+            Ok(Progress::Done) => (String::new(), marketplace.settlement_pause()),
+            Ok(Progress::Waiting) => (String::new(), marketplace.lag() / LOOKS),
             Err(ShopError::Refused(why)) => (why, marketplace.settlement_pause()),
             Err(ShopError::Silent(why)) => (why, marketplace.settlement_pause().min(RETRY)),
         };
@@ -164,21 +181,23 @@ impl Fetcher {
         self.desk.writer.run(write).await
     }
 
-    async fn fetch(&self, marketplace: &dyn Marketplace) -> Result<(), ShopError> {
+    async fn fetch(&mut self, marketplace: &dyn Marketplace) -> Result<Progress, ShopError> {
         let (shop, sql) = (self.link.name.clone(), "SELECT id FROM shop_settlement WHERE shop = ?1 AND trouble = ''");
         let booked = self.desk.readers.read(move |connection| Ok(connection.all(sql, params![shop])?)).await;
         let booked: Vec<String> = booked.map_err(|reject| ShopError::Silent(reject.message))?;
         // Earlier ones have none of the network's orders.
-        let is_new = |one: &Settlement| one.end_ms >= self.link.settings.started_ms && !booked.contains(&one.id);
+        let started_ms = self.link.settings.started_ms;
+        let is_new = |one: &Settlement| one.end_ms >= started_ms && !booked.contains(&one.id);
         for settlement in marketplace.settlements().await?.into_iter().filter(is_new) {
             let mut row = SettlementRow { id: settlement.id.clone(), end_ms: settlement.end_ms, ..Default::default() };
             match self.book(marketplace, &settlement, &mut row).await {
                 Err(ShopError::Refused(why)) => row.trouble = why,
-                outcome => outcome?,
+                Ok(Progress::Done) => {}
+                other => return other,
             }
             self.store(row).await.map_err(|reject| ShopError::Silent(reject.message))?;
         }
-        Ok(())
+        Ok(Progress::Done)
     }
 
     /// Finance, called by the shop as a clerk. A controller has allowed that in its settings.
@@ -193,27 +212,36 @@ impl Fetcher {
     }
 
     async fn book(
-        &self,
+        &mut self,
         marketplace: &dyn Marketplace,
         settlement: &Settlement,
         row: &mut SettlementRow,
-    ) -> Result<(), ShopError> {
+    ) -> Result<Progress, ShopError> {
         let bytes = marketplace.settlement_file(settlement).await?;
         let kept = Kept { order_prefix: self.link.settings.prefix(&self.link.name), ..Kept::default() };
-        let reading = tokio::task::spawn_blocking(move || understand(bytes, &kept, None));
+        let copy = bytes.clone();
+        let reading = tokio::task::spawn_blocking(move || understand(copy, &kept, None));
         let mut file = match reading.await.map_err(ShopError::silent)? {
             Ok(file) => file,
-            Err(faults) if payouts::is_empty(&faults) => return Ok(()),
+            Err(faults) if payouts::is_empty(&faults) => return Ok(Progress::Done),
             Err(faults) => return Err(ShopError::Refused(faults.to_string())),
         };
         let Content::Payouts(read) = file.content.clone() else {
             return Err(ShopError::Refused(format!("its file has {}", file.format)));
         };
         let (settings, books) = (marketplace.settings(), self.books());
+        if let Some(payout) = read.first().filter(|_| !self.waiting.contains_key(&settlement.id)) {
+            let orders = marketplace.settled_orders(bytes, payout.currency)?;
+            settled_refunds::book(&self.desk, &self.link, &settlement.id, orders).await?;
+        }
         let (entity, bank) = (settings.settlement_entity.clone(), settings.settlement_bank.clone());
         let late = |failure: Failure| ShopError::Silent(format!("finance does not take it: {failure}"));
         let choices = Choices { entity, bank, ..Choices::default() };
         let mut payouts = look(&books, &choices, &Kept::default(), file.content).await.map_err(late)?;
+        let since = *self.waiting.entry(settlement.id.clone()).or_insert_with(Instant::now);
+        if payouts.iter().any(|payout| payout.differs) && since.elapsed() < marketplace.lag() {
+            return Ok(Progress::Waiting);
+        }
         hold_back(&mut payouts, &mut file.notes, |_| false);
         for payout in &mut payouts {
             (row.total_minor, row.currency) = (row.total_minor + payout.amount_minor, payout.currency.to_string());
@@ -222,7 +250,8 @@ impl Fetcher {
                 return Err(ShopError::Refused(format!("payout {}: {why}", payout.id)));
             }
         }
-        self.note_fees(read, choices.entity).await.map_err(|reject| ShopError::Silent(reject.message))
+        self.note_fees(read, choices.entity).await.map_err(|reject| ShopError::Silent(reject.message))?;
+        Ok(Progress::Done)
     }
 
     async fn note_fees(&self, payouts: Vec<Payout>, entity: String) -> Result<(), Reject> {

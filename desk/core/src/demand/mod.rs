@@ -113,7 +113,8 @@ pub fn cheaper_sites<'a>(nodes: &'a [Node], shipper: &Node, to: Option<&Place>) 
         (1_000 * (handling + parcel) + km * costs.parcel_per_kg_1000km_minor, !is_warehouse(node))
     };
     let shipped = rank(shipper);
-    let mut cheaper: Vec<&Node> = nodes.iter().filter(|node| rank(node) < shipped).collect();
+    let mut cheaper: Vec<&Node> =
+        nodes.iter().filter(|node| node.kind() != NodeKind::MarketplaceWarehouse && rank(node) < shipped).collect();
     cheaper.sort_by_key(|node| rank(node));
     cheaper
 }

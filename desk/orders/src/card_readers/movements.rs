@@ -83,7 +83,9 @@ pub(super) fn of_fact(fact: &Fact) -> Option<Cards<'_>> {
         }
         _ => return None,
     };
-    cards.parts.retain(|part| !part.reference.is_empty());
+    // A marketplace names its payment like the sale, and moves the money by itself.
+    let sale_id = if let Fact::CounterRefundPaid(paid) = fact { &paid.sale_id } else { cards.document };
+    cards.parts.retain(|part| !part.reference.is_empty() && part.reference != sale_id);
     (!cards.parts.is_empty()).then_some(cards)
 }
 

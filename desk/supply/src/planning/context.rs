@@ -31,6 +31,8 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// How a site is supplied.
 pub struct SiteTerms {
     pub is_warehouse: bool,
+    /// Its stock can't be moved to other sites.
+    pub is_of_marketplace: bool,
     /// The sites that may refill it, the nearest first.
     pub warehouses: Vec<String>,
     /// A planner chose the warehouse, so it stocks all that the site needs.
@@ -183,6 +185,7 @@ fn site_terms(node: &Node, nodes: &[Node], settings: &PlanSettings) -> SiteTerms
     let own = set_for(node).cloned().unwrap_or_default();
     SiteTerms {
         is_warehouse: is_warehouse(node),
+        is_of_marketplace: node.kind() == NodeKind::MarketplaceWarehouse,
         warehouses: warehouses.into_iter().map(|other| other.node.clone()).collect(),
         is_assigned: !buys(node),
         transfer_days: if own.transfer_days > 0 { own.transfer_days } else { settings.transfer_days },

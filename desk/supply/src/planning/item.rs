@@ -234,7 +234,10 @@ fn unit_cost(offer: &Offer) -> Option<i64> {
 pub fn plan(connection: &Connection, context: &PlanContext, demand: ItemDemand) -> Result<ItemPlan, StoreError> {
     let input = ItemInput::load(connection, context, demand)?.with_overrides(connection)?;
     let item = &input.item.id;
-    let Plan { mut proposals, mut risks } = stockmesh_replenishment::plan(&input.item, &input.settings);
+    let closed =
+        Vec::from_iter(context.sites.iter().filter(|(_, terms)| terms.is_of_marketplace).map(|(id, _)| id.as_str()));
+    let Plan { mut proposals, mut risks } =
+        stockmesh_replenishment::plan_without_senders(&input.item, &input.settings, &closed);
     let is_ending = "SELECT 1 FROM catalog_item WHERE item = ?1 AND (lifecycle <> 'active' OR status <> 'active')";
     if connection.exists(is_ending, params![item])? {
         proposals.retain(|proposal| matches!(proposal.source, Source::Warehouse(_) | Source::Surplus(_)));

@@ -21,10 +21,10 @@ use crate::records::{
     SaleMoney, Settlement, Stage, Supply, counter_key, passage_key, segments_of,
 };
 use crate::rules::{COUNTER_COST, COUNTER_REVENUE, Line, REFUND_PAID, VOID_REVENUE};
-use crate::settings::practice::RETURNS_BY_TERMS;
+use crate::settings::practice::{MARKETPLACE_SALES, RETURNS_BY_TERMS};
 use crate::tables::{Banking, Costs, Documents, Ledger, Pools, Posted, Sales, Suspense, Trails};
 
-/// Channel of every counter sale.
+/// Channel of a counter sale, unless a marketplace made it.
 const CHANNEL: &str = "store";
 
 pub(super) fn sold_at_counter<B: Banking + Documents + Ledger + Pools + Sales + Suspense + Trails>(
@@ -63,13 +63,15 @@ pub(super) fn sold_at_counter<B: Banking + Documents + Ledger + Pools + Sales + 
     };
     let lines = fact.lines.iter().enumerate().map(line).collect::<Result<Vec<_>, Reject>>()?;
 
-    let about = format!("counter sale {id} at {node}");
+    let named = fact.details.as_ref().map(|details| details.channel.as_str()).filter(|channel| !channel.is_empty());
+    let channel = named.filter(|_| books.settings().practice >= MARKETPLACE_SALES).unwrap_or(CHANNEL);
+    let about = format!("{}sale {id} at {node}", if channel == CHANNEL { "counter " } else { "" });
     let revenue: Vec<_> = lines
         .iter()
         .map(|line| Line {
             node: Some(&node),
             item: Some(&line.stock_key.item),
-            channel: CHANNEL,
+            channel,
             order_id: id.as_str(),
             settlement: if split.is_some() { Role::TillClearing } else { settlement.role() },
             price: line.price.clone(),
@@ -92,15 +94,15 @@ pub(super) fn sold_at_counter<B: Banking + Documents + Ledger + Pools + Sales + 
         })
         .collect();
     let expense = Expense::CostOfGoodsSold;
-    let cost = Leave { rule: &COUNTER_COST, expense, channel: CHANNEL, lane: "", about: &about };
+    let cost = Leave { rule: &COUNTER_COST, expense, channel, lane: "", about: &about };
     take_out(books, &cost, &node, &record.entity, id.as_str(), &leaving, &stamp)?;
 
     let prices: Vec<_> = lines.iter().map(|line| line.price.clone()).collect();
     let (entity, order_id) = (&record.entity, id.as_str());
-    let sold = Sold { entity, node: &node, channel: CHANNEL, order_id, currency, about: &about };
+    let sold = Sold { entity, node: &node, channel, order_id, currency, about: &about };
     expect_returns(books, &sold, &prices, leaving.into_iter().map(|leaving| leaving.id), &stamp)?;
 
-    let channel = CHANNEL.to_owned();
+    let channel = channel.to_owned();
     let (entity, customer, charges) = (record.entity, String::new(), Vec::new());
     let sale = Sale {
         entity,
@@ -156,7 +158,8 @@ pub(super) fn sale_voided<B: Banking + Costs + Documents + Sales>(
             }
             lines.push((*number, line));
         }
-        let of = (&node, sale_id.as_str(), if split.is_some() { Role::TillClearing } else { sale.settlement.role() });
+        let settlement = if split.is_some() { Role::TillClearing } else { sale.settlement.role() };
+        let of = (&node, sale_id.as_str(), sale.channel.as_str(), settlement);
         let revenue = lines_of(&lines, of, |line| line.price.part(line.returned, line.quantity, line.quantity));
         books.enter(&VOID_REVENUE, &sale.entity, sale.currency, &stamp, &about, &revenue)?;
         // Units that came back elsewhere are credited: the till paid for them as well.
@@ -172,7 +175,7 @@ pub(super) fn sale_voided<B: Banking + Costs + Documents + Sales>(
         let first = lines.iter().find(|(_, line)| line.returned > 0);
         twice = first.map(|(number, line)| came_back(*number, line, &about));
         for ((number, mut line), passage) in lines.into_iter().zip(&passages) {
-            take_back(books, passage, &node, &record, sale_id.as_str(), &line, &stamp)?;
+            take_back(books, passage, &node, &record, (sale_id.as_str(), &sale.channel), &line, &stamp)?;
             line.take_back_all();
             books.put_sale_line(key.clone(), number, line);
         }
@@ -194,7 +197,7 @@ fn take_back<B: Costs>(
     id: &PassageId,
     node: &NodeId,
     record: &Node,
-    sale_id: &str,
+    (sale_id, channel): (&str, &str),
     line: &SaleLine,
     stamp: &Stamp,
 ) -> Posted<(), B> {
@@ -206,7 +209,7 @@ fn take_back<B: Costs>(
     books.count_consigned(&record.entity, &supplier, cell.item(), (day, -line.quantity))?;
     let parts = vec![PassagePart::new(line.stock_key.clone(), (0, line.quantity), Some(layer))];
     let passage = Passage {
-        channel: CHANNEL.to_owned(),
+        channel: channel.to_owned(),
         order_id: sale_id.to_owned(),
         segments: segments_of(&line.supplies, 0, line.quantity),
         ..Passage::new(PassageKind::Void, (node, &record.entity), line.quantity, parts)
@@ -222,13 +225,13 @@ fn came_back(number: u32, line: &SaleLine, about: &str) -> String {
 /// Lines of an entry about a till document, each with a part of its price.
 fn lines_of<'a>(
     lines: &'a [(u32, SaleLine)],
-    (node, order_id, settlement): (&'a NodeId, &'a str, Role),
+    (node, order_id, channel, settlement): (&'a NodeId, &'a str, &'a str, Role),
     price: impl Fn(&SaleLine) -> Price,
 ) -> Vec<Line<'a>> {
     let line = |(_, line): &'a (u32, SaleLine)| Line {
         node: Some(node),
         item: Some(&line.stock_key.item),
-        channel: CHANNEL,
+        channel,
         order_id,
         settlement,
         price: price(line),

@@ -69,6 +69,23 @@ fn a_payout_clears_a_readers_payment_and_its_refund_by_their_reference() {
 }
 
 #[test]
+fn a_marketplaces_sale_has_its_channel_and_its_settlement_clears_it() {
+    let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
+    let tenders = vec![TenderPart { reference: "C1".into(), ..TenderPart::new(TenderKind::Card, 1_200) }];
+    let details = Some(SaleDetails { tenders, channel: "amazon".into(), ..SaleDetails::default() });
+    let posted =
+        ledger.send(STORE, Fact::SoldAtCounter(SoldAtCounter { details, tender: Tender::Card.into(), ..split(700) }));
+    assert!(posted.iter().any(|line| line.trim() == "Income:Sales:Amazon -1000"), "{posted:?}");
+    desk.take(
+        &mut ledger,
+        "ann",
+        Document::PayoutReceived(paid_out("P1", vec![paid_line(PayoutLineKind::Sale, "C1", 1_200, 0)])),
+    );
+    let balances = format!("{:?}", ledger.balances());
+    assert!(!balances.contains("Clearing") && !balances.contains("Differences"), "{balances}");
+}
+
+#[test]
 fn tenders_that_the_books_cannot_post_wait_in_suspense() {
     for (practice, gift_minor, reason) in
         [(practice::PRESENT, 699, "TENDERS_DIFFER"), (practice::SPLIT_TENDERS - 1, 700, "UNSPECIFIED_ENUM")]

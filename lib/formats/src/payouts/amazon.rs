@@ -144,3 +144,35 @@ pub(super) fn read(table: &Table, kept: &Kept, _: Option<Currency>) -> Result<Un
     }
     payouts.finish("settlement of Amazon", table)
 }
+
+/// An order in a marketplace's settlement.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SettledOrder {
+    /// The marketplace shipped it from its own warehouses.
+    pub is_from_its_warehouse: bool,
+    /// Paid back to the buyer, minor units, by the marketplace's id of the order's line. Charges of an order that the seller shipped have the empty id.
+    pub refunds: BTreeMap<String, i64>,
+}
+
+/// The orders of Amazon's settlement, by their ids. A payout merges their lines, but a refund's tax depends on its line.
+///
+/// # Errors
+/// The file is no such settlement.
+pub fn amazon_orders(bytes: Vec<u8>, currency: Currency) -> Result<BTreeMap<String, SettledOrder>, Faults> {
+    let table = Columns { optional: &["fulfillment-id", "order-item-code"], ..COLUMNS }.pick(bytes)?;
+    let mut orders: BTreeMap<String, SettledOrder> = BTreeMap::new();
+    table.rows(|row| {
+        let kind = row.text("transaction-type");
+        let Some(id) = row.code("order-id").filter(|_| matches!(kind.as_str(), "Order" | "Refund")) else { return };
+        let order = orders.entry(id).or_default();
+        order.is_from_its_warehouse |= row.text("fulfillment-id") == "AFN";
+        let description = row.text("amount-description");
+        if kind == "Refund" && !is_fee(&row.text("amount-type"), &description) {
+            let is_charge =
+                !order.is_from_its_warehouse && ["Shipping", "GiftWrap"].iter().any(|word| description.contains(word));
+            let line = if is_charge { String::new() } else { row.text("order-item-code") };
+            *order.refunds.entry(line).or_default() -= row.must("amount", row.amount("amount", currency));
+        }
+    })?;
+    Ok(orders)
+}

@@ -21,6 +21,7 @@ use stockmesh_types::{BusinessDate, Currency, OrderId};
 use crate::amount::shown;
 use crate::kept::Kept;
 use crate::{Content, Understood};
+pub use amazon::{SettledOrder, amazon_orders};
 pub use edges::take_incomplete;
 use edges::{Edge, Span};
 pub(crate) use test_mode::refuse_tests;

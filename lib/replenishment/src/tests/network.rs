@@ -34,6 +34,13 @@ fn a_short_warehouse_evens_out_days_of_cover_and_serves_backorders_first() {
 }
 
 #[test]
+fn the_surplus_of_a_site_that_sends_nothing_is_bought_again() {
+    let item = item([site("dc", 2.0, 4), site("north", 1.0, 100)]);
+    let [bought] = crate::plan_without_senders(&item, &SETTINGS, &["north"]).proposals.try_into().unwrap();
+    assert!(matches!(bought.source, Source::Supplier { .. }) && bought.notes.is_empty(), "{bought:?}");
+}
+
+#[test]
 fn surplus_moves_before_anything_is_bought() {
     let moved = only(&item([site("dc", 2.0, 4), site("north", 1.0, 100)]));
     assert_eq!((moved.source, moved.units, moved.arrives), (Source::Surplus("north".into()), 18, TODAY + 2));

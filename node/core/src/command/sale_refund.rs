@@ -255,6 +255,10 @@ fn judged(draft: &mut Draft<'_>, refund: &SaleRefund) -> Result<(i64, i64), Reje
     if sale.voided {
         return Err(Reject::new(Reason::SaleIsVoided, format!("sale {sale_id} is voided: its goods never left")));
     }
+    if sale.is_of_marketplace() && refund.step() == SaleRefundStep::Asked {
+        let message = format!("{sale_id} was bought from a marketplace: the customer returns it there");
+        return Err(Reject::new(Reason::UnknownSale, message));
+    }
     let outcome = sale.take_step(refund)?;
     draft.put_document(DocumentKind::Sale, &sale_id, Document::Sale(sale));
     Ok(outcome)

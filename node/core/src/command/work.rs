@@ -119,6 +119,7 @@ impl Work {
                     attributes: ranged.attributes.clone(),
                     version: ranged.version,
                     sold_at_counter: ranged.sold_at_counter,
+                    never_promised: ranged.never_promised,
                     local_codes: Vec::new(),
                 },
             }),

@@ -104,6 +104,7 @@ impl SaleDocument {
     /// Forgets a refund that another node abandoned. Its goods may be returned again.
     pub fn give_up(&mut self, refund: &SaleRefund) {
         let Some(at) = self.place_of(refund) else { return };
+        let before_minor = self.refundable_minor();
         let RefundElsewhere { units, minor, tenders, .. } = self.elsewhere.remove(at);
         self.refunded_minor -= minor;
         self.release(&tenders);
@@ -116,6 +117,7 @@ impl SaleDocument {
             }
         }
         self.returned = self.lines.iter().any(|line| line.returned > 0);
+        self.carried_minor += self.refundable_minor() - before_minor;
     }
 
     /// Records a refund that another node paid, with or without an answer. Returns the amount overpaid, for the goods or else in a
@@ -201,6 +203,15 @@ mod tests {
         assert_eq!(after, before);
         after.give_up(&refund("r-1", 2, 0));
         assert_eq!(after, sale());
+    }
+
+    #[test]
+    fn the_dearest_mug_is_still_paid_for_if_its_refund_was_given_up_after_another() {
+        let mut sale = sale();
+        assert_eq!(["r-1", "r-2"].map(|id| sale.grant(&refund(id, 1, 0))), [Ok(1_200), Ok(1_000)]);
+        sale.give_up(&refund("r-1", 1, 0));
+        assert_eq!(sale.refundable_minor(), 0);
+        assert_eq!(sale.grant(&refund("r-3", 2, 0)), Ok(2_200));
     }
 
     #[test]

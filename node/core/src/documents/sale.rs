@@ -62,6 +62,10 @@ pub struct SaleDocument {
     /// Time of the sale, milliseconds since 1970-01-01T00:00:00Z.
     #[prost(int64, tag = "13")]
     pub sold_time_ms: i64,
+    /// Due with the next return, minor units; negative: paid ahead. Units of a line differ by rounding, and a refund that was
+    /// given up has shifted the prices of those that came back meanwhile.
+    #[prost(int64, tag = "14")]
+    pub carried_minor: i64,
 }
 
 /// A line of a sale.
@@ -212,6 +216,12 @@ impl SaleDocument {
             .collect()
     }
 
+    /// A marketplace sold and shipped the goods, and decides their refunds.
+    #[must_use]
+    pub fn is_of_marketplace(&self) -> bool {
+        self.details.as_ref().is_some_and(|details| !details.channel.is_empty())
+    }
+
     /// Its lines are known.
     #[must_use]
     pub fn is_known(&self) -> bool {
@@ -223,6 +233,7 @@ impl SaleDocument {
     /// # Errors
     /// [`Reason::ExceedsReturnable`].
     pub fn take_back(&mut self, stock_key: &StockKey, line: u32, quantity: Quantity) -> Result<(), Reject> {
+        let before_minor = self.refundable_minor();
         let lines = self.dearest_first(&Some(stock_key.into()), line);
         let sold: Quantity = lines.iter().map(|line| line.quantity).sum();
         let back: Quantity = lines.iter().map(|line| line.returned).sum();
@@ -238,6 +249,7 @@ impl SaleDocument {
             left -= here;
         }
         self.returned = true;
+        self.carried_minor = (self.refundable_minor() + self.carried_minor - before_minor).min(0);
         Ok(())
     }
 
@@ -330,7 +342,7 @@ impl SaleDocument {
     #[must_use]
     pub fn refundable_minor(&self) -> i64 {
         let paid = self.lines.iter().fold(0_i64, |sum, line| sum.saturating_add(line.returned_minor()));
-        paid.saturating_sub(self.refunded_minor)
+        paid.saturating_sub(self.refunded_minor).saturating_sub(self.carried_minor)
     }
 }
 

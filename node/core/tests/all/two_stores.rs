@@ -277,6 +277,59 @@ fn money_that_another_store_has_asked_for_is_not_paid_out_here_meanwhile() {
 }
 
 #[test]
+fn a_return_that_is_given_up_neither_costs_nor_gains_a_penny() {
+    for each_minor in [1, 1_025, 1_026, 1_027] {
+        let (mut stores, sold) = (Stores::new(), line(0, 4, each_minor, 7, ""));
+        let paid = paid_minor(&sold.price);
+        stores.sell(vec![sold], vec![part(Cash, "", paid)]);
+        stores.ask_there((0, 0, 2), vec![part(Cash, "", 0)]);
+        assert_eq!(stores.return_here((0, 0, 1), Vec::new()), None);
+        stores.finish_there(false);
+        assert_eq!(stores.return_here((0, 0, 3), Vec::new()), None);
+        assert_eq!(stores.tally().refunded, [((Cash, String::new()), paid)].into());
+        stores.check_recovery();
+    }
+}
+
+#[test]
+fn a_marketplaces_site_grants_nothing_and_only_the_marketplace_refunds_its_sales() {
+    let mut stores = Stores { seller: TestNode::new(GrantPolicy::default()), ..Stores::new() };
+    let details = stockmesh_node_core::Item { weight_grams: 100, never_promised: true, ..Default::default() };
+    stores.seller.follow(Work::RangeItem { item: key("A").item, details }).unwrap();
+    stores.seller.receive("A", "A", 5);
+    assert_eq!(stores.seller.cell("A").granted, 0);
+    for channel in ["amazon", ""] {
+        let sale_id = doc(&format!("s-{}", stores.sales.len()));
+        let details = Some(SaleDetails {
+            tenders: vec![part(Card, "x", 900)],
+            channel: channel.into(),
+            ..SaleDetails::default()
+        });
+        let lines = vec![line(0, 1, 900, 0, "")];
+        let sale =
+            CounterSale { sale_id, currency: euro(), lines, tender: Tender::Card, sold_time_ms: Some(NOON), details };
+        stores.seller.ask(Command::Sell(Sell::plain(sale.clone()))).unwrap();
+        stores.sales.push(sale);
+    }
+    stores.ask_there((0, 0, 1), vec![part(Card, "x", 0)]);
+    assert_eq!(stores.finish_there(true), Some(Reason::UnknownSale));
+    let reported = [0, 1].map(|sale| {
+        let ReturnAtCounter { return_id: refund_id, sale_id, lines, terms, .. } =
+            stores.return_of((sale, 0, 1), "dc-1", Vec::new());
+        let (amount, terms) = (Money { currency: euro(), minor: 900 }, CounterTerms { has_happened: true, ..terms });
+        stores.seller.reason(Command::AllowAtCounter(AllowAtCounter {
+            refund_id,
+            sale_id,
+            lines,
+            amount,
+            tender: Tender::Split,
+            terms,
+        }))
+    });
+    assert_eq!(reported, [None, Some(Reason::InvalidValue)]);
+}
+
+#[test]
 fn a_store_whose_link_is_cut_keeps_its_own_limit_and_an_excess_is_reported_afterwards() {
     let mut stores = bundle_and_hat();
     stores.return_here((0, 0, 1), vec![part(Cash, "", 0)]);

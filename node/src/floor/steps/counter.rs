@@ -101,7 +101,12 @@ pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
     }
     .to_owned();
     let currency_code = floor.prices(&person.node).currency()?.to_string();
-    let details = Some(SaleDetails { tenders, gift_cards: tenders::loads(form)?, customer_id: entered.customer_id });
+    let details = Some(SaleDetails {
+        tenders,
+        gift_cards: tenders::loads(form)?,
+        customer_id: entered.customer_id,
+        ..SaleDetails::default()
+    });
     let excess = review.lacks_approval.then(|| {
         let (name, cut) = (person.name(), stockmesh_proto::convert::money_text(priced.cut_minor, &currency_code));
         format!("{name} took {cut} off, or typed a price, without a manager's approval")

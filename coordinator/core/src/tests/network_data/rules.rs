@@ -78,6 +78,25 @@ fn every_fence_is_named_with_its_nodes() {
 }
 
 #[test]
+fn the_latest_shipping_day_moves_an_order_to_a_dearer_site_that_meets_it() {
+    let mut data = data();
+    data.sites[0].preparation_days = 3;
+    data.channels.push(channel("web", &["n0", "n1"]));
+    let (world, asked) = (world(data), plain(&[("A", 1)]));
+    let shipped = |ship_by: String| {
+        let order = wire::Order { delivery: Some(DeliveryTerms { ship_by, ..Default::default() }), ..asked.clone() };
+        let [part] = quoted(&world.state, &order).chosen.try_into().unwrap();
+        (part.node, part.ship_date, part.late_days)
+    };
+    let (cheapest, slow_day, _) = shipped(String::new());
+    let day_before = BusinessDate::from_days(day(&slow_day) - 1).to_string();
+    let (node, ship_date, late_days) = shipped(day_before.clone());
+    assert_eq!((cheapest.as_str(), node.as_str(), late_days), ("n0", "n1", 0));
+    assert!(ship_date <= day_before, "{ship_date}");
+    assert_eq!(shipped(slow_day).0, "n0");
+}
+
+#[test]
 fn hazardous_goods_go_by_the_services_that_take_them() {
     let mut world = world(data());
     let attributes = Some(ItemAttributes { hazardous: true, ..ItemAttributes::default() });

@@ -55,7 +55,9 @@ impl Subject {
         let is_warehouse =
             if is_new { visitor.query.get("type") != "supplier" } else { !account.details.site.is_empty() };
         let choices = if is_warehouse {
-            let sites = desk.sites.all().into_iter().filter(|site| !site.is_retired && site.kind != NodeKind::Store);
+            let sites = desk.sites.all().into_iter().filter(|site| {
+                !site.is_retired && !matches!(site.kind, NodeKind::Store | NodeKind::MarketplaceWarehouse)
+            });
             sites.map(|site| (site.id, site.name)).collect()
         } else {
             desk.readers.read(|connection| Ok(suppliers::choices(connection)?)).await?

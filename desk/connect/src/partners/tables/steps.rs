@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::site_client::renewed;
 use kit::store::{Connection, StoreError, columns, damaged, decode, params};
 use prost::Message;
 use stockmesh_desk_core::partners::{Command, Step};
-use stockmesh_service::request::new_request_id;
 
 pub const MIGRATION: &str = "
 -- Documents of warehouses' files, as they are booked. The order in a file counts.
@@ -77,19 +77,6 @@ fn decoded(name: &str, bytes: &[u8]) -> Result<Command, StoreError> {
         "close" => decode(bytes).map(Command::Close),
         _ => Err(damaged("a partner's file has an unknown command")),
     }
-}
-
-/// The command as a new request.
-pub fn renewed(mut command: Command) -> Command {
-    let request_id = match &mut command {
-        Command::Ship(request) => &mut request.request_id,
-        Command::Short(request) => &mut request.request_id,
-        Command::Receive(request) => &mut request.request_id,
-        Command::ReceiveTransfer(request) => &mut request.request_id,
-        Command::Close(request) => &mut request.request_id,
-    };
-    *request_id = new_request_id();
-    command
 }
 
 fn lines_text(lines: &BTreeSet<u64>) -> String {

@@ -206,6 +206,7 @@ pub async fn run(client: &ServiceClient, name: &str, command: Command) -> Result
         }
         if let Some(chosen) = settings.marketplace.as_ref().filter(|_| before.platform == Kind::Amazon) {
             amazon::check_books(client, chosen, &before.saved.marketplace.unwrap_or_default()).await?;
+            amazon::check_warehouse(&client.desk, name, &chosen.warehouse_site).await?;
         }
         if settings.reserves_at_checkout && webhooks::base_url(&client.desk).is_none() {
             let why = "the shop can't reach Stockmesh, which has no public address with https: switch this off, or have whoever installed Stockmesh set one";

@@ -8,9 +8,10 @@ use kit::store::{Connection, StoreError, params};
 use kit::web::problem::for_people;
 use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
-use kit::web::{Editor, Field, card, row};
+use kit::web::{Editor, Field, KnownSite, card, row};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{MarketplaceSettings, OfferMatch, ShopifyLocation, ShopifySettings, ShopifyShop};
+use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
 
@@ -18,8 +19,8 @@ use super::actions::{invalid, is_controller};
 use super::forms::field_name;
 use crate::shops::marketplace::BUYER_DAYS;
 use crate::shops::port::amazon::{self, REGIONS, expiry_warning};
-use crate::shops::settlements;
-use crate::shops::stored::{Account, Phase, Secrets};
+use crate::shops::stored::{self, Account, Phase, Secrets};
+use crate::shops::{settlements, warehouse};
 
 const MAX_TOKEN: usize = 2_048;
 /// Amazon gives a secret 180 days. A later date would silence the warning.
@@ -49,6 +50,7 @@ const DAYS: Field = Field::number("buyer_days", "Erase buyers after delivery (da
     .path("marketplace.buyer_days")
     .hint("Amazon allows 30 at most. Its buyers get no mail and no invoice from Stockmesh.");
 const ENTITY: &str = "settlement_entity";
+const WAREHOUSE: &str = "warehouse_site";
 const BANK: Field = Field::text("settlement_bank", "Bank account")
     .optional()
     .path("marketplace.settlement_bank")
@@ -57,7 +59,7 @@ const BANK: Field = Field::text("settlement_bank", "Bank account")
 pub fn steps() -> Vec<Markup> {
     vec![
         html! { "In Seller Central, open " b { "Apps and Services, Develop Apps" } ", and register as a private developer." },
-        html! { "Ask for the roles " b { "Product Listing" } ", " b { "Inventory and Order Tracking" } ", " b { "Finance and Accounting" } " and " b { "Direct-to-Consumer Shipping" } ". Amazon reviews the last one. Without it, orders have no address." },
+        html! { "Ask for the roles " b { "Product Listing" } ", " b { "Inventory and Order Tracking" } ", " b { "Finance and Accounting" } " and " b { "Direct-to-Consumer Shipping" } ". Amazon reviews the last one. Without it, orders have no address. For FBA, add " b { "Amazon Fulfillment" } "." },
         html! { "Add an app with those roles. Copy the client ID, the secret and its rotation deadline from its " b { "LWA credentials" } "." },
         html! { "Choose " b { "Authorize" } " for your own account, and copy the refresh token." },
     ]
@@ -94,7 +96,7 @@ pub fn check_secrets(secrets: &mut Secrets) -> Result<(), Reject> {
 
 pub fn marketplace_fields(shop: &ShopifyShop, editor: &Editor) -> Markup {
     html! { div.body {
-        p.quiet { "Choose every marketplace in which you ship orders yourself. They share each offer's quantity, which shows the stock of all your sites." }
+        p.quiet { "Choose every marketplace in which you sell. They share the quantity of each offer that you ship yourself, which shows the stock of all your own sites." }
         @for one in &shop.locations { (editor.field(&Field::checkbox(&field_name(one), &one.name).path("locations"))) }
         (editor.field(&DAYS))
     } }
@@ -108,7 +110,14 @@ pub async fn entities(desk: &Desk) -> Result<Vec<String>, Reject> {
 }
 
 /// `sends`: the field that lets a shop have products.
-pub fn cards(sends: &Field<'_>, entities: &[String], editor: &Editor) -> Markup {
+pub fn cards(sends: &Field<'_>, entities: &[String], sites: &[KnownSite], editor: &Editor) -> Markup {
+    let mut warehouses = vec![("", "I don't use FBA")];
+    warehouses
+        .extend(sites.iter().filter(|site| is_warehouse(site)).map(|site| (site.id.as_str(), site.name.as_str())));
+    let warehouse = Field::choice(WAREHOUSE, "Site for Amazon's warehouses", &warehouses)
+        .optional()
+        .path("marketplace.warehouse_site")
+        .hint("Orders that Amazon ships from now on are its sales, and Amazon's stock report is its count. Import its opening stock first.");
     let prices = Field::checkbox(sends.name, "Send prices to Amazon")
         .hint("Overwrites the price of matched offers, in the marketplaces of one currency. Creates no offers.");
     let mut choices = vec![("", "Don't fetch them")];
@@ -116,18 +125,23 @@ pub fn cards(sends: &Field<'_>, entities: &[String], editor: &Editor) -> Markup 
     let entity = Field::choice(ENTITY, "Book them for", &choices).optional().path("marketplace.settlement_entity");
     html! {
         (card("Offers", html! { div.body { (editor.field(&OFFERS)) (editor.field(&prices)) } }))
+        (card("Fulfilment by Amazon (FBA)", html! { div.body {
+            @if warehouses.len() > 1 { (editor.field(&warehouse)) }
+            @else { p.quiet { "If Amazon ships for you, " a href="/setup/sites" { "add a site" } " of the type Amazon's warehouses (FBA), and choose it here." } }
+        } }))
         (card("Settlements", html! { div.body { div.fields { (editor.field(&entity)) (editor.field(&BANK)) } } }))
     }
 }
 
 pub fn fill(editor: Editor, marketplaces: &[ShopifyLocation], settings: &MarketplaceSettings) -> Editor {
-    let MarketplaceSettings { offers, buyer_days, settlement_entity, settlement_bank } = settings;
+    let MarketplaceSettings { offers, buyer_days, settlement_entity, settlement_bank, warehouse_site, .. } = settings;
     let offers = Vec::from_iter(offers.iter().map(|one| format!("{} = {}", one.seller_sku, one.sku)));
     let editor = marketplaces.iter().fold(editor, |editor, one| editor.with(&Field::hidden(&field_name(one)), "yes"));
     editor
         .with(&OFFERS, offers.join("\n"))
         .with(&DAYS, buyer_days.unwrap_or(BUYER_DAYS).to_string())
         .with(&Field::hidden(ENTITY), settlement_entity)
+        .with(&Field::hidden(WAREHOUSE), warehouse_site)
         .with(&BANK, settlement_bank)
 }
 
@@ -141,7 +155,27 @@ pub fn entered(editor: &Editor) -> Result<MarketplaceSettings, Reject> {
         buyer_days: u32::try_from(editor.number(&DAYS)?).ok(),
         settlement_entity: editor.get(&Field::hidden(ENTITY)).to_owned(),
         settlement_bank: editor.get(&BANK).to_owned(),
+        warehouse_site: editor.get(&Field::hidden(WAREHOUSE)).to_owned(),
+        warehouse_since_time_ms: 0,
     })
+}
+
+fn is_warehouse(site: &KnownSite) -> bool {
+    site.kind == NodeKind::MarketplaceWarehouse && !site.is_retired
+}
+
+/// Two accounts at one site would each count the other's stock as lost.
+pub async fn check_warehouse(desk: &Desk, shop: &str, site: &str) -> Result<(), Reject> {
+    let accounts = desk.readers.read(|connection| Ok(stored::all(connection)?)).await?;
+    let has_site = |of: &ShopifySettings| of.marketplace.as_ref().is_some_and(|of| of.warehouse_site == site);
+    let is_other = |other: &&Account| other.name != shop && other.state != Phase::Disconnected;
+    let why = match accounts.iter().filter(is_other).find(|other| has_site(&other.saved) || has_site(&other.in_force)) {
+        _ if site.is_empty() => return Ok(()),
+        Some(other) => format!("shop {} has this site already: add another", other.name),
+        None if desk.sites.get(site).is_ok_and(|site| is_warehouse(&site)) => return Ok(()),
+        None => "choose a site of the type Amazon's warehouses (FBA)".to_owned(),
+    };
+    Err(invalid("marketplace.warehouse_site", why))
 }
 
 /// Settlements post to the books without a person, so an operator alone can't direct them.
@@ -169,7 +203,13 @@ pub fn completed(account: &Account, settings: &mut ShopifySettings) -> Result<Ma
         return Err(invalid("locations", "choose at least one marketplace. Each shows the stock of all sites"));
     }
     settings.locations.sort_by_key(|one| account.profile.locations.iter().position(|known| known.id == one.id));
-    let chosen = settings.marketplace.clone().or_else(|| account.saved.marketplace.clone()).unwrap_or_default();
+    let mut chosen = settings.marketplace.clone().or_else(|| account.saved.marketplace.clone()).unwrap_or_default();
+    let mut earlier = [&account.in_force, &account.saved].into_iter().filter_map(|of| of.marketplace.as_ref());
+    chosen.warehouse_since_time_ms = match earlier.find(|of| of.warehouse_site == chosen.warehouse_site) {
+        _ if chosen.warehouse_site.is_empty() => 0,
+        Some(same) => same.warehouse_since_time_ms,
+        None => now_ms(),
+    };
     let (mut seen, is_sku) =
         (BTreeSet::new(), |sku: &str| (1..=MAX_SKU).contains(&sku.len()) && !sku.contains(char::is_control));
     for OfferMatch { seller_sku, sku } in &chosen.offers {
@@ -202,10 +242,11 @@ pub fn completed(account: &Account, settings: &mut ShopifySettings) -> Result<Ma
 
 /// For the audit log.
 pub fn summary(settings: &MarketplaceSettings) -> String {
-    let MarketplaceSettings { offers, buyer_days, settlement_entity, settlement_bank } = settings;
+    let MarketplaceSettings { offers, buyer_days, settlement_entity, settlement_bank, warehouse_site, .. } = settings;
     let (days, books) = (buyer_days.unwrap_or(BUYER_DAYS), format!("{settlement_entity} {settlement_bank}"));
     let books = if settlement_entity.is_empty() { "nobody" } else { books.trim_end() };
-    format!("{} matched offers, buyers erased after {days} days, settlements for {books}, ", offers.len())
+    let fba = if warehouse_site.is_empty() { String::new() } else { format!("FBA at {warehouse_site}, ") };
+    format!("{} matched offers, buyers erased after {days} days, settlements for {books}, {fba}", offers.len())
 }
 
 pub fn warnings(connection: &Connection, account: &Account) -> Result<Vec<String>, StoreError> {
@@ -217,12 +258,31 @@ pub fn warnings(connection: &Connection, account: &Account) -> Result<Vec<String
     if unknown > 0 {
         found.push(format!("offers without an item here: {unknown}. They keep their quantity, and their orders wait until you match them in the settings"));
     }
-    if left_alone > 0 || account.state == Phase::Draft {
-        let why = "orders that Amazon fulfils (FBA) are not read, and its stock is not counted: enter those sales and their VAT yourself. \
-                   Their lines in a settlement match no order";
+    if left_alone > 0 && account.saved.marketplace.as_ref().is_none_or(|of| of.warehouse_site.is_empty()) {
+        let why = "if Amazon ships for you (FBA), choose a site for its warehouses in the settings. Until then those sales and their VAT are not booked";
         found.push(why.to_owned());
     }
     Ok(found)
+}
+
+/// The card of Amazon's warehouses, if they are followed.
+pub async fn warehouses(visitor: &Visitor, shop: &ShopifyShop) -> Result<Markup, Reject> {
+    let (name, locale) = (shop.name.clone(), &visitor.locale);
+    let read = move |connection: &Connection| {
+        let account = stored::get(connection, &name)?.filter(|account| account.state.is_started());
+        let site = account.and_then(|account| account.in_force.marketplace).unwrap_or_default().warehouse_site;
+        Ok((site, warehouse::get(connection, &name)?))
+    };
+    let (site, known) = visitor.desk.readers.read(read).await?;
+    let state = match known.compared_ms {
+        _ if !known.trouble.is_empty() => html! { (for_people(&known.trouble)) },
+        0 => html! { "Its stock is compared with Amazon's report within half an hour" },
+        time_ms => html! { "Stock compared with Amazon's report " (locale.since(time_ms, now_ms())) },
+    };
+    let links = html! { a href={ "/receipts?site=" (site) } { "Sales" } };
+    Ok(
+        html! { @if !site.is_empty() { (card("Fulfilment by Amazon (FBA)", html! { ul.rows { (row(locale.site(&site), state, links)) } })) } },
+    )
 }
 
 /// The card of a shop's latest settlements.

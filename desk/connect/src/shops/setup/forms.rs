@@ -100,7 +100,7 @@ fn settings_page(visitor: &Visitor, shop: &ShopifyShop, entities: &[String], edi
         Kind::Amazon => ("Marketplaces", amazon::marketplace_fields(shop, editor)),
     };
     let products = match kind {
-        Kind::Amazon => amazon::cards(&PRODUCTS, entities, editor),
+        Kind::Amazon => amazon::cards(&PRODUCTS, entities, &sites, editor),
         _ => card("Products", html! { div.body { (editor.field(&PRODUCTS)) } }),
     };
     let content = html! {

@@ -227,7 +227,8 @@ async fn show(visitor: Visitor) -> Reply {
             @if shop.state == "paused" && shop.settings_in_force { (form(&shop, "start", html! { button.main { "Resume syncing" } })) }
         }
     };
-    let settlements = amazon::settlements(&visitor, &shop).await?;
+    let marketplace =
+        html! { (amazon::warehouses(&visitor, &shop).await?) (amazon::settlements(&visitor, &shop).await?) };
     let orders = address(&format!("{CONNECTIONS}/connection"), &[("kind", "shop"), ("name", &shop.name)]);
     let content = html! {
         (findings(&shop, true))
@@ -245,7 +246,7 @@ async fn show(visitor: Visitor) -> Reply {
         }
         div.split {
             div.stack { (data_requests(&visitor, &shop)) @if !shop.settings_in_force { (preview(&shop, may_change)) } (list.card(&batch, html! {})) }
-            div.stack { (details(&visitor, &shop, health.as_ref())) (settlements) @if may_change { (card("Actions", rare_actions(&shop))) } }
+            div.stack { (details(&visitor, &shop, health.as_ref())) (marketplace) @if may_change { (card("Actions", rare_actions(&shop))) } }
         }
     };
     let mut page = visitor.page(head.badges(badge(tone, word)).actions(buttons), content);

@@ -88,6 +88,7 @@ impl Change {
                 service: text("service"),
                 deliver_by: text("deliver_by"),
                 pickup_node: text("pickup_node"),
+                ..order.delivery.clone().unwrap_or_default()
             }),
             "address" => {
                 let lines = ["street", "more"].map(text).into_iter().filter(|line| !line.is_empty()).collect();

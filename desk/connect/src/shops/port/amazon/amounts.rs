@@ -173,8 +173,8 @@ pub fn split(order: &Order, lines: &[&Line], currency: Currency) -> Result<Amoun
         let named = |why| format!("{}: {why}", line.product.seller_sku);
         let ([mut goods, delivery, fees], line_total) =
             read(line, currency, is_remitted(line), has_sales_tax).map_err(named)?;
-        // A charge has one treatment, so those of such a line join its goods.
-        if is_remitted(line) && is_mixed {
+        // A charge has one treatment, so those of such a line join its goods. A site's sale has no charges at all.
+        if (is_remitted(line) && is_mixed) || order.is_fba() {
             goods = goods.plus(delivery).plus(fees);
         } else {
             charges = [charges[0].plus(delivery), charges[1].plus(fees)];

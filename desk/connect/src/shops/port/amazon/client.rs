@@ -47,6 +47,7 @@ fn role(operation: Operation) -> &'static str {
         Operation::Marketplaces | Operation::SearchListings | Operation::PatchListing => "Product Listing",
         Operation::SearchOrders | Operation::GetOrder | Operation::ConfirmShipment => "Direct-to-Consumer Shipping",
         Operation::ListReports | Operation::GetDocument => "Finance and Accounting",
+        Operation::GetStock => "Amazon Fulfillment",
     }
 }
 

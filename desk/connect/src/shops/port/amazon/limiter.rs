@@ -21,6 +21,7 @@ pub enum Operation {
     PatchListing,
     ListReports,
     GetDocument,
+    GetStock,
 }
 
 impl Operation {
@@ -34,6 +35,7 @@ impl Operation {
             Self::SearchListings | Self::PatchListing => (5.0, 5.0),
             Self::ListReports => (0.0222, 10.0),
             Self::GetDocument => (0.0167, 15.0),
+            Self::GetStock => (2.0, 2.0),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The adapter for Amazon's Selling Partner API, for offers that the seller ships.
+//! The adapter for Amazon's Selling Partner API.
 //!
 //! Amazon lists a sale minutes late, allows one search of orders every three minutes, and applies an accepted change some time later. So the adapter
 //! keeps the open orders in memory ([`book`]), and follows each level to tell sales from its own writes ([`level`]).
@@ -17,6 +17,7 @@ mod search;
 mod stock;
 #[cfg(test)]
 mod tests;
+mod warehouses;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -32,7 +33,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
 
 use super::marketplace::Marketplace;
-use super::{CatalogSettings, Inventory, Listing, Placed, Shop, ShopError};
+use super::{CatalogSettings, Inventory, Listing, Placed, Shop, ShopError, State};
 use crate::shops::matches::Matches;
 use crate::shops::stored::{Account, Secrets, ShopifyConfig};
 use client::Client;
@@ -52,11 +53,13 @@ pub struct AmazonConfig {
     pub delay_seconds: u32,
     /// A test double on this machine, which gets all calls instead of Amazon.
     pub redirect: Option<String>,
+    /// Addresses of the node that stands for Amazon's warehouses. Empty: `stockmesh up` runs it on this machine.
+    pub fba_address: Vec<String>,
 }
 
 impl Default for AmazonConfig {
     fn default() -> Self {
-        Self { delay_seconds: 300, redirect: None }
+        Self { delay_seconds: 300, redirect: None, fba_address: Vec::new() }
     }
 }
 
@@ -150,6 +153,7 @@ pub struct Amazon {
     price_currency: String,
     secret_expiry_date: String,
     delay_ms: i64,
+    started_ms: i64,
     /// Seller SKUs that the running scan has found. One may be listed in several marketplaces.
     scanned: Mutex<BTreeSet<String>>,
 }
@@ -162,7 +166,7 @@ impl Amazon {
         secrets: Secrets,
     ) -> Result<Self, TrustError> {
         let (region, seller_id) = account.domain.split_once('/').unwrap_or_default();
-        let AmazonConfig { delay_seconds, redirect } = desk.config.get::<AmazonConfig>().clone();
+        let AmazonConfig { delay_seconds, redirect, .. } = desk.config.get::<AmazonConfig>().clone();
         let proxy: Option<Proxy> = desk.config.get::<ShopifyConfig>().proxy.clone();
         let session = Arc::clone(lock(&desk.get::<Sessions>().0).entry(account.domain.clone()).or_default());
         let ids = |of: &ShopifySettings| Vec::from_iter(of.locations.iter().map(|one| one.id.clone()));
@@ -181,6 +185,7 @@ impl Amazon {
             price_currency: account.profile.currency_code.clone(),
             delay_ms: i64::from(delay_seconds) * 1_000,
             scanned: Mutex::default(),
+            started_ms: account.started_ms,
         })
     }
 
@@ -210,6 +215,11 @@ impl Shop for Amazon {
         let converted = order::convert(&order, &self.marketplaces, now_ms());
         // An address that the app may see later is no change that a search would list.
         let (mut placed, shop) = converted.inspect_err(|_| self.book().doubt(id)).map_err(ShopError::Refused)?;
+        let since_ms = self.started_ms.max(self.settings.warehouse_since_time_ms);
+        if order.is_fba() && (self.settings.warehouse_site.is_empty() || placed.placed_ms < since_ms) {
+            placed.state = State::Over;
+            placed.marketplace.get_or_insert_default().sold_ms = None;
+        }
         for goods in &mut placed.goods {
             goods.item = self.matches.item_of(&goods.item, self.sku_of(&goods.item)).await?;
         }

@@ -29,7 +29,7 @@ objects! {
     OrderPage { orders: Vec<Value>, pagination: Pagination, last_updated_before: Time }
     Pagination { next_token: String }
     Money { amount: String, currency_code: String }
-    SalesChannel { marketplace_id: String, marketplace_name: String }
+    SalesChannel { channel_name: String, marketplace_id: String, marketplace_name: String }
     Recipient { delivery_address: Address, delivery_preference: Preference }
     Preference { drop_off_location: String, address_instruction: String }
     Address {
@@ -70,6 +70,13 @@ objects! {
     Participation { marketplace: Store, participation: Standing }
     Store { id: String, name: String, default_currency_code: String }
     Standing { is_participating: bool }
+
+    StockPage { payload: StockPayload, pagination: Pagination }
+    StockPayload { inventory_summaries: Vec<StockSummary> }
+    StockSummary { seller_sku: String, fn_sku: String, inventory_details: StockDetails }
+    StockDetails { fulfillable_quantity: i64, reserved_quantity: Reserved, researching_quantity: Researching }
+    Reserved { total_reserved_quantity: i64 }
+    Researching { total_researching_quantity: i64 }
 
     ReportPage { reports: Vec<Report>, next_token: String }
     Report { report_id: String, report_document_id: String, data_end_time: Time, created_time: Time }

@@ -35,7 +35,17 @@ impl Order {
 
     /// Whether the seller has yet to ship goods of it, or may have to.
     pub fn is_open(&self) -> bool {
-        OPEN.contains(&self.status()) && self.fulfillment.fulfilled_by != "AMAZON"
+        OPEN.contains(&self.status()) && !self.is_fba()
+    }
+
+    pub fn is_fba(&self) -> bool {
+        self.fulfillment.fulfilled_by == "AMAZON"
+    }
+
+    /// Whether Amazon has sold and shipped it. A free replacement has no price, and an order of another channel is that channel's sale.
+    fn is_fba_sale(&self) -> bool {
+        let is_sale = self.sales_channel.channel_name == "AMAZON" && !self.currency_code().is_empty();
+        self.is_fba() && is_sale && self.status() == "SHIPPED"
     }
 
     /// Empty while Amazon states no amount, as for a pending order.
@@ -174,6 +184,14 @@ pub fn convert(order: &Order, marketplaces: &[String], now_ms: i64) -> Result<(P
         .map_err(|_| "Amazon states no price".to_owned())
         .and_then(|currency| amounts::split(order, &lines, currency));
     let state = match order.status() {
+        _ if order.is_fba_sale() => match &amounts {
+            _ if !marketplaces.contains(&order.sales_channel.marketplace_id) => State::Wrong(format!(
+                "Amazon has shipped it for {}, which is not chosen in the settings: choose that marketplace",
+                excerpt(&order.sales_channel.marketplace_name)
+            )),
+            Err(why) => State::Wrong(format!("its amounts can't be booked. {why}")),
+            Ok(_) => State::Over,
+        },
         _ if !order.is_open() || lines.is_empty() => State::Over,
         "PENDING" | "PENDING_AVAILABILITY" => State::Unpaid,
         _ => match (order.obstacle(marketplaces), &amounts) {
@@ -191,11 +209,16 @@ pub fn convert(order: &Order, marketplaces: &[String], now_ms: i64) -> Result<(P
         quantity: order.units(line),
         amount: goods.get(at).cloned().unwrap_or_default(),
     }));
-    let (unshipped, deliver_by_ms) = (order.unshipped(), order.fulfillment.deliver_by_window.latest_date_time.0);
+    let (unshipped, ship_by_ms) = (order.unshipped(), order.fulfillment.ship_by_window.latest_date_time.0);
+    let day_of = |end_ms: i64| (end_ms > order.created_time.0).then(|| LogTime(end_ms - HALF_DAY_MS).date());
     let mut ioss_numbers = lines.iter().map(|line| &line.fulfillment.shipping.international_shipping.ioss_number);
     let terms = MarketplaceOrder {
-        ship_by_ms: order.fulfillment.ship_by_window.latest_date_time.0,
-        deliver_by: (deliver_by_ms > order.created_time.0).then(|| LogTime(deliver_by_ms - HALF_DAY_MS).date()),
+        ship_by_ms,
+        deliver_by: day_of(order.fulfillment.deliver_by_window.latest_date_time.0),
+        ship_by: day_of(ship_by_ms),
+        is_from_its_warehouse: order.is_fba(),
+        sold_ms: (order.is_fba_sale() && state == State::Over && !goods.is_empty())
+            .then_some(order.last_updated_time.0),
         ioss_number: ioss_numbers.find(|number| !number.is_empty()).map(|number| excerpt(number)).unwrap_or_default(),
         remitted,
         has_unshipped: !unshipped.is_empty(),

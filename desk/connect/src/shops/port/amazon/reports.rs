@@ -1,11 +1,14 @@
 //! Amazon as a marketplace: lists and downloads the settlement reports, which it makes by itself.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::time::Duration;
 
 use flate2::read::MultiGzDecoder;
 use kit::web::request::encoded;
+use stockmesh_formats::payouts::{SettledOrder, amazon_orders};
 use stockmesh_office_proto::v1::MarketplaceSettings;
+use stockmesh_types::Currency;
 
 use super::super::ShopError;
 use super::super::marketplace::{Marketplace, Settlement};
@@ -72,5 +75,29 @@ impl Marketplace for Amazon {
             return Ok(bytes);
         }
         tokio::task::spawn_blocking(move || unpack(&bytes)).await.map_err(ShopError::silent)?
+    }
+
+    fn settled_orders(&self, file: Vec<u8>, currency: Currency) -> Result<BTreeMap<String, SettledOrder>, ShopError> {
+        let mut orders = amazon_orders(file, currency).map_err(|faults| ShopError::Refused(faults.to_string()))?;
+        for (id, SettledOrder { refunds, .. }) in &mut orders {
+            *refunds = refunds
+                .iter()
+                .filter(|(_, minor)| **minor > 0)
+                .map(|(item, minor)| (format!("{id}/{item}"), *minor))
+                .collect();
+        }
+        Ok(orders)
+    }
+
+    async fn warehouse_stock(&self) -> Result<BTreeMap<String, i64>, ShopError> {
+        self.read_warehouses().await
+    }
+
+    fn has_listed(&self, until_ms: i64) -> bool {
+        self.book().read_ms - self.delay_ms >= until_ms
+    }
+
+    fn lag(&self) -> Duration {
+        Duration::from_millis(3 * self.delay_ms.unsigned_abs())
     }
 }

@@ -17,6 +17,7 @@ use super::{Amazon, lock};
 
 const ORDERS: &str = "/orders/2026-01-01/orders";
 const PARTS: (&str, &str) = ("includedData", "RECIPIENT,PROCEEDS,CANCELLATION,FULFILLMENT,PACKAGES,TAX");
+const OWN: (&str, &str) = ("fulfilledBy", "MERCHANT");
 /// Requests of the rate limit that pass between two searches. The spare third is for further pages and for sweeps.
 const PAUSE_REQUESTS: f64 = 4.0 / 3.0;
 
@@ -32,7 +33,9 @@ fn time(ms: i64) -> String {
 /// Orders for the connection's check, the most telling first: an unshipped order must have its address.
 fn latest<'a>(orders: impl Iterator<Item = &'a Order>) -> Vec<Changed> {
     let mut orders =
-        Vec::from_iter(orders.filter(|order| matches!(order.status(), "UNSHIPPED" | "PARTIALLY_SHIPPED" | "SHIPPED")));
+        Vec::from_iter(orders.filter(|order| {
+            !order.is_fba() && matches!(order.status(), "UNSHIPPED" | "PARTIALLY_SHIPPED" | "SHIPPED")
+        }));
     orders.sort_by_key(|order| (!order.is_open(), -order.created_time.0));
     let listed = |order: &Order| Changed {
         id: order.order_id.clone(),
@@ -45,7 +48,7 @@ fn latest<'a>(orders: impl Iterator<Item = &'a Order>) -> Vec<Changed> {
 
 impl Amazon {
     async fn search_orders(&self, filters: &[(&str, &str)]) -> Result<OrderPage, ShopError> {
-        let query = [filters, &[("fulfilledBy", "MERCHANT"), PARTS]].concat();
+        let query = [filters, &[PARTS]].concat();
         self.client.get(Operation::SearchOrders, &path(ORDERS, &query)).await
     }
 
@@ -54,6 +57,7 @@ impl Amazon {
         let Some(mut search) = running.clone() else { return Ok(()) };
         let (from, statuses) = (time(search.from_ms), OPEN.join(","));
         let mut filters = vec![("lastUpdatedAfter", from.as_str())];
+        filters.extend((search.is_sweep || self.settings.warehouse_site.is_empty()).then_some(OWN));
         filters.extend(search.is_sweep.then_some(("fulfillmentStatuses", statuses.as_str())));
         filters.extend((!search.token.is_empty()).then_some(("paginationToken", search.token.as_str())));
         let answer = self.search_orders(&filters).await;
@@ -118,7 +122,7 @@ impl Amazon {
         self.sweep_since(outdated_ms.unwrap_or(0)).await?;
         let mut found = latest(self.book().orders());
         if found.is_empty() && !self.book().is_followed(now_ms()) {
-            let page = self.search_orders(&[("createdAfter", &time(now_ms() - OPEN_MS))]).await?;
+            let page = self.search_orders(&[("createdAfter", &time(now_ms() - OPEN_MS)), OWN]).await?;
             let orders: Vec<Order> = page.orders.into_iter().filter_map(|order| json::from_value(order).ok()).collect();
             found = latest(orders.iter());
         }

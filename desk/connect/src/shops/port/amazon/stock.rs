@@ -51,7 +51,7 @@ impl Amazon {
 
     fn sales(&self) -> BTreeMap<String, Sales> {
         let mut sales = BTreeMap::<String, Sales>::new();
-        for order in self.book().orders() {
+        for order in self.book().orders().filter(|order| !order.is_fba()) {
             for line in &order.order_items {
                 sales
                     .entry(line.product.seller_sku.clone())

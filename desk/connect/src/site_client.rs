@@ -1,5 +1,9 @@
-//! The node that represents a partner's warehouse: an ordinary node, called in the name of the partner's system or of a person.
+//! The node that represents a partner's or a marketplace's warehouse: an ordinary node, called in the name of that system or of a person.
 
+use std::time::Duration;
+
+use desk_base::launcher;
+use kit::Desk;
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::partners::Command;
 use stockmesh_proto::common::v1::StockKey;
@@ -17,7 +21,7 @@ use stockmesh_proto::node::v1::{
 use stockmesh_service::page::MAX_PAGE_SIZE;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::retry_delay;
-use stockmesh_service::{Cluster, MAX_MESSAGE_BYTES};
+use stockmesh_service::{Cluster, Dialer};
 use stockmesh_types::Reject;
 
 /// The node, for one caller.
@@ -32,12 +36,26 @@ macro_rules! ask {
     ($site:expr, $client:ident :: $method:ident, $message:expr) => {
         $site.client.call($site.cluster, $message, |channel, request| async move {
             $client::new(channel)
-                .max_decoding_message_size(MAX_MESSAGE_BYTES)
-                .max_encoding_message_size(MAX_MESSAGE_BYTES)
+                .max_decoding_message_size(stockmesh_service::MAX_MESSAGE_BYTES)
+                .max_encoding_message_size(stockmesh_service::MAX_MESSAGE_BYTES)
                 .$method(request)
                 .await
         })
     };
+}
+pub(crate) use ask;
+
+/// How long a call to a node may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+pub fn dial(desk: &Desk, addresses: Vec<String>) -> Cluster {
+    Cluster::new(Dialer::new(desk.security.clone()), addresses, TIMEOUT)
+}
+
+/// The address of a site's node, if the launcher runs it on this machine.
+pub async fn local_address(desk: &Desk, node: &str) -> Result<Option<String>, Reject> {
+    let sites = launcher::business(desk).await?.unwrap_or_default().sites;
+    Ok(sites.into_iter().find(|site| site.node == node).map(|site| site.node_address).filter(|found| !found.is_empty()))
 }
 
 /// Whether the same request may succeed later.
@@ -45,7 +63,20 @@ pub fn is_later(reject: &Reject) -> bool {
     retry_delay(reject.reason).is_some()
 }
 
-fn most() -> i32 {
+/// The command as a new request.
+pub fn renewed(mut command: Command) -> Command {
+    let request_id = match &mut command {
+        Command::Ship(request) => &mut request.request_id,
+        Command::Short(request) => &mut request.request_id,
+        Command::Receive(request) => &mut request.request_id,
+        Command::ReceiveTransfer(request) => &mut request.request_id,
+        Command::Close(request) => &mut request.request_id,
+    };
+    *request_id = new_request_id();
+    command
+}
+
+pub fn most() -> i32 {
     i32::try_from(MAX_PAGE_SIZE).unwrap_or(i32::MAX)
 }
 

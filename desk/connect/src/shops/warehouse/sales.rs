@@ -1,0 +1,225 @@
+//! Books the orders that a marketplace has shipped as sales of its site, and their refunds when a settlement names them.
+//!
+//! The node knows a sale and a refund by their numbers, so a repeat books nothing. The buyer is never stored.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use desk_catalog::items::catalog;
+use desk_catalog::prices::bundles;
+use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
+use kit::Desk;
+use kit::store::Connection;
+use kit::web::service_client::refusal;
+use stockmesh_proto::common::v1::{Money, Order, OrderLine, TaxLine, TaxRegime, Tender};
+use stockmesh_proto::coordinator::v1::GetBusinessSettingsRequest;
+use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
+use stockmesh_proto::feed::v1::{CounterSaleLine, RefundDetails, SaleDetails, TenderKind, TenderPart};
+use stockmesh_proto::node::v1::counter_service_client::CounterServiceClient;
+use stockmesh_proto::node::v1::{CounterReturnLine, RecordSaleRequest, ReturnAtCounterRequest};
+use stockmesh_proto::prices::{order_total_minor, set_taxes};
+use stockmesh_proto::tax_rates::TaxRates;
+use stockmesh_service::request::new_request_id;
+use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
+
+use super::site;
+use crate::shops::orders::Failure;
+use crate::shops::port::marketplace::MarketplaceOrder;
+use crate::shops::port::{Placed, State};
+use crate::shops::{ShopConnection, conversion};
+use crate::site_client::{ask, is_later};
+
+fn failure(reject: Reject) -> Failure {
+    if is_later(&reject) { Failure::Network(reject.message) } else { Failure::Order(reject.message) }
+}
+
+fn item_of(line: &OrderLine) -> &str {
+    line.stock_key.as_ref().map_or("", |key| &key.item)
+}
+
+/// Taxes the lines for which the marketplace states no tax. A country that the table lacks gets a rate of 0, which shows the VAT return an export.
+fn add_taxes(
+    order: &mut Order,
+    rates: &TaxRates,
+    classes: &BTreeMap<String, String>,
+    day: BusinessDate,
+) -> Result<(), Reject> {
+    let place = order.ship_to.clone().unwrap_or_default();
+    if rates.is_empty() {
+        return Ok(());
+    } else if rates.taxes(&place, "", day).is_ok() {
+        return rates.tax(order, |item| classes.get(item).map_or("", String::as_str), day);
+    }
+    let export = [TaxLine { jurisdiction: place.country_code, regime: TaxRegime::Vat.into(), ..TaxLine::default() }];
+    let prices = order.lines.iter_mut().filter_map(|line| line.price.as_mut());
+    prices.filter(|price| price.taxes.is_empty()).try_for_each(|price| set_taxes(price, &export))
+}
+
+/// The order with the parts of its bundles.
+async fn expanded(desk: &Desk, link: &ShopConnection, placed: &Placed) -> Result<Order, Failure> {
+    let request = conversion::request(placed, &link.name, &link.settings).map_err(Failure::Order)?;
+    let mut order = request.order.unwrap_or_default();
+    Box::pin(bundles::preview_order(desk, &mut order)).await.map_err(failure)?;
+    Ok(order)
+}
+
+async fn sell(desk: &Arc<Desk>, link: &ShopConnection, placed: &Placed, sold_ms: i64) -> Result<(), Failure> {
+    if placed.recipient.country.is_empty() {
+        return Err(Failure::Order(
+            "the marketplace does not say to which country it went, so its tax is unknown".to_owned(),
+        ));
+    }
+    let mut order = expanded(desk, link, placed).await?;
+    let items = Vec::from_iter(order.lines.iter().map(|line| item_of(line).to_owned()));
+    let read = move |connection: &Connection| {
+        let class = |item: String| {
+            let why = || format!("its offer {item} matches no item: match it in the shop's settings");
+            let known = catalog::record(connection, &item)?.ok_or_else(|| Reject::new(Reason::UnknownItem, why()))?;
+            Ok((item, known.attributes.unwrap_or_default().tax_class))
+        };
+        items.into_iter().map(class).collect()
+    };
+    let classes = desk.readers.read(read).await.map_err(failure)?;
+    let get = |channel| async move {
+        BusinessSettingsServiceClient::new(channel).get_business_settings(GetBusinessSettingsRequest::default()).await
+    };
+    let settings = desk.coordinator.call(get).await.map_err(|status| refusal(&status))?.settings;
+    let rates = TaxRates::from(&settings.and_then(|settings| settings.tax_rates).unwrap_or_default());
+    add_taxes(&mut order, &rates, &classes, LogTime(sold_ms).date()).map_err(failure)?;
+
+    let site = site(desk, link).await.map_err(failure)?;
+    let (reference, card_text) = (order.order_id.clone(), link.settings.kind.name().to_owned());
+    let paid = TenderPart { reference, card_text, ..TenderPart::new(TenderKind::Card, order_total_minor(&order)) };
+    let tenders = Vec::from_iter((paid.amount_minor > 0).then_some(paid));
+    let line = |OrderLine { stock_key, quantity, price, .. }| CounterSaleLine {
+        stock_key,
+        quantity,
+        price,
+        ..CounterSaleLine::default()
+    };
+    let request = RecordSaleRequest {
+        node: site.node.to_owned(),
+        request_id: new_request_id(),
+        sale_id: order.order_id,
+        currency_code: order.currency_code,
+        lines: order.lines.into_iter().map(line).collect(),
+        tender: Tender::Card.into(),
+        sold_time_ms: sold_ms,
+        price_reason: format!("Sold by {}", link.settings.kind.name()),
+        details: Some(SaleDetails { tenders, channel: order.channel, ..SaleDetails::default() }),
+        ..RecordSaleRequest::default()
+    };
+    ask!(site, CounterServiceClient::record_sale, request).await.map(drop).map_err(failure)
+}
+
+/// Books an order once the marketplace has shipped it. The row's lines mark it as booked.
+pub(in crate::shops) async fn check(
+    desk: &Arc<Desk>,
+    link: &ShopConnection,
+    order: &mut ShopOrderRow,
+    placed: &Placed,
+    terms: &MarketplaceOrder,
+) -> Result<(), Failure> {
+    match (&placed.state, terms.sold_ms) {
+        _ if !order.lines.is_empty() => {}
+        (State::Wrong(why), _) => return Err(Failure::Order(why.clone())),
+        (_, Some(sold_ms)) => {
+            sell(desk, link, placed, sold_ms).await?;
+            order.lines = placed.goods.iter().map(|goods| goods.id.clone()).collect();
+        }
+        (_, None) => {}
+    }
+    order.state = tables::State::Over;
+    Ok(())
+}
+
+/// Books a settlement's order unless it is booked, and its refunds. The customer counts as keeping the goods: those that come back show in a count.
+pub(in crate::shops) async fn settle(
+    desk: &Arc<Desk>,
+    link: &ShopConnection,
+    settlement: &str,
+    id: &str,
+    refunds: BTreeMap<String, i64>,
+) -> Result<(), Failure> {
+    let (shop, wanted) = (link.name.clone(), id.to_owned());
+    let row = desk.readers.read(move |connection| Ok(tables::get(connection, &shop, &wanted)?)).await?;
+    let is_booked = row.is_some_and(|row| !row.lines.is_empty());
+    if is_booked && refunds.is_empty() {
+        return Ok(());
+    }
+    let Some((placed, _)) = link.shop.order(id).await? else { return Ok(()) };
+    if !is_booked {
+        let Some(sold_ms) = placed.marketplace.as_ref().and_then(|terms| terms.sold_ms) else { return Ok(()) };
+        // Its own check marks it, or tells a person why it can't be booked.
+        let (shop, id) = (link.name.clone(), id.to_owned());
+        desk.writer.run(move |connection| Ok(tables::recheck(connection, &shop, &id)?)).await?;
+        sell(desk, link, &placed, sold_ms).await?;
+    }
+    let site = site(desk, link).await.map_err(failure)?;
+    for ((goods_id, minor), number) in refunds.into_iter().zip(1..) {
+        let mut refunded = placed.clone();
+        if placed.goods.iter().any(|goods| goods.id == goods_id) {
+            refunded.goods.retain(|goods| goods.id == goods_id);
+        }
+        let order = expanded(desk, link, &refunded).await?;
+        let line = |OrderLine { stock_key, quantity, .. }| CounterReturnLine {
+            stock_key,
+            quantity,
+            ..CounterReturnLine::default()
+        };
+        let request = ReturnAtCounterRequest {
+            node: site.node.to_owned(),
+            request_id: new_request_id(),
+            return_id: format!("{id}-R{settlement}-{number}"),
+            sale_id: order.order_id,
+            lines: order.lines.into_iter().map(line).collect(),
+            refund: Some(Money { currency_code: order.currency_code, minor }),
+            kept: true,
+            has_happened: true,
+            details: Some(RefundDetails::default()),
+            ..ReturnAtCounterRequest::default()
+        };
+        match ask!(site, CounterServiceClient::return_at_counter, request).await {
+            Err(reject) if reject.reason != Reason::DocumentIdReused => return Err(failure(reject)),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_proto::common::v1::{LinePrice, Place, StockKey};
+    use stockmesh_proto::coordinator::v1::{TaxRateRow, TaxRateTable};
+
+    use super::*;
+
+    #[test]
+    fn vat_comes_out_of_the_price_at_home_and_an_export_names_its_country() {
+        let row = |tax_class: &str, rate_ppm| TaxRateRow {
+            country_code: "GB".into(),
+            tax_class: tax_class.into(),
+            rate_ppm,
+            ..TaxRateRow::default()
+        };
+        let rates = TaxRates::from(&TaxRateTable { rows: vec![row("", 200_000), row("zero", 0)] });
+        let taxed = |country: &str, class: &str| {
+            let price = Some(LinePrice { sales_minor: 1_200, taxes_inside: true, ..LinePrice::default() });
+            let stock_key = Some(StockKey { item: "MUG".into(), ..StockKey::default() });
+            let ship_to = Some(Place { country_code: country.into(), ..Place::default() });
+            let mut order = Order {
+                ship_to,
+                lines: vec![OrderLine { stock_key, price, ..OrderLine::default() }],
+                ..Order::default()
+            };
+            add_taxes(&mut order, &rates, &[("MUG".to_owned(), class.to_owned())].into(), BusinessDate::from_days(1))
+                .ok()?;
+            assert_eq!(order_total_minor(&order), 1_200);
+            let tax = order.lines[0].price.clone()?.taxes.pop()?;
+            Some(format!("{} {}", tax.jurisdiction, tax.tax_minor))
+        };
+        let found =
+            [("GB", ""), ("GB", "zero"), ("NO", ""), ("GB", "misspelt")].map(|(country, class)| taxed(country, class));
+        assert_eq!(found, [Some("GB 200".into()), Some("GB 0".into()), Some("NO 0".into()), None]);
+    }
+}
