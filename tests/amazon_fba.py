@@ -114,19 +114,24 @@ class Day:
 
         amazon.adjust(OFFER, -2)
         office.open("/counts")
-        office.wait("two lost units are a count that waits", lambda: "Review" in office.text())
+        office.wait("two lost units are a count that waits", lambda: "1 in review" in office.text())
         self.becomes("nothing is written off yet", self.value_at_amazon, 7 * 400)
-        office.press("Review")
+        office.follow("/counts/count")
         office.inspect("of Amazon's report")
-        office.save()
+        office.press("Approve count")
         self.becomes("the approved count is booked", self.value_at_amazon, 5 * 400)
 
         amazon.refund(refunded)
         missed = self.sell(1, is_listed=False)
-        _, total = amazon.settle(subscription=2500)
+        settlement, total = amazon.settle(subscription=2500)
         accounts = ("Assets:Bank", "PspClearing", "CardClearing", "RefundsPayable", "SettlementDifferences", "TaxPayable")
         self.becomes("the settlement clears every sale, a missed one too, and the refund", lambda: self.balances(*accounts), [total, 0, 0, 0, 0, -860])
         self.becomes("the site has what Amazon has", self.value_at_amazon, 400 * (amazon.offer(OFFER).at_amazon + amazon.reserved_at_amazon(OFFER)))
+        today, entity = in_days(0), self.session.call("SetupService/GetSetup", {})["business"]["legal_entity"]
+        statement = {"statement_id": "S-1", "bank": "Main", "entity": entity, "currency_code": "GBP", "from_date": today, "to_date": today,
+                     "closing_minor": total, "lines": [{"date": today, "amount_minor": total, "text": f"AMAZON {settlement}"}]}
+        self.session.call("SettlementService/ReceiveBankStatement", {"request_id": request_id(), "statement": statement})
+        self.becomes("the bank's line matches the payout", lambda: [one["statement_id"] for one in self.session.call("SettlementService/ListPayouts", {})["payouts"]], ["S-1"])
         office.search(PREFIX + missed)
         office.inspect("of a sale by Amazon")
         office.open(SHOP)

@@ -65,7 +65,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let details = if approval.is_own && matter.kind() == MatterKind::Count { "" } else { matter.description.as_str() };
     let change = Change {
         title: &say::awaits_approval(&amount),
-        by: html! { (approval.requester) @if matter.time_ms > 0 { " " (locale.time(matter.time_ms)) } },
+        by: html! { (approval.requester.trim_start_matches("system/")) @if matter.time_ms > 0 { " " (locale.time(matter.time_ms)) } },
         differences: facts(&[
             (say::SUBJECT, &links(&visitor, &references)),
             (say::SITE, &links(&visitor, &[Reference::site(locale, &node)])),

@@ -88,7 +88,7 @@ fn open_exceptions(world: &World) -> Vec<(String, String)> {
 fn no_order_waits_for_goods_that_go_to_a_marketplace() {
     let marketplace = api::Node { kind: wire::NodeKind::MarketplaceWarehouse.into(), ..super::world::node(1) };
     let register = || Kind::RegisterNode(log::RegisterNode { node: Some(marketplace.clone()) });
-    assert_eq!(World::of_level(5, 1, 1).write(register()).unwrap_err().reason, Reason::FeatureLevelTooLow);
+    assert_eq!(crate::required_feature_level(&register()), 6);
     let mut world = World::with(1, 1);
     world.write(register()).unwrap();
     world.write(Kind::RangeItems(log::RangeItems { node: "n1".into(), items: vec!["A".into()] })).unwrap();

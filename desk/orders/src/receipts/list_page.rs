@@ -30,12 +30,10 @@ pub fn status(receipt: &TillReceipt) -> Markup {
 }
 
 fn tenders(receipt: &TillReceipt) -> String {
-    let parts = receipt
-        .sale
-        .iter()
-        .flat_map(|sale| sale.tenders())
-        .chain(receipt.refund.iter().flat_map(|refund| refund.tenders()));
-    parts.map(|part| say::tender(&part)).collect::<Vec<_>>().join(", ")
+    let sales = receipt.sale.iter().map(|sale| (sale.tenders(), &sale.sale_id));
+    let all = sales.chain(receipt.refund.iter().map(|refund| (refund.tenders(), &refund.sale_id)));
+    Vec::from_iter(all.flat_map(|(parts, sale_id)| parts.into_iter().map(|part| say::tender(&part, sale_id))))
+        .join(", ")
 }
 
 /// An amount of a receipt as it counts in a sum.

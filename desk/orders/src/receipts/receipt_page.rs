@@ -91,7 +91,7 @@ impl Goods<'_> {
         let rate = |ppm: u32| say::tax_at(&format!("{}%", f64::from(ppm) / 10_000.0));
         let mut sums: Vec<(String, i64)> = taxes.into_iter().map(|(ppm, minor)| (rate(ppm), minor)).collect();
         sums.push(("Total".to_owned(), sale.total_minor()));
-        html! { (self.card("Items", &lines, money(locale, &sums, currency))) (tenders(locale, "Paid", &sale.tenders(), currency)) }
+        html! { (self.card("Items", &lines, money(locale, &sums, currency))) (tenders(locale, "Paid", (&sale.tenders(), &sale.sale_id), currency)) }
     }
 
     fn refund(&self, refund: &CounterRefundPaid) -> Markup {
@@ -104,7 +104,7 @@ impl Goods<'_> {
         let fee = (refund.fee_minor > 0).then(|| ("Restocking fee".to_owned(), -refund.fee_minor));
         let sums: Vec<_> = fee.into_iter().chain([("Refunded".to_owned(), refund.amount_minor)]).collect();
         let sums = html! { @if refund.return_ids.is_empty() { div.body { p { (say::KEPT) } } } (money(locale, &sums, currency)) };
-        html! { (self.card(say::REFUND, &lines, sums)) (tenders(locale, "Paid back", &refund.tenders(), currency)) }
+        html! { (self.card(say::REFUND, &lines, sums)) (tenders(locale, "Paid back", (&refund.tenders(), &refund.sale_id), currency)) }
     }
 }
 
@@ -112,7 +112,7 @@ fn money(locale: &Locale, sums: &[(String, i64)], currency: &str) -> Markup {
     amounts(&sums.iter().map(|(label, minor)| (label.as_str(), locale.money(*minor, currency))).collect::<Vec<_>>())
 }
 
-fn tenders(locale: &Locale, title: &str, parts: &[TenderPart], currency: &str) -> Markup {
+fn tenders(locale: &Locale, title: &str, (parts, sale_id): (&[TenderPart], &str), currency: &str) -> Markup {
     let change = |part: &TenderPart| match part.change_minor() {
         0 => String::new(),
         minor => {
@@ -120,7 +120,7 @@ fn tenders(locale: &Locale, title: &str, parts: &[TenderPart], currency: &str) -
         }
     };
     html! { @if !parts.is_empty() { (card(title, html! { ul.rows { @for part in parts {
-        (kit::web::row(say::tender(part), change(part), locale.money(part.amount_minor, currency)))
+        (kit::web::row(say::tender(part, sale_id), change(part), locale.money(part.amount_minor, currency)))
     } } })) } }
 }
 

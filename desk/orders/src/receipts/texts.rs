@@ -28,8 +28,10 @@ pub fn till(drawer: &str) -> String {
     kit::web::page::sentence(&drawer.replace('-', " "))
 }
 
-pub fn tender(part: &TenderPart) -> String {
+/// A marketplace's payment has its sale's id as its reference.
+pub fn tender(part: &TenderPart, sale_id: &str) -> String {
     let kind = match part.kind() {
+        TenderKind::Card if !sale_id.is_empty() && part.reference == sale_id => &part.card_text,
         TenderKind::Cash => "Cash",
         TenderKind::Card => "Card",
         TenderKind::GiftCard => "Gift card",

@@ -9,7 +9,7 @@ use stockmesh_proto::feed::v1::{SaleRefund, SaleRefundStep, SaleUnits, TenderPar
 use stockmesh_proto::till::money_parts;
 use stockmesh_types::{Reason, Reject};
 
-use super::sale::{RefundElsewhere, SaleDocument};
+use super::sale::{LineShare, RefundElsewhere, SaleDocument};
 use super::tenders::{add, deduct, excess_minor, filled};
 
 /// Limits on the number and bytes of one sale's refunds by other nodes: the sale's document must fit into one value of the store.
@@ -49,7 +49,7 @@ impl SaleDocument {
             return Ok(self.elsewhere[at].minor);
         }
         let bytes: usize = self.elsewhere.iter().map(Message::encoded_len).sum();
-        if self.elsewhere.len() >= MAX_ELSEWHERE || bytes + refund.encoded_len() > MAX_ELSEWHERE_BYTES {
+        if self.elsewhere.len() >= MAX_ELSEWHERE || bytes + 2 * refund.encoded_len() > MAX_ELSEWHERE_BYTES {
             let times = self.elsewhere.len();
             let message = format!(
                 "goods came back to other nodes {times} times, or too many of them at once: refund the rest here"
@@ -57,6 +57,7 @@ impl SaleDocument {
             return Err(Reject::new(Reason::TooManyDocuments, message));
         }
         let before = self.refundable_minor();
+        let lines_before = Vec::from_iter(self.lines.iter().map(|line| (line.returned, line.returned_minor())));
         self.take_all_back(&refund.units).map_err(|reject| self.told_where(reject))?;
         let minor = self.refundable_minor() - before;
         if minor <= 0 {
@@ -66,7 +67,13 @@ impl SaleDocument {
         self.refunded_minor += minor;
         let tenders = if refund.step() == SaleRefundStep::Paid { Vec::new() } else { self.set_aside(refund, minor)? };
         let SaleRefund { node, refund_id, units, .. } = refund.clone();
-        self.elsewhere.push(RefundElsewhere { node, refund_id, units, minor, tenders });
+        let shares = (0..).zip(&self.lines).zip(lines_before).map(|((index, line), (units, minor))| LineShare {
+            index,
+            units: line.returned - units,
+            minor: line.returned_minor() - minor,
+        });
+        let lines = shares.filter(|share| share.units > 0).collect();
+        self.elsewhere.push(RefundElsewhere { node, refund_id, units, minor, tenders, lines });
         Ok(minor)
     }
 
@@ -104,11 +111,13 @@ impl SaleDocument {
     /// Forgets a refund that another node abandoned. Its goods may be returned again.
     pub fn give_up(&mut self, refund: &SaleRefund) {
         let Some(at) = self.place_of(refund) else { return };
-        let before_minor = self.refundable_minor();
-        let RefundElsewhere { units, minor, tenders, .. } = self.elsewhere.remove(at);
+        let RefundElsewhere { units, minor, tenders, lines, .. } = self.elsewhere.remove(at);
         self.refunded_minor -= minor;
         self.release(&tenders);
-        for SaleUnits { stock_key, quantity, sale_line } in units {
+        for LineShare { index, units, minor } in &lines {
+            self.lines.get_mut(*index as usize).into_iter().for_each(|line| line.give_up(*units, *minor));
+        }
+        for SaleUnits { stock_key, quantity, sale_line } in units.into_iter().filter(|_| lines.is_empty()) {
             let mut left = quantity;
             for line in self.dearest_first(&stock_key, sale_line).into_iter().rev() {
                 let here = left.min(line.returned);
@@ -117,7 +126,6 @@ impl SaleDocument {
             }
         }
         self.returned = self.lines.iter().any(|line| line.returned > 0);
-        self.carried_minor += self.refundable_minor() - before_minor;
     }
 
     /// Records a refund that another node paid, with or without an answer. Returns the amount overpaid, for the goods or else in a
@@ -135,6 +143,7 @@ impl SaleDocument {
         if let Some(at) = self.place_of(refund) {
             // Less than the price may have been asked for: the rest is still due.
             self.elsewhere[at].minor = paid;
+            self.elsewhere[at].lines.clear();
             self.refunded_minor += paid - due;
             let set_aside = std::mem::take(&mut self.elsewhere[at].tenders);
             self.release(&set_aside);

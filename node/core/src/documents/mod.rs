@@ -29,7 +29,7 @@ pub use prices::SoldPrices;
 pub use receipt::{ReceiptDocument, TakenBack};
 pub use refund::{AskedRefund, CounterRefund, OrderRefunds, RefundDocument};
 pub use returned::{OrderLine, ReturnDocument, Waiting};
-pub use sale::{RefundElsewhere, SaleDocument, SoldLine, sale_content};
+pub use sale::{LineShare, RefundElsewhere, SaleDocument, SoldLine, sale_content};
 pub use tenders::ExchangeCredit;
 pub use transfer::{TransferDocument, TransferLine};
 

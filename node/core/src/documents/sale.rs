@@ -62,10 +62,6 @@ pub struct SaleDocument {
     /// Time of the sale, milliseconds since 1970-01-01T00:00:00Z.
     #[prost(int64, tag = "13")]
     pub sold_time_ms: i64,
-    /// Due with the next return, minor units; negative: paid ahead. Units of a line differ by rounding, and a refund that was
-    /// given up has shifted the prices of those that came back meanwhile.
-    #[prost(int64, tag = "14")]
-    pub carried_minor: i64,
 }
 
 /// A line of a sale.
@@ -98,6 +94,10 @@ pub struct SoldLine {
     /// Name of the bundle that it is a part of; empty: none.
     #[prost(string, tag = "9")]
     pub bundle: String,
+    /// Due with its next return, minor units; negative: paid ahead. Its units differ by rounding, so a refund that is given up shifts the prices of
+    /// those that came back meanwhile.
+    #[prost(sint64, tag = "10")]
+    pub carried_minor: i64,
 }
 
 impl SoldLine {
@@ -117,8 +117,23 @@ impl SoldLine {
     }
 
     /// Amount due for the returned units. Units that the customer kept after a refund count as returned last.
-    fn returned_minor(&self) -> i64 {
-        self.price_of(self.returned).min(self.paid_minor - self.allowed_minor)
+    pub(super) fn returned_minor(&self) -> i64 {
+        (self.price_of(self.returned) - self.carried_minor).min(self.paid_minor - self.allowed_minor)
+    }
+
+    fn take_back(&mut self, units: Quantity) {
+        if units > 0 {
+            let before_minor = self.returned_minor();
+            self.returned += units;
+            self.carried_minor = (self.price_of(self.returned) - before_minor).min(0);
+        }
+    }
+
+    /// Undoes a return that was to cost `minor`. All others keep their amounts.
+    pub(super) fn give_up(&mut self, units: Quantity, minor: i64) {
+        let others_minor = self.returned_minor() - minor;
+        self.returned -= units;
+        self.carried_minor = self.price_of(self.returned) - others_minor;
     }
 
     /// The maximum refund for `units` that the customer keeps.
@@ -233,7 +248,6 @@ impl SaleDocument {
     /// # Errors
     /// [`Reason::ExceedsReturnable`].
     pub fn take_back(&mut self, stock_key: &StockKey, line: u32, quantity: Quantity) -> Result<(), Reject> {
-        let before_minor = self.refundable_minor();
         let lines = self.dearest_first(&Some(stock_key.into()), line);
         let sold: Quantity = lines.iter().map(|line| line.quantity).sum();
         let back: Quantity = lines.iter().map(|line| line.returned).sum();
@@ -245,11 +259,10 @@ impl SaleDocument {
         let mut left = quantity;
         for line in lines {
             let here = left.min(line.quantity - line.returned);
-            line.returned += here;
+            line.take_back(here);
             left -= here;
         }
         self.returned = true;
-        self.carried_minor = (self.refundable_minor() + self.carried_minor - before_minor).min(0);
         Ok(())
     }
 
@@ -342,7 +355,7 @@ impl SaleDocument {
     #[must_use]
     pub fn refundable_minor(&self) -> i64 {
         let paid = self.lines.iter().fold(0_i64, |sum, line| sum.saturating_add(line.returned_minor()));
-        paid.saturating_sub(self.refunded_minor).saturating_sub(self.carried_minor)
+        paid.saturating_sub(self.refunded_minor)
     }
 }
 
@@ -364,6 +377,23 @@ pub struct RefundElsewhere {
     /// Money of the sale's tenders that is set aside for it, until it is paid.
     #[prost(message, repeated, tag = "5")]
     pub tenders: Vec<TenderPart>,
+    /// Its part of each line, until it is paid. Earlier releases stored none.
+    #[prost(message, repeated, tag = "6")]
+    pub lines: Vec<LineShare>,
+}
+
+/// The part of a sale's line that is set aside for a refund.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub struct LineShare {
+    /// Index of the line.
+    #[prost(uint32, tag = "1")]
+    pub index: u32,
+    /// Base units.
+    #[prost(int64, tag = "2")]
+    pub units: Quantity,
+    /// Their price, minor units.
+    #[prost(int64, tag = "3")]
+    pub minor: i64,
 }
 
 #[cfg(test)]

@@ -194,7 +194,7 @@ async fn count(site: &Site<'_>, figures: BTreeMap<String, (i64, i64)>) -> Result
             !line.booked && figure.is_some_and(|(_, variance)| *variance != line.variance)
         };
         // Approving it would book a difference that is gone, as after an import of opening stock.
-        if count.state() == CountState::InReview && !count.blind && count.lines.iter().any(is_outdated) {
+        if count.state() == CountState::InReview && count.lines.iter().any(is_outdated) {
             let note = "The stock report has changed".to_owned();
             let request = CancelCountRequest { node: node.clone(), request_id: new_request_id(), count_id, note };
             ask!(site, CountServiceClient::cancel_count, request).await?;

@@ -55,6 +55,12 @@ fn add_taxes(
     prices.filter(|price| price.taxes.is_empty()).try_for_each(|price| set_taxes(price, &export))
 }
 
+/// Its reference makes the amount an open item of the order, which a settlement clears.
+fn tenders(link: &ShopConnection, order: &Order, minor: i64) -> Vec<TenderPart> {
+    let (reference, card_text) = (order.order_id.clone(), link.settings.kind.name().to_owned());
+    Vec::from_iter((minor > 0).then(|| TenderPart { reference, card_text, ..TenderPart::new(TenderKind::Card, minor) }))
+}
+
 /// The order with the parts of its bundles.
 async fn expanded(desk: &Desk, link: &ShopConnection, placed: &Placed) -> Result<Order, Failure> {
     let request = conversion::request(placed, &link.name, &link.settings).map_err(Failure::Order)?;
@@ -88,9 +94,7 @@ async fn sell(desk: &Arc<Desk>, link: &ShopConnection, placed: &Placed, sold_ms:
     add_taxes(&mut order, &rates, &classes, LogTime(sold_ms).date()).map_err(failure)?;
 
     let site = site(desk, link).await.map_err(failure)?;
-    let (reference, card_text) = (order.order_id.clone(), link.settings.kind.name().to_owned());
-    let paid = TenderPart { reference, card_text, ..TenderPart::new(TenderKind::Card, order_total_minor(&order)) };
-    let tenders = Vec::from_iter((paid.amount_minor > 0).then_some(paid));
+    let tenders = tenders(link, &order, order_total_minor(&order));
     let line = |OrderLine { stock_key, quantity, price, .. }| CounterSaleLine {
         stock_key,
         quantity,
@@ -162,6 +166,7 @@ pub(in crate::shops) async fn settle(
             refunded.goods.retain(|goods| goods.id == goods_id);
         }
         let order = expanded(desk, link, &refunded).await?;
+        let details = Some(RefundDetails { tenders: tenders(link, &order, minor), ..RefundDetails::default() });
         let line = |OrderLine { stock_key, quantity, .. }| CounterReturnLine {
             stock_key,
             quantity,
@@ -176,7 +181,7 @@ pub(in crate::shops) async fn settle(
             refund: Some(Money { currency_code: order.currency_code, minor }),
             kept: true,
             has_happened: true,
-            details: Some(RefundDetails::default()),
+            details,
             ..ReturnAtCounterRequest::default()
         };
         match ask!(site, CounterServiceClient::return_at_counter, request).await {

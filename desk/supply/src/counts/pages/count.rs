@@ -66,7 +66,7 @@ fn table<'a>(
             let cell = unless_hidden(count, line.difference);
             if line.difference == 0 { cell } else { cell.shown(badge(Tone::Care, &format!("{:+}", line.difference))) }
         })
-        .column(Column::new(say::COUNTER, "counted_by"), |line| Cell::text(&line.counter))
+        .column(Column::new(say::COUNTER, "counted_by"), |line| Cell::text(line.counter.trim_start_matches("system/")))
 }
 
 /// The reason why the visitor can't review the count, or can't see all of it.
@@ -89,7 +89,7 @@ fn sidebar(visitor: &Visitor, count: &StockCount, may_cancel: bool) -> Markup {
     ]);
     let events = count.history.iter().rev().map(|event| {
         let what = html! { (say::state(event.state()).1) @if !event.note.is_empty() { ": " (event.note) } };
-        (what, html! { (event.by) ", " (locale.time(event.time_ms)) })
+        (what, html! { (event.by.trim_start_matches("system/")) ", " (locale.time(event.time_ms)) })
     });
     let button =
         html! { div.body { p.quiet { (say::CANCEL_EFFECT) } button name="do" value="cancel" { (say::CANCEL) } } };

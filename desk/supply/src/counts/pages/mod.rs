@@ -108,7 +108,7 @@ fn table() -> Table<'static, StockCount> {
         .column(Column::new(say::OVER, "units_over"), |count| unless_hidden(count, count.units_over))
         .column(Column::new(say::SHORT, "units_short"), |count| unless_hidden(count, count.units_short))
         .column(Column::new(say::REQUESTED, "requested"), |count| {
-            Cell::time(count.requested_time_ms).note(&count.requester)
+            Cell::time(count.requested_time_ms).note(count.requester.trim_start_matches("system/"))
         })
 }
 
