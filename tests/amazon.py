@@ -99,6 +99,8 @@ def connect(world: World) -> None:
     world.connection("CheckShopifyShop")
     wait("findings, and the checked order", lambda: (blockers(), world.connection()["checked_order"]), ("", earlier.id))
     expect("marketplaces", {location["id"] for location in world.connection()["locations"]}, {UK, GERMANY})
+    refusal = outcome(lambda: world.preview(marketplace={"offers": [{"seller_sku": "TRAY-AMZ", "sku": "TRAI"}]}))
+    expect("a match with a misspelt SKU is refused", "the SKU TRAI" in refusal or refusal, True)
     rules = [{"seller_sku": "TRAY-AMZ", "sku": "TRAY"}, {"seller_sku": "RUG-AGAIN", "sku": "RUG"}]
     world.preview(marketplace={"offers": rules, "settlement_entity": ENTITY})
     wait("matched items", lambda: {row["item"] for row in listed("matched")}, STOCK.keys() - {"CLOCK"})
@@ -171,7 +173,7 @@ def prices(world: World) -> None:
 
 
 def settlement(world: World) -> None:
-    """Two fortnights, with all that earlier scenarios shipped, a refund that staff booked and one that they did not, a fee, and a reserve that comes back."""
+    """Two fortnights, with all that earlier scenarios shipped, a refund that staff booked and two that they did not, a fee, and a reserve that comes back."""
     def balance(word: str) -> int:
         return sum(row["debit_minor"] - row["credit_minor"] for row in world.call("LedgerService/GetTrialBalance")["balances"] if word in row["account"])
 
@@ -183,13 +185,15 @@ def settlement(world: World) -> None:
     amazon = world.amazon
     kept, returned = world.buy({"CUP": 10}, delivery=DELIVERY).taken(), world.buy({"CUP": 1}).taken()
     by_amazon = world.buy({"CUP": 2, "SEAT": 1}, vat={"CUP": 20, "SEAT": 5}, delivery=DELIVERY).taken()
-    for order in (kept, returned, by_amazon):
+    another = world.buy({"CUP": 1}).taken()
+    for order in (kept, returned, by_amazon, another):
         order.ship()
     returned.take_back()
     returned.grant(line=1, quantity=1, with_return=True)
     returned.asks_person("Seller Central")
     amazon.refund(returned.id)
     amazon.refund(by_amazon.id)
+    amazon.refund(another.id)
     # This seller has no site for Amazon's warehouses: see amazon_fba.py.
     amazon.unsettled = [row for row in amazon.unsettled if row["fulfillment-id"] == "MFN"]
     orders = [Order(world, key) for key in {row["order-id"] for row in amazon.unsettled}]

@@ -112,11 +112,22 @@ class Day:
         office.open(f"/receipts?site={NODE}")
         office.inspect("of Amazon")
 
+        amazon.add("TWL/1", 600, 1, is_fba=True)
+        amazon.pack(amazon.buy({"TWL/1": 1}))
+        problems = "/settings/connections/connection?kind=shop&name=amazon"
+        self.becomes("the order of an unmatched offer waits", lambda: "match its offer" in self.session.request(problems)[1], True)
+        office.open(SHOP.replace("?", "/settings?"))
+        office.fill({"offers": f"{OFFER} = MUG\nTWL/1 = TOWEL"})
+        office.save()
+        office.wait("the new preview is ready", lambda: "Apply settings" in office.text())
+        office.press("Apply settings")
+        self.becomes("a match books it", lambda: self.balances("Sales:Amazon"), [-5800])
+
         amazon.adjust(OFFER, -2)
         office.open("/counts")
-        office.wait("two lost units are a count that waits", lambda: "1 in review" in office.text())
+        office.wait("two lost units are a count that waits", lambda: "MUG In review" in office.text())
         self.becomes("nothing is written off yet", self.value_at_amazon, 7 * 400)
-        office.follow("/counts/count")
+        office.browser.go(office.browser.run("return [...document.querySelectorAll('tbody tr')].find((row) => /MUG\\s+In review/.test(row.innerText)).querySelector('a').href"))
         office.inspect("of Amazon's report")
         office.press("Approve count")
         self.becomes("the approved count is booked", self.value_at_amazon, 5 * 400)
@@ -125,7 +136,7 @@ class Day:
         missed = self.sell(1, is_listed=False)
         settlement, total = amazon.settle(subscription=2500)
         accounts = ("Assets:Bank", "PspClearing", "CardClearing", "RefundsPayable", "SettlementDifferences", "TaxPayable")
-        self.becomes("the settlement clears every sale, a missed one too, and the refund", lambda: self.balances(*accounts), [total, 0, 0, 0, 0, -860])
+        self.becomes("the settlement clears every sale, a missed one too, and the refund", lambda: self.balances(*accounts), [total, 0, 0, 0, 0, -960])
         self.becomes("the site has what Amazon has", self.value_at_amazon, 400 * (amazon.offer(OFFER).at_amazon + amazon.reserved_at_amazon(OFFER)))
         today, entity = in_days(0), self.session.call("SetupService/GetSetup", {})["business"]["legal_entity"]
         statement = {"statement_id": "S-1", "bank": "Main", "entity": entity, "currency_code": "GBP", "from_date": today, "to_date": today,

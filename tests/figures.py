@@ -171,7 +171,7 @@ def debts(pages: Pages) -> Iterator[Figure]:
 
 def money(pages: Pages) -> Iterator[Figure]:
     books, statements = (pages.column("/bank", label) for label in ("Balance in the books", "Statement balance"))
-    if "From the books to the statement" in pages.text("/bank"):
+    if not books and "Balance in the books" in pages.text("/bank"):
         # The only account opens at once.
         books, statements = ([pages.read("/bank", rf"\|{label}\|({MONEY})")] for label in ("Balance in the books", "Statement balance"))
     yield "money at the bank, in the books", {"Bank": sum(books, Decimal(0)), "Balance sheet": pages.accounts("Bank")}

@@ -41,7 +41,7 @@ pub const ON_ACCOUNT: Field = Field::text("on_account", "Payment method on accou
     .hint("Unpaid orders with this method are placed, such as Cash on Delivery (COD).");
 pub const PREFIX: Field = Field::text("prefix", "Prefix of order numbers")
     .optional()
-    .hint("Use the same one for every file of a shop. A connected shop's payouts need none.");
+    .hint("Use the same one for every file of a shop. A connected shop's payouts need none, except Amazon's.");
 pub const ENTITY: Field = Field::text("entity", "Legal entity").optional().hint("Needed if there are several.");
 pub const BANK: Field = Field::text("bank", "Bank account").optional().hint("Its name in the books. Empty means Main.");
 pub const OPENING: Field =

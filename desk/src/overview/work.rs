@@ -146,7 +146,10 @@ pub async fn approvals(visitor: &Visitor, site: &str) -> Result<Markup, Reject> 
     }
     let mut shown = Vec::new();
     for one in approvals.iter().take(ROWS) {
-        let (summary, note) = (visitor.locale.with_site_names(&one.summary), say::requested_by(&one.requester));
+        let (summary, note) = (
+            visitor.locale.with_site_names(&one.summary),
+            say::requested_by(one.requester.trim_start_matches("system/")),
+        );
         let amount =
             one.amount.as_ref().map(|sum| visitor.locale.money(sum.minor, &sum.currency_code)).unwrap_or_default();
         shown.push(if one.link.is_empty() {

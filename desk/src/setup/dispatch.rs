@@ -10,6 +10,7 @@ use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, Head, Reply, Tone, card, notice};
 use maud::{Markup, html};
 use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
+use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::{
     Calendar, Carrier, CarrierService, Collection, GetNetworkDataRequest, NetworkData, SetNetworkDataRequest,
@@ -134,7 +135,7 @@ impl Network {
         let answer =
             ask!(client, coordinator, NetworkDataServiceClient::get_network_data, GetNetworkDataRequest {}).await?;
         let mut sites = sites::list(&client.desk).await?;
-        sites.retain(|site| site.status() != SiteStatus::Retired);
+        sites.retain(|site| site.status() != SiteStatus::Retired && site.kind() != NodeKind::MarketplaceWarehouse);
         Ok(Self { data: answer.data.unwrap_or_default(), version: answer.version, sites })
     }
 

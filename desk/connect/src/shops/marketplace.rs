@@ -30,7 +30,7 @@ use super::{ShopConnection, credentials, erasure, stored};
 /// Amazon's limit for keeping a buyer's data after delivery.
 pub const BUYER_DAYS: u32 = 30;
 const DAY_MS: i64 = 86_400_000;
-const HOLD_NOTE: &str = "The buyer asks to cancel";
+const HOLD_NOTE: &str = "The buyer asks to cancel: do that in Seller Central. A release ships it";
 
 /// By the network's id of the order, with the name of its shop.
 fn buyers() -> Queue<String> {

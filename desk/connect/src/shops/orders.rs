@@ -352,6 +352,13 @@ async fn place(
             Err(status) if request.compute_taxes && known_reason(&status) == Some(Reason::InvalidValue) => {
                 request.compute_taxes = false;
             }
+            Err(status) if placed.marketplace.is_some() && known_reason(&status) == Some(Reason::UnknownItem) => {
+                let why = format!(
+                    "{}. If the item has another SKU here, match the offer in the shop's settings instead",
+                    status.message()
+                );
+                return Err(Failure::Order(why));
+            }
             answer => return answer.map(drop).map_err(Failure::from),
         }
     }

@@ -55,6 +55,11 @@ impl Poller {
     async fn turn(&mut self) -> Result<Pace, Cause> {
         let Self { desk, link, stored, extended, missed } = self;
         let is_due = stored.as_ref().is_none_or(|(_, since)| since.elapsed() > REFRESH);
+        if stored.is_none() {
+            // New settings start a new poller, and may have mended the cause of a problem.
+            let name = link.name.clone();
+            desk.writer.run(move |connection| Ok(recheck_problems(connection, &name)?)).await?;
+        }
         let trouble = match read_changes(desk, link, is_due && link.settings.kind != Kind::Medusa).await {
             Ok(()) => String::new(),
             Err(Failure::Order(why)) => format!("{NO_ORDERS}: {why}"),
@@ -88,6 +93,12 @@ impl Poller {
         }
         Err(Cause(trouble))
     }
+}
+
+fn recheck_problems(connection: &Connection, shop: &str) -> Result<(), StoreError> {
+    tables::list(connection, shop, "", true, super::MOST)?
+        .iter()
+        .try_for_each(|order| tables::recheck(connection, shop, &order.id))
 }
 
 async fn read_changes(desk: &Arc<Desk>, link: &ShopConnection, sweeps: bool) -> Result<(), Failure> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use desk_orders::orders::shop_sync::tables;
 use kit::Desk;
+use kit::keys::hex;
 use kit::store::{Connection, columns, from_row, params};
 use stockmesh_desk_core::shops::{InShop, RefundedLine, ShopRefund};
 use stockmesh_formats::payouts::SettledOrder;
@@ -26,6 +27,9 @@ CREATE TABLE shop_settled_refund (
     PRIMARY KEY (shop, id, settlement, goods)
 ) STRICT, WITHOUT ROWID;
 ";
+
+/// Bytes of a refund's id.
+const ID_BYTES: usize = 8;
 
 struct RefundRow {
     settlement: String,
@@ -82,12 +86,14 @@ async fn store(
 pub async fn add_to(desk: &Desk, link: &ShopConnection, id: &str, shop: &mut InShop) -> Result<(), Reject> {
     let Some(details) = shop.details.as_mut().filter(|_| link.shop.marketplace().is_some()) else { return Ok(()) };
     let sql = "SELECT settlement, goods, minor FROM shop_settled_refund WHERE shop = ?1 AND id = ?2 ORDER BY settlement, goods";
-    let (name, id) = (link.name.clone(), id.to_owned());
-    let rows: Vec<RefundRow> = desk.readers.read(move |connection| Ok(connection.all(sql, params![name, id])?)).await?;
+    let (name, order) = (link.name.clone(), id.to_owned());
+    let rows: Vec<RefundRow> =
+        desk.readers.read(move |connection| Ok(connection.all(sql, params![name, order])?)).await?;
     for rows in rows.chunk_by(|one, other| one.settlement == other.settlement) {
         let known = rows.iter().filter(|row| shop.lines.contains_key(&row.goods));
         details.refunds.push(ShopRefund {
-            id: rows[0].settlement.clone(),
+            // The network's refunds have one range of ids for all orders.
+            id: hex(&desk.keys.word(&format!("refund {} {id}", rows[0].settlement))[..ID_BYTES]),
             minor: rows.iter().map(|row| row.minor).sum(),
             lines: known
                 .map(|row| RefundedLine { id: row.goods.clone(), minor: row.minor, ..RefundedLine::default() })

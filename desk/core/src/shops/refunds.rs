@@ -16,7 +16,7 @@ use crate::payments::{Grant, named_refund};
 /// A refund in a shop.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShopRefund {
-    /// The shop's id, up to 20 digits.
+    /// The shop's id, unique among all its orders, up to 20 characters.
     pub id: String,
     /// The name that the desk gave it; empty: the shop made it.
     pub name: String,

@@ -57,6 +57,13 @@ pub(crate) fn new_reference() -> Result<String, Reject> {
     Ok(format!("c-{:04x}{}", now_ms() / 64 % 0x1_0000, hex(&bytes)))
 }
 
+/// Whether [`new_reference`] made a reference. Another system's may mean something to staff.
+pub(crate) fn is_drawn(reference: &str) -> bool {
+    reference
+        .strip_prefix("c-")
+        .is_some_and(|rest| rest.len() == 20 && rest.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
 pub(crate) async fn get(desk: &Arc<Desk>, id: String) -> Result<Customer, Reject> {
     let shared = Arc::clone(desk);
     desk.readers.read(move |connection| shown(connection, &shared, &id, "customer_id")).await

@@ -24,8 +24,10 @@ use std::sync::Arc;
 
 use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError};
+use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
+use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
 pub(crate) use expected_dates::expect;
@@ -33,6 +35,12 @@ pub use live_order::{LiveOrder, known, waiting_refunds};
 pub(crate) use place::place_on_hold;
 pub use place::{check_placement, place};
 pub(crate) use taxes::tax_by_class;
+
+/// The sites where the visitor may have a customer pick goods up.
+fn pickup_sites(visitor: &Visitor, method: &str) -> Vec<String> {
+    let is_own = |id: &String| visitor.desk.sites.get(id).is_ok_and(|site| site.kind != NodeKind::MarketplaceWarehouse);
+    visitor.open_sites(method).into_iter().filter(is_own).collect()
+}
 
 pub struct Orders;
 

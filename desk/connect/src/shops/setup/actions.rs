@@ -27,7 +27,7 @@ const ROTATION_MS: i64 = 48 * 3_600_000;
 pub enum Command {
     Save {
         revision: u64,
-        settings: ShopifySettings,
+        settings: Box<ShopifySettings>,
     },
     Start {
         revision: u64,
@@ -207,6 +207,7 @@ pub async fn run(client: &ServiceClient, name: &str, command: Command) -> Result
         if let Some(chosen) = settings.marketplace.as_ref().filter(|_| before.platform == Kind::Amazon) {
             amazon::check_books(client, chosen, &before.saved.marketplace.unwrap_or_default()).await?;
             amazon::check_warehouse(&client.desk, name, &chosen.warehouse_site).await?;
+            amazon::check_matches(&client.desk, chosen).await?;
         }
         if settings.reserves_at_checkout && webhooks::base_url(&client.desk).is_none() {
             let why = "the shop can't reach Stockmesh, which has no public address with https: switch this off, or have whoever installed Stockmesh set one";
@@ -387,7 +388,7 @@ pub fn apply(
             return Ok(maintenance::wake(connection, name)?);
         }
         Command::Save { settings, .. } => {
-            account.saved = completed(&account, settings)?;
+            account.saved = completed(&account, *settings)?;
             check_unique(connection, config, &account)?;
             "shop.changed"
         }

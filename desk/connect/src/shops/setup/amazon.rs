@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use desk_base::sites;
+use desk_catalog::items::catalog;
 use kit::Desk;
 use kit::store::{Connection, StoreError, params};
 use kit::web::problem::for_people;
@@ -28,6 +29,7 @@ const MAX_SECRET_DAYS: i64 = 190;
 const MAX_OFFERS: usize = 5_000;
 const MAX_SKU: usize = 200;
 const MAX_BANK: usize = 32;
+const NAMED_OFFERS: usize = 5;
 const SHOWN_SETTLEMENTS: usize = 6;
 const PAYOUTS: &str = "/journal/payouts";
 const LIST_PAYOUTS: &str = "stockmesh.finance.v1.SettlementService/ListPayouts";
@@ -50,6 +52,8 @@ const DAYS: Field = Field::number("buyer_days", "Erase buyers after delivery (da
     .path("marketplace.buyer_days")
     .hint("Amazon allows 30 at most. Its buyers get no mail and no invoice from Stockmesh.");
 const ENTITY: &str = "settlement_entity";
+/// The value of a choice that names nothing.
+const NONE: &str = "-";
 const WAREHOUSE: &str = "warehouse_site";
 const BANK: Field = Field::text("settlement_bank", "Bank account")
     .optional()
@@ -111,18 +115,17 @@ pub async fn entities(desk: &Desk) -> Result<Vec<String>, Reject> {
 
 /// `sends`: the field that lets a shop have products.
 pub fn cards(sends: &Field<'_>, entities: &[String], sites: &[KnownSite], editor: &Editor) -> Markup {
-    let mut warehouses = vec![("", "I don't use FBA")];
+    let mut warehouses = vec![(NONE, "I don't use FBA")];
     warehouses
         .extend(sites.iter().filter(|site| is_warehouse(site)).map(|site| (site.id.as_str(), site.name.as_str())));
     let warehouse = Field::choice(WAREHOUSE, "Site for Amazon's warehouses", &warehouses)
-        .optional()
         .path("marketplace.warehouse_site")
         .hint("Orders that Amazon ships from now on are its sales, and Amazon's stock report is its count. Import its opening stock first.");
     let prices = Field::checkbox(sends.name, "Send prices to Amazon")
         .hint("Overwrites the price of matched offers, in the marketplaces of one currency. Creates no offers.");
-    let mut choices = vec![("", "Don't fetch them")];
+    let mut choices = vec![(NONE, "Don't fetch them")];
     choices.extend(entities.iter().map(|one| (one.as_str(), if entities.len() == 1 { "Your company" } else { one })));
-    let entity = Field::choice(ENTITY, "Book them for", &choices).optional().path("marketplace.settlement_entity");
+    let entity = Field::choice(ENTITY, "Book them for", &choices).path("marketplace.settlement_entity");
     html! {
         (card("Offers", html! { div.body { (editor.field(&OFFERS)) (editor.field(&prices)) } }))
         (card("Fulfilment by Amazon (FBA)", html! { div.body {
@@ -148,20 +151,40 @@ pub fn fill(editor: Editor, marketplaces: &[ShopifyLocation], settings: &Marketp
 pub fn entered(editor: &Editor) -> Result<MarketplaceSettings, Reject> {
     let lines = editor.get(&OFFERS).lines().filter(|line| !line.trim().is_empty());
     let pairs = lines.map(|line| line.rsplit_once('=').unwrap_or((line, "")));
+    let chosen =
+        |name| Some(editor.get(&Field::hidden(name))).filter(|value| *value != NONE).unwrap_or_default().to_owned();
     Ok(MarketplaceSettings {
         offers: pairs
             .map(|(theirs, ours)| OfferMatch { seller_sku: theirs.trim().to_owned(), sku: ours.trim().to_owned() })
             .collect(),
         buyer_days: u32::try_from(editor.number(&DAYS)?).ok(),
-        settlement_entity: editor.get(&Field::hidden(ENTITY)).to_owned(),
+        settlement_entity: chosen(ENTITY),
         settlement_bank: editor.get(&BANK).to_owned(),
-        warehouse_site: editor.get(&Field::hidden(WAREHOUSE)).to_owned(),
+        warehouse_site: chosen(WAREHOUSE),
         warehouse_since_time_ms: 0,
     })
 }
 
 fn is_warehouse(site: &KnownSite) -> bool {
     site.kind == NodeKind::MarketplaceWarehouse && !site.is_retired
+}
+
+pub async fn check_matches(desk: &Desk, settings: &MarketplaceSettings) -> Result<(), Reject> {
+    let skus = Vec::from_iter(
+        settings.offers.iter().take(MAX_OFFERS).map(|one| one.sku.clone()).filter(|sku| !sku.is_empty()),
+    );
+    let read = move |connection: &Connection| {
+        for sku in skus {
+            if !connection.exists(
+                "SELECT 1 FROM catalog_item WHERE item = ?1",
+                params![catalog::item_of_sku(connection, &sku)?],
+            )? {
+                return Err(invalid("marketplace.offers", format!("none of your items has the SKU {sku}")).into());
+            }
+        }
+        Ok(())
+    };
+    desk.readers.read(read).await
 }
 
 /// Two accounts at one site would each count the other's stock as lost.
@@ -257,6 +280,19 @@ pub fn warnings(connection: &Connection, account: &Account) -> Result<Vec<String
     let (unknown, left_alone) = (count("unknown")?, count(crate::shops::matches::LEFT_ALONE)?);
     if unknown > 0 {
         found.push(format!("offers without an item here: {unknown}. They keep their quantity, and their orders wait until you match them in the settings"));
+    }
+    let mut strangers = Vec::new();
+    for one in account.saved.marketplace.iter().flat_map(|of| &of.offers).filter(|_| account.status.scanned_ms > 0) {
+        let sql = "SELECT 1 FROM shop_variant WHERE shop = ?1 AND variant_id = ?2";
+        if strangers.len() < NAMED_OFFERS && !connection.exists(sql, params![account.name, one.seller_sku])? {
+            strangers.push(one.seller_sku.as_str());
+        }
+    }
+    if !strangers.is_empty() {
+        found.push(format!(
+            "the settings match offers that Amazon does not have, capitals included: {}",
+            strangers.join(", ")
+        ));
     }
     if left_alone > 0 && account.saved.marketplace.as_ref().is_none_or(|of| of.warehouse_site.is_empty()) {
         let why = "if Amazon ships for you (FBA), choose a site for its warehouses in the settings. Until then those sales and their VAT are not booked";

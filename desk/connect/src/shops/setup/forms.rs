@@ -191,7 +191,7 @@ fn entered(shop: &ShopifyShop, form: &Form, editor: &Editor) -> Result<Command, 
         reserves_at_checkout: editor.is_ticked(&RESERVES),
         marketplace: (platform(shop) == Kind::Amazon).then(|| amazon::entered(editor)).transpose()?,
     };
-    Ok(Command::Save { revision: form.number("revision").unwrap_or(0), settings })
+    Ok(Command::Save { revision: form.number("revision").unwrap_or(0), settings: Box::new(settings) })
 }
 
 async fn save(visitor: Visitor, form: Form) -> Reply {

@@ -105,7 +105,7 @@ impl ShopifyService for Handlers {
         request: Request<api::UpdateShopifySettingsRequest>,
     ) -> Reply<api::UpdateShopifySettingsResponse> {
         let api::UpdateShopifySettingsRequest { name, revision, settings } = request.get_ref().clone();
-        let command = Command::Save { revision, settings: settings.unwrap_or_default() };
+        let command = Command::Save { revision, settings: Box::new(settings.unwrap_or_default()) };
         reply(api::UpdateShopifySettingsResponse { shop: self.run(&request, &name, command).await? })
     }
 

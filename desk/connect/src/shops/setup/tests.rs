@@ -70,7 +70,7 @@ impl Office {
             name,
             Command::Save {
                 revision,
-                settings: ShopifySettings { prefix: prefix.into(), locations, ..Default::default() },
+                settings: Box::new(ShopifySettings { prefix: prefix.into(), locations, ..Default::default() }),
             },
         )
     }

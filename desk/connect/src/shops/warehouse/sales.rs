@@ -79,7 +79,7 @@ async fn sell(desk: &Arc<Desk>, link: &ShopConnection, placed: &Placed, sold_ms:
     let items = Vec::from_iter(order.lines.iter().map(|line| item_of(line).to_owned()));
     let read = move |connection: &Connection| {
         let class = |item: String| {
-            let why = || format!("its offer {item} matches no item: match it in the shop's settings");
+            let why = || format!("no item has the SKU {item}: match its offer in the shop's settings");
             let known = catalog::record(connection, &item)?.ok_or_else(|| Reject::new(Reason::UnknownItem, why()))?;
             Ok((item, known.attributes.unwrap_or_default().tax_class))
         };

@@ -97,7 +97,7 @@ fn update_button(text: &str) -> Markup {
 }
 
 fn delivery_card(draft: &Draft<'_>) -> Markup {
-    let (editor, sites) = (&draft.editor, draft.visitor.open_sites(PLACE));
+    let (editor, sites) = (&draft.editor, crate::orders::pickup_sites(draft.visitor, PLACE));
     let content = html! {
         div.body {
             div.fields {

@@ -203,7 +203,7 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
     let may_amend = is_open && forms.visitor.client().may(AMEND);
     let Some(order) = standing.status.order.as_ref().filter(|_| may_amend) else { return html! {} };
     let (terms, lines) = (order.delivery.clone().unwrap_or_default(), &address.lines);
-    let mut sites = forms.visitor.open_sites(AMEND);
+    let mut sites = crate::orders::pickup_sites(forms.visitor, AMEND);
     if !terms.pickup_node.is_empty() && !sites.contains(&terms.pickup_node) {
         sites.push(terms.pickup_node.clone());
     }

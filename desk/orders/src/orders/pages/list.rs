@@ -84,7 +84,11 @@ fn is_open(order: &ListedOrder) -> bool {
 }
 
 fn customer<'a>(name: &'a str, id: &'a str) -> &'a str {
-    if name.is_empty() { id } else { name }
+    match name {
+        "" if crate::customers::records::is_drawn(id) => "Name not available",
+        "" => id,
+        name => name,
+    }
 }
 
 fn due(order: &ListedOrder) -> Cell {
