@@ -7,7 +7,6 @@ pub mod channels;
 pub mod connections;
 pub mod partners;
 pub mod shops;
-mod site_client;
 pub mod sql_views;
 
 /// The tables and settings that tests open, in the order of the desk's list.

@@ -15,7 +15,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::Partner;
 use super::tables::{orders, stock};
-use crate::site_client::Site;
+use crate::shops::site_client::Site;
 
 impl Partner {
     /// Compares the stock, if there is a report.

@@ -95,7 +95,7 @@ impl Partner {
     }
 
     fn new(desk: &Arc<Desk>, name: &str, settings: Settings) -> Self {
-        let dial = |warehouse: &Warehouse| crate::site_client::dial(desk, warehouse.address.clone());
+        let dial = |warehouse: &Warehouse| crate::shops::site_client::dial(desk, warehouse.address.clone());
         Self {
             name: name.to_owned(),
             node: settings.warehouse.as_ref().map(dial),

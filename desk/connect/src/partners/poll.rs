@@ -26,7 +26,7 @@ use super::send::Settling;
 use super::tables::files::{self, File, FoundFile, State};
 use super::tables::looked;
 use super::{Partner, documents, silent, warehouse};
-use crate::site_client::is_later;
+use crate::shops::site_client::is_later;
 
 /// Maximum files booked per poll.
 const MOST: usize = 100;

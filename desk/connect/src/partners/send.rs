@@ -22,7 +22,7 @@ use super::folder::Visit;
 use super::settings::Warehouse;
 use super::tables::draw_control;
 use super::tables::orders::{self, Order, State};
-use crate::site_client::Site;
+use crate::shops::site_client::Site;
 
 /// Maximum shipping orders written per poll.
 const MOST: usize = 200;

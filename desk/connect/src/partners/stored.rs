@@ -250,7 +250,7 @@ impl Account {
             (settings.folder, settings.out) = (folder, Some(out));
         }
         if let Some(warehouse) = settings.warehouse.as_mut().filter(|_| self.details.node_address.is_empty()) {
-            let address = crate::site_client::local_address(desk, &warehouse.node).await?;
+            let address = crate::shops::site_client::local_address(desk, &warehouse.node).await?;
             let why = "enter the address of the site's service: it does not run on this machine";
             warehouse.address =
                 vec![address.ok_or_else(|| Reject::new(Reason::MissingField, why).field("node_address"))?];

@@ -22,7 +22,7 @@ use super::tables::files::{BESIDE, Fate, File, Line, State, booked, put_line};
 use super::tables::orders::{self, State as OrderState};
 use super::tables::steps::{self, Outcome, StepRow};
 use super::tables::stock;
-use crate::site_client::{Site, is_later, renewed};
+use crate::shops::site_client::{Site, is_later, renewed};
 
 /// One document with its context.
 struct Part<'a> {

@@ -23,6 +23,7 @@ pub(crate) mod port;
 mod settled_refunds;
 pub mod settlements;
 pub mod setup;
+pub(crate) mod site_client;
 pub(crate) mod stock;
 pub(crate) mod stored;
 pub(crate) mod supervisor;

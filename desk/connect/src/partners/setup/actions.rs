@@ -15,7 +15,7 @@ use stockmesh_types::{Reason, Reject, is_person};
 use super::invalid;
 use crate::partners::stored::{self, Access, Account, Details, Phase, Status};
 use crate::partners::{Partner, folder, silent, tables};
-use crate::site_client::Site;
+use crate::shops::site_client::Site;
 
 pub const FINGERPRINT: &str = "Fingerprint";
 pub const FORMATS: &[(&str, &str)] = &[("csv", "CSV"), ("ubl", "UBL"), ("x12", "X12 850")];

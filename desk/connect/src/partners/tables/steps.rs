@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::site_client::renewed;
+use crate::shops::site_client::renewed;
 use kit::store::{Connection, StoreError, columns, damaged, decode, params};
 use prost::Message;
 use stockmesh_desk_core::partners::{Command, Step};

@@ -31,7 +31,7 @@ use super::{site, site_id};
 use crate::shops::ShopConnection;
 use crate::shops::port::ShopError;
 use crate::shops::port::marketplace::Marketplace;
-use crate::site_client::{Site, ask, most, renewed};
+use crate::shops::site_client::{Site, ask, most, renewed};
 
 const INTERVAL: Duration = Duration::from_secs(2);
 /// Most figures of one request.

@@ -19,7 +19,7 @@ use stockmesh_types::{NodeId, Reason, Reject, Role, RoleGrant};
 
 use super::port::amazon::AmazonConfig;
 use super::{ShopConnection, stored};
-use crate::site_client::{self, Site};
+use crate::shops::site_client::{self, Site};
 
 pub const MIGRATION: &str = "
 CREATE TABLE shop_warehouse (

@@ -26,8 +26,8 @@ use super::site;
 use crate::shops::orders::Failure;
 use crate::shops::port::marketplace::MarketplaceOrder;
 use crate::shops::port::{Placed, State};
+use crate::shops::site_client::{ask, is_later};
 use crate::shops::{ShopConnection, conversion};
-use crate::site_client::{ask, is_later};
 
 fn failure(reject: Reject) -> Failure {
     if is_later(&reject) { Failure::Network(reject.message) } else { Failure::Order(reject.message) }
