@@ -1,6 +1,6 @@
 //! Refunds that a marketplace paid to its buyers. Its orders don't show them, so they are known only from a settlement.
 //!
-//! Those of orders that the network shipped are stored, and added to the order each time it is read. They are then booked like any shop's own.
+//! A refund of an order that the network shipped is stored, and added to the order at each reading. It is then booked like any shop's own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ struct RefundRow {
 
 from_row! { RefundRow { settlement, goods, minor } }
 
-/// Has a settlement's refunds booked, and any sale of the marketplace's warehouses that was missed. Those that are refused stay as its differences.
+/// Has a settlement's refunds booked, and any sale of the marketplace's warehouses that was missed. Refused ones stay as its differences.
 pub async fn book(
     desk: &Arc<Desk>,
     link: &ShopConnection,
