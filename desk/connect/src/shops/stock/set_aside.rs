@@ -216,7 +216,7 @@ pub(super) async fn preview(
     Ok(changes)
 }
 
-/// Takes the set-aside units off sale, and then releases them. Those of sales that are not imported, or may yet be reported, stay until they expire.
+/// Takes the set-aside units off sale, and then releases them. Units of sales that are not imported, or may yet be reported, stay until they expire.
 /// Call it after the shop's tasks have stopped, and again after a failure.
 pub async fn release(desk: &Desk, link: &ShopConnection) -> Result<(), Cause> {
     let Some(shop) = link.shop.inventory() else { return Ok(()) };
