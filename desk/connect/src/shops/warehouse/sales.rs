@@ -5,15 +5,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use desk_catalog::items::catalog;
+use desk_catalog::items::{catalog, tax_table};
 use desk_catalog::prices::bundles;
 use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
 use kit::Desk;
 use kit::store::Connection;
-use kit::web::service_client::refusal;
 use stockmesh_proto::common::v1::{Money, Order, OrderLine, TaxLine, TaxRegime, Tender};
-use stockmesh_proto::coordinator::v1::GetBusinessSettingsRequest;
-use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
 use stockmesh_proto::feed::v1::{CounterSaleLine, RefundDetails, SaleDetails, TenderKind, TenderPart};
 use stockmesh_proto::node::v1::counter_service_client::CounterServiceClient;
 use stockmesh_proto::node::v1::{CounterReturnLine, RecordSaleRequest, ReturnAtCounterRequest};
@@ -86,11 +83,7 @@ async fn sell(desk: &Arc<Desk>, link: &ShopConnection, placed: &Placed, sold_ms:
         items.into_iter().map(class).collect()
     };
     let classes = desk.readers.read(read).await.map_err(failure)?;
-    let get = |channel| async move {
-        BusinessSettingsServiceClient::new(channel).get_business_settings(GetBusinessSettingsRequest::default()).await
-    };
-    let settings = desk.coordinator.call(get).await.map_err(|status| refusal(&status))?.settings;
-    let rates = TaxRates::from(&settings.and_then(|settings| settings.tax_rates).unwrap_or_default());
+    let rates = TaxRates::from(&tax_table(desk).await?);
     add_taxes(&mut order, &rates, &classes, LogTime(sold_ms).date()).map_err(failure)?;
 
     let site = site(desk, link).await.map_err(failure)?;
