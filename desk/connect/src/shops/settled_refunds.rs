@@ -74,8 +74,11 @@ async fn store(
     let (shop, settlement, id) = (link.name.clone(), settlement.to_owned(), id.to_owned());
     let write = move |connection: &Connection| {
         for (goods, minor) in refunds {
-            let key = ["shop", "id", "settlement", "goods"];
-            connection.upsert("shop_settled_refund", &key, columns! { shop, id, settlement, goods, minor })?;
+            connection.upsert(
+                "shop_settled_refund",
+                &["shop", "id", "settlement", "goods"],
+                columns! { shop, id, settlement, goods, minor },
+            )?;
         }
         Ok(tables::recheck(connection, &shop, &id)?)
     };
