@@ -42,6 +42,7 @@ pub mod page;
 pub mod principal;
 pub mod program;
 pub mod reasons;
+mod reflection;
 pub mod request;
 pub mod secret_file;
 pub mod server;

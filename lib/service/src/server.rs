@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use futures::{FutureExt, TryStreamExt};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -18,13 +19,13 @@ use tonic::transport::server::TcpIncoming;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
-use crate::MAX_FRAME_BYTES;
+use crate::access::AccessLayer;
 use crate::access::provider::TokenCheck;
-use crate::access::{AccessLayer, descriptor_sets};
 use crate::batching::Batched;
 use crate::metrics::{self, Monitoring};
 use crate::tls::{self, Security};
 use crate::traffic::Traffic;
+use crate::{MAX_FRAME_BYTES, reflection};
 
 /// Limits of a server.
 #[derive(Clone, Debug)]
@@ -109,7 +110,7 @@ pub enum ServerError {
     /// The transport failed.
     #[error("the server failed: {0}")]
     Transport(#[from] tonic::transport::Error),
-    /// The contract's description is damaged.
+    /// The contract's description is damaged. [`serve`] does not return it: reflection starts at its first call.
     #[error("server reflection can't be set up: {0}")]
     Reflection(#[from] tonic_reflection::server::Error),
 }
@@ -148,6 +149,27 @@ pub async fn serve(
     service_names: &[&str],
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), ServerError> {
+    serve_boxed(options, listener, routes, service_names, shutdown.boxed()).await
+}
+
+/// Not generic and not `async`, so that HTTP/2 and TLS are compiled here, and not again in each caller's package.
+fn serve_boxed<'a>(
+    options: ServerOptions,
+    listener: TcpListener,
+    routes: Routes,
+    service_names: &'a [&'a str],
+    shutdown: BoxFuture<'a, ()>,
+) -> BoxFuture<'a, Result<(), ServerError>> {
+    run(options, listener, routes, service_names, shutdown).boxed()
+}
+
+async fn run(
+    options: ServerOptions,
+    listener: TcpListener,
+    routes: Routes,
+    service_names: &[&str],
+    shutdown: BoxFuture<'_, ()>,
+) -> Result<(), ServerError> {
     let ServerOptions { listen: _, security, limits, monitoring, tokens } = options;
     let traffic = Traffic::new(limits.concurrency_per_connection);
     // They end with this function.
@@ -160,10 +182,7 @@ pub async fn serve(
     }
     let (health, health_service) = tonic_health::server::health_reporter();
     report(&health, service_names, ServingStatus::Serving).await;
-    let routes = routes
-        .add_service(health_service)
-        .add_service(reflection().build_v1()?)
-        .add_service(reflection().build_v1alpha()?);
+    let routes = reflection::add_to(routes.add_service(health_service));
 
     let builder = Server::builder()
         .timeout(limits.request_timeout)
@@ -206,13 +225,6 @@ pub async fn serve(
     // Read to the end; its port is free when this returns.
     beside.shutdown().await;
     Ok(ended.unwrap_or(Ok(()))?)
-}
-
-fn reflection() -> tonic_reflection::server::Builder<'static> {
-    let sets = descriptor_sets().into_iter().chain([tonic_health::pb::FILE_DESCRIPTOR_SET]);
-    sets.fold(tonic_reflection::server::Builder::configure(), |builder, set| {
-        builder.register_encoded_file_descriptor_set(set)
-    })
 }
 
 async fn report(health: &HealthReporter, service_names: &[&str], status: ServingStatus) {
