@@ -227,8 +227,8 @@ fn a_crash_at_any_step_of_writing_or_removing_loses_nothing_and_leaves_nothing_b
 
 /// Orders with more lines than count as fresh.
 fn many_lines() -> impl Iterator<Item = wire::Order> {
-    (1_000..1_040).map(order).map(|order| {
-        let lines = (1..=2_000).map(|line| wire::OrderLine { line, ..order.lines[0].clone() }).collect();
+    (1_000..1_320).map(order).map(|order| {
+        let lines = (1..=250).map(|line| wire::OrderLine { line, ..order.lines[0].clone() }).collect();
         wire::Order { lines, shortage_policy: wire::ShortagePolicy::Backorder.into(), ..order }
     })
 }

@@ -27,9 +27,9 @@ fn files(processes: &Processes, at: usize) -> Vec<(PathBuf, u64)> {
 async fn every_replica_saves_the_older_records_of_a_peak_before_any_snapshot() {
     let processes = Processes::start_with("").await;
     stock(&processes.group, &[("MUG-1", 1)]).await;
-    for n in 0..40 {
+    for n in 0..320 {
         let mut large = order(&id(n), "MUG-1", 1);
-        large.lines = (1..=2_000).map(|line| OrderLine { line, ..large.lines[0].clone() }).collect();
+        large.lines = (1..=250).map(|line| OrderLine { line, ..large.lines[0].clone() }).collect();
         place(&processes.group, large).await;
     }
     for at in 0..3 {
