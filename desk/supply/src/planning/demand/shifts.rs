@@ -22,6 +22,7 @@ use super::history::RECENT_DAYS;
 const BATCH: i64 = 2_000;
 
 /// An item's units in one shipment.
+#[derive(Clone)]
 struct Shipped {
     item: String,
     node: String,
@@ -49,10 +50,15 @@ pub async fn follow(desk: &Desk) -> Result<Pace, Cause> {
     let read = move |connection: &Connection| {
         let sql = "SELECT item, node, document, reference, time_ms, sum(quantity) AS units FROM stock_movement \
                    WHERE id > ?1 AND id <= ?2 AND kind IN ('shipped', 'picked_up') AND time_ms > ?3 \
-                   GROUP BY document, node, item, reference, time_ms";
+                   GROUP BY reference, document, node, item, time_ms ORDER BY reference, time_ms";
+        let rows: Vec<Shipped> = connection.all(sql, params![after, last, now_ms() - RECENT_DAYS * 86_400_000])?;
         let mut shifts = Vec::new();
-        for shipped in connection.all(sql, params![after, last, now_ms() - RECENT_DAYS * 86_400_000])? {
-            shifts.extend(shift_of(connection, &nodes, &locale, shipped)?);
+        // An order's facts grow with its lines, so they are read once for all lines.
+        for lines in rows.chunk_by(|one, other| one.reference == other.reference) {
+            let Some(order) = placed_order(connection, &lines[0].reference)? else { continue };
+            for shipped in lines {
+                shifts.extend(shift_of(connection, &nodes, &locale, &order, shipped)?);
+            }
         }
         Ok(shifts)
     };
@@ -79,22 +85,21 @@ fn shift_of(
     connection: &Connection,
     nodes: &[Node],
     locale: &Locale,
-    shipped: Shipped,
+    order: &Order,
+    shipped: &Shipped,
 ) -> Result<Option<Shift>, StoreError> {
-    let shipper = nodes.iter().find(|node| node.node == shipped.node);
-    let (Some(shipper), Some(order)) = (shipper, placed_order(connection, &shipped.reference)?) else {
-        return Ok(None);
-    };
+    let Some(shipper) = nodes.iter().find(|node| node.node == shipped.node) else { return Ok(None) };
     let day_of = |time_ms| BusinessDate::parse(&locale.date(time_ms)).unwrap_or(LogTime(time_ms).date()).days();
     let (day, sold_day) = (day_of(order.placed_time_ms), day_of(shipped.time_ms));
-    let is_pickup = order.delivery.is_some_and(|terms| !terms.pickup_node.is_empty());
+    let is_pickup = order.delivery.as_ref().is_some_and(|terms| !terms.pickup_node.is_empty());
     let mut homes = if is_pickup { Vec::new() } else { cheaper_sites(nodes, shipper, order.ship_to.as_ref()) };
     homes.extend((day < sold_day).then_some(shipper));
     for home in homes {
-        if lacked(connection, &shipped, &home.node, day)?
+        if lacked(connection, shipped, &home.node, day)?
             && (home.node == shipped.node || is_warehouse(home) || serves(connection, &home.node, &order.channel, day)?)
         {
-            return Ok(Some(Shift { shipped, sold_day, day, node: home.node.clone(), channel: order.channel }));
+            let (shipped, node, channel) = (shipped.clone(), home.node.clone(), order.channel.clone());
+            return Ok(Some(Shift { shipped, sold_day, day, node, channel }));
         }
     }
     Ok(None)
