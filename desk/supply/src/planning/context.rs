@@ -21,8 +21,6 @@ use crate::{purchases, suppliers};
 
 /// Age of the oldest delivery from which lead times are learned.
 const LEARNING_DAYS: i64 = 365;
-/// Neighbouring batches share the weights and spreads that the first of them has learned.
-const BATCHES_PER_TRIAL: usize = 10;
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -62,6 +60,8 @@ pub struct PlanContext {
     suppliers: Mutex<BTreeMap<String, Arc<SupplierTerms>>>,
     /// By the category and SKU of the first item of its batch.
     models: Mutex<BTreeMap<(String, String), Arc<Model>>>,
+    /// This context's models that have learned their own weights.
+    trials: Mutex<BTreeMap<(String, String), Arc<Model>>>,
 }
 
 impl PlanContext {
@@ -79,6 +79,7 @@ impl PlanContext {
                 window: Window::new(connection, locale, today)?,
                 segment_rules: rules::of_item(connection, "")?,
                 suppliers: Mutex::default(),
+                trials: Mutex::default(),
                 settings,
                 models,
             }))
@@ -103,13 +104,15 @@ impl PlanContext {
         })
     }
 
-    /// Fits and keeps the model of a batch, whose items are sorted by category and SKU.
-    pub fn learn(&self, batch: &[ItemDemand]) {
+    /// Fits and keeps the model of a batch, whose items are sorted by category and SKU. Unless it is a trial, the last trial before it must be
+    /// learned already.
+    pub fn learn(&self, batch: &[ItemDemand], is_trial: bool) {
         let Some((first, last)) = batch.first().map(model_key).zip(batch.last().map(model_key)) else { return };
-        let mut earlier: Vec<Arc<Model>> =
-            lock(&self.models).range(..first.clone()).map(|(_, model)| Arc::clone(model)).collect();
-        let neighbour = if earlier.len().is_multiple_of(BATCHES_PER_TRIAL) { None } else { earlier.pop() };
-        let model = self.fit(batch, neighbour);
+        let trial = lock(&self.trials).range(..&first).next_back().map(|(_, model)| Arc::clone(model));
+        let model = self.fit(batch, trial.filter(|_| !is_trial));
+        if is_trial {
+            lock(&self.trials).insert(first.clone(), Arc::clone(&model));
+        }
         let mut models = lock(&self.models);
         models.retain(|key, _| *key < first || *key > last);
         models.insert(first, model);

@@ -1,12 +1,14 @@
 //! The one task that plans: all items each day and on request, and changed items in between.
 //!
-//! It computes on a reader's thread, one batch at a time, and writes in short transactions. Changed items go before the next batch.
+//! It computes on readers' threads, one batch on each core, and writes in short transactions. Changed items go before the next batches.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use desk_base::sales;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, StoreError, from_row, params};
@@ -28,6 +30,10 @@ use crate::stock;
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Items at sites that share a model. Their histories take up to 60 MB.
 const BATCH_SERIES: usize = 10_000;
+/// Neighbouring batches share the weights and spreads that the first of them has learned.
+const BATCHES_PER_TRIAL: usize = 10;
+/// Batches at a time. Two of the desk's readers stay free for pages and orders.
+const MAX_THREADS: usize = 6;
 /// Changed items in one step.
 const CHANGED_ITEMS: usize = 100;
 /// Proposals and risks in one transaction.
@@ -64,9 +70,26 @@ pub async fn context(desk: &Desk) -> Result<Arc<PlanContext>, Reject> {
     }
 }
 
+/// Items that share a model, sorted by category and SKU.
+#[derive(Clone)]
+struct Batch {
+    items: Vec<String>,
+    /// It learns its own weights and spreads. The others take those of the last trial before them.
+    is_trial: bool,
+}
+
+/// The batches of all items. Trials come first, so the others can run in any order.
+fn batches(connection: &Connection) -> Result<VecDeque<Batch>, StoreError> {
+    let numbered = changes::batches(connection, BATCH_SERIES)?.into_iter().enumerate();
+    let mut batches =
+        Vec::from_iter(numbered.map(|(at, items)| Batch { items, is_trial: at % BATCHES_PER_TRIAL == 0 }));
+    batches.sort_by_key(|batch| !batch.is_trial);
+    Ok(batches.into())
+}
+
 struct FullPlan {
     scope: Scope,
-    batches: VecDeque<Vec<String>>,
+    batches: VecDeque<Batch>,
     items: usize,
 }
 
@@ -108,7 +131,7 @@ async fn fit_models(desk: &Desk, fitted: &mut Option<Scope>) -> Result<Pace, Cau
     let planned = desk.fleet.of_holder::<Progress>("planning").and_then(|progress| progress.scope);
     if planned.is_some() && planned != *fitted {
         let context = PlanContext::load(desk, None).await?;
-        for batch in desk.readers.read(|connection| Ok(changes::batches(connection, BATCH_SERIES)?)).await? {
+        for batch in desk.readers.read(|connection| Ok(batches(connection)?)).await? {
             let context = Arc::clone(&context);
             desk.readers.read(move |connection| Ok(learn(connection, &context, &batch).map(drop)?)).await?;
         }
@@ -119,15 +142,11 @@ async fn fit_models(desk: &Desk, fitted: &mut Option<Scope>) -> Result<Pace, Cau
     Ok(Pace::Interval)
 }
 
-fn learn(
-    connection: &Connection,
-    context: &PlanContext,
-    items: &[String],
-) -> Result<Vec<demand::ItemDemand>, StoreError> {
-    let batch: Vec<_> =
-        items.iter().map(|id| demand::load(connection, &context.window, id)).collect::<Result<_, _>>()?;
-    context.learn(&batch);
-    Ok(batch)
+fn learn(connection: &Connection, context: &PlanContext, batch: &Batch) -> Result<Vec<demand::ItemDemand>, StoreError> {
+    let load = |id: &String| demand::load(connection, &context.window, id);
+    let items: Vec<_> = batch.items.iter().map(load).collect::<Result<_, _>>()?;
+    context.learn(&items, batch.is_trial);
+    Ok(items)
 }
 
 impl Runner {
@@ -149,7 +168,7 @@ impl Runner {
             }
             let Some(context) = progress(desk).context.clone() else { return Ok(Pace::Interval) };
             self.plan_changed(desk, &context, are_sales_due).await?;
-            self.plan_next_batch(desk, &context).await?;
+            self.plan_next_batches(desk, &context).await?;
         }
         if self.changed.is_empty() {
             progress(desk).heads = self.seen.unwrap_or_default();
@@ -188,9 +207,9 @@ impl Runner {
     async fn begin(&mut self, desk: &Desk, scope: Scope) -> Result<(), Reject> {
         let earlier = progress(desk).context.clone();
         let context = PlanContext::load(desk, earlier.as_deref()).await?;
-        let batches = desk.readers.read(|connection| Ok(changes::batches(connection, BATCH_SERIES)?)).await?;
+        let batches = desk.readers.read(|connection| Ok(batches(connection)?)).await?;
         progress(desk).context = Some(context);
-        self.full_plan = Some(FullPlan { scope, items: batches.iter().map(Vec::len).sum(), batches: batches.into() });
+        self.full_plan = Some(FullPlan { scope, items: batches.iter().map(|batch| batch.items.len()).sum(), batches });
         (self.changed, self.sold, self.round, self.sales_due) = Default::default();
         Ok(())
     }
@@ -220,22 +239,32 @@ impl Runner {
         Ok(())
     }
 
-    async fn plan_next_batch(&mut self, desk: &Arc<Desk>, context: &Arc<PlanContext>) -> Result<(), Reject> {
+    async fn plan_next_batches(&mut self, desk: &Arc<Desk>, context: &Arc<PlanContext>) -> Result<(), Reject> {
         let Some(FullPlan { scope, items, ref batches }) = self.full_plan else { return Ok(()) };
-        let Some(batch) = batches.front().cloned() else {
+        let Some(first) = batches.front() else {
             self.balance(desk, context).await?;
             finish(desk, context, items).await?;
             (self.full_plan, progress(desk).scope) = (None, Some(scope));
             return Ok(());
         };
-        let context = Arc::clone(context);
-        let read = move |connection: &Connection| {
-            let batch = learn(connection, &context, &batch)?;
-            Ok(batch.into_iter().map(|demand| item::plan(connection, &context, demand)).collect::<Result<_, _>>()?)
-        };
-        self.store(desk, desk.readers.read(read).await?).await?;
+        let threads = std::thread::available_parallelism().map_or(1, usize::from).min(MAX_THREADS);
+        let mut running = FuturesUnordered::new();
+        for batch in batches.iter().take_while(|batch| batch.is_trial == first.is_trial).take(threads) {
+            let (context, batch) = (Arc::clone(context), batch.clone());
+            running.push(desk.readers.read(move |connection: &Connection| {
+                let items = learn(connection, &context, &batch)?;
+                Ok(items
+                    .into_iter()
+                    .map(|demand| item::plan(connection, &context, demand))
+                    .collect::<Result<_, _>>()?)
+            }));
+        }
+        let count = running.len();
+        while let Some(plans) = running.next().await {
+            self.store(desk, plans?).await?;
+        }
         if let Some(full_plan) = &mut self.full_plan {
-            full_plan.batches.pop_front();
+            full_plan.batches.drain(..count);
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use desk_base::sales::{self, date_of};
 use kit::Desk;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Next, Queue, Task};
 use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_proto::common::v1::{Grade, StockKey};
@@ -41,7 +42,9 @@ fn queue() -> Queue {
 
 pub fn worker(desk: &Arc<Desk>) -> Task {
     let shared = Arc::clone(desk);
-    queue().worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| run(Arc::clone(&shared), job.key))
+    queue()
+        .worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| run(Arc::clone(&shared), job.key))
+        .in_lane(Lane::Jobs)
 }
 
 /// Returns the transfer's id. It is random, because a counter would repeat after a restore of the desk.
