@@ -10,6 +10,8 @@ Name the oldest program first: it places the orders that every history is copied
   whole way   Orders and card payments at a fixed rate. A rate holds if no stage falls behind by more than 0.1 s a second, and all is done 5 s after
               the last order. A search finds the highest. Each order must be captured, shipped and posted once, and get two mails and two webhooks.
   accepted    Orders alone, 64 at once. Background work may fall behind, so the rate is also given up to the last confirmation mail.
+  two desks   With --two-desks, in place of the others: orders alone at one desk on PostgreSQL, and as many callers again at a second one. The
+              database is 2 ms away.
   latency     Orders alone at half of PostgreSQL's rate, timed from when each was due. If that does not hold, at half of the subject's own.
 
 The payment provider is the simulated one, mails go to a folder, and no label is bought. Only the desk has the history.
@@ -24,12 +26,14 @@ import shutil
 import signal
 import subprocess
 import sys
+from contextlib import closing, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
 from whole_way_history import fill
 from whole_way_load import AT_ONCE, Load, Run, loading
 from whole_way_network import Network
+from whole_way_wire import JsonClient
 
 MODEL_ORDERS = 400
 MAX_GROWTH, MAX_DRAIN_SECONDS = 0.1, 5
@@ -118,12 +122,16 @@ async def whole_way(load: Load, seconds: float, steps: int) -> dict[str, str]:
 async def measure(network: Network, yardstick: float, seconds: float, steps: int) -> dict[str, str]:
     rows = {"orders at the desk": f"{network.number('SELECT orders FROM placed_count'):,}"}
     async with loading(network) as load:
-        async with load.subscribed():
-            rows |= await whole_way(load, seconds, steps)
+        if steps:
+            async with load.subscribed():
+                rows |= await whole_way(load, seconds, steps)
+        else:
+            await load.measure(False, seconds, most=AT_ONCE)
+            await asyncio.to_thread(network.settle)
         burst = await load.measure(False, seconds)
         rows |= {"accepted orders/s, 64 at once": f"{burst.rate():.0f}", "accepted, times PostgreSQL's rate": f"{burst.rate() / yardstick:.2f}",
                  "accepted, p99 ms": f"{burst.latency_ms(99):.0f}", "accepted and mailed, orders/s": f"{burst.rate('order mail'):.0f}"}
-        rows |= cpu_rows("accepted", burst)
+        rows |= cpu_rows("accepted", burst) | {"accepted, statements an order": f"{burst.statements:.1f}" if network.server else ""}
         has_held = False
         for whose, rate in (("PostgreSQL's", yardstick / 2), ("its own", burst.rate() / 2)):
             cell = "" if has_held else "out of reach"
@@ -135,6 +143,24 @@ async def measure(network: Network, yardstick: float, seconds: float, steps: int
     return rows
 
 
+async def two_desks(network: Network, seconds: float) -> dict[str, str]:
+    rates: dict[int, list[float]] = {4: [], AT_ONCE: []}
+    async with loading(network) as load:
+
+        async def measure_all() -> None:
+            await load.measure(False, seconds, most=2 * AT_ONCE)
+            await asyncio.to_thread(network.settle)
+            for at_once, measured in rates.items():
+                measured.append((await load.measure(False, seconds, at_once=at_once)).rate())
+
+        await measure_all()
+        with network.second_desk(), closing(JsonClient(network.ports["second_pages"], (network.folder / "shop.key").read_text())) as second:
+            load.desks.append(second)
+            await measure_all()
+    return {f"{at_once} callers a desk: orders/s with one desk; with two; ratio": f"{one:.0f}; {two:.0f}; {two / one:.2f}"
+            for at_once, (one, two) in rates.items()}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=Path, help="keeps the networks; all users must be able to reach it")
@@ -143,7 +169,8 @@ def main() -> None:
     parser.add_argument("--history", type=int, default=1_000_000, help="orders of a new subject")
     parser.add_argument("--prepare", action="store_true", help="only make the histories")
     parser.add_argument("--seconds", type=float, default=30, help="of each load")
-    parser.add_argument("--steps", type=int, default=5, help="rates that the search tries")
+    parser.add_argument("--steps", type=int, default=5, help="rates that the search of the whole way tries; 0: orders alone")
+    parser.add_argument("--two-desks", action="store_true", help="compare one desk with two")
     parser.add_argument("--postgres-rate", type=float, help="orders/s, in place of running pgbench.py")
     arguments = parser.parse_args()
     if arguments.history < 100 or arguments.seconds < 1:
@@ -155,6 +182,8 @@ def main() -> None:
         if not name.isalnum() or store not in ("sqlite", "postgresql"):
             parser.error(f"{text}: give a name of letters and digits, and the store sqlite or postgresql")
         subjects.append(Subject(name, store == "postgresql", Path(desk or programs / "stockmesh-desk").resolve(), programs))
+    if arguments.two_desks and not all(subject.on_postgres for subject in subjects):
+        parser.error("--two-desks needs subjects on postgresql")
     # Stops the services too.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     for subject in subjects:
@@ -171,8 +200,9 @@ def main() -> None:
         say(subject.name)
         network = subject.network(folder / subject.name)
         network.warm()
-        with network.running():
-            columns[subject.name] = asyncio.run(measure(network, yardstick, arguments.seconds, arguments.steps))
+        with network.far_from_database(2) if arguments.two_desks else nullcontext(), network.running():
+            work = two_desks(network, arguments.seconds) if arguments.two_desks else measure(network, yardstick, arguments.seconds, arguments.steps)
+            columns[subject.name] = asyncio.run(work)
         (network.folder / "figures.json").write_text(json.dumps(columns[subject.name], indent=2))
     print(f"\nPostgreSQL alone: {yardstick:.0f} orders/s\n\n| | {' | '.join(columns)} |\n|---|{'--:|' * len(columns)}")
     for row in columns[subjects[0].name]:

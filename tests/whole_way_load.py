@@ -64,6 +64,8 @@ class Run:
     # From the last order until every stage and read model has every order.
     drain: float = 0
     cpu_ms: dict[str, float] = field(default_factory=dict)
+    # For an order, with all its background work.
+    statements: float = 0
 
     def rate(self, stage: str = "accepted") -> float:
         return len(self.due) / (max(self.reached[stage].values()) - self.began)
@@ -85,6 +87,7 @@ class Run:
 class Load:
     def __init__(self, network: Network, shop: JsonClient, node: NodeClient, books: sqlite3.Connection) -> None:
         self.network, self.shop, self.node, self.books = network, shop, node, books
+        self.desks = [shop]
         # A network keeps the orders of earlier runs.
         self.numbers = itertools.count(int(time.time()) % 10**8 * 10**4)
         self.entry: int = books.execute("SELECT head_number FROM meta").fetchone()[0]
@@ -96,11 +99,11 @@ class Load:
                 raise BenchmarkError(f"{order_id}: {stage} twice")
             self.run.reached[stage][order_id] = time.monotonic()
 
-    async def buy(self, due: float) -> None:
+    async def buy(self, due: float, desk: int = 0) -> None:
         order_id = f"W-{next(self.numbers)}"
         self.run.due[order_id] = due
         request, total = order(order_id)
-        await self.shop.call("POST", "/v1/orders", request)
+        await self.desks[desk].call("POST", "/v1/orders", request)
         self.note("accepted", order_id)
         if self.run.is_whole:
             payment = {"payment_id": order_id, "kind": "card", "reference": f"pi_{os.urandom(12).hex()}"}
@@ -154,19 +157,19 @@ class Load:
                 if rule in RULES:
                     self.note(rule, order_id)
 
-    async def measure(self, is_whole: bool, seconds: float, rate: float | None = None, most: int = 10**9) -> Run:
-        """Orders at a rate however slow the answers are, or else AT_ONCE at a time. Fails unless each order reaches each stage."""
-        before, run = self.network.cpu_seconds(), Run(is_whole)
+    async def measure(self, is_whole: bool, seconds: float, rate: float | None = None, most: int = 10**9, at_once: int = AT_ONCE) -> Run:
+        """Orders at a rate however slow the answers are, or else some at a time at each desk. Fails unless each order reaches each stage."""
+        statements, before, run = self.network.statements(), self.network.cpu_seconds(), Run(is_whole)
         self.run = run
 
-        async def customer() -> None:
+        async def customer(desk: int) -> None:
             while time.monotonic() < run.began + seconds and len(run.due) < most:
-                await self.buy(time.monotonic())
+                await self.buy(time.monotonic(), desk)
 
         async with asyncio.TaskGroup() as group:
             if rate is None:
-                for _ in range(AT_ONCE):
-                    group.create_task(customer())
+                for desk in list(range(len(self.desks))) * at_once:
+                    group.create_task(customer(desk))
             else:
                 for sent in range(max(3, int(rate * seconds))):
                     if (wait := run.began + sent / rate - time.monotonic()) > 0:
@@ -182,6 +185,7 @@ class Load:
             await asyncio.sleep(2 * POLL_SECONDS)
         run.drain = time.monotonic() - last
         run.cpu_ms = {name: (used - before[name]) * 1000 / len(run.due) for name, used in self.network.cpu_seconds().items()}
+        run.statements = (self.network.statements() - statements) / len(run.due)
         return run
 
     @asynccontextmanager

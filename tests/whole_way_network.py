@@ -1,6 +1,7 @@
 """The network of whole_way.py: three replicas, a node, finance and a desk, on mutual TLS. Its folder can be copied and started again."""
 
 import json
+import multiprocessing
 import os
 import socket
 import sqlite3
@@ -12,7 +13,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
 import postgres
-from whole_way_wire import HOST, BenchmarkError
+from whole_way_wire import HOST, BenchmarkError, delay
 
 NODE = "dc-1"
 ITEMS = [f"SKU-{number}" for number in range(1000, 2000)]
@@ -22,7 +23,7 @@ CERTIFICATES = {"coordinator": "coordinator-1", "finance": "finance-main", "node
 # Replicas store each other's addresses, so the ports are fixed.
 FIRST_PORT = 7681
 # As in pgbench.py. Commits are synchronous by default.
-POSTGRES = ["shared_buffers=1GB", "max_wal_size=4GB"]
+POSTGRES = ["shared_buffers=1GB", "max_wal_size=4GB", "shared_preload_libraries=pg_stat_statements"]
 
 
 def service_of(process: str) -> str:
@@ -44,7 +45,7 @@ class Network:
     def __init__(self, folder: Path, programs: Path, desk: Path, on_postgres: bool = False) -> None:
         self.folder = folder
         self.programs = {service: programs / f"stockmesh-{service}" for service in CERTIFICATES} | {"desk": desk}
-        self.ports = {name: port for port, name in enumerate([*PROCESSES, "pages", "postgres"], FIRST_PORT)}
+        self.ports = {name: port for port, name in enumerate([*PROCESSES, "pages", "postgres", "second", "second_pages", "relay"], FIRST_PORT)}
         for port in self.ports.values():
             # Fails if another program listens there.
             socket.create_server((HOST, port)).close()
@@ -95,8 +96,17 @@ class Network:
         with closing(sqlite3.connect(f"file:{self.file}?mode=ro", uri=True)) as database:
             return int(database.execute(query).fetchone()[0])
 
+    def statements(self) -> int:
+        """Statements that the database has run, BEGIN and COMMIT included."""
+        sql = "SET client_min_messages = error; CREATE EXTENSION IF NOT EXISTS pg_stat_statements; SELECT sum(calls) FROM pg_stat_statements"
+        return int(self.server.sql(sql, "template1") or 0) if self.server else 0
+
     def is_busy(self, last_entry: int) -> bool:
-        """Whether the desk has work left on its list of orders, its payments or its sales."""
+        """Whether the desk has work left on its list of orders, its search, its payments or its sales."""
+        tables = "pg_tables WHERE tablename" if self.server else "sqlite_schema WHERE name"
+        # Earlier releases have no such queue.
+        if self.number(f"SELECT count(*) FROM {tables} = 'search_pending'") and self.number("SELECT count(*) FROM search_pending"):
+            return True
         return self.number(f"""SELECT (SELECT count(*) FROM order_queue) + (SELECT count(*) FROM payment_move)
             + (SELECT count(*) FROM payment_command WHERE step = 'waiting')
             + (SELECT count(*) FROM sales_state WHERE last_number < {last_entry})""") > 0
@@ -144,13 +154,43 @@ class Network:
             yield
 
     @contextmanager
+    def serving(self, name: str) -> Iterator[None]:
+        command = [str(self.programs[service_of(name)]), "serve", "--config", f"{name}.toml"]
+        with (self.folder / f"{name}.log").open("w") as log, subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log) as process:
+            self.processes[name] = process
+            try:
+                yield
+            finally:
+                self.processes.pop(name).terminate()
+
+    @contextmanager
+    def second_desk(self) -> Iterator[None]:
+        settings = (self.folder / "desk.toml").read_text().replace("'data/desk'", "'data/desk-2'\ncustomer_key = 'data/desk/customers.key'")
+        for first, second in (("desk", "second"), ("pages", "second_pages")):
+            settings = settings.replace(f"listen = '{HOST}:{self.ports[first]}'", f"listen = '{HOST}:{self.ports[second]}'")
+        (self.folder / "desk-2.toml").write_text(settings)
+        with self.serving("desk-2"):
+            self.wait_until("the second desk", lambda: self.run("desk", "status", "--address", self.addresses("second")[0]))
+            yield
+
+    @contextmanager
+    def far_from_database(self, round_trip_ms: float) -> Iterator[None]:
+        """Desks that start meanwhile reach the database through a relay that delays each packet."""
+        file, (own, relay) = self.folder / "desk.toml", (self.ports[name] for name in ("postgres", "relay"))
+        file.write_text(file.read_text().replace(f":{own}/", f":{relay}/"))
+        process = multiprocessing.Process(target=delay, args=(relay, own, round_trip_ms / 2000))
+        process.start()
+        try:
+            yield
+        finally:
+            process.kill()
+            file.write_text(self.settings("desk"))
+
+    @contextmanager
     def running(self) -> Iterator[None]:
         with self.database(), ExitStack() as stack:
             for name in PROCESSES:
-                log = stack.enter_context((self.folder / f"{name}.log").open("w"))
-                command = [str(self.programs[service_of(name)]), "serve", "--config", f"{name}.toml"]
-                self.processes[name] = stack.enter_context(subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log))
-                stack.callback(self.processes[name].terminate)
+                stack.enter_context(self.serving(name))
             self.wait_until("a leader", lambda: self.ask("coordinator", "call", "NetworkService/ListNodes"))
             self.wait_until("the services", lambda: [self.ask(service, "status") for service in ("desk", "finance", "node")])
             yield

@@ -19,7 +19,7 @@ use crate::jobs::Task;
 use crate::keys::Keys;
 use crate::restore_log::{Entry, Replay};
 use crate::store::views::View;
-use crate::store::{Arrived, Connection, Stop, StoreError};
+use crate::store::{Arrived, Connection, KeyedTables, Stop, StoreError};
 use crate::web::page::Destination;
 use crate::web::request::Visitor;
 use crate::web::service_client::ServiceClient;
@@ -43,6 +43,11 @@ pub trait Capability: Send + Sync {
     /// Migrations that create the tables, oldest first. Never change a released migration: add another. Checksums enforce it.
     fn migrations(&self) -> &'static [&'static str] {
         &[]
+    }
+
+    /// The tables that its [keyed work](crate::writer::Writer::run_keyed) uses.
+    fn keyed_tables(&self) -> KeyedTables {
+        KeyedTables::default()
     }
 
     /// Its views for other programs. They are created after all migrations, and may change without one.
@@ -121,6 +126,15 @@ pub trait Capability: Send + Sync {
     /// A fault: the desk stops.
     fn apply(&self, _connection: &Connection, _arrived: &Arrived<'_>) -> Result<(), StoreError> {
         Ok(())
+    }
+
+    /// Has the effect of [`Self::apply`] on each of a run of facts about new orders: placed, promised, held, released, and accepted by a site.
+    /// Earlier capabilities have applied the whole run. Override it if `apply` reads for such a fact, and read for all at once.
+    ///
+    /// # Errors
+    /// A fault: the desk stops.
+    fn apply_all(&self, connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+        run.iter().try_for_each(|arrived| self.apply(connection, arrived))
     }
 
     /// Whether the capability has applied this entry from another feed. After a restore of the group, the coordinator's facts can arrive both in its

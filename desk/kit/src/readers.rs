@@ -1,21 +1,37 @@
 //! Read connections. Each read runs on its own snapshot.
 
 use std::any::Any;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use stockmesh_types::{Reason, Reject};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 
-use crate::store::{Connection, Location, Purpose, Stop, outlast_outage};
+use crate::store::{Connection, Location, Purpose, Stop, StoreError, outlast_outage};
 
 /// Reads at a time; more wait.
 const READERS: usize = 8;
+/// Longest wait for the previous batch of lookups, whose connection may hang.
+const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A read, and its result.
 type Read = Box<dyn FnOnce(&Connection) -> Result<Found, Stop> + Send>;
 type Found = Box<dyn Any + Send>;
+type RepeatableRead = Arc<dyn Fn(&Connection) -> Result<Found, Stop> + Send + Sync>;
+
+struct Lookup {
+    read: RepeatableRead,
+    reply: oneshot::Sender<Result<Found, Reject>>,
+}
+
+#[derive(Default)]
+struct Lookups {
+    waiting: Mutex<Vec<Lookup>>,
+    /// Held while a batch runs, so that the next one grows.
+    turn: tokio::sync::Mutex<()>,
+}
 
 fn failed(error: &dyn std::fmt::Display) -> Reject {
     tracing::error!(%error, "the desk's file can't be read");
@@ -28,13 +44,14 @@ pub struct Readers {
     location: Location,
     idle: Arc<Mutex<Vec<Connection>>>,
     reads: Arc<Semaphore>,
+    lookups: Arc<Lookups>,
 }
 
 impl Readers {
     /// Over a store.
     #[must_use]
     pub fn at(location: Location) -> Self {
-        Self { location, idle: Arc::default(), reads: Arc::new(Semaphore::new(READERS)) }
+        Self { location, idle: Arc::default(), reads: Arc::new(Semaphore::new(READERS)), lookups: Arc::default() }
     }
 
     /// Runs a read on a thread of its own.
@@ -51,6 +68,64 @@ impl Readers {
         found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
     }
 
+    /// Like [`Self::read`], for a few rows that many requests look up at once. They share a snapshot, and on PostgreSQL their statements.
+    /// `read` may run several times, and must pass the same parameters each time: read the clock outside it.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn lookup<T, F>(&self, read: F) -> Result<T, Reject>
+    where
+        T: Send + 'static,
+        F: Fn(&Connection) -> Result<T, Stop> + Send + Sync + 'static,
+    {
+        let (reply, answer) = oneshot::channel();
+        self.join_batch(Lookup { read: Arc::new(move |connection| Ok(Box::new(read(connection)?))), reply });
+        let found = answer.await.map_err(|error| failed(&error))??;
+        found.downcast().map(|found| *found).map_err(|_| failed(&"a read found something of another type"))
+    }
+
+    fn join_batch(&self, lookup: Lookup) {
+        let mut waiting = self.lookups.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        waiting.push(lookup);
+        if waiting.len() == 1 {
+            tokio::spawn(self.clone().run_batch());
+        }
+    }
+
+    async fn run_batch(self) {
+        let turn = tokio::time::timeout(TURN_TIMEOUT, self.lookups.turn.lock()).await;
+        let batch = std::mem::take(&mut *self.lookups.waiting.lock().unwrap_or_else(PoisonError::into_inner));
+        let reads: Vec<_> = batch.iter().map(|lookup| Arc::clone(&lookup.read)).collect();
+        let is_refused = Arc::new(AtomicBool::new(false));
+        let refused = Arc::clone(&is_refused);
+        let read_all = move |connection: &Connection| -> Result<Found, Stop> {
+            let found = connection.read_each(&reads, |read| match read(connection) {
+                Ok(found) => Ok(Ok(found)),
+                Err(Stop::Reject(reject)) => Ok(Err(reject)),
+                Err(Stop::Fault(fault)) => Err(fault),
+            });
+            refused.store(matches!(found, Err(StoreError::Statement(_))), Ordering::Relaxed);
+            Ok(Box::new(found?))
+        };
+        let found = self.clone().in_turn(Box::new(read_all)).await;
+        drop(turn);
+        match found.map(<Box<dyn Any + Send>>::downcast::<Vec<Result<Found, Reject>>>) {
+            // An error means that nobody waits any more.
+            Ok(Ok(found)) => batch.into_iter().zip(*found).for_each(|(lookup, found)| drop(lookup.reply.send(found))),
+            Err(reject)
+                if batch.len() == 1 || (reject.reason == Reason::NoAnswer && !is_refused.load(Ordering::Relaxed)) =>
+            {
+                batch.into_iter().for_each(|lookup| drop(lookup.reply.send(Err(reject.clone()))));
+            }
+            // One lookup's value or row must not fail the others.
+            _ => {
+                for Lookup { read, reply } in batch {
+                    drop(reply.send(self.run(Box::new(move |connection| read(connection))).await));
+                }
+            }
+        }
+    }
+
     /// Queues a read in its own task. Otherwise a caller that stopped polling would hold the turn, blocking all other reads and its own next read.
     async fn run(&self, read: Read) -> Result<Found, Reject> {
         // A read that still waits ends with its caller.
@@ -61,7 +136,7 @@ impl Readers {
     }
 
     async fn in_turn(self, read: Read) -> Result<Found, Reject> {
-        let Self { location, idle, reads } = self;
+        let Self { location, idle, reads, lookups: _ } = self;
         let submitted = Instant::now();
         let permit = reads.acquire_owned().await.map_err(|error| failed(&error))?;
         let work = tokio::task::spawn_blocking(move || {

@@ -11,7 +11,9 @@ use crate::Capabilities;
 use crate::config::Config;
 use crate::keys::{hex, random};
 use crate::readers::Readers;
-use crate::store::{Connection, Database, FILE_NAME, Location, Store, StoreError, params, with_statement_cache};
+use crate::store::{
+    Connection, Database, FILE_NAME, Location, Store, StoreError, params, search, with_statement_cache,
+};
 
 /// Rows of the table `series`.
 pub const ROWS: u64 = 50_000;
@@ -182,7 +184,7 @@ impl Connection {
             .unwrap();
     }
 
-    /// A throwaway database that has only the tables of these migrations, and of the restore log.
+    /// A throwaway database that has only the tables of these migrations, and of the restore log. The search's migration brings its queue.
     pub fn in_memory(migrations: &[&str]) -> Self {
         let connection = match server() {
             Some(url) => {
@@ -194,10 +196,9 @@ impl Connection {
             }
             None => Self::of_sqlite(rusqlite::Connection::open_in_memory().unwrap()),
         };
-        migrations
-            .iter()
-            .chain(&[crate::restore_log::MIGRATION])
-            .for_each(|sql| connection.execute_batch(sql).unwrap());
+        let pending = migrations.contains(&search::MIGRATION).then_some(&search::PENDING_MIGRATION);
+        let all = migrations.iter().chain(pending).chain(&[crate::restore_log::MIGRATION]);
+        all.for_each(|sql| connection.execute_batch(sql).unwrap());
         connection
     }
 }

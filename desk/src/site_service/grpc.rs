@@ -64,9 +64,8 @@ fn answer(
     request: &FetchRecipientsRequest,
 ) -> Result<FetchRecipientsResponse, StoreError> {
     let with = (&desk.keys, Mail::of(desk));
-    let found =
-        request.order_ids.iter().map(|order_id| recipient(connection, with, order_id, node, request.stretches_codes));
-    let recipients = found.filter_map(Result::transpose).collect::<Result<_, _>>()?;
+    let read = |order_id: &String| recipient(connection, with, order_id, node, request.stretches_codes);
+    let recipients = connection.read_each(&request.order_ids, read)?.into_iter().flatten().collect();
     let Changes { customers, start_over, position } = customers::changes(connection, &request.position, AT_ONCE)?;
     let mut changed_customers = Vec::new();
     for customer in customers {

@@ -1,6 +1,8 @@
 //! Parts of orders that sites still have to ship, and units that wait for stock. Both are derived from facts, so they are known even when a site is
 //! silent.
 
+use std::collections::BTreeSet;
+
 use kit::store::{Connection, StoreError, params};
 use stockmesh_proto::feed::v1::{OrderPromised, ShipmentDispatched};
 
@@ -17,10 +19,24 @@ CREATE TABLE due_part (
 CREATE INDEX due_part_open ON due_part (node, ship_date, order_id) WHERE promised > gone;
 "];
 
-/// Applies a new promise of how an order ships.
-pub fn promised(connection: &Connection, promised: &OrderPromised) -> Result<(), StoreError> {
+/// Applies new promises of how orders ship.
+pub fn promised(connection: &Connection, mut promises: &[&OrderPromised]) -> Result<(), StoreError> {
+    // Equal statements stand together, as far as no order comes twice.
+    while !promises.is_empty() {
+        let mut orders = BTreeSet::new();
+        let (distinct, rest) =
+            promises.split_at(promises.iter().take_while(|one| orders.insert(&one.order_id)).count());
+        for order_id in orders {
+            connection.execute("UPDATE due_part SET promised = 0 WHERE order_id = ?1", params![order_id])?;
+        }
+        distinct.iter().try_for_each(|promised| put_parts(connection, promised))?;
+        promises = rest;
+    }
+    Ok(())
+}
+
+fn put_parts(connection: &Connection, promised: &OrderPromised) -> Result<(), StoreError> {
     let order_id = &promised.order_id;
-    connection.execute("UPDATE due_part SET promised = 0 WHERE order_id = ?1", params![order_id])?;
     let sql = "INSERT INTO due_part (order_id, node, promised, gone, ship_date) VALUES (?1, ?2, ?3, 0, ?4) \
                ON CONFLICT (order_id, node) DO UPDATE SET promised = ?3, ship_date = ?4";
     for part in &promised.parts {
@@ -81,13 +97,13 @@ mod tests {
             ..ShipmentDispatched::default()
         };
         left(&connection, "dc-1", &shipment("A")).unwrap();
-        promised(&connection, &promise("A", &[("dc-1", 2, "2026-12-11")], 0)).unwrap();
-        promised(&connection, &promise("B", &[("dc-1", 3, "2026-12-12"), ("store-1", 1, "2026-12-11")], 1)).unwrap();
-        promised(&connection, &promise("C", &[("dc-1", 1, "2026-12-11")], 0)).unwrap();
+        promised(&connection, &[&promise("A", &[("dc-1", 2, "2026-12-11")], 0)]).unwrap();
+        promised(&connection, &[&promise("B", &[("dc-1", 3, "2026-12-12"), ("store-1", 1, "2026-12-11")], 1)]).unwrap();
+        promised(&connection, &[&promise("C", &[("dc-1", 1, "2026-12-11")], 0)]).unwrap();
         assert_eq!(orders_at(&connection, "dc-1", 10).unwrap(), ["C", "B"]);
         assert_eq!(orders_at(&connection, "", 10).unwrap(), ["B"]);
         // It moves away from the store, and nothing waits any more.
-        promised(&connection, &promise("B", &[("dc-1", 5, "2026-12-12")], 0)).unwrap();
+        promised(&connection, &[&promise("B", &[("dc-1", 5, "2026-12-12")], 0)]).unwrap();
         assert!(orders_at(&connection, "store-1", 10).unwrap().is_empty());
         assert!(orders_at(&connection, "", 10).unwrap().is_empty());
         left(&connection, "dc-1", &shipment("B")).unwrap();

@@ -2,7 +2,6 @@
 //!
 //! Must not know: the launcher's code. The two meet in `launcher.proto`.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -27,8 +26,8 @@ struct Client(OnceLock<Cluster>);
 
 /// The launcher's service, which is called as the desk itself; `None`: there is no launcher.
 pub fn service(desk: &Desk) -> Option<Cluster> {
-    let address = desk.config.get::<Option<Settings>>().as_ref()?.address;
-    let connect = || Cluster::new(Dialer::new(desk.security.clone()), vec![address.to_string()], DEADLINE);
+    let address = &desk.config.get::<Option<Settings>>().as_ref()?.address;
+    let connect = || Cluster::new(Dialer::new(desk.security.clone()), vec![address.clone()], DEADLINE);
     Some(desk.get::<Client>().0.get_or_init(connect).clone())
 }
 
@@ -86,14 +85,14 @@ pub fn site_id(desk: &Desk, business: &BusinessProfile, name: &str) -> String {
 #[serde(deny_unknown_fields)]
 pub struct Settings {
     /// Address of its `LauncherService`.
-    pub address: SocketAddr,
+    pub address: String,
     /// File with the token of the link by which the first person becomes the owner. It is deleted once the link is used.
     pub owner_link: PathBuf,
 }
 
 impl Settings {
     fn check(&self) -> Result<(), Reject> {
-        if self.address.port() == 0 {
+        if self.address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok()).is_none_or(|port| port == 0) {
             return Err(Reject::new(Reason::InvalidValue, "the launcher's port is missing").field("address"));
         }
         Ok(())

@@ -8,6 +8,7 @@
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -146,6 +147,8 @@ pub struct Mail {
     reply_to: Option<Mailbox>,
     way: Way,
     trouble: Mutex<Option<DeliveryError>>,
+    /// Time of the last try.
+    pub(super) tried_ms: AtomicI64,
 }
 
 /// A connection that sends mails one after another.
@@ -299,7 +302,7 @@ impl Mail {
             }
             (None, folder) => Way::Folder(folder.clone().unwrap_or_default()),
         };
-        Ok(Self { settings, from, reply_to, way, trouble: Mutex::default() })
+        Ok(Self { settings, from, reply_to, way, trouble: Mutex::default(), tried_ms: AtomicI64::new(0) })
     }
 
     /// Encodes the test mail. `id` is the first part of its Message-ID.
@@ -327,6 +330,7 @@ impl Mail {
 
     /// Notes whether the server takes mails.
     pub fn note(&self, trouble: Option<&str>, now_ms: i64) {
+        self.tried_ms.store(now_ms, Ordering::Relaxed);
         let mut known = self.trouble.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(why) = trouble else {
             if known.take().is_some() {

@@ -11,6 +11,8 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
+use std::sync::atomic::Ordering;
+
 use kit::config::{Config, Section};
 use kit::problems::{Problem, Source};
 use kit::{Capability, Desk, StartError, TypeMap};
@@ -19,12 +21,17 @@ pub use delivery::{Attachment, Draft, Mail, Outcome, Session};
 pub use oauth::{NEEDS_PERSON, NO_TOKEN};
 pub use settings::Settings;
 
-/// Cause and start of the mail server's outage, as the desk that sends the mails sees it.
+/// The time of a desk's last try, and the outage that it met.
+type LastTry = (i64, Option<(String, i64)>);
+
+fn last_try(desk: &Desk) -> Option<LastTry> {
+    let mail = Mail::of(desk)?;
+    Some((mail.tried_ms.load(Ordering::Relaxed), mail.trouble().map(|trouble| (trouble.why, trouble.since_ms))))
+}
+
+/// Cause and start of the mail server's outage, as the desk that tried last sees it.
 pub fn outage(desk: &Desk) -> Option<(String, i64)> {
-    if !desk.fleet.holds_lease() {
-        return desk.fleet.of_holder("mail");
-    }
-    Mail::of(desk)?.trouble().map(|trouble| (trouble.why, trouble.since_ms))
+    desk.fleet.of_others("mail").into_iter().chain(last_try(desk)).max()?.1
 }
 
 pub struct OutgoingMail;
@@ -44,7 +51,7 @@ impl Capability for OutgoingMail {
     }
 
     fn report(&self, desk: &Desk) -> serde_json::Value {
-        serde_json::json!(outage(desk))
+        serde_json::json!(last_try(desk))
     }
 
     fn problems(&self, desk: &Desk) -> Vec<Source> {

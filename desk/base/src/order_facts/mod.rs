@@ -106,7 +106,7 @@ impl Capability for OrderFacts {
                 let customer = order.customer.as_ref().map(|customer| customer.id.as_str()).unwrap_or_default();
                 let row = columns! { order_id, placed_ms: order.placed_time_ms, channel: order.channel, customer };
                 connection.upsert("placed_order", &["order_id"], row)?;
-                search::index(connection, &order_id)?;
+                search::add(connection, &order_id)?;
             }
             Fact::ShipmentDispatched(shipment) if !shipment.tracking.is_empty() => {
                 let sql = "INSERT INTO order_tracking (tracking, order_id) VALUES (?1, ?2) ON CONFLICT DO NOTHING";

@@ -10,8 +10,12 @@ pub const INDEX: Index = Index::new("order");
 /// Orders of one transaction of the backfill.
 const BATCH: usize = 500;
 
-pub fn index(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
-    INDEX.put(connection, order_id, &Words::default().with(order_id))
+fn words(order_id: &str) -> Words {
+    Words::default().with(order_id)
+}
+
+pub fn add(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+    INDEX.add(connection, order_id, &words(order_id))
 }
 
 /// Indexes stored orders, the oldest first: for a common word the index returns the orders that it got last.
@@ -23,7 +27,7 @@ pub fn index_batch(connection: &Connection, _: &Keys, after: &str) -> Result<Opt
     connection.each(sql, params![time.parse::<i64>().unwrap_or(i64::MIN), id, BATCH], |row| {
         let order_id: String = row.get("order_id")?;
         last = Some(format!("{} {order_id}", row.get::<i64>("placed_ms")?));
-        index(connection, &order_id)
+        INDEX.put(connection, &order_id, &words(&order_id))
     })?;
     Ok(last)
 }

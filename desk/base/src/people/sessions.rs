@@ -283,8 +283,8 @@ pub struct Sessions;
 #[tonic::async_trait]
 impl Authenticator for Sessions {
     async fn of_key(&self, desk: &Desk, key: &str, from: IpAddr) -> Result<Credentials, Reject> {
-        let hashed = hash_random(key);
-        let found = desk.readers.read(move |connection| Ok(tables::system(connection, &hashed, now_ms())?)).await?;
+        let (hashed, now_ms) = (hash_random(key), now_ms());
+        let found = desk.readers.lookup(move |connection| Ok(tables::system(connection, &hashed, now_ms)?)).await?;
         if let Some(system) = found {
             // A system with an old key, behind the same address, does not keep others out.
             return Ok(credentials(system.into()));

@@ -1,8 +1,11 @@
 //! The log of events: each event's fact, its subject, and when the desk received it.
 
+use std::collections::BTreeMap;
+
 use kit::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
 use prost::Message;
-use stockmesh_desk_core::webhooks::{TellsPromise, data_of, name_items, type_of};
+use stockmesh_desk_core::about::about;
+use stockmesh_desk_core::webhooks::{TellsPromise, data_of, may_tell, name_items, type_of};
 use stockmesh_proto::desk::v1::Event;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -10,6 +13,8 @@ use stockmesh_proto::feed::v1::{EntryBody, OrderPromised};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::moment;
 use stockmesh_types::FeedId;
+
+use crate::order_facts;
 
 /// Tables of the log.
 pub const MIGRATION: &str = "
@@ -89,43 +94,62 @@ pub fn head(connection: &Connection) -> Result<Head, StoreError> {
     connection.one("SELECT * FROM event_head", params![])
 }
 
-/// Adds an event.
+/// Adds an event, and returns the new head.
 fn add(
     connection: &Connection,
     head: Head,
     kind: &str,
     subject: &str,
     content: (Option<i64>, Option<Vec<u8>>),
-) -> Result<(), StoreError> {
+) -> Result<Head, StoreError> {
     let (number, heard_ms) = (head.number + 1, now_ms().max(head.heard_ms));
     let (fact, data) = content;
     let sql = "INSERT INTO event (number, fact, type, subject, heard_ms, data) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
     connection.execute(sql, params![number, fact, kind, subject, heard_ms, data])?;
-    let sql = "UPDATE event_head SET number = ?1, heard_ms = ?2, fact = ?3";
-    connection.execute(sql, params![number, heard_ms, fact.unwrap_or(head.fact)])
+    let fact = fact.unwrap_or(head.fact);
+    connection
+        .execute("UPDATE event_head SET number = ?1, heard_ms = ?2, fact = ?3", params![number, heard_ms, fact])?;
+    Ok(Head { number, heard_ms, fact })
 }
 
-/// Adds a fact's event, if it yields one. `order_id`: the fact's order.
-pub fn add_fact(connection: &Connection, arrived: &Arrived<'_>, order_id: Option<String>) -> Result<(), StoreError> {
-    let head = head(connection)?;
-    if arrived.id <= head.fact {
-        return Ok(());
-    }
-    let subject = match (order_id, arrived.fact) {
-        (Some(order_id), _) => order_id,
-        (None, Fact::ExceptionRaised(raised)) => format!("{} {}", arrived.participant, raised.exception_id),
-        (None, Fact::ExceptionResolved(resolved)) => format!("{} {}", arrived.participant, resolved.exception_id),
+/// The subject of a fact's event; `None`: it has no event.
+fn subject_of(connection: &Connection, arrived: &Arrived<'_>) -> Result<Option<String>, StoreError> {
+    let Some(about) = about(arrived.participant, arrived.fact).filter(|_| may_tell(arrived.fact)) else {
+        return Ok(None);
+    };
+    Ok(order_facts::order_of(connection, about.of)?.or_else(|| match arrived.fact {
+        Fact::ExceptionRaised(raised) => Some(format!("{} {}", arrived.participant, raised.exception_id)),
+        Fact::ExceptionResolved(resolved) => Some(format!("{} {}", arrived.participant, resolved.exception_id)),
         // Of a sale at a till.
-        (None, _) => return Ok(()),
-    };
-    let promise = match arrived.fact {
-        Fact::OrderPromised(now) => TellsPromise::of(last_promise(connection, &subject)?.as_ref(), now),
-        _ => TellsPromise::Nothing,
-    };
-    match data_of(arrived.participant, arrived.fact, order_of(&subject), promise) {
-        Some(data) => add(connection, head, type_of(&data), &subject, (Some(arrived.id), None)),
-        None => Ok(()),
+        _ => None,
+    }))
+}
+
+/// Adds the events that facts yield.
+pub fn add_facts(connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+    let mut head = head(connection)?;
+    let run: Vec<_> = run.iter().filter(|arrived| arrived.id > head.fact).collect();
+    let subjects = connection.read_each(&run, |arrived| {
+        let Some(subject) = subject_of(connection, arrived)? else { return Ok(None) };
+        let stored =
+            if matches!(arrived.fact, Fact::OrderPromised(_)) { last_promise(connection, &subject)? } else { None };
+        Ok(Some((subject, stored)))
+    })?;
+    // Promises of this run that yielded an event.
+    let mut told = BTreeMap::new();
+    for (arrived, subject) in run.into_iter().zip(subjects) {
+        let Some((subject, stored)) = subject else { continue };
+        let promise = match arrived.fact {
+            Fact::OrderPromised(now) => TellsPromise::of(told.get(&subject).copied().or(stored.as_ref()), now),
+            _ => TellsPromise::Nothing,
+        };
+        let Some(data) = data_of(arrived.participant, arrived.fact, order_of(&subject), promise) else { continue };
+        head = add(connection, head, type_of(&data), &subject, (Some(arrived.id), None))?;
+        if let Fact::OrderPromised(now) = arrived.fact {
+            told.insert(subject, now);
+        }
     }
+    Ok(())
 }
 
 /// The order that a subject names; empty: the subject is not an order.
@@ -174,7 +198,7 @@ pub fn replace_as(
         cursor: String::new(),
         data: Some(data),
     };
-    add(connection, head, kind, subject, (None, Some(event.encode_to_vec())))
+    add(connection, head, kind, subject, (None, Some(event.encode_to_vec()))).map(drop)
 }
 
 /// Adds an event that has no fact. `subject`: its order; any other subject contains a blank. `id`: the same each time the event is reported.
@@ -187,7 +211,7 @@ pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data
         data: Some(data),
         ..Event::default()
     };
-    add(connection, head, kind, subject, (None, Some(event.encode_to_vec())))
+    add(connection, head, kind, subject, (None, Some(event.encode_to_vec()))).map(drop)
 }
 
 /// An event's sequence number within its subject, counting only events of these types.
@@ -277,7 +301,7 @@ pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result
     let order_id = order_of(&entry.subject);
     let mut data = body.fact.as_ref().and_then(|fact| data_of(&participant, fact, order_id, promise));
     if let Some(Data::OrderPromised(promised) | Data::OrderPromiseChanged(promised)) = &mut data {
-        name_items(promised, &crate::order_facts::facts(connection, order_id)?);
+        name_items(promised, &order_facts::facts(connection, order_id)?);
     }
     Ok(Event {
         id: event_id(&participant, &destination, epoch, seq),

@@ -41,8 +41,6 @@ use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::clock::now_ms;
 use tonic::service::RoutesBuilder;
 
-use crate::order_facts::order_of;
-
 pub use grpc::list;
 pub use log::tell;
 pub use products::{PRICE_CHANGED, PRODUCT_CHANGED, tell_items};
@@ -99,10 +97,11 @@ impl Capability for Webhooks {
 
     /// Replayed facts produce no new events, and earlier events stay in the log.
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
-        let Some(about) = about(arrived.participant, arrived.fact).filter(|_| may_tell(arrived.fact)) else {
-            return Ok(());
-        };
-        log::add_fact(connection, arrived, order_of(connection, about.of)?)
+        log::add_facts(connection, &[*arrived])
+    }
+
+    fn apply_all(&self, connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+        log::add_facts(connection, run)
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {

@@ -60,7 +60,7 @@ pub(crate) fn parts_of<'a>(
 
 /// Like [`parts_of`], on a reader.
 pub async fn find(desk: &Desk, skus: Vec<String>) -> Result<Parts, Reject> {
-    desk.readers.read(move |connection| Ok(parts_of(connection, skus.iter().map(String::as_str))?)).await
+    desk.readers.lookup(move |connection| Ok(parts_of(connection, skus.iter().map(String::as_str))?)).await
 }
 
 /// The items that are a part of any of these bundles.

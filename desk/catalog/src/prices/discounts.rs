@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use desk_base::order_facts;
 use kit::Desk;
-use kit::store::{Connection, Stop, StoreError, columns, from_row, params};
+use kit::store::{Arrived, Connection, Stop, StoreError, columns, from_row, params};
 use stockmesh_desk_core::bundles::item_of;
 use stockmesh_desk_core::prices::orders::{is_cancelled, placement};
 use stockmesh_desk_core::prices::quoted::{PricedOrder, customer_of, delivery_of, seen_discount_minor};
@@ -77,22 +77,26 @@ pub(crate) fn uses(fact: &Fact) -> bool {
     matches!(fact, Fact::OrderPlaced(_) | Fact::OrderLineCancelled(_))
 }
 
-pub(crate) fn apply(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
+pub(crate) fn apply(connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+    let due = connection.read_each(run, |arrived| order_to_settle(connection, arrived.fact))?;
+    due.into_iter().flatten().try_for_each(|order_id| order_quotes::settlements().enqueue(connection, order_id, &()))
+}
+
+fn order_to_settle<'a>(connection: &Connection, fact: &'a Fact) -> Result<Option<&'a String>, StoreError> {
     let (order_id, is_reduced) = match fact {
         Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: false }) => {
             let mut prices = order.lines.iter().filter_map(|line| line.price.as_ref()).chain(delivery_of(order));
             (&order.order_id, prices.any(|price| price.discount_minor > 0))
         }
         Fact::OrderLineCancelled(cancelled) => (&cancelled.order_id, false),
-        _ => return Ok(()),
+        _ => return Ok(None),
     };
     let sql =
         "SELECT 1 FROM order_quote WHERE order_id = ?1 UNION ALL SELECT 1 FROM order_discount WHERE order_id = ?1";
     let queue = order_quotes::settlements();
-    if is_reduced || connection.exists(sql, params![order_id])? || queue.first(connection, order_id)?.is_some() {
-        queue.enqueue(connection, order_id, &())?;
-    }
-    Ok(())
+    let is_due =
+        is_reduced || connection.exists(sql, params![order_id])? || queue.first(connection, order_id)?.is_some();
+    Ok(is_due.then_some(order_id))
 }
 
 fn unless_refused<T>(outcome: Result<T, Stop>) -> Result<Option<T>, StoreError> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use desk_base::order_facts;
 use kit::Desk;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
@@ -37,7 +38,9 @@ pub fn checks() -> Queue {
 
 pub fn worker(desk: &Arc<Desk>) -> Task {
     let shared = Arc::clone(desk);
-    checks().worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| check(Arc::clone(&shared), job))
+    checks()
+        .worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| check(Arc::clone(&shared), job))
+        .in_lane(Lane::Jobs)
 }
 
 pub fn uses(fact: &Fact) -> bool {

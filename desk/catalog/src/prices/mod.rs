@@ -44,7 +44,7 @@ use axum::Router;
 use kit::config::{Config, Section};
 use kit::jobs::Task;
 use kit::keys::Keys;
-use kit::store::{Arrived, Connection, StoreError};
+use kit::store::{Arrived, Connection, KeyedTables, StoreError};
 use kit::web::Icon;
 use kit::web::locale::Locale;
 use kit::web::page::Destination;
@@ -143,6 +143,10 @@ impl Capability for Prices {
         tables::MIGRATIONS
     }
 
+    fn keyed_tables(&self) -> KeyedTables {
+        KeyedTables { written: vec!["order_shop_code"], read: vec!["order_quote"], appended: Vec::new() }
+    }
+
     fn settings(&self) -> Option<Section> {
         Some(Section::new("prices", Settings::check))
     }
@@ -163,8 +167,12 @@ impl Capability for Prices {
     }
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
-        discounts::apply(connection, arrived.fact)?;
-        holds::apply(connection, arrived.fact)
+        self.apply_all(connection, &[*arrived])
+    }
+
+    fn apply_all(&self, connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+        discounts::apply(connection, run)?;
+        run.iter().try_for_each(|arrived| holds::apply(connection, arrived.fact))
     }
 
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {

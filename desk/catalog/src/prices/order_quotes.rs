@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use desk_base::order_facts;
 use kit::Desk;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::keys::hex;
 use kit::store::{Connection, Stop, StoreError, columns, from_row, params};
@@ -178,11 +179,15 @@ pub fn admit(desk: &Desk, connection: &Connection, order: &Order, signature: &st
     Ok(Some(quote::sign(&desk.keys, order, row.priced.answer.until_time_ms + PLACING_MS, &order.lines)?))
 }
 
+/// Whether [`admit`] has anything to do for an order.
+pub fn may_be_bound(connection: &Connection, order_id: &str, signature: &str) -> Result<bool, StoreError> {
+    Ok(signature.starts_with(PREFIX) || get(connection, order_id)?.is_some())
+}
+
 /// Like [`admit`], and an order without a bound quote costs no write.
 pub async fn admit_order(desk: &Arc<Desk>, order: Order, signature: String) -> Result<Option<String>, Reject> {
-    let (shared, id) = (Arc::clone(desk), order.order_id.clone());
-    if !signature.starts_with(PREFIX) && desk.readers.read(move |connection| Ok(get(connection, &id)?)).await?.is_none()
-    {
+    let (shared, id, given) = (Arc::clone(desk), order.order_id.clone(), signature.clone());
+    if !desk.readers.lookup(move |connection| Ok(may_be_bound(connection, &id, &given)?)).await? {
         return Ok(None);
     }
     desk.writer.run(move |connection| admit(&shared, connection, &order, &signature)).await
@@ -212,7 +217,9 @@ pub(crate) fn settlements() -> Queue {
 
 pub(crate) fn worker(desk: &Arc<Desk>) -> Task {
     let (shared, retry) = (Arc::clone(desk), Backoff::constant(RETRY_MS));
-    settlements().worker(&desk.readers, &desk.writer, AT_ONCE, retry, move |job, ()| settle(Arc::clone(&shared), job))
+    settlements()
+        .worker(&desk.readers, &desk.writer, AT_ONCE, retry, move |job, ()| settle(Arc::clone(&shared), job))
+        .in_lane(Lane::Jobs)
 }
 
 /// Handles a due quote whose order the coordinator does not have. Whatever touched the quote meanwhile has woken the job.

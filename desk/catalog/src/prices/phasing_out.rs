@@ -56,7 +56,7 @@ fn refusal_of(desk: &Desk, LimitedUnits { key, name, units, line }: LimitedUnits
 /// Like [`shortage`], by a quote's units that would wait, each with its item. A quote also knows which sites can serve the order.
 pub async fn check_quoted(desk: &Desk, order: &Order, waiting: &[(&str, i64)]) -> Result<(), Reject> {
     let lines = order.lines.clone();
-    for wanted in desk.readers.read(move |connection| Ok(limited(connection, &lines)?)).await? {
+    for wanted in desk.readers.lookup(move |connection| Ok(limited(connection, &lines)?)).await? {
         let short: i64 = waiting.iter().filter(|(item, _)| *item == wanted.key.item).map(|(_, units)| units).sum();
         if short > 0 {
             let left = (wanted.units - short).max(0);
@@ -72,7 +72,7 @@ pub async fn shortage(desk: &Desk, order: &Order) -> Result<Option<Reject>, Reje
         return Ok(None);
     }
     let lines = order.lines.clone();
-    let wanted = desk.readers.read(move |connection| Ok(limited(connection, &lines)?)).await?;
+    let wanted = desk.readers.lookup(move |connection| Ok(limited(connection, &lines)?)).await?;
     if wanted.is_empty() {
         return Ok(None);
     }

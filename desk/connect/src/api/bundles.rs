@@ -29,7 +29,7 @@ fn typed<T: Message + Default>(message: &MessageType) -> T {
 
 /// The refusal of goods that are not for sale, at a line of `field`.
 async fn not_for_sale(visitor: &Visitor, skus: Vec<String>, field: &str) -> Result<Option<Reject>, Reject> {
-    let found = visitor.desk.readers.read(move |connection| Ok(bundles::not_for_sale(connection, &skus)?)).await?;
+    let found = visitor.desk.readers.lookup(move |connection| Ok(bundles::not_for_sale(connection, &skus)?)).await?;
     Ok(found.map(|(at, reject)| reject.field(format!("{field}.lines[{at}].stock_key.item"))))
 }
 
@@ -43,8 +43,10 @@ fn unless_repeat<T>(earlier: Result<T, Reject>, refusal: Reject) -> Result<(), R
 async fn check_order(visitor: &Visitor, order: Option<&Order>, reservation_id: &str) -> Result<(), Reject> {
     let Some(order) = order.filter(|_| reservation_id.is_empty()) else { return Ok(()) };
     let skus = order.lines.iter().map(|line| item_of(line).to_owned()).collect();
-    let refusal = match not_for_sale(visitor, skus, "order").await? {
-        None => phasing_out::shortage(&visitor.desk, order).await?,
+    let (unsold, short) =
+        tokio::join!(not_for_sale(visitor, skus, "order"), phasing_out::shortage(&visitor.desk, order));
+    let refusal = match unsold? {
+        None => short?,
         refusal => refusal,
     };
     let Some(refusal) = refusal else { return Ok(()) };

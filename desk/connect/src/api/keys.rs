@@ -2,10 +2,13 @@
 //! id, so the service recognises the retry too. The desk and the service remember requests equally long.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use kit::Desk;
-use kit::store::{Connection, Stop, columns, params};
+use kit::fleet::Lane;
+use kit::jobs::{Cause, Pace, Task};
+use kit::store::{Connection, Row, Stop, columns, params};
 use ring::digest::{Context, SHA256};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
@@ -27,6 +30,9 @@ CREATE INDEX idempotency_key_by_time ON idempotency_key (made_ms);
 
 /// How long a key is remembered: services remember request ids for as long.
 const KEPT_MS: i64 = 24 * 3_600_000;
+const SWEEP: Duration = Duration::from_secs(60);
+/// Keys that one transaction deletes.
+const SWEPT: usize = 1_000;
 /// Longest key.
 const LONGEST: usize = 255;
 /// Name of the header, also used as the field name in refusals.
@@ -84,10 +90,9 @@ pub struct KeyedRequest<'a> {
 
 /// Stores a new key, or finds the request id of a known key.
 fn note(connection: &Connection, key: &Hash, body: &Hash, drawn: String, now_ms: i64) -> Result<(String, bool), Stop> {
-    connection.execute("DELETE FROM idempotency_key WHERE made_ms < ?1", params![now_ms - KEPT_MS])?;
-    let sql = "SELECT body, request_id FROM idempotency_key WHERE key = ?1";
-    let known =
-        connection.optional_with(sql, params![key], |row| Ok((row.get::<Hash>("body")?, row.get("request_id")?)))?;
+    let sql = "SELECT body, request_id FROM idempotency_key WHERE key = ?1 AND made_ms >= ?2";
+    let read = |row: &Row<'_>| Ok((row.get::<Hash>("body")?, row.get("request_id")?));
+    let known = connection.optional_with(sql, params![key, now_ms - KEPT_MS], read)?;
     match known {
         Some((known, request_id)) if known == *body => {
             connection.execute("UPDATE idempotency_key SET is_repeated = 1 WHERE key = ?1", params![key])?;
@@ -98,7 +103,8 @@ fn note(connection: &Connection, key: &Hash, body: &Hash, drawn: String, now_ms:
             Err(Reject::new(Reason::IdempotencyKeyReused, message).field(HEADER).into())
         }
         None => {
-            connection.insert("idempotency_key", columns! { key, body, request_id: drawn, made_ms: now_ms })?;
+            let row = columns! { key, body, request_id: drawn, made_ms: now_ms, is_repeated: false };
+            connection.upsert("idempotency_key", &["key"], row)?;
             Ok((drawn, true))
         }
     }
@@ -107,6 +113,26 @@ fn note(connection: &Connection, key: &Hash, body: &Hash, drawn: String, now_ms:
 /// Frees a key, unless it was repeated: the repeat may have succeeded at another desk meanwhile.
 fn forget(connection: &Connection, key: &Hash) -> Result<(), Stop> {
     Ok(connection.execute("DELETE FROM idempotency_key WHERE key = ?1 AND is_repeated = 0", params![key])?)
+}
+
+/// The task that deletes expired keys.
+pub fn sweep_task(desk: &Arc<Desk>) -> Task {
+    Task::periodic("idempotency keys", SWEEP, Arc::clone(desk), |desk| Box::pin(sweep(desk))).in_lane(Lane::Jobs)
+}
+
+async fn sweep(desk: &Desk) -> Result<Pace, Cause> {
+    let (sql, before_ms) = ("SELECT key FROM idempotency_key WHERE made_ms < ?1 LIMIT ?2", now_ms() - KEPT_MS);
+    let expired: Vec<Hash> =
+        desk.readers.read(move |connection| Ok(connection.all(sql, params![before_ms, SWEPT])?)).await?;
+    let pace = Pace::now_if(expired.len() == SWEPT);
+    if !expired.is_empty() {
+        let sql = "DELETE FROM idempotency_key WHERE key = ?1 AND made_ms < ?2";
+        let delete = move |connection: &Connection| {
+            Ok(expired.iter().try_for_each(|key| connection.execute(sql, params![key, before_ms]))?)
+        };
+        desk.writer.run(delete).await?;
+    }
+    Ok(pace)
 }
 
 /// Begins a caller's request under a key. `drawn`: the request id to use if the key is new.
@@ -125,9 +151,9 @@ pub async fn begin<'a>(
         return Err(Reject::new(Reason::InvalidValue, message).field(HEADER));
     }
     let key = hash(&[caller.as_bytes(), key]);
-    let in_use = under_way.begin(key)?;
-    let noted = move |connection: &Connection| note(connection, &key, &body, drawn, now_ms());
-    let (request_id, is_first) = desk.writer.run(noted).await?;
+    let (in_use, now_ms) = (under_way.begin(key)?, now_ms());
+    let noted = move |connection: &Connection| note(connection, &key, &body, drawn.clone(), now_ms);
+    let (request_id, is_first) = desk.writer.run_keyed(&[key.to_vec()], noted).await?;
     Ok(KeyedRequest { request_id, is_first, in_use })
 }
 
@@ -142,7 +168,7 @@ impl KeyedRequest<'_> {
             return Ok(());
         }
         let key = self.in_use.key;
-        desk.writer.run(move |connection| forget(connection, &key)).await
+        desk.writer.run_keyed(&[key.to_vec()], move |connection| forget(connection, &key)).await
     }
 }
 

@@ -27,6 +27,8 @@ use axum::extract::FromRef;
 use axum::routing::{any, get};
 use desk_base::contract::add_office_methods;
 use kit::config::{Config, Section};
+use kit::jobs::Task;
+use kit::store::KeyedTables;
 use kit::{Capability, Desk, StartError, TypeMap};
 
 use kit::rpc::Services;
@@ -60,6 +62,14 @@ impl Capability for Api {
 
     fn migrations(&self) -> &'static [&'static str] {
         keys::MIGRATIONS
+    }
+
+    fn keyed_tables(&self) -> KeyedTables {
+        KeyedTables { written: vec!["idempotency_key"], ..KeyedTables::default() }
+    }
+
+    fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
+        vec![keys::sweep_task(desk)]
     }
 
     fn settings(&self) -> Option<Section> {

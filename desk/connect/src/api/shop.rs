@@ -22,7 +22,7 @@ pub async fn admit(visitor: &mut Visitor, method: &Method) -> Result<Option<Shop
         return Ok(None);
     }
     let caller = visitor.credentials.caller.principal().clone();
-    let shop = visitor.desk.readers.read(move |connection: &Connection| Ok(Shop::of(connection, &caller)?)).await?;
+    let shop = visitor.desk.readers.lookup(move |connection: &Connection| Ok(Shop::of(connection, &caller)?)).await?;
     if shop.is_some() {
         ties(method)?;
         visitor.credentials.roles.push(RoleGrant { role: Role::OrderRouter, node: None });
@@ -64,7 +64,7 @@ async fn channel_of(client: &ServiceClient, tie: Tie, id: String) -> Result<Stri
 async fn channel_of_order(client: &ServiceClient, order_id: String) -> Result<String, Reject> {
     let id = order_id.clone();
     let read = move |connection: &Connection| Ok(order_facts::customer_and_channel(connection, &id)?);
-    if let Some((_, channel)) = client.desk.readers.read(read).await? {
+    if let Some((_, channel)) = client.desk.readers.lookup(read).await? {
         return Ok(channel);
     }
     // The desk hears of a new order a moment after the coordinator.

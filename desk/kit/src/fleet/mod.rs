@@ -1,4 +1,4 @@
-//! Several desks on one PostgreSQL database. All serve requests; the holder of one lease also runs feeds and jobs.
+//! Several desks on one PostgreSQL database. All serve requests. Background work is divided into [`Lane`]s, each with a lease.
 //!
 //! | need | tool | on SQLite |
 //! |---|---|---|
@@ -22,9 +22,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use stockmesh_service::request::new_request_id;
 
 pub use self::lock::{Lock, cleanup_task};
 pub use self::stash::Stash;
+pub use self::work::Lane;
 pub(crate) use self::work::run_background;
 use crate::keys::Keys;
 use crate::store::{Connection, Database, Location, StoreError, columns, params};
@@ -77,6 +79,8 @@ pub struct Fleet {
     database: Option<Database>,
     /// Host and address of this desk.
     name: String,
+    /// New at each start.
+    id: String,
     holds_lease: AtomicBool,
     session: session::Session,
     /// Of the other running desks, by their ids.
@@ -93,7 +97,8 @@ impl Fleet {
     pub(crate) fn new(location: &Location, address: std::net::SocketAddr) -> Self {
         let Location::Postgres(database) = location else { return Self::default() };
         let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        Self { database: Some(database.clone()), name: format!("{} {address}", host.trim()), ..Self::default() }
+        let (name, id) = (format!("{} {address}", host.trim()), new_request_id());
+        Self { database: Some(database.clone()), name, id, ..Self::default() }
     }
 
     /// Whether other desks may use the same database.
@@ -101,7 +106,7 @@ impl Fleet {
         self.database.is_some()
     }
 
-    /// Whether this desk runs feeds and jobs.
+    /// Whether this desk runs the feeds and the rest of [`Lane::Main`].
     pub fn holds_lease(&self) -> bool {
         !self.is_shared() || self.holds_lease.load(Ordering::Relaxed)
     }
@@ -114,6 +119,15 @@ impl Fleet {
     /// A capability's reports from all other desks.
     pub fn of_others<T: DeserializeOwned>(&self, capability: &str) -> Vec<T> {
         locked(&self.reports).values().filter_map(|report| report.part(capability)).collect()
+    }
+
+    /// Whether this desk should run a lane. Desks without the main lane take the others in turn. They may disagree for a moment: the lease decides.
+    fn is_turn_for(&self, lane: Lane) -> bool {
+        let reports = locked(&self.reports);
+        let others = reports.iter().filter(|(_, report)| !report.holds_lease).map(|(id, _)| id);
+        let mut free: Vec<_> = others.chain((!self.holds_lease()).then_some(&self.id)).collect();
+        free.sort();
+        lane == Lane::Main || free.is_empty() || *free[lane as usize % free.len()] == self.id
     }
 
     /// Running desks, with this one.

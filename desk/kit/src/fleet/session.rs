@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -65,11 +64,11 @@ impl Session {
 
 /// Keeps the session open while `work` runs.
 pub(super) async fn stay_connected(desk: &Desk, database: &Database, work: impl Future<Output = ()>) {
-    let (id, session) = (new_request_id(), &desk.fleet.session);
+    let (id, session) = (&desk.fleet.id, &desk.fleet.session);
     let reconnect = async {
         let mut is_first = true;
         loop {
-            let Err(_) = connect(desk, database, &id, &mut is_first).await;
+            let Err(_) = connect(desk, database, id, &mut is_first).await;
             if session.client.send_replace(None).is_some() {
                 tracing::info!("the database does not answer: the health check fails until it does");
             }
@@ -79,7 +78,7 @@ pub(super) async fn stay_connected(desk: &Desk, database: &Database, work: impl 
     let leave = async {
         work.await;
         // Otherwise the report expires.
-        let _ = session.query("DELETE FROM desk_peer WHERE id = $1", &[&id]).await;
+        let _ = session.query("DELETE FROM desk_peer WHERE id = $1", &[id]).await;
     };
     tokio::select! {
         () = leave => {}

@@ -32,11 +32,14 @@ impl Capability for Chores {
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
-        let own = Arc::clone(desk);
-        vec![Queue::new("chore").worker(&desk.readers, &desk.writer, 1, Backoff::doubling(10, 10), move |_, ()| {
-            locked(own.get::<Runs>()).push(Arc::clone(&own));
-            async { Ok(Next::Done) }
-        })]
+        let worker = |name: &str| {
+            let own = Arc::clone(desk);
+            Queue::new(name).worker(&desk.readers, &desk.writer, 1, Backoff::doubling(10, 10), move |_, ()| {
+                locked(own.get::<Runs>()).push(Arc::clone(&own));
+                async { Ok(Next::Done) }
+            })
+        };
+        vec![worker("chore"), worker("errand").in_lane(Lane::Jobs)]
     }
 
     fn report(&self, desk: &Desk) -> serde_json::Value {
@@ -129,4 +132,30 @@ async fn a_lock_admits_one_desk_at_a_time_and_fences_one_that_stops_renewing() {
     let taken = second.lock("count").await.unwrap();
     assert_eq!(lost.writer().run(|_| Ok(())).await.unwrap_err().reason, Reason::ShuttingDown);
     taken.writer().run(|_| Ok(())).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
+async fn a_lane_goes_to_the_second_desk_and_comes_back() {
+    let dir = TempDir::new().unwrap();
+    let errand = async |desk: &Desk, key: &'static str| {
+        desk.writer.run(move |connection| Ok(Queue::new("errand").enqueue(connection, key, &())?)).await.unwrap();
+    };
+    let (first, _stop) = start(&dir, 1);
+    errand(&first, "a").await;
+    until(|| runs(&first) > 0 && first.fleet.holds_lease()).await;
+    let earlier = Arc::clone(&locked(first.get::<Runs>())[0]);
+
+    let (second, stop_second) = start(&dir, 2);
+    while earlier.writer.run_keyed(&[], |_| Ok(())).await.is_ok() {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    errand(&first, "b").await;
+    until(|| runs(&second) > 0).await;
+    let before = runs(&first);
+
+    stop_second.send_replace(true);
+    until(|| first.fleet.size() == 1).await;
+    errand(&first, "c").await;
+    until(|| runs(&first) > before).await;
 }

@@ -1,25 +1,47 @@
-//! Runs feeds and jobs: always on SQLite, and on PostgreSQL while this desk holds the lease `work`.
+//! Runs feeds and jobs: always on SQLite, and on PostgreSQL while this desk holds the lease of their [`Lane`].
 //!
-//! Each term of the lease has new tasks, and a [`Desk`] of its own whose writer is fenced. So a term begins and ends like a process.
+//! Each term of a lease has new tasks, and a [`Desk`] of its own whose writer is fenced. So a term begins and ends like a process.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::FutureExt;
+use futures::future::join_all;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::lease::Lease;
 use super::session::stay_connected;
 use super::stash::sweep_task;
-use crate::Desk;
 use crate::feeds::{Sink, follow_archive, follow_coordinator, run_backfills};
 use crate::jobs::{Task, probe_coordinator};
-use crate::store::Database;
+use crate::store::{Database, numbering, search};
+use crate::{Desk, restore_log};
 
-const WORK: &str = "work";
+/// Background work that runs on one desk at a time. Tasks that share the process's memory must be in the same lane.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    /// The feeds, and every task that names no lane.
+    Main,
+    /// Mails to customers.
+    Mail,
+    /// The list of orders, the search index, and job queues that keep nothing in memory.
+    Jobs,
+}
+
+impl Lane {
+    fn lease(self) -> &'static str {
+        match self {
+            Self::Main => "work",
+            Self::Mail => "lane of mail",
+            Self::Jobs => "lane of jobs",
+        }
+    }
+}
+
 const RETRY: Duration = Duration::from_millis(250);
 /// Time for running steps at the end of a term. The lease outlasts it.
 const ENDING: Duration = Duration::from_millis(2_500);
@@ -28,7 +50,7 @@ const ENDING: Duration = Duration::from_millis(2_500);
 pub(crate) async fn run_background(desk: Arc<Desk>) {
     let mut running = JoinSet::new();
     if let Some(database) = &desk.fleet.database {
-        start_tasks(&desk, &mut running, Task::is_on_every_desk);
+        start_tasks(&desk, &mut running, |task| task.lane().is_none());
         campaign_on_own_thread(Arc::clone(&desk), database.clone()).await;
     } else {
         start_feeds(&desk, &mut running);
@@ -55,10 +77,12 @@ fn start_feeds(desk: &Desk, running: &mut JoinSet<()>) {
     running.spawn(run_backfills(config.clone(), desk.finance.clone(), writer.clone(), stopping.clone()));
 }
 
-fn start_tasks(desk: &Arc<Desk>, running: &mut JoinSet<()>, is_wanted: fn(&Task) -> bool) {
+fn start_tasks(desk: &Arc<Desk>, running: &mut JoinSet<()>, is_wanted: impl Fn(&Task) -> bool) {
     let mut tasks: Vec<Task> = desk.config.capabilities.iter().flat_map(|capability| capability.jobs(desk)).collect();
     tasks.extend((!desk.config.coordinator.is_empty()).then(|| probe_coordinator(desk).on_every_desk()));
     tasks.extend(desk.fleet.is_shared().then(|| sweep_task(desk)));
+    tasks.extend(desk.fleet.is_shared().then(|| restore_log::mirror::task(desk)));
+    tasks.extend([search::task(desk), numbering::task(desk)].map(|task| task.in_lane(Lane::Jobs)));
     for task in tasks.into_iter().filter(is_wanted) {
         running.spawn(task.woken_by(desk.writer.activity()).run(desk.stopping.clone()));
     }
@@ -71,8 +95,9 @@ async fn campaign_on_own_thread(desk: Arc<Desk>, database: Database) {
     let (_running, cancelled) = oneshot::channel::<()>();
     let thread = tokio::task::spawn_blocking(move || {
         let work = async {
+            let lanes = join_all([Lane::Main, Lane::Mail, Lane::Jobs].map(|lane| campaign(&desk, lane, &main)));
             tokio::select! {
-                () = stay_connected(&desk, &database, campaign(&desk, &main)) => {}
+                () = stay_connected(&desk, &database, lanes.map(drop)) => {}
                 _ = cancelled => {}
             }
         };
@@ -86,12 +111,14 @@ async fn campaign_on_own_thread(desk: Arc<Desk>, database: Database) {
     }
 }
 
-async fn campaign(desk: &Desk, main: &Handle) {
+async fn campaign(desk: &Desk, lane: Lane, main: &Handle) {
     let mut stopping = desk.stopping.clone();
     loop {
         // The session logs an unreachable database.
-        if let Ok(Some(lease)) = Lease::acquire(&desk.fleet, &desk.writer, WORK).await {
-            serve_term(desk, &lease, main).await;
+        if desk.fleet.is_turn_for(lane)
+            && let Ok(Some(lease)) = Lease::acquire(&desk.fleet, &desk.writer, lane.lease()).await
+        {
+            serve_term(desk, lane, &lease, main).await;
             lease.release().await;
         }
         if timeout(RETRY, stopping.wait_for(|down| *down)).await.is_ok() {
@@ -100,27 +127,42 @@ async fn campaign(desk: &Desk, main: &Handle) {
     }
 }
 
-async fn serve_term(desk: &Desk, lease: &Lease, main: &Handle) {
-    tracing::info!(epoch = lease.epoch, "this desk holds the lease: it runs feeds and jobs");
+async fn serve_term(desk: &Desk, lane: Lane, lease: &Lease, main: &Handle) {
+    let (epoch, is_main) = (lease.epoch, lane == Lane::Main);
+    if is_main {
+        tracing::info!(epoch, "this desk holds the lease: it runs feeds and jobs");
+        desk.fleet.holds_lease.store(true, Ordering::Relaxed);
+    } else {
+        tracing::info!(epoch, "this desk takes the {}", lane.lease());
+    }
     let ((stop, stopping), mut shutdown) = (watch::channel(false), desk.stopping.clone());
     let term = Arc::new(Desk { writer: lease.fence(&desk.writer), stopping, ..desk.clone() });
     let mut running = JoinSet::new();
-    desk.fleet.holds_lease.store(true, Ordering::Relaxed);
-    running.spawn_on(run_term(term), main);
+    running.spawn_on(run_term(term, lane), main);
+    let turn_ends = async {
+        while desk.fleet.is_turn_for(lane) {
+            sleep(RETRY).await;
+        }
+    };
     tokio::select! {
-        () = lease.keep() => tracing::info!(epoch = lease.epoch, "this desk lost the lease: it stops feeds and jobs"),
+        () = lease.keep() => tracing::info!(epoch, ?lane, "this desk lost the lease: it stops feeds and jobs"),
+        () = turn_ends => tracing::info!(epoch, "this desk leaves the {} to another", lane.lease()),
         _ = shutdown.wait_for(|down| *down) => {}
     }
     stop.send_replace(true);
     join(&mut running).await;
-    desk.fleet.holds_lease.store(false, Ordering::Relaxed);
-    desk.following.forget_archive();
+    if is_main {
+        desk.fleet.holds_lease.store(false, Ordering::Relaxed);
+        desk.following.forget_archive();
+    }
 }
 
-async fn run_term(term: Arc<Desk>) {
+async fn run_term(term: Arc<Desk>, lane: Lane) {
     let (mut running, mut stopping) = (JoinSet::new(), term.stopping.clone());
-    start_feeds(&term, &mut running);
-    start_tasks(&term, &mut running, |task| !task.is_on_every_desk());
+    if lane == Lane::Main {
+        start_feeds(&term, &mut running);
+    }
+    start_tasks(&term, &mut running, |task| task.lane() == Some(lane));
     // An error means that the sender is gone, which is a stop as well.
     let _ = stopping.wait_for(|down| *down).await;
     // Steps that take longer are cancelled, and the next holder repeats them.

@@ -22,8 +22,8 @@ use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 
 use connector::Connector;
-pub use reach::Reach;
 use reach::host_of;
+pub use reach::{Reach, is_this_machine};
 pub use stockmesh_service::access::provider::http::{TrustError, is_secured};
 pub use stockmesh_service::outbound::Proxy;
 

@@ -31,7 +31,9 @@ pub(super) fn host_of(address: &Uri) -> &str {
     address.host().unwrap_or_default().trim_matches(['[', ']'])
 }
 
-fn is_this_machine(host: &str) -> bool {
+/// Whether a host is a loopback address, by name or number.
+#[must_use]
+pub fn is_this_machine(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 

@@ -12,6 +12,7 @@ use stockmesh_types::Backoff;
 use tokio::sync::watch;
 
 use super::Cause;
+use crate::fleet::Lane;
 
 /// Shortest pause after a panic, so that a repeated one does not flood the log.
 const AFTER_PANIC: Duration = Duration::from_secs(10);
@@ -77,7 +78,8 @@ pub struct Task {
     backoff: Option<Backoff>,
     is_graceful: bool,
     warns: bool,
-    is_on_every_desk: bool,
+    /// `None`: it runs on every desk.
+    lane: Option<Lane>,
     activity: Option<watch::Receiver<()>>,
 }
 
@@ -92,7 +94,7 @@ impl Task {
             backoff: None,
             is_graceful: false,
             warns: false,
-            is_on_every_desk: false,
+            lane: Some(Lane::Main),
             activity: None,
         }
     }
@@ -114,11 +116,16 @@ impl Task {
 
     /// Runs without the lease, because it keeps this process's memory current.
     pub fn on_every_desk(self) -> Self {
-        Self { is_on_every_desk: true, ..self }
+        Self { lane: None, ..self }
     }
 
-    pub(crate) fn is_on_every_desk(&self) -> bool {
-        self.is_on_every_desk
+    /// Lets it run on another desk than the feeds. It must not rely on the memory of tasks in other lanes.
+    pub fn in_lane(self, lane: Lane) -> Self {
+        Self { lane: Some(lane), ..self }
+    }
+
+    pub(crate) fn lane(&self) -> Option<Lane> {
+        self.lane
     }
 
     /// Sets the signal that ends [`Pace::Idle`]. Without one, an idle task keeps its interval.
@@ -128,7 +135,7 @@ impl Task {
 
     /// Runs until `stopping` is true. Only the first of consecutive failures is logged.
     pub async fn run(self, mut stopping: watch::Receiver<bool>) {
-        let Self { name, mut step, interval, backoff, is_graceful, warns, is_on_every_desk: _, mut activity } = self;
+        let Self { name, mut step, interval, backoff, is_graceful, warns, lane: _, mut activity } = self;
         let mut failures = 0_u32;
         while !*stopping.borrow() {
             // Before the step reads, so that no change is missed.

@@ -78,5 +78,11 @@ pub(super) fn read(dir: &Path, from_ms: i64) -> Result<Vec<Entry>, StoreError> {
         let lines = bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice::<Entry>(line).ok());
         entries.extend(lines.filter(|entry| entry.time_ms >= from_ms));
     }
+    let (mut seen, count) = (std::collections::BTreeSet::new(), entries.len());
+    entries.retain(|entry| seen.insert(entry.id.clone()));
+    // Only the mirror repeats entries, and it appends late. Without one, the file's order holds even if the clock was set back.
+    if entries.len() < count {
+        entries.sort_by(|one, other| (one.time_ms, &one.id).cmp(&(other.time_ms, &other.id)));
+    }
     Ok(entries)
 }

@@ -9,6 +9,7 @@
 
 pub mod checks;
 mod files;
+pub(crate) mod mirror;
 mod replay;
 #[cfg(test)]
 mod tests;

@@ -15,7 +15,7 @@ use crate::store::{Connection, Stop, StoreError, audit, params, to_json};
 use crate::web::locale::Locale;
 
 /// The store keeps the entries of this time before its newest one. It covers clocks that step back.
-const OVERLAP_MS: i64 = 24 * 3_600_000;
+pub(super) const OVERLAP_MS: i64 = 24 * 3_600_000;
 /// Numbers that a gap skips, beside one for each of its seconds. So a second restore of the same backup skips beyond the first.
 const SKIPPED: i64 = 1_000;
 /// Subjects that a check names.

@@ -100,3 +100,31 @@ fn a_step_that_a_crash_kept_from_its_commit_is_never_replayed() {
     assert!(office.checks().is_empty());
     assert!(office.restored(dir.path(), true).checks().is_empty());
 }
+
+#[test]
+fn numbers_of_another_desk_survive_in_this_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let office = backed_up(dir.path());
+    let (connection, log) = (office.store.connection(), office.config.restore_log());
+    let mut copied = None;
+    let mut last = 0;
+    for _ in 0..2 {
+        // Another desk's entry is in the store, and in no file here.
+        draw(connection, "order", 1_000).unwrap();
+        connection.unlogged.take();
+        office.draw();
+        last = draw(connection, "order", 1_000).unwrap();
+        connection.unlogged.take();
+        copied = Some(mirror::copy(connection, &log, copied).unwrap());
+    }
+    assert_eq!(office.restored(dir.path(), true).draw(), last + 1);
+}
+
+#[test]
+fn a_late_copy_of_the_mirror_keeps_the_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = |time_ms| to_json(&Entry { time_ms, id: format!("id-{time_ms}"), ..Entry::new("step", &()) }).unwrap();
+    let times = || files::read(dir.path(), 0).unwrap().iter().map(|entry| entry.time_ms).collect::<Vec<_>>();
+    files::append(dir.path(), 3, &[line(2), line(3), line(1), line(2)]).unwrap();
+    assert_eq!(times(), [1, 2, 3]);
+}

@@ -9,7 +9,7 @@ use stockmesh_office_proto::v1::{AuditEntry, FieldChange};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Principal;
 
-use super::{Connection, StoreError, columns, from_row, params, to_json};
+use super::{Connection, StoreError, columns, from_row, numbering, params, to_json};
 
 pub(super) const MIGRATION: &str = "
 -- JSON: a list of [field, before, after].
@@ -75,7 +75,7 @@ pub fn record_at(
     action: &str,
     subject: &str,
 ) -> Result<(), StoreError> {
-    connection.insert("action", columns! { time_ms, by: by.to_string(), action, subject })
+    numbering::append(connection, "action", columns! { time_ms, by: by.to_string(), action, subject })
 }
 
 /// Logs an action whose actor is unknown, such as an earlier one that a restored file has lost. The desk's name is used.

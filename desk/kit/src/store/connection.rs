@@ -34,7 +34,7 @@ macro_rules! columns {
 pub(crate) type Visit<'a> = &'a mut dyn FnMut(&Row<'_>) -> Result<bool, StoreError>;
 
 /// The rows of a query that its caller will read.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Demand {
     First,
     All,
@@ -86,6 +86,7 @@ impl Connection {
     }
 
     /// Runs a statement that returns no rows. In a transaction, its error may come from a later call instead, at the latest from the commit.
+    /// On PostgreSQL, consecutive writes to a table share one statement if they have the same text, and no query of that table comes between.
     pub fn execute(&self, sql: &str, params: Params<'_>) -> Result<(), StoreError> {
         match self.postgres() {
             Some(session) if self.depth.get() > 0 => session.queue(sql, params),
@@ -111,6 +112,11 @@ impl Connection {
 
     /// Adds a row.
     pub fn insert(&self, table: &'static str, row: Columns<'_>) -> Result<(), StoreError> {
+        self.insert_named(table, row)
+    }
+
+    /// The names must come from the desk's own code.
+    pub(super) fn insert_named(&self, table: &str, row: &[(&str, &dyn ToValue)]) -> Result<(), StoreError> {
         self.write(&insert_sql(table, row), row)
     }
 
@@ -196,6 +202,34 @@ impl Connection {
         self.query(sql, params, Demand::Stream, visit)
     }
 
+    /// Maps items through a function that only reads. On PostgreSQL it runs several times for each item, and all items share each of its queries.
+    pub fn read_each<I, T>(
+        &self,
+        items: &[I],
+        mut read: impl FnMut(&I) -> Result<T, StoreError>,
+    ) -> Result<Vec<T>, StoreError> {
+        let mut results: Vec<Option<Result<T, StoreError>>> = items.iter().map(|_| None).collect();
+        self.run_reads(items.len(), &mut |index| results[index] = Some(read(&items[index])))?;
+        results.into_iter().flatten().collect()
+    }
+
+    /// Calls `read` with each index below `count`. Only the last call for an index counts.
+    pub(crate) fn run_reads(&self, count: usize, read: &mut dyn FnMut(usize)) -> Result<(), StoreError> {
+        match self.postgres().filter(|session| count > 1 && !session.is_rehearsing()) {
+            Some(session) => {
+                let finished = session.rehearse(count, false, read)?;
+                (0..count).filter(|index| finished[*index].is_none()).for_each(read);
+            }
+            None => (0..count).for_each(read),
+        }
+        Ok(())
+    }
+
+    /// Sends [keyed work](crate::writer::Writer::run_keyed) to the one writer. Call it before changing a row that the keys may not cover.
+    pub fn needs_one_writer(&self) -> Result<(), StoreError> {
+        self.postgres().map_or(Ok(()), Session::leave_rehearsal)
+    }
+
     fn query(&self, sql: &str, params: Params<'_>, demand: Demand, visit: Visit<'_>) -> Result<(), StoreError> {
         match &self.backend {
             Backend::Sqlite(file) => sqlite::query(file, sql, params, visit),
@@ -203,7 +237,7 @@ impl Connection {
         }
     }
 
-    fn write(&self, sql: &str, row: Columns<'_>) -> Result<(), StoreError> {
+    fn write(&self, sql: &str, row: &[(&str, &dyn ToValue)]) -> Result<(), StoreError> {
         self.execute(sql, &row.iter().map(|(_, value)| *value).collect::<Vec<_>>())
     }
 }
@@ -212,7 +246,7 @@ fn no_row(sql: &str) -> StoreError {
     StoreError::Damaged(format!("a row is missing: {sql}"))
 }
 
-fn insert_sql(table: &str, row: Columns<'_>) -> String {
+fn insert_sql(table: &str, row: &[(&str, &dyn ToValue)]) -> String {
     let names: Vec<_> = row.iter().map(|(name, _)| *name).collect();
     let values: Vec<_> = (1..=row.len()).map(|number| format!("?{number}")).collect();
     format!("INSERT INTO {table} ({}) VALUES ({})", names.join(", "), values.join(", "))

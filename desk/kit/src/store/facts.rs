@@ -14,6 +14,7 @@ use crate::Capabilities;
 pub const ALL: u64 = i64::MAX as u64;
 
 /// A fact that some capability uses.
+#[derive(Clone, Copy)]
 pub struct Arrived<'a> {
     /// Row of the table `fact`; 0 for a fact that a backfill took from the archive, which has no row.
     pub id: i64,
@@ -72,16 +73,28 @@ pub fn take_entries(
     let before = cursor(connection, feed)?;
     let mut head = before;
     let mut last_id: i64 = connection.one("SELECT coalesce(max(id), 0) FROM fact", params![])?;
+    let mut run = Vec::new();
     for entry in entries {
         let Some(body) = head.accept(feed, entry).map_err(|error| refusal(&error))? else { continue };
         let fact = body.fact.as_ref().ok_or_else(|| unknown_fact(feed, entry))?;
         if head.seq == before.seq + 1 {
             backfill::note_live_entry(connection, feed, &body)?;
         }
-        if !is_known_already(connection, feed, &body)? {
-            apply(connection, capabilities, (row, entry), feed, &body, fact, &mut last_id)?;
+        let joins_run = is_of_new_order(fact) && !may_be_duplicate(feed, &body);
+        if !joins_run {
+            deliver(connection, capabilities, feed, &mut run)?;
+        }
+        if !is_known_already(connection, feed, &body)? && is_wanted(connection, capabilities, feed, &body, fact)? {
+            last_id += 1;
+            let sql = "INSERT INTO fact (id, feed, seq, body) VALUES (?1, ?2, ?3, ?4)";
+            connection.execute(sql, params![last_id, row, entry.seq, &entry.body[..]])?;
+            run.push((last_id, body));
+        }
+        if !joins_run {
+            deliver(connection, capabilities, feed, &mut run)?;
         }
     }
+    deliver(connection, capabilities, feed, &mut run)?;
     if head != before {
         move_cursor(connection, row, head)?;
     }
@@ -127,41 +140,63 @@ fn is_known_already(connection: &Connection, feed: &FeedId, body: &EntryBody) ->
     Ok(cursor(connection, &before)?.seq >= body.carried_seq)
 }
 
-fn apply(
+/// The facts of [`Capability::apply_all`](crate::Capability::apply_all). No capability's effect for these depends on another's progress.
+fn is_of_new_order(fact: &Fact) -> bool {
+    match fact {
+        Fact::OrderPlaced(placed) => !placed.adds,
+        Fact::OrderPromised(_) | Fact::OrderHeld(_) | Fact::OrderHoldLifted(_) | Fact::AllocationAccepted(_) => true,
+        _ => false,
+    }
+}
+
+/// Whether another feed may have brought the same fact.
+fn may_be_duplicate(feed: &FeedId, body: &EntryBody) -> bool {
+    body.carried_seq > 0 || feed.destination.starts_with("finance/")
+}
+
+/// Whether a capability uses a fact, and has not applied it yet.
+fn is_wanted(
     connection: &Connection,
     capabilities: Capabilities,
-    (row, entry): (i64, &FeedEntry),
     feed: &FeedId,
     body: &EntryBody,
     fact: &Fact,
-    last_id: &mut i64,
-) -> Result<(), StoreError> {
+) -> Result<bool, StoreError> {
     if let Fact::DeskFeedBegun(begun) = fact {
         // Earlier facts stand in the first of the feeds to finance, up to this moment.
         for standing in begun.before.iter().take(1) {
             let (Some(feed), Some(head)) = (&standing.feed, &standing.head) else { continue };
             limit_feed(connection, &FeedId::from(feed), head.seq)?;
         }
-        return Ok(());
+        return Ok(false);
     }
     let participant = feed.participant.as_str();
     let users: Vec<_> = capabilities.iter().filter(|capability| capability.uses(participant, fact)).collect();
-    if users.is_empty() {
-        return Ok(());
-    }
-    if body.carried_seq > 0 || feed.destination.starts_with("finance/") {
+    if may_be_duplicate(feed, body) {
         for capability in &users {
             if capability.has_applied(connection, participant, body)? {
-                return Ok(());
+                return Ok(false);
             }
         }
     }
-    *last_id += 1;
-    let id = *last_id;
-    let sql = "INSERT INTO fact (id, feed, seq, body) VALUES (?1, ?2, ?3, ?4)";
-    connection.execute(sql, params![id, row, entry.seq, &entry.body[..]])?;
-    let arrived = Arrived { id, participant, body, fact };
-    users.iter().try_for_each(|capability| backfill::deliver(connection, **capability, &arrived))
+    Ok(!users.is_empty())
+}
+
+/// Applies stored facts, one capability after the other, and empties the run.
+fn deliver(
+    connection: &Connection,
+    capabilities: Capabilities,
+    feed: &FeedId,
+    run: &mut Vec<(i64, EntryBody)>,
+) -> Result<(), StoreError> {
+    let (participant, run) = (feed.participant.as_str(), std::mem::take(run));
+    let facts =
+        run.iter().filter_map(|(id, body)| Some(Arrived { id: *id, participant, body, fact: body.fact.as_ref()? }));
+    for capability in capabilities {
+        let used: Vec<_> = facts.clone().filter(|arrived| capability.uses(participant, arrived.fact)).collect();
+        backfill::deliver(connection, *capability, &used)?;
+    }
+    Ok(())
 }
 
 /// Limits a feed to the entries up to `until`; with 0, no entry is read.

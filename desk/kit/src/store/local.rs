@@ -150,7 +150,7 @@ pub(super) fn replay(connection: &Connection, capabilities: &[&dyn Capability]) 
     while let Some(last) = facts_after(connection, after, PAGE, |arrived| {
         facts += 1;
         let mut users = capabilities.iter().filter(|capability| capability.uses(arrived.participant, arrived.fact));
-        users.try_for_each(|capability| backfill::deliver(connection, *capability, arrived))
+        users.try_for_each(|capability| backfill::deliver(connection, *capability, &[*arrived]))
     })? {
         after = last;
     }

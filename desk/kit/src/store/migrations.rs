@@ -71,6 +71,8 @@ CREATE TABLE approval_one_person (id INTEGER NOT NULL PRIMARY KEY) STRICT;
 -- The further settings of `[approvals]` that are on.
 CREATE TABLE approval_setting (name TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 ",
+    super::numbering::MIGRATION,
+    super::search::PENDING_MIGRATION,
 ];
 
 /// Applies the frame's new migrations. The first one comes with the file, because it creates `step`.
@@ -194,7 +196,8 @@ mod tests {
         store.connection().execute_batch(restores).unwrap();
         let backfill = "DROP TABLE backfill; DROP TABLE backfill_feed; DROP TABLE backfill_digest";
         store.connection().execute_batch(backfill).unwrap();
-        let search = "DROP TABLE search_record; DROP TABLE search_word; DROP TABLE search_backfill";
+        let search = "DROP TABLE search_record; DROP TABLE search_word; DROP TABLE search_backfill; \
+                      DROP TABLE search_pending; DROP TABLE unnumbered_row";
         store.connection().execute_batch(search).unwrap();
         let audit = "DROP INDEX action_by_time; DROP INDEX action_by_actor; DROP INDEX action_by_kind; \
                      DROP INDEX action_by_subject; ALTER TABLE action DROP COLUMN changes; ALTER TABLE action DROP COLUMN times";

@@ -12,6 +12,7 @@ mod facts;
 pub mod lists;
 mod local;
 mod migrations;
+pub mod numbering;
 pub(crate) mod postgres;
 mod relocation;
 mod row;
@@ -39,7 +40,8 @@ pub use connection::{Columns, Connection, Params};
 pub use facts::{ALL, Arrived, add_feed, cursor, cursors, facts_after, last_fact_ms, open_feeds, take_entries, trust};
 pub use local::{LocalError, backup, rebuild, restore};
 pub use postgres::Database;
-pub use relocation::{TableDigest, move_to_postgres, move_to_sqlite};
+pub use postgres::locks::KeyedTables;
+pub use relocation::{MOVED_NOTE, TableDigest, move_to_postgres, move_to_sqlite};
 pub use row::{FromRow, Row, Scalar};
 pub use sqlite::open_reader;
 pub(crate) use sqlite::with_statement_cache;
@@ -49,7 +51,7 @@ pub use value::{FromValue, ToValue, Value, containing, decode, to_json};
 
 /// Name of the file in the data folder.
 pub const FILE_NAME: &str = "desk.sqlite";
-/// SQLite's `application_id`, and the key of PostgreSQL's write lock: "SMDK", Stockmesh desk.
+/// SQLite's `application_id`: "SMDK", Stockmesh desk.
 const APPLICATION_ID: i64 = 0x534d_444b;
 /// Compiled statements that each connection keeps.
 const CACHED_STATEMENTS: usize = 512;
@@ -69,6 +71,9 @@ pub enum StoreError {
     /// PostgreSQL can't take a value, such as a key of several kilobytes. Holds the SQLSTATE.
     #[error("a value is too long or too large for the desk's database (SQLSTATE {0})")]
     UnfitValue(String),
+    /// The work shares its statements with other work, and will run again. Only that work sees this error.
+    #[error("a query waits for its batch")]
+    Deferred,
     /// The settings name a database that this desk must not use.
     #[error("{0}")]
     Unusable(String),
@@ -192,7 +197,7 @@ pub struct Store {
     connection: Connection,
     location: Location,
     /// Applied migrations, when the store was opened.
-    migrations: u64,
+    pub(crate) migrations: u64,
     /// Folder of the restore log; `None`: none is written.
     pub(crate) restore_log: Option<PathBuf>,
     _lock: DataFolder,
@@ -259,6 +264,14 @@ impl Store {
         migrate(&transaction, &path, capabilities)?;
         let migrations = count_migrations(&transaction)?;
         transaction.commit()?;
+        if let Some(session) = connection.postgres() {
+            // A lease's fence and the count of migrations are checked in keyed work too.
+            let (read, appended) = (vec!["desk_lease", "step"], vec!["search_pending", "unnumbered_row"]);
+            let tables = capabilities.iter().map(|capability| capability.keyed_tables());
+            session
+                .keyed_tables
+                .replace(tables.fold(KeyedTables { written: Vec::new(), read, appended }, KeyedTables::merged));
+        }
         Ok(Self { connection, location: location.clone(), migrations, restore_log: None, _lock: lock })
     }
 
@@ -302,7 +315,7 @@ fn create(connection: &Connection, desk_id: &str) -> Result<(), StoreError> {
     connection.execute("INSERT INTO meta (id, desk_id) VALUES (1, ?1)", params![desk_id])
 }
 
-fn count_migrations(connection: &Connection) -> Result<u64, StoreError> {
+pub(crate) fn count_migrations(connection: &Connection) -> Result<u64, StoreError> {
     connection.one("SELECT count(*) FROM step", params![])
 }
 

@@ -14,6 +14,15 @@ use super::{Connection, FILE_NAME, LocalError, Purpose, columns, lock, params};
 use crate::config::Config;
 use crate::keys::{hex, random};
 
+/// The name of the store in the settings' database, which a restore changes; `None`: it holds no desk.
+///
+/// # Errors
+/// See [`LocalError`].
+pub fn store_name(config: &Config) -> Result<Option<String>, LocalError> {
+    let database = connect(config)?;
+    Ok(if super::postgres::is_empty(&database)? { None } else { Some(crate::standby::file_name(&database)?) })
+}
+
 /// Writes a verified snapshot while the desks keep running, and returns its size in bytes.
 ///
 /// # Errors

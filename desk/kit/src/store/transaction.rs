@@ -1,11 +1,12 @@
-//! Transactions. Capabilities assume one writer at a time: on PostgreSQL, an advisory lock keeps that true across desks.
+//! Transactions. Capabilities assume one writer at a time: on PostgreSQL, [locks](super::postgres::locks) make it seem so across desks.
 
 use std::ops::Deref;
 use std::time::{Duration, Instant};
 
 use super::connection::Backend;
+use super::postgres::locks::{ALL_KEYS, WRITER};
 use super::postgres::{Limits, Session};
-use super::{APPLICATION_ID, Connection, StoreError, params};
+use super::{Connection, StoreError, params};
 
 /// How long a read or a change waits for a database that is away, such as during a failover.
 const OUTAGE_WAIT: Duration = Duration::from_secs(5);
@@ -21,6 +22,8 @@ pub(crate) enum Purpose {
     Read,
     /// A batch of the writer.
     Write,
+    /// A batch of keyed work, which takes its own locks.
+    Keyed,
     /// Migrations and commands, which may take long.
     Maintenance,
 }
@@ -58,20 +61,24 @@ fn begin_shared(session: &Session, purpose: Purpose) -> Result<(), StoreError> {
     // A frozen desk loses the lock by the idle timeout.
     session.limit(match purpose {
         Purpose::Read => Limits { statement_s: 55, lock_s: 0, idle_s: 300 },
-        Purpose::Write => Limits { statement_s: 55, lock_s: 15, idle_s: 10 },
+        Purpose::Write | Purpose::Keyed => Limits { statement_s: 55, lock_s: 15, idle_s: 10 },
         Purpose::Maintenance => Limits { statement_s: 0, lock_s: 0, idle_s: 60 },
     });
+    session.discard_writes();
+    session.writing.buffers.set(matches!(purpose, Purpose::Write | Purpose::Keyed));
+    session.writing.has_keys.set(purpose != Purpose::Write);
+    // A snapshot would date from before the lock.
+    let begin = "BEGIN ISOLATION LEVEL READ COMMITTED";
     session.queue_script(match purpose {
-        Purpose::Read => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY",
-        // A snapshot would date from before the lock.
-        Purpose::Write | Purpose::Maintenance => "BEGIN ISOLATION LEVEL READ COMMITTED",
+        Purpose::Read => "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY".to_owned(),
+        Purpose::Write => format!("{begin}; {WRITER}"),
+        Purpose::Keyed => begin.to_owned(),
+        Purpose::Maintenance => format!("{begin}; {WRITER}; {ALL_KEYS}"),
     });
-    let lock = "SELECT pg_advisory_xact_lock(?1::int, hashtext(current_schema()))";
     let begun = match purpose {
         Purpose::Read if session.idle_time() < TRUSTED_IDLE_TIME => Ok(()),
-        Purpose::Read => session.settle(),
-        Purpose::Write => session.queue(lock, params![APPLICATION_ID]),
-        Purpose::Maintenance => session.execute_count(lock, params![APPLICATION_ID]).map(drop),
+        Purpose::Read | Purpose::Maintenance => session.settle(),
+        Purpose::Write | Purpose::Keyed => Ok(()),
     };
     begun.inspect_err(|_| session.disconnect())
 }
@@ -104,6 +111,7 @@ impl Transaction<'_> {
                 session.flush();
             }
             (Backend::Postgres(session), Some(_)) => {
+                session.send_writes()?;
                 // After a failed statement, a bare COMMIT would roll back and report success.
                 session.queue_script("SELECT 1; COMMIT");
                 session.settle()?;
@@ -119,6 +127,7 @@ impl Transaction<'_> {
         if session.has_failed.take() {
             session.queue_script("SELECT 1");
         }
+        session.send_writes()?;
         session.settle()
     }
 
@@ -131,6 +140,9 @@ impl Transaction<'_> {
     fn undo(&self) -> Result<(), StoreError> {
         let sql = if self.purpose.is_some() { "ROLLBACK" } else { "ROLLBACK TO work; RELEASE work" };
         let Some(session) = self.postgres() else { return self.execute_batch(sql) };
+        session.discard_writes();
+        // A savepoint's locks end with it. Taking one twice does no harm.
+        session.writing.has_keys.set(false);
         // Errors of statements that are being undone don't matter.
         let _ = session.settle();
         session.queue_script(sql);
@@ -145,6 +157,9 @@ impl Drop for Transaction<'_> {
             let _ = self.undo();
         }
         self.depth.set(self.depth.get() - 1);
+        if let Some(session) = self.postgres().filter(|_| self.purpose.is_some()) {
+            session.writing.buffers.set(false);
+        }
     }
 }
 

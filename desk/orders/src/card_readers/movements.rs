@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kit::Desk;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::problems::Problem;
 use kit::store::{Connection, StoreError, columns, from_row, params};
@@ -127,7 +128,9 @@ fn settlements() -> Queue {
 
 pub(super) fn worker(desk: &Arc<Desk>) -> Task {
     let shared = Arc::clone(desk);
-    settlements().worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| settle(Arc::clone(&shared), job))
+    settlements()
+        .worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| settle(Arc::clone(&shared), job))
+        .in_lane(Lane::Jobs)
 }
 
 async fn settle(desk: Arc<Desk>, job: Job) -> Result<Next, Cause> {

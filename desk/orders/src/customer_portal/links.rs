@@ -39,12 +39,26 @@ pub fn open_link(
     days: u32,
     now_ms: i64,
 ) -> Result<(), StoreError> {
-    let number = match known(connection, order_id)? {
-        Some((number, ends_ms)) if ends_ms > now_ms => number,
-        Some((number, _)) => number + 1,
-        None => 1,
-    };
-    put(connection, keys, order_id, number, now_ms + i64::from(days) * DAY_MS)
+    open_links(connection, keys, &[order_id], days, now_ms)
+}
+
+/// Like [`open_link`], for several orders.
+pub fn open_links(
+    connection: &Connection,
+    keys: &Keys,
+    orders: &[&str],
+    days: u32,
+    now_ms: i64,
+) -> Result<(), StoreError> {
+    for (order_id, known) in orders.iter().zip(connection.read_each(orders, |order_id| known(connection, order_id))?) {
+        let number = match known {
+            Some((number, ends_ms)) if ends_ms > now_ms => number,
+            Some((number, _)) => number + 1,
+            None => 1,
+        };
+        put(connection, keys, order_id, number, now_ms + i64::from(days) * DAY_MS)?;
+    }
+    Ok(())
 }
 
 /// Revokes an order's link and opens a new link. Returns the new link's number.

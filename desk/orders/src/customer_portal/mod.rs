@@ -16,7 +16,7 @@ use kit::{Capability, Desk};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
-pub(crate) use links::{open_link, replace_link};
+pub(crate) use links::{open_link, open_links, replace_link};
 pub(crate) use returns::{number as return_number, of_order as returns_of};
 
 pub struct CustomerPortal;

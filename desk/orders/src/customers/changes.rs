@@ -4,7 +4,7 @@
 //! number. The mark then differs, and the site starts over.
 
 use kit::keys::{hex, random};
-use kit::store::{Connection, Row, StoreError, params};
+use kit::store::{Connection, Row, StoreError, columns, numbering, params};
 
 use super::tables::aliases;
 
@@ -38,7 +38,7 @@ pub struct Changes {
 
 fn add(connection: &Connection, reference: &str) -> Result<(), StoreError> {
     let mark = hex(&random::<6>().map_err(|error| StoreError::Damaged(error.to_string()))?);
-    connection.execute("INSERT INTO customer_change (reference, mark) VALUES (?1, ?2)", params![reference, mark])
+    numbering::append(connection, "customer_change", columns! { reference, mark })
 }
 
 /// Logs a change of a customer's name or address, under each of their references.

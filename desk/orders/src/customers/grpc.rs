@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use kit::config::Config;
 use kit::grpc::{Context, Reply, refused, reply};
-use kit::{Capability, Desk};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_proto::desk::v1::customer_service_server::{CustomerService, CustomerServiceServer};
 use stockmesh_proto::desk::v1::{
     EraseCustomerRequest, EraseCustomerResponse, FindCustomersRequest, FindCustomersResponse, GetCustomerRequest,
@@ -17,12 +18,18 @@ use tonic::service::RoutesBuilder;
 
 use super::records;
 use crate::orders;
+use crate::orders::backlog::Backlog;
 
 pub struct CustomerMethods;
 
 impl Capability for CustomerMethods {
     fn name(&self) -> &'static str {
         "customer_service"
+    }
+
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        resources.insert(Backlog::default());
+        Ok(())
     }
 
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
@@ -39,7 +46,12 @@ impl CustomerService for Handlers {
         request: Request<PlaceOrderForCustomerRequest>,
     ) -> Reply<PlaceOrderForCustomerResponse> {
         let credentials = self.0.credentials(&request)?;
-        reply(orders::place(&self.0, &credentials, request.into_inner()).await?)
+        let order_id = request.get_ref().order.as_ref().map(|order| order.order_id.clone()).unwrap_or_default();
+        let backlog = self.0.get::<Backlog>();
+        backlog.admit(&self.0).await.map_err(refused)?;
+        let placed = orders::place(&self.0, &credentials, request.into_inner()).await?;
+        backlog.accepted(&order_id);
+        reply(placed)
     }
 
     async fn get_customer(&self, request: Request<GetCustomerRequest>) -> Reply<GetCustomerResponse> {

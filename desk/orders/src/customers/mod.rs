@@ -23,7 +23,7 @@ use desk_catalog::prices::{Buyer, Buyers};
 use kit::config::Config;
 use kit::jobs::Task;
 use kit::keys::Keys;
-use kit::store::{Connection, StoreError, params};
+use kit::store::{Connection, KeyedTables, StoreError, params};
 use kit::web::Search;
 use kit::web::request::Visitor;
 use kit::{Capability, Desk, StartError, TypeMap};
@@ -89,6 +89,11 @@ impl Capability for Customers {
 
     fn migrations(&self) -> &'static [&'static str] {
         MIGRATIONS
+    }
+
+    fn keyed_tables(&self) -> KeyedTables {
+        let (written, read) = (vec!["customer", "customer_word", "recipient"], vec!["customer_alias"]);
+        KeyedTables { written, read, appended: Vec::new() }
     }
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {

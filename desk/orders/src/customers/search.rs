@@ -50,6 +50,11 @@ pub fn index(
     INDEX.put(connection, reference, &words(details).hashed(keys))
 }
 
+/// Like [`index`], for a new customer.
+pub fn add(connection: &Connection, keys: &Keys, reference: &str, details: &CustomerDetails) -> Result<(), StoreError> {
+    INDEX.add(connection, reference, &words(details).hashed(keys))
+}
+
 pub fn index_batch(connection: &Connection, keys: &Keys, after: &str) -> Result<Option<String>, StoreError> {
     let sql = "SELECT reference FROM customer WHERE reference > ?1 ORDER BY reference LIMIT ?2";
     let mut references: Vec<String> = connection.all(sql, params![after, BATCH])?;

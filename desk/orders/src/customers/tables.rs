@@ -88,7 +88,12 @@ pub fn put(
     details: &CustomerDetails,
     now_ms: i64,
 ) -> Result<(), StoreError> {
-    let Some(salt) = salt(connection, reference)? else { return add(connection, keys, reference, details, now_ms) };
+    // Keyed work locks the names that a caller gave, which may be aliases.
+    connection.needs_one_writer()?;
+    let Some(salt) = salt(connection, reference)? else {
+        add(connection, keys, reference, details, now_ms)?;
+        return search::index(connection, keys, reference, details);
+    };
     let sql = "UPDATE customer SET details = ?2, \
                changed_ms = CASE WHEN ?3 > changed_ms THEN ?3 ELSE changed_ms + 1 END WHERE reference = ?1";
     connection.execute(sql, params![reference, sealed(keys, &salt, DETAILS, details)?, now_ms])?;
@@ -97,20 +102,35 @@ pub fn put(
     search::index(connection, keys, reference, details)
 }
 
-/// Adds a customer under a reference that nobody has.
-pub fn add(
+/// Adds a new customer, and records the order that brought them. `recipient`: somebody else who gets the order.
+pub fn add_with_order(
+    connection: &Connection,
+    keys: &Keys,
+    (order_id, named): (&str, &str),
+    details: &CustomerDetails,
+    recipient: Option<&CustomerDetails>,
+    now_ms: i64,
+) -> Result<(), StoreError> {
+    let salt = add(connection, keys, named, details, now_ms)?;
+    search::add(connection, keys, named, details)?;
+    let details = recipient.map(|details| sealed(keys, &salt, &of_order(order_id), details)).transpose()?;
+    connection.insert("recipient", columns! { order_id, named, reference: named, details, brought: true })
+}
+
+/// Adds a customer under a reference that nobody has, and returns their salt.
+fn add(
     connection: &Connection,
     keys: &Keys,
     reference: &str,
     details: &CustomerDetails,
     now_ms: i64,
-) -> Result<(), StoreError> {
+) -> Result<Vec<u8>, StoreError> {
     let salt = random::<KEY_BYTES>().map_err(|error| StoreError::Damaged(error.to_string()))?.to_vec();
     let written = sealed(keys, &salt, DETAILS, details)?;
     let row = columns! { reference, salt, details: written, created_ms: now_ms, changed_ms: now_ms };
     connection.insert("customer", row)?;
     add_words(connection, keys, reference, details)?;
-    search::index(connection, keys, reference, details)
+    Ok(salt)
 }
 
 fn add_words(
@@ -251,10 +271,6 @@ pub fn put_recipient(
     details: Option<&CustomerDetails>,
     brought: bool,
 ) -> Result<(), StoreError> {
-    if brought && details.is_none() {
-        // A new customer has no alias, and nothing needs their salt.
-        return connection.insert("recipient", columns! { order_id, named, reference: named, brought });
-    }
     let reference = resolve(connection, named)?;
     let salt = salt(connection, &reference)?.ok_or_else(|| damaged("an order's customer is gone"))?;
     let details = details.map(|details| sealed(keys, &salt, &of_order(order_id), details)).transpose()?;

@@ -2,16 +2,19 @@
 
 use desk_base::mail::Mail;
 use kit::Desk;
+use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
 use stockmesh_desk_core::messages::{Kind, Letter, Value, Values, days_of, expected_days_of, write};
 use stockmesh_desk_core::payments::{claims, refund_cause};
+use stockmesh_desk_core::prices::quoted::customer_of;
 use stockmesh_desk_core::story::Told;
-use stockmesh_proto::desk::v1::{Exchange, OrderStory, StoryLine, StoryUnits};
+use stockmesh_proto::desk::v1::{CustomerDetails, Exchange, OrderStory, StoryLine, StoryUnits};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{PickupStaged, RefundCommitted};
 use stockmesh_types::Reject;
 
 use super::pickups;
+use super::schedule::placed;
 use super::tables::{MessageRow, Text, texts};
 use super::texts::{units, units_by, units_expected};
 use crate::orders::history::Stories;
@@ -107,16 +110,43 @@ fn refund<'a>(facts: &'a [Told], cause: &str) -> Option<&'a RefundCommitted> {
     })
 }
 
-/// Writes a message; `None`: the customer has no address, or was erased.
-pub async fn letter(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<Option<Addressed>, Reject> {
-    let read = stories.story_with(&row.order_id, |connection, desk, story, facts| {
-        let order = &story.order_id;
-        let details = customers::details(connection, &desk.keys, &story.customer_id)?;
-        let link = customer_portal::link(connection, desk, order)?;
-        let exchange = exchanges::of_order(connection, order)?.into_iter().find(|one| one.new_order_id == *order);
-        Ok((details, facts, texts(connection)?, link, exchange))
-    });
-    let (story, (details, facts, texts, link, exchange)) = read.await?;
+/// The data of a message besides its order's story.
+#[derive(Default)]
+struct Sources {
+    details: Option<CustomerDetails>,
+    facts: Vec<Told>,
+    texts: Vec<Text>,
+    link: Option<String>,
+    exchange: Option<Exchange>,
+}
+
+fn sources(connection: &Connection, desk: &Desk, facts: &[Told]) -> Result<Sources, StoreError> {
+    let Some(order) = placed(facts) else { return Ok(Sources::default()) };
+    // All are asked before the first `?`, so that they share a round trip.
+    let details = customers::details(connection, &desk.keys, customer_of(order));
+    let (link, texts) = (customer_portal::link(connection, desk, &order.order_id), texts(connection));
+    let exchange =
+        exchanges::of_order(connection, &order.order_id)?.into_iter().find(|one| one.new_order_id == order.order_id);
+    Ok(Sources { details: details?, texts: texts?, link: link?, exchange, facts: facts.to_vec() })
+}
+
+/// Writes each message; `None`: its customer has no address, or was erased.
+pub async fn letters(
+    stories: &Stories,
+    mail: &Mail,
+    rows: &[MessageRow],
+) -> Result<Vec<Result<Option<Addressed>, Reject>>, Reject> {
+    let found = stories.stories_with(rows.iter().map(|row| row.order_id.clone()).collect(), sources).await?;
+    Ok(rows.iter().zip(found).map(|(row, found)| letter(stories, mail, row, found?)).collect())
+}
+
+fn letter(
+    stories: &Stories,
+    mail: &Mail,
+    row: &MessageRow,
+    (story, sources): (OrderStory, Sources),
+) -> Result<Option<Addressed>, Reject> {
+    let Sources { details, facts, texts, link, exchange } = sources;
     let Some(details) = details.filter(|details| !details.email.is_empty()) else { return Ok(None) };
     let mut of = Filling { locale: &stories.locale, values: Values::new() };
     of.text("name", details.name.clone());

@@ -1,19 +1,20 @@
 //! Writes and sends messages, in the background.
 //!
-//! The next mail does not wait until the outcome of the last is stored. After a crash, the mails sent since the last commit go twice, under the
-//! same Message-ID: at most those of one turn.
+//! Mails go in turns: all are formed with one read, sent over several connections, and their outcomes stored together. After a crash, the
+//! mails of the last half second go twice, under the same Message-ID.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use desk_base::mail::{Draft, Mail, NEEDS_PERSON, Outcome, Session, html};
 use kit::Desk;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Pace, Task, idle_end_ms};
 use kit::store::Connection;
 use stockmesh_desk_core::webhooks::RETRY;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reject, RejectKind};
-use tokio::task::JoinSet;
+use stockmesh_types::{Reason, Reject};
 
 use super::backorders::Round;
 use super::tables::{self, LATE, MessageRow, NOBODY, REFUSED, SENT};
@@ -23,9 +24,11 @@ use crate::orders::history::Stories;
 /// Interval for polling new facts and due messages.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Connections at a time.
-const LANES: usize = 4;
+const CONNECTIONS: usize = 4;
 /// Messages of one turn.
 const TURN: usize = 40;
+/// Age at which a turn's unsent mails are formed anew. Their customers may have been erased, or the desk may have lost its lease.
+const FRESH: Duration = Duration::from_secs(2);
 /// Age at which an undelivered message is given up.
 const GIVEN_UP_MS: i64 = 5 * 24 * 3_600_000;
 /// First retry delay of a mail that may have arrived. Slow servers will have delivered it by then.
@@ -38,17 +41,24 @@ const TIDYING_MS: i64 = 3_600_000;
 /// `None`: no mail is configured. A mail in flight is finished before a shutdown.
 pub fn task(desk: &Arc<Desk>) -> Option<Task> {
     Mail::of(desk)?;
-    let state = (Stories::new(desk), 0, Round::default());
-    let task = Task::periodic("messages", INTERVAL, state, |(stories, tidied_ms, round)| {
-        Box::pin(turn(stories, tidied_ms, round))
+    let state = (Stories::new(desk), 0, Round::default(), Vec::new());
+    let task = Task::periodic("messages", INTERVAL, state, |(stories, tidied_ms, round, unstored)| {
+        Box::pin(turn(stories, tidied_ms, round, unstored))
     });
-    Some(task.graceful())
+    Some(task.graceful().in_lane(Lane::Mail))
 }
 
 /// Checks for new facts and sends due messages.
-async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Result<Pace, Cause> {
+async fn turn(
+    stories: &Stories,
+    tidied_ms: &mut i64,
+    round: &mut Round,
+    unstored: &mut Vec<Tried>,
+) -> Result<Pace, Cause> {
     let desk = &stories.desk;
     let Some(mail) = Mail::of(desk) else { return Ok(Pace::Interval) };
+    // A desk that can't store outcomes must not send more.
+    store(desk, unstored).await?;
     let now_ms = now_ms();
     if now_ms - *tidied_ms > TIDYING_MS {
         *tidied_ms = now_ms;
@@ -61,11 +71,9 @@ async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Resu
         return Ok(Pace::now_if(more));
     }
     let due = desk.readers.read(move |connection| Ok(tables::due(connection, now_ms, TURN)?)).await?;
-    let lanes = due.chunks(TURN.div_ceil(LANES)).map(|rows| send(stories, mail, rows));
-    let ended = futures::future::join_all(lanes).await;
-    ended.into_iter().collect::<Result<(), _>>()?;
+    let is_cut_short = !due.is_empty() && send(stories, mail, &due, unstored).await? < due.len();
     if more || !due.is_empty() || !begins_round || !round.is_finished(now_ms) {
-        return Ok(Pace::now_if(more || (due.len() == TURN && mail.may_try(now_ms))));
+        return Ok(Pace::now_if(more || ((is_cut_short || due.len() == TURN) && mail.may_try(now_ms))));
     }
     let soon = idle_end_ms();
     let has_scheduled = move |connection: &Connection| {
@@ -74,28 +82,85 @@ async fn turn(stories: &Stories, tidied_ms: &mut i64, round: &mut Round) -> Resu
     Ok(Pace::idle_unless(desk.readers.read(has_scheduled).await?))
 }
 
-/// Sends messages one after the other, and waits until their outcomes are stored.
-async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow]) -> Result<(), Reject> {
-    let mut writes = JoinSet::new();
-    let sent = deliver(stories, mail, rows, &mut writes).await;
-    writes.join_all().await.into_iter().chain([sent]).collect()
+/// A message before and after a try.
+type Tried = (MessageRow, MessageRow);
+
+/// Stores outcomes, and then forgets them.
+async fn store(desk: &Desk, unstored: &mut Vec<Tried>) -> Result<(), Reject> {
+    if !unstored.is_empty() {
+        let tried = unstored.clone();
+        let note = move |connection: &Connection| {
+            Ok(tried.iter().try_for_each(|(before, after)| tables::note(connection, before, after))?)
+        };
+        desk.writer.run(note).await?;
+        unstored.clear();
+    }
+    Ok(())
 }
 
-async fn deliver(
+/// Sends messages, stores their outcomes, and returns the number of these.
+async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow], tried: &mut Vec<Tried>) -> Result<usize, Reject> {
+    let (desk, ready) = (&stories.desk, form_all(stories, mail, rows, tried).await?);
+    let (formed, outcomes, mut count) = (Instant::now(), Mutex::default(), tried.len());
+    let connections =
+        ready.chunks(TURN.div_ceil(CONNECTIONS)).map(|mails| deliver(desk, mail, mails, formed, &outcomes));
+    let mut connections = pin!(futures::future::join_all(connections));
+    let refusals = loop {
+        // A slow connection may outlast this desk's lease, so the outcomes of the others don't wait for it.
+        let ended = tokio::time::timeout(INTERVAL, &mut connections).await;
+        let new: Vec<Tried> = std::mem::take(&mut *outcomes.lock().unwrap_or_else(PoisonError::into_inner));
+        count += new.len();
+        tried.extend(new);
+        let stored = store(desk, tried).await;
+        if let Ok(refusals) = ended {
+            break stored.map(|()| refusals)?;
+        }
+    };
+    if let Some(why) = refusals.into_iter().flatten().find(|why| why.contains(NEEDS_PERSON)) {
+        desk.writer.run(move |connection| Ok(tables::hold(connection, &why)?)).await?;
+    }
+    Ok(count)
+}
+
+/// The mails of messages. A message without one goes to `tried`.
+async fn form_all<'a>(
     stories: &Stories,
     mail: &Mail,
-    rows: &[MessageRow],
-    writes: &mut JoinSet<Result<(), Reject>>,
-) -> Result<(), Reject> {
-    let mut open: Option<Session> = None;
-    for row in rows {
-        if *stories.desk.stopping.borrow() {
-            break;
+    rows: &'a [MessageRow],
+    tried: &mut Vec<Tried>,
+) -> Result<Vec<(&'a MessageRow, lettre::Message)>, Reject> {
+    let (mut ready, mut batches) = (Vec::new(), vec![rows]);
+    while let Some(rows) = batches.pop() {
+        match (content::letters(stories, mail, rows).await, rows) {
+            (Ok(letters), _) => {
+                for (row, letter) in rows.iter().zip(letters) {
+                    match formed(mail, row, letter) {
+                        Ok(message) => ready.push((row, message)),
+                        Err((state, trouble)) => tried.push((row.clone(), ended(row, state, trouble, now_ms()))),
+                    }
+                }
+            }
+            (Err(outage), _) if outage.reason == Reason::NoAnswer => return Err(outage),
+            // One damaged record must not hold up the other mails.
+            (Err(fault), [row]) => tried.push((row.clone(), after(row, Outcome::Later(fault.message), now_ms()))),
+            (Err(_), _) => batches.extend(rows.chunks(1).rev()),
         }
-        let Some(message) = formed(stories, mail, row).await? else { continue };
-        // A desk that has lost its lease or its database must not send more.
-        while let Some(Ok(stored)) = writes.try_join_next() {
-            stored?;
+    }
+    Ok(ready)
+}
+
+/// Sends mails one after the other, and adds their outcomes to `tried`. Returns the cause if no connection was to be had.
+async fn deliver(
+    desk: &Desk,
+    mail: &Mail,
+    mails: &[(&MessageRow, lettre::Message)],
+    formed: Instant,
+    tried: &Mutex<Vec<Tried>>,
+) -> Option<String> {
+    let mut open: Option<Session> = None;
+    for (sent, (row, message)) in mails.iter().enumerate() {
+        if *desk.stopping.borrow() || (sent > 0 && formed.elapsed() > FRESH) {
+            break;
         }
         let mut session = match open.take() {
             Some(session) => session,
@@ -103,37 +168,27 @@ async fn deliver(
                 Ok(session) => session,
                 Err(why) => {
                     mail.note(Some(&why), now_ms());
-                    if why.contains(NEEDS_PERSON) {
-                        stories.desk.writer.run(move |connection| Ok(tables::hold(connection, &why)?)).await?;
-                    }
-                    return Ok(());
+                    return Some(why);
                 }
             },
         };
-        let outcome = session.send(&message).await;
+        let outcome = session.send(message).await;
         mail.note(outcome.outage(), now_ms());
-        let is_outage = outcome.outage().is_some();
-        let is_taken = outcome == Outcome::Taken;
-        let (desk, before, tried) = (Arc::clone(&stories.desk), row.clone(), after(row, outcome, now_ms()));
-        writes.spawn(async move { keep(&desk, &before, tried).await });
+        let (is_outage, is_taken) = (outcome.outage().is_some(), outcome == Outcome::Taken);
+        tried.lock().unwrap_or_else(PoisonError::into_inner).push(((*row).clone(), after(row, outcome, now_ms())));
         if is_taken {
             open = Some(session);
         } else {
             session.end().await;
         }
         if is_outage {
-            return Ok(());
+            break;
         }
     }
     if let Some(session) = open {
         session.end().await;
     }
-    Ok(())
-}
-
-async fn keep(desk: &Desk, before: &MessageRow, after: MessageRow) -> Result<(), Reject> {
-    let before = before.clone();
-    desk.writer.run(move |connection| Ok(tables::note(connection, &before, &after)?)).await
+    None
 }
 
 fn ended(row: &MessageRow, state: &str, trouble: String, now_ms: i64) -> MessageRow {
@@ -163,35 +218,27 @@ fn after(row: &MessageRow, outcome: Outcome, now_ms: i64) -> MessageRow {
     }
 }
 
-/// The mail of a message; `None`: it is not sent.
-async fn formed(stories: &Stories, mail: &Mail, row: &MessageRow) -> Result<Option<lettre::Message>, Reject> {
-    let now_ms = now_ms();
-    if is_given_up(row, now_ms) {
-        keep(&stories.desk, row, ended(row, LATE, row.trouble.clone(), now_ms)).await?;
-        return Ok(None);
+/// The mail of a message, or the state and the trouble with which it ends unsent.
+fn formed(
+    mail: &Mail,
+    row: &MessageRow,
+    letter: Result<Option<content::Addressed>, Reject>,
+) -> Result<lettre::Message, (&'static str, String)> {
+    if is_given_up(row, now_ms()) {
+        return Err((LATE, row.trouble.clone()));
     }
-    let (state, trouble) = match content::letter(stories, mail, row).await {
-        Ok(Some(content::Addressed { name, address, letter })) => {
-            let draft = Draft {
-                name: &name,
-                address: &address,
-                subject: &letter.subject,
-                plain: letter.plain(),
-                html: html::part(&letter),
-                id: format!("{}-{}", row.number, row.created_ms),
-                written_ms: row.created_ms,
-            };
-            match mail.form(&draft) {
-                Ok(message) => return Ok(Some(message)),
-                Err(reject) => (REFUSED, reject.message),
-            }
-        }
-        Ok(None) => (NOBODY, String::new()),
-        Err(reject) if reject.reason.kind() == RejectKind::Unavailable => return Err(reject),
-        Err(reject) => (REFUSED, reject.message),
+    let refused = |reject: Reject| (REFUSED, reject.message);
+    let content::Addressed { name, address, letter } = letter.map_err(refused)?.ok_or((NOBODY, String::new()))?;
+    let draft = Draft {
+        name: &name,
+        address: &address,
+        subject: &letter.subject,
+        plain: letter.plain(),
+        html: html::part(&letter),
+        id: format!("{}-{}", row.number, row.created_ms),
+        written_ms: row.created_ms,
     };
-    keep(&stories.desk, row, ended(row, state, trouble, now_ms)).await?;
-    Ok(None)
+    mail.form(&draft).map_err(refused)
 }
 
 #[cfg(test)]

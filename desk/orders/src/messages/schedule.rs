@@ -52,7 +52,7 @@ fn tells(fact: &Fact) -> bool {
     )
 }
 
-fn placed(facts: &[Told]) -> Option<&Order> {
+pub fn placed(facts: &[Told]) -> Option<&Order> {
     facts.iter().find_map(|told| match &told.body.fact {
         Some(Fact::OrderPlaced(placed)) if !placed.adds => placed.order.as_ref(),
         _ => None,
@@ -84,15 +84,17 @@ fn look_at(
     let facts = facts(connection, order_id)?;
     let Some(order) = placed(&facts) else { return Ok(Due::default()) };
     let customer = order.customer.as_ref().map(|customer| customer.id.as_str()).unwrap_or_default();
+    // All are asked before the first `?`, so that they share a round trip.
+    let (written, exchanges) = (tables::written(connection, order_id), exchanges::of_order(connection, order_id));
+    let backorders = backorders::of_order(connection, order_id);
     if !is_told(connection, keys, settings, &order.channel, customer)? {
         return Ok(Due::default());
     }
-    let written = tables::written(connection, order_id)?;
+    let (written, backorders) = (written?, &backorders?);
     // A file that can't be read is found out by the next read.
     let is_paid_back = |cause: &str| payments::is_paid_back(connection, order_id, cause).unwrap_or(false);
     let settles_ms = i64::from(settings.late_after_minutes) * 60_000;
-    let replaces = exchanges::of_order(connection, order_id)?.iter().any(|one| one.new_order_id == order_id);
-    let backorders = &backorders::of_order(connection, order_id)?;
+    let replaces = exchanges?.iter().any(|one| one.new_order_id == order_id);
     let terms = Terms { since_ms, replaces, is_paid_back: &is_paid_back, backorders, settles_ms, now_ms: now_ms() };
     Ok(due(&facts, &written, &terms))
 }
@@ -124,11 +126,9 @@ fn find(connection: &Connection, keys: &Keys, settings: &Settings) -> Result<Opt
         let text = texts.iter().find(|text| text.kind == kind).filter(|text| text.is_on);
         text.map(|Text { since_ms, .. }| (*since_ms).max(head.since_ms))
     };
-    let mut orders = Vec::with_capacity(news.len());
-    for order_id in news {
-        let due = look_at(connection, keys, settings, &order_id, &since_ms)?;
-        orders.push((order_id, due));
-    }
+    let news = Vec::from_iter(news);
+    let due = connection.read_each(&news, |order_id| look_at(connection, keys, settings, order_id, &since_ms))?;
+    let orders = news.into_iter().zip(due).collect();
     let head = Head { fact: last.unwrap_or(head.fact), ..head.clone() };
     Ok(Some(Pass { head, orders, more: read == FACTS }))
 }
@@ -144,12 +144,11 @@ pub async fn look(desk: &std::sync::Arc<Desk>, mail: &Mail) -> Result<bool, Reje
             for message in messages {
                 tables::add(connection, order_id, message, now_ms())?;
             }
-            if !messages.is_empty() {
-                customer_portal::open_link(connection, &with.keys, order_id, days, now_ms())?;
-            }
             tables::put_look(connection, order_id, *look_ms)?;
             backorders::put_waiting(connection, order_id, waiting)?;
         }
+        let told = orders.iter().filter(|(_, due)| !due.messages.is_empty()).map(|(order_id, _)| order_id.as_str());
+        customer_portal::open_links(connection, &with.keys, &told.collect::<Vec<_>>(), days, now_ms())?;
         Ok(tables::put_head(connection, &head)?)
     };
     desk.writer.run(write).await?;

@@ -6,6 +6,7 @@
 //!
 //! The coordinator owns orders, and `desk_base::order_facts` has their facts. Each folder here is a capability of its own.
 
+pub(crate) mod backlog;
 pub mod entry;
 mod expected_dates;
 pub(crate) mod forms;
@@ -63,7 +64,11 @@ impl Capability for Orders {
     }
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
-        site_holds::apply(connection, arrived.fact)
+        site_holds::apply(connection, &[*arrived])
+    }
+
+    fn apply_all(&self, connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+        site_holds::apply(connection, run)
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

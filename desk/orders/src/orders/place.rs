@@ -3,6 +3,8 @@
 //!
 //! The customer is stored first, so that no order exists without its customer. A repeated call finds the customer reference that the first call used,
 //! and places the same order again.
+//!
+//! Both writes are keyed work. An order with a bound quote, or one that changes a known customer, falls back to the one writer.
 
 use desk_catalog::items::catalog;
 use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes, phasing_out};
@@ -27,7 +29,7 @@ use tonic::Status;
 use crate::customers::addresses::{after_order, while_placing};
 use crate::customers::changes::changed;
 use crate::customers::records::{self, new_reference};
-use crate::customers::tables::{add, find, forget_recipient, get, noted, put_recipient, set_placed};
+use crate::customers::tables::{add_with_order, find, forget_recipient, get, noted, put_recipient, set_placed};
 
 /// Longest note of a hold, characters.
 const MAX_NOTE: usize = 200;
@@ -75,17 +77,23 @@ fn note_order(
         Some(named) => (get(connection, keys, &named)?, named),
         None => (None, new_reference()?),
     };
-    let new_customer = known.is_none();
-    if new_customer {
-        add(connection, keys, &named, details, now_ms())?;
+    if let Some(known) = &known {
+        put_recipient(connection, keys, order_id, &named, recipient.or(while_placing(known, details).as_ref()), false)?;
+    } else {
         if !given.is_empty() {
             // Earlier orders may name them as well.
             changed(connection, &named)?;
         }
+        add_with_order(connection, keys, (order_id, &named), details, recipient, now_ms())?;
     }
-    let elsewhere = known.and_then(|known| while_placing(&known, details));
-    put_recipient(connection, keys, order_id, &named, recipient.or(elsewhere.as_ref()), new_customer)?;
-    Ok(Placement { fresh: true, named, placed: false, new_customer })
+    Ok(Placement { fresh: true, named, placed: false, new_customer: known.is_none() })
+}
+
+/// The keys of an order's writes: its id first, then each name by which another order could find or add the same customer.
+fn keys_of(keys: &Keys, order_id: &str, given: &str, details: &CustomerDetails) -> Vec<Vec<u8>> {
+    let (given, email) =
+        ((!given.is_empty()).then(|| format!("customer {given}")), email_of(details).map(|word| word.text()));
+    [Some(format!("order {order_id}")), given, email].into_iter().flatten().map(|name| keys.word(&name)).collect()
 }
 
 /// The meaning of a failure for the recorded order.
@@ -213,16 +221,20 @@ async fn place_with(
     let given = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
     let for_customer = recipient.is_none();
     let (with, id, with_order) = (std::sync::Arc::clone(desk), order_id.clone(), details.clone());
+    let keys = keys_of(&desk.keys, &order_id, &given, &details);
     let note = move |connection: &Connection| {
+        let may_be_bound = order_quotes::may_be_bound(connection, &id, &price_signature);
+        // Before the `?`, so that both queries share a round trip.
         let noted = note_order(connection, &with.keys, &id, &given, &with_order, recipient.as_ref())?;
-        let order = Order { customer: Some(PartyRef { id: noted.named.clone() }), ..order };
+        let order = Order { customer: Some(PartyRef { id: noted.named.clone() }), ..order.clone() };
         if noted.fresh {
             discounts::note_codes(connection, &id, &discount_codes)?;
         }
-        let admitted = order_quotes::admit(&with, connection, &order, &price_signature)?;
-        Ok((noted, order, admitted.is_some(), admitted.unwrap_or(price_signature)))
+        let admitted =
+            if may_be_bound? { order_quotes::admit(&with, connection, &order, &price_signature)? } else { None };
+        Ok((noted, order, admitted.is_some(), admitted.unwrap_or_else(|| price_signature.clone())))
     };
-    let (noted, order, is_bound, price_signature) = desk.writer.run(note).await.map_err(refused)?;
+    let (noted, order, is_bound, price_signature) = desk.writer.run_keyed(&keys, note).await.map_err(refused)?;
 
     let review = (!review_note.is_empty()).then_some(HoldReason::Review);
     let message = PlaceOrderRequest {
@@ -268,7 +280,7 @@ async fn place_with(
             set_placed(connection, &order_id)?;
             Ok(audit::record(connection, &by, "order.placed", &order_id)?)
         };
-        desk.writer.run(placed).await.map_err(refused)?;
+        desk.writer.run_keyed(&keys[..1], placed).await.map_err(refused)?;
     }
     let status = answer.status.unwrap_or_default();
     Ok(PlaceOrderForCustomerResponse {

@@ -14,7 +14,7 @@ use desk_base::outbox::{Links, Sent};
 use desk_base::{decisions, order_facts};
 use kit::Desk;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
-use kit::store::{Connection, StoreError, params};
+use kit::store::{Arrived, Connection, StoreError, params};
 use stockmesh_desk_core::order_list::listed_order;
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::feed::v1::OrderHoldNotice;
@@ -59,12 +59,13 @@ pub(super) fn order_of(fact: &Fact) -> Option<&str> {
     }
 }
 
-pub(super) fn apply(connection: &Connection, fact: &Fact) -> Result<(), StoreError> {
-    let Some(order_id) = order_of(fact) else { return Ok(()) };
-    if matches!(fact, Fact::OrderHeld(_)) || !told_sites(connection, order_id)?.is_empty() {
-        notices().enqueue(connection, order_id, &())?;
-    }
-    Ok(())
+pub(super) fn apply(connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+    let due = connection.read_each(run, |arrived| {
+        let Some(order_id) = order_of(arrived.fact) else { return Ok(None) };
+        let is_due = matches!(arrived.fact, Fact::OrderHeld(_)) || !told_sites(connection, order_id)?.is_empty();
+        Ok(is_due.then_some(order_id))
+    })?;
+    due.into_iter().flatten().try_for_each(|order_id| notices().enqueue(connection, order_id, &()))
 }
 
 fn told_sites(connection: &Connection, order_id: &str) -> Result<Vec<String>, StoreError> {

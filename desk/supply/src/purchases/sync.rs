@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kit::approvals::Decision;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Next, Pace, Queue, Task};
 use kit::problems::Problem;
 use kit::store::{Connection, Stop, StoreError, columns, params};
@@ -70,7 +71,9 @@ pub fn queue() -> Queue {
 pub fn tasks(desk: &Arc<Desk>) -> Vec<Task> {
     let (shared, samples) = (Arc::clone(desk), (Arc::clone(desk), stock::order_samples(desk)));
     vec![
-        queue().worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| run(Arc::clone(&shared), job.key)),
+        queue()
+            .worker(&desk.readers, &desk.writer, AT_ONCE, RETRY, move |job, ()| run(Arc::clone(&shared), job.key))
+            .in_lane(Lane::Jobs),
         Task::periodic("purchase orders", TIMEOUT, samples, |(desk, samples)| Box::pin(follow(desk, samples))),
     ]
 }

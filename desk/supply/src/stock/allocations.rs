@@ -3,9 +3,11 @@
 //! A recovering node takes over the coordinator's figures without writing a fact. So the coordinator is asked about each allocation that a recovery
 //! left open here. Must not know: other kinds of stock.
 
+use std::collections::BTreeSet;
+
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
-use kit::store::{Connection, StoreError, columns, from_row, params};
+use kit::store::{Connection, Row, StoreError, columns, from_row, params};
 use stockmesh_desk_core::stock::{Progress, Reference, Units};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::convert;
@@ -55,23 +57,32 @@ impl OpenAllocation {
     }
 }
 
-/// Returns whether the allocation is new. One from before the site's latest recovery comes late, and is in doubt from the start.
+/// Stores the allocations that a site has accepted, each with the time of its fact. Returns the units of the new ones.
 pub fn open(
     connection: &Connection,
     node: &str,
-    id: AllocationId,
-    key: &StockKey,
-    accepted: &AllocationAccepted,
-    time_ms: i64,
-) -> Result<bool, StoreError> {
-    let wire::StockKey { item, grade, owner, shelf_life_class } = wire::StockKey::from(key);
-    let (id, AllocationAccepted { order_id, line, quantity, .. }) = (id.to_string(), accepted);
-    let sql = "INSERT INTO stock_allocation \
-               (node, id, order_id, line, item, grade, owner, shelf_life_class, quantity, shipped, cancelled, recovery_day) \
-               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, 0, 0, \
-               (SELECT day FROM stock_recovery WHERE node = ?1 AND time_ms >= ?10)) ON CONFLICT DO NOTHING";
-    let values = params![node, id, order_id, line, item, grade, owner, shelf_life_class, quantity, time_ms];
-    Ok(connection.execute_count(sql, values)? > 0)
+    accepted: &[(AllocationId, StockKey, &AllocationAccepted, i64)],
+) -> Result<Vec<Quantity>, StoreError> {
+    let found = connection.read_each(accepted, |(id, _, _, time_ms)| {
+        let sql = "SELECT EXISTS (SELECT 1 FROM stock_allocation WHERE node = ?1 AND id = ?2) AS is_known, \
+                   (SELECT day FROM stock_recovery WHERE node = ?1 AND time_ms >= ?3) AS recovery_day";
+        let read = |row: &Row<'_>| Ok((row.get::<bool>("is_known")?, row.get::<Option<i64>>("recovery_day")?));
+        Ok(connection.optional_with(sql, params![node, id.to_string(), time_ms], read)?.unwrap_or_default())
+    })?;
+    let (mut seen, mut units) = (BTreeSet::new(), Vec::new());
+    for ((id, key, fact, _), (is_known, recovery_day)) in accepted.iter().zip(found) {
+        let (id, AllocationAccepted { order_id, line, quantity, .. }) = (id.to_string(), fact);
+        let is_new = !is_known && seen.insert(id.clone());
+        units.push(if is_new { *quantity } else { 0 });
+        if is_new {
+            let wire::StockKey { item, grade, owner, shelf_life_class } = wire::StockKey::from(key);
+            let row = columns! {
+                node, id, order_id, line, item, grade, owner, shelf_life_class, quantity, shipped: 0, cancelled: 0, recovery_day
+            };
+            connection.insert("stock_allocation", row)?;
+        }
+    }
+    Ok(units)
 }
 
 /// Merges a report of progress. Returns the allocation as it was, and the units that it no longer claims; `None`: it is not open.

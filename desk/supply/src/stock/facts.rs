@@ -9,14 +9,14 @@ use stockmesh_desk_core::stock::{Change, Movement, Reference, State, Units, chan
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::feed::v1::EntryBody;
-use stockmesh_types::{BusinessDate, LogTime, StockKey};
+use stockmesh_types::{BusinessDate, LogTime, Quantity, StockKey};
 
 use super::{allocations, levels};
 
 pub fn apply(connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
     let Some(node) = arrived.participant.strip_prefix("node/") else { return Ok(()) };
     let (body, time_ms) = (arrived.body, arrived.body.time_ms);
-    let day = BusinessDate::parse(&body.business_date).unwrap_or_else(|_| LogTime(time_ms).date()).days();
+    let day = day_of(body);
     let mut sums: BTreeMap<StockKey, Units> = BTreeMap::new();
     // A declined pick names no order, but its allocation does.
     let mut order_id = String::new();
@@ -28,9 +28,8 @@ pub fn apply(connection: &Connection, arrived: &Arrived<'_>) -> Result<(), Store
                 *sums.entry(movement.key).or_default() += units;
             }
             Change::Allocated(id, key, accepted) => {
-                if allocations::open(connection, node, id, &key, accepted, time_ms)? {
-                    sums.entry(key).or_default().allocated += accepted.quantity;
-                }
+                let opened = allocations::open(connection, node, &[(id, key.clone(), accepted, time_ms)])?;
+                sums.entry(key).or_default().allocated += opened.iter().sum::<Quantity>();
             }
             Change::Progressed(id, progress) => {
                 if let Some((allocation, freed)) = allocations::advance(connection, node, &id.to_string(), progress)? {
@@ -41,7 +40,31 @@ pub fn apply(connection: &Connection, arrived: &Arrived<'_>) -> Result<(), Store
             Change::Recovered => allocations::doubt(connection, node, time_ms, day)?,
         }
     }
-    sums.iter().try_for_each(|(key, units)| levels::book(connection, node, key, day, *units))
+    levels::book_all(connection, node, day, &sums)
+}
+
+/// Applies one node's accepted allocations.
+pub fn apply_accepted(connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+    for of_day in run.chunk_by(|one, next| day_of(one.body) == day_of(next.body)) {
+        let Some(node) = of_day[0].participant.strip_prefix("node/") else { continue };
+        let mut accepted = Vec::new();
+        for arrived in of_day {
+            accepted.extend(changes(arrived.fact).into_iter().filter_map(|change| match change {
+                Change::Allocated(id, key, fact) => Some((id, key, fact, arrived.body.time_ms)),
+                _ => None,
+            }));
+        }
+        let mut sums: BTreeMap<StockKey, Units> = BTreeMap::new();
+        for ((_, key, ..), units) in accepted.iter().zip(allocations::open(connection, node, &accepted)?) {
+            sums.entry(key.clone()).or_default().allocated += units;
+        }
+        levels::book_all(connection, node, day_of(of_day[0].body), &sums)?;
+    }
+    Ok(())
+}
+
+fn day_of(body: &EntryBody) -> i64 {
+    BusinessDate::parse(&body.business_date).unwrap_or_else(|_| LogTime(body.time_ms).date()).days()
 }
 
 /// `order_id` is the reference of a movement that has none.

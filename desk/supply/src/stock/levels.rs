@@ -2,6 +2,8 @@
 //!
 //! Must not know: the cause of a change.
 
+use std::collections::BTreeMap;
+
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::stock::{Level, Status, Units};
 use stockmesh_office_proto::v1::StockItemCounts;
@@ -33,21 +35,45 @@ pub fn update(
     node: &str,
     change: impl FnOnce(&mut Level),
 ) -> Result<(), StoreError> {
-    let stored = get(connection, item, node)?;
-    let is_lost = "SELECT 1 FROM stock_site WHERE node = ?1 AND is_lost = 1";
-    let before = match stored {
-        Some(level) => level,
-        None => Level { is_lost: connection.exists(is_lost, params![node])?, ..Level::default() },
-    };
-    let mut after = before;
-    change(&mut after);
-    let after = after.derived();
-    if after == before {
-        return Ok(());
+    StoredLevel::read(connection, item, node)?.change(connection, item, node, change)
+}
+
+/// An item's level at a site, and its total.
+struct StoredLevel {
+    level: Option<Level>,
+    /// The level, or the one that a new row begins with.
+    before: Level,
+    total: Option<Level>,
+}
+
+impl StoredLevel {
+    fn read(connection: &Connection, item: &str, node: &str) -> Result<Self, StoreError> {
+        let (level, total) = (get(connection, item, node), get(connection, item, ALL_SITES));
+        let (level, is_lost) = (level?, "SELECT 1 FROM stock_site WHERE node = ?1 AND is_lost = 1");
+        let before = match level {
+            Some(level) => level,
+            None => Level { is_lost: connection.exists(is_lost, params![node])?, ..Level::default() },
+        };
+        Ok(Self { level, before, total: total? })
     }
-    put(connection, item, node, stored, after)?;
-    let total = get(connection, item, ALL_SITES)?;
-    put(connection, item, ALL_SITES, total, total.unwrap_or_default().replacing(&before, &after))
+
+    fn change(
+        self,
+        connection: &Connection,
+        item: &str,
+        node: &str,
+        change: impl FnOnce(&mut Level),
+    ) -> Result<(), StoreError> {
+        let Self { level, before, total } = self;
+        let mut after = before;
+        change(&mut after);
+        let after = after.derived();
+        if after == before {
+            return Ok(());
+        }
+        put(connection, item, node, level, after)?;
+        put(connection, item, ALL_SITES, total, total.unwrap_or_default().replacing(&before, &after))
+    }
 }
 
 /// Changes an item's total, because a backorder belongs to no site.
@@ -84,6 +110,10 @@ fn put(connection: &Connection, item: &str, node: &str, before: Option<Level>, l
 /// Adds a change of units to a site's level, without a trace in its history.
 pub fn add(connection: &Connection, node: &str, key: &StockKey, change: Units) -> Result<(), StoreError> {
     update(connection, key.item.as_str(), node, |level| level.units += change)?;
+    add_to_part(connection, node, key, change)
+}
+
+fn add_to_part(connection: &Connection, node: &str, key: &StockKey, change: Units) -> Result<(), StoreError> {
     if *key == StockKey::of(key.item.clone()) {
         return Ok(());
     }
@@ -104,10 +134,31 @@ pub fn add(connection: &Connection, node: &str, key: &StockKey, change: Units) -
 
 /// Adds a change of units to a site's level, and to its history.
 pub fn book(connection: &Connection, node: &str, key: &StockKey, day: i64, change: Units) -> Result<(), StoreError> {
-    if change == Units::default() {
-        return Ok(());
+    book_all(connection, node, day, &BTreeMap::from([(key.clone(), change)]))
+}
+
+/// Like [`book`], for many stock keys.
+pub fn book_all(
+    connection: &Connection,
+    node: &str,
+    day: i64,
+    changes: &BTreeMap<StockKey, Units>,
+) -> Result<(), StoreError> {
+    let mut items: BTreeMap<&str, Units> = BTreeMap::new();
+    for (key, change) in changes.iter().filter(|(_, change)| **change != Units::default()) {
+        *items.entry(key.item.as_str()).or_default() += *change;
+        add_to_part(connection, node, key, *change)?;
     }
-    add(connection, node, key, change)?;
+    let items = Vec::from_iter(items);
+    let stored = connection.read_each(&items, |(item, _)| StoredLevel::read(connection, item, node))?;
+    for ((item, change), stored) in items.into_iter().zip(stored) {
+        stored.change(connection, item, node, |level| level.units += change)?;
+        add_to_day(connection, node, item, day, change)?;
+    }
+    Ok(())
+}
+
+fn add_to_day(connection: &Connection, node: &str, item: &str, day: i64, change: Units) -> Result<(), StoreError> {
     let Units { sellable, damaged, quarantined, return_pending, in_receiving, in_disposition, allocated, reserved } =
         change;
     let sql = "INSERT INTO stock_day AS known (item, node, day, sellable, damaged, quarantined, return_pending, \
@@ -116,7 +167,6 @@ pub fn book(connection: &Connection, node: &str, key: &StockKey, day: i64, chang
                quarantined = known.quarantined + ?6, return_pending = known.return_pending + ?7, \
                in_receiving = known.in_receiving + ?8, in_disposition = known.in_disposition + ?9, \
                allocated = known.allocated + ?10, reserved = known.reserved + ?11";
-    let item = key.item.as_str();
     let values = params! {
         item, node, day, sellable, damaged, quarantined, return_pending, in_receiving, in_disposition, allocated, reserved
     };

@@ -95,6 +95,10 @@ impl Capability for Stock {
         facts::apply(connection, arrived)
     }
 
+    fn apply_all(&self, connection: &Connection, run: &[Arrived<'_>]) -> Result<(), StoreError> {
+        facts::apply_accepted(connection, run)
+    }
+
     /// Minimums and samples are in no fact, so they stay, and enter the emptied levels again.
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         tables::clear(connection)?;

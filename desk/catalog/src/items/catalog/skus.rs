@@ -62,7 +62,7 @@ pub async fn resolve_skus(desk: &Desk, skus: Vec<&mut String>) -> Result<(), Rej
     for sku in &skus {
         asked.push(sku.as_str().to_owned());
     }
-    let renamed = desk.readers.read(move |connection| Ok(renamed_among(connection, &asked)?)).await?;
+    let renamed = desk.readers.lookup(move |connection| Ok(renamed_among(connection, &asked)?)).await?;
     for sku in skus {
         if let Some(item) = renamed.get(sku.as_str()) {
             sku.clone_from(item);

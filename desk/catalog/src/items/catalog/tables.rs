@@ -70,13 +70,9 @@ fn names_by(
     sql: &str,
     items: impl IntoIterator<Item = impl AsRef<str>>,
 ) -> Result<BTreeMap<String, String>, StoreError> {
-    let mut names = BTreeMap::new();
-    for item in items {
-        let item: &str = item.as_ref();
-        let name: Option<String> = connection.optional(sql, params![item])?;
-        names.extend(name.map(|name| (item.to_owned(), name)));
-    }
-    Ok(names)
+    let items: Vec<String> = items.into_iter().map(|item| item.as_ref().to_owned()).collect();
+    let names: Vec<Option<String>> = connection.read_each(&items, |item| connection.optional(sql, params![item]))?;
+    Ok(items.into_iter().zip(names).filter_map(|(item, name)| Some((item, name?))).collect())
 }
 
 /// Makes a draft or a bundle searchable. Other items have the words of the coordinator's record.

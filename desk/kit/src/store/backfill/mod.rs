@@ -204,16 +204,22 @@ pub(super) fn reset(connection: &Connection, capability: &dyn Capability) -> Res
     capability.reset(connection)
 }
 
-/// Applies a stored fact, unless the capability's backfill will.
+/// Applies one stored fact, or a run of one feed, unless the capability's backfill will.
 pub(super) fn deliver(
     connection: &Connection,
     capability: &dyn Capability,
-    arrived: &Arrived<'_>,
+    facts: &[Arrived<'_>],
 ) -> Result<(), StoreError> {
-    if !capability.needs_history() {
-        return capability.apply(connection, arrived);
+    if facts.is_empty() || (capability.needs_history() && is_filling(connection, capability.name())?) {
+        return Ok(());
     }
-    if is_filling(connection, capability.name())? { Ok(()) } else { apply_once(connection, capability, arrived) }
+    match facts {
+        [first, ..] if capability.needs_history() && !is_node(first.participant) => {
+            facts.iter().try_for_each(|arrived| apply_once(connection, capability, arrived))
+        }
+        [only] => capability.apply(connection, only),
+        run => capability.apply_all(connection, run),
+    }
 }
 
 /// Notes the time of a live entry. No entry that the desk's own feed brought before is later.

@@ -7,14 +7,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use stockmesh_service::access::provider::http::accepted_cas;
 use stockmesh_types::{Reason, Reject};
 use tokio_postgres::config::{Host, LoadBalanceHosts, SslMode, TargetSessionAttrs};
 use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::{Client, Config, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
 
+use super::tls;
 use crate::store::StoreError;
 
 /// For each host, unless the URL has `connect_timeout`.
@@ -25,7 +24,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 const SILENCE: Duration = Duration::from_secs(10);
 const KEEPALIVE: Duration = Duration::from_secs(3);
 
-/// Settings of each session. The URL's `options` override them.
+/// Settings of each session, unless the URL's `options` name them. Poolers refuse them as start-up parameters.
 const SETTINGS: [&str; 9] = [
     // Every query is written for an index. A plan that was cached while its table was small would go on scanning it.
     "enable_seqscan=off",
@@ -40,6 +39,12 @@ const SETTINGS: [&str; 9] = [
     "tcp_keepalives_interval=3",
     "tcp_user_timeout=20000",
 ];
+
+/// An answered change must survive a failover. Stricter settings stay.
+const DURABLE: &str = "SELECT set_config('synchronous_commit', \
+                       CASE WHEN mode IN ('off', 'local') THEN 'on' ELSE mode END, false) \
+                       FROM current_setting('synchronous_commit') AS mode";
+const VERIFY_CA: &str = "sslmode=verify-ca";
 
 /// The half of a session that does the I/O. It must be polled.
 type Driver = tokio_postgres::Connection<Socket, <MakeRustlsConnect as MakeTlsConnect<Socket>>::Stream>;
@@ -68,18 +73,14 @@ impl Database {
         if config.get_ssl_mode() == SslMode::Prefer {
             config.ssl_mode(if ca.is_none() && is_local(&config) { SslMode::Disable } else { SslMode::Require });
         }
-        let mut roots = RootCertStore::empty();
-        if config.get_ssl_mode() != SslMode::Disable {
-            roots.add_parsable_certificates(
-                accepted_cas(ca).map_err(|error| invalid("database_ca", error.to_string()))?,
-            );
+        let checks_name = !url.contains(VERIFY_CA);
+        if !checks_name && ca.is_none() {
+            let message =
+                "sslmode=verify-ca would accept any site's certificate from a public CA: name the provider's CA";
+            return Err(invalid("database_ca", message.to_owned()));
         }
-        let mut tls = ClientConfig::builder_with_provider(Arc::new(crypto::ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .map_err(|error| invalid("database", error.to_string()))?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        tls.alpn_protocols = vec![b"postgresql".to_vec()];
+        let tls = tls::config(config.get_ssl_mode() != SslMode::Disable, ca, checks_name)
+            .map_err(|error| invalid("database_ca", error))?;
         password_file.map(read_password).transpose().map_err(|error| invalid("database_password_file", error))?;
         let password_file = password_file.map(Path::to_owned);
         Ok(Self { config: Arc::new(config), password_file, tls: MakeRustlsConnect::new(tls) })
@@ -103,12 +104,13 @@ impl Database {
         let limit = config.get_hosts().iter().fold(HANDSHAKE_TIMEOUT, |sum, _| sum.saturating_add(for_each_host));
         let connecting = async {
             let (client, mut driver) = config.connect(self.tls.clone()).await?;
-            // An answered change must survive a failover. Stricter settings stay.
-            let durable = "SELECT set_config('synchronous_commit', \
-                           CASE WHEN mode IN ('off', 'local') THEN 'on' ELSE mode END, false) \
-                           FROM current_setting('synchronous_commit') AS mode";
+            let given = config.get_options().unwrap_or_default();
+            let is_given = |setting: &&str| setting.split_inclusive('=').take(1).any(|name| given.contains(name));
+            let settings: Vec<_> = SETTINGS.into_iter().filter(|setting| !is_given(setting)).collect();
+            let script: String =
+                settings.iter().map(|setting| format!("SET {setting}; ")).chain([DURABLE.into()]).collect();
             tokio::select! {
-                set = client.batch_execute(durable) => set?,
+                set = client.batch_execute(&script) => set?,
                 _ = &mut driver => return Err(StoreError::Unavailable("connection closed".to_owned())),
             }
             Ok((client, driver))
@@ -122,11 +124,11 @@ pub(super) fn silent(limit: Duration) -> StoreError {
 }
 
 fn parse(url: &str) -> Option<Config> {
-    // Here `require` verifies the certificate and the host's name.
-    let given: Config = url.replace("sslmode=verify-full", "sslmode=require").parse().ok()?;
+    // The client knows only `require`, and leaves the checks to `tls`.
+    let url = url.replace("sslmode=verify-full", "sslmode=require").replace(VERIFY_CA, "sslmode=require");
+    let given: Config = url.parse().ok()?;
     let mut config = given.clone();
     config
-        .options(format!("-c {} {}", SETTINGS.join(" -c "), given.get_options().unwrap_or_default()))
         .application_name(given.get_application_name().unwrap_or("stockmesh-desk"))
         .target_session_attrs(TargetSessionAttrs::ReadWrite)
         // In a fixed order, a frozen first host would use up every attempt.

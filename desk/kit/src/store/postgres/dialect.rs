@@ -58,9 +58,9 @@ pub(super) struct Translation {
     pub is_unbounded: bool,
 }
 
-struct Token<'a> {
-    text: &'a str,
-    follows_space: bool,
+pub(super) struct Token<'a> {
+    pub text: &'a str,
+    pub follows_space: bool,
 }
 
 /// A null among `values` is written into the text, because it has no type to declare.
@@ -73,17 +73,20 @@ pub(super) fn translate(sql: &str, values: &[Value<'_>]) -> Translation {
         depth += i32::from(token.text == "(") - i32::from(token.text == ")");
         depth == 0 && token.text == "LIMIT"
     });
-    let parameters = tokens.iter().filter_map(parameter).max().unwrap_or(0);
-    let lists =
-        tokens.windows(3).filter(|call| call[0].text == "json_each").filter_map(|call| parameter(&call[2])).collect();
+    let parameters = tokens.iter().filter_map(|token| parameter(token.text)).max().unwrap_or(0);
+    let lists = tokens
+        .windows(3)
+        .filter(|call| call[0].text == "json_each")
+        .filter_map(|call| parameter(call[2].text))
+        .collect();
     Translation { sql: rewrite(&tokens, values), parameters, lists, writes, is_unbounded: is_query && !has_limit }
 }
 
-fn parameter(token: &Token<'_>) -> Option<usize> {
-    token.text.strip_prefix('?')?.parse().ok().filter(|number| *number > 0)
+pub(super) fn parameter(token: &str) -> Option<usize> {
+    token.strip_prefix('?')?.parse().ok().filter(|number| *number > 0)
 }
 
-fn tokens(mut rest: &str) -> Vec<Token<'_>> {
+pub(super) fn tokens(mut rest: &str) -> Vec<Token<'_>> {
     let is_word = |letter: char| letter.is_alphanumeric() || matches!(letter, '_' | '?');
     let (mut tokens, mut follows_space) = (Vec::new(), false);
     while let Some(first) = rest.chars().next() {
@@ -111,7 +114,7 @@ fn rewrite(mut tokens: &[Token<'_>], values: &[Value<'_>]) -> String {
             sql.push(' ');
         }
         let mut rules = RULES.iter().filter(|(pattern, _)| pattern.starts_with(token.text));
-        let (text, length) = match parameter(token) {
+        let (text, length) = match parameter(token.text) {
             Some(number) if values.get(number - 1) == Some(&Value::Null) => ("NULL".to_owned(), 1),
             Some(number) => (format!("${number}"), 1),
             None => rules.find_map(|rule| apply(*rule, tokens, values)).unwrap_or_else(|| (token.text.to_owned(), 1)),

@@ -1,14 +1,23 @@
 //! The store on PostgreSQL, which several desks may share.
 //!
-//! Reading order: [`database`] (settings, connecting), [`dialect`] (SQL), [`values`], [`session`] (statements).
+//! Reading order: [`database`] (settings, connecting), [`dialect`] (SQL), [`values`], [`session`] (statements), [`locks`].
+//! Many rows share a statement through [`set_form`], [`footprint`], [`write_buffer`] and [`rehearsal`].
 //! Must not know: the tables of capabilities.
 
+#[cfg(test)]
+mod batch_tests;
 mod database;
 mod dialect;
+mod footprint;
+pub(crate) mod locks;
+mod rehearsal;
 mod session;
+mod set_form;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod values;
+mod write_buffer;
 
 use std::error::Error;
 

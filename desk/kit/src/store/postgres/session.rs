@@ -1,6 +1,7 @@
 //! A session with PostgreSQL behind a blocking interface. The calling thread does the I/O.
 //!
 //! A statement whose result nobody needs is only queued. It travels with the next one that is waited for, which also reports its error.
+//! The writer's transactions also hold writes back, and send equal ones as one statement ([`super::write_buffer`]).
 //! A lost session stays lost until [`Session::reconnect`], so the rest of a transaction never runs outside it.
 
 use std::cell::{Cell, RefCell};
@@ -16,11 +17,16 @@ use tokio_postgres::{Client, Error, Statement};
 
 use super::database::silent;
 use super::dialect::translate;
-use super::values::type_of;
+use super::footprint::{Footprint, TABLES, Tables};
+use super::locks::{ALL_KEYS, KeyedTables};
+use super::rehearsal::Rehearsal;
+use super::set_form::{SetWrite, set_query};
+use super::values::{OwnedValue, array_type_of, kind_of, type_of};
+use super::write_buffer::{Batch, WriteBuffer};
 use super::{Database, Parameter, Record};
 use crate::store::connection::{Demand, Visit};
 use crate::store::row::{Header, Source};
-use crate::store::{CACHED_STATEMENTS, Params, Row, StoreError};
+use crate::store::{CACHED_STATEMENTS, Params, Row, StoreError, ToValue, Value};
 
 /// Statements that may be queued.
 const MAX_QUEUED: usize = 256;
@@ -36,24 +42,69 @@ struct Prepared {
 }
 
 impl Prepared {
+    fn encode(&self, number: usize, value: &dyn ToValue) -> Parameter {
+        if self.lists.contains(&number) { Parameter::list(value.to_value()) } else { Parameter::new(value.to_value()) }
+    }
+
     fn bind(&self, params: Params<'_>) -> Vec<Parameter> {
-        let encoder = |number| if self.lists.contains(&number) { Parameter::list } else { Parameter::new };
-        (1..).zip(params).map(|(number, param)| encoder(number)(param.to_value())).collect()
+        (1..).zip(params).map(|(number, param)| self.encode(number, *param)).collect()
+    }
+
+    fn bind_set(&self, kinds: &[Value<'_>], rows: &[Vec<OwnedValue>]) -> Vec<Parameter> {
+        let array = |(at, kind): (usize, &Value<'_>)| {
+            Parameter::array(&type_of(kind), rows.iter().map(|row| self.encode(at + 1, &row[at])))
+        };
+        kinds.iter().enumerate().map(array).collect()
     }
 }
 
 /// The way in which a statement is run.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Form {
-    Plain,
-    /// At most this many rows, unless it has a limit of its own.
+struct Form {
+    rows: Rows,
+    /// For many rows of parameters.
+    is_set: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Rows {
+    All,
+    /// At most this many, unless the statement has a limit of its own.
     Limited(usize),
-    /// As the cursor of this number.
+    /// Through the cursor of this number.
     Cursor(u32),
 }
 
+impl Rows {
+    fn of(demand: Demand) -> Self {
+        match demand {
+            Demand::First => Self::Limited(1),
+            Demand::All => Self::All,
+            // Most results are short, and a cursor is planned anew each time.
+            Demand::Stream => Self::Limited(PAGE_ROWS),
+        }
+    }
+}
+
 /// Text, form, and the types of the parameters.
-type CacheKey = (String, Form, Vec<u32>);
+type CacheKey = (String, Form, Vec<Value<'static>>);
+
+/// One query with several rows of parameters, which are of the same types.
+pub(super) struct SetQuery {
+    pub sql: String,
+    pub demand: Demand,
+    pub kinds: Vec<Value<'static>>,
+    pub rows: Vec<Vec<OwnedValue>>,
+}
+
+/// The state of a transaction of the one writer.
+#[derive(Default)]
+pub(crate) struct Writing {
+    /// Whether it holds the lock of all keys, or needs none.
+    pub has_keys: Cell<bool>,
+    pub buffers: Cell<bool>,
+    buffer: RefCell<WriteBuffer>,
+}
 
 /// A runtime that runs only while its owner waits.
 struct Executor {
@@ -79,6 +130,8 @@ impl Executor {
                 client: Arc::new(client),
                 driver: tokio::spawn(driver),
                 statements: HashMap::new(),
+                tables: None,
+                footprints: HashMap::new(),
                 limits: None,
             })
         })
@@ -99,6 +152,8 @@ struct Link {
     client: Arc<Client>,
     driver: JoinHandle<Result<(), Error>>,
     statements: HashMap<CacheKey, Prepared>,
+    tables: Option<Tables>,
+    footprints: HashMap<String, Arc<Footprint>>,
     limits: Option<Limits>,
 }
 
@@ -122,6 +177,9 @@ pub(crate) struct Session {
     pub timeout: Cell<Duration>,
     /// Set by each error.
     pub has_failed: Cell<bool>,
+    pub writing: Writing,
+    pub keyed_tables: RefCell<KeyedTables>,
+    pub(super) rehearsal: RefCell<Option<Rehearsal>>,
     executor: Executor,
 }
 
@@ -140,6 +198,9 @@ impl Session {
             last_answer: Cell::new(Instant::now()),
             timeout: Cell::new(Duration::MAX),
             has_failed: Cell::new(false),
+            writing: Writing::default(),
+            keyed_tables: RefCell::default(),
+            rehearsal: RefCell::default(),
             executor,
         })
     }
@@ -237,12 +298,29 @@ impl Session {
     }
 
     pub(crate) fn queue(&self, sql: &str, params: Params<'_>) -> Result<(), StoreError> {
-        self.queue_as(Form::Plain, sql, params)
+        if self.is_rehearsing() {
+            return self.rehearse_write(sql, params);
+        }
+        if self.writing.buffers.get() {
+            let footprint = self.footprint(sql)?;
+            if let Some(write) = footprint.set_write.as_ref().filter(|_| footprint.parameters == params.len()) {
+                self.lock_keys_for(&footprint);
+                self.writing.buffer.borrow_mut().push(sql, &footprint, write, OwnedValue::all(params));
+                let is_full = self.writing.buffer.borrow().is_full();
+                return if is_full { self.send_buffer(None) } else { Ok(()) };
+            }
+        }
+        self.make_way(sql)?;
+        self.queue_as(Rows::All, sql, params)
     }
 
-    fn queue_as(&self, form: Form, sql: &str, params: Params<'_>) -> Result<(), StoreError> {
-        let (prepared, client) = (self.prepare(form, sql, params)?, self.client());
-        let values = prepared.bind(params);
+    fn queue_as(&self, rows: Rows, sql: &str, params: Params<'_>) -> Result<(), StoreError> {
+        let prepared = self.prepare(rows, sql, params)?;
+        self.queue_prepared(prepared.bind(params), prepared)
+    }
+
+    fn queue_prepared(&self, values: Vec<Parameter>, prepared: Prepared) -> Result<(), StoreError> {
+        let client = self.client();
         self.push(Box::pin(async move {
             let rows = client.execute_raw(&prepared.statement, values).await?;
             Ok(if prepared.writes { rows } else { 0 })
@@ -250,18 +328,81 @@ impl Session {
         if self.queued.borrow().len() < MAX_QUEUED { Ok(()) } else { self.settle() }
     }
 
+    pub(super) fn footprint(&self, sql: &str) -> Result<Arc<Footprint>, StoreError> {
+        if let Some(footprint) = self.link.borrow().footprints.get(sql) {
+            return Ok(Arc::clone(footprint));
+        }
+        if self.link.borrow().tables.is_none() {
+            let rows = self.wait(self.client().query_typed(TABLES, &[]))?;
+            let tables = rows.iter().map(|row| Ok((row.try_get(0)?, row.try_get(1)?))).collect::<Result<_, Error>>()?;
+            self.link.borrow_mut().tables = Some(tables);
+        }
+        let link = &mut *self.link.borrow_mut();
+        let footprint = Arc::new(Footprint::of(sql, link.tables.get_or_insert_default()));
+        if link.footprints.len() >= CACHED_STATEMENTS {
+            link.footprints.clear();
+        }
+        link.footprints.insert(sql.to_owned(), Arc::clone(&footprint));
+        Ok(footprint)
+    }
+
+    fn lock_keys_for(&self, footprint: &Footprint) {
+        if !self.writing.has_keys.get() && self.keyed_tables.borrow().conflict_with(footprint) {
+            self.writing.has_keys.set(true);
+            self.queue_script(ALL_KEYS);
+        }
+    }
+
+    /// Queues the lock and the buffered writes that must precede a statement.
+    fn make_way(&self, sql: &str) -> Result<(), StoreError> {
+        if !self.writing.buffers.get() {
+            return Ok(());
+        }
+        let footprint = self.footprint(sql)?;
+        self.lock_keys_for(&footprint);
+        self.send_buffer(Some(&footprint))
+    }
+
+    fn send_buffer(&self, before: Option<&Footprint>) -> Result<(), StoreError> {
+        let batches = self.writing.buffer.borrow_mut().take(before);
+        for Batch { sql, kinds, rows, .. } in batches {
+            if let [row] = &rows[..] {
+                self.queue_as(Rows::All, &sql, &OwnedValue::params(row))?;
+            } else {
+                let prepared = self.prepare_form((sql, Form { rows: Rows::All, is_set: true }, kinds.clone()))?;
+                self.queue_prepared(prepared.bind_set(&kinds, &rows), prepared)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Queues all buffered writes.
+    pub(crate) fn send_writes(&self) -> Result<(), StoreError> {
+        self.send_buffer(None)
+    }
+
+    /// Drops the buffered writes. All are newer than the last savepoint.
+    pub(crate) fn discard_writes(&self) {
+        self.writing.buffer.take();
+    }
+
     pub(crate) fn execute_count(&self, sql: &str, params: Params<'_>) -> Result<usize, StoreError> {
-        let prepared = self.prepare(Form::Plain, sql, params)?;
+        self.leave_rehearsal()?;
+        self.make_way(sql)?;
+        let prepared = self.prepare(Rows::All, sql, params)?;
         let rows = self.wait(self.client().execute_raw(&prepared.statement, prepared.bind(params)))?;
         self.count(&prepared, rows);
         Ok(usize::try_from(rows).unwrap_or(usize::MAX))
     }
 
     pub(crate) fn execute_batch(&self, sql: &str) -> Result<(), StoreError> {
+        self.leave_rehearsal()?;
+        self.make_way(sql)?;
         let translation = translate(sql, &[]);
         // A prepared `SELECT *` fails once its table has other columns.
-        if sql.contains("ALTER ") || sql.contains("DROP ") {
-            self.link.borrow_mut().statements.clear();
+        if ["ALTER ", "CREATE ", "DROP "].iter().any(|verb| sql.contains(verb)) {
+            let link = &mut *self.link.borrow_mut();
+            (link.statements, link.footprints, link.tables) = Default::default();
         }
         self.changes.set(self.changes.get() + u64::from(translation.writes));
         self.queue_script(translation.sql);
@@ -275,13 +416,11 @@ impl Session {
         demand: Demand,
         visit: Visit<'_>,
     ) -> Result<(), StoreError> {
-        let form = match demand {
-            Demand::First => Form::Limited(1),
-            Demand::All => Form::Plain,
-            // Most results are short, and a cursor is planned anew each time.
-            Demand::Stream => Form::Limited(PAGE_ROWS),
-        };
-        let (prepared, client) = (self.prepare(form, sql, params)?, self.client());
+        if self.is_rehearsing() {
+            return visit_all(&self.rehearse_query(sql, params, demand)?, visit).map(drop);
+        }
+        self.make_way(sql)?;
+        let (prepared, client) = (self.prepare(Rows::of(demand), sql, params)?, self.client());
         let values = prepared.bind(params);
         let rows: Vec<_> =
             self.wait(async { client.query_raw(&prepared.statement, values).await?.try_collect().await })?;
@@ -290,17 +429,48 @@ impl Session {
             drop(rows);
             return self.stream(sql, params, visit);
         }
-        visit_all(rows, visit).map(drop)
+        visit_all(&records(rows), visit).map(drop)
+    }
+
+    /// Runs queries in one round trip. Returns the records for each row of parameters of each query.
+    pub(super) fn query_sets(&self, queries: &[SetQuery]) -> Result<Vec<Vec<Vec<Record>>>, StoreError> {
+        let (client, mut bound) = (self.client(), Vec::new());
+        for SetQuery { sql, demand, kinds, rows } in queries {
+            self.make_way(sql)?;
+            let form = Form { rows: Rows::of(*demand), is_set: rows.len() > 1 };
+            let prepared = self.prepare_form((sql.clone(), form, kinds.clone()))?;
+            let values = match &rows[..] {
+                [row] => prepared.bind(&OwnedValue::params(row)),
+                rows => prepared.bind_set(kinds, rows),
+            };
+            bound.push((prepared.statement, values));
+        }
+        let client = &client;
+        let answers = bound.into_iter().map(|(statement, values)| async move {
+            client.query_raw(&statement, values).await?.try_collect::<Vec<_>>().await
+        });
+        // Unlike `try_join_all`, this reports the error of the earliest statement, and not one that it caused.
+        let answers = futures::future::join_all(answers.collect::<Vec<_>>());
+        let answers: Vec<_> = self.wait(async { answers.await.into_iter().collect::<Result<_, Error>>() })?;
+        let sort = |(query, rows): (&SetQuery, Vec<tokio_postgres::Row>)| {
+            if query.rows.len() == 1 {
+                return vec![records(rows)];
+            }
+            let mut found: Vec<Vec<Record>> = query.rows.iter().map(|_| Vec::new()).collect();
+            rows.into_iter().filter_map(Record::numbered).for_each(|(index, record)| found[index].push(record));
+            found
+        };
+        Ok(queries.iter().zip(answers).map(sort).collect())
     }
 
     fn stream(&self, sql: &str, params: Params<'_>, visit: Visit<'_>) -> Result<(), StoreError> {
         let number = self.open_cursors.get();
-        self.queue_as(Form::Cursor(number), sql, params)?;
+        self.queue_as(Rows::Cursor(number), sql, params)?;
         self.open_cursors.set(number + 1);
         let fetch = format!("FETCH {PAGE_ROWS} FROM rows_{number}");
         let result = loop {
             let page = self.wait(self.client().query_typed(&fetch, &[]));
-            match page.and_then(|rows| Ok(!rows.is_empty() && visit_all(rows, visit)?)) {
+            match page.and_then(|rows| Ok(!rows.is_empty() && visit_all(&records(rows), visit)?)) {
                 Ok(true) => {}
                 end => break end.map(drop),
             }
@@ -317,24 +487,33 @@ impl Session {
     }
 
     /// Parameters get the types of their values. Left to itself, the server would take `?1 = 0` for 32 bits.
-    fn prepare(&self, form: Form, sql: &str, params: Params<'_>) -> Result<Prepared, StoreError> {
-        let key: CacheKey =
-            (sql.to_owned(), form, params.iter().map(|param| type_of(&param.to_value()).oid()).collect());
+    fn prepare(&self, rows: Rows, sql: &str, params: Params<'_>) -> Result<Prepared, StoreError> {
+        let kinds = params.iter().map(|param| kind_of(param.to_value())).collect();
+        self.prepare_form((sql.to_owned(), Form { rows, is_set: false }, kinds))
+    }
+
+    fn prepare_form(&self, key: CacheKey) -> Result<Prepared, StoreError> {
         if let Some(prepared) = self.link.borrow().statements.get(&key) {
             return Ok(prepared.clone());
         }
-        let values: Vec<_> = params.iter().map(|param| param.to_value()).collect();
-        let translation = translate(sql, &values);
-        if translation.parameters != params.len() {
-            return Err(StoreError::Statement(format!("{} parameters were given to {sql}", params.len())));
+        let (sql, form, kinds) = &key;
+        let translation = translate(sql, kinds);
+        if translation.parameters != kinds.len() {
+            return Err(StoreError::Statement(format!("{} parameters were given to {sql}", kinds.len())));
         }
-        let text = match form {
-            Form::Limited(rows) if translation.is_unbounded => format!("{} LIMIT {rows}", translation.sql),
-            Form::Plain | Form::Limited(_) => translation.sql,
+        let text = match form.rows {
+            // A line of its own, in case the statement ends in a comment.
+            Rows::Limited(rows) if translation.is_unbounded => format!("{sql}\nLIMIT {rows}"),
+            Rows::All | Rows::Limited(_) => sql.clone(),
             // `WITH HOLD` lets it work outside a transaction too.
-            Form::Cursor(number) => format!("DECLARE rows_{number} NO SCROLL CURSOR WITH HOLD FOR {}", translation.sql),
+            Rows::Cursor(number) => format!("DECLARE rows_{number} NO SCROLL CURSOR WITH HOLD FOR {sql}"),
         };
-        let types: Vec<_> = values.iter().map(type_of).collect();
+        let (text, types): (_, Vec<_>) = if form.is_set {
+            let text = SetWrite::of(sql).map_or_else(|| set_query(&text, kinds), |write| write.sql(kinds));
+            (translate(&text, &[]).sql, kinds.iter().map(array_type_of).collect())
+        } else {
+            (translate(&text, kinds).sql, kinds.iter().map(type_of).collect())
+        };
         let statement = self.wait(self.client().prepare_typed(&text, &types))?;
         let prepared = Prepared {
             statement,
@@ -351,11 +530,15 @@ impl Session {
     }
 }
 
+fn records(rows: Vec<tokio_postgres::Row>) -> Vec<Record> {
+    rows.into_iter().map(Record::new).collect()
+}
+
 /// Returns whether `visit` wants more.
-fn visit_all(rows: Vec<tokio_postgres::Row>, visit: Visit<'_>) -> Result<bool, StoreError> {
+fn visit_all(records: &[Record], visit: Visit<'_>) -> Result<bool, StoreError> {
     let header = Header::default();
-    for row in rows {
-        if !visit(&Row::new(Source::Postgres(&Record::new(row)), &header))? {
+    for record in records {
+        if !visit(&Row::new(Source::Postgres(record), &header))? {
             return Ok(false);
         }
     }

@@ -2,13 +2,13 @@
 //!
 //! Its text can't hold NUL, which a fact or a form may. So the bytes 0 and 1 are stored as 1 1 and 1 2, which keeps the order of texts.
 
-use std::cell::OnceCell;
 use std::error::Error;
+use std::sync::OnceLock;
 
 use bytes::{BufMut, BytesMut};
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 
-use crate::store::Value;
+use crate::store::{Params, ToValue, Value};
 
 const ESCAPE: u8 = 1;
 
@@ -28,6 +28,19 @@ impl Parameter {
             Value::Text(text) => Some(text.into()),
             Value::Blob(bytes) => Some(bytes.into()),
         })
+    }
+
+    /// An array of values of one type.
+    pub(super) fn array(kind: &Type, elements: impl ExactSizeIterator<Item = Self>) -> Self {
+        let length = |length: usize| i32::try_from(length).unwrap_or(i32::MAX);
+        // Dimensions, "may hold nulls", the type, the length, the first index.
+        let header = [1, 1, kind.oid().cast_signed(), length(elements.len()), 1];
+        let mut bytes: Vec<u8> = header.into_iter().flat_map(i32::to_be_bytes).collect();
+        for Self(element) in elements {
+            bytes.put_i32(element.as_ref().map_or(-1, |element| length(element.len())));
+            bytes.extend(element.unwrap_or_default());
+        }
+        Self(Some(bytes))
     }
 
     /// A list in JSON, whose texts need the same escapes.
@@ -52,6 +65,61 @@ pub(super) fn type_of(value: &Value<'_>) -> Type {
         Value::Integer(_) => Type::INT8,
         Value::Text(_) => Type::TEXT,
         Value::Blob(_) => Type::BYTEA,
+    }
+}
+
+pub(super) fn array_type_of(value: &Value<'_>) -> Type {
+    match value {
+        Value::Null => Type::BOOL_ARRAY,
+        Value::Integer(_) => Type::INT8_ARRAY,
+        Value::Text(_) => Type::TEXT_ARRAY,
+        Value::Blob(_) => Type::BYTEA_ARRAY,
+    }
+}
+
+/// The value that stands for all of its type.
+pub(super) fn kind_of(value: Value<'_>) -> Value<'static> {
+    match value {
+        Value::Null => Value::Null,
+        Value::Integer(_) => Value::Integer(0),
+        Value::Text(_) => Value::Text(""),
+        Value::Blob(_) => Value::Blob(&[]),
+    }
+}
+
+/// A parameter of a statement that is sent later.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) enum OwnedValue {
+    Null,
+    Integer(i64),
+    Text(String),
+    Blob(Vec<u8>),
+}
+
+impl OwnedValue {
+    pub fn all(params: Params<'_>) -> Vec<Self> {
+        let own = |value| match value {
+            Value::Null => Self::Null,
+            Value::Integer(number) => Self::Integer(number),
+            Value::Text(text) => Self::Text(text.to_owned()),
+            Value::Blob(bytes) => Self::Blob(bytes.to_vec()),
+        };
+        params.iter().map(|param| own(param.to_value())).collect()
+    }
+
+    pub fn params(row: &[Self]) -> Vec<&dyn ToValue> {
+        row.iter().map(|value| value as &dyn ToValue).collect()
+    }
+}
+
+impl ToValue for OwnedValue {
+    fn to_value(&self) -> Value<'_> {
+        match self {
+            Self::Null => Value::Null,
+            Self::Integer(number) => Value::Integer(*number),
+            Self::Text(text) => Value::Text(text),
+            Self::Blob(bytes) => Value::Blob(bytes),
+        }
     }
 }
 
@@ -110,24 +178,33 @@ fn whole_part(raw: &[u8]) -> Option<i64> {
 /// A row from the server.
 pub(crate) struct Record {
     row: tokio_postgres::Row,
+    /// Columns that the caller asked for.
+    columns: usize,
     /// By column; filled only if a text has escapes.
-    unescaped: OnceCell<Vec<OnceCell<String>>>,
+    unescaped: OnceLock<Vec<OnceLock<String>>>,
 }
 
 impl Record {
     pub(super) fn new(row: tokio_postgres::Row) -> Self {
-        Self { row, unescaped: OnceCell::new() }
+        Self { columns: row.len(), row, unescaped: OnceLock::new() }
+    }
+
+    /// A row of a query's set form, with the index of its parameters.
+    pub(super) fn numbered(row: tokio_postgres::Row) -> Option<(usize, Self)> {
+        let columns = row.len().checked_sub(1)?;
+        let index = usize::try_from(row.try_get::<_, i64>(columns).ok()? - 1).ok()?;
+        Some((index, Self { columns, ..Self::new(row) }))
     }
 
     pub(crate) fn names(&self) -> impl ExactSizeIterator<Item = &str> {
-        self.row.columns().iter().map(tokio_postgres::Column::name)
+        self.row.columns()[..self.columns].iter().map(tokio_postgres::Column::name)
     }
 
     /// `None`: no [`Value`] can hold it.
     pub(crate) fn value(&self, position: usize) -> Option<Value<'_>> {
         Some(match self.row.try_get::<_, Field<'_>>(position).ok()?.0 {
             Value::Text(text) if text.as_bytes().contains(&ESCAPE) => {
-                let cell = &self.unescaped.get_or_init(|| vec![OnceCell::new(); self.row.len()])[position];
+                let cell = &self.unescaped.get_or_init(|| vec![OnceLock::new(); self.row.len()])[position];
                 Value::Text(cell.get_or_init(|| text.replace("\u{1}\u{1}", "\0").replace("\u{1}\u{2}", "\u{1}")))
             }
             value => value,

@@ -32,7 +32,7 @@ const ARRIVING: &str = "(arriving)";
 const LEFT: &str = "(left)";
 const MAINTAINED: &str = "(maintained)";
 /// File that keeps a folder from beginning an empty desk in place of the moved one.
-const NOTE: &str = "moved-to-postgresql";
+pub const MOVED_NOTE: &str = "moved-to-postgresql";
 
 fn mark(database: &Connection, kind: &str) -> Result<Option<i64>, StoreError> {
     database.optional("SELECT number FROM step WHERE capability = ?1", params![kind])
@@ -53,7 +53,7 @@ fn rename(from: &Path, to: &Path) -> Result<(), LocalError> {
 
 /// Refuses a folder whose desk has moved away.
 pub(super) fn check_folder(dir: &Path) -> Result<(), StoreError> {
-    if dir.join(NOTE).exists() && !dir.join(FILE_NAME).exists() {
+    if dir.join(MOVED_NOTE).exists() && !dir.join(FILE_NAME).exists() {
         let why =
             format!("the desk of {} has moved to PostgreSQL: use settings that name its `database`", dir.display());
         return Err(StoreError::Unusable(why));
@@ -181,8 +181,8 @@ pub fn move_to_postgres(config: &Config) -> Result<(Vec<TableDigest>, PathBuf), 
 }
 
 fn leave_note(dir: &Path) -> Result<(), LocalError> {
-    fs::write(dir.join(NOTE), "").map_err(io(dir))?;
-    sync(&dir.join(NOTE))
+    fs::write(dir.join(MOVED_NOTE), "").map_err(io(dir))?;
+    sync(&dir.join(MOVED_NOTE))
 }
 
 /// Moves the desk of the settings' database into the data folder. Returns the verified tables, as [`move_to_postgres`] does.
@@ -212,6 +212,6 @@ pub fn move_to_sqlite(config: &Config) -> Result<Vec<TableDigest>, LocalError> {
         transaction.commit()?;
     }
     rename(&arriving, &path)?;
-    fs::remove_file(dir.join(NOTE)).map_err(io(dir))?;
+    fs::remove_file(dir.join(MOVED_NOTE)).map_err(io(dir))?;
     Ok(digests)
 }

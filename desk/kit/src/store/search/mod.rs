@@ -5,6 +5,7 @@
 //! Must not know: any kind of record.
 
 mod backfill;
+mod pending;
 #[cfg(test)]
 mod tests;
 mod words;
@@ -12,6 +13,8 @@ mod words;
 use std::collections::BTreeSet;
 
 pub use backfill::IndexBatch;
+pub use pending::index_pending;
+pub(crate) use pending::{MIGRATION as PENDING_MIGRATION, task};
 use words::Term;
 pub use words::{Match, Query, Words};
 
@@ -63,9 +66,10 @@ impl Index {
 
     /// Adds a record, or replaces its words. Unchanged words cost no write.
     pub fn put(self, connection: &Connection, key: &str, words: &Words) -> Result<(), StoreError> {
-        match self.record(connection, key)? {
+        self.dequeue(connection, key)?;
+        match record(connection, self.kind, key)? {
             Some((_, old)) if old == words.joined() => return Ok(()),
-            Some(_) => self.remove(connection, key)?,
+            Some(old) => remove_record(connection, self.kind, &old)?,
             None => {}
         }
         connection.insert("search_record", columns! { kind: self.kind, key, words: words.joined() })?;
@@ -76,16 +80,17 @@ impl Index {
 
     /// Removes a record with all its words, if it is there.
     pub fn remove(self, connection: &Connection, key: &str) -> Result<(), StoreError> {
-        let Some((id, words)) = self.record(connection, key)? else { return Ok(()) };
-        for word in words.split_whitespace() {
-            let sql = "DELETE FROM search_word WHERE kind = ?1 AND word = ?2 AND record = ?3";
-            connection.execute(sql, params![self.kind, word, id])?;
-        }
-        connection.execute("DELETE FROM search_record WHERE id = ?1", params![id])
+        self.dequeue(connection, key)?;
+        record(connection, self.kind, key)?.map_or(Ok(()), |old| remove_record(connection, self.kind, &old))
+    }
+
+    fn dequeue(self, connection: &Connection, key: &str) -> Result<(), StoreError> {
+        connection.execute("DELETE FROM search_pending WHERE kind = ?1 AND key = ?2", params![self.kind, key])
     }
 
     /// Removes all records, for [`Capability::reset`](crate::Capability::reset).
     pub fn clear(self, connection: &Connection) -> Result<(), StoreError> {
+        connection.execute("DELETE FROM search_pending WHERE kind = ?1", params![self.kind])?;
         connection.execute("DELETE FROM search_word WHERE kind = ?1", params![self.kind])?;
         connection.execute("DELETE FROM search_record WHERE kind = ?1", params![self.kind])
     }
@@ -106,19 +111,24 @@ impl Index {
         let Some((term, _)) = self.rarest(connection, query)? else { return Ok(()) };
         let sql = "SELECT key, words FROM search_word CROSS JOIN search_record ON search_record.id = search_word.record \
                    WHERE search_word.kind = ?1 AND word >= ?2 AND word < ?3 ORDER BY word DESC, record DESC";
-        let (mut seen, mut read, mut goes_on) = (BTreeSet::new(), 0, true);
-        for (from, to) in ranges(term, Match::Whole).chain(ranges(term, Match::Part)) {
-            connection.each_while(sql, params![self.kind, from, to], &mut |row| {
-                if let Some(quality) = query.matches_joined(&row.get::<String>("words")?) {
-                    let key: String = row.get("key")?;
-                    goes_on = !seen.insert(key.clone()) || visit(key, quality)?;
+        let (pending, mut seen, mut read, mut goes_on) = (self.pending(connection, query)?, BTreeSet::new(), 0, true);
+        for pass in [Match::Whole, Match::Part] {
+            for (key, _) in pending.iter().filter(|(_, quality)| *quality == pass) {
+                goes_on = goes_on && (!seen.insert(key.clone()) || visit(key.clone(), pass)?);
+            }
+            for (from, to) in ranges(term, pass) {
+                if !goes_on {
+                    return Ok(());
                 }
-                read += 1;
-                goes_on &= read < MAX_READ;
-                Ok(goes_on)
-            })?;
-            if !goes_on {
-                break;
+                connection.each_while(sql, params![self.kind, from, to], &mut |row| {
+                    if let Some(quality) = query.matches_joined(&row.get::<String>("words")?) {
+                        let key: String = row.get("key")?;
+                        goes_on = !seen.insert(key.clone()) || visit(key, quality)?;
+                    }
+                    read += 1;
+                    goes_on &= read < MAX_READ;
+                    Ok(goes_on)
+                })?;
             }
         }
         Ok(())
@@ -146,12 +156,6 @@ impl Index {
         query.0.iter().map(|term| Ok((has_word.clone(), to_json(&patterns(term))?))).collect()
     }
 
-    /// Id and words of a record.
-    fn record(self, connection: &Connection, key: &str) -> Result<Option<(i64, String)>, StoreError> {
-        let sql = "SELECT id, words FROM search_record WHERE kind = ?1 AND key = ?2";
-        connection.optional_with(sql, params![self.kind, key], |row| Ok((row.get("id")?, row.get("words")?)))
-    }
-
     /// The term with the fewest rows, and their number up to [`MAX_READ`]. Among common terms it is the rarest whole word: `1` of `SHOP-1`.
     fn rarest<'q>(self, connection: &Connection, query: &'q Query) -> Result<Option<(&'q Term, usize)>, StoreError> {
         let count = |term: &Term, quality: Match| -> Result<usize, StoreError> {
@@ -171,6 +175,20 @@ impl Index {
         }
         Ok(counted.into_iter().min().map(|(rows, _, term)| (term, rows)))
     }
+}
+
+/// Id and words of a record.
+fn record(connection: &Connection, kind: &str, key: &str) -> Result<Option<(i64, String)>, StoreError> {
+    let sql = "SELECT id, words FROM search_record WHERE kind = ?1 AND key = ?2";
+    connection.optional_with(sql, params![kind, key], |row| Ok((row.get("id")?, row.get("words")?)))
+}
+
+fn remove_record(connection: &Connection, kind: &str, (id, words): &(i64, String)) -> Result<(), StoreError> {
+    for word in words.split_whitespace() {
+        let sql = "DELETE FROM search_word WHERE kind = ?1 AND word = ?2 AND record = ?3";
+        connection.execute(sql, params![kind, word, id])?;
+    }
+    connection.execute("DELETE FROM search_record WHERE id = ?1", params![id])
 }
 
 /// Ranges of the words that equal a term, or of the longer words that it begins. Every letter sorts after a blank.

@@ -101,3 +101,20 @@ fn a_backfill_continues_at_its_position_and_runs_once() {
     assert_eq!(found(&connection, "mug"), ["b", "a"]);
     assert!(!advance(|_, _, _| panic!("it is finished")));
 }
+
+#[test]
+fn a_queued_record_is_found_at_once_and_leaves_no_word_behind() {
+    let connection = Connection::in_memory(&[MIGRATION]);
+    let add = |key: &str, text: &str| TOYS.add(&connection, key, &Words::default().with(text)).unwrap();
+    put(&connection, "a", "hood");
+    [("b", "hoodie"), ("c", "hood"), ("erased", "hood"), ("changed", "hood"), ("a", "hood"), ("c", "hood")]
+        .into_iter()
+        .for_each(|(key, text)| add(key, text));
+    TOYS.remove(&connection, "erased").unwrap();
+    put(&connection, "changed", "mug");
+    assert_eq!(found(&connection, "hood"), ["c", "a", "b"]);
+    assert!(!index_pending(&connection).unwrap());
+    assert_eq!(found(&connection, "hood"), ["c", "a", "b"]);
+    let rows = |table: &str| -> u64 { connection.one(&format!("SELECT count(*) FROM {table}"), params![]).unwrap() };
+    assert_eq!(["search_pending", "search_record", "search_word"].map(rows), [0, 4, 4]);
+}

@@ -12,6 +12,8 @@ use kit::grpc::{Reply, cut_page, refused, reply};
 use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
 use stockmesh_desk_core::story::{Told, Track, Words, items_of, story, track};
+use stockmesh_proto::coordinator::v1::GetOrderRequest;
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::desk::v1::order_story_service_server::OrderStoryService;
 use stockmesh_proto::desk::v1::{
     FindOrdersRequest, FindOrdersResponse, FoundOrder, GetOrderStoryRequest, GetOrderStoryResponse, OrderStory,
@@ -19,14 +21,17 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::{decode_token, page_size};
 use stockmesh_types::{OrderId, Reason, Reject};
-use tonic::Request;
+use tonic::{Code, Request};
 
 use super::queries::{OrderRow, Position, find, story_of};
 use crate::customers;
+use crate::orders::backlog::await_first_fact;
 use crate::orders::expect;
 
 /// Kind of the list's page tokens.
 const LIST: &str = "desk-orders";
+
+type ReadMore<T> = fn(&Connection, &Desk, &[Told]) -> Result<T, StoreError>;
 
 /// The service. Cheap to clone.
 #[derive(Clone)]
@@ -63,35 +68,79 @@ impl Stories {
     /// # Errors
     /// `UNKNOWN_ORDER`.
     pub async fn story(&self, order_id: &str) -> Result<OrderStory, Reject> {
-        Ok(self.story_with(order_id, |_, _, _, _| Ok(())).await?.0)
+        let mut stories = self.stories_with(vec![order_id.to_owned()], |_, _, _| Ok(())).await?;
+        Ok(stories.remove(0)?.0)
     }
 
-    /// Like [`Self::story`], and reads `more` in the same snapshot, given the story and its facts.
+    /// Like [`Self::story`] for each order. Reads `more` in the same snapshot, given the order's facts.
     ///
     /// # Errors
-    /// `UNKNOWN_ORDER`.
-    pub async fn story_with<T: Send + 'static>(
+    /// The store can't be read.
+    pub async fn stories_with<T: Send + 'static>(
         &self,
-        order_id: &str,
-        more: fn(&Connection, &Desk, &OrderStory, Vec<Told>) -> Result<T, StoreError>,
-    ) -> Result<(OrderStory, T), Reject> {
-        let (id, stories) = (OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?, self.clone());
+        order_ids: Vec<String>,
+        more: ReadMore<T>,
+    ) -> Result<Vec<Result<(OrderStory, T), Reject>>, Reject> {
+        let stories = self.clone();
         let read = move |connection: &Connection| {
-            let (facts, tracks) = (facts(connection, id.as_str())?, crate::shipping::tracks(connection, id.as_str())?);
-            let items = items_of(&facts);
-            let names = catalog::names(connection, &items)?;
-            let mut told = stories.tell(facts.clone(), &tracks, &names).ok_or_else(|| unknown(&id))?;
-            bundles::label(connection, id.as_str(), &mut told)?;
-            let more = more(connection, &stories.desk, &told, facts)?;
-            Ok(((told, more), names.len() < items.len()))
+            let mut lacks_names = false;
+            let found = connection.read_each(&order_ids, |id| stories.read(connection, id, more, &mut lacks_names))?;
+            Ok((found, lacks_names))
         };
         let (mut found, lacks_names) = self.desk.readers.read(read.clone()).await?;
         if lacks_names {
             catalog::fetch_new(&self.desk).await;
             (found, _) = self.desk.readers.read(read).await?;
         }
-        expect(&self.desk.coordinator, &mut found.0).await;
+        let mut expected = Vec::new();
+        for (story, _) in found.iter_mut().flatten() {
+            expected.push(expect(&self.desk.coordinator, story));
+        }
+        futures::future::join_all(expected).await;
         Ok(found)
+    }
+
+    fn read<T>(
+        &self,
+        connection: &Connection,
+        order_id: &str,
+        more: ReadMore<T>,
+        lacks_names: &mut bool,
+    ) -> Result<Result<(OrderStory, T), Reject>, StoreError> {
+        let id = match OrderId::new(order_id) {
+            Ok(id) => id,
+            Err(reject) => return Ok(Err(reject.field("order_id"))),
+        };
+        let facts = facts(connection, order_id)?;
+        let items = items_of(&facts);
+        let (tracks, names) = (crate::shipping::tracks(connection, order_id), catalog::names(connection, &items));
+        let (more, tracks, names) = (more(connection, &self.desk, &facts)?, tracks?, names?);
+        *lacks_names |= names.len() < items.len();
+        let Some(mut told) = self.tell(facts, &tracks, &names) else { return Ok(Err(unknown(&id))) };
+        bundles::label(connection, order_id, &mut told)?;
+        Ok(Ok((told, more)))
+    }
+
+    /// Like [`Self::story`], and waits for an order that was placed a moment ago.
+    async fn fresh_story(&self, order_id: &str) -> Result<OrderStory, Reject> {
+        let unknown = match self.story(order_id).await {
+            Err(reject) if reject.reason == Reason::UnknownOrder => reject,
+            story => return story,
+        };
+        let request = &GetOrderRequest { order_id: order_id.to_owned() };
+        let ask = |channel| async move { OrderServiceClient::new(channel).get_order(request.clone()).await };
+        match await_first_fact(&self.desk, order_id).await? {
+            Some(true) => self.story(order_id).await,
+            // A restore of the coordinator may have lost it.
+            Some(false)
+                if !self.desk.coordinator.call(ask).await.is_err_and(|status| status.code() == Code::NotFound) =>
+            {
+                let message =
+                    format!("order {order_id} is placed, and its history has not arrived: ask again in a moment");
+                Err(Reject::new(Reason::Overloaded, message))
+            }
+            _ => Err(unknown),
+        }
     }
 
     /// Orders that match a query: the best matches first, and equal ones the latest first.
@@ -145,7 +194,7 @@ fn position_of(text: &str) -> Result<Position, Reject> {
 
 impl OrderStoryService for Stories {
     async fn get_order_story(&self, request: Request<GetOrderStoryRequest>) -> Reply<GetOrderStoryResponse> {
-        let story = self.story(&request.into_inner().order_id).await.map_err(refused)?;
+        let story = self.fresh_story(&request.into_inner().order_id).await.map_err(refused)?;
         reply(GetOrderStoryResponse { story: Some(story) })
     }
 

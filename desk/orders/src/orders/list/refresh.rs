@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use desk_base::order_facts::facts;
 use kit::Desk;
+use kit::fleet::Lane;
 use kit::jobs::{Cause, Pace, Task};
-use kit::store::{Connection, StoreError, columns, params, to_json};
+use kit::store::{Connection, Row, StoreError, columns, params, to_json};
 use prost::Message;
 use stockmesh_desk_core::order_list::{backorders, has_returns, listed_order};
 use stockmesh_office_proto::v1::{ListedOrder, OrderListView};
@@ -38,7 +39,7 @@ pub(super) struct BuiltRow {
 }
 
 pub(super) fn task(desk: &Arc<Desk>) -> Task {
-    Task::periodic("order list", INTERVAL, Arc::clone(desk), |desk| Box::pin(turn(desk)))
+    Task::periodic("order list", INTERVAL, Arc::clone(desk), |desk| Box::pin(turn(desk))).in_lane(Lane::Jobs)
 }
 
 async fn turn(desk: &Arc<Desk>) -> Result<Pace, Cause> {
@@ -59,18 +60,20 @@ pub(super) fn build(connection: &Connection, now_ms: i64) -> Result<Vec<BuiltRow
     let sql = "SELECT order_id, fact FROM order_queue INDEXED BY order_queue_by_fact WHERE NOT EXISTS ( \
                SELECT 1 FROM order_row WHERE order_row.order_id = order_queue.order_id \
                AND ?1 BETWEEN built_ms AND built_ms + rest_ms) ORDER BY fact DESC LIMIT ?2";
-    connection.all_with(sql, params![now_ms, BATCH], |row| {
-        let order_id: String = row.get("order_id")?;
-        let facts = facts(connection, &order_id)?;
+    let queued: Vec<(String, i64)> =
+        connection.all_with(sql, params![now_ms, BATCH], |row| Ok((row.get("order_id")?, row.get("fact")?)))?;
+    connection.read_each(&queued, |(order_id, fact)| {
+        let facts = facts(connection, order_id)?;
         let (order, has_returns, rest_ms) = (listed_order(&facts), has_returns(&facts), facts.len() * REST_MS_PER_FACT);
         let is_waiting = order.as_ref().is_some_and(|order| order.views.contains(&i32::from(OrderListView::Waiting)));
         let waiting = if is_waiting { backorders(&facts) } else { BTreeMap::new() };
-        Ok(BuiltRow { order_id, fact: row.get("fact")?, order, waiting, has_returns, rest_ms })
+        Ok(BuiltRow { order_id: order_id.clone(), fact: *fact, order, waiting, has_returns, rest_ms })
     })
 }
 
 pub(super) fn store(connection: &Connection, rows: &[BuiltRow], now_ms: i64) -> Result<(), StoreError> {
-    let mut changes = TotalChanges::default();
+    // Inserts wait for the deletes of all orders, so that equal statements stand together.
+    let (mut changes, mut added) = (TotalChanges::default(), Vec::new());
     let ids = to_json(&rows.iter().map(|row| &row.order_id).collect::<Vec<_>>())?;
     let sql = "SELECT order_id, body FROM order_row WHERE order_id IN (SELECT value FROM json_each(?1))";
     let stored = connection.all_with(sql, params![ids], |row| Ok((row.get("order_id")?, row.message("body")?)))?;
@@ -83,9 +86,6 @@ pub(super) fn store(connection: &Connection, rows: &[BuiltRow], now_ms: i64) -> 
         }
         let Some(order) = order else { continue };
         connection.execute("DELETE FROM order_backorder WHERE order_id = ?1", params![order_id])?;
-        for (item, units) in waiting {
-            connection.insert("order_backorder", columns! { order_id, item, units })?;
-        }
         let old = stored.remove(order_id);
         let due_day = order.due.as_ref().and_then(|due| day_of(&due.date)).unwrap_or(NO_DUE_DAY);
         let row = columns! {
@@ -99,13 +99,19 @@ pub(super) fn store(connection: &Connection, rows: &[BuiltRow], now_ms: i64) -> 
             let sql = "DELETE FROM order_view WHERE list_view = ?1 AND node = ?2 AND placed_ms = ?3 AND order_id = ?4";
             connection.execute(sql, params![list_view, node, placed_ms, order_id])?;
         }
-        for ViewEntry { list_view, node, placed_ms, after_day } in after.difference(&before) {
-            connection.insert("order_view", columns! { list_view, node, placed_ms, order_id, after_day })?;
-        }
         if let Some(old) = &old {
             changes.count(old, &before, -1);
         }
         changes.count(order, &after, 1);
+        added.push((order_id, waiting, before, after));
+    }
+    for (order_id, waiting, before, after) in added {
+        for (item, units) in waiting {
+            connection.insert("order_backorder", columns! { order_id, item, units })?;
+        }
+        for ViewEntry { list_view, node, placed_ms, after_day } in after.difference(&before) {
+            connection.insert("order_view", columns! { list_view, node, placed_ms, order_id, after_day })?;
+        }
     }
     changes.store(connection)
 }
@@ -159,20 +165,25 @@ impl TotalChanges {
     }
 
     fn store(self, connection: &Connection) -> Result<(), StoreError> {
-        for (key, (more_orders, more_minor)) in self.0.into_iter().filter(|(_, change)| *change != (0, 0)) {
-            let (list_view, subject, after_day, currency_code) = key;
-            let sql = "DELETE FROM order_total WHERE list_view = ?1 AND subject = ?2 AND after_day = ?3 \
-                       AND currency_code = ?4 RETURNING orders, minor";
-            let before =
-                connection.optional_with(sql, params![list_view, subject, after_day, currency_code], |row| {
-                    Ok((row.get::<i64>("orders")?, row.get::<i64>("minor")?))
-                })?;
-            let (orders, minor) = before.unwrap_or_default();
-            let (orders, minor) = (orders + more_orders, minor.wrapping_add(more_minor));
-            if orders != 0 {
-                let row = columns! { list_view, subject, after_day, currency_code, orders, minor };
-                connection.insert("order_total", row)?;
-            }
+        let changes: Vec<_> = self.0.into_iter().filter(|(_, change)| *change != (0, 0)).collect();
+        let totals =
+            connection.read_each(&changes, |((list_view, subject, after_day, currency_code), (orders, minor))| {
+                let sql = "SELECT orders, minor FROM order_total \
+                       WHERE list_view = ?1 AND subject = ?2 AND after_day = ?3 AND currency_code = ?4";
+                let read = |row: &Row<'_>| Ok((row.get::<i64>("orders")?, row.get::<i64>("minor")?));
+                let before =
+                    connection.optional_with(sql, params![list_view, subject, after_day, currency_code], read)?;
+                let before = before.unwrap_or_default();
+                Ok((before.0 + orders, before.1.wrapping_add(*minor)))
+            })?;
+        let (gone, kept): (Vec<_>, Vec<_>) = changes.into_iter().zip(totals).partition(|(_, (orders, _))| *orders == 0);
+        for (((list_view, subject, after_day, currency_code), _), _) in gone {
+            let sql = "DELETE FROM order_total WHERE list_view = ?1 AND subject = ?2 AND after_day = ?3 AND currency_code = ?4";
+            connection.execute(sql, params![list_view, subject, after_day, currency_code])?;
+        }
+        for (((list_view, subject, after_day, currency_code), _), (orders, minor)) in kept {
+            let row = columns! { list_view, subject, after_day, currency_code, orders, minor };
+            connection.upsert("order_total", &["list_view", "subject", "after_day", "currency_code"], row)?;
         }
         Ok(())
     }

@@ -3,11 +3,15 @@
 //! Each piece of work is independent: its refusal does not affect the others. A fault ends the thread, and with it the process.
 //! Losing PostgreSQL is no fault: the batch is refused, and the next one connects again.
 //!
+//! On PostgreSQL, work that names its keys runs beside this writer and those of other desks ([`keyed`]).
+//!
 //! Must not know: the content of the work.
 
+mod keyed;
+
 use std::any::Any;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Instant;
 
@@ -41,6 +45,8 @@ struct Work {
 #[derive(Clone)]
 pub struct Writer {
     queue: mpsc::Sender<Work>,
+    /// `None`: the store is SQLite.
+    keyed: Option<keyed::Queue>,
     closed: Arc<AtomicBool>,
     guard: Option<Guard>,
     enqueued: watch::Sender<()>,
@@ -64,6 +70,37 @@ impl Writer {
         // All else is compiled once, not for each piece of work.
         let output = self.submit(Box::new(move |connection| Ok(Box::new(work(connection)?)))).await?;
         output.downcast().map(|output| *output).map_err(|_| gone())
+    }
+
+    /// Like [`Self::run`], for work on rows that `keys` identify, such as an order and its customer. Any two pieces of keyed work that could
+    /// conflict must share a key. On PostgreSQL it then waits for no other work, and shares its statements with other keyed work.
+    ///
+    /// `work` may run several times, so it must change nothing but the store, and pass its queries the same parameters each time. It falls back to the one writer if it leaves the
+    /// [`KeyedTables`](crate::store::KeyedTables), or reads a table that it has written.
+    ///
+    /// # Errors
+    /// As [`Self::run`].
+    pub async fn run_keyed<T, F>(&self, keys: &[Vec<u8>], work: F) -> Result<T, Reject>
+    where
+        T: Send + 'static,
+        F: Fn(&Connection) -> Result<T, Stop> + Send + Sync + 'static,
+    {
+        let output = self.submit_keyed(keys, Arc::new(move |connection| Ok(Box::new(work(connection)?)))).await?;
+        output.downcast().map(|output| *output).map_err(|_| gone())
+    }
+
+    async fn submit_keyed(&self, keys: &[Vec<u8>], work: keyed::Change) -> Result<Output, Reject> {
+        if let Some(queue) = self.keyed.as_ref().filter(|_| !self.closed.load(Ordering::Relaxed)) {
+            let (work, guard) = (Arc::clone(&work), self.guard.clone());
+            let guarded: keyed::Change = Arc::new(move |connection| {
+                guard.as_ref().map_or(Ok(()), |guard| guard(connection))?;
+                work(connection)
+            });
+            if let Some(outcome) = queue.submit(keys, guarded).await {
+                return outcome;
+            }
+        }
+        self.submit(Box::new(move |connection| work(connection))).await
     }
 
     async fn submit(&self, work: Change) -> Result<Output, Reject> {
@@ -156,14 +193,15 @@ pub fn start(store: Store, mut committed: impl FnMut() + Send + 'static) -> std:
 /// The system can't start a thread.
 pub fn start_observed(
     store: Store,
-    mut committed: impl FnMut(bool, bool) + Send + 'static,
+    committed: impl FnMut(bool, bool) + Send + 'static,
 ) -> std::io::Result<(Writer, Thread)> {
     let (queue, waiting) = mpsc::channel(QUEUE);
     let (alive, ended) = oneshot::channel();
     let (enqueued, activity) = (watch::Sender::new(()), watch::Sender::new(()));
     let (wake, changed) = (enqueued.clone(), activity.clone());
+    let observer = Arc::new(Mutex::new(committed));
     let mut committed = move |has_changed: bool, has_enqueued: bool| {
-        committed(has_changed, has_enqueued);
+        observer.lock().unwrap_or_else(PoisonError::into_inner)(has_changed, has_enqueued);
         if has_changed {
             changed.send_replace(());
         }
@@ -171,6 +209,7 @@ pub fn start_observed(
             wake.send_replace(());
         }
     };
+    let keyed = keyed::Queue::start(&store, committed.clone())?;
     let thread = std::thread::Builder::new().name("desk-writer".to_owned()).spawn(move || {
         let result = write(&store, waiting, &mut committed);
         if let Err(fault) = &result {
@@ -179,7 +218,7 @@ pub fn start_observed(
         drop(alive);
         result
     })?;
-    Ok((Writer { queue, closed: Arc::default(), guard: None, enqueued, activity }, Thread { thread, ended }))
+    Ok((Writer { queue, keyed, closed: Arc::default(), guard: None, enqueued, activity }, Thread { thread, ended }))
 }
 
 fn write(
