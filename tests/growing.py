@@ -368,6 +368,23 @@ def a_silent_machine_is_an_exception(business: Business, silent: Machine) -> Non
     until("Today names a silent machine", today, lambda page: f"No contact with {silent.ip}" in page)
 
 
+def wire(machines: list[Machine], cleanup: contextlib.ExitStack) -> None:
+    switch = machines[0].switch
+    run("ip", "netns", "add", switch)
+    cleanup.callback(run, "ip", "netns", "delete", switch)
+    run("ip", "-n", switch, "link", "add", "bridge0", "type", "bridge")
+    run("ip", "-n", switch, "link", "set", "bridge0", "up")
+    for machine in machines:
+        machine.plug_in(cleanup)
+
+
+def report(error: CheckError, root: Path) -> int:
+    print(f"FAILED  {error}")
+    for log in sorted([*root.glob("*.log"), *root.glob("*/logs/*.log")]):
+        print(f"\n--- {log.relative_to(root)}", *log.read_text(errors="replace").splitlines()[-12:], sep="\n")
+    return 1
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", required=True, type=Path, help="the program stockmesh")
@@ -379,12 +396,7 @@ def main() -> int:
         machines = [Machine(program, root, name) for name in HOSTS]
         first, york, moved, two, three, spare = machines
         try:
-            run("ip", "netns", "add", first.switch)
-            cleanup.callback(run, "ip", "netns", "delete", first.switch)
-            run("ip", "-n", first.switch, "link", "add", "bridge0", "type", "bridge")
-            run("ip", "-n", first.switch, "link", "set", "bridge0", "up")
-            for machine in machines:
-                machine.plug_in(cleanup)
+            wire(machines, cleanup)
             business, site, address = open_sample(first)
             a_store_joins(business, york, spare)
             it_sells_with_its_link_cut(business, york)
@@ -394,10 +406,7 @@ def main() -> int:
             a_site_is_restored(business, moved, site)
             a_silent_machine_is_an_exception(business, three)
         except CheckError as error:
-            print(f"FAILED  {error}")
-            for log in sorted([*root.glob("*.log"), *root.glob("*/logs/*.log")]):
-                print(f"\n--- {log.relative_to(root)}", *log.read_text(errors="replace").splitlines()[-12:], sep="\n")
-            return 1
+            return report(error, root)
     return 0
 
 

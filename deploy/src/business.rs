@@ -47,6 +47,21 @@ pub struct Business {
     /// Machines that joined, and codes for more.
     #[serde(default)]
     pub fleet: Fleet,
+    /// The desk's database; `None`: a file in the folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<Database>,
+}
+
+/// A PostgreSQL database. It holds a secret, so it has no `Debug`.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Database {
+    /// Its address, which may hold the password too.
+    pub url: String,
+    /// Password.
+    pub password: String,
+    /// Accepted CAs, PEM; empty: those of the system.
+    pub ca: String,
 }
 
 /// The company, as invoices name it.
@@ -344,6 +359,7 @@ impl Business {
                 pages_port,
             },
             fleet: Fleet::default(),
+            database: None,
         }
     }
 

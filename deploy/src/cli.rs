@@ -19,6 +19,7 @@ use stockmesh_service::{Cluster, Dialer, program};
 use crate::backup::commands::{self, BackupArgs, RestoreArgs};
 use crate::backup::{nightly, require_restored, upgrade};
 use crate::business::Business;
+use crate::database::DatabaseArgs;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
 use crate::settings::{Overrides, local};
@@ -54,7 +55,7 @@ enum Command {
     Restore(RestoreArgs),
     /// Back up, and move the business to this program's release
     Upgrade,
-    /// Run a site or a replica of a business on this machine, by a code from its page Settings, Machines
+    /// Run a site, a replica or a further desk of a business on this machine, by a code from its page Settings, Machines
     Join(join::JoinArgs),
 }
 
@@ -72,6 +73,8 @@ struct UpArgs {
     /// Fill an empty folder with a sample clothing shop
     #[arg(long)]
     sample: bool,
+    #[command(flatten)]
+    database: DatabaseArgs,
 }
 
 /// Runs the command line.
@@ -100,9 +103,11 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Up(_) if join::is_joined(&folder) => {
             runtime.block_on(join::up(folder, program)).map(|()| ExitCode::SUCCESS)
         }
-        Command::Up(UpArgs { listen, name, port, .. }) => {
+        Command::Up(UpArgs { listen, name, port, database, .. }) => {
             sample::prepare(&folder, is_sample)?;
-            runtime.block_on(up(UpOptions { folder, program, listen, name, port })).map(|()| ExitCode::SUCCESS)
+            runtime
+                .block_on(up(UpOptions { folder, program, listen, name, port, database }))
+                .map(|()| ExitCode::SUCCESS)
         }
         Command::Completions(shell) => {
             shell.print(Cli::command());

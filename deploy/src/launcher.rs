@@ -2,7 +2,7 @@
 //!
 //! Must not know: requests, or the reason for a change.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +16,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard, oneshot, watch};
 
 use crate::business::{Business, free_ports};
 use crate::certificates::{self, Certificates, principal};
+use crate::database::{self, DatabaseArgs};
 use crate::folder::{self, Folder, LOCK, OVERRIDES, OWNER_LINK};
 use crate::join::Hub;
 use crate::settings::{self, DESK, Locked, Overrides, PAGES, ProcessSettings, Surroundings};
@@ -43,6 +44,8 @@ pub struct UpOptions {
     pub name: Option<String>,
     /// New port of the office's pages, which is remembered. The floors get the ports after it.
     pub port: Option<u16>,
+    /// The desk's database, which is remembered.
+    pub database: DatabaseArgs,
 }
 
 /// The business as it was last stored.
@@ -135,13 +138,17 @@ fn prepare(folder: &Folder, business: Business) -> anyhow::Result<Snapshot> {
     let desk_data = folder.data(DESK);
     let key_file = desk_data.join("customers.key");
     // A new key would make the customers in an existing store unreadable.
-    let is_new = !desk_data.join("desk.sqlite").exists();
+    let is_on_postgres = business.database.is_some() && folder.config(DESK).exists();
+    let is_new = !is_on_postgres && !desk_data.join("desk.sqlite").exists();
     anyhow::ensure!(is_new || key_file.exists(), "{} is missing: put it back from a backup", key_file.display());
     folder::make_private(&desk_data)?;
     folder::make_private(&folder.arrivals())?;
     let desk_key = stockmesh_desk::prices::public_key(&Keys::open(&key_file)?)?;
-    let surroundings = Surroundings { folder: folder.clone(), desk_key, overrides: Overrides::read(folder)? };
+    let customer_key = folder::read(&key_file)?.unwrap_or_default();
+    let surroundings =
+        Surroundings { folder: folder.clone(), desk_key, customer_key, overrides: Overrides::read(folder)? };
     let processes = settings::generate(&business, &surroundings);
+    processes.iter().try_for_each(ProcessSettings::write_checked_secrets)?;
     let locked = surroundings.overrides.locked();
     let surroundings = Arc::new(surroundings);
     let snapshot = Snapshot { business, locked, changing: false, undone: String::new(), processes, surroundings };
@@ -184,7 +191,7 @@ impl Launcher {
     /// # Errors
     /// A folder that is in use or holds something else, or settings that a service refuses.
     pub async fn open(options: UpOptions) -> anyhow::Result<Arc<Self>> {
-        let UpOptions { folder, program, listen, name, port } = options;
+        let UpOptions { folder, program, listen, name, port, database } = options;
         let lock = folder.lock()?;
         let mut business = match Business::load(&folder)? {
             Some(business) => business,
@@ -201,6 +208,7 @@ impl Launcher {
             page_ports::move_to(&mut business, port)?;
         }
         crate::backup::drop_stale_log(&folder)?;
+        database::choose(&folder, &mut business, database)?;
         let snapshot = prepare(&folder, business)?;
         let operator = security(&folder, OPERATOR)?;
         let supervisor = Supervisor::new(folder.clone(), program, operator.clone());
@@ -223,7 +231,10 @@ impl Launcher {
         let hub = Hub::start(self).await?;
         let mut supervisor = self.supervisor.lock().await;
         let Snapshot { business, processes, .. } = self.snapshot();
-        let address: std::net::SocketAddr = settings::local(business.machine.launcher_port).parse()?;
+        // Further desks call it too.
+        let is_open = business.takes_desks() && business.machine.listen.is_unspecified();
+        let host = if is_open { business.machine.listen } else { Ipv4Addr::LOCALHOST.into() };
+        let address = SocketAddr::new(host, business.machine.launcher_port);
         let options = ServerOptions::new(address, security(&self.folder, LAUNCHER)?);
         let listener = server::bind(address, &options.security).await?;
         tokio::spawn(grpc::serve(Arc::clone(self), hub, options, listener));

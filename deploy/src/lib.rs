@@ -18,6 +18,7 @@ mod backup;
 pub mod business;
 pub mod certificates;
 pub mod cli;
+pub mod database;
 pub mod folder;
 mod grpc;
 pub mod join;

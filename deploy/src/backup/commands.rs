@@ -104,10 +104,8 @@ fn passphrase(file: Option<&Path>, is_new: bool) -> anyhow::Result<String> {
 pub(crate) async fn backup(folder: &Folder, args: BackupArgs) -> anyhow::Result<bool> {
     require_owner(folder)?;
     let (services, policy) = (Services::new(folder, found(folder)?)?, Policy::read(folder)?);
-    if services.processes.iter().all(|process| process.kind == ServiceKind::Coordinator)
-        && crate::join::is_joined(folder)
-    {
-        tell("This machine runs only a replica, whose data is in the main machine's backup.");
+    if services.of(ServiceKind::Node).next().is_none() && crate::join::is_joined(folder) {
+        tell("This machine runs no site. Its data is in the main machine's backup.");
         return Outcome { since_ms: now_ms(), ..Outcome::default() }.save(folder).map(|()| true);
     }
     let source = args.passphrase_file.or_else(|| policy.passphrase_file.clone().filter(|_| !args.encrypt));
@@ -189,7 +187,7 @@ pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {
 pub(crate) async fn check(folder: &Folder) -> anyhow::Result<bool> {
     let services = Services::new(folder, found(folder)?)?;
     if !services.is_main() && services.of(ServiceKind::Node).next().is_none() {
-        tell("This machine runs only a replica: run `stockmesh status --check` on the main machine.");
+        tell("This machine runs no site: run `stockmesh status --check` on the main machine.");
         return Ok(true);
     }
     ensure!(folder.lock().is_err(), "orders, stock and books can be compared only while Stockmesh runs");

@@ -34,6 +34,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 
+pub(crate) use self::survivors::note_further_desks;
 use crate::folder::Folder;
 
 /// Release of this program.

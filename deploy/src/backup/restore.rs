@@ -318,6 +318,11 @@ fn install(folder: &Folder, files: &Path, is_same_business: bool) -> anyhow::Res
 fn configure(folder: &Folder, mut processes: Vec<ProcessSettings>) -> anyhow::Result<Services> {
     if !is_joined(folder) {
         let mut business = Business::load(folder)?.context("the backup holds no business")?;
+        if business.database.is_some() {
+            tell(
+                "The desk comes back in the folder, and its PostgreSQL database is left alone. Give `stockmesh up --database` an empty one.",
+            );
+        }
         business.after_restore();
         if TcpListener::bind((business.machine.listen, 0)).is_err() {
             tell(format!(

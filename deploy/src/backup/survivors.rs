@@ -18,6 +18,7 @@ pub(super) const LISTS: [&str; 2] = ["erased.txt", "erased.access.txt"];
 
 /// File in the log with the time of the last restore.
 const RESTORED: &str = "restored-at";
+const FURTHER_DESKS: &str = "further-desks";
 
 /// How much of the restore log there is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +33,15 @@ pub(super) enum Log {
 
 fn whole_mark(root: &Path) -> PathBuf {
     root.join(RESTORE_LOG).join("desk-log").join(kit::restore_log::WHOLE)
+}
+
+/// Notes that other desks will write logs of their own. This one gets their entries a moment late, so it is never whole until a restore.
+pub(crate) fn note_further_desks(folder: &Folder) -> anyhow::Result<()> {
+    folder::write(&folder.restore_log().join(FURTHER_DESKS), "")
+}
+
+fn has_further_desks(root: &Path) -> bool {
+    root.join(RESTORE_LOG).join(FURTHER_DESKS).exists()
 }
 
 /// Tells the desk that steps may be missing, so that it assumes the worst.
@@ -56,11 +66,11 @@ pub(super) fn find(folder: &Folder, others: &[&Path], authority: &str) -> anyhow
 
 /// The survivor with the best log.
 fn best_log(survivors: &[PathBuf]) -> (Log, Option<&PathBuf>) {
-    if let Some(root) = survivors.iter().find(|root| whole_mark(root).exists()) {
+    if let Some(root) = survivors.iter().find(|root| whole_mark(root).exists() && !has_further_desks(root)) {
         return (Log::Whole, Some(root));
     }
     let has_entries = |root: &&PathBuf| names(&root.join(RESTORE_LOG).join("finance")).is_ok_and(|all| !all.is_empty());
-    let root = survivors.iter().find(has_entries);
+    let root = survivors.iter().find(|root| whole_mark(root).exists()).or_else(|| survivors.iter().find(has_entries));
     (if root.is_some() { Log::Copy } else { Log::Lost }, root)
 }
 
@@ -110,6 +120,10 @@ pub(super) fn salvage(folder: &Folder, survivors: &[PathBuf], authority: &str) -
         fs::rename(&partial, folder.restore_log())?;
     }
     remove(&folder.restore_log().join(log_copy::PROGRESS))?;
+    if has_further_desks(folder.root()) {
+        doubt(folder)?;
+        remove(&folder.restore_log().join(FURTHER_DESKS))?;
+    }
     for (list, lines) in lists.into_iter().filter(|(_, lines)| !lines.is_empty()) {
         folder::write(&folder.restore_log().join(list), &lines)?;
     }

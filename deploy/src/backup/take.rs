@@ -168,10 +168,17 @@ fn copy_files(services: &Services, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// The store is in the snapshot. A move to PostgreSQL leaves an old copy of it, and a note that would keep the restored desk from starting.
+fn is_of_desks_store(name: &str) -> bool {
+    ["desk.sqlite", "desk.moved-", "desk.arriving-", "desk-copy.", kit::store::MOVED_NOTE]
+        .iter()
+        .any(|start| name.starts_with(start))
+}
+
 fn copy_side_files(process: &str, data: &Path, to: &Path) -> anyhow::Result<()> {
     for name in names(data)? {
         let (file, copy) = (data.join(&name), to.join(&name));
-        let is_of_desk = process == DESK && name != "LOCK" && !name.starts_with("desk.sqlite");
+        let is_of_desk = process == DESK && name != "LOCK" && !is_of_desks_store(&name);
         if is_of_desk || name.ends_with(".key") || name.ends_with(".quick-keys") {
             archive::copy(&file, &copy)?;
         } else if name.ends_with(".receipts") {

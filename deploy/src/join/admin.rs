@@ -48,6 +48,7 @@ fn code_of(invitation: &Invitation) -> JoinCode {
         Purpose::Site(_) => JoinPurpose::Site,
         Purpose::Move(_) => JoinPurpose::Move,
         Purpose::Replica => JoinPurpose::Replica,
+        Purpose::Desk => JoinPurpose::Desk,
     };
     JoinCode {
         code_id: invitation.id.clone(),
@@ -64,8 +65,10 @@ impl Handlers {
             JoinPurpose::Site => Purpose::Site(site()?),
             JoinPurpose::Move => Purpose::Move(site()?),
             JoinPurpose::Replica if request.node.is_empty() => Purpose::Replica,
+            JoinPurpose::Desk if request.node.is_empty() => Purpose::Desk,
             JoinPurpose::Replica => return Err(invalid("node", "a replica belongs to no site")),
-            JoinPurpose::Unspecified => return Err(invalid("purpose", "choose site, move or replica")),
+            JoinPurpose::Desk => return Err(invalid("node", "a desk belongs to no site")),
+            JoinPurpose::Unspecified => return Err(invalid("purpose", "choose site, move, replica or desk")),
         };
         let seconds = match request.valid_seconds {
             0 => USUAL_SECONDS,
@@ -131,6 +134,7 @@ impl Handlers {
             nodes: business.sites.iter().map(|site| site.id.clone()).filter(|id| business.runs_here(id)).collect(),
             replica_id: 1,
             votes: true,
+            has_desk: true,
             heard_time_ms: now_ms(),
             problem,
             ..BusinessMachine::default()
@@ -161,7 +165,9 @@ impl Handlers {
             replica_id,
             votes: !machine.is_revoked && business.fleet.voters.iter().any(|voter| voter.id == replica_id),
             address: machine.address(),
-            floor_url: if replica_id == 0 { machine.floor_url() } else { String::new() },
+            floor_url: if machine.role.site().is_some() { machine.floor_url() } else { String::new() },
+            has_desk: machine.role == Role::Desk,
+            office_url: if machine.role == Role::Desk { machine.floor_url() } else { String::new() },
             heard_time_ms: heard.time_ms,
             problem: if machine.is_revoked { String::new() } else { heard.report.problem },
         }
@@ -181,6 +187,7 @@ impl Handlers {
             machines,
             codes: open.map(code_of).collect(),
             waiting_nodes: waiting.map(|site| site.id.clone()).collect(),
+            takes_desks: business.takes_desks(),
             obstacle: business.obstacle().unwrap_or_default().to_owned(),
         }
     }

@@ -21,7 +21,7 @@ use crate::folder::{self, Folder};
 use crate::launcher::security;
 use crate::service::SERVICE_ARGUMENT;
 use crate::settings::remote::{self, MACHINE};
-use crate::settings::{Overrides, PAGES, ProcessSettings};
+use crate::settings::{DESK, Overrides, PAGES, ProcessSettings};
 use crate::supervisor::{Health, Supervisor};
 use crate::tell;
 
@@ -126,7 +126,10 @@ struct Agent {
 impl Agent {
     /// Returns the new program of an upgrade, and fails when the machine is revoked.
     async fn work(&mut self) -> anyhow::Result<PathBuf> {
-        if let Some(settings) = self.membership.settings.clone() {
+        // A desk applies its settings to the shared database, so it starts from old ones only if the main machine is away.
+        let waits_for_poll =
+            self.membership.role == Role::Desk && self.membership.poll(&self.folder, Report::default()).await.is_ok();
+        if let Some(settings) = self.membership.settings.clone().filter(|_| !waits_for_poll) {
             let started = self.start(settings).await;
             self.note(started);
         }
@@ -150,6 +153,12 @@ impl Agent {
                 }
                 Ok(None) => {
                     self.membership.is_revoked = true;
+                    if self.membership.role == Role::Desk {
+                        // Both hold the business's keys. If they stay, the operator still has to change those.
+                        self.membership.settings = None;
+                        let _ = std::fs::remove_dir_all(self.folder.secrets());
+                        let _ = std::fs::remove_file(self.folder.config(DESK));
+                    }
                     return self.membership.save(&self.folder).err().unwrap_or_else(|| anyhow::anyhow!(REVOKED));
                 }
                 Err(error) => format!("{error:#}"),
@@ -212,6 +221,7 @@ impl Agent {
         if self.supervisor.runs(&process) {
             return Ok(());
         }
+        process.write_checked_secrets()?;
         self.check(&process).await?;
         if self.membership.settings.as_ref() != Some(&settings) {
             let next = Membership { settings: Some(settings), ..self.membership.clone() };
@@ -222,6 +232,7 @@ impl Agent {
         match self.membership.role {
             Role::Site(_) => tell(format!("The floor is open: {}/", self.membership.floor_url)),
             Role::Replica(id) => tell(format!("Replica {id} is running.")),
+            Role::Desk => tell(format!("The office is open here too: {}/", self.membership.floor_url)),
         }
         Ok(())
     }
@@ -322,8 +333,8 @@ pub(crate) fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
     let stored = folder::read(&folder.root().join(STATUS))?.and_then(|text| serde_json::from_str(&text).ok());
     let State { report, link_problem } = stored.unwrap_or_default();
     tell(format!("This machine belongs to the business at {main}."));
-    if role.site().is_some() {
-        tell(format!("Floor: {floor_url}/"));
+    if role.has_pages() {
+        tell(format!("{}: {floor_url}/", if role == Role::Desk { "Office" } else { "Floor" }));
     }
     tell(format!("  {:<24} {}", role.process_name(), if report.is_running { "running" } else { "not running" }));
     for problem in [report.problem, link_problem].iter().filter(|problem| !problem.is_empty()) {

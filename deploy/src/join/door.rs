@@ -132,6 +132,9 @@ impl Door {
         let mut change = self.hub.launcher.change().await;
         let at = change.business.admit(hello, now_ms()).map_err(|reject| anyhow::Error::msg(reject.message))?;
         let machine = &mut change.business.fleet.machines[at];
+        if machine.role == Role::Desk {
+            crate::backup::note_further_desks(self.hub.launcher.folder())?;
+        }
         if needs_certificate(machine) {
             certify(self.hub.launcher.folder(), machine)?;
             change.record()?;

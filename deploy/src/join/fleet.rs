@@ -11,7 +11,7 @@ use super::channel::Hello;
 use super::code::hash;
 use crate::business::{Business, Placement};
 use crate::certificates::principal;
-use crate::settings::{GROUP, local, node_process_name, replica_name};
+use crate::settings::{DESK, GROUP, MAIN, local, node_process_name, replica_name};
 
 /// With the main machine's, five.
 const MAX_REPLICAS: usize = 4;
@@ -51,6 +51,7 @@ pub(crate) enum Purpose {
     /// A site of the main machine.
     Move(String),
     Replica,
+    Desk,
 }
 
 /// A code as it is stored. It is used once a machine has its id.
@@ -69,6 +70,7 @@ pub(crate) struct Invitation {
 pub(crate) enum Role {
     Site(String),
     Replica(u32),
+    Desk,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,7 +122,7 @@ impl Purpose {
     pub(crate) fn site(&self) -> Option<&str> {
         match self {
             Self::Site(site) | Self::Move(site) => Some(site),
-            Self::Replica => None,
+            Self::Replica | Self::Desk => None,
         }
     }
 }
@@ -129,8 +131,13 @@ impl Role {
     pub(crate) fn site(&self) -> Option<&str> {
         match self {
             Self::Site(site) => Some(site),
-            Self::Replica(_) => None,
+            Self::Replica(_) | Self::Desk => None,
         }
+    }
+
+    /// Whether it serves a floor or the office, at its machine's `floor_port`.
+    pub(crate) fn has_pages(&self) -> bool {
+        !matches!(self, Self::Replica(_))
     }
 
     /// The one principal of its certificate.
@@ -138,6 +145,7 @@ impl Role {
         match self {
             Self::Site(site) => principal(PrincipalKind::Node, site),
             Self::Replica(_) => principal(PrincipalKind::Coordinator, &GROUP.to_string()),
+            Self::Desk => principal(PrincipalKind::Desk, MAIN),
         }
     }
 
@@ -145,6 +153,7 @@ impl Role {
         match self {
             Self::Site(site) => node_process_name(site),
             Self::Replica(id) => replica_name((*id).into()),
+            Self::Desk => DESK.to_owned(),
         }
     }
 }
@@ -168,8 +177,13 @@ impl Fleet {
     pub(crate) fn replicas(&self) -> impl Iterator<Item = (u32, &JoinedMachine)> {
         self.active().filter_map(|machine| match machine.role {
             Role::Replica(id) => Some((id, machine)),
-            Role::Site(_) => None,
+            Role::Site(_) | Role::Desk => None,
         })
+    }
+
+    /// Active machines with a further desk.
+    pub(crate) fn desks(&self) -> impl Iterator<Item = &JoinedMachine> {
+        self.active().filter(|machine| machine.role == Role::Desk)
     }
 
     /// Whether a machine runs this site, or its move is unsettled.
@@ -226,8 +240,10 @@ impl Business {
     /// Adapts the business to a restore of its main machine, whose coordinator is then the one voter of a new incarnation.
     ///
     /// Other replicas count as revoked, and must join again with an empty folder. Codes end, as some may have been used since the backup. Sites on
-    /// other machines stay, unless the backup still holds their store.
+    /// other machines stay, unless the backup still holds their store. The desk comes back in the folder, and further desks count as revoked:
+    /// the old database may still be in use, as it is during a trial restore.
     pub fn after_restore(&mut self) {
+        self.database = None;
         self.fleet.last_replica = self.last_replica();
         self.machine.replica_ports.truncate(1);
         self.fleet.invitations.clear();
@@ -264,6 +280,10 @@ impl Business {
 
     pub(crate) fn takes_machines(&self) -> bool {
         self.obstacle().is_none()
+    }
+
+    pub(crate) fn takes_desks(&self) -> bool {
+        self.takes_machines() && self.database.is_some()
     }
 
     /// A port of the main machine, as other machines dial it.
@@ -312,6 +332,14 @@ impl Business {
             Purpose::Replica if self.fleet.replicas().count() >= MAX_REPLICAS => {
                 refuse(Reason::InvalidValue, "a business has at most five replicas")
             }
+            Purpose::Desk if !self.takes_desks() => refuse(
+                Reason::InvalidValue,
+                "desks share a PostgreSQL database: start with `stockmesh up --database URL` first",
+            ),
+            Purpose::Desk if kit::http::is_this_machine(&self.mail.server) => refuse(
+                Reason::InvalidValue,
+                "another desk can't reach the mail server at localhost: give the server's name in Settings first",
+            ),
             _ => Ok(()),
         }
     }
@@ -390,11 +418,11 @@ impl Business {
         if purpose.site().is_some() && site.is_none() {
             return refuse(Reason::UnknownNode, "the site of this code was never added: add it again");
         }
-        if hello
-            .held
-            .as_ref()
-            .is_some_and(|held| !matches!(purpose, Purpose::Site(id) if held.site() == Some(id.as_str())))
-        {
+        if hello.held.as_ref().is_some_and(|held| match purpose {
+            Purpose::Site(id) => held.site() != Some(id.as_str()),
+            Purpose::Desk => *held != Role::Desk,
+            Purpose::Move(_) | Purpose::Replica => true,
+        }) {
             return refuse(Reason::InvalidValue, "this folder holds other data: give an empty one with --data");
         }
         let machine = JoinedMachine {
@@ -402,7 +430,11 @@ impl Business {
             host: self.free_host(&hello.host)?,
             port: hello.port,
             floor_port: hello.floor_port,
-            role: site.map_or_else(|| Role::Replica(self.last_replica() + 1), |site| Role::Site(site.id.clone())),
+            role: match site {
+                Some(site) => Role::Site(site.id.clone()),
+                None if *purpose == Purpose::Desk => Role::Desk,
+                None => Role::Replica(self.last_replica() + 1),
+            },
             token_hash: hash(&hello.token),
             is_revoked: false,
             moving_from: site.filter(|_| matches!(purpose, Purpose::Move(_))).map(|site| site.placement.clone()),

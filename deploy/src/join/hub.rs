@@ -63,7 +63,7 @@ pub(super) fn certify(folder: &Folder, machine: &mut JoinedMachine) -> anyhow::R
     let terms = CertificateTerms { name: &name, principals: &principals, roles: &[], hosts: &hosts, days: DAYS };
     machine.certificate = Authority::open(&folder.certificates())?.sign(&machine.request, &terms)?;
     machine.serials.push(CertificateInfo::from_pem(machine.certificate.as_bytes())?.serial);
-    if machine.role.site().is_some() {
+    if machine.role.has_pages() {
         let terms = CertificateTerms { principals: &[], ..terms };
         machine.page_certificate = Authority::open(&folder.page_certificates())?.sign(&machine.page_request, &terms)?;
     }
@@ -115,7 +115,10 @@ impl Hub {
             tokio::spawn(door::serve(Arc::clone(&hub), bind(change.business.fleet.port).await?));
             // A service has one address, and this machine dials it on loopback.
             if !machine.listen.is_unspecified() {
-                for port in [machine.finance_port, machine.desk_port].iter().chain(&machine.replica_ports) {
+                let launcher = change.business.takes_desks().then_some(&machine.launcher_port);
+                for port in
+                    [machine.finance_port, machine.desk_port].iter().chain(&machine.replica_ports).chain(launcher)
+                {
                     tokio::spawn(door::relay(bind(*port).await?, *port));
                 }
             }

@@ -142,7 +142,8 @@ fn a_joiner_gets_the_principal_and_the_settings_of_its_code_alone() {
         assert_eq!(machine.page_certificate.is_empty(), machine.role.site().is_none());
         assert!(!hub::needs_certificate(machine) && machine.serials.len() == 1);
     }
-    let surroundings = Surroundings { folder, desk_key: String::new(), overrides: Overrides::default() };
+    let surroundings =
+        Surroundings { folder, desk_key: String::new(), customer_key: String::new(), overrides: Overrides::default() };
     let [site, replica] = [0, 1].map(|at| remote::generate(&business, &surroundings, &business.fleet.machines[at]));
     assert!(replica.is_none(), "a replica starts only as a member");
     let (role, there) = (Role::Site("york".into()), Folder::new(Path::new("/york")).unwrap());
@@ -150,6 +151,31 @@ fn a_joiner_gets_the_principal_and_the_settings_of_its_code_alone() {
     assert_eq!(lookup(&table, "coordinator"), Some(&vec!["shop.example:2"].into()));
     assert_eq!(lookup(&table, "floor.key"), Some(&"/york/certificates/pages/pages-key.pem".into()));
     assert!(!table.to_string().contains("sk_live") && !table.to_string().contains(dir.path().to_str().unwrap()));
+}
+
+#[test]
+fn a_further_desk_sends_mail_where_the_main_one_does() {
+    let mut business = shop();
+    business.database = Some(crate::business::Database::default());
+    (business.mail.sender, business.mail.server) = ("shop@shop.example".into(), "localhost".into());
+    assert!(
+        business.invite("code", Purpose::Desk, 0, HOUR_MS).is_err_and(|reject| reject.message.contains("mail server"))
+    );
+    business.mail.server.clear();
+    let at = join(&mut business, Purpose::Desk, "two.example");
+    let mail_folder = |own_settings: &str| {
+        let dir = tempfile::tempdir().unwrap();
+        let (folder, there) = (Folder::new(dir.path()).unwrap(), Folder::new(Path::new("/two")).unwrap());
+        std::fs::create_dir_all(folder.overrides()).unwrap();
+        std::fs::write(folder.overrides().join("desk.toml"), own_settings).unwrap();
+        let overrides = Overrides::read(&folder).unwrap();
+        let surroundings = Surroundings { folder, desk_key: String::new(), customer_key: String::new(), overrides };
+        let table = remote::generate(&business, &surroundings, &business.fleet.machines[at]).unwrap();
+        let table = remote::localise(table, &Role::Desk, &there, [0; 4].into(), [8, 9], &Overrides::default()).table;
+        lookup(&table, "mail.folder").cloned()
+    };
+    assert_eq!(mail_folder(""), Some("/two/mails".into()));
+    assert_eq!(mail_folder("mail.folder = '/mnt/pickup'"), Some("/mnt/pickup".into()));
 }
 
 #[test]

@@ -18,7 +18,7 @@ pub use overrides::{Locked, Overrides};
 
 use crate::business::{Address, Approvals, Business, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
 use crate::certificates::{paths, principal};
-use crate::folder::Folder;
+use crate::folder::{self, Folder};
 use crate::join::fleet::Replica;
 use crate::process::ServiceKind;
 
@@ -28,8 +28,10 @@ pub const DESK: &str = "desk";
 pub const FINANCE: &str = "finance";
 /// Name of the certificate of all pages.
 pub const PAGES: &str = "pages";
+/// Folder for mails while there is no mail server.
+const MAILS: &str = "mails";
 /// Id of the desk, and of finance.
-const MAIN: &str = "main";
+pub(crate) const MAIN: &str = "main";
 pub(crate) const GROUP: u32 = 1;
 
 /// Inputs of [`generate`] that are in files of their own.
@@ -38,6 +40,8 @@ pub struct Surroundings {
     pub folder: Folder,
     /// Public key with which the desk signs items and prices.
     pub desk_key: String,
+    /// The desk's secret key, which further desks get.
+    pub customer_key: String,
     /// The operator's own files.
     pub overrides: Overrides,
 }
@@ -133,6 +137,16 @@ pub(crate) fn insert(table: &mut Table, key: &str, value: impl Into<Value>) {
 }
 
 impl ProcessSettings {
+    /// Writes the secrets that the service reads when it only checks its settings. The others wait until it starts.
+    pub(crate) fn write_checked_secrets(&self) -> anyhow::Result<()> {
+        let is_checked =
+            |file: &PathBuf| file.file_name().is_some_and(|name| name.to_string_lossy().starts_with("database"));
+        self.secrets
+            .iter()
+            .filter(|(file, _)| is_checked(file))
+            .try_for_each(|(file, secret)| folder::write(file, secret))
+    }
+
     fn set(&mut self, key: &str, value: impl Into<Value>) {
         insert(&mut self.table, key, value);
     }
@@ -344,6 +358,11 @@ impl Generator<'_> {
         process.set("finance", vec![local(machine.finance_port)]);
         process.set("launcher.address", local(machine.launcher_port));
         process.set_path("launcher.owner_link", &self.surroundings.folder.owner_link());
+        if let Some(database) = &self.business.database {
+            process.set("database", database.url.as_str());
+            process.set_secret("database_password_file", &database.password, &self.surroundings.folder);
+            process.set_secret("database_ca", &database.ca, &self.surroundings.folder);
+        }
         self.pages(&mut process, "pages", machine.pages_port);
         process.set_text("pages.time_zone", time_zone);
         process.set_text("pages.currency", &self.business.currency);
@@ -415,7 +434,7 @@ impl Generator<'_> {
             return;
         }
         if server.is_empty() {
-            process.set_path("mail.folder", &folder.root().join("mails"));
+            process.set_path("mail.folder", &folder.root().join(MAILS));
             return;
         }
         process.set("mail.server", server.as_str());

@@ -127,8 +127,7 @@ impl Overrides {
         // A trial restore would bring this setting back, and attach an old network to the live database.
         anyhow::ensure!(
             name != "desk" || !table.contains_key("database"),
-            "remove database: `stockmesh up` keeps the desk in its folder, so that one backup restores the whole business. \
-             For PostgreSQL, run the services yourself (docs/operate/desk-postgresql.md)"
+            "remove database, and give it to `stockmesh up --database`, which also moves the desk's data there"
         );
         self.files.insert(name.to_owned(), table);
         Ok(())

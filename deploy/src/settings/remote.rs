@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use toml::Table;
+use toml::{Table, Value};
 
-use super::{Generator, Overrides, PAGES, ProcessSettings, Surroundings, local, replica_rows};
+use super::{Generator, MAILS, Overrides, PAGES, ProcessSettings, Surroundings, local, lookup, replica_rows};
 use crate::business::Business;
 use crate::certificates::paths;
 use crate::folder::Folder;
@@ -16,6 +16,8 @@ use crate::process::ServiceKind;
 
 /// Name of a joined machine's certificate.
 pub(crate) const MACHINE: &str = "machine";
+/// Table of generated settings that carries secrets to their machine, by the keys of the settings that name them.
+const SECRETS: &str = "secrets";
 
 /// `None`: the machine has nothing to run yet.
 pub(crate) fn generate(business: &Business, surroundings: &Surroundings, machine: &JoinedMachine) -> Option<Table> {
@@ -37,13 +39,37 @@ pub(crate) fn generate(business: &Business, surroundings: &Surroundings, machine
             process.set("incarnation", seat.incarnation);
             process
         }
+        Role::Desk => {
+            let mut process = generator.desk();
+            process.set("coordinator", business.members().into_iter().map(|one| one.address).collect::<Vec<_>>());
+            process.set("finance", vec![business.public_address(business.machine.finance_port)]);
+            process.set("launcher.address", business.public_address(business.machine.launcher_port));
+            process.set_secret("customer_key", &surroundings.customer_key, &surroundings.folder);
+            if lookup(&process.table, "mail.folder").is_some() {
+                process.set("mail.folder", MAILS);
+            }
+            process
+        }
     };
     surroundings.overrides.apply(&mut process);
+    let carried = process.secrets.iter().filter_map(|(file, secret)| {
+        let key = file.file_name()?.to_str()?;
+        // The operator's files may have replaced it.
+        (lookup(&process.table, key)?.as_str() == file.to_str()).then(|| (key.to_owned(), Value::from(secret.as_str())))
+    });
+    let carried = Table::from_iter(carried);
+    if !carried.is_empty() {
+        process.set(SECRETS, carried);
+    }
     Some(process.table)
 }
 
 fn process(role: &Role, address: String, table: Table) -> ProcessSettings {
-    let kind = if role.site().is_some() { ServiceKind::Node } else { ServiceKind::Coordinator };
+    let kind = match role {
+        Role::Site(_) => ServiceKind::Node,
+        Role::Replica(_) => ServiceKind::Coordinator,
+        Role::Desk => ServiceKind::Desk,
+    };
     let (name, principal, secrets) = (role.process_name(), role.principal(), BTreeMap::new());
     ProcessSettings { name, kind, address, principal, table, secrets }
 }
@@ -70,12 +96,23 @@ pub(crate) fn localise(
     process.set_path("tls.ca", &folder.certificates().join("ca.pem"));
     process.set_path("tls.cert", &cert);
     process.set_path("tls.key", &key);
-    if process.kind == ServiceKind::Node {
+    if role.has_pages() {
         let dir = if overrides.has_page_certificate { folder.overrides() } else { folder.page_certificates() };
-        let (cert, key) = paths(&dir, PAGES);
-        process.set("floor.listen", SocketAddr::new(listen, floor_port).to_string());
-        process.set_path("floor.cert", &cert);
-        process.set_path("floor.key", &key);
+        let ((cert, key), table) = (paths(&dir, PAGES), if *role == Role::Desk { "pages" } else { "floor" });
+        process.set(&format!("{table}.listen"), SocketAddr::new(listen, floor_port).to_string());
+        process.set_path(&format!("{table}.cert"), &cert);
+        process.set_path(&format!("{table}.key"), &key);
+    }
+    if *role == Role::Desk {
+        process.set_path("launcher.owner_link", &folder.owner_link());
+        process.set_path("erased", &folder.restore_log().join("erased.txt"));
+        // A folder that the operator names is a shared mount.
+        if lookup(&process.table, "mail.folder").and_then(Value::as_str) == Some(MAILS) {
+            process.set_path("mail.folder", &folder.root().join(MAILS));
+        }
+    }
+    if let Some(Value::Table(secrets)) = process.table.remove(SECRETS) {
+        secrets.iter().for_each(|(key, secret)| process.set_secret(key, secret.as_str().unwrap_or_default(), folder));
     }
     overrides.apply(&mut process);
     process

@@ -27,7 +27,7 @@ fn overrides(files: &[(&str, &str)]) -> Overrides {
 
 fn generated(business: &Business, overrides: Overrides) -> Vec<ProcessSettings> {
     let folder = Folder::new(Path::new("/shop")).unwrap();
-    generate(business, &Surroundings { folder, desk_key: "ab".repeat(32), overrides })
+    generate(business, &Surroundings { folder, desk_key: "ab".repeat(32), customer_key: String::new(), overrides })
 }
 
 fn value(processes: &[ProcessSettings], name: &str, key: &str) -> Option<Value> {

@@ -56,17 +56,23 @@ const MOVE: Offer =
     Offer { word: "move", title: say::MOVE_SITE, effect: say::MOVE_SITE_EFFECT, purpose: JoinPurpose::Move };
 const REPLICA: Offer =
     Offer { word: "replica", title: say::ADD_REPLICA, effect: say::ADD_REPLICA_EFFECT, purpose: JoinPurpose::Replica };
+const DESK: Offer =
+    Offer { word: "office", title: say::ADD_DESK, effect: say::ADD_DESK_EFFECT, purpose: JoinPurpose::Desk };
 const MACHINE: Offer =
     Offer { word: "machine", title: say::GIVE_MACHINE, effect: say::GIVE_MACHINE_EFFECT, purpose: JoinPurpose::Site };
 
 impl Offer {
     fn named(word: &str) -> Result<Self, Reject> {
-        let found = [NEW_SITE, MOVE, REPLICA, MACHINE].into_iter().find(|offer| offer.word == word);
+        let found = [NEW_SITE, MOVE, REPLICA, DESK, MACHINE].into_iter().find(|offer| offer.word == word);
         found.ok_or_else(|| Reject::new(Reason::UnknownMethod, say::NO_FORM))
     }
 
     fn address(&self) -> String {
         format!("{ADDRESS}/add/{}", self.word)
+    }
+
+    fn is_for_site(&self) -> bool {
+        matches!(self.purpose, JoinPurpose::Site | JoinPurpose::Move)
     }
 
     /// The sites to choose from; `None`: it asks for no existing site.
@@ -87,10 +93,10 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
 }
 
 pub fn runs(locale: &Locale, machine: &BusinessMachine) -> String {
-    let office = (machine.machine_id == MAIN).then(|| say::OFFICE.to_owned());
+    let office = if machine.machine_id == MAIN { Some(say::OFFICE) } else { machine.has_desk.then_some(say::DESK) };
     let replica = (machine.replica_id != 0).then(|| say::replica(machine.replica_id));
     let sites = machine.nodes.iter().map(|id| locale.site(id));
-    office.into_iter().chain(replica).chain(sites).collect::<Vec<_>>().join(", ")
+    office.map(str::to_owned).into_iter().chain(replica).chain(sites).collect::<Vec<_>>().join(", ")
 }
 
 fn is_revocable(machine: &BusinessMachine) -> bool {
@@ -109,8 +115,9 @@ fn table(locale: &Locale, may_revoke: bool) -> Table<'_, BusinessMachine> {
         .column(Column::new(say::RUNS, "runs").sort("runs").class("full"), move |machine| {
             let is_learner = machine.replica_id != 0 && !machine.votes && is_revocable(machine);
             let text = runs(locale, machine);
-            let has_floor = is_revocable(machine) && !machine.floor_url.is_empty();
-            let shown = html! { (text) @if has_floor { " · " a href=(machine.floor_url) { (say::FLOOR) } } };
+            let links = [(&machine.floor_url, say::FLOOR), (&machine.office_url, say::OPEN_OFFICE)];
+            let links = links.into_iter().filter(|(url, _)| is_revocable(machine) && !url.is_empty());
+            let shown = html! { (text) @for (url, title) in links { " · " a href=(url) { (title) } } };
             Cell::text(text).shown(shown).note(if is_learner { say::NO_VOTE } else { "" })
         })
         .column(Column::new(say::STATUS, "status").sort("status"), |machine| {
@@ -167,6 +174,7 @@ async fn list(visitor: Visitor) -> Reply {
     let actions = html! {
         (export_menu(&visitor))
         @if may_add {
+            @if overview.takes_desks { a.button href=(DESK.address()) { (DESK.title) } }
             a.button href=(REPLICA.address()) { (REPLICA.title) }
             @if MOVE.choices(&overview).is_some_and(|sites| !sites.is_empty()) { a.button href=(MOVE.address()) { (MOVE.title) } }
             a.button.main href=(NEW_SITE.address()) { (NEW_SITE.title) }
@@ -217,7 +225,7 @@ fn offer_page(visitor: &Visitor, offer: &Offer, overview: &ListMachinesResponse,
             }
         }
     };
-    let title = if offer.purpose == JoinPurpose::Replica { say::WHAT_FOLLOWS } else { say::SITE };
+    let title = if offer.is_for_site() { say::SITE } else { say::WHAT_FOLLOWS };
     let content = html! { div.narrow { (card(title, fields)) } (editor.savebar(say::CODE_LIMITS, say::GET_CODE)) };
     Ok(visitor.page(head, editor.form(&visitor.path, content)))
 }
@@ -251,7 +259,7 @@ fn entered(offer: &Offer, editor: &Editor, form: &Form) -> Result<IssueJoinCodeR
         IssueJoinCodeRequest { request_id: form.request()?, purpose: offer.purpose.into(), ..Default::default() };
     if offer.word == NEW_SITE.word {
         request.new_site = Some(new_site(editor)?);
-    } else if offer.purpose != JoinPurpose::Replica {
+    } else if offer.is_for_site() {
         request.node = editor.text(&SITE)?;
     }
     Ok(request)
@@ -288,6 +296,7 @@ async fn confirm(Path(id): Path<String>, visitor: Visitor) -> Reply {
     let machine = machine.ok_or_else(|| Reject::new(Reason::UnknownMember, say::NO_MACHINE))?;
     let next = match (machine.state(), machine.replica_id) {
         (MachineState::Moving, _) => say::REVOKE_MOVE,
+        _ if machine.has_desk => say::REVOKE_DESK,
         (_, 0) => say::REVOKE_SITE,
         _ => say::REVOKE_REPLICA,
     };
