@@ -165,9 +165,9 @@ mod tests {
 
     #[test]
     fn a_changed_migration_is_refused_by_name_before_a_later_one_runs() {
-        let connection = Connection::in_memory(&Vec::from_iter(
-            MIGRATIONS.iter().copied().filter(|sql| *sql != crate::restore_log::MIGRATION),
-        ));
+        let implied = [crate::restore_log::MIGRATION, crate::store::search::PENDING_MIGRATION];
+        let connection =
+            Connection::in_memory(&Vec::from_iter(MIGRATIONS.iter().copied().filter(|sql| !implied.contains(sql))));
         let run = |list: &[&str]| migrate(&connection, Path::new("desk.sqlite"), "toys", list);
         let (first, second) = ("CREATE TABLE toy (a TEXT)", "ALTER TABLE toy ADD COLUMN b TEXT");
         assert_eq!([run(&[first]).unwrap(), run(&[first, second]).unwrap()], [true, false]);
