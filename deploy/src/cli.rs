@@ -100,7 +100,8 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     let program = PathBuf::from("/proc/self/exe");
     match cli.command {
         Command::Join(args) => runtime.block_on(join::join(folder, program, args)).map(|()| ExitCode::SUCCESS),
-        Command::Up(_) if join::is_joined(&folder) => {
+        Command::Up(UpArgs { database, .. }) if join::is_joined(&folder) => {
+            database.require_none()?;
             runtime.block_on(join::up(folder, program)).map(|()| ExitCode::SUCCESS)
         }
         Command::Up(UpArgs { listen, name, port, database, .. }) => {

@@ -3,7 +3,7 @@
 //! The business is stored only after its desk has moved. So a refused move changes nothing, and the same command finishes an interrupted one.
 //! Must not know: the desk's tables.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, ensure};
 use kit::config::Config;
@@ -32,6 +32,15 @@ pub struct DatabaseArgs {
 }
 
 impl DatabaseArgs {
+    /// Refuses the options on a joined machine, which would ignore them.
+    pub(crate) fn require_none(&self) -> anyhow::Result<()> {
+        ensure!(
+            self.database.is_none() && self.database_password_file.is_none() && self.database_ca.is_none(),
+            "this machine takes its database from the main machine: give the --database options there"
+        );
+        Ok(())
+    }
+
     /// The database after these options. A new URL inherits neither password nor CA, which were meant for another server.
     fn chosen(self, current: Option<&Database>) -> anyhow::Result<Option<Database>> {
         let read = |file: PathBuf| folder::read(&file)?.with_context(|| format!("{} is missing", file.display()));
@@ -63,7 +72,17 @@ fn desk_config(folder: &Folder, business: &Business) -> anyhow::Result<Config> {
     folder::write(&file, &toml::to_string(&desk.table)?)?;
     let config = Config::load(&file, Default::default(), stockmesh_desk::CAPABILITIES);
     std::fs::remove_file(&file)?;
-    config.map_err(|failure| anyhow!(failure.to_string().replace(&format!("{}: ", file.display()), "")))
+    config.map_err(|failure| anyhow!(as_options(&failure.to_string(), &file)))
+}
+
+/// A refusal of the desk's settings, with the options that the operator typed in place of generated files and keys.
+fn as_options(refusal: &str, settings: &Path) -> String {
+    let refusal = refusal.replace(&format!("{}: ", settings.display()), "");
+    if let Some((_, cause)) = refusal.split_once("/database_ca: ") {
+        return format!("--database-ca: {}", cause.trim_end_matches(" at database_ca"));
+    }
+    let refusal = refusal.replace("database_password_file", "--database-password-file");
+    refusal.replace("database_ca", "--database-ca")
 }
 
 /// Applies the options to a business whose folder is locked.
@@ -119,6 +138,16 @@ pub(crate) fn choose(folder: &Folder, business: &mut Business, args: DatabaseArg
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn refusals_name_the_options() {
+        let said = |refusal| as_options(refusal, Path::new("/shop/desk.new"));
+        assert_eq!(said("/shop/secrets/desk/database_ca: no CA at database_ca"), "--database-ca: no CA");
+        assert_eq!(said("/shop/desk.new: files go into database_ca"), "files go into --database-ca");
+        assert_eq!(DatabaseArgs::default().require_none().ok(), Some(()));
+        let args = DatabaseArgs { database: Some(NONE.into()), ..DatabaseArgs::default() };
+        assert!(args.require_none().unwrap_err().to_string().contains("main machine"));
+    }
 
     #[test]
     fn a_password_stays_only_with_its_database() {
