@@ -186,9 +186,9 @@ pub(crate) fn named(
         }
         PartKind::Document => {
             let kind;
-            (kind, item.party) = match (reader.office(&payment_key(&id))?, reader.office(&payout_key(&id))?) {
-                (Some(OfficeRecord::Payment(payment)), _) => ("payment", supplier_name(reader, &payment.supplier)?),
-                (_, Some(OfficeRecord::Payout(payout))) => ("payout", payout.provider),
+            (kind, item.party) = match (reader.bank_party(&payment_key(&id))?, reader.bank_party(&payout_key(&id))?) {
+                (Some(supplier), _) => ("payment", supplier_name(reader, &supplier)?),
+                (_, Some(provider)) => ("payout", provider),
                 _ if id.starts_with(TRANSFER_PREFIX) => ("transfer", String::new()),
                 _ => (
                     if reader.office(&exchange_keys(&id)[0])?.is_some() { "exchange" } else { "voucher" },

@@ -10,7 +10,7 @@ use stockmesh_finance_core::open_items::OPEN_ITEM_ACCOUNTS;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::{Accrual, Close, CloseState, OfficeRecord, close_key};
 use stockmesh_finance_core::vat::Scheme;
-use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome, ClosingBalance, PeriodHardClosed, VatSection};
+use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome, ClosingBalance, PeriodHardClosed};
 use stockmesh_types::{BusinessDate, LegalEntity};
 
 use crate::money::decimal_of;
@@ -178,10 +178,8 @@ fn untaxed_item(reader: &Reader, entity: &LegalEntity, period: Period) -> Result
     let has_returns = settings.country_of(entity.as_str()).is_some_and(|own| !Scheme::all_of(own).is_empty());
     let mut sales = std::collections::BTreeMap::<(String, String), i64>::new();
     if has_returns && settings.invoicing.get(entity).is_some_and(|issuer| !issuer.party.vat_id.is_empty()) {
-        visit_untaxed(reader, entity.as_str(), (period, period), |stored, section| {
-            if section == VatSection::UntaxedSales {
-                *sales.entry((stored.line.order_id, stored.currency.to_string())).or_default() += stored.base_minor;
-            }
+        visit_untaxed(reader, entity.as_str(), (period, period), |stored| {
+            *sales.entry((stored.line.order_id, stored.currency.to_string())).or_default() += stored.base_minor;
         })?;
     }
     let open = sales.into_iter().filter(|(_, minor)| *minor > 0).map(|((order_id, currency), amount_minor)| {

@@ -9,7 +9,6 @@ use stockmesh_finance_core::accounts::part;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::taxes::{TaxKey, TaxKind, TaxSums, tax_account};
 use stockmesh_finance_core::vat::Scheme;
-use stockmesh_proto::feed::v1::VatSection;
 
 use crate::store::{Reader, StoreError, TaxLine};
 use crate::vat_return::visit_untaxed;
@@ -195,12 +194,9 @@ pub fn tax_report(reader: &Reader, entity: &str, from: Period, to: Period) -> Re
     let sellers =
         report.rows.keys().filter(|key| key.treatment == Treatment::Marketplace && key.jurisdiction.is_empty());
     for seller in sellers.map(|key| &key.entity).filter(is_vat).cloned().collect::<BTreeSet<_>>() {
-        visit_untaxed(reader, &seller, (from, to), |stored, section| {
+        visit_untaxed(reader, &seller, (from, to), |stored| {
             let is_known = stored.line.entry != 0;
-            if is_known
-                && section == VatSection::UntaxedSales
-                && settings.facilitated_channels.contains(&stored.line.channel)
-            {
+            if is_known && settings.facilitated_channels.contains(&stored.line.channel) {
                 report.take_from_marketplace(&seller, &stored);
             }
         })?;

@@ -20,13 +20,16 @@ use stockmesh_proto::feed::v1::{VatReturnFiled, VatScheme, VatSection, VatSettle
 use stockmesh_proto::finance::v1::{VatReturn, VatReturnState};
 use stockmesh_types::{BusinessDate, Currency, Reason, Reject};
 
-use crate::store::{Reader, StoreError, TaxLine, TaxLinePlace};
+use crate::store::{Reader, StoreError, TaxGroup, TaxLine, TaxLinePlace, TaxSum};
 
 /// Most returns of one entity and scheme that are listed as not filed. A mistyped year must not make hundreds.
 const MAX_UNFILED: i64 = 8;
 
 /// Months before the first filed return whose late postings the next one takes in. The UK corrects errors for four years.
 const MAX_LATE_MONTHS: i64 = 48;
+
+/// Beyond every entry of the journal.
+pub const LAST_ENTRY: u64 = i64::MAX.unsigned_abs();
 
 /// A return, filed or not.
 #[derive(Clone, Debug)]
@@ -148,18 +151,28 @@ pub(crate) struct Lookups<'a> {
     pub vat_ids: Option<BTreeMap<&'a str, &'a str>>,
 }
 
+impl Lookups<'_> {
+    /// The destination and the customer of a line's order.
+    fn order(&self, line: &Line) -> Result<Option<(String, String)>, StoreError> {
+        let is_order = !line.order_id.is_empty() && !line.rule.starts_with("counter.");
+        if is_order { self.reader.order_recipient(&line.order_id) } else { Ok(None) }
+    }
+}
+
 impl Context for Lookups<'_> {
     type Error = StoreError;
 
+    fn destination(&self, line: &Line) -> Result<String, StoreError> {
+        Ok(self.order(line)?.unwrap_or_default().0)
+    }
+
     fn recipient(&self, line: &Line) -> Result<Recipient, StoreError> {
-        let is_order = !line.order_id.is_empty() && !line.rule.starts_with("counter.");
-        let found = if is_order { self.reader.order_recipient(&line.order_id)? } else { None };
-        let Some((destination, customer)) = found else { return Ok(Recipient::default()) };
+        let Some((_, customer)) = self.order(line)? else { return Ok(Recipient::default()) };
         let vat_id = match &self.vat_ids {
             Some(filed) => filed.get(customer.as_str()).copied().unwrap_or_default().to_owned(),
             None => self.reader.buyer(&customer)?.map(|buyer| buyer.present.party.vat_id).unwrap_or_default(),
         };
-        Ok(Recipient { destination, customer, vat_id })
+        Ok(Recipient { customer, vat_id })
     }
 
     fn origin(&self, line: &Line) -> Result<Option<(Period, String)>, StoreError> {
@@ -179,12 +192,35 @@ impl Context for Lookups<'_> {
     }
 }
 
-/// Visits an entity's sales of some months that state no tax, each with the section that a return gives it.
+/// A sum can't be sorted, because its lines may belong in different rows.
+pub(crate) struct NeedsLines;
+
+impl Context for TaxSum {
+    type Error = NeedsLines;
+
+    fn destination(&self, _: &Line) -> Result<String, NeedsLines> {
+        Ok(self.destination.clone())
+    }
+
+    fn recipient(&self, _: &Line) -> Result<Recipient, NeedsLines> {
+        Err(NeedsLines)
+    }
+
+    fn origin(&self, _: &Line) -> Result<Option<(Period, String)>, NeedsLines> {
+        Err(NeedsLines)
+    }
+
+    fn is_trade(&self, _: &Line) -> Result<bool, NeedsLines> {
+        Err(NeedsLines)
+    }
+}
+
+/// Visits an entity's sales of some months that state no tax, though they should.
 pub(crate) fn visit_untaxed(
     reader: &Reader,
     entity: &str,
     (from, to): (Period, Period),
-    mut visit: impl FnMut(TaxLine, VatSection),
+    mut visit: impl FnMut(TaxLine),
 ) -> Result<(), StoreError> {
     let settings = reader.present_settings()?;
     let Some(country) = settings.country_of(entity).map(str::to_owned) else { return Ok(()) };
@@ -193,11 +229,16 @@ pub(crate) fn visit_untaxed(
         |kind, jurisdiction: &str| matches!(kind, TaxKind::Supplies | TaxKind::Returns) && jurisdiction.is_empty();
     let keys = reader.taxes(entity, from, to)?.into_keys().filter(|key| is_untaxed(key.kind, &key.jurisdiction));
     let lookups = Lookups { reader, entity, vat_ids: None };
+    let may_be_wanted = |sum: &TaxSum| {
+        !sorter.sale_without_tax(sum, &sum.total.line).is_ok_and(|key| key.section() != VatSection::UntaxedSales)
+    };
     for month in keys.map(|key| key.period).collect::<BTreeSet<_>>() {
-        let _ = reader.visit_tax_lines(entity, ((month, 0, i64::MIN), i64::MAX.unsigned_abs()), &mut |stored| {
-            if is_untaxed(stored.line.kind, &stored.line.jurisdiction) {
-                let section = sorter.sale_without_tax(&lookups, &stored.line)?.section();
-                visit(stored, section);
+        let mut groups = reader.tax_sums(entity, month, LAST_ENTRY)?;
+        groups.retain(|group, sums| is_untaxed(group.kind, &group.jurisdiction) && sums.iter().any(may_be_wanted));
+        let groups: Vec<TaxGroup> = groups.into_keys().collect();
+        let _ = reader.visit_tax_lines(entity, ((month, 0, i64::MIN), LAST_ENTRY), Some(&groups), &mut |stored| {
+            if sorter.sale_without_tax(&lookups, &stored.line)?.section() == VatSection::UntaxedSales {
+                visit(stored);
             }
             Ok(ControlFlow::Continue(()))
         })?;
@@ -213,6 +254,20 @@ pub struct Sorted {
     pub row: Row,
     /// It is of a month that was filed earlier.
     pub is_late: bool,
+}
+
+/// A sum with its row, and the sign of its amounts there.
+type SumInRow = (TaxLine, (RowKey, i64));
+
+/// How a visit reads the months of a return. The late postings of earlier months always come line by line.
+#[derive(Clone, Copy)]
+pub enum Detail<'a> {
+    /// Not at all.
+    OnlyLate,
+    /// As sums where a sum has one row, in no order.
+    Sums,
+    /// Line by line. Lines of rows that the function refuses may be left out.
+    Lines(&'a dyn Fn(&RowKey) -> bool),
 }
 
 impl Return {
@@ -241,9 +296,9 @@ impl Return {
     pub fn estimate_minor(&self, reader: &Reader, today: BusinessDate) -> Result<i64, StoreError> {
         let mut late_minor = 0;
         // The return itself tells of a missing exchange rate.
-        let _ = self.visit(reader, (&BTreeMap::new(), today), (None, i64::MAX.unsigned_abs()), |line| {
-            late_minor += i64::from(line.is_late) * line.row.owed_minor();
-            if line.is_late { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        let _ = self.visit(reader, (&BTreeMap::new(), today), (None, LAST_ENTRY), Detail::OnlyLate, |line| {
+            late_minor += line.row.owed_minor();
+            ControlFlow::Continue(())
         })?;
         let taxes = reader.taxes(&self.entity, self.span.0, self.span.1)?;
         let own = taxes.iter().filter(|(key, _)| key.currency == self.currency);
@@ -315,6 +370,7 @@ impl Return {
         reader: &Reader,
         (sites, today): (&BTreeMap<String, String>, BusinessDate),
         (after, ledger_number): (Option<TaxLinePlace>, u64),
+        detail: Detail<'_>,
         mut visit: impl FnMut(Sorted) -> ControlFlow<()>,
     ) -> Result<Result<(), Reject>, StoreError> {
         let filed = self.filed.as_ref().map(|(filed, _)| filed);
@@ -333,29 +389,68 @@ impl Return {
         let ((from, to), until) = (self.span, filed.map_or(ledger_number, |filed| filed.ledger_number));
         let (mut month, covered) = self.earlier.unwrap_or((from, 0));
         let mut refusal = Ok(());
-        let mut sort = |stored: TaxLine| {
-            let Some((key, sign)) = sorter.sort(&lookups, (self.scheme, from), &stored.line)? else {
-                return Ok(ControlFlow::Continue(()));
-            };
+        let mut emit = |stored: TaxLine, (key, sign): (RowKey, i64)| {
             let [base, tax] =
                 [stored.base_minor, stored.tax_minor].map(|minor| self.worth(&rates, &stored, today, sign * minor));
             match base.and_then(|base_minor| Ok(Row { key, base_minor, tax_minor: tax? })) {
-                Ok(row) => Ok(visit(Sorted { is_late: stored.line.period < from, stored, row })),
+                Ok(row) => visit(Sorted { is_late: stored.line.period < from, stored, row }),
                 Err(reject) => {
                     refusal = Err(reject);
-                    Ok(ControlFlow::Break(()))
+                    ControlFlow::Break(())
                 }
             }
         };
-        while month <= to {
+        let last = if matches!(detail, Detail::OnlyLate) { from.plus(-1) } else { to };
+        'months: while month <= last {
             let start = if month < from { (month, covered, i64::MAX) } else { (month, 0, i64::MIN) };
             let start = after.map_or(start, |after| after.max(start));
-            if start.0 == month && reader.visit_tax_lines(&self.entity, (start, until), &mut sort)?.is_break() {
-                break;
+            if start.0 == month {
+                let (sums, groups) = if month < from {
+                    Default::default()
+                } else {
+                    self.sort_sums(reader, &sorter, (month, until), detail)?
+                };
+                for (total, row) in sums {
+                    if emit(total, row).is_break() {
+                        break 'months;
+                    }
+                }
+                let groups = (month >= from).then_some(groups.as_slice());
+                let flow = reader.visit_tax_lines(&self.entity, (start, until), groups, &mut |stored| {
+                    let row = sorter.sort(&lookups, (self.scheme, from), &stored.line)?;
+                    Ok(row.map_or(ControlFlow::Continue(()), |row| emit(stored, row)))
+                })?;
+                if flow.is_break() {
+                    break;
+                }
             }
             month = month.next();
         }
         Ok(refusal)
+    }
+
+    /// Divides a month up to an entry into the sums that stand for their lines, and the groups whose lines must be read.
+    fn sort_sums(
+        &self,
+        reader: &Reader,
+        sorter: &Sorter,
+        (month, until): (Period, u64),
+        detail: Detail<'_>,
+    ) -> Result<(Vec<SumInRow>, Vec<TaxGroup>), StoreError> {
+        let (mut all, mut to_read) = (Vec::new(), Vec::new());
+        for (group, sums) in reader.tax_sums(&self.entity, month, until)? {
+            let in_row = |sum: TaxSum| {
+                let row = sorter.sort(&sum, (self.scheme, self.span.0), &sum.total.line);
+                row.map(|row| Some((sum.total, row?))).transpose()
+            };
+            match (sums.into_iter().filter_map(in_row).collect::<Result<Vec<SumInRow>, NeedsLines>>(), detail) {
+                (Ok(sums), Detail::Lines(is_wanted)) if !sums.iter().any(|(_, (key, _))| is_wanted(key)) => {}
+                // Another currency is converted and rounded line by line.
+                (Ok(sums), Detail::Sums) if group.currency == self.currency || sums.is_empty() => all.extend(sums),
+                _ => to_read.push(group),
+            }
+        }
+        Ok((all, to_read))
     }
 
     /// Its figures up to an entry.
@@ -370,22 +465,23 @@ impl Return {
     ) -> Result<Result<Figures, Reject>, StoreError> {
         let (mut rows, mut late, mut late_minor) = (BTreeMap::<RowKey, (i64, i64)>::new(), BTreeSet::new(), 0);
         let mut settled = BTreeMap::<(String, Currency), VatSettled>::new();
-        let visited = self.visit(reader, known, (None, ledger_number), |Sorted { stored, row, is_late }| {
-            let (pays, reclaims) = row.key.sides();
-            if pays || reclaims {
-                let tax = settled.entry((stored.line.jurisdiction, stored.currency)).or_default();
-                tax.output_minor += i64::from(pays) * stored.tax_minor;
-                tax.input_minor += i64::from(reclaims) * stored.tax_minor;
-                tax.worth_minor += row.owed_minor();
-            }
-            if is_late {
-                late.insert(stored.place.1);
-                late_minor += row.owed_minor();
-            }
-            let sums = rows.entry(row.key).or_default();
-            *sums = (sums.0 + row.base_minor, sums.1 + row.tax_minor);
-            ControlFlow::Continue(())
-        })?;
+        let visited =
+            self.visit(reader, known, (None, ledger_number), Detail::Sums, |Sorted { stored, row, is_late }| {
+                let (pays, reclaims) = row.key.sides();
+                if pays || reclaims {
+                    let tax = settled.entry((stored.line.jurisdiction, stored.currency)).or_default();
+                    tax.output_minor += i64::from(pays) * stored.tax_minor;
+                    tax.input_minor += i64::from(reclaims) * stored.tax_minor;
+                    tax.worth_minor += row.owed_minor();
+                }
+                if is_late {
+                    late.insert(stored.place.1);
+                    late_minor += row.owed_minor();
+                }
+                let sums = rows.entry(row.key).or_default();
+                *sums = (sums.0 + row.base_minor, sums.1 + row.tax_minor);
+                ControlFlow::Continue(())
+            })?;
         let rows = rows.into_iter().filter(|(_, sums)| *sums != (0, 0));
         let settled = settled.into_iter();
         Ok(visited.map(|()| Figures {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use stockmesh_finance_core::period::Period;
-use stockmesh_finance_core::vat::Row;
 use stockmesh_finance_core::vat::boxes::uk_boxes;
+use stockmesh_finance_core::vat::{Row, RowKey};
 use stockmesh_proto::convert::required;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{FiscalCalendar, VatReturnWithdrawn, VatRow};
@@ -24,7 +24,7 @@ use super::desk::Desk;
 use super::readers::{refused, today};
 use crate::coordinator_view::CoordinatorView;
 use crate::store::{Reader, TaxLinePlace};
-use crate::vat_return::{Figures, Return, Sorted, find, returns};
+use crate::vat_return::{Detail, Figures, LAST_ENTRY, Return, Sorted, find, returns};
 
 const ENTRIES: &str = "vat-entries";
 
@@ -131,13 +131,16 @@ impl VatService for Vat {
         let (found, sites) = self.find(entity, return_id).await?;
         let read = move |reader: &Reader| {
             let (mut entries, mut last, mut has_more) = (Vec::new(), None, false);
+            let is_in_figure = |key: &RowKey| {
+                (sections.is_empty() || sections.contains(&key.section)) && only.as_ref().is_none_or(|only| only == key)
+            };
             let visited = found.visit(
                 reader,
                 (&sites, today()),
-                (after, i64::MAX.unsigned_abs()),
+                (after, LAST_ENTRY),
+                Detail::Lines(&is_in_figure),
                 |Sorted { stored, row, is_late }| {
-                    let is_wanted = (sections.is_empty() || sections.contains(&row.key.section))
-                        && only.as_ref().is_none_or(|key| *key == row.key)
+                    let is_wanted = is_in_figure(&row.key)
                         && if only_taxed { row.tax_minor != 0 } else { (row.base_minor, row.tax_minor) != (0, 0) };
                     has_more = is_wanted && entries.len() == size;
                     if has_more {

@@ -17,7 +17,7 @@ use serde::Deserialize;
 use stockmesh_finance_core::period::Period;
 use stockmesh_types::{BusinessDate, Currency, Reason, Reject};
 
-use crate::store::{Reader, Steps, StoreError};
+use crate::store::{NOT_FOUND, RETURN_TIME, Reader, Steps, StoreError};
 
 /// Metrics reported by node, and whether the total is shown beside a node's figure. A site's managers must not see other sites' money.
 pub const BY_NODE: [(&str, bool); 6] = [
@@ -223,23 +223,35 @@ pub fn figures(
     question: &Question,
 ) -> Result<Vec<(&'static Definition, Vec<Figure>)>, StoreError> {
     let operations = if wanted.iter().any(|definition| operations::IDS.contains(&definition.id.as_str())) {
-        Some(operations::read(reader, wanted, question)?)
+        Some(operations::read(reader, question)?)
     } else {
         None
+    };
+    let months = question.whole_months().filter(|_| question.node.is_empty());
+    let needs_sales = |one: &&Definition| one.id == "net-sales" || (one.id == "gross-margin" && months.is_none());
+    let sales = if wanted.iter().any(needs_sales) {
+        reader.site_sales(&question.entity, &question.steps())?
+    } else {
+        sites::Sales::new()
     };
     let mut all = Vec::with_capacity(wanted.len());
     for definition in wanted {
         let id = definition.id.as_str();
-        let has_steps = operations::IDS.contains(&id) || BY_NODE.iter().any(|(by_node, _)| *by_node == id);
+        let has_steps = operations::IDS.contains(&id)
+            || id == "return-dispositions"
+            || BY_NODE.iter().any(|(by_node, _)| *by_node == id);
         let mut figures = match (id, &operations) {
             _ if question.step_days > 0 && !has_steps => {
                 vec![Figure::missing("it is told for the whole time, without steps")]
             }
-            ("gross-margin", _) => match question.whole_months().filter(|_| question.node.is_empty()) {
+            ("gross-margin", _) => match months {
                 Some(months) => books::gross_margin(reader, question, months)?,
-                None => sites::gross_margin(reader, question)?,
+                None => sites::gross_margin(&sales),
             },
-            ("net-sales", _) => sites::net_sales(reader, question)?,
+            ("net-sales", _) => sites::net_sales(&sales),
+            ("items-not-found", _) => sites::by_node(reader, question, NOT_FOUND)?,
+            ("return-processing-time", _) => sites::by_node(reader, question, RETURN_TIME)?,
+            ("return-dispositions", _) => sites::dispositions(reader, question)?,
             ("channel-profitability", _) => books::channel_profitability(reader, question)?,
             ("inventory-turns", _) => books::inventory_turns(reader, question)?,
             ("stockout-rate", _) => books::stockout_rate(reader, question)?,

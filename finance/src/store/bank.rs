@@ -1,6 +1,6 @@
 //! Queries of bank reconciliation: accounts, their statements, and the things that a line may settle.
 
-use rusqlite::params;
+use rusqlite::{OptionalExtension as _, params};
 use stockmesh_finance_core::accounts::BANK;
 use stockmesh_finance_core::records::{OfficeRecord, Statement};
 use stockmesh_finance_core::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED};
@@ -12,6 +12,10 @@ use super::values::StoreError;
 
 /// Most open items of one kind.
 const MAX_ITEMS: i64 = 2_000;
+
+/// The rows of `bank_summary` that a statement can have a line for.
+pub(super) const DOCUMENTS: &str =
+    "kind IN ('payment', 'payout', 'voucher', 'exchange') AND is_in_effect AND amount_minor <> 0";
 
 /// A bank account: legal entity, last segment, and currency code.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,8 +40,8 @@ impl Reader {
         let mut select = self.connection().prepare_cached(
             "SELECT entity, bank, currency, sum(minor) FROM ( \
              SELECT entity, substr(name, length(?1) + 2) AS bank, currency, debit_minor - credit_minor AS minor FROM account \
-             WHERE name LIKE ?1 || ':%' UNION ALL SELECT state ->> 'entity', state ->> 'bank', state ->> 'currency', 0 FROM office \
-             WHERE kind = 'statement' AND state ->> 'withdrawal' IS NULL) GROUP BY 1, 2, 3 ORDER BY 1, 2, 3",
+             WHERE name LIKE ?1 || ':%' UNION ALL SELECT entity, bank, currency, 0 FROM bank_summary \
+             WHERE kind = 'statement' AND is_in_effect) GROUP BY 1, 2, 3 ORDER BY 1, 2, 3",
         )?;
         let rows = select.query_map([BANK], |row| {
             Ok((BankKey { entity: row.get(0)?, bank: row.get(1)?, currency: row.get(2)? }, row.get(3)?))
@@ -54,8 +58,8 @@ impl Reader {
         mut visit: impl FnMut(Statement) -> bool,
     ) -> Result<(), StoreError> {
         let mut select = self.connection().prepare_cached(
-            "WITH own AS (SELECT id, seq, open FROM office WHERE kind = 'statement' AND state ->> 'entity' = ?1 \
-             AND state ->> 'bank' = ?2 AND state ->> 'currency' = ?3 AND state ->> 'withdrawal' IS NULL) \
+            "WITH own AS (SELECT id, seq, open FROM bank_summary WHERE kind = 'statement' AND entity = ?1 AND bank = ?2 \
+             AND currency = ?3 AND is_in_effect) \
              SELECT (SELECT state FROM office WHERE id = own.id) FROM own \
              WHERE NOT ?4 OR open = 1 OR seq IN ((SELECT min(seq) FROM own), (SELECT max(seq) FROM own)) ORDER BY seq DESC",
         )?;
@@ -75,15 +79,9 @@ impl Reader {
         key: &BankKey,
         banked_before: Option<BusinessDate>,
     ) -> Result<Vec<BankDocument>, StoreError> {
-        let banked = if banked_before.is_some() { "<> '' AND state ->> 'date' < ?4" } else { "= '' AND ?4 IS NULL" };
         let mut select = self.connection().prepare_cached(&format!(
-            "SELECT kind, coalesce(state ->> 'payment_id', state ->> 'payout_id', state ->> 'voucher_id', state ->> 'exchange_id'), \
-             coalesce(state ->> 'provider', state ->> 'supplier', ''), state ->> 'date', \
-             iif(kind = 'payment', -1, 1) * coalesce(state ->> 'total_minor', state ->> 'bank_minor') FROM office \
-             WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') AND state ->> 'entity' = ?1 AND state ->> 'bank' = ?2 \
-             AND state ->> 'currency' = ?3 AND coalesce(state ->> 'statement_id', '') {banked} \
-             AND coalesce(state ->> 'state', 'posted') = 'posted' AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0 \
-             AND state ->> 'withdrawal' IS NULL ORDER BY state ->> 'date' DESC, id"
+            "SELECT kind, name, party, date, amount_minor FROM bank_summary WHERE {DOCUMENTS} AND entity = ?1 AND bank = ?2 \
+             AND currency = ?3 AND is_banked = (?4 IS NOT NULL) AND date < coalesce(?4, '~') ORDER BY date DESC, id"
         ))?;
         let mut rows =
             select.query(params![key.entity, key.bank, key.currency, banked_before.map(|day| day.to_string())])?;
@@ -101,6 +99,12 @@ impl Reader {
         Ok(found)
     }
 
+    /// The provider or supplier of a payment, payout, voucher or exchange; `None`: no record has this key.
+    pub(crate) fn bank_party(&self, key: &str) -> Result<Option<String>, StoreError> {
+        let mut select = self.connection().prepare_cached("SELECT party FROM bank_summary WHERE id = ?1")?;
+        Ok(select.query_row([key], |row| row.get(0)).optional()?)
+    }
+
     /// An account's balance before a day, with its opening entries whatever their date; and its manual journals after another day.
     pub(crate) fn bank_postings(
         &self,
@@ -110,7 +114,7 @@ impl Reader {
         let mut select = self.connection().prepare_cached(
             "SELECT coalesce(sum(amount_minor) FILTER (WHERE posting_date < ?4 OR rule = ?6), 0), \
              coalesce(sum(amount_minor) FILTER (WHERE posting_date > ?5 AND rule LIKE 'journal.%'), 0) \
-             FROM account CROSS JOIN posting ON posting.account = account.id AND line >= 0 CROSS JOIN entry ON entry.number = posting.entry \
+             FROM account CROSS JOIN posting_day ON posting_day.account = account.id \
              WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3",
         )?;
         let name = format!("{BANK}:{}", key.bank);
@@ -127,9 +131,8 @@ impl Reader {
     ) -> Result<Vec<(BusinessDate, i64)>, StoreError> {
         // Imported receipts are posted after their day, and the day of a sale is UTC's, which may be ahead of the store's.
         let mut select = self.connection().prepare_cached(
-            "SELECT min(effective_date, posting_date), sum(amount_minor) FROM account CROSS JOIN posting ON posting.account = account.id AND line >= 0 \
-             CROSS JOIN entry ON entry.number = posting.entry WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3 \
-             AND posting.entry >= (SELECT min(number) FROM entry INDEXED BY entry_by_day WHERE posting_date >= ?4) \
+            "SELECT min(effective_date, posting_date), sum(amount_minor) FROM account CROSS JOIN posting_day ON posting_day.account = account.id \
+             WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3 AND posting_date >= ?4 \
              AND min(effective_date, posting_date) >= ?4 AND rule NOT IN (?5, ?6, 'bank.resolved/1', 'payout.resolved/1', 'till.card-paid/1', 'till.banked/1', 'journal.manual/1') \
              GROUP BY 1 ORDER BY 1",
         )?;

@@ -11,6 +11,7 @@ use stockmesh_finance_core::records::{CloseState, OfficeRecord, close_key};
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_types::{BusinessDate, FeedId, LegalEntity, LogTime, share};
 
+use super::bank::DOCUMENTS;
 use super::read::{Reader, date};
 use super::values::{StoreError, optional, signed, unsigned};
 use super::verify::stock_differences;
@@ -442,15 +443,12 @@ impl Reader {
     /// See [`StoreError`].
     pub fn unbanked(&self, entity: &str, until: BusinessDate) -> Result<Vec<OpenItem>, StoreError> {
         self.open_items(
-            "SELECT 'NOT_ON_STATEMENT: ' || kind || ' ' || coalesce(state ->> 'payment_id', state ->> 'payout_id', \
-             state ->> 'voucher_id', state ->> 'exchange_id') || ' of ' \
-             || (state ->> 'date'), iif(kind = 'payment', -1, 1) * coalesce(state ->> 'total_minor', state ->> 'bank_minor'), state ->> 'currency' FROM office \
-             WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') AND state ->> 'entity' = ?1 AND state ->> 'date' <= ?2 \
-             AND coalesce(state ->> 'statement_id', '') = '' AND coalesce(state ->> 'state', 'posted') = 'posted' \
-             AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0 AND state ->> 'withdrawal' IS NULL \
-             AND EXISTS (SELECT 1 FROM office AS first WHERE first.kind = 'statement' AND first.state ->> 'entity' = ?1 \
-             AND first.state ->> 'currency' = office.state ->> 'currency' AND first.state ->> 'bank' = office.state ->> 'bank' \
-             AND first.state ->> 'from_date' <= office.state ->> 'date' AND first.state ->> 'withdrawal' IS NULL) ORDER BY kind, seq LIMIT ?3",
+            &format!(
+                "SELECT 'NOT_ON_STATEMENT: ' || kind || ' ' || name || ' of ' || date, amount_minor, currency FROM bank_summary AS one \
+                 WHERE {DOCUMENTS} AND is_banked = 0 AND entity = ?1 AND date <= ?2 AND EXISTS (SELECT 1 FROM bank_summary \
+                 WHERE kind = 'statement' AND is_in_effect AND entity = ?1 AND currency = one.currency AND bank = one.bank \
+                 AND date <= one.date) ORDER BY kind, seq LIMIT ?3"
+            ),
             entity,
             until,
         )

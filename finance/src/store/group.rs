@@ -30,17 +30,14 @@ impl Reader {
         }
         let equity = serde_json::to_string(&equity)?;
         let mut moves = Vec::new();
-        // Postings have no index by account: entries of the months in which equity moved are looked through, few where books are old.
         for sql in [
             "SELECT entity, currency, name, period || '-01', sum(moved.debit_minor - moved.credit_minor) \
              FROM account_period AS moved JOIN account ON account.id = moved.account \
              WHERE period <= ?1 AND account.id NOT IN (SELECT value FROM json_each(?2)) GROUP BY account.id, period \
              ORDER BY entity, currency, name, period",
             "SELECT account.entity, account.currency, name, posting_date, sum(amount_minor) \
-             FROM (SELECT DISTINCT period FROM account_period WHERE period <= ?1 AND account IN (SELECT value FROM json_each(?2))) \
-             CROSS JOIN entry ON posting_date BETWEEN period || '-01' AND period || '-31' \
-             CROSS JOIN posting ON posting.entry = entry.number JOIN account ON account.id = posting.account \
-             WHERE posting.account IN (SELECT value FROM json_each(?2)) \
+             FROM posting_day CROSS JOIN account ON account.id = posting_day.account \
+             WHERE posting_day.account IN (SELECT value FROM json_each(?2)) AND posting_date <= ?1 || '-31' \
              GROUP BY account.id, posting_date ORDER BY account.entity, account.currency, name, posting_date",
         ] {
             let mut statement = self.connection().prepare_cached(sql)?;

@@ -9,7 +9,7 @@ use stockmesh_finance_core::sections::{Section, Total};
 use stockmesh_types::BusinessDate;
 
 use super::archive::bodies_of;
-use super::read::Reader;
+use super::read::{Reader, date};
 use super::values::StoreError;
 
 /// A range of days divided into equal steps. The last step may be shorter.
@@ -43,9 +43,6 @@ impl Steps {
     }
 }
 
-/// SQL for the step of an entry's posting date, given the first day and the days per step.
-const STEP: &str = "CAST(julianday(posting_date) - julianday(?1) AS INTEGER) / ?2";
-
 /// Step, node and currency code.
 pub type SiteKey = (usize, String, String);
 
@@ -60,11 +57,6 @@ pub struct Contribution {
     pub account: String,
     /// Debits less credits, minor units.
     pub amount_minor: i64,
-}
-
-/// The step in the first column.
-fn step(row: &rusqlite::Row<'_>) -> rusqlite::Result<usize> {
-    Ok(usize::try_from(row.get::<_, i64>(0)?).unwrap_or(0))
 }
 
 impl Reader {
@@ -114,26 +106,44 @@ impl Reader {
         Ok(rows.collect::<Result<_, _>>()?)
     }
 
+    /// Sums posted to some accounts, by step, node and currency.
+    fn by_node(
+        &self,
+        entity: &str,
+        steps: &Steps,
+        wanted: impl Fn(&str) -> bool,
+    ) -> Result<BTreeMap<SiteKey, i64>, StoreError> {
+        let mut statement = self.connection().prepare_cached(
+            "SELECT posting_date, node, sum(amount_minor) FROM posting_day \
+             WHERE account = (SELECT id FROM account WHERE entity = ?1 AND name = ?2 AND currency = ?3) \
+             AND posting_date BETWEEN ?4 AND ?5 GROUP BY 1, 2",
+        )?;
+        let (from, to, mut sums) = (steps.from.to_string(), steps.to.to_string(), BTreeMap::new());
+        for account in self.balances(entity)?.iter().filter(|account| wanted(&account.name)) {
+            let currency = account.currency.code();
+            let mut rows = statement.query(params![account.entity, account.name, currency, from, to])?;
+            while let Some(row) = rows.next()? {
+                let (day, node, minor): (String, String, i64) = row.try_into()?;
+                *sums.entry((steps.of(date(&day)?.days()), node, currency.to_owned())).or_default() += minor;
+            }
+        }
+        Ok(sums)
+    }
+
     /// Net revenue and gross profit of each node, by step. Postings without a node are listed under an empty node.
     ///
     /// # Errors
     /// See [`StoreError`].
     pub fn site_sales(&self, entity: &str, steps: &Steps) -> Result<BTreeMap<SiteKey, (i64, i64)>, StoreError> {
-        let wanted = self.accounts_where(entity, |name| section_of(name).is_some_and(Section::is_gross_profit))?;
-        let mut statement = self.connection().prepare_cached(&format!(
-            "SELECT {STEP}, node, entry.currency, account.name, sum(amount_minor) FROM entry \
-             CROSS JOIN posting ON posting.entry = entry.number CROSS JOIN account ON account.id = posting.account \
-             WHERE posting_date BETWEEN ?1 AND ?3 AND posting.account IN (SELECT value FROM json_each(?4)) \
-             GROUP BY 1, 2, 3, 4"
-        ))?;
-        let mut rows = statement.query(params![steps.from.to_string(), steps.days, steps.to.to_string(), wanted])?;
         let mut sales: BTreeMap<SiteKey, (i64, i64)> = BTreeMap::new();
-        while let Some(row) = rows.next()? {
-            let (account, amount_minor): (String, i64) = (row.get(3)?, row.get(4)?);
-            let (net, gross) = sales.entry((step(row)?, row.get(1)?, row.get(2)?)).or_default();
-            *gross -= amount_minor;
-            if section_of(&account).is_some_and(|section| section.line().total == Total::NetRevenue) {
-                *net -= amount_minor;
+        for is_revenue in [true, false] {
+            let is_wanted = |section: Section| {
+                section.is_gross_profit() && (section.line().total == Total::NetRevenue) == is_revenue
+            };
+            for (key, minor) in self.by_node(entity, steps, |name| section_of(name).is_some_and(is_wanted))? {
+                let (net, gross) = sales.entry(key).or_default();
+                *net -= if is_revenue { minor } else { 0 };
+                *gross -= minor;
             }
         }
         Ok(sales)
@@ -149,18 +159,12 @@ impl Reader {
         steps: &Steps,
         accounts: &[&str],
     ) -> Result<BTreeMap<SiteKey, i64>, StoreError> {
-        let wanted = self.accounts_where(entity, |name| {
+        let mut sums = self.by_node(entity, steps, |name| {
             let rest = accounts.iter().filter_map(|root| name.strip_prefix(root));
             rest.into_iter().any(|rest| rest.is_empty() || rest.starts_with(':'))
         })?;
-        let mut statement = self.connection().prepare_cached(&format!(
-            "SELECT {STEP}, node, entry.currency, sum(amount_minor) AS minor FROM entry \
-             CROSS JOIN posting ON posting.entry = entry.number WHERE posting_date BETWEEN ?1 AND ?3 \
-             AND posting.account IN (SELECT value FROM json_each(?4)) GROUP BY 1, 2, 3 HAVING minor <> 0"
-        ))?;
-        let asked = params![steps.from.to_string(), steps.days, steps.to.to_string(), wanted];
-        let rows = statement.query_map(asked, |row| Ok(((step(row)?, row.get(1)?, row.get(2)?), row.get(3)?)))?;
-        Ok(rows.collect::<Result<_, _>>()?)
+        sums.retain(|_, minor| *minor != 0);
+        Ok(sums)
     }
 
     /// Orders with revenue of a shipment, by step and node.
@@ -168,14 +172,23 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn orders_shipped(&self, entity: &str, steps: &Steps) -> Result<BTreeMap<(usize, String), i64>, StoreError> {
-        let mut statement = self.connection().prepare_cached(&format!(
-            "SELECT {STEP}, node, count(DISTINCT order_id) FROM entry CROSS JOIN posting ON posting.entry = entry.number \
-             WHERE rule LIKE 'shipment.revenue/%' AND posting_date BETWEEN ?1 AND ?3 AND (?4 = '' OR entity = ?4) \
-             GROUP BY 1, 2"
-        ))?;
-        let asked = params![steps.from.to_string(), steps.days, steps.to.to_string(), entity];
-        let rows = statement.query_map(asked, |row| Ok(((step(row)?, row.get(1)?), row.get(2)?)))?;
-        Ok(rows.collect::<Result<_, _>>()?)
+        let mut statement = self.connection().prepare_cached(
+            "SELECT posting_date, node, previous_date, shipments FROM shipment_day \
+             WHERE posting_date BETWEEN ?1 AND ?2 AND ?3 IN ('', entity)",
+        )?;
+        let mut rows = statement.query(params![steps.from.to_string(), steps.to.to_string(), entity])?;
+        let step = |text: &str| {
+            let day = BusinessDate::parse(text).ok().filter(|day| (steps.from..=steps.to).contains(day));
+            day.map(|day| steps.of(day.days()))
+        };
+        let mut orders = BTreeMap::new();
+        while let Some(row) = rows.next()? {
+            let (day, node, previous, shipments): (String, String, String, i64) = row.try_into()?;
+            if let Some(own) = step(&day).filter(|own| step(&previous) != Some(*own)) {
+                *orders.entry((own, node)).or_default() += shipments;
+            }
+        }
+        Ok(orders)
     }
 
     /// For each node: the number of stock keys with nothing on hand, and the number that it ever had.

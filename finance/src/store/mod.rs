@@ -28,10 +28,13 @@ mod receivables;
 mod records;
 mod reports;
 mod sales;
+mod site_days;
 mod standing;
 mod stock;
 mod summaries;
+mod sums;
 mod tax_lines;
+mod tax_sums;
 mod taxes;
 mod values;
 mod verify;
@@ -55,15 +58,18 @@ use file::{APPLICATION_ID, format_of, prepared};
 pub use file::{FILE_NAME, Store, open_reader};
 pub use heads::SignedHead;
 pub use journal::{EntryFilter, JournalPage, PostingFilter};
-pub use metrics::{Contribution, Steps};
+pub use metrics::{Contribution, SiteKey, Steps};
 pub use office::{Among, OfficeRow};
 pub use read::{Account, Page, Place, Reader, StockFilter, StockRow, SuspenseRow};
 pub use receivables::{OnOrder, OpenOrder};
 pub use reports::{AGES_DAYS, Ages, Books as BooksOf, Dimension, Margin, ValuedUnits};
 pub(crate) use sales::{ArchiveRow, EntryHead};
+pub(crate) use site_days::{DISPOSITIONS, NOT_FOUND, RETURN_TIME};
 pub use standing::{FileState, PLACE_NAME, doubt_of};
 pub use summaries::{DocumentFilter, UnpaidInvoice};
+pub(crate) use tax_lines::TaxGroup;
 pub use tax_lines::{TaxLine, TaxLinePlace};
+pub(crate) use tax_sums::TaxSum;
 pub use taxes::TaxAccount;
 pub use values::{ArchiveEnd, StoreError};
 use values::{FORMAT, unsigned};
@@ -96,7 +102,7 @@ impl Store {
         connection.pragma_update(None, "synchronous", "FULL")?;
         connection.pragma_update(None, "foreign_keys", "OFF")?; // Row ids come from this store alone.
         connection.pragma_update(None, "cache_size", -65_536)?; // 64 MiB
-        connection.set_prepared_statement_cache_capacity(64);
+        connection.set_prepared_statement_cache_capacity(80);
         let found = format_of(&connection)?;
         if found == (0, 0) && tables(&connection)? == 0 {
             begin(&connection, finance_id)?;
@@ -117,6 +123,7 @@ impl Store {
         ))?;
         summaries::create(&connection)?;
         tax_lines::create(&connection)?;
+        sums::create(&connection)?;
         connection.execute_batch(standing::TABLE)?;
         let archive_end = archive::end_of(&connection)?;
         let doubt = standing::doubt(standing::read_place(dir)?, archive_end, standing::state_of(&connection)?, has_wal);
@@ -204,10 +211,7 @@ const INDEXES: &str = "CREATE INDEX IF NOT EXISTS sale_on_account ON sale (state
                        WHERE state ->> 'settlement' = 'receivable'; \
                        CREATE INDEX IF NOT EXISTS sale_line_unshipped ON sale_line (sale) \
                        WHERE state ->> 'quantity' > (state ->> 'shipped') + (state ->> 'cancelled'); \
-                       CREATE INDEX IF NOT EXISTS office_unbanked ON office (kind, seq) \
-                       WHERE kind IN ('payment', 'payout', 'voucher', 'exchange') \
-                       AND coalesce(state ->> 'statement_id', '') = '' \
-                       AND coalesce(state ->> 'total_minor', state ->> 'bank_minor') <> 0; \
+                       DROP INDEX IF EXISTS office_unbanked; \
                        CREATE INDEX IF NOT EXISTS bill_of_order ON office (state ->> 'order_id', seq) WHERE kind = 'bill'; \
                        CREATE INDEX IF NOT EXISTS bill_of_customer ON office (state ->> 'customer', seq) WHERE kind = 'bill'; \
                        CREATE INDEX IF NOT EXISTS bill_by_day ON office (state ->> 'date', seq) WHERE kind = 'bill'; \

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use stockmesh_finance_core::accounts::{Role, chart_line};
 use stockmesh_finance_core::period::Period;
-use stockmesh_finance_core::records::{OfficeRecord, Settlement, order_payments_key};
+use stockmesh_finance_core::records::{OfficeRecord, OrderPayments, Settlement, order_payments_key};
 use stockmesh_types::Currency;
 
 use super::closing::MAX_NAMED;
@@ -59,24 +59,33 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn provider_faults(&self, entity: &str) -> Result<Vec<OpenItem>, StoreError> {
-        let mut orders = self.desk_orders_on(Role::PaymentsInTransit)?;
+        let mut statement = self.connection().prepare_cached(
+            "SELECT order_id, currency, amount_minor FROM open_order WHERE entity = ?1 AND account = ?2",
+        )?;
+        let rows = statement.query_map([entity, chart_line(Role::PaymentsInTransit).name], |row| {
+            Ok(((row.get(0)?, row.get(1)?), row.get(2)?))
+        })?;
+        let mut booked: BTreeMap<(String, String), i64> = rows.collect::<Result<_, _>>()?;
+        let fault = |of: &OrderPayments, booked_minor| {
+            let due_minor = if of.entity.as_str() == entity { of.due_from_providers_minor() } else { 0 };
+            let due = ("its payments and payouts leave", due_minor);
+            difference(&format!("order {}", of.order_id), of.currency, booked_minor, due)
+        };
+        let mut faults = Vec::new();
         self.each_record("order-payments", true, |record| {
-            if let OfficeRecord::OrderPayments(payments) = record {
-                orders.entry(payments.order_id).or_default();
+            if let OfficeRecord::OrderPayments(of) = record {
+                let booked_minor = booked.remove(&(of.order_id.clone(), of.currency.to_string()));
+                faults.extend(fault(&of, booked_minor.unwrap_or(0)));
             }
         })?;
-        let mut faults = Vec::new();
-        for (order_id, booked) in orders {
-            let Some(OfficeRecord::OrderPayments(of)) = self.office(&order_payments_key(&order_id))? else { continue };
-            let due_minor = if of.entity.as_str() == entity { of.due_from_providers_minor() } else { 0 };
-            let (subject, booked_minor) = (format!("order {order_id}"), booked.get(entity).copied().unwrap_or(0));
-            faults.extend(difference(
-                &subject,
-                of.currency,
-                booked_minor,
-                ("its payments and payouts leave", due_minor),
-            ));
+        for ((order_id, currency), booked_minor) in booked {
+            if let Some(OfficeRecord::OrderPayments(of)) = self.office(&order_payments_key(&order_id))?
+                && of.currency.code() == currency
+            {
+                faults.extend(fault(&of, booked_minor));
+            }
         }
+        faults.sort_by(|one, other| one.what.cmp(&other.what));
         Ok(named(faults))
     }
 

@@ -28,11 +28,12 @@ pub enum Dimension {
 }
 
 impl Dimension {
-    fn column(self) -> &'static str {
+    /// The column, and the table that has it with `account`, `posting_date` and `amount_minor`.
+    fn source(self) -> (&'static str, &'static str) {
         match self {
-            Self::Channel => "channel",
-            Self::Node => "node",
-            Self::Item => "item",
+            Self::Channel => ("channel", "posting_day"),
+            Self::Node => ("node", "posting_day"),
+            Self::Item => ("item", "entry CROSS JOIN posting ON posting.entry = entry.number"),
         }
     }
 }
@@ -167,15 +168,14 @@ impl Reader {
                 wanted.push(id);
             }
         }
-        let column = by.column();
+        let (column, table) = by.source();
         let mut statement = self.connection().prepare_cached(&format!(
-            "SELECT entry.entity, entry.currency, posting.{column}, posting.account, sum(amount_minor) FROM entry \
-             CROSS JOIN posting ON posting.entry = entry.number WHERE posting_date BETWEEN ?1 AND ?2 \
-             AND (?3 = '' OR entry.entity = ?3) AND posting.account IN (SELECT value FROM json_each(?4)) \
-             GROUP BY 1, 2, 3, 4"
+            "SELECT entity, currency, key, account.id, minor FROM (SELECT account, {column} AS key, sum(amount_minor) AS minor \
+             FROM {table} WHERE posting_date BETWEEN ?1 AND ?2 AND account IN (SELECT value FROM json_each(?3)) GROUP BY 1, 2) \
+             CROSS JOIN account ON account.id = account"
         ))?;
         let wanted = serde_json::to_string(&wanted)?;
-        let mut rows = statement.query(params![from.to_string(), to.to_string(), entity, wanted])?;
+        let mut rows = statement.query(params![from.to_string(), to.to_string(), wanted])?;
         let mut books: BTreeMap<Books, BTreeMap<String, Margin>> = BTreeMap::new();
         while let Some(row) = rows.next()? {
             let Some(section) = sections.get(&row.get(3)?) else { continue };

@@ -15,6 +15,9 @@ CREATE TABLE IF NOT EXISTS tax_line (
     tax_minor INTEGER NOT NULL,
     PRIMARY KEY (entity, period, entry, line)
 ) STRICT, WITHOUT ROWID;
+-- `line < 1 << 32` always holds. It reserves the index for queries that repeat it.
+CREATE INDEX IF NOT EXISTS tax_line_by_group ON tax_line (entity, period, kind, jurisdiction, rate_ppm, currency, entry, line)
+WHERE line < 1 << 32;
 
 -- The last entry that tax_line covers. One row.
 CREATE TABLE IF NOT EXISTS tax_line_end (id INTEGER PRIMARY KEY CHECK (id = 1), entry INTEGER NOT NULL) STRICT;

@@ -1,6 +1,7 @@
-//! One narrow row for each invoice, credit note, supplier's invoice, payment and manual journal, so that lists and sums need not read the documents.
+//! Narrow rows for invoices, credit notes, suppliers' invoices, payments, manual journals and bank records, so that lists and sums need not read the
+//! documents.
 //!
-//! An index can't do that: `office` has no row ids, so SQLite reads the whole document for each row of an index on its JSON. A trigger keeps the
+//! An index can't do that: `office` has no row ids, so SQLite reads the whole document for each row of an index on its JSON. A trigger keeps each
 //! table, also while an earlier build writes the file. So the file's format stays the same.
 //!
 //! Must not know: gRPC, posting rules.
@@ -38,19 +39,48 @@ const SUMMARISE: &str = "INSERT OR REPLACE INTO document_summary SELECT kind, se
      state ->> 'state', state ->> 'order_id', coalesce(state ->> 'due_date', state ->> 'date'), \
      (state ->> 'total_minor') - (state ->> 'paid_minor') FROM office WHERE";
 
-/// Adds the table to a new file, or to an earlier build's file, and fills it atomically.
+const BANK_TABLE: &str = "
+CREATE TABLE bank_summary (
+    id TEXT PRIMARY KEY,               -- as in office, like the next three
+    kind TEXT NOT NULL,                -- statement, payment, payout, voucher, exchange
+    seq INTEGER NOT NULL,
+    open INTEGER NOT NULL,
+    name TEXT,                         -- the id that people gave it
+    party TEXT,                        -- provider or supplier
+    entity TEXT,
+    bank TEXT,
+    currency TEXT,
+    date TEXT,                         -- the first day of a statement
+    amount_minor INTEGER,              -- money in; null for a statement
+    is_banked INTEGER,                 -- it is on a statement
+    is_in_effect INTEGER               -- posted, and not withdrawn
+) STRICT, WITHOUT ROWID;
+CREATE INDEX bank_summary_by_date ON bank_summary (kind, is_banked, date);";
+
+const BANK_KINDS: &str = "('statement', 'payment', 'payout', 'voucher', 'exchange')";
+
+const SUMMARISE_BANK: &str = "INSERT OR REPLACE INTO bank_summary SELECT id, kind, seq, open, state ->> (kind || '_id'), \
+     coalesce(state ->> 'provider', state ->> 'supplier', ''), state ->> 'entity', state ->> 'bank', state ->> 'currency', \
+     coalesce(state ->> 'date', state ->> 'from_date'), \
+     iif(kind = 'payment', -1, 1) * coalesce(state ->> 'total_minor', state ->> 'bank_minor'), \
+     coalesce(state ->> 'statement_id', '') <> '', \
+     coalesce(state ->> 'state', 'posted') = 'posted' AND state ->> 'withdrawal' IS NULL FROM office WHERE";
+
+/// Adds the tables to a new file, or to an earlier build's file, and fills them atomically.
 pub(super) fn create(connection: &Connection) -> Result<(), StoreError> {
-    let exists = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'document_summary')";
-    if connection.query_row(exists, [], |row| row.get(0))? {
-        return Ok(());
-    }
     let transaction = connection.unchecked_transaction()?;
-    // Documents are written by `INSERT OR REPLACE`, keep their `seq`, and are never deleted.
-    transaction.execute_batch(&format!(
-        "{TABLE} {SUMMARISE} kind IN {KINDS}; \
-         CREATE TRIGGER office_summarised AFTER INSERT ON office WHEN new.kind IN {KINDS} \
-         BEGIN {SUMMARISE} id = new.id; END;"
-    ))?;
+    for (name, trigger, table, kinds, summarise) in [
+        ("document_summary", "office_summarised", TABLE, KINDS, SUMMARISE),
+        ("bank_summary", "bank_summarised", BANK_TABLE, BANK_KINDS, SUMMARISE_BANK),
+    ] {
+        if !transaction.table_exists(None::<&str>, name)? {
+            // Documents are written by `INSERT OR REPLACE`, keep their `seq`, and are never deleted.
+            transaction.execute_batch(&format!(
+                "{table} {summarise} kind IN {kinds}; \
+                 CREATE TRIGGER {trigger} AFTER INSERT ON office WHEN new.kind IN {kinds} BEGIN {summarise} id = new.id; END;"
+            ))?;
+        }
+    }
     Ok(transaction.commit()?)
 }
 

@@ -1,6 +1,6 @@
 //! The tax ledger by entry, and the lookups that sort its lines into a VAT return.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
 
 use rusqlite::{Connection, OptionalExtension, params};
@@ -40,6 +40,18 @@ pub struct TaxLine {
     /// Tax, minor units.
     pub tax_minor: i64,
 }
+
+/// The lines of a month that an index keeps together.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct TaxGroup {
+    pub kind: TaxKind,
+    pub jurisdiction: String,
+    pub rate_ppm: u32,
+    pub currency: Currency,
+}
+
+/// Lines that are read at a time.
+const CHUNK: usize = 256;
 
 /// Creates the table, and sums up what a release without it has posted.
 pub(super) fn create(connection: &Connection) -> Result<(), StoreError> {
@@ -111,22 +123,66 @@ impl Reader {
         Ok(select.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?)
     }
 
-    /// Visits an entity's lines of one month in their order: those after a position, up to an entry.
-    ///
-    /// # Errors
-    /// See [`StoreError`].
-    pub fn visit_tax_lines(
+    /// Visits an entity's lines of one month in their order: those after a position, up to an entry, of some groups or else of all.
+    pub(crate) fn visit_tax_lines(
+        &self,
+        entity: &str,
+        (after, until): (TaxLinePlace, u64),
+        groups: Option<&[TaxGroup]>,
+        visit: &mut impl FnMut(TaxLine) -> Result<ControlFlow<()>, StoreError>,
+    ) -> Result<ControlFlow<()>, StoreError> {
+        let mut queues = Vec::new();
+        for group in groups.map_or(vec![None], |groups| groups.iter().map(Some).collect()) {
+            queues.push((group, self.tax_lines(entity, (after, until), group)?));
+        }
+        loop {
+            let waiting = queues.iter_mut().filter(|(_, queue)| !queue.is_empty());
+            let first = waiting.min_by_key(|(_, queue)| queue[0].place);
+            let Some((line, group, queue)) = first.and_then(|(group, queue)| Some((queue.pop_front()?, *group, queue)))
+            else {
+                return Ok(ControlFlow::Continue(()));
+            };
+            if queue.is_empty() {
+                *queue = self.tax_lines(entity, (line.place, until), group)?;
+            }
+            if visit(line)?.is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+    }
+
+    /// The next lines of one month.
+    fn tax_lines(
         &self,
         entity: &str,
         ((month, entry, line), until): (TaxLinePlace, u64),
-        visit: &mut impl FnMut(TaxLine) -> Result<ControlFlow<()>, StoreError>,
-    ) -> Result<ControlFlow<()>, StoreError> {
-        let mut select = self.connection().prepare_cached(
+        group: Option<&TaxGroup>,
+    ) -> Result<VecDeque<TaxLine>, StoreError> {
+        let (index, of_group) = match group {
+            None => ("", "coalesce(?6, ?7, ?8, ?9) IS NULL"),
+            Some(_) => (
+                "INDEXED BY tax_line_by_group",
+                "line < 1 << 32 AND kind = ?6 AND jurisdiction = ?7 AND rate_ppm = ?8 AND t.currency = ?9",
+            ),
+        };
+        let mut select = self.connection().prepare_cached(&format!(
             "SELECT t.entry, line, rule, posting_date, kind, jurisdiction, rate_ppm, channel, order_id, node, t.currency, \
-             base_minor, tax_minor FROM tax_line AS t CROSS JOIN entry ON entry.number = t.entry \
-             WHERE t.entity = ?1 AND period = ?2 AND (t.entry, line) > (?3, ?4) AND t.entry <= ?5 ORDER BY t.entry, line",
-        )?;
-        let mut rows = select.query(params![entity, month.to_string(), signed(entry), line, signed(until)])?;
+             base_minor, tax_minor FROM tax_line AS t {index} CROSS JOIN entry ON entry.number = t.entry \
+             WHERE t.entity = ?1 AND period = ?2 AND {of_group} AND (t.entry, line) > (?3, ?4) AND t.entry <= ?5 \
+             ORDER BY t.entry, line LIMIT {CHUNK}"
+        ))?;
+        let mut rows = select.query(params![
+            entity,
+            month.to_string(),
+            signed(entry),
+            line,
+            signed(until),
+            group.map(|group| group.kind.word()),
+            group.map(|group| &group.jurisdiction),
+            group.map(|group| group.rate_ppm),
+            group.map(|group| group.currency.code()),
+        ])?;
+        let mut lines = VecDeque::new();
         while let Some(row) = rows.next()? {
             let (entry, number, kind, date): (u64, i64, String, String) =
                 (unsigned(row.get(0)?), row.get(1)?, row.get(4)?, row.get(3)?);
@@ -145,13 +201,9 @@ impl Reader {
             };
             let date = if is_sum { month.last_day() } else { BusinessDate::parse(&date).map_err(|_| damaged())? };
             let (currency, place) = (currency(&row.get::<_, String>(10)?)?, (month, entry, number));
-            if visit(TaxLine { line, place, date, currency, base_minor: row.get(11)?, tax_minor: row.get(12)? })?
-                .is_break()
-            {
-                return Ok(ControlFlow::Break(()));
-            }
+            lines.push_back(TaxLine { line, place, date, currency, base_minor: row.get(11)?, tax_minor: row.get(12)? });
         }
-        Ok(ControlFlow::Continue(()))
+        Ok(lines)
     }
 
     /// An order's destination and customer; `None`: the books have no such order.

@@ -56,6 +56,9 @@ pub fn verify(reader: &Reader, mut progress: impl FnMut(u64)) -> Result<Verifica
         check_open_items(reader, &mut result)?;
         check_stock(reader.connection(), &sums, &mut result)?;
         check_counts(reader, &mut result)?;
+        for table in reader.wrong_sums()? {
+            result.wrong("sums", format!("the table {table} is not the sum of the entries and facts"));
+        }
         Ok(result)
     })
 }

@@ -141,6 +141,7 @@ impl Store {
             write_cell(connection, key, cell)?;
         }
         write_meta(connection, &meta)?;
+        super::sums::add_batch(connection)?;
         connection.execute_batch("COMMIT")?;
         self.note_place()
     }

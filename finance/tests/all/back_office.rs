@@ -199,7 +199,8 @@ fn figures_equal_their_accounts_and_lists_also_in_the_file_of_an_earlier_build()
     let dir = tempfile::tempdir().unwrap();
     write_books(&dir.path().join("books"));
     let as_released = "DROP TRIGGER office_summarised; DROP TABLE document_summary; DROP INDEX open_slice_of_order; \
-                       DROP INDEX posting_by_account; DROP INDEX posting_by_item;";
+                       DROP INDEX posting_by_account; DROP INDEX posting_by_item; DROP TRIGGER bank_summarised; \
+                       DROP TABLE bank_summary;";
     Connection::open(dir.path().join("books").join(FILE_NAME)).unwrap().execute_batch(as_released).unwrap();
     runtime().block_on(async {
         let (_finance, channel) = serve(dir.path()).await;

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use rusqlite::Connection;
-use stockmesh_finance::metrics::{DEFINITIONS, Question, figures};
+use stockmesh_finance::metrics::{BY_NODE, DEFINITIONS, Question, definition, figures};
 use stockmesh_finance::store::{
     Among, Dimension, DocumentFilter, EntryFilter, FILE_NAME, PostingFilter, Reader, Store, open_reader,
 };
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::Statement;
-use stockmesh_types::{BusinessDate, Currency, LegalEntity};
+use stockmesh_types::{BusinessDate, ChainHash, Currency, LegalEntity};
 
 /// 50,000 orders of 2020. Three entries among them were posted in March 2026, out of the order of their days.
 const HISTORY: &str = r#"
@@ -37,6 +37,19 @@ const SETTLED: &str = r#"
     INSERT INTO office VALUES ('statement:s-1', 'statement', 1, 0, '{"entity": "uk", "currency": "GBP", "bank": "main", "from_date": "2020-01-01"}');
 "#;
 
+/// Fills new books with the history and more, and opens them once again, which adds their sums.
+fn fill_history(dir: &Path, more: &str) {
+    drop(Store::open(dir, "main").unwrap());
+    let file = Connection::open(dir.join(FILE_NAME)).unwrap();
+    file.execute_batch(&format!("{HISTORY} {more}")).unwrap();
+    let newest = EntryFilter { newest_first: true, ..EntryFilter::default() };
+    let last = open_reader(dir).unwrap().entries(0, 1, &newest).unwrap().rows.remove(0);
+    let head = (i64::try_from(last.number).unwrap(), last.chain_hash(&ChainHash([0; 32])).0);
+    file.execute("UPDATE entry SET hash = ?2 WHERE number = ?1", head).unwrap();
+    file.execute("UPDATE meta SET head_number = ?1, head_hash = ?2", head).unwrap();
+    drop(Store::open(dir, "main").unwrap());
+}
+
 /// KiB that a fresh reader reads for a report.
 fn kib_read(dir: &Path, report: &dyn Fn(&Reader)) -> u64 {
     let so_far = || -> u64 {
@@ -51,8 +64,7 @@ fn kib_read(dir: &Path, report: &dyn Fn(&Reader)) -> u64 {
 #[test]
 fn reports_on_a_month_read_little_of_the_other_years() {
     let dir = tempfile::tempdir().unwrap();
-    drop(Store::open(dir.path(), "main").unwrap());
-    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(HISTORY).unwrap();
+    fill_history(dir.path(), "");
     let march = Period::parse("2026-03").unwrap();
     let metrics = kib_read(dir.path(), &|reader| {
         let all: Vec<_> = DEFINITIONS.iter().collect();
@@ -77,6 +89,20 @@ fn reports_on_a_month_read_little_of_the_other_years() {
     let read = format!("KiB read: metrics {metrics}, margins {margins}, journal {journal}, on order {on_order}");
     println!("{read}");
     assert!([metrics, margins, journal, on_order].iter().all(|kib| *kib < 300), "{read}");
+}
+
+#[test]
+fn figures_of_sites_read_no_entries_of_their_days() {
+    let dir = tempfile::tempdir().unwrap();
+    fill_history(dir.path(), "");
+    let january = Period::parse("2020-01").unwrap();
+    let read = kib_read(dir.path(), &|reader| {
+        let question = Question { node: "dc-1".into(), ..Question::of_months(january, january, "") };
+        let by_node: Vec<_> = BY_NODE.iter().map(|(id, _)| definition(id).unwrap()).collect();
+        assert_eq!(figures(reader, &by_node, &question).unwrap()[0].1[0].numerator, 4_999_700);
+        assert_eq!(reader.orders_shipped("", &question.steps()).unwrap().into_values().sum::<i64>(), 49_997);
+    });
+    assert!(read < 300, "{read} KiB read");
 }
 
 #[test]
@@ -121,13 +147,12 @@ fn a_filtered_journal_jumps_to_its_entries_or_says_where_to_resume() {
 }
 
 #[test]
-fn a_translation_reads_only_the_months_in_which_equity_moved() {
+fn a_translation_reads_no_entries() {
     let dir = tempfile::tempdir().unwrap();
-    drop(Store::open(dir.path(), "main").unwrap());
     let equity = "INSERT INTO account VALUES (2, 'uk', 'Equity:OpeningBalances', 'GBP', 0, 0), (3, 'uk', 'Equity:OpeningBalances', 'EUR', 0, 0);
         INSERT INTO account_period VALUES (2, '2026-03', 0, 7), (3, '2026-03', 0, 0);
         INSERT INTO posting VALUES (25000, 1, 2, -5, '', '', '', '', '', 0), (25004, 1, 2, -2, '', '', '', '', '', 0);";
-    Connection::open(dir.path().join(FILE_NAME)).unwrap().execute_batch(&format!("{HISTORY} {equity}")).unwrap();
+    fill_history(dir.path(), equity);
     let read = kib_read(dir.path(), &|reader| {
         let moves = reader.dated_moves(Period::parse("2026-03").unwrap()).unwrap();
         let moves: Vec<_> = moves.iter().map(|one| format!("{} {}", one.date, one.amount_minor)).collect();

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use stockmesh_finance::vat_return::{Figures, Return, find};
+use stockmesh_finance::vat_return::{Detail, Figures, Return, find};
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::vat::boxes::uk_boxes;
 use stockmesh_proto::common::v1::{PaymentTerms, Place, TaxRegime, Tender};
@@ -266,12 +266,20 @@ impl Business {
         let (found, last) =
             (find(&reader, ENTITY, id, day(TODAY)).unwrap().unwrap(), reader.place().unwrap().meta.head.number);
         let figures = found.figures(&reader, (&sites, day(TODAY)), last).unwrap().unwrap();
-        let mut listed_minor = 0;
-        let list = found.visit(&reader, (&sites, day(TODAY)), (None, last), |one| {
-            listed_minor += one.row.owed_minor();
-            ControlFlow::Continue(())
-        });
-        assert_eq!((list.unwrap(), listed_minor), (Ok(()), figures.owed_minor()));
+        // The figures come from sums, and each must be the total of the entries that are listed behind it.
+        for row in &figures.rows {
+            let (mut listed, mut places) = ((0, 0), Vec::new());
+            let detail = Detail::Lines(&|key| *key == row.key);
+            let list = found.visit(&reader, (&sites, day(TODAY)), (None, last), detail, |one| {
+                if one.row.key == row.key {
+                    listed = (listed.0 + one.row.base_minor, listed.1 + one.row.tax_minor);
+                }
+                places.push(one.stored.place);
+                ControlFlow::Continue(())
+            });
+            assert_eq!((list.unwrap(), listed), (Ok(()), (row.base_minor, row.tax_minor)));
+            assert!(places.is_sorted_by(|one, next| one < next));
+        }
         (found, figures, last)
     }
 
@@ -373,6 +381,16 @@ fn the_returns_of_a_german_business_equal_its_own_tally() {
     assert_eq!(business.owes("Liabilities:VatDue"), filed_minor);
     assert_eq!(business.not_declared(), [0, 0]);
     business.verify();
+}
+
+#[test]
+fn a_return_is_filed_as_it_was_shown() {
+    let (mut business, id) = (british(), "VAT-2026-03");
+    let (found, shown, last) = business.read(id);
+    business.bill("meanwhile", day("2026-02-10").days(), (S::Purchases, TaxPayer::Unspecified, 125_000), false);
+    let filed = found.figures(&business.keeper.reader(), (&BTreeMap::new(), day(TODAY)), last).unwrap().unwrap();
+    assert_ne!(business.read(id).1.rows, shown.rows);
+    assert_eq!(found.document(filed, last), found.document(shown, last));
 }
 
 #[test]

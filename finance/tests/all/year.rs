@@ -8,17 +8,15 @@ mod business;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use business::{Company, Dice, closing_rates, exchange_gain, found, live, owed_tax};
 use rusqlite::Connection;
-use stockmesh_finance::checklist::checklist;
 use stockmesh_finance::consolidation::group_books;
 use stockmesh_finance::export::export;
 use stockmesh_finance::fold::fold;
 use stockmesh_finance::metrics::{DEFINITIONS, Question, figures};
 use stockmesh_finance::queries::{QUERIES, run};
-use stockmesh_finance::store::{FILE_NAME, Reader, open_reader, verify};
+use stockmesh_finance::store::{Dimension, FILE_NAME, Reader, Steps, Store, open_reader, verify};
 use stockmesh_finance::tax_report::tax_report;
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::period::Period;
@@ -28,7 +26,7 @@ use stockmesh_finance_core::statements::{amount_of, balance_sheet, income_statem
 use stockmesh_proto::finance::v1::ExportFormat;
 use stockmesh_types::{Currency, LegalEntity};
 
-use crate::common::keeper::Keeper;
+use crate::common::keeper::{Keeper, day};
 
 const YEAR: i32 = 2025;
 
@@ -87,15 +85,13 @@ struct Year {
     gains: Vec<(&'static str, i64)>,
     /// Pence and euro cents per dollar at the end of the year.
     closing_rates: (i64, i64),
-    /// How long its closes took.
-    closing: Duration,
 }
 
 /// Simulates the year, and closes every month.
 fn keep_year(dir: &Path) -> Year {
     let (mut keeper, mut companies, mut dice) = (Keeper::new(dir, settings()), Company::all(), Dice(YEAR as u64));
     found(&mut keeper, &companies, &format!("{YEAR}-01-01"));
-    let (mut owed, mut closing) = (Vec::new(), Duration::ZERO);
+    let mut owed = Vec::new();
     for month in &months() {
         let period = Period::parse(month).unwrap();
         for company in &mut companies {
@@ -111,15 +107,13 @@ fn keep_year(dir: &Path) -> Year {
             }
             assert_eq!(keeper.failing(company.entity, month), [], "{month} of {}", company.entity);
             keeper.soft_close("ann", company.entity, month);
-            let begun = Instant::now();
             keeper.hard_close("bob", company.entity, month).unwrap();
-            closing += begun.elapsed();
         }
     }
     keeper.end();
     let gains = companies.iter().map(|company| (company.entity, exchange_gain(company))).collect();
     let closing_rates = companies.iter().find_map(closing_rates).unwrap();
-    Year { owed, gains, closing_rates, closing }
+    Year { owed, gains, closing_rates }
 }
 
 /// Checks the year's consolidated statements, which are in pounds whatever the books' currencies. They tie each month, add up over the months, and
@@ -158,14 +152,52 @@ fn check_group(reader: &Reader, (pence, cents): (i64, i64)) {
     assert!((assets - expected).abs() <= accounts, "{assets} {expected}");
 }
 
+/// The sums give what the postings give, are made anew for an earlier release's file, and `verify` sees a fault in each table.
+fn check_sums(dir: &Path, reader: &Reader) {
+    let (from, to) = (day("2025-02-11"), day("2025-11-12"));
+    let steps = Steps { from, to, days: 2 };
+    let file = Connection::open(dir.join(FILE_NAME)).unwrap();
+    let sql = "SELECT CAST(julianday(posting_date) - julianday(?1) AS INTEGER) / 2, node, count(DISTINCT order_id) FROM journal \
+               WHERE rule LIKE 'shipment.revenue/%' AND posting_date BETWEEN ?1 AND ?2 GROUP BY 1, 2";
+    let mut select = file.prepare(sql).unwrap();
+    let rows = select.query_map([from.to_string(), to.to_string()], |row| {
+        Ok(((row.get::<_, u16>(0)?.into(), row.get(1)?), row.get(2)?))
+    });
+    assert_eq!(reader.orders_shipped("", &steps).unwrap(), rows.unwrap().map(Result::unwrap).collect());
+    let total = |by| {
+        let margins = reader.margins("", from, to, by).unwrap().into_values().flatten();
+        margins.map(|(_, margin)| margin.margin_minor()).sum::<i64>()
+    };
+    let by_site: i64 = reader.site_sales("", &steps).unwrap().values().map(|(_, gross)| gross).sum();
+    assert_eq!([by_site, total(Dimension::Node), total(Dimension::Channel)], [total(Dimension::Item); 3]);
+
+    let tables = [
+        ("posting_day", "amount_minor"),
+        ("shipment_day", "shipments"),
+        ("tax_sum", "tax_minor"),
+        ("site_day", "numerator"),
+        ("return_progress", "units_left"),
+    ];
+    for (table, column) in tables {
+        file.execute(&format!("UPDATE {table} SET {column} = {column} + 1"), []).unwrap();
+    }
+    let checks: Vec<_> = verify(reader, |_| {}).unwrap().findings.iter().map(|finding| finding.check).collect();
+    assert_eq!(checks, ["sums"; 5]);
+    for table in tables.map(|(table, _)| table).iter().chain(&["sums_end"]) {
+        file.execute(&format!("DROP TABLE {table}"), []).unwrap();
+    }
+    drop(Store::open(dir, &reader.finance_id().unwrap()).unwrap());
+    assert_eq!(reader.site_sales("", &steps).unwrap().values().map(|(_, gross)| gross).sum::<i64>(), by_site);
+    assert_eq!(verify(reader, |_| {}).unwrap().findings, []);
+}
+
 #[test]
 fn twelve_months_close_and_the_books_hold() {
     let dir = tempfile::tempdir().unwrap();
-    let Year { owed, gains, closing_rates, closing } = keep_year(dir.path());
+    let Year { owed, gains, closing_rates } = keep_year(dir.path());
     let reader = open_reader(dir.path()).unwrap();
     let checked = verify(&reader, |_| {}).unwrap();
     assert_eq!(checked.findings, []);
-    println!("{} postings; 24 closes took {:.2} s", checked.postings, closing.as_secs_f64());
     let again = fold(&reader, dir.path(), |_, _| {}).unwrap();
     assert_eq!((again.findings.as_slice(), again.impossible.as_str()), (&[][..], ""));
 
@@ -220,41 +252,8 @@ fn twelve_months_close_and_the_books_hold() {
     // The last parcel leaves on the 13th of what was ordered on the 10th; returns are inspected a day after they came.
     assert_eq!(figure("return-processing-time"), "24.0");
 
+    check_sums(dir.path(), &reader);
+
     let out = std::env::var_os("STOCKMESH_YEAR_OUT").map_or_else(|| dir.path().join("exports"), Into::into);
     write_exports(dir.path(), &out);
-}
-
-/// `cargo test -p stockmesh-finance --test all year:: -- --ignored --nocapture`: the same year, its entries copied until there are ten
-/// million postings.
-#[test]
-#[ignore = "a measurement: it makes a file of 2 GB"]
-fn checklists_over_ten_million_postings() {
-    let dir = tempfile::tempdir().unwrap();
-    keep_year(dir.path());
-    let file = Connection::open(dir.path().join(FILE_NAME)).unwrap();
-    file.execute_batch("PRAGMA foreign_keys = OFF; PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF").unwrap();
-    let count = |sql: &str| file.query_row(sql, [], |row| row.get::<_, i64>(0)).unwrap();
-    let (entries, postings) = (count("SELECT max(number) FROM entry"), count("SELECT count(*) FROM posting"));
-    let copies = 10_000_000 / postings;
-    // Below the first entry, so that the chain's head stays the last one.
-    for copy in 0..copies {
-        let before = -copy * entries;
-        let sql = "INSERT INTO entry SELECT ?1 - number, entity, currency, effective_date, posting_date, rule, feed, \
-                   source_seq + ?2, part, description, hash, late_for FROM entry WHERE number > 0 ORDER BY number DESC";
-        file.execute(sql, [before, (copy + 1) * 1_000_000_000]).unwrap();
-        let sql = "INSERT INTO posting SELECT ?1 - entry, line, account, amount_minor, node, item, channel, order_id, \
-                   jurisdiction, tax_rate_ppm FROM posting WHERE entry > 0 ORDER BY entry DESC, line";
-        file.execute(sql, [before]).unwrap();
-    }
-    let postings = count("SELECT count(*) FROM posting");
-    drop(file);
-    let reader = open_reader(dir.path()).unwrap();
-    let begun = Instant::now();
-    for (entity, month) in ["uk", "ie"].iter().flat_map(|entity| months().into_iter().map(move |month| (entity, month)))
-    {
-        let (entity, period) = (LegalEntity::new(entity).unwrap(), Period::parse(&month).unwrap());
-        let found = reader.snapshot(|reader| checklist(reader, &entity, period)).unwrap();
-        assert!(!found.draft.balances.is_empty());
-    }
-    println!("{postings} postings; 24 checklists took {:.2} s", begun.elapsed().as_secs_f64());
 }

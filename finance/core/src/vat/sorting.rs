@@ -33,11 +33,9 @@ pub struct Line {
     pub node: String,
 }
 
-/// The destination of an order, and its customer.
+/// The customer of an order.
 #[derive(Clone, Debug, Default)]
 pub struct Recipient {
-    /// Country; empty: not known.
-    pub destination: String,
     /// Customer, as orders name them.
     pub customer: String,
     /// Their VAT number; empty: none.
@@ -48,6 +46,12 @@ pub struct Recipient {
 pub trait Context {
     /// A failure of the store.
     type Error;
+
+    /// The country to which a line's order goes; empty: not known.
+    ///
+    /// # Errors
+    /// The store failed.
+    fn destination(&self, line: &Line) -> Result<String, Self::Error>;
 
     /// The recipient of a line's order.
     ///
@@ -143,7 +147,7 @@ impl Sorter {
     /// A lookup failed.
     pub fn sale_without_tax<C: Context>(&self, context: &C, line: &Line) -> Result<RowKey, C::Error> {
         let (own, is_stated) = (self.country.as_str(), !line.jurisdiction.is_empty());
-        let Recipient { mut destination, customer, vat_id } = context.recipient(line)?;
+        let mut destination = context.destination(line)?;
         if destination.is_empty() {
             destination = line.jurisdiction.chars().take(2).collect();
         }
@@ -153,9 +157,13 @@ impl Sorter {
             home if home.is_empty() || home == own => row(S::UntaxedSales, home, 0),
             abroad if self.marketplaces.contains(&line.channel) => row(S::MarketplaceSales, abroad, 0),
             abroad if !is_within_eu => row(S::Exports, abroad, 0),
-            abroad if !vat_id.is_empty() => RowKey { customer, vat_id, ..row(S::BusinessSales, abroad, 0) },
-            abroad if is_stated => row(S::SalesTaxedAbroad, abroad, 0),
-            abroad => row(S::UntaxedSales, abroad, 0),
+            abroad => match context.recipient(line)? {
+                Recipient { customer, vat_id } if !vat_id.is_empty() => {
+                    RowKey { customer, vat_id, ..row(S::BusinessSales, abroad, 0) }
+                }
+                _ if is_stated => row(S::SalesTaxedAbroad, abroad, 0),
+                _ => row(S::UntaxedSales, abroad, 0),
+            },
         })
     }
 
