@@ -90,6 +90,10 @@ struct CoordinatorConfig {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     desk: Vec<String>,
     replicas: Vec<ReplicaConfig>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tick_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    election_ticks: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     daily_refund_limits: Vec<DailyLimit>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -232,6 +236,15 @@ fn tls(files: TlsFiles) -> Tls {
 }
 
 impl Plan {
+    /// Saves the replicas three of four heartbeats. They then take twice as long to miss a leader.
+    pub(super) fn slow_down_ticks(&mut self) {
+        for planned in &mut self.processes {
+            if let Config::Coordinator(config) = &mut planned.text {
+                (config.tick_ms, config.election_ticks) = (Some(200), Some(4));
+            }
+        }
+    }
+
     /// Plans the processes of a layout. `ports` has one port per process, and two more at the end if there is a desk. A process dials its relay to a
     /// peer, if it has one.
     #[must_use]
@@ -270,6 +283,8 @@ impl Plan {
                 finance: vec![FINANCE.to_owned()],
                 desk: if has_desk { vec![DESK.to_owned()] } else { Vec::new() },
                 replicas: replicas.clone(),
+                tick_ms: None,
+                election_ticks: None,
                 daily_refund_limits: Vec::new(),
                 taxes: Some(dir.join(TAX_RATES)).filter(|rates| rates.exists()).map(|rates| TaxesConfig { rates }),
                 tls: tls(certificates.files_of(&name)),

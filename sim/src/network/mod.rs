@@ -173,6 +173,10 @@ impl Network {
         let relays = Relays::start(links).await.map_err(|e| io("no free ports on 127.0.0.1", e))?;
         let mut plan = config::Plan::new(&dir, &layout, &ports, certificates, &relays, desk);
         floor.iter().for_each(|floor| plan.open_floor(floor));
+        // A kept network is a shop that stands idle most of the time.
+        if kept {
+            plan.slow_down_ticks();
+        }
         if carrier {
             plan.simulate_carrier();
         }
