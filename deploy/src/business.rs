@@ -64,6 +64,20 @@ pub struct Database {
     pub ca: String,
 }
 
+impl Database {
+    /// Whether its URL names a host that other machines can't reach.
+    pub(crate) fn is_on_loopback(&self) -> bool {
+        let authority = self.url.split_once("://").and_then(|(_, rest)| rest.split(['/', '?']).next());
+        let hosts =
+            authority.into_iter().flat_map(|authority| authority.rsplit('@').next().unwrap_or_default().split(','));
+        let mut names = hosts.filter_map(|host| match host.strip_prefix('[') {
+            Some(address) => address.split(']').next(),
+            None => host.split(':').next(),
+        });
+        names.any(kit::http::is_this_machine)
+    }
+}
+
 /// The company, as invoices name it.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -336,6 +336,10 @@ impl Business {
                 Reason::InvalidValue,
                 "desks share a PostgreSQL database: start with `stockmesh up --database URL` first",
             ),
+            Purpose::Desk if self.database.as_ref().is_some_and(crate::business::Database::is_on_loopback) => refuse(
+                Reason::InvalidValue,
+                "another desk can't reach the database at localhost: start with its name or address in `--database` first",
+            ),
             Purpose::Desk if kit::http::is_this_machine(&self.mail.server) => refuse(
                 Reason::InvalidValue,
                 "another desk can't reach the mail server at localhost: give the server's name in Settings first",

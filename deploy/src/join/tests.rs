@@ -154,6 +154,17 @@ fn a_joiner_gets_the_principal_and_the_settings_of_its_code_alone() {
 }
 
 #[test]
+fn no_desk_is_invited_to_a_database_on_loopback() {
+    for (hosts, is_reachable) in
+        [("127.0.0.1:5544", false), ("[::1]", false), ("db.example,localhost", false), ("db.example:5432", true)]
+    {
+        let (mut business, url) = (shop(), format!("postgresql://desk:localhost@{hosts}/desk"));
+        business.database = Some(crate::business::Database { url, ..Default::default() });
+        assert_eq!(business.invite("code", Purpose::Desk, 0, HOUR_MS).is_ok(), is_reachable, "{hosts}");
+    }
+}
+
+#[test]
 fn a_further_desk_sends_mail_where_the_main_one_does() {
     let mut business = shop();
     business.database = Some(crate::business::Database::default());
