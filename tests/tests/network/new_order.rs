@@ -14,7 +14,7 @@ use crate::world::{STORE_RESERVE, World, eventually};
 const MUG: &str = "MUG-1";
 const CALLER: &str = "new=yes&name=Jo+Example&email=jo%40example.com&street=2+Example+Road&city=Leeds&country=GB";
 
-async fn set_price(world: &World, each_minor: i64) {
+pub async fn set_price(world: &World, each_minor: i64) {
     let steps = vec![PriceStep { from_quantity: 1, each_minor }];
     let prices = vec![Price { item: MUG.into(), currency_code: "GBP".into(), steps, ..Price::default() }];
     let request =

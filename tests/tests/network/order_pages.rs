@@ -65,11 +65,15 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
     let allow = |request: &str, amount: &str| format!("request={request}&do=allow&of=line-1&units=1&amount={amount}");
     for id in orders {
         shows(world, dana, &format!("/orders/{id}"), "Refund without return").await;
-        has(&post(world, dana, &format!("/orders/{id}/do"), &allow(&new_request_id(), "6.00")).await, "£6.00 granted");
+        // Two people answer the same complaint at once.
+        let (address, forms) =
+            (format!("/orders/{id}/do"), [0; 2].map(|_| allow(&new_request_id(), "6.00") + "&refunds=0"));
+        let (one, other) = tokio::join!(post(world, dana, &address, &forms[0]), post(world, dana, &address, &forms[1]));
+        let answers = one + &other;
+        has(&answers, "£6.00 granted");
+        has(&answers, "got another refund meanwhile");
     }
     shows(world, dana, "/orders/W-1", "High, 60 of 100").await;
-    let stale = format!("{}&refunds=0", allow(&new_request_id(), "6.00"));
-    has(&post(world, dana, "/orders/W-2/do", &stale).await, "got another refund meanwhile");
 
     let request = new_request_id();
     has(&post(world, dana, "/orders/W-1/do", &allow(&request, "1.23")).await, "awaits approval by a second person");

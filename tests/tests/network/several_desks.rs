@@ -13,6 +13,7 @@ use stockmesh_sim::network::{Network, ProcessSpec, ServiceKind, ServiceProcess, 
 
 use crate::customers::{ask, ask_at};
 use crate::import_page::{post, upload, wait_for};
+use crate::new_order;
 use crate::signed_in::sign_in;
 use crate::world::{World, eventually, web_order};
 
@@ -113,6 +114,44 @@ async fn each_request_may_reach_another_desk() {
     let mut stranger = SecondDesk::spawn(&world.network, "stranger", "stranger").process;
     assert!(!tokio::time::timeout(TIMEOUT, stranger.ended()).await.unwrap().unwrap().success());
     assert!(stranger.tail().contains("is not the key of the other desks"), "{}", stranger.tail());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
+async fn orders_entered_at_both_desks_at_once_are_numbered_in_a_row() {
+    let mut world = World::start_with_desk().await;
+    world.second_desk = Some(SecondDesk::start(&world.network).await);
+    world.master_data(&["MUG-1"]).await;
+    world.receive("dc-1", "MUG-1", 50, 250).await;
+    world.wait_until_available("MUG-1", 50).await;
+    new_order::set_price(&world, 1_000).await;
+    let (cookie, mut forms) = (&sign_in(&world, "sam", "customer-service").await, Vec::new());
+    for n in 0..8 {
+        let caller = format!(
+            "new=yes&name=Caller{n}&email=c{n}%40example.com&street=Road+{n}&city=Leeds&country=GB&payment=prepaid&untaxed=yes"
+        );
+        let entries = new_order::mugs(&ask(&world, "GET /new-order?new=yes", cookie, "").await, &caller);
+        let shown = eventually("the desk knows the price", || async {
+            let shown = new_order::post(&world, cookie, "/new-order", &entries).await;
+            if shown.contains("20.00") { Ok(shown) } else { Err(shown) }
+        });
+        let shown = shown.await;
+        forms.push((entries, shown));
+    }
+    // Each form is sent twice, and so reaches both desks.
+    let sent = forms
+        .iter()
+        .flat_map(|form| [form; 2])
+        .map(|(entries, shown)| new_order::place(&world, cookie, entries, shown));
+    let mut numbers = Vec::new();
+    for answer in futures::future::join_all(sent).await {
+        let number = answer.split_once("/new-order/placed?id=TEL-").and_then(|(_, rest)| rest[..4].parse::<u32>().ok());
+        numbers.push(number.expect(&answer));
+    }
+    assert!(numbers.chunks(2).all(|twice| twice[0] == twice[1]), "{numbers:?}");
+    numbers.dedup();
+    numbers.sort_unstable();
+    assert_eq!(numbers, Vec::from_iter(1001..1009));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -126,6 +126,7 @@ pub async fn place(client: ServiceClient, node: NodeId, request: PlaceCounterOrd
         customer: required(&request.order, "order")?.customer_id.clone(),
         reference: String::new(),
     };
+    let lock = crate::orders::lock(&client.desk, &submission.form_id).await?;
     if let Some(order_id) = submission.placed_before().await? {
         return Ok(order_id);
     }
@@ -135,6 +136,7 @@ pub async fn place(client: ServiceClient, node: NodeId, request: PlaceCounterOrd
     }
     let digest = hex(&client.desk.keys.word(&hex(&entered.request.encode_to_vec())));
     let order_id = Box::pin(submission.place(entered, digest)).await?;
+    drop(lock);
     for _ in 0..ARRIVAL.1 {
         let id = order_id.clone();
         if client.desk.readers.read(move |connection| Ok(order_facts::customer_of(connection, &id)?)).await?.is_some() {

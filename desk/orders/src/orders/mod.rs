@@ -23,6 +23,7 @@ pub mod texts;
 
 use std::sync::Arc;
 
+use kit::fleet::Lock;
 use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::request::Visitor;
@@ -30,6 +31,7 @@ use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_types::Reject;
 
 pub(crate) use expected_dates::expect;
 pub use live_order::{LiveOrder, known, waiting_refunds};
@@ -78,4 +80,11 @@ impl Capability for Orders {
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
         vec![kit::approvals::Source::fetched(&live_order::REFUNDS, live_order::refund_approvals(client)).by_role()]
     }
+}
+
+/// Waits for the lock of an order or of its entry form, so that two submissions at once don't both pass the checks. Ids share a few locks: never
+/// hold two.
+pub(crate) async fn lock(desk: &Desk, id: &str) -> Result<Lock, Reject> {
+    const LOCKS: [&str; 4] = ["orders 0", "orders 1", "orders 2", "orders 3"];
+    desk.lock(LOCKS[id.bytes().map(usize::from).sum::<usize>() % LOCKS.len()]).await
 }

@@ -129,6 +129,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
         customer: editor.get(&CUSTOMER).to_owned(),
         reference: editor.text(&draft::REFERENCE).unwrap_or_default(),
     };
+    let _lock = if editor.is_saved() { Some(orders::lock(&visitor.desk, &submission.form_id).await?) } else { None };
     // Before anything is priced: the order exists, whatever has changed since.
     match submission.placed_before().await {
         Ok(Some(order_id)) => {

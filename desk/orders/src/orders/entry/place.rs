@@ -123,7 +123,7 @@ impl Submission {
         self.client.desk.writer.run(move |connection| Ok(connection.execute(sql, params![form_id])?)).await
     }
 
-    /// Places the order, and returns its number. Call it only after [`Self::placed_before`] found none.
+    /// Places the order, and returns its number. Call it only after [`Self::placed_before`] found none, under the form's [`orders::lock`].
     pub async fn place(self, entered: Entered, digest: String) -> Result<String, Reject> {
         let (desk, prefix, form_id) = (Arc::clone(&self.client.desk), self.prefix, self.form_id.clone());
         let take = move |connection: &Connection| -> Result<(String, bool), Stop> {

@@ -55,6 +55,7 @@ fn check_refunds_seen(subject: &Subject<'_>, seen: Option<usize>, request: &str)
 
 pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
     visitor.may(GET)?;
+    let _lock = crate::orders::lock(&visitor.desk, &id).await?;
     let view = OrderView::load(&stories, &visitor, &id).await?;
     let (subject, forms) = (view.subject(&visitor.locale)?, Forms::new(&visitor, &id));
     let (request, action) = (form.request()?, Action::read(&form, &subject)?);
