@@ -49,6 +49,7 @@ class Trade:
         self.owner = Person.owner(shop)
         self.bills: list[str] = []
         self.refundable: list[str] = []
+        self.web_orders: list[str] = []
         self.links: dict[str, str] = {}
         self.revoked: list[Grant] = []
 
@@ -75,6 +76,7 @@ class Trade:
     def card_order(self) -> None:
         order_id = f"CARD-{next(self.numbers)}"
         Office(self.shop).order(order_id)
+        self.web_orders.append(order_id)
         amount = {"currency_code": "GBP", "minor": 1800}
         self.owner.call(f"orders/{order_id}/payments", {"payment_id": f"p-{order_id}", "kind": "card", "method": "pm_card", "amount": amount})
         eventually(f"the capture of {order_id}", lambda: not any(one["captured_minor"] for one in self.money(order_id)["payments"]))
@@ -235,6 +237,13 @@ class Trade:
         for check in self.checks():
             self.owner.call("RestoreCheckService/ConfirmRestoreCheck", {"number": check["number"]})
 
+    def repeat_web_orders(self) -> None:
+        """A shop sends its orders again. That places none twice, and brings back the customers that a restore has lost."""
+        office = Office(self.shop)
+        for order_id in self.web_orders:
+            office.order(order_id)
+            office.require_order(order_id)
+
     def judge(self) -> None:
         expect(not self.world.repeats(), f"{self.world.repeats()}")
         expect(not any(grant.works() for grant in self.revoked), f"these work again: {[one.what for one in self.revoked if one.works()]}")
@@ -316,6 +325,9 @@ def main() -> None:
             with shop.up():
                 trade.owner = Person.owner(shop)
                 trade.refundable.clear()
+                if survivor == "folder":
+                    trade.repeat_web_orders()
+                trade.web_orders.clear()
                 trade.make_checks(survivor, revoked)
                 expect(not trade.pay_bills(), "after the checks, a payment file is refused")
                 trade.day()

@@ -174,8 +174,9 @@ fn confirm(folder: &Folder, time_ms: i64, log: Log, is_confirmed: bool) -> anyho
     tell(match log {
         _ if is_joined(folder) => "- Later work is lost, unless the main machine has it.",
         Log::Whole => {
-            "- The restore log has survived: the books, sales and orders come back whole, and nothing is paid, numbered or revived twice. \
-             Other entries in the office since the backup are lost."
+            "- The restore log has survived: the books, sales and orders come back whole, and nothing is numbered or revived twice. \
+             A check on Today names the orders that were refunded since the backup. Other entries in the office since then are lost, new \
+             customers too: a shop that sends its orders again brings those back."
         }
         Log::Copy => {
             "- A copy of the restore log is applied. It may lack its last seconds, so numbers skip ahead, and payment files wait for a check."

@@ -1,16 +1,27 @@
-//! Finds the orders whose customer was lost when a standby took over.
+//! Finds the orders whose customer was lost when a standby took over, or by a restore.
 
 use desk_base::order_facts;
 use kit::store::{Connection, StoreError, params};
 use stockmesh_proto::desk::v1::TakeOver;
 
+use super::records::is_drawn;
 use super::{tables, was_erased};
 
 /// Maximum listed orders that lack a customer.
 const NAMED: usize = 100;
 
-fn is_known(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
-    connection.exists("SELECT 1 FROM customer WHERE reference = ?1", params![tables::resolve(connection, reference)?])
+fn is_lost(connection: &Connection, reference: &str) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM customer WHERE reference = ?1";
+    Ok(!connection.exists(sql, params![tables::resolve(connection, reference)?])?
+        && !was_erased(connection, reference)?)
+}
+
+/// The reference that the desk once drew for an order's customer, if it knows the order and has lost the customer.
+pub(crate) fn lost_customer(connection: &Connection, order_id: &str) -> Result<Option<String>, StoreError> {
+    match order_facts::customer_of(connection, order_id)? {
+        Some(reference) if is_drawn(&reference) && is_lost(connection, &reference)? => Ok(Some(reference)),
+        _ => Ok(None),
+    }
 }
 
 /// Lists the orders whose customer a take-over lost, as far as the network has since reported those orders.
@@ -22,7 +33,7 @@ pub fn add_losses(connection: &Connection, take_over: &mut TakeOver) -> Result<(
         if take_over.orders_without_customer.len() == NAMED {
             break;
         }
-        if !is_known(connection, &customer)? && !was_erased(connection, &customer)? {
+        if is_lost(connection, &customer)? {
             take_over.orders_without_customer.push(order_id);
         }
     }

@@ -7,7 +7,7 @@
 pub(crate) mod addresses;
 pub mod changes;
 mod erased;
-mod failover;
+pub(crate) mod failover;
 pub mod grpc;
 pub mod pages;
 pub mod records;

@@ -11,7 +11,7 @@ use desk_base::order_facts::{facts, order_of};
 use kit::Desk;
 use kit::keys::Keys;
 use kit::standby::file_name;
-use kit::store::{Connection, StoreError, facts_after};
+use kit::store::{Connection, Stop, StoreError, facts_after};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::messages::{Due, Kind, Terms, due};
 use stockmesh_desk_core::story::Told;
@@ -31,6 +31,8 @@ const FACTS: usize = 500;
 const ORDERS: usize = 100;
 /// Maximum queued messages. Above this number no message is written, and the facts stay unread.
 pub const MOST_WAITING: u64 = 10_000;
+/// The trouble of a message that was queued in a restored backup.
+const DROPPED: &str = "a backup was restored, and this mail may have gone out before that";
 
 /// Result of a pass, not stored yet.
 struct Pass {
@@ -38,6 +40,8 @@ struct Pass {
     orders: Vec<(String, Due)>,
     /// More work may be waiting.
     more: bool,
+    /// It is the first pass after a restore.
+    is_restored: bool,
 }
 
 fn tells(fact: &Fact) -> bool {
@@ -101,10 +105,12 @@ fn look_at(
 
 fn find(connection: &Connection, keys: &Keys, settings: &Settings) -> Result<Option<Pass>, StoreError> {
     let file = file_name(connection)?;
-    let Some(head) = tables::head(connection)?.filter(|head| head.file == file) else {
+    let stored = tables::head(connection)?;
+    let is_restored = stored.as_ref().is_some_and(|head| head.file != file);
+    let Some(head) = stored.filter(|_| !is_restored) else {
         // The first look of this file.
-        let fact = tables::last_fact(connection)?;
-        return Ok(Some(Pass { head: Head { fact, file, since_ms: now_ms() }, orders: Vec::new(), more: true }));
+        let head = Head { fact: tables::last_fact(connection)?, file, since_ms: now_ms() };
+        return Ok(Some(Pass { head, orders: Vec::new(), more: true, is_restored }));
     };
     if tables::waiting(connection)? >= MOST_WAITING {
         return Ok(None);
@@ -130,27 +136,58 @@ fn find(connection: &Connection, keys: &Keys, settings: &Settings) -> Result<Opt
     let due = connection.read_each(&news, |order_id| look_at(connection, keys, settings, order_id, &since_ms))?;
     let orders = news.into_iter().zip(due).collect();
     let head = Head { fact: last.unwrap_or(head.fact), ..head.clone() };
-    Ok(Some(Pass { head, orders, more: read == FACTS }))
+    Ok(Some(Pass { head, orders, more: read == FACTS, is_restored }))
+}
+
+fn store(connection: &Connection, keys: &Keys, pass: &Pass, link_days: u32) -> Result<(), Stop> {
+    if pass.is_restored {
+        tables::drop_waiting(connection, DROPPED, now_ms())?;
+    }
+    for (order_id, Due { messages, look_ms, waiting }) in &pass.orders {
+        for message in messages {
+            tables::add(connection, order_id, message, now_ms())?;
+        }
+        tables::put_look(connection, order_id, *look_ms)?;
+        backorders::put_waiting(connection, order_id, waiting)?;
+    }
+    let told = pass.orders.iter().filter(|(_, due)| !due.messages.is_empty()).map(|(order_id, _)| order_id.as_str());
+    customer_portal::open_links(connection, keys, &told.collect::<Vec<_>>(), link_days, now_ms())?;
+    Ok(tables::put_head(connection, &pass.head)?)
 }
 
 /// Runs one pass. Returns whether more work may be waiting.
 pub async fn look(desk: &std::sync::Arc<Desk>, mail: &Mail) -> Result<bool, Reject> {
     let (with, settings) = (std::sync::Arc::clone(desk), mail.settings.clone());
     let found = desk.readers.read(move |connection| Ok(find(connection, &with.keys, &settings)?)).await?;
-    let Some(Pass { head, orders, more }) = found else { return Ok(false) };
-    let (with, days) = (std::sync::Arc::clone(desk), mail.settings.link_days);
-    let write = move |connection: &Connection| {
-        for (order_id, Due { messages, look_ms, waiting }) in &orders {
-            for message in messages {
-                tables::add(connection, order_id, message, now_ms())?;
-            }
-            tables::put_look(connection, order_id, *look_ms)?;
-            backorders::put_waiting(connection, order_id, waiting)?;
-        }
-        let told = orders.iter().filter(|(_, due)| !due.messages.is_empty()).map(|(order_id, _)| order_id.as_str());
-        customer_portal::open_links(connection, &with.keys, &told.collect::<Vec<_>>(), days, now_ms())?;
-        Ok(tables::put_head(connection, &head)?)
-    };
-    desk.writer.run(write).await?;
+    let Some(pass) = found else { return Ok(false) };
+    let (with, days, more) = (std::sync::Arc::clone(desk), mail.settings.link_days, pass.more);
+    desk.writer.run(move |connection| store(connection, &with.keys, &pass, days)).await?;
     Ok(more)
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::store::Store;
+    use stockmesh_desk_core::messages::Written;
+
+    use super::*;
+
+    #[test]
+    fn a_restore_drops_the_mails_that_waited_in_its_backup() {
+        let dir = tempfile::tempdir().unwrap();
+        let (desk, keys) = (
+            Store::open(dir.path(), "main", crate::CAPABILITIES).unwrap(),
+            Keys::open(&dir.path().join("key")).unwrap(),
+        );
+        let connection = desk.connection();
+        let mail = Written { waits: true, kind: Kind::ALL[0], about: String::new(), days: String::new() };
+        tables::add(connection, "o-1", &mail, 0).unwrap();
+        let settings = serde_json::from_value(serde_json::json!({"from": "shop@example.com"})).unwrap();
+        for waiting in [1, 0] {
+            let pass = find(connection, &keys, &settings).unwrap().unwrap();
+            store(connection, &keys, &pass, 1).unwrap();
+            assert_eq!(tables::waiting(connection).unwrap(), waiting);
+            tables::put_head(connection, &Head { file: "of a backup".to_owned(), ..pass.head }).unwrap();
+        }
+    }
 }

@@ -180,6 +180,12 @@ pub fn hold(connection: &Connection, why: &str) -> Result<(), StoreError> {
     connection.execute("UPDATE message SET trouble = ?1 WHERE state = 'waiting' AND trouble <> ?1", params![why])
 }
 
+/// Gives up all queued messages.
+pub fn drop_waiting(connection: &Connection, why: &str, now_ms: i64) -> Result<(), StoreError> {
+    let sql = "UPDATE message SET state = 'late', trouble = ?1, ended_ms = ?2, next_ms = 0 WHERE state = 'waiting'";
+    connection.execute(sql, params![why, now_ms])
+}
+
 /// Queues a message for resending under a new identity, because mail programs would hide a duplicate.
 pub fn repeat(connection: &Connection, number: u64, now_ms: i64) -> Result<Option<MessageRow>, StoreError> {
     let sql = "UPDATE message SET state = 'waiting', tries = 0, \

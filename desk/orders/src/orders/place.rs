@@ -28,6 +28,7 @@ use tonic::Status;
 
 use crate::customers::addresses::{after_order, while_placing};
 use crate::customers::changes::changed;
+use crate::customers::failover::lost_customer;
 use crate::customers::records::{self, new_reference};
 use crate::customers::tables::{add_with_order, find, forget_recipient, get, noted, put_recipient, set_placed};
 
@@ -170,16 +171,26 @@ async fn note_review(desk: &Desk, credentials: &Credentials, order_id: &str, not
     }
 }
 
-/// Stores the customer and places the order.
+/// Stores the customer and places the order. A repeat of an order whose customer a restore has lost stores that customer again.
 ///
 /// # Errors
 /// The refusal of the customer's data, or of the coordinator.
 pub async fn place(
     desk: &std::sync::Arc<Desk>,
     credentials: &Credentials,
-    request: PlaceOrderForCustomerRequest,
+    mut request: PlaceOrderForCustomerRequest,
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
-    place_with(desk, credentials, request, &[]).await
+    let status = match place_with(desk, credentials, request.clone(), &[]).await {
+        Err(status) if known_reason(&status) == Some(Reason::OrderIdReused) => status,
+        answer => return answer,
+    };
+    let is_unnamed = |order: &&mut Order| order.customer.as_ref().is_none_or(|customer| customer.id.is_empty());
+    let Some(order) = request.order.as_mut().filter(is_unnamed) else { return Err(status) };
+    let order_id = order.order_id.clone();
+    let lost = desk.readers.read(move |connection| Ok(lost_customer(connection, &order_id)?)).await;
+    let Some(id) = lost.map_err(|reject| to_status(&reject))? else { return Err(status) };
+    order.customer = Some(PartyRef { id });
+    Box::pin(place_with(desk, credentials, request, &[])).await
 }
 
 /// Like [`place`], for a new order that staff enter. It begins with these holds, and backorders nothing that is phasing out. Shops and files bring

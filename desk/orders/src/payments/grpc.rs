@@ -217,6 +217,7 @@ pub(super) fn confirm(
         forward(connection, &command)?;
     }
     super::external::confirmed(connection, &command)?;
+    tables::note_refund(connection, &command.order_id)?;
     tables::note_news(connection, &command.order_id)?;
     audit::record(connection, by, "payment.refunded_by_hand", &number.to_string())?;
     Ok(shown(connection, &command)?)

@@ -274,11 +274,16 @@ pub fn authorisation_key(payment: &Payment) -> Result<String, StoreError> {
     Ok(hex(digest(&SHA256, about.map(String::as_str).join("\n").as_bytes()).as_ref()))
 }
 
+/// Makes a restore that loses this refund name its order in a check.
+pub fn note_refund(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+    let advice = "These orders were refunded after the backup. Look at the provider, the bank and the drawers before you refund them again";
+    kit::restore_log::note(connection, advice, order_id)
+}
+
 /// Stores a command under a key of its own. The number of its row is never used again, since no command is deleted.
 pub fn add_command(connection: &Connection, new: &New<'_>) -> Result<(), StoreError> {
     if new.verb == Verb::Refund && new.amount_minor > 0 {
-        let advice = "These orders were refunded after the backup. Look at the provider and the drawers before you refund them again";
-        kit::restore_log::note(connection, advice, new.order_id)?;
+        note_refund(connection, new.order_id)?;
     }
     add_under(connection, new, &fresh_key()?)
 }

@@ -73,7 +73,11 @@ fn a_refund_without_a_payment_is_owed_until_a_person_confirms_it() {
     let legs = trail(shop.connection(), "o-1").unwrap().legs;
     assert_eq!(legs.iter().map(|leg| (leg.is_by_hand(), &leg.to)).collect::<Vec<_>>(), [(true, &To::Outside)]);
 
+    let notes =
+        || shop.connection().one::<i64, _>("SELECT count(*) FROM restore_entry", kit::store::params![]).unwrap();
+    let notes_before = notes();
     assert_eq!(grpc::confirm(shop.connection(), 1, "bank transfer", &dana()).unwrap().currency_code, "GBP");
+    assert_eq!(notes(), notes_before + 1, "a restore must name a refund that was paid since its backup");
     shop.rebuild();
     assert_eq!((shop.figures("o-1"), shop.money("o-1").problems), ([5_000, 0, 5_000, 700, 0], Vec::new()));
     assert_eq!(shop.moves(), [], "finance goes by the order's terms");
