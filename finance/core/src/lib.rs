@@ -84,6 +84,7 @@ pub mod settle;
 pub mod statements;
 pub mod suspense;
 mod tables;
+pub mod takings;
 pub mod taxes;
 mod trails;
 pub mod translation;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
-use stockmesh_types::{Currency, FeedId, LegalEntity, NodeId};
+use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity, NodeId};
 
 use crate::journal::{Balance, BalanceKey, Entry, Source};
 use crate::period::Period;
@@ -12,6 +12,7 @@ use crate::records::{
     ReturnId, Sale, SaleId, SaleLine, Suspended, Transit, TransitId,
 };
 use crate::tables::Changes;
+use crate::takings::Takings;
 use crate::taxes::{TaxKey, TaxSums};
 
 /// Everything that was written.
@@ -195,6 +196,9 @@ impl Records for MemoryRecords {
             }
         }
         Ok(sums.into_iter().map(|((account, currency), minor)| (account, currency, minor)).collect())
+    }
+    fn takings(&self, of: Takings<'_>) -> Result<Vec<(BusinessDate, i64)>, Infallible> {
+        Ok(of.among(&self.entries))
     }
     fn suspended(&self, source: &Source) -> Result<Option<Suspended>, Infallible> {
         Ok(self.suspense.values().find(|one| one.source == *source).cloned())

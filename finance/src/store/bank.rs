@@ -1,9 +1,10 @@
 //! Queries of bank reconciliation: accounts, their statements, and the things that a line may settle.
 
-use rusqlite::{OptionalExtension as _, params};
+use rusqlite::{Connection, OptionalExtension as _, params};
+use stockmesh_finance_core::BANK_OPENED;
 use stockmesh_finance_core::accounts::BANK;
 use stockmesh_finance_core::records::{OfficeRecord, Statement};
-use stockmesh_finance_core::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED};
+use stockmesh_finance_core::takings::SETTLING_RULES;
 use stockmesh_types::BusinessDate;
 
 use super::Reader;
@@ -16,6 +17,27 @@ const MAX_ITEMS: i64 = 2_000;
 /// The rows of `bank_summary` that a statement can have a line for.
 pub(super) const DOCUMENTS: &str =
     "kind IN ('payment', 'payout', 'voucher', 'exchange') AND is_in_effect AND amount_minor <> 0";
+
+/// See [`Reader::takings_by_day`]. The account is named by legal entity, name and currency code.
+pub(super) fn takings_by_day(
+    connection: &Connection,
+    (entity, account, currency): (&str, &str, &str),
+    since: BusinessDate,
+) -> Result<Vec<(BusinessDate, i64)>, StoreError> {
+    // Imported receipts are posted after their day, and the day of a sale is UTC's, which may be ahead of the store's.
+    let mut select = connection.prepare_cached(
+        "SELECT min(effective_date, posting_date), sum(amount_minor) FROM account CROSS JOIN posting_day ON posting_day.account = account.id \
+         WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3 AND posting_date >= ?4 \
+         AND min(effective_date, posting_date) >= ?4 AND rule NOT IN (SELECT value FROM json_each(?5)) GROUP BY 1 ORDER BY 1",
+    )?;
+    let settling = serde_json::to_string(&SETTLING_RULES)?;
+    let (mut rows, mut found) =
+        (select.query(params![entity, account, currency, since.to_string(), settling])?, Vec::new());
+    while let Some(row) = rows.next()? {
+        found.push((date(&row.get::<_, String>(0)?)?, row.get(1)?));
+    }
+    Ok(found)
+}
 
 /// A bank account: legal entity, last segment, and currency code.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -129,26 +151,7 @@ impl Reader {
         account: &str,
         since: BusinessDate,
     ) -> Result<Vec<(BusinessDate, i64)>, StoreError> {
-        // Imported receipts are posted after their day, and the day of a sale is UTC's, which may be ahead of the store's.
-        let mut select = self.connection().prepare_cached(
-            "SELECT min(effective_date, posting_date), sum(amount_minor) FROM account CROSS JOIN posting_day ON posting_day.account = account.id \
-             WHERE account.entity = ?1 AND name = ?2 AND account.currency = ?3 AND posting_date >= ?4 \
-             AND min(effective_date, posting_date) >= ?4 AND rule NOT IN (?5, ?6, 'bank.resolved/1', 'payout.resolved/1', 'till.card-paid/1', 'till.banked/1', 'journal.manual/1') \
-             GROUP BY 1 ORDER BY 1",
-        )?;
-        let mut rows = select.query(params![
-            key.entity,
-            account,
-            key.currency,
-            since.to_string(),
-            BANK_MATCHED,
-            BANK_UNMATCHED
-        ])?;
-        let mut found = Vec::new();
-        while let Some(row) = rows.next()? {
-            found.push((date(&row.get::<_, String>(0)?)?, row.get(1)?));
-        }
-        Ok(found)
+        takings_by_day(self.connection(), (&key.entity, account, &key.currency), since)
     }
 
     /// Orders with an open amount on an account, and the day since which it is open; oldest first.

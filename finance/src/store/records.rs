@@ -8,8 +8,10 @@ use stockmesh_finance_core::records::{
     Cell, CellKey, HeldGoods, HeldId, Issue, IssueId, Meta, Node, OfficeRecord, Passage, PassageId, Records, Return,
     ReturnId, Sale, SaleId, SaleLine, Stage, Suspended, Transit, TransitId,
 };
-use stockmesh_types::{Currency, FeedId, LegalEntity, NodeId};
+use stockmesh_finance_core::takings::Takings;
+use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity, NodeId};
 
+use super::bank::takings_by_day;
 use super::file::Store;
 use super::read;
 use super::stock::read_cell;
@@ -128,6 +130,10 @@ impl Records for Store {
             balances.push((row.get(0)?, currency, row.get(2)?));
         }
         Ok(balances)
+    }
+
+    fn takings(&self, of: Takings<'_>) -> Result<Vec<(BusinessDate, i64)>, StoreError> {
+        takings_by_day(&self.connection, (of.entity.as_str(), of.account, of.currency.code()), of.since)
     }
 
     fn suspended(&self, source: &Source) -> Result<Option<Suspended>, StoreError> {

@@ -135,6 +135,11 @@ pub trait Records {
     /// Errors of the store.
     fn balances_until(&self, entity: &LegalEntity, period: Period)
     -> Result<Vec<(String, Currency, i64)>, Self::Error>;
+    /// Days and amounts of takings, less refunds, minor units. A day may stand more than once.
+    ///
+    /// # Errors
+    /// Errors of the store.
+    fn takings(&self, of: crate::takings::Takings<'_>) -> Result<Vec<(BusinessDate, i64)>, Self::Error>;
     /// Record of an office document.
     fn office(&self, key: &str) -> Result<Option<OfficeRecord>, Self::Error>;
     /// Keys of the office's records that begin with a prefix.

@@ -12,6 +12,7 @@ use crate::open_items::Unwritten;
 use crate::outcome::Fault;
 use crate::period::Period;
 use crate::records::Stage;
+use crate::takings::Takings;
 use crate::taxes::TaxLedger;
 
 /// For each rule, the number of its next entry for a fact.
@@ -121,6 +122,11 @@ impl Entries {
         of.map(|(((_, account, currency), _), balance)| {
             (account.clone(), *currency, balance.debit_minor - balance.credit_minor)
         })
+    }
+
+    /// Unwritten takings.
+    pub(super) fn takings(&self, of: Takings<'_>) -> Vec<(BusinessDate, i64)> {
+        of.among(&self.entries)
     }
 
     /// Unwritten movement on an account for an order: debits less credits, minor units.

@@ -11,6 +11,7 @@ use crate::outcome::Fault;
 use crate::period::Period;
 use crate::records::{Records, Stage};
 use crate::rules::{Line, Rule};
+use crate::takings::Takings;
 
 pub(crate) trait Ledger: Consignment {
     /// Begins a fact, or a further stage of a fact. Its entries are numbered after its existing entries.
@@ -103,6 +104,16 @@ pub(crate) trait Ledger: Consignment {
             *sums.entry((account, currency)).or_default() += minor;
         }
         Ok(sums.into_iter().map(|((account, currency), minor)| (account, currency, minor)).collect())
+    }
+
+    /// The excess of refunds over takings, summed over the days that have one; minor units.
+    fn net_refunds(&self, of: Takings<'_>) -> Read<i64, Self> {
+        let (rows, store) = self.rows();
+        let mut days: BTreeMap<BusinessDate, i64> = BTreeMap::new();
+        for (day, minor) in store.takings(of).map_err(Fault::Records)?.into_iter().chain(rows.entries.takings(of)) {
+            *days.entry(day).or_default() += minor;
+        }
+        Ok(days.into_values().map(|minor| (-minor).max(0)).sum())
     }
 
     /// Open amount of an account for an order, or whatever else its postings name there: debits less credits, minor units.

@@ -100,6 +100,22 @@ fn a_match_takes_no_more_than_is_open_and_expenses_take_a_second_person() {
 }
 
 #[test]
+fn a_later_day_of_refunds_leaves_earlier_takings_to_their_lines() {
+    for (tender, kind, minor) in [(Tender::Card, Kind::CardTakings, 12_000), (Tender::Cash, Kind::Cash, 6_000)] {
+        let (mut ledger, mut desk) = shop(&[(minor, "", "FIRST"), (minor, "", "AGAIN")]);
+        let sale = if tender == Tender::Card { "S1" } else { "S2" };
+        let mut void =
+            ledger.feeds.send("node/st-1", voided("V", sale, tender, &[("A", 1, vat_price(minor / 6 * 5, 0, 0))]));
+        void.body.business_date = "2026-01-21".into();
+        ledger.post(&void);
+        desk.take(&mut ledger, "bob", matched_line("B", 1, vec![bank_part(kind, "st-1", minor)]));
+        let again = desk.offer(&mut ledger, "bob", matched_line("B", 2, vec![bank_part(kind, "st-1", minor)]));
+        assert_eq!(again.unwrap_err().reason, Reason::MoreThanOpen);
+        assert!(ledger.balances().iter().any(|(account, open)| account.contains("Clearing:St-1") && *open == -minor));
+    }
+}
+
+#[test]
 fn a_lower_price_is_not_taken_for_units_that_went_back() {
     let (mut ledger, mut desk) = shop(&[(1, "", "OTHER")]);
     let credit = |units| {

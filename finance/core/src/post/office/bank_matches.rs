@@ -91,7 +91,7 @@ pub(super) fn match_line<B: Reconciling>(
             .field("parts")
             .into());
     }
-    check_takings(books, &statement, &parts)?;
+    check_takings(books, &statement, item.date, &parts)?;
     let judged_minor = judged_minor(&parts);
     if judged_minor > 0 && !may_pay_alone(books.settings(), handed, judged_minor) {
         handed.author.check_second(&statement.received_by, "this statement")?;

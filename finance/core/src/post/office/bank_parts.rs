@@ -18,6 +18,7 @@ use crate::records::{
 };
 use crate::rules::{Amount, INVOICE_MATCHED, Line, Rule, cr, dr};
 use crate::tables::{Banking, Closes, Ledger, Nodes, Posted, Sales, Suppliers};
+use crate::takings::Takings;
 use crate::taxes::{TaxKind, tax_account};
 
 pub(super) trait Reconciling: Banking + Closes + Ledger + Nodes + Sales + Suppliers {}
@@ -146,23 +147,29 @@ pub(super) fn check_part<B: Reconciling>(
     }
 }
 
-/// Refuses to take more out of a site's card takings or cash than it has.
-pub(super) fn check_takings<B: Reconciling>(books: &mut B, statement: &Statement, parts: &[BankPart]) -> Posted<(), B> {
+/// Refuses to take more out of a site's card takings or cash than it had. Days of net refunds since then don't lower that: the money had left.
+pub(super) fn check_takings<B: Reconciling>(
+    books: &mut B,
+    statement: &Statement,
+    line_date: BusinessDate,
+    parts: &[BankPart],
+) -> Posted<(), B> {
     let takings = || parts.iter().filter_map(|one| Some((takings_account(one)?, one)));
     if takings().next().is_none() {
         return Ok(());
     }
     let balances = books.balances_until(&statement.entity, Period::of(statement.to_date).plus(1_200))?;
     for (account, one) in takings() {
-        let taken: i64 = takings().filter(|(other, _)| *other == account).map(|(_, one)| one.amount_minor).sum();
+        let same = || takings().filter(|(other, _)| *other == account).map(|(_, one)| one);
+        let taken: i64 = same().map(|one| one.amount_minor).sum();
         let held = balances.iter().find(|(name, currency, _)| *name == account && *currency == statement.currency);
+        // A refund day that the line settles is in `taken` already.
+        let last_day = same().filter_map(|one| one.date).max();
+        let since = last_day.map_or(line_date, |day| BusinessDate::from_days(day.days() + 1));
+        let of = Takings { entity: &statement.entity, account: &account, currency: statement.currency, since };
+        let open_minor = held.map_or(0, |held| held.2) + books.net_refunds(of)?;
         let what = if one.kind == PartKind::Cash { "the cash" } else { "the card takings" };
-        check_open::<B>(
-            statement,
-            taken.max(0),
-            held.map_or(0, |held| held.2.max(0)),
-            &format!("{what} of {}", one.id),
-        )?;
+        check_open::<B>(statement, taken.max(0), open_minor.max(0), &format!("{what} of {}", one.id))?;
     }
     Ok(())
 }
