@@ -379,5 +379,10 @@ async fn one_person_neither_exceeds_the_limit_nor_redirects_a_payment() {
         }
         let file = office.bank_file(supplier).await;
         assert!(file.contains(SUPPLIERS_IBAN) && !file.contains(OWN_IBAN), "{steps:?}: {file}");
+        // An item has room for 64 open orders. Past that, the limit would not be the reason for a refusal.
+        for order in office.orders(supplier).await {
+            let request = json!({"purchase_order_id": order["purchase_order_id"], "reason": "the case is over"});
+            office.attempt(Way::Json, "PurchaseService/ClosePurchase", request).await;
+        }
     }
 }
