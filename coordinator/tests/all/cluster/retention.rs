@@ -136,9 +136,15 @@ async fn finance_comes_back_with_an_older_cursor_and_gets_everything_since() {
     group.feed_retention_days = 0;
     group.stop(fresh, Stop::Gracefully).await;
     group.restart(fresh).await;
-    place_large(&group, 13..14).await;
-    follow(&group, &books, &[fresh], |state| state.applied_seq() == entries_after(14)).await;
-    eventually("nothing to be kept", || async { std::fs::read_dir(&kept).ok()?.next().is_none().then_some(()) }).await;
+    // Files expire with a logged acknowledgement. A link may end before it sends one, and one during a snapshot is skipped.
+    let placed = std::cell::Cell::new(13);
+    eventually("nothing to be kept", || async {
+        let next = placed.replace(placed.get() + 1);
+        place_large(&group, next..next + 1).await;
+        follow(&group, &books, &[fresh], |state| state.applied_seq() == entries_after(u64::from(next) + 1)).await;
+        std::fs::read_dir(&kept).ok()?.next().is_none().then_some(())
+    })
+    .await;
     let late = Books::restored(&entries, head);
     let refused = |state: &LinkState| {
         let error = state.last_error();
