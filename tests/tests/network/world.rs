@@ -4,6 +4,8 @@ use std::future::Future;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use stockmesh_office_proto::v1::ListSitesRequest;
+use stockmesh_office_proto::v1::site_directory_service_client::SiteDirectoryServiceClient;
 use stockmesh_proto::common::v1::{
     Condition, LinePrice, Money, Order, OrderLine, PartyRef, PaymentTerms, Place, ShortagePolicy, StockKey, TaxLine,
     TaxRegime,
@@ -117,10 +119,25 @@ impl World {
             let request = RangeItemsRequest { request_id: new_request_id(), node: node.node.clone(), items };
             self.clients.range_items(request).await.expect("items are ranged");
         }
+        if self.network.pages().is_some() {
+            self.wait_until_desk_knows_sites().await;
+        }
         eventually("the nodes know their items", || async {
             let nodes = answered("nodes", || self.clients.all_nodes()).await;
             let behind = nodes.into_iter().find(|node| node.work_acknowledged_seq < node.work_seq);
             behind.map_or(Ok(()), |node| Err(format!("{} is behind", node.node)))
+        })
+        .await;
+    }
+
+    /// The desk polls the coordinator's sites, and its forms refuse a site that it has not seen yet.
+    async fn wait_until_desk_knows_sites(&self) {
+        let list = |channel| async move {
+            SiteDirectoryServiceClient::new(channel).list_sites(ListSitesRequest::default()).await
+        };
+        eventually("the desk knows the sites", || async {
+            let sites = self.clients.desk().call(list).await.map_err(|status| explain(&status))?.sites;
+            if sites.len() >= self.network.layout().nodes.len() { Ok(()) } else { Err(format!("{sites:?}")) }
         })
         .await;
     }
