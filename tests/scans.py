@@ -34,6 +34,7 @@ from pathlib import Path
 
 from driver import ELEMENT, Refused, ended
 from handheld import ENTER, Hand, Shop, Wifi, until
+from store_staff import sign_in
 
 SHIFT_S, WEEKEND_S = 8 * 3600, 60 * 3600
 # Goods of orders; each has a bin of its own. More of some are delivered meanwhile.
@@ -506,7 +507,6 @@ class Day:
 
     def begin(self) -> None:
         """The handheld gets its jobs before it needs them."""
-        self.person.home()
         self.sign_in("alex")
         last = next(name for kind, name, *_ in reversed(self.work) if kind == "order")
         kept = f"return import('/static/store.js').then((store) => store.get('bundle')).then((found) => Boolean(found?.jobs['/pick?order={last}']))"
@@ -516,9 +516,7 @@ class Day:
 
     def sign_in(self, name: str) -> None:
         self.person.badge = self.shop.badges[name]
-        for word in self.person.badge:
-            self.person.keys(word + ENTER)
-        if not self.person.sees("Scan anything"):
+        if not until(lambda: sign_in(self.person, self.person.badge), 120):
             raise Refused(f"{name} can't sign in: {self.person.see('body')!r}")
 
     def send(self) -> None:
