@@ -28,6 +28,20 @@ pub(crate) struct Covered {
     pub provisional_minor: i64,
 }
 
+impl UnitCost {
+    /// Cost of `quantity` units, minor units; at most [`MAX_ESTIMATE_MINOR`].
+    pub(crate) fn of(self, quantity: i64) -> i64 {
+        if self.quantity <= 0 {
+            return 0;
+        }
+        // Whole multiples first: share() takes parts of a whole.
+        let (whole, rest) = (quantity / self.quantity, quantity % self.quantity);
+        let exact = i128::from(self.value_minor) * i128::from(whole)
+            + i128::from(share(self.value_minor, 0, rest, self.quantity));
+        i64::try_from(exact).unwrap_or(i64::MAX).min(MAX_ESTIMATE_MINOR)
+    }
+}
+
 impl Layer {
     pub(crate) fn part(&self, from: i64, to: i64) -> i64 {
         share(self.value_minor, from, to, self.quantity)
@@ -69,19 +83,17 @@ impl Cell {
             && (self.pending_quantity, self.held_quantity, self.set_aside_quantity) == (0, 0, 0)
     }
 
-    /// Cost of `quantity` units at the last receipt's unit cost, 0 without one; at most [`MAX_ESTIMATE_MINOR`].
+    /// Cost of `quantity` units at the last receipt's unit cost, 0 without one.
     pub(crate) fn at_last_cost(&self, quantity: i64) -> i64 {
-        let Some(last) = self.last_cost.filter(|last| last.quantity > 0) else { return 0 };
-        // Whole multiples first: share() takes parts of a whole.
-        let (whole, rest) = (quantity / last.quantity, quantity % last.quantity);
-        let exact = i128::from(last.value_minor) * i128::from(whole)
-            + i128::from(share(last.value_minor, 0, rest, last.quantity));
-        i64::try_from(exact).unwrap_or(i64::MAX).min(MAX_ESTIMATE_MINOR)
+        self.last_cost.map_or(0, |last| last.of(quantity))
     }
 
-    /// Switches the stock to another currency. `convert` converts the last cost, at which found units are valued.
-    pub(crate) fn keep_in(&mut self, currency: Currency, convert: impl FnOnce(i64) -> Option<i64>) {
+    /// Switches the stock to another currency. `convert` converts the last costs, at which found units are valued.
+    pub(crate) fn keep_in(&mut self, currency: Currency, convert: impl Fn(i64) -> Option<i64>) {
         self.currency = Some(currency);
+        if let Some(last) = self.last_transfer.as_mut() {
+            last.value_minor = last.value_minor.map(|minor| convert(minor).unwrap_or(0));
+        }
         let converted = |last: UnitCost| Some(UnitCost { value_minor: convert(last.value_minor)?, ..last });
         self.last_cost = self.last_cost.take().and_then(converted);
     }
@@ -89,6 +101,7 @@ impl Cell {
     /// Records a receipt's cost as the last cost.
     pub(crate) fn note_cost(&mut self, quantity: i64, value_minor: i64) {
         self.last_cost = Some(UnitCost { quantity, value_minor });
+        self.last_transfer = None;
     }
 
     /// Adds a layer, and returns its number.

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use stockmesh_types::Currency;
 
 use crate::averages::{follow_valuation, join_pool};
+use crate::found::layer_settled;
 use crate::journal::Stamp;
 use crate::late_steps::{Late, LateInspection};
 use crate::outcome::Fault;
@@ -88,6 +89,9 @@ pub(crate) fn pass_on<B: Costs>(books: &mut B, mut first: Vec<Late>, stamp: &Sta
         match late {
             Late::Layer { key, number, value_minor, settled } => {
                 layer_changed(books, &key, number, value_minor, settled, &mut work)?;
+                if settled {
+                    layer_settled(books, (&key, number), value_minor, stamp, &mut work)?;
+                }
             }
             Late::Taker { key, currency, layer, taker, share_minor, settled } => {
                 taker_changed(books, (&key, currency, layer), &taker, (share_minor, settled), stamp, &mut work)?;
@@ -142,7 +146,7 @@ fn follows<B: Stock>(books: &mut B, place: &Place) -> Read<Vec<Place>, B> {
         Place::Layer(key, number) => books.read_cell(key, |cell| {
             let layer = cell.layers.get(*number).filter(|layer| !layer.settled);
             let takers = layer.iter().flat_map(|layer| &layer.takers);
-            takers.map(|taker| taker_place(key, *number, taker)).collect()
+            takers.map(|taker| taker_place(key, *number, taker)).chain(cell.estimated_from(key, *number)).collect()
         })?,
         Place::Issue(id) => books.issue(id)?.open_returns.into_iter().map(Place::Follower).collect(),
         Place::Follower(id) if id.starts_with("passage:") => {

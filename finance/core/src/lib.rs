@@ -59,6 +59,7 @@ pub mod books;
 mod cells;
 pub mod corrections;
 pub mod currencies;
+mod found;
 pub mod group_taxes;
 mod issues;
 pub mod journal;

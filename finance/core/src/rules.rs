@@ -212,7 +212,7 @@ rules! {
         dr_expense(Amount::Cost), cr(Role::Inventory, Amount::Cost),
         dr_expense(Amount::Provisional), cr(Role::UnreceivedStock, Amount::Provisional),
     ];
-    /// Units that turned up, at the last cost of a receipt.
+    /// Units that turned up, at the cost of the last receipt or transfer.
     STOCK_FOUND "stock.found/1" "Stock found:" [
         dr(Role::Inventory, Amount::Cost), cr(Role::Shrinkage, Amount::Cost),
     ];

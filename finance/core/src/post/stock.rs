@@ -15,10 +15,11 @@ use stockmesh_types::{LegalEntity, NodeId, OrderId, Reason, Reject, StockKey};
 use super::incoming::{Incoming, check_coordinator, fingerprint, is_new_document, posted_key, units, writer};
 use super::reversals::{Back, receipt_reversed};
 use super::shipments::{Leave, Leaving, take_out};
+use crate::found::{post_found, value_found};
 use crate::journal::Stamp;
-use crate::layers::receive_units;
+use crate::layers::{arrive_units, receive_units};
 use crate::records::{CellKey, Expense, Node};
-use crate::rules::{Line, STOCK_FOUND, STOCK_LOST, STOCK_WRITTEN_OFF};
+use crate::rules::{STOCK_LOST, STOCK_WRITTEN_OFF};
 use crate::settings::practice::{DROP_SHIP_SUPPLIERS, RECEIPTS_REVERSED};
 use crate::tables::{Costs, Currencies, Documents, Ledger, Nodes, Posted, Suppliers, Suspense, Trails};
 use crate::wakes;
@@ -169,14 +170,17 @@ fn find<B: Costs>(
     stamp: &Stamp,
 ) -> Posted<(), B> {
     let key = CellKey { node: node.clone(), stock_key };
-    let (cost_minor, currency) = books.read_cell(&key, |cell| (cell.at_last_cost(quantity), cell.currency))?;
+    let (cost_minor, by_transfer) =
+        books.read_cell(&key, |cell| (cell.at_last_cost(quantity), cell.last_transfer.is_some()))?;
+    let about = format!("{} of {} at {node}, {note}", units(quantity), key.stock_key);
     let supplier = books.supplier_of(&key)?;
-    if let Some(currency) = currency {
-        let line = Line { node: Some(node), item: Some(key.item()), supplier: &supplier, cost_minor, ..Line::new() };
-        let about = format!("{} of {} at {node}, {note}", units(quantity), key.stock_key);
-        books.enter(&STOCK_FOUND, &record.entity, currency, stamp, &about, &[line])?;
-    }
     books.count_consigned(&record.entity, &supplier, key.item(), (stamp.posting, -quantity))?;
+    if by_transfer {
+        // They arrive as the transfer's units did, whether or not its cost is final yet.
+        let layer = arrive_units(books, &key, quantity, &record.entity, stamp)?;
+        return Ok(value_found(books, (&key, &record.entity), (layer, quantity), about, stamp)?);
+    }
+    post_found(books, (&key, &record.entity), cost_minor, &about, stamp)?;
     receive_units(books, &key, quantity, cost_minor, &record.entity, stamp)?;
     Ok(())
 }

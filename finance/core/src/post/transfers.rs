@@ -12,6 +12,7 @@ use super::incoming::{Incoming, check_own, fingerprint, is_new_document, moved_k
 use super::passages::cost_passage;
 use super::shipments::{Leave, Leaving, take_out};
 use crate::abroad::begin_stock;
+use crate::found::value_found;
 use crate::journal::Stamp;
 use crate::layers::arrive_units;
 use crate::markups::use_markup;
@@ -22,7 +23,7 @@ use crate::records::{
 };
 use crate::rules::{Line as RuleLine, TRANSFER_SHIPPED};
 use crate::settings::Settings;
-use crate::settings::practice::TRANSFERS_CALLED_BACK;
+use crate::settings::practice::{FOUND_AT_TRANSFER_COST, TRANSFERS_CALLED_BACK};
 use crate::tables::{Costs, Documents, Ledger, Posted, Suspense, Trails};
 use crate::wakes;
 
@@ -35,6 +36,8 @@ struct Line {
     short: i64,
     /// Units of the transfer's line that were booked before.
     before: i64,
+    /// The units had been held, so their sender may never report them.
+    was_held: bool,
 }
 
 pub(super) fn transfer_shipped<B: Documents + Ledger + Suspense + Trails>(
@@ -115,6 +118,27 @@ pub(super) fn transfer_received<B: Costs + Documents>(
     waits.map_or(Ok(()), |wait| Err(Stop::Wait(wait)))
 }
 
+/// Values the units of a receipt that never left their source as found units.
+pub(super) fn surplus_found<B: Costs>(
+    books: &mut B,
+    node: &str,
+    fact: &TransferReceived,
+    stamp: &Stamp,
+) -> Posted<(), B> {
+    for n in 0..fact.lines.len() {
+        let passage = books.passage(&passage_key("transfer", node, &fact.receipt_id, n))?;
+        let Some(passage) = passage.filter(|passage| passage.segments.is_empty()) else { continue };
+        for (part, layer) in passage.parts.iter().filter_map(|part| Some((part, part.layer?))) {
+            let (cell, quantity) = (passage.cell(part), part.to - part.from);
+            let about = format!("{} of {} at {node}, transfer {}", units(quantity), cell.stock_key, fact.transfer_id);
+            // Its own cost will never be known.
+            books.edit_cell(&cell, |cell| cell.last_transfer.take_if(|last| last.layer == layer))?;
+            value_found(books, (&cell, &passage.entity), (layer, quantity), about, stamp)?;
+        }
+    }
+    Ok(())
+}
+
 /// Takes the units of a line in, at a value that is not known yet.
 fn book_arrival<B: Costs>(
     books: &mut B,
@@ -134,6 +158,9 @@ fn book_arrival<B: Costs>(
         let likely = books.read_cell(&left, |cell| cell.currency)?;
         begin_stock(books, &cell, (&record.entity, likely), stamp.effective)?;
         let layer = arrive_units(books, &cell, *arrived, &record.entity, stamp)?;
+        if books.settings().practice >= FOUND_AT_TRANSFER_COST && !line.was_held {
+            books.edit_cell(&cell, |cell| cell.note_transfer(layer, *arrived))?;
+        }
         parts.push(part(0, *arrived, Some(layer)));
     }
     if *short > 0 {
@@ -229,5 +256,6 @@ fn checked(settings: &Settings, (n, line): (usize, &TransferReceivedLine)) -> Re
         arrived,
         short: *short,
         before,
+        was_held: line.from_held > 0,
     })
 }

@@ -1,14 +1,15 @@
 //! Returned goods whose sale is unknown. Either the customer had no receipt, or a person cleared the return from suspense.
 //!
-//! The goods are valued at the cost of the node's last goods receipt of that item, or at 0 if there was none.
+//! The goods are valued like found units (`found`).
 
 use stockmesh_proto::feed::v1::ReturnReceived;
 use stockmesh_types::Currency;
 
 use super::return_cost::return_cost;
+use crate::found::issue_of_return;
 use crate::journal::Stamp;
 use crate::outcome::Wait;
-use crate::records::{CellKey, Expense, Issue, IssuePart, ReturnId, Segment, Stage};
+use crate::records::{CellKey, Estimated, Expense, Issue, IssuePart, ReturnId, Segment, Stage};
 use crate::tables::{Costs, Posted};
 
 /// Goods without a receipt: they are taken off the cost of goods sold.
@@ -30,7 +31,7 @@ pub(super) fn return_unproven<B: Costs>(
     take_at_last_cost(books, id, (Expense::CostOfGoodsSold, "store"), currency, stamp)
 }
 
-/// Takes a return in at the cost of the last receipt, against an expense.
+/// Takes a return in at the value of found units, against an expense.
 pub(in crate::post) fn take_at_last_cost<B: Costs>(
     books: &mut B,
     id: &ReturnId,
@@ -40,11 +41,15 @@ pub(in crate::post) fn take_at_last_cost<B: Costs>(
 ) -> Posted<(), B> {
     let mut record = books.known_return(id)?;
     let key = record.cell();
-    let value_minor = books.read_cell(&key, |cell| cell.at_last_cost(record.quantity))?;
-    let part = IssuePart { quantity: record.quantity, value_minor, settled: true, origin: None };
+    let quantity = record.quantity;
+    let value = books.read_cell(&key, |cell| cell.estimate(quantity))?;
+    if value.is_none() {
+        books.edit_cell(&key, |cell| cell.await_transfer(quantity, Estimated::Returned(id.clone())))?;
+    }
+    let part = IssuePart { quantity, value_minor: value.unwrap_or(0), settled: value.is_some(), origin: None };
     let (currency, channel, parts) = (Some(currency), channel.to_owned(), vec![part]);
     let issue = Issue { currency, channel, parts, ..Issue::new(&key, &record.entity, expense) };
-    let issue_id = format!("found:{id}");
+    let issue_id = issue_of_return(id);
     record.segments = vec![Segment::new(issue_id.clone(), 0, record.quantity)];
     books.put_issue(issue_id, issue);
     books.put_return(id.clone(), record);

@@ -17,6 +17,47 @@ pub struct UnitCost {
     pub value_minor: i64,
 }
 
+/// The last transfer that a cell received.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TransferCost {
+    /// Number of its layer.
+    pub layer: u64,
+    /// Units that arrived.
+    pub quantity: i64,
+    /// Their cost once it is final, minor units.
+    pub value_minor: Option<i64>,
+}
+
+/// Units without a cost of their own that wait for the final cost of a transfer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Estimate {
+    /// Number of the transfer's layer.
+    pub layer: u64,
+    /// Units of that layer.
+    pub transferred: i64,
+    /// Units that wait.
+    pub quantity: i64,
+    /// Where they are.
+    pub units: Estimated,
+}
+
+/// The record of units that wait for their value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Estimated {
+    /// Found units.
+    Found {
+        /// Number of their own layer.
+        layer: u64,
+        /// Legal entity of the site.
+        entity: LegalEntity,
+        /// Description of the entry that will post their value.
+        about: String,
+    },
+    /// A return without a known sale.
+    Returned(ReturnId),
+}
+
 /// Units that left before their receipt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unreceived {
@@ -41,6 +82,12 @@ pub struct Cell {
     pub layers: Layers,
     /// Cost of the last receipt. Found units, and units sold ahead of their receipt, are valued at it.
     pub last_cost: Option<UnitCost>,
+    /// Values found units while there is no last cost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_transfer: Option<TransferCost>,
+    /// Units that wait for the final cost of a transfer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub estimates: Vec<Estimate>,
     /// Units that left before their receipt, oldest first.
     pub unreceived: VecDeque<Unreceived>,
     /// Units in layers.

@@ -10,7 +10,7 @@ use stockmesh_finance_core::settings::practice;
 use stockmesh_finance_core::{Books, Settings};
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{CounterRefundPaid, ReturnReceived, SaleUnits};
+use stockmesh_proto::feed::v1::{AdjustReason, CounterRefundPaid, Disposition, ReturnReceived, SaleUnits};
 
 /// A refund at a till for one unit of `A`.
 fn refund(id: &str, (node, sale): (&str, &str), return_id: &str, (amount_minor, fee_minor): (i64, i64)) -> Fact {
@@ -170,4 +170,36 @@ fn earlier_books_leave_goods_without_a_receipt_to_people() {
     expect(ledger.send("node/st-1", without_receipt("T1", "A")), "");
     expect(ledger.send("node/st-1", refund("F1", ("", ""), "T1", (80, 0))), "");
     assert_eq!(ledger.reasons().len(), 2);
+}
+
+/// The store has only had a transfer of 3 units that cost 1.00 in all. It finds 2, takes 1 back without a receipt, and sells all 6.
+#[test]
+fn units_without_a_cost_take_that_of_the_last_transfer_whichever_feed_comes_first() {
+    let depot = [received("R1", "A", 6, 200), transfer_shipped("S1", "X1", "st-1", &[(1, "A", 3)])];
+    let store = [
+        transfer_received("B1", "X1", "dc-1", (1, "A"), [3, 0, 0], [0; 3]),
+        adjusted("F1", "A", 2, AdjustReason::Found),
+        without_receipt("T1", "A"),
+        inspected("T1", "A", 1, Disposition::Resale),
+        sold("C1", Tender::Cash, &[("A", 6, vat_price(600, 0, 0))]),
+    ];
+    for store_first in 0..=store.len() {
+        let mut ledger = Ledger::new();
+        let (early, late) = store.split_at(store_first);
+        for (participant, facts) in [("node/st-1", early), ("node/dc-1", &depot[..]), ("node/st-1", late)] {
+            for fact in facts {
+                ledger.send(participant, fact.clone());
+            }
+        }
+        assert_eq!(ledger.reasons(), Vec::<String>::new());
+        let balances = ledger.balances();
+        let accounts = [
+            "Expenses:Shrinkage:St-1",
+            "Expenses:CostOfGoodsSold",
+            "Assets:Inventory:St-1",
+            "Assets:ReturnsPending:St-1",
+        ];
+        let booked = accounts.map(|name| balances.get(&format!("uk {name} GBP")).copied().unwrap_or(0));
+        assert_eq!(booked, [-67, 167, 0, 0], "{store_first} facts of the store came first: {balances:?}");
+    }
 }

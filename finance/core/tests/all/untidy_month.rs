@@ -107,6 +107,26 @@ fn agreed(id: &str) -> Document {
     Document::SuspenseResolutionApproved(SuspenseResolutionApproved { resolution_id: id.into(), note })
 }
 
+/// Four units at 0.25 were sent, and the store accepts a fifth.
+#[test]
+fn a_surplus_on_a_transfer_that_is_cleared_counts_as_found() {
+    let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
+    ledger.send("node/dc-1", received("R1", "A", 4, 100));
+    ledger.send("node/dc-1", transfer_shipped("S1", "X", "st-1", &[(1, "A", 4)]));
+    ledger.send("node/st-1", transfer_received("B1", "X", "dc-1", (1, "A"), [4, 0, 0], [0; 3]));
+    let mut surplus = transfer_received("B2", "X", "dc-1", (1, "A"), [1, 0, 0], [4, 0, 0]);
+    if let Fact::TransferReceived(receipt) = &mut surplus {
+        receipt.lines[0].from_held = 1;
+    }
+    ledger.send("node/st-1", surplus);
+    let clear = resolution("X1", ("node/st-1", ledger.feeds.last_seq("node/st-1")), SuspenseAction::Clear);
+    desk.take(&mut ledger, "ann", Document::SuspenseResolutionProposed(clear));
+    desk.take(&mut ledger, "bob", agreed("X1"));
+    let balances = ledger.balances();
+    let booked = ["Assets:Inventory", "Expenses:Shrinkage"].map(|name| balances[&format!("uk {name}:St-1 GBP")]);
+    assert_eq!((booked, ledger.reasons().len()), ([125, -25], 0));
+}
+
 /// Two cups come back, and nobody has the receipt: the sale that they name is not known.
 fn without_receipt(settings: Settings) -> (Ledger, Desk, u64) {
     let mut ledger = Ledger::new();

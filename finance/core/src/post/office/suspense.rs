@@ -15,10 +15,12 @@ use crate::journal::Stamp;
 use crate::outcome::Fault;
 use crate::post::incoming::{fingerprint, posted_key};
 use crate::post::refunds::{Unmatched, allow_refund};
+use crate::post::transfers::surplus_found;
 use crate::post::unproven::take_at_last_cost;
 use crate::records::{
     Approval, CellKey, Decision, Expense, Settled, Stage, Suspended, SuspenseCase, return_key, suspense_case_key,
 };
+use crate::settings::practice::FOUND_AT_TRANSFER_COST;
 use crate::tables::{Closes, Costs, Documents, Posted, Stock, Suspense};
 use crate::wakes;
 
@@ -146,8 +148,8 @@ pub(crate) fn worth<B: Stock>(
         Some(Fact::ReturnReceived(fact)) => {
             let node = NodeId::new(participant.strip_prefix("node/").unwrap_or_default())?;
             let key = CellKey { node, stock_key: posted_key(books.settings(), &fact.stock_key, "stock_key")? };
-            let known = books.read_cell(&key, |cell| (cell.at_last_cost(fact.quantity.max(0)), cell.currency))?;
-            Ok(known.1.map(|currency| (known.0, currency)))
+            let known = books.read_cell(&key, |cell| (cell.estimate(fact.quantity.max(0)), cell.currency))?;
+            Ok(known.0.zip(known.1))
         }
         fact => {
             let paid = Unmatched::of(participant, fact.as_ref());
@@ -173,6 +175,10 @@ fn settle_suspended<B: Costs + Documents>(
                 Some(Fact::ReturnReceived(fact)) if waiting.stage == Stage::ReturnOrigin => {
                     take_as_found(books, &waiting, fact, &stamp)?;
                 }
+                Some(Fact::TransferReceived(fact)) if books.settings().practice >= FOUND_AT_TRANSFER_COST => {
+                    let node = waiting.source.feed.participant.strip_prefix("node/").unwrap_or_default();
+                    surplus_found(books, node, fact, &stamp)?;
+                }
                 fact => {
                     if let Some(paid) = Unmatched::of(&waiting.source.feed.participant, fact.as_ref()) {
                         allow_refund(books, &paid, &stamp)?;
@@ -190,7 +196,7 @@ fn settle_suspended<B: Costs + Documents>(
     Ok(())
 }
 
-/// Values goods returned without a sale at the cost of the last receipt, like found goods.
+/// Values goods returned without a sale like found goods.
 fn take_as_found<B: Costs>(books: &mut B, waiting: &Suspended, fact: &ReturnReceived, stamp: &Stamp) -> Posted<(), B> {
     let node = waiting.source.feed.participant.strip_prefix("node/").unwrap_or_default();
     let id = return_key(node, &fact.return_id);
