@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 use stockmesh_service::TlsFiles;
+use stockmesh_service::access::approvals::ApprovalSettings;
 use stockmesh_service::access::{DailyRefundLimitRow, RefundLimitRow, RefundLimits};
 use stockmesh_service::reasons::{ReturnReasonRow, ReturnReasons};
 use stockmesh_types::{NodeId, Reject};
@@ -88,6 +89,9 @@ pub struct Config {
     /// How much one person of each role may refund in a day without a second person. A role without a row has no daily limit.
     #[serde(default)]
     pub daily_refund_limits: Vec<DailyRefundLimitRow>,
+    /// Whether an owner may approve their own refunds, and the credit and prices of their own orders.
+    #[serde(default)]
+    pub approvals: ApprovalSettings,
     /// Additional reasons for returns and refunds, and changed terms for the listed reasons.
     #[serde(default)]
     pub return_reasons: Vec<ReturnReasonRow>,

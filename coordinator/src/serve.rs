@@ -81,7 +81,8 @@ pub async fn run(
     let settings = ReplicaSettings::new(taxes, config.taxes.rates.is_some(), limits);
     let reasons = stockmesh_service::reasons::ReturnReasons::with(&config.return_reasons);
     let reasons = reasons.map_err(ConfigProblem::ReturnReasons)?;
-    let context = grpc::Context::new(handle.clone(), security.clone(), shutdown, settings, reasons, signatures);
+    let context =
+        grpc::Context::new(handle.clone(), security.clone(), shutdown, settings, reasons, config.approvals, signatures);
     let context = context.map_err(Fault::Thread)?;
     tokio::spawn(grpc::report_acknowledgements(context.clone()));
     tokio::spawn(grpc::watch_nodes(context.clone()));

@@ -85,7 +85,7 @@ impl Matter {
 }
 
 impl OrderHolds {
-    /// Checks the caller that approves an order's hold. The person who placed the order may not approve it.
+    /// Checks the caller that approves an order's hold. The person who placed the order may not approve it, unless they decide alone.
     async fn approver<T>(
         &self,
         request: &Request<T>,
@@ -95,7 +95,7 @@ impl OrderHolds {
     ) -> Result<Asked, Status> {
         let asked = self.asked(request, matter.callers)?;
         matter.check(&asked.principal, judged_lines).map_err(|reject| to_status(&reject))?;
-        if asked.principal.kind == PrincipalKind::User {
+        if asked.principal.kind == PrincipalKind::User && !self.decides_alone(request, &asked)? {
             self.linearize().await?;
             let judged = self.handle.state().read().check_credit_approver(order_id, &asked.principal);
             judged.map_err(|reject| to_status(&reject))?;

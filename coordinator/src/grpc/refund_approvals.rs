@@ -151,21 +151,27 @@ impl Refunds {
         request: Request<ApproveRefundRequest>,
     ) -> Result<Response<ApproveRefundResponse>, Status> {
         let asked = self.asked_with_roles(&request, ORDERS)?;
+        let decides_alone = self.decides_alone(&request, &asked)?;
         let message = request.into_inner();
         validate::decide_refund(&message.request_id, &message.refund_id, "").map_err(|reject| to_status(&reject))?;
         self.await_leader().await;
+        self.linearize().await?;
+        let pending = self
+            .handle
+            .state()
+            .read()
+            .pending_refund(&message.refund_id)
+            .ok()
+            .map(|pending| (pending.people.clone().unwrap_or_default(), pending.with_return || pending.cancelled));
+        if let Some((people, _)) = pending.as_ref().filter(|_| !decides_alone) {
+            people.check_second(&asked.principal).map_err(|reject| to_status(&reject))?;
+        }
         if !self.leads() {
             let forward =
                 |channel, request| async move { RefundServiceClient::new(channel).approve_refund(request).await };
             return self.forward(&asked, message, forward).await;
         }
-        self.linearize().await?;
-        let (in_force, mut limit) = (self.in_force(), None);
-        if let Ok(pending) = self.handle.state().read().pending_refund(&message.refund_id) {
-            let people = pending.people.clone().unwrap_or_default();
-            people.check_second(&asked.principal).map_err(|reject| to_status(&reject))?;
-            limit = in_force.refund_limits.of(&asked.roles, pending.with_return || pending.cancelled);
-        }
+        let limit = pending.and_then(|(_, is_back)| self.in_force().refund_limits.of(&asked.roles, is_back));
         let decide = DecideRefund { refund_id: message.refund_id.clone(), reject: false, note: String::new(), limit };
         let command = command_of(&asked, &message.request_id, &message, command::Kind::DecideRefund(decide));
         match self.submit(command).await? {

@@ -244,6 +244,7 @@ impl Generator<'_> {
             process.set("tick_ms", 200_u32);
             process.set("election_ticks", 4_u32);
         }
+        self.owners(&mut process);
         let guards = self.business.guards;
         if guards.taxes {
             process.set("taxes.untaxed", "compute");

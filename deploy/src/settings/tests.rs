@@ -72,7 +72,10 @@ fn a_change_restarts_only_the_services_that_it_concerns() {
     assert_eq!(restarted(|business| business.company.name = "Example Inc".into()), ["finance", "node-akron"]);
     assert_eq!(restarted(|business| business.currency = "CAD".into()), ["finance", "node-akron", "desk"]);
     assert_eq!(restarted(|business| business.payments.key = "new".into()), ["desk"]);
-    assert_eq!(restarted(|business| business.one_person = true), ["finance", "node-depot", "node-akron", "desk"]);
+    assert_eq!(
+        restarted(|business| business.one_person = true),
+        ["coordinator-1", "finance", "node-depot", "node-akron", "desk"]
+    );
     assert!(restarted(|business| business.version += 1).is_empty());
 }
 

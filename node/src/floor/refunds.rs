@@ -193,10 +193,12 @@ async fn one(floor: &Floor, person: &Person, id: &str, wrong: Option<&Reject>) -
         let main = html! { section.plate { h1 { (t.refund_follows) } } (list(&sum.goods)) p { (t.follows_why) } };
         (main, done(t, id))
     } else if found.iter().all(|one| one.refund.state() == RefundState::Refused) {
-        let why = found.first().map(|one| one.refund.refused_because.clone()).unwrap_or_default();
+        let why = found.first().map_or("", |one| &one.refund.refused_because);
+        // The coordinator's refusal ends in its reason code, for programs.
+        let why = why.rsplit_once(" [").filter(|_| why.ends_with(']')).map_or(why, |(words, _)| words);
         let main = html! {
             section.plate { h1 { (t.refund_refused) } @if found[0].tender != Tender::Unspecified { p { (t.give_goods_back) } } }
-            (list(&sum.goods)) p { (sentence(&why)) }
+            (list(&sum.goods)) p { (sentence(why)) }
         };
         (main, done(t, id))
     } else {
@@ -250,7 +252,8 @@ fn done(t: &Texts, id: &str) -> Markup {
 fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum) -> (Markup, Markup) {
     let t = person.texts;
     let first = found.first().map(|one| asker(&one.refund)).unwrap_or_default();
-    let is_second = floor.may(person, APPROVES) && !same_person(&first, person.name());
+    let is_own = same_person(&first, person.name()) && !floor.api.decides_alone(&person.credentials);
+    let is_second = floor.may(person, APPROVES) && !is_own;
     let main = html! {
         section.plate { h1 { (t.second_person) " " (huge(&sum.amount)) }
             @if found.iter().any(|one| one.refund.without_receipt) { p { b { (t.without_receipt) } } }

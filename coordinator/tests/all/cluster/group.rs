@@ -52,6 +52,8 @@ pub(crate) struct Group {
     pub(crate) snapshot_every: u64,
     /// Feed retention for replicas that are started from now on.
     pub(crate) feed_retention_days: u32,
+    /// The say of owners, for replicas that are started from now on.
+    pub(crate) approvals: stockmesh_service::access::approvals::ApprovalSettings,
     /// Ids of the replicas, and of the replicas that joined a running group.
     pub(crate) ids: Vec<u64>,
     pub(crate) joined: Vec<u64>,
@@ -81,6 +83,7 @@ impl Group {
             replicas: (0..count).map(|_| None).collect(),
             snapshot_every,
             feed_retention_days: 30,
+            approvals: stockmesh_service::access::approvals::ApprovalSettings::default(),
             ids: (1..=u64::from(count)).collect(),
             joined: Vec::new(),
             security,
@@ -117,6 +120,7 @@ impl Group {
             order_memory_minutes: 0,
             refund_limits: Vec::new(),
             daily_refund_limits: Vec::new(),
+            approvals: self.approvals,
             return_reasons: Vec::new(),
             taxes: TaxSettings::default(),
             prices: PriceSettings::default(),

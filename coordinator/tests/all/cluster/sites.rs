@@ -2,24 +2,26 @@
 
 use std::collections::BTreeSet;
 
+use stockmesh_coordinator::serve::Stop;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::coordinator::v1::node_recovery_service_client::NodeRecoveryServiceClient;
 use stockmesh_proto::coordinator::v1::node_retirement_service_client::NodeRetirementServiceClient;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{
     AcceptDuplicatesRequest, ApproveCreditRequest, ApproveRetirementRequest, CreateTransferRequest, GetEpochRequest,
     GetRefundsRequest, GetRetirementRequest, HoldOrderRequest, LiftHoldRequest, ListExceptionsRequest,
-    ProposeRetirementRequest, RecallRightsRequest, ReinstateNodeRequest, ReopenExceptionRequest,
+    PlaceOrderRequest, ProposeRetirementRequest, RecallRightsRequest, ReinstateNodeRequest, ReopenExceptionRequest,
     ResolveExceptionRequest, RetirementStage, Transfer, TransferLine,
 };
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{BoughtHere, ReturnReceived, RightsGranted};
 use stockmesh_service::Security;
-use stockmesh_service::access::{Access, Reach, methods};
+use stockmesh_service::access::{Access, Reach, methods, owner_grants};
 use stockmesh_service::certs::DevCa;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
@@ -318,5 +320,35 @@ async fn a_name_in_other_letters_is_the_same_person_and_a_system_is_none() {
     assert_eq!(stage(group, "dc-1").await, RetirementStage::DuplicatesProposed);
     accept_duplicates(company.person(leader, "ben", &["operator"]), "dc-1").await.unwrap();
     assert_eq!(stage(group, "dc-1").await, RetirementStage::DuplicatesAccepted);
+    company.group.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_an_owner_who_decides_alone_releases_the_credit_hold_of_their_own_order() {
+    let mut company = Company::start().await;
+    stock(&company.group, &[("MUG-1", 40)]).await;
+    let owner: Vec<String> = owner_grants().iter().map(ToString::to_string).collect();
+    let owner: Vec<&str> = owner.iter().map(String::as_str).collect();
+    for owner_decides in [false, true] {
+        company.group.approvals.owner_decides = owner_decides;
+        for at in 0..3 {
+            company.group.stop(at, Stop::AtOnce).await;
+            company.group.restart(at).await;
+        }
+        let leader = company.group.leader().await;
+        for at in [leader, (leader + 1) % 3] {
+            for (name, roles) in [("olga", &owner[..]), ("carl", &["controller", "customer-service"][..])] {
+                let order_id = format!("S-{owner_decides}-{at}-{name}");
+                let (order, holds) = (Some(order(&order_id, "MUG-1", 1)), vec![HoldReason::Credit.into()]);
+                let (channel, held) =
+                    (company.person(at, name, roles), PlaceOrderRequest { order, holds, ..Default::default() });
+                OrderServiceClient::new(channel.clone()).place_order(held).await.unwrap();
+                let request = ApproveCreditRequest { request_id: new_request_id(), order_id, judged_lines: 0 };
+                let answer = OrderHoldServiceClient::new(channel).approve_credit(request).await;
+                let refusal = (!owner_decides || name == "carl").then_some(Some(Reason::SamePerson));
+                assert_eq!(answer.err().map(|status| known_reason(&status)), refusal, "{name} at replica {at}");
+            }
+        }
+    }
     company.group.end().await;
 }

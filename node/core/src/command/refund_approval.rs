@@ -49,7 +49,9 @@ impl ApproveRefund {
             || refund.counter.as_deref().is_some_and(proven);
         let limit = if with_return { returned_limit } else { kept_limit };
         let mut people = refund.people.clone().unwrap_or_default();
-        people.check_second(&context.principal)?;
+        if context.standing != crate::Standing::Owner {
+            people.check_second(&context.principal)?;
+        }
         let before_minor = refund.asked.as_ref().map_or(0, |asked| refunded_before(draft, asked))
             + refund.counter.as_ref().map_or(0, |counter| counter_refund::given_before(draft, counter));
         if is_above(context, draft, limit.as_ref(), before_minor, (&refund.currency_code, refund.amount_minor)) {

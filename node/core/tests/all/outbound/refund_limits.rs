@@ -81,6 +81,17 @@ fn a_rejected_refund_is_never_paid() {
 }
 
 #[test]
+fn an_owner_who_decides_alone_approves_their_own_refund() {
+    let mut node = store();
+    is(&mut node, PrincipalKind::User, "maya");
+    node.ask(ask("rf-1", Some(600), 500)).unwrap();
+    assert_eq!(node.reason(approve("rf-1", None)), Some(Reason::SamePerson));
+    node.standing = stockmesh_node_core::Standing::Owner;
+    node.ask(approve("rf-1", None)).unwrap();
+    assert_eq!(shown(&node, "rf-1").state(), RefundState::PaidOffline);
+}
+
+#[test]
 fn where_the_coordinator_knows_the_amount_it_says_that_a_refund_waits() {
     let mut node = store();
     is(&mut node, PrincipalKind::User, "ann");
