@@ -209,6 +209,26 @@ pub(crate) fn named(
     Ok(item)
 }
 
+/// Orders' payments and refunds by transfer, each apart. An order whose two cancel out is found only if an open line names it.
+fn transfers_of_orders(reader: &Reader, account: &Account) -> Result<Vec<(BankPart, BusinessDate)>, StoreError> {
+    let (key, clearing) = (&account.key, chart_line(Role::TransferClearing).name);
+    let open: BTreeSet<String> = reader.orders_open_on(key, clearing)?.into_iter().map(|(id, ..)| id).collect();
+    let lines = account.statements.iter().flat_map(Statement::numbered).filter(|(.., is_open)| *is_open);
+    let words = lines.flat_map(|(_, line, _)| line.reference.split_whitespace().chain(line.text.split_whitespace()));
+    let named = words.filter(|word| word.contains(|letter: char| letter.is_ascii_digit()));
+    let mut parts = Vec::new();
+    for id in named.flat_map(|word| [word.to_owned(), word.to_uppercase()]).chain(open).collect::<BTreeSet<_>>() {
+        let Some(([paid_minor, refunded_minor], since)) = reader.unsettled_of_order(key, clearing, &id)? else {
+            continue;
+        };
+        // A line may be matched before its payment is posted.
+        let is_apart = paid_minor >= 0 && refunded_minor <= 0;
+        let amounts = if is_apart { [paid_minor, refunded_minor] } else { [paid_minor + refunded_minor, 0] };
+        parts.extend(amounts.map(|minor| (BankPart::new(PartKind::Prepayment, &id, minor), since)));
+    }
+    Ok(parts)
+}
+
 /// Everything that the account's open lines may settle, except card takings.
 pub(crate) fn open_items(reader: &Reader, account: &Account) -> Result<Vec<OpenItem>, StoreError> {
     let (key, Some(last)) = (&account.key, account.statements.last()) else { return Ok(Vec::new()) };
@@ -225,11 +245,9 @@ pub(crate) fn open_items(reader: &Reader, account: &Account) -> Result<Vec<OpenI
             ));
         }
     }
-    for (kind, role) in [(PartKind::Invoice, Role::AccountsReceivable), (PartKind::Prepayment, Role::TransferClearing)]
-    {
-        let orders = reader.orders_open_on(key, chart_line(role).name)?;
-        parts.extend(orders.into_iter().map(|(id, minor, since)| (BankPart::new(kind, &id, minor), since)));
-    }
+    let invoices = reader.orders_open_on(key, chart_line(Role::AccountsReceivable).name)?;
+    parts.extend(invoices.into_iter().map(|(id, minor, since)| (BankPart::new(PartKind::Invoice, &id, minor), since)));
+    parts.extend(transfers_of_orders(reader, account)?);
     let lines = account.statements.iter().flat_map(Statement::numbered).filter(|(.., is_open)| *is_open);
     let said: BTreeSet<&str> = lines.flat_map(|(_, line, _)| order_numbers(line)).collect();
     for (role, sign) in [(Role::PspClearing, 1), (Role::RefundsPayable, -1)] {

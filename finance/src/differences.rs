@@ -1,5 +1,5 @@
-//! Differences that wait for a person: facts that can't be booked, invoices that differ from their receipts, and unmatched lines of payouts and bank
-//! statements.
+//! Differences that wait for a person: facts that can't be booked, invoices that differ from their receipts, unmatched lines of payouts and bank
+//! statements, and refunds to customers on account.
 //!
 //! The texts of bank statement lines are left out: they name people, and the differences are sent by mail. Must not know: gRPC, the recipients.
 
@@ -7,12 +7,13 @@ use stockmesh_finance_core::records::{BlockReason, Exception, Invoice, Mismatch,
 use stockmesh_proto::finance::v1::BookDifference;
 use stockmesh_types::{BusinessDate, Currency, ExceptionCode, LegalEntity, LogTime, Money};
 
-use crate::store::{Reader, StoreError, SuspenseRow};
+use crate::store::{OpenOrder, Reader, StoreError, SuspenseRow};
 
 /// Most facts, and most documents of each kind, that are examined.
 const MOST: usize = 1_000;
 /// Allowed delay between related facts from two feeds, in milliseconds.
 const APART_MS: i64 = 15 * 60_000;
+const DAY_MS: i64 = 86_400_000;
 
 fn difference(id: String, code: ExceptionCode, description: String, since_time_ms: i64) -> BookDifference {
     let code = i32::try_from(code.number()).unwrap_or_default();
@@ -90,6 +91,19 @@ fn of_statement(statement: &Statement) -> Vec<BookDifference> {
     of_lines(&statement.exceptions, (&id, &what), (entity, currency), received_ms, |_| String::new())
 }
 
+/// The customer had paid the invoice already, so there was nothing to set the refund off against.
+fn of_refund(order: OpenOrder) -> Option<BookDifference> {
+    let OpenOrder { entity, currency, order_id, since, amount_minor, .. } = order;
+    let amount = Money { currency: Currency::new(&currency).ok()?, minor: amount_minor };
+    let text = format!("{amount} is owed to the customer, who had paid the invoice already");
+    let id = format!("refund/{entity}/{order_id}");
+    Some(BookDifference {
+        entity,
+        order_id,
+        ..difference(id, ExceptionCode::RefundNotPaid, text, since.days() * DAY_MS)
+    })
+}
+
 /// All differences that wait now.
 ///
 /// # Errors
@@ -112,6 +126,7 @@ pub fn differences(reader: &Reader, now_ms: i64) -> Result<Vec<BookDifference>, 
         of_kind.truncate(MOST);
         found.append(&mut of_kind);
     }
+    found.extend(reader.refunds_owed_on_account(MOST)?.into_iter().filter_map(of_refund));
     Ok(found)
 }
 

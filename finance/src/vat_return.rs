@@ -262,8 +262,8 @@ type SumInRow = (TaxLine, (RowKey, i64));
 /// How a visit reads the months of a return. The late postings of earlier months always come line by line.
 #[derive(Clone, Copy)]
 pub enum Detail<'a> {
-    /// Not at all.
-    OnlyLate,
+    /// Only manual postings on tax accounts, in the return's currency. Their other accounts decide whether they count.
+    Adjustments,
     /// As sums where a sum has one row, in no order.
     Sums,
     /// Line by line. Lines of rows that the function refuses may be left out.
@@ -289,15 +289,15 @@ impl Return {
             && is_in_eu(jurisdiction)
     }
 
-    /// The amount to pay by the sums of the tax ledger and the late postings, which takes no time. It leaves out these months' other currencies.
+    /// The amount to pay by the sums of the tax ledger, journals and late postings, which is quick. It leaves out these months' other currencies.
     ///
     /// # Errors
     /// See [`StoreError`].
     pub fn estimate_minor(&self, reader: &Reader, today: BusinessDate) -> Result<i64, StoreError> {
-        let mut late_minor = 0;
+        let mut lines_minor = 0;
         // The return itself tells of a missing exchange rate.
-        let _ = self.visit(reader, (&BTreeMap::new(), today), (None, LAST_ENTRY), Detail::OnlyLate, |line| {
-            late_minor += line.row.owed_minor();
+        let _ = self.visit(reader, (&BTreeMap::new(), today), (None, LAST_ENTRY), Detail::Adjustments, |line| {
+            lines_minor += line.row.owed_minor();
             ControlFlow::Continue(())
         })?;
         let taxes = reader.taxes(&self.entity, self.span.0, self.span.1)?;
@@ -310,7 +310,7 @@ impl Return {
                 (_, kind) => -i64::from(kind == TaxKind::Purchases) * sums.tax_minor,
             })
             .sum::<i64>()
-            + late_minor)
+            + lines_minor)
     }
 
     /// Its head. A filed return has its own amount and entry.
@@ -400,8 +400,7 @@ impl Return {
                 }
             }
         };
-        let last = if matches!(detail, Detail::OnlyLate) { from.plus(-1) } else { to };
-        'months: while month <= last {
+        'months: while month <= to {
             let start = if month < from { (month, covered, i64::MAX) } else { (month, 0, i64::MIN) };
             let start = after.map_or(start, |after| after.max(start));
             if start.0 == month {
@@ -439,6 +438,10 @@ impl Return {
     ) -> Result<(Vec<SumInRow>, Vec<TaxGroup>), StoreError> {
         let (mut all, mut to_read) = (Vec::new(), Vec::new());
         for (group, sums) in reader.tax_sums(&self.entity, month, until)? {
+            let is_adjustment = matches!(group.kind, TaxKind::OutputAdjustments | TaxKind::InputAdjustments);
+            if matches!(detail, Detail::Adjustments) && !(is_adjustment && group.currency == self.currency) {
+                continue;
+            }
             let in_row = |sum: TaxSum| {
                 let row = sorter.sort(&sum, (self.scheme, self.span.0), &sum.total.line);
                 row.map(|row| Some((sum.total, row?))).transpose()

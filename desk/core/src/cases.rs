@@ -92,6 +92,8 @@ pub enum Document<'a> {
     Payout,
     /// A line of a bank statement.
     Statement,
+    /// A refund to a customer on account, which only the bank can pay.
+    AccountRefund,
     /// An event that finance can't book.
     Suspense,
     /// A failing link to another system, or a file or order that is stuck in it.
@@ -141,6 +143,7 @@ impl<'a> Document<'a> {
             ("books", _) if id.starts_with("invoice/") => Self::Bill,
             ("books", _) if id.starts_with("payout/") => Self::Payout,
             ("books", _) if id.starts_with("statement/") => Self::Statement,
+            ("books", _) if id.starts_with("refund/") => Self::AccountRefund,
             ("books", _) => Self::Suspense,
             ("setup", _) => Self::Setup,
             ("parcels", _) => Self::Parcel,

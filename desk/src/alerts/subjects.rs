@@ -225,7 +225,9 @@ impl Names {
             }
             Document::Bill => Reference::new("Bills", "/payables/bills", BILLS),
             Document::Payout => Reference::new("Payout differences", "/journal/payouts", PAYOUTS),
-            Document::Statement => Reference::new("Bank lines", desk_books::bank::ADDRESS, desk_books::bank::SHOW),
+            Document::Statement | Document::AccountRefund => {
+                Reference::new("Bank lines", desk_books::bank::ADDRESS, desk_books::bank::SHOW)
+            }
             Document::Suspense => Reference::new("Suspense", "/journal/suspense", SUSPENSE),
             Document::Setup => Reference::new("Set-up", "/setup", SETUP),
             Document::BankAccount(supplier) => Reference::new(

@@ -10,6 +10,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         Document::Bill => ("Check the bill", "Release or reject it under Bills."),
         Document::Payout => ("Settle the difference", "Say under Payout differences where the amount belongs."),
         Document::Statement => ("Match the bank line", "Do it under Bank."),
+        Document::AccountRefund => (
+            "Refund the customer by bank transfer",
+            "Quote the order's number. The case closes once its line is matched under Bank.",
+        ),
         Document::Suspense => {
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
         }

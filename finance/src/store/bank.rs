@@ -1,10 +1,10 @@
 //! Queries of bank reconciliation: accounts, their statements, and the things that a line may settle.
 
 use rusqlite::{Connection, OptionalExtension as _, params};
-use stockmesh_finance_core::BANK_OPENED;
 use stockmesh_finance_core::accounts::BANK;
 use stockmesh_finance_core::records::{OfficeRecord, Statement};
 use stockmesh_finance_core::takings::SETTLING_RULES;
+use stockmesh_finance_core::{BANK_MATCHED, BANK_OPENED};
 use stockmesh_types::BusinessDate;
 
 use super::Reader;
@@ -167,6 +167,29 @@ impl Reader {
         let (mut rows, mut found) = (select.query(params![key.entity, account, key.currency, MAX_ITEMS])?, Vec::new());
         while let Some(row) = rows.next()? {
             found.push((row.get(0)?, row.get(1)?, date(&row.get::<_, String>(2)?)?));
+        }
+        Ok(found)
+    }
+
+    /// An order's payments on an account that no line has settled, then its refunds, which are negative. `None`: it has no posting there.
+    pub(crate) fn unsettled_of_order(
+        &self,
+        key: &BankKey,
+        account: &str,
+        order_id: &str,
+    ) -> Result<Option<([i64; 2], BusinessDate)>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT rule, amount_minor, posting_date FROM order_entry CROSS JOIN entry ON entry.number = order_entry.entry \
+             CROSS JOIN posting ON posting.entry = entry.number CROSS JOIN account ON account.id = posting.account \
+             WHERE order_entry.order_id = ?1 AND posting.order_id = ?1 AND account.entity = ?2 AND account.name = ?3 \
+             AND account.currency = ?4 ORDER BY entry.number",
+        )?;
+        let (mut rows, mut found) = (select.query(params![order_id, key.entity, account, key.currency])?, None);
+        while let Some(row) = rows.next()? {
+            let (rule, minor, day): (String, i64, String) = (row.get(0)?, row.get(1)?, row.get(2)?);
+            // A match has the opposite sign of what it settles.
+            let is_refund = (minor < 0) != (rule == BANK_MATCHED);
+            found.get_or_insert(([0; 2], date(&day)?)).0[usize::from(is_refund)] += minor;
         }
         Ok(found)
     }

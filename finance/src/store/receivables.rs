@@ -49,6 +49,36 @@ pub struct OnOrder {
 }
 
 impl Reader {
+    /// Refunds of orders on account that no debt has absorbed, the oldest first. Their amounts are positive. A desk tells of
+    /// the orders whose payments it keeps.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn refunds_owed_on_account(&self, size: usize) -> Result<Vec<OpenOrder>, StoreError> {
+        let mut statement = self.connection().prepare_cached(
+            "SELECT entity, currency, order_id, coalesce(bills.state ->> 'customer', ''), since, -amount_minor \
+             FROM account CROSS JOIN open_item ON open_item.account = account.id \
+             CROSS JOIN office AS bills ON bills.id = 'order-bills:' || entity || ':' || currency || ':' || order_id \
+             CROSS JOIN sale ON sale.id = 'order:' || order_id \
+             WHERE +name = ?1 AND amount_minor < 0 AND bills.state ->> 'refunded' \
+             AND NOT EXISTS (SELECT 1 FROM office WHERE id = 'order-payments:' || order_id) ORDER BY since, order_id LIMIT ?2",
+        )?;
+        let mut rows = statement.query(params![chart_line(Role::RefundsPayable).name, limit(size)])?;
+        let mut found = Vec::new();
+        while let Some(row) = rows.next()? {
+            found.push(OpenOrder {
+                entity: row.get(0)?,
+                currency: row.get(1)?,
+                order_id: row.get(2)?,
+                customer: row.get(3)?,
+                since: date(&row.get::<_, String>(4)?)?,
+                amount_minor: row.get(5)?,
+                invoices: Vec::new(),
+            });
+        }
+        Ok(found)
+    }
+
     /// Orders on account with unshipped units, sorted by order. An empty `customer` means all customers.
     ///
     /// # Errors

@@ -435,3 +435,17 @@ fn a_filed_return_is_frozen_and_a_bank_line_pays_it() {
     assert_eq!(business.not_declared(), [0, 0]);
     business.verify();
 }
+
+#[test]
+fn the_estimate_has_the_journals_that_the_return_has() {
+    let (mut business, id) = (british(), "VAT-2026-06");
+    let before = business.read(id).1.owed_minor();
+    for (journal, other, minor) in [("trade", "Expenses:Rent", 700), ("payment", "Assets:Bank:Main", 90)] {
+        let lines = [("Liabilities:TaxPayable:GB", -minor), (other, minor)];
+        business.keeper.hand("ann", Document::JournalPrepared(prepared(journal, "2026-05-20", &lines)));
+        business.keeper.hand("bob", approved(journal));
+    }
+    let (found, figures, _) = business.read(id);
+    let estimate = found.estimate_minor(&business.keeper.reader(), day(TODAY)).unwrap();
+    assert_eq!([figures.owed_minor(), estimate], [before + 700; 2]);
+}

@@ -67,7 +67,7 @@ impl Part {
     }
 
     pub fn has_same_subject(&self, other: &Self) -> bool {
-        let is_refund = |part: &Self| part.kind() == Kind::Order && part.minor < 0;
+        let is_refund = |part: &Self| matches!(part.kind(), Kind::Order | Kind::Prepayment) && part.minor < 0;
         (self.kind, &self.id, &self.date, is_refund(self)) == (other.kind, &other.id, &other.date, is_refund(other))
     }
 

@@ -285,6 +285,18 @@ fn an_order_that_was_let_go_by_hand_is_held_again_for_a_new_loss() {
     assert_eq!(world.claims().payment_hold.as_deref(), Some("desk/main"));
 }
 
+#[test]
+fn an_order_that_is_released_without_any_payment_is_told_at_once() {
+    let mut world = World::new(2, PaymentTerms::Prepaid);
+    world.settle();
+    assert_eq!(world.problems, [], "a payment may follow");
+    world.now_ms += 1_000;
+    let (order_id, reason) = ("o".to_owned(), HoldReason::Payment.into());
+    world.say(Fact::OrderHoldLifted(OrderHoldLifted { order_id, reason, judged: false }));
+    world.settle();
+    assert_eq!(world.problems, [ExceptionCode::PaymentMissing]);
+}
+
 /// Goods for 12.00 are added to an order that a card covers, and leave with the others.
 #[test]
 fn added_goods_that_nobody_pays_for_are_told() {
