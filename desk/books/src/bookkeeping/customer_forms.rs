@@ -149,7 +149,9 @@ pub(super) async fn submit_details(visitor: Visitor, form: Form) -> Reply {
 }
 
 fn terms_page(visitor: &Visitor, account: &Account, editor: &Editor) -> Response {
-    let texts = [say::CHANGE_TERMS, say::TERMS_NOTE, say::PROPOSE_TERMS];
+    let client = visitor.client();
+    let note = if client.decides_alone() { say::OWN_TERMS_NOTE } else { client.waits_for(say::TERMS_NOTE) };
+    let texts = [say::CHANGE_TERMS, note, say::PROPOSE_TERMS];
     page(visitor, account, editor, &[DAYS, LIMIT, REASON], texts)
 }
 

@@ -228,6 +228,7 @@ pub(super) const TERMS: &str = "Terms";
 pub(super) const TERMS_APPROVED: &str = "Terms approved";
 pub(super) const TERMS_NOTE: &str =
     "The terms apply once another person, a controller, approves them. They replace any earlier proposal.";
+pub(super) const OWN_TERMS_NOTE: &str = "The terms apply once you approve them, on the next page.";
 pub(super) const TERMS_PROPOSED: &str = "Terms proposed";
 pub(super) const THEIR_REFERENCE: &str = "Their reference";
 pub(super) const TILL_SALE: &str = "Till sale";

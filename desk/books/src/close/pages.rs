@@ -136,7 +136,10 @@ impl MonthView<'_> {
         };
         let content = html! {
             (details)
-            @if item.outcome() == CloseOutcome::Fail && self.client.may(CLOSE) { (self.reason_action("waive", say::WAIVE)) }
+            @if item.outcome() == CloseOutcome::Fail && self.client.may(CLOSE) {
+                @if self.month.close.state() == PeriodState::Soft { (self.reason_action("waive", say::WAIVE)) }
+                @else { p.body.quiet { (say::WAIVE_LATER) } }
+            }
         };
         let (href, text) = links::settling(&self.client, &item.item, &self.query.entity);
         card_with(say::item(&item.item), more(&href, text), content)

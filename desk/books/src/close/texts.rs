@@ -14,6 +14,7 @@ pub const CHECKS: &str = "Checks";
 pub const AT_LEAST: &str = "at least ";
 pub const PASSED: &str = "Passed";
 pub const WAIVE: &str = "Waive check";
+pub const WAIVE_LATER: &str = "This check can be waived once the month is soft-closed.";
 pub const WAIVED: &str = "Waived";
 
 pub const CLOSE: &str = "Close";

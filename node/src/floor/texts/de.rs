@@ -58,6 +58,7 @@ pub static TEXTS: Texts = Texts {
         (Reason::GiftCardShort, "Der Gutschein deckt das nicht mehr: seine Zahlung entfernen"),
         (Reason::GiftCardSpent, "Ein Gutschein aus diesem Verkauf wurde benutzt: stattdessen die Ware zurücknehmen"),
         (Reason::GiftCardsOffline, "Gutscheine brauchen die Verbindung zur Zentrale"),
+        (Reason::RecipientMissing, "Die Adresse ist noch nicht am Standort angekommen: gleich noch einmal versuchen"),
         (Reason::UnknownGiftCard, "Kein Gutschein hat diese Nummer"),
         (Reason::SaleIsVoided, "Dieser Verkauf wurde storniert"),
         (Reason::DrawerOpen, "Die Lade ist offen: zuerst zählen"),

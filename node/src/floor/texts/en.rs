@@ -27,6 +27,8 @@ pub static TEXTS: Texts = Texts {
         (Reason::UnknownNode, "No site has this name"),
         (Reason::GiftCardShort, "The gift card has less than that now: remove its payment"),
         (Reason::GiftCardSpent, "A gift card from this sale has been used: return the goods instead"),
+        (Reason::GiftCardsOffline, "Gift cards need the link to the office: try again, or use another tender"),
+        (Reason::RecipientMissing, "The customer's address has not reached this site yet: try again in a moment"),
         (Reason::UnknownBin, "There is no such bin here"),
         (Reason::UnknownScan, "Nothing here has this code"),
         (Reason::UnknownOrder, "This site has nothing for this order"),

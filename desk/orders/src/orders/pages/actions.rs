@@ -252,8 +252,11 @@ impl Action {
             if minor <= 0 {
                 return Preview::default();
             }
-            let amount = subject.money(minor);
-            let mut effects = vec![say::gets(customer, &amount), stock, say::LIMIT.to_owned()];
+            let waived_minor = subject.waived_part(minor);
+            let amount = subject.money(minor - waived_minor);
+            let mut effects = vec![say::gets(customer, &amount)];
+            effects.extend((waived_minor > 0).then(|| say::not_paid_out(&subject.money(waived_minor))));
+            effects.extend([stock, say::LIMIT.to_owned()]);
             let awaited = subject.trail.sources.iter().filter(|source| source.awaits_goods);
             effects.extend(awaited.map(|source| say::back::will_wait(&source.order_id)));
             Preview { effects, button: say::refund(&amount) }

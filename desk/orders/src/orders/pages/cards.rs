@@ -14,6 +14,7 @@ use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order};
 use stockmesh_proto::desk::v1::{OrderStory, PaymentProblem};
 use stockmesh_types::{Charge, ExceptionCode, Reject};
 
+use super::amounts::with_money;
 use super::texts as say;
 use crate::orders::forms::order_address;
 use crate::orders::list::methods::{add_note, list_notes};
@@ -155,13 +156,12 @@ fn task(description: &str) -> Option<&str> {
 }
 
 /// A payment exception, with the button that closes it.
-pub fn problem(visitor: &Visitor, order_id: &str, problem: &PaymentProblem) -> Markup {
-    let Some(task) = task(&problem.description) else {
-        return notice(
-            Tone::Care,
-            visitor.locale.with_site_names(&kit::web::problem::for_people(&problem.description)),
-        );
+pub fn problem(visitor: &Visitor, story: &OrderStory, problem: &PaymentProblem) -> Markup {
+    let description = with_money(&visitor.locale, &problem.description, &story.currency_code);
+    let Some(task) = task(&description) else {
+        return notice(Tone::Care, visitor.locale.with_site_names(&kit::web::problem::for_people(&description)));
     };
+    let order_id = &story.order_id;
     let label = if is_uncollected(problem) { say::MARK_COLLECTED } else { say::MARK_RESOLVED };
     let (action, fields) = (order_address(order_id) + "/close", [("code", &*problem.code), ("about", &*problem.about)]);
     let content = html! {

@@ -161,7 +161,13 @@ fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) 
         .iter()
         .filter(|_| view.story.state != "cancelled")
         .map(|hold| say::on_hold(&with_money(&visitor.locale, hold, &view.story.currency_code)));
-    let mut texts: Vec<String> = view.story.exceptions.iter().cloned().chain(holds).collect();
+    let mut texts: Vec<String> = view
+        .story
+        .exceptions
+        .iter()
+        .map(|text| with_money(&visitor.locale, text, &view.story.currency_code))
+        .chain(holds)
+        .collect();
     let mut short = BTreeSet::new();
     if let Some(subject) = subject {
         let mut owed_minor = 0;
@@ -175,7 +181,7 @@ fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) 
     let shown = problems.filter(|problem| !short.contains(&problem.about) || problem.description.contains(PAID_ONLY));
     html! {
         @for text in &texts { (notice(Tone::Care, visitor.locale.with_site_names(text))) }
-        @for problem in shown { (cards::problem(visitor, &view.story.order_id, problem)) }
+        @for problem in shown { (cards::problem(visitor, &view.story, problem)) }
     }
 }
 

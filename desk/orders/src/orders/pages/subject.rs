@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use stockmesh_desk_core::effects::Standing;
-use stockmesh_desk_core::payments::unpaid_minor;
+use stockmesh_desk_core::payments::{Kind, unpaid_minor};
 use stockmesh_proto::coordinator::v1::PendingRefund;
 use stockmesh_proto::desk::v1::{OrderMoney, Payment};
 
@@ -48,6 +48,16 @@ impl Subject<'_> {
         let (Some(money), Some(account)) = (self.paid_here, self.standing.refunds.account) else { return minor };
         let price_minor = account.charged_minor - account.cancelled_minor - more_minor;
         minor.min(money.captured_minor - price_minor).max(0)
+    }
+
+    /// The part of a refund that is only set off against a waiver. Real payments are refunded first.
+    pub fn waived_part(&self, minor: i64) -> i64 {
+        let Some(money) = self.paid_here else { return 0 };
+        let left = |is_waiver: bool| -> i64 {
+            let payments = money.payments.iter().filter(|payment| (payment.kind == Kind::Waived.word()) == is_waiver);
+            payments.map(|payment| payment.captured_minor - payment.refunded_minor).sum()
+        };
+        (minor - (left(false) - money.refunding_minor).max(0)).min(left(true)).max(0)
     }
 
     /// The warning that belongs to a release while the customer has not paid.

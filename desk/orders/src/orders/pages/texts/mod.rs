@@ -261,6 +261,7 @@ kit::texts! {
     refund(amount: &str) = "Refund {amount}";
     gets(customer: &str, amount: &str) =
         "{} gets {amount}, by the original payment method.", if customer.is_empty() { "The customer" } else { customer };
+    not_paid_out(amount: &str) = "Another {amount} was waived, and is not paid out.";
     for_returned(goods: &str) = "Refund returned {goods}";
     keeps(goods: &str) = "They keep {goods}. If they return all of this item later, the last refund is that much lower.";
     waits(amount: &str) = "A refund of {amount} awaits approval";
