@@ -38,7 +38,19 @@ class FloorUser(Session):
         return dict(json.loads(answer)) if answer.startswith("{") else {"said": f"status {status}", "later": status == 503}
 
     def step(self, fields: Fields, times: int = 1) -> Json:
-        """Repeats a step while the site asks for that. `times`: 2 if the first answer is lost."""
+        """Sends a step, and a new one while the refusal says to try again. `times`: 2 if the first answer is lost."""
+        answers: list[Json] = []
+
+        def must_try_again() -> object:
+            answers[:] = self.send(fields, times)
+            return all(not answer.get("ok") and "try again" in answer.get("said", "") for answer in answers) and answers
+
+        eventually(f"{self.site} keeps refusing {fields}", must_try_again)
+        expect(all(answer.get("ok") for answer in answers), f"{self.site} refuses {fields}: {answers}")
+        return answers[0]
+
+    def send(self, fields: Fields, times: int) -> list[Json]:
+        """Repeats a step while the site asks for that."""
         form = {**fields, "handheld": self.site, "number": next(self.numbers), "made": time.time_ns() // 10**6, "ticket": self.ticket, "waits": "yes"}
         answers: list[Json] = []
 
@@ -48,8 +60,7 @@ class FloorUser(Session):
 
         for _ in range(times):
             eventually(f"{self.site} takes no step", is_put_off)
-        expect(all(answer.get("ok") for answer in answers), f"{self.site} refuses {fields}: {answers}")
-        return answers[0]
+        return answers
 
     def data(self, path: str, name: str) -> Json:
         """The object that a page gives its script; empty if there is none."""

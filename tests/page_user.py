@@ -15,6 +15,7 @@ from sample_business import eventually, expect
 # A field's text, the start of a list's option, whether a box is ticked, the values of the ticked boxes of one name, or a file's content.
 Entries = Mapping[str, str | int | bool | list[str] | bytes]
 EMPTY_TAGS = ("input", "br", "hr", "img", "meta", "link", "col")
+NO_ANSWER = "There was no answer in time"
 
 
 @dataclass
@@ -114,7 +115,13 @@ class PageUser(Session):
         self.main = Tree("<main" + self.markup.partition("<main")[2]).root
 
     def open(self, address: str) -> str:
-        self.load(address)
+        """Reloads a page that a busy service left without an answer."""
+
+        def is_unanswered() -> bool:
+            self.load(address)
+            return NO_ANSWER in self.markup
+
+        eventually(f"{address} gets no answer in time", is_unanswered)
         return self.text()
 
     def text(self) -> str:

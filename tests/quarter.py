@@ -65,6 +65,7 @@ class Quarter:
     def weekly_work(self, weekday: int) -> None:
         if weekday == 1:
             self.supply.plan()
+            self.orders.change_mind()
         elif weekday == 2:
             self.supply.deliver()
             self.supply.count()
@@ -84,8 +85,10 @@ class Quarter:
             quarter_close.compare(business, yesterday, self.money.balance(), QUARTER_END)
             self.boxes = business.tally.vat_boxes()
             business.tally.begin_month()
-        elif weekday == 3:
+        elif weekday in (3, 5):
             self.money.reconcile()
+            if weekday == 5:
+                self.orders.take_back_from_hotel()
         self.money.pay_card_takings()
         if number % 2:
             self.money.pay_out_stripe()

@@ -50,6 +50,8 @@ class Business:
     def __init__(self, program: Path, work: Path, orders_file: Path, seed: int, fault: str) -> None:
         self.random, self.fault, self.tally = random.Random(seed), fault, Tally()
         self.items, self.baskets = read_baskets(orders_file, tuple(SUPPLIERS))
+        # The stores get these only by transfer, so they have no cost of their own there.
+        self.new_items = self.items[3::8]
         self.by_sku = {item.sku: item for item in self.items}
         self.clock, self.today = Clock(work / "clock"), datetime.date.min
         self.launcher, self.world, self.amazon = Launcher(program, work / "business", self.clock), World(work), Double(AMAZON_SPEED)
@@ -128,16 +130,19 @@ class Business:
             self.owner.press("Open")
             self.owner.press("Mark as verified", {"note": "called their office"})
 
+    def opening_stock(self, item: Item) -> dict[str, int]:
+        return {WAREHOUSE: sum(OPENING_STOCK.values())} | dict.fromkeys(STORES, 0) if item in self.new_items else OPENING_STOCK
+
     def import_items(self) -> None:
         def row(item: Item) -> list[object]:
             rate = 0 if item.vat_percent and self.slips("tax-class") else item.vat_percent
             terms = [pounds(item.with_vat(item.net)), rate, pounds(item.cost), item.supplier]
-            return [item.sku, item.name, "Sale" if item.is_promoted else "Gifts", 300, *terms, *OPENING_STOCK.values(), *OPENING_STOCK.values()]
+            return [item.sku, item.name, "Sale" if item.is_promoted else "Gifts", 300, *terms, *self.opening_stock(item).values(), *OPENING_STOCK.values()]
 
         columns = [f"{kind} {site.title()}" for kind in ("Stock", "Minimum stock") for site in OPENING_STOCK]
         file = table(f"SKU,Name,Category,Weight (g),Price incl. VAT,VAT rate,Cost,Supplier,{','.join(columns)}", map(row, self.items))
         self.import_file("/items/import", file)
-        self.tally.stock.update({(site, item): units for site, units in OPENING_STOCK.items() for item in self.items})
+        self.tally.stock.update({(site, item): units for item in self.items for site, units in self.opening_stock(item).items()})
 
     def import_file(self, address: str, file: bytes) -> None:
         self.owner.send(address, "Preview", {"file": file})

@@ -69,7 +69,7 @@ def compare(business: Business, month: datetime.date, bank_balance: int, quarter
 def close(business: Business, month: datetime.date) -> None:
     """No check is waived."""
     owner = business.owner
-    owner.wait_for(r"^(?!.*\|Waive check\|)", f"/books?period={month:%Y-%m}")
+    owner.wait_for(r"^(?!.*This check can be waived)", f"/books?period={month:%Y-%m}")
     owner.press("Soft close")
     owner.press("Hard close")
     expect("is closed" in owner.text(), f"{month:%B} is not closed: {owner.text()}")

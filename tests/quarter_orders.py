@@ -16,6 +16,7 @@ WEB_ORDERS_A_DAY = 2
 # Gives whole pence at each rate.
 DELIVERY = 378
 HOTEL, HOTEL_MAIL = "Lake Hotel", "accounts@hotel.example"
+CALLER = "Ivy Fell"
 
 
 @dataclass
@@ -133,8 +134,18 @@ class Orders:
             number = PREFIX + amazon.buy(units, vat={line.item.sku: line.item.vat_percent for line in lines})
             self.orders[number] = Order(number, "amazon", lines)
 
+    def place_by_phone(self, lines: list[Line], payment: str) -> str:
+        """Fills in the open form, which has its customer. Returns the order's number."""
+        owner = self.business.owner
+        for at, line in enumerate(lines):
+            owner.press("Find", {"find": line.item.sku, "payment": payment})
+            owner.press(f"Add {line.item.name}")
+            owner.press("Recalculate", {f"lines[{at}].quantity": line.units})
+        owner.press("Place order", times=2)
+        return str(re.findall(r"TEL-\d+", owner.text())[0])
+
     def place_hotel_order(self) -> None:
-        """The first order opens the hotel's account."""
+        """The first order opens the hotel's account. It has no credit limit yet, so the owner releases its hold."""
         owner, is_first = self.business.owner, not any(order.channel == "phone" for order in self.orders.values())
         if not (lines := self.in_stock()):
             return
@@ -144,19 +155,42 @@ class Orders:
         else:
             owner.send("/new-order", "Show", {"q": HOTEL})
             owner.press(HOTEL)
-        for at, line in enumerate(lines):
-            owner.press("Find", {"find": line.item.sku, "payment": "On account"})
-            owner.press(f"Add {line.item.name}")
-            owner.press("Recalculate", {f"lines[{at}].quantity": line.units})
-        owner.press("Place order", times=2)
-        number = re.findall(r"TEL-\d+", owner.text())[0]
+        number = self.place_by_phone(lines, "On account")
         self.orders[number] = Order(number, "phone", lines)
         if is_first:
             customer = owner.controls(HOTEL)[0]["href"].rpartition("/")[2]
+            owner.wait_for(f"{number} is on hold for credit", "/today?whose=all")
+            owner.press("Release 1 order")
+            owner.wait_for(r"^(?!.*\|On hold\|)", f"/orders/{number}")
             owner.send(f"/receivables/details?id={customer}", "Save details")
             owner.press("Change terms")
             owner.press("Propose terms", {"limit": "5000", "reason": "a neighbour for years"})
             owner.press("Approve terms")
+
+    def change_mind(self) -> None:
+        """A caller pays by bank transfer, cancels, and gets the money back on the same day."""
+        if not (lines := self.in_stock()[:1]):
+            return
+        owner, address = self.business.owner, {"street": "2 Fell Road", "city": "Kendal", "postal_code": "LA9 4DL", "country": "United Kingdom"}
+        owner.send("/new-order?new=yes", "Update", {"name": CALLER, **address})
+        number, amount = self.place_by_phone(lines, "In advance"), f"£{total(lines) / 100:,.2f}"
+        owner.wait_for("Record bank transfer", f"/orders/{number}")
+        owner.press("Review", near="Record bank transfer")
+        owner.press("Record payment", times=2)
+        owner.wait_for(r"^(?!.*\|On hold\|)", f"/orders/{number}")
+        owner.press("Review", near="Cancel items")
+        owner.press("Cancel order")
+        for button in (f"Refund {amount}", f"Mark {amount} as refunded"):
+            owner.wait_for(re.escape(button), f"/orders/{number}")
+            owner.press(button, times=2)
+        self.tally.bank += [(self.business.today, f"{CALLER.upper()} {number}", sign * total(lines)) for sign in (1, -1)]
+
+    def take_back_from_hotel(self) -> None:
+        """The hotel has paid, so only a case on Today tells the owner of its refund."""
+        if order := next((order for order in self.delivered if order.channel == "phone"), None):
+            back = self.return_a_unit(order)
+            self.business.owner.wait_for(f"{order.number}.*is owed to the customer", "/today?whose=all")
+            self.tally.bank.append((self.business.today, f"REFUND {order.number}", -back.gross()))
 
     def pay_invoices(self) -> None:
         """The hotel pays for its shipped orders, and quotes the numbers from its mail."""
@@ -193,9 +227,13 @@ class Orders:
 
     def take_back(self) -> None:
         """A unit of a web order comes back to any site, and its card gets the refund."""
-        if not (orders := [order for order in self.delivered if order.is_paid_by_card]):
-            return
-        order, floor = self.random.choice(orders), self.random.choice(list(self.business.floors.values()))
+        if orders := [order for order in self.delivered if order.is_paid_by_card]:
+            order = self.random.choice(orders)
+            self.charge(order, -self.return_a_unit(order).gross())
+            self.wait_for_provider()
+
+    def return_a_unit(self, order: Order) -> Line:
+        floor = self.random.choice(list(self.business.floors.values()))
         self.delivered.remove(order)
         back = order.part(self.random.choice(order.lines).item, 1)
 
@@ -207,8 +245,7 @@ class Orders:
         line = next(line["id"] for line in page["lines"] if line["goods"]["item"] == back.item.sku)
         floor.step(dict(page["step"]) | {"reason": "changed-mind", f"line.{line}": 1}, times=1 + self.business.chance(0.3))
         self.tally.sell(floor.site, [back], -1)
-        self.charge(order, -back.gross())
-        self.wait_for_provider()
+        return back
 
     def refund_at_amazon(self) -> None:
         """A buyer keeps the first line's goods, and gets their price back. The settlement tells."""

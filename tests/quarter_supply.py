@@ -49,9 +49,13 @@ class Supply:
             if self.business.chance(0.5):
                 self.ask_for_deposit(purchase)
 
+    def document_number(self, prefix: str) -> str:
+        """Numbers lie far apart: a bill with a similar number and amount is blocked as a duplicate."""
+        return f"{prefix}{next(self.numbers) * 7919 % 100_000:05}"
+
     def ask_for_deposit(self, purchase: Purchase) -> None:
         purchase.deposit = net(purchase.lines) // 4
-        entries = {"number": f"D-{next(self.numbers)}", "lines[0].net": pounds(purchase.deposit), "total": pounds(purchase.deposit)}
+        entries = {"number": self.document_number("D"), "lines[0].net": pounds(purchase.deposit), "total": pounds(purchase.deposit)}
         self.owner.send(f"/payables/new?purchase_order={purchase.number}&kind=deposit", "Enter bill", entries)
         self.tally.payables += purchase.deposit
 
@@ -131,16 +135,22 @@ class Supply:
 
         while spare := [sku for sku in rows() if sku not in by_sku]:
             owner.press("Remove", near=spare[0])
-        entries: dict[str, str | int] = {"number": f"S{next(self.numbers) * 7919 % 100_000}", "total": pounds(total(lines))}
+        entries: dict[str, str | int] = {"number": self.document_number("S"), "total": pounds(total(lines))}
         for at, line in enumerate(by_sku[sku] for sku in rows()):
             entries |= {f"lines[{at}].quantity": line.units, f"lines[{at}].net": pounds(net([line])), f"lines[{at}].line_rate": line.item.vat_percent}
         owner.press(button, entries, times=1 + self.business.chance(0.3))
 
     def count(self) -> None:
-        """A site counts some items. One of them is a unit short, or over."""
+        """A site counts some items. One of them is a unit short, or over. A store then finds a unit of a new item."""
         floor = self.random.choice(list(self.business.floors.values()))
         items = self.random.sample([item for item in self.business.items if self.tally.stock[floor.site, item]], COUNTED_ITEMS)
         self.tally.lose(floor.site, items[0], self.random.choice((1, 1, -1)))
+        self.count_at(floor, items)
+        store, item = self.random.choice([(store, item) for store in STORES for item in self.business.new_items if self.tally.stock[store, item]])
+        self.tally.lose(store, item, -1)
+        self.count_at(self.business.floors[store], [item])
+
+    def count_at(self, floor: FloorUser, items: list[Item]) -> None:
         floor.step({"do": "count-new", "items": "|".join(item.sku for item in items)})
         job = floor.job(floor.links("/count", "/count?id=")[0])
         floor.step(job["finish"] | {f"line.{line['id']}": self.tally.stock[floor.site, self.business.by_sku[line["item"]]] for line in job["lines"]})
