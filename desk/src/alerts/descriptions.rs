@@ -47,6 +47,7 @@ const PHRASES: &[(&str, &str)] = &[
     ),
     ("{}: statement {} of {}, line {}: ", "a line on the bank account {2}: "),
     ("{}: payout {} of ", "payout {1} from "),
+    ("{}: {} {} is owed to the customer, ", "{1} {2} is owed to the customer, "),
     ("entry {} of {} is not booked, {}: ", ""),
     // Refunds.
     (", or with `{*}`", ""),
@@ -101,6 +102,10 @@ mod tests {
             (
                 "MAIN: statement MAIN.Main.GBP.2027-01-02 of Main, line 6: 7.50 GBP, no payment or payout in the books",
                 "A line of £7.50 on the bank account Main is not matched.",
+            ),
+            (
+                "MAIN: 12.00 GBP is owed to the customer, who had paid the invoice already",
+                "£12.00 is owed to the customer, who had paid the invoice already.",
             ),
         ] {
             assert_eq!(finding(&Locale::default(), &plainly(raised), ""), shown);

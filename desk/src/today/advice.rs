@@ -12,7 +12,7 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         Document::Statement => ("Match the bank line", "Do it under Bank."),
         Document::AccountRefund => (
             "Refund the customer by bank transfer",
-            "Quote the order's number. The case closes once its line is matched under Bank.",
+            "Once its return is accepted, pay it with the order's number as reference. The case closes once its line is matched under Bank.",
         ),
         Document::Suspense => {
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")

@@ -266,7 +266,9 @@ pub fn proposal(locale: &Locale, Open { case, way, .. }: &Open) -> Proposal {
         }
         Way::Look => {
             let code = if let Cause::Raised(code) = case.cause { code } else { 0 };
-            let (what, why) = advice(code, case.subjects.first().unwrap_or(&Subject::default()));
+            // A bank transfer must not be advised for other refunds of the same case.
+            let usual = case.subjects.iter().find(|one| Document::of(&one.topic.document) != Document::AccountRefund);
+            let (what, why) = advice(code, usual.or(case.subjects.first()).unwrap_or(&Subject::default()));
             of(what, why, "")
         }
     }

@@ -38,6 +38,7 @@ pub async fn matters(client: &ServiceClient) -> Result<Vec<(String, SiteMatter)>
 pub fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Approval {
     let site = client.desk.locale().site(node);
     let summary = match matter.kind() {
+        MatterKind::Refund if matter.order_id.is_empty() => format!("A refund at the till of {site}"),
         MatterKind::Refund => format!("{site} refunds order {}", matter.order_id),
         MatterKind::Count => format!("A count at {site} differs"),
         MatterKind::Loss => format!("{site} reports a loss"),
