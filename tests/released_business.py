@@ -3,6 +3,7 @@
 
     tests/released_business.py --program target/debug/stockmesh      each image in tests/images/ must answer as it did, and trade on
     tests/released_business.py --program RELEASED --make IMAGE       makes a release's images, with its program
+    tests/released_business.py --program target/debug/stockmesh --upgrade RELEASED IMAGE     `stockmesh upgrade` of that folder, and the way back
 """
 
 import argparse
@@ -116,6 +117,8 @@ def check(program: Path, image: Path, work: Path) -> None:
     shop = unpacked(program, image, shop.folder)
     for file in shop.folder.glob("data/desk/desk.sqlite*"):
         file.unlink()
+    # The image lacks the earlier program, which would back the folder up first.
+    (shop.folder / "release").unlink()
     (shop.folder / "config").mkdir()
     (shop.folder / "config/desk.toml").write_text(config)
     with postgres.temporary() as server:
@@ -130,16 +133,35 @@ def check(program: Path, image: Path, work: Path) -> None:
     require_answers(shop, image, "the backup")
 
 
+def check_upgrade(program: Path, released: Path, image: Path, work: Path) -> None:
+    """The release's own program has run the folder, so it takes the backup before the upgrade."""
+    shop = unpacked(released, image, work / "folder")
+    with shop.up():
+        pass
+    shop.program = program
+    said = shop.run("upgrade")
+    backups = list(shop.folder.glob("backups/*-before-*.backup"))
+    expect(len(backups) == 1, f"the upgrade took no backup: {said}")
+    require_answers(shop, image, "the upgraded folder")
+    shop.program, shop.folder = released, work / "rolled-back"
+    shop.run("restore", str(backups[0]), "--yes", "--last-invoice", "500")
+    require_answers(shop, image, "the upgrade's backup, in the earlier release,")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", type=Path, required=True)
     parser.add_argument("--make", type=Path, metavar="IMAGE")
+    parser.add_argument("--upgrade", type=Path, nargs=2, metavar=("RELEASED", "IMAGE"))
     arguments = parser.parse_args()
     os.umask(0o077)
     work = Path(tempfile.mkdtemp(prefix="stockmesh-released-"))
     print(f"After a failure, folders and logs stay in {work}", flush=True)
     if arguments.make:
         make(arguments.program.resolve(), arguments.make.resolve(), work)
+    elif arguments.upgrade:
+        released, image = (path.resolve() for path in arguments.upgrade)
+        check_upgrade(arguments.program.resolve(), released, image, work)
     else:
         images = sorted(folder.parent for folder in IMAGES.glob("*/business"))
         expect(images, "there are no images")

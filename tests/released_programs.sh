@@ -11,9 +11,11 @@ folder="${CARGO_TARGET_DIR:-target}/released/$commit"
 if [ ! -d "$folder/programs" ]; then
     mkdir -p "$folder/source" "$folder/built"
     git archive "$commit" | tar x -C "$folder/source"
+    programs=(stockmesh-{coordinator,node,finance,sim})
+    [ ! -e "$folder/source/deploy/Cargo.toml" ] || programs+=(stockmesh)
     CARGO_INCREMENTAL=0 cargo build --quiet --locked --manifest-path "$folder/source/Cargo.toml" --target-dir "$folder/target" \
-        -p stockmesh-coordinator -p stockmesh-node -p stockmesh-finance -p stockmesh-sim >&2
-    mv "$folder"/target/debug/stockmesh-{coordinator,node,finance,sim} "$folder/built"
+        "${programs[@]/#/--package=}" >&2
+    mv "${programs[@]/#/$folder/target/debug/}" "$folder/built"
     mv "$folder/built" "$folder/programs"
     rm -rf "$folder/source" "$folder/target"
 fi
