@@ -1,6 +1,6 @@
 //! Customers who buy on account: their open orders and records. Reads only.
 
-use rusqlite::{OptionalExtension as _, params};
+use rusqlite::{OptionalExtension as _, Row, params};
 use stockmesh_finance_core::accounts::{Role, chart_line};
 use stockmesh_finance_core::records::{
     BuyerRecord, ChargeState, Customer, Invoiced, OfficeRecord, Sale, SaleLine, buyer_key, order_key,
@@ -48,6 +48,19 @@ pub struct OnOrder {
     pub lines: usize,
 }
 
+/// Reads the columns entity, currency, order, customer, since and amount.
+fn open_order(row: &Row<'_>, invoices: Vec<Invoiced>) -> Result<OpenOrder, StoreError> {
+    Ok(OpenOrder {
+        entity: row.get(0)?,
+        currency: row.get(1)?,
+        order_id: row.get(2)?,
+        customer: row.get(3)?,
+        since: date(&row.get::<_, String>(4)?)?,
+        amount_minor: row.get(5)?,
+        invoices,
+    })
+}
+
 impl Reader {
     /// Refunds of orders on account that no debt has absorbed, the oldest first. Their amounts are positive. A desk tells of
     /// the orders whose payments it keeps.
@@ -66,15 +79,7 @@ impl Reader {
         let mut rows = statement.query(params![chart_line(Role::RefundsPayable).name, limit(size)])?;
         let mut found = Vec::new();
         while let Some(row) = rows.next()? {
-            found.push(OpenOrder {
-                entity: row.get(0)?,
-                currency: row.get(1)?,
-                order_id: row.get(2)?,
-                customer: row.get(3)?,
-                since: date(&row.get::<_, String>(4)?)?,
-                amount_minor: row.get(5)?,
-                invoices: Vec::new(),
-            });
+            found.push(open_order(row, Vec::new())?);
         }
         Ok(found)
     }
@@ -190,15 +195,7 @@ impl Reader {
                 Some(OfficeRecord::OrderBills(bills)) => bills.invoices,
                 _ => Vec::new(),
             };
-            found.push(OpenOrder {
-                invoices,
-                entity: row.get(0)?,
-                currency: row.get(1)?,
-                order_id: row.get(2)?,
-                customer: row.get(3)?,
-                since: date(&row.get::<_, String>(4)?)?,
-                amount_minor: row.get(5)?,
-            });
+            found.push(open_order(row, invoices)?);
         }
         Ok(Page::of(found, size))
     }
