@@ -19,6 +19,7 @@ from pathlib import Path
 
 from driver import Refused
 from handheld import ENTER, Hand, Shop, Wifi, until
+from store_staff import sign_in
 
 # Units of each order.
 MANY = 300
@@ -60,15 +61,7 @@ class Kept:
         shop.run("coordinator", "purchase", "create", "PO-KEPT", "--supplier", "S-1", "--node", "store-1", "--expected", datetime.date.today().isoformat(),
                  "--line", "TEA-500=3@7.50")
         until(lambda: all(f"KEPT-{name}" in shop.run("node", "tasks", "--open") for name in names), 60)
-
-        def is_signed_in() -> bool:
-            self.hand.home()
-            if not self.hand.see("#link"):
-                self.enter("alex")
-            return bool(self.hand.see("#link"))
-
-        # A site that has just started gets its badges some seconds later.
-        until(is_signed_in, 120)
+        until(lambda: sign_in(self.hand, shop.badges["alex"]), 120)
         self.that(bool(until(lambda: self.known(f"/pick?order=KEPT-{names[-1]}"), 60)), "the handheld knows its jobs")
 
     def that(self, right: bool, what: str) -> None:
