@@ -382,7 +382,17 @@ impl Planner<'_> {
         let granted: i64 = claims.grants.iter().filter(|grant| grant.cancelled).map(|grant| grant.amount_minor).sum();
         let minor = held_minor.min(claims.account.cancelled_minor - granted);
         if claims.terms == Terms::Prepaid && minor > 0 {
-            let description = format!("{} for cancelled items is to refund", money_text(minor, &claims.currency_code));
+            // Payments are refunded first, and the rest is only set off against waivers.
+            let paid = self.places.iter().filter(|place| place.payment.kind != Kind::Waived);
+            let paid_minor: i64 =
+                paid.map(|place| place.payment.amounts.refundable_minor() - place.refunding_minor).sum();
+            let has_waiver = self.places.iter().any(|place| place.payment.kind == Kind::Waived);
+            let paid_out_minor = if has_waiver { minor.min(paid_minor) } else { minor };
+            let description = if paid_out_minor > 0 {
+                format!("{} for cancelled items is to refund", money_text(paid_out_minor, &claims.currency_code))
+            } else {
+                "the price of the cancelled items was waived: confirm their refund, which pays nothing out".to_owned()
+            };
             let (code, about) = (ExceptionCode::RefundNotPaid, "cancelled items".to_owned());
             self.plan.problems.push(Problem { code, about, description });
         }

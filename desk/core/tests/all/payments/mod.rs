@@ -179,6 +179,30 @@ fn cancelled_goods_that_were_paid_are_an_exception_until_they_are_refunded() {
     }
 }
 
+#[test]
+fn the_exception_for_cancelled_goods_names_only_what_will_be_paid_out() {
+    for paid_minor in [500, 0] {
+        let mut world = World::new(1, PaymentTerms::Prepaid);
+        let amounts = Amounts { asked_minor: world.claims().placed_minor - paid_minor, ..Amounts::default() };
+        let mut waived = Payment { payment_id: "waived".into(), kind: Kind::Waived, amounts, ..Payment::default() };
+        waived.settle();
+        waived.approved_by = "user/ben".into();
+        world.add(waived);
+        if paid_minor > 0 {
+            world.pay("cash", Kind::Cash, paid_minor);
+        }
+        world.settle();
+        (1..=3).for_each(|line| world.cancel(line, 9));
+        world.settle();
+        let problems = plan(Some(&world.claims()), &world.payments, &world.commands, world.now_ms).problems;
+        let expected = if paid_minor > 0 { "5.00" } else { "pays nothing out" };
+        assert!(
+            matches!(&problems[..], [one] if one.description.split(" for ").next().unwrap().contains(expected)),
+            "{problems:?}"
+        );
+    }
+}
+
 /// The desk learns of a refund before the provider has answered, as happens after a restore from a backup.
 #[test]
 fn a_refund_waits_for_a_card_that_is_being_captured() {
