@@ -10,7 +10,7 @@ use stockmesh_finance_core::accounts::{PAYMENT_FEES, Role, chart_line, part};
 use stockmesh_finance_core::bank_proposals::{OpenItem, order_number, order_numbers};
 use stockmesh_finance_core::records::{
     BankPart, OfficeRecord, PartKind, Statement, TRANSFER_PREFIX, buyer_key, exchange_keys, invoice_key,
-    order_bills_key, payee_key, payment_key, payout_key,
+    order_bills_key, payee_key, payment_key, payout_key, voucher_key,
 };
 use stockmesh_proto::finance::v1::BankAccountBalance;
 use stockmesh_types::BusinessDate;
@@ -152,6 +152,25 @@ fn supplier_name(reader: &Reader, supplier: &str) -> Result<String, StoreError> 
     })
 }
 
+fn customer_name(reader: &Reader, customer: String) -> Result<String, StoreError> {
+    Ok(match reader.office(&buyer_key(&customer))? {
+        Some(OfficeRecord::Buyer(buyer)) => buyer.present.party.name,
+        _ => customer,
+    })
+}
+
+/// Name of the customer of a voucher's first line; empty: it has none.
+fn voucher_customer(reader: &Reader, key: &BankKey, voucher_id: &str) -> Result<String, StoreError> {
+    let Some(OfficeRecord::Voucher(voucher)) = reader.office(&voucher_key(voucher_id))? else {
+        return Ok(String::new());
+    };
+    let Some(line) = voucher.lines.into_iter().next() else { return Ok(String::new()) };
+    match reader.office(&order_bills_key(&key.entity, &key.currency, &line.order_id))? {
+        Some(OfficeRecord::OrderBills(bills)) => customer_name(reader, bills.customer),
+        _ => customer_name(reader, line.customer),
+    }
+}
+
 /// A part with the names that people know it by. `date` stands in where it has no day of its own.
 pub(crate) fn named(
     reader: &Reader,
@@ -178,10 +197,7 @@ pub(crate) fn named(
                 reader.office(&order_bills_key(&key.entity, &key.currency, &id))?
             {
                 item.number = bills.invoices.last().map(|one| one.id.clone()).unwrap_or_default();
-                item.party = match reader.office(&buyer_key(&bills.customer))? {
-                    Some(OfficeRecord::Buyer(buyer)) => buyer.present.party.name,
-                    _ => bills.customer,
-                };
+                item.party = customer_name(reader, bills.customer)?;
             }
         }
         PartKind::Document => {
@@ -190,10 +206,8 @@ pub(crate) fn named(
                 (Some(supplier), _) => ("payment", supplier_name(reader, &supplier)?),
                 (_, Some(provider)) => ("payout", provider),
                 _ if id.starts_with(TRANSFER_PREFIX) => ("transfer", String::new()),
-                _ => (
-                    if reader.office(&exchange_keys(&id)[0])?.is_some() { "exchange" } else { "voucher" },
-                    String::new(),
-                ),
+                _ if reader.office(&exchange_keys(&id)[0])?.is_some() => ("exchange", String::new()),
+                _ => ("voucher", voucher_customer(reader, key, &id)?),
             };
             kind.clone_into(&mut item.document_kind);
         }

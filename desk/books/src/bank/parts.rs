@@ -113,16 +113,15 @@ pub fn text(line: &BankAccountLine) -> &str {
 
 pub fn title(visitor: &Visitor, item: &BankItem) -> String {
     let (part, BankItem { party, number, document_kind, .. }) = (Part::of(item), item);
+    // Finance falls back on the customer's reference, which means nothing to people.
+    let customer = if is_generated(party) { "" } else { party };
     match part.kind() {
         Kind::Document if document_kind == "payment" => say::payment_to(party),
         Kind::Document if document_kind == "payout" => say::payout_from(party),
+        Kind::Document if document_kind == "voucher" => say::recorded_payment(customer, part.minor > 0),
         Kind::Document | Kind::Unspecified => say::document(document_kind).to_owned(),
         Kind::Bill => say::bill(number, party, part.minor > 0),
-        // Finance falls back on the customer's reference, which means nothing to people.
-        Kind::Invoice => say::invoice(
-            if number.is_empty() { &part.id } else { number },
-            if is_generated(party) { "" } else { party },
-        ),
+        Kind::Invoice => say::invoice(if number.is_empty() { &part.id } else { number }, customer),
         Kind::CardTakings => say::card_takings(&visitor.locale.site(&part.id)),
         Kind::Cash => say::cash(&visitor.locale.site(&part.id)),
         Kind::Transfer => say::transfer(&part.id, part.minor > 0),

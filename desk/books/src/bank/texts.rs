@@ -130,11 +130,20 @@ kit::texts! {
     of_line(what: &str, line: &str) = "{what}: {line}";
 }
 
+pub fn recorded_payment(customer: &str, is_incoming: bool) -> String {
+    match (customer, is_incoming) {
+        ("", true) => "Payment received".to_owned(),
+        ("", false) => "Payment made".to_owned(),
+        (_, true) => format!("Payment from {customer}"),
+        (_, false) => payment_to(customer),
+    }
+}
+
 pub fn document(kind: &str) -> &'static str {
     match kind {
         "transfer" => "Transfer between our accounts",
         "exchange" => "Currency exchange",
         "vat" => "VAT return",
-        _ => "Voucher",
+        _ => "Payment",
     }
 }
