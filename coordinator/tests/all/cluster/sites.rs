@@ -13,10 +13,10 @@ use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    AcceptDuplicatesRequest, ApproveCreditRequest, ApproveRetirementRequest, CreateTransferRequest, GetEpochRequest,
-    GetRefundsRequest, GetRetirementRequest, HoldOrderRequest, LiftHoldRequest, ListExceptionsRequest,
-    PlaceOrderRequest, ProposeRetirementRequest, RecallRightsRequest, ReinstateNodeRequest, ReopenExceptionRequest,
-    ResolveExceptionRequest, RetirementStage, Transfer, TransferLine,
+    AcceptDuplicatesRequest, ApproveCreditRequest, ApproveRefundRequest, ApproveRetirementRequest, CancelOrderRequest,
+    CreateTransferRequest, GetEpochRequest, GetRefundsRequest, GetRetirementRequest, HoldOrderRequest, LiftHoldRequest,
+    ListExceptionsRequest, PlaceOrderRequest, ProposeRetirementRequest, RecallRightsRequest, ReinstateNodeRequest,
+    ReopenExceptionRequest, RequestRefundRequest, ResolveExceptionRequest, RetirementStage, Transfer, TransferLine,
 };
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{BoughtHere, ReturnReceived, RightsGranted};
@@ -323,8 +323,32 @@ async fn a_name_in_other_letters_is_the_same_person_and_a_system_is_none() {
     company.group.end().await;
 }
 
+/// Places and cancels an order above the refund limit of customer service. Returns the id of its pending refund.
+async fn ask_for_large_refund(channel: Channel, prefix: &str) -> String {
+    let order_id = format!("{prefix}-dear");
+    let mut dear = order(&order_id, "MUG-1", 1);
+    dear.lines[0].price.as_mut().unwrap().sales_minor = 2_000_000;
+    // No site has the goods of a held order, so none has to confirm its cancellation.
+    let held = PlaceOrderRequest { order: Some(dear), holds: vec![HoldReason::Credit.into()], ..Default::default() };
+    let mut orders = OrderServiceClient::new(channel.clone());
+    orders.place_order(held).await.unwrap();
+    let cancel = CancelOrderRequest { request_id: new_request_id(), order_id: order_id.clone(), ..Default::default() };
+    orders.cancel_order(cancel).await.unwrap();
+    let refund_id = format!("{prefix}-refund");
+    let request = RequestRefundRequest {
+        request_id: new_request_id(),
+        refund_id: refund_id.clone(),
+        order_id,
+        cancelled: true,
+        ..Default::default()
+    };
+    let waits = RefundServiceClient::new(channel).request_refund(request).await.unwrap_err();
+    assert_eq!(known_reason(&waits), Some(Reason::RefundNeedsApproval), "{waits:?}");
+    refund_id
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_an_owner_who_decides_alone_releases_the_credit_hold_of_their_own_order() {
+async fn only_an_owner_who_decides_alone_approves_their_own_credit_and_refund() {
     let mut company = Company::start().await;
     stock(&company.group, &[("MUG-1", 40)]).await;
     let owner: Vec<String> = owner_grants().iter().map(ToString::to_string).collect();
@@ -343,10 +367,18 @@ async fn only_an_owner_who_decides_alone_releases_the_credit_hold_of_their_own_o
                 let (channel, held) =
                     (company.person(at, name, roles), PlaceOrderRequest { order, holds, ..Default::default() });
                 OrderServiceClient::new(channel.clone()).place_order(held).await.unwrap();
+                let refund_id = ask_for_large_refund(company.person(at, name, &["customer-service"]), &order_id).await;
                 let request = ApproveCreditRequest { request_id: new_request_id(), order_id, judged_lines: 0 };
-                let answer = OrderHoldServiceClient::new(channel).approve_credit(request).await;
+                let answer = OrderHoldServiceClient::new(channel.clone()).approve_credit(request).await;
                 let refusal = (!owner_decides || name == "carl").then_some(Some(Reason::SamePerson));
                 assert_eq!(answer.err().map(|status| known_reason(&status)), refusal, "{name} at replica {at}");
+                let request = ApproveRefundRequest { request_id: new_request_id(), refund_id };
+                let answer = RefundServiceClient::new(channel).approve_refund(request).await;
+                assert_eq!(
+                    answer.err().map(|status| known_reason(&status)),
+                    refusal,
+                    "{name}'s refund at replica {at}"
+                );
             }
         }
     }
