@@ -9,7 +9,7 @@ use stockmesh_service::TlsFiles;
 use stockmesh_service::access::approvals::ApprovalSettings;
 use stockmesh_service::access::{DailyRefundLimitRow, RefundLimitRow, RefundLimits};
 use stockmesh_service::reasons::{ReturnReasonRow, ReturnReasons};
-use stockmesh_types::{NodeId, Reject};
+use stockmesh_types::{DAY_MS, NodeId, Reject};
 
 use crate::outbox::Retention;
 use crate::taxes::TaxSettings;
@@ -142,9 +142,6 @@ fn default_feed_retention_days() -> u32 {
 fn default_feed_retention_mib() -> u64 {
     10_240
 }
-
-/// Milliseconds of a day.
-const DAY_MS: i64 = 86_400_000;
 
 /// A contradiction in a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -5,7 +5,7 @@
 
 use stockmesh_finance_core::records::{BlockReason, Exception, Invoice, Mismatch, OfficeRecord, Payout, Statement};
 use stockmesh_proto::finance::v1::BookDifference;
-use stockmesh_types::{BusinessDate, Currency, ExceptionCode, LegalEntity, LogTime, Money};
+use stockmesh_types::{BusinessDate, Currency, DAY_MS, ExceptionCode, LegalEntity, LogTime, Money};
 
 use crate::store::{OpenOrder, Reader, StoreError, SuspenseRow};
 
@@ -13,7 +13,6 @@ use crate::store::{OpenOrder, Reader, StoreError, SuspenseRow};
 const MOST: usize = 1_000;
 /// Allowed delay between related facts from two feeds, in milliseconds.
 const APART_MS: i64 = 15 * 60_000;
-const DAY_MS: i64 = 86_400_000;
 
 fn difference(id: String, code: ExceptionCode, description: String, since_time_ms: i64) -> BookDifference {
     let code = i32::try_from(code.number()).unwrap_or_default();

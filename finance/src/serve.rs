@@ -30,6 +30,7 @@ use stockmesh_service::link::LinkState;
 use stockmesh_service::metrics::Monitoring;
 use stockmesh_service::server::{ServerError, ServerOptions, bind, serve, shutdown_signal};
 use stockmesh_service::{MAX_MESSAGE_BYTES, Security};
+use stockmesh_types::DAY_MS;
 use tokio::sync::watch;
 use tonic::service::Routes;
 
@@ -51,8 +52,6 @@ use crate::writer::{self, WriterFault, WriterHandle};
 const LINK_LIMIT: Duration = Duration::from_secs(5);
 /// How long the writer may take to finish its last batch.
 const WRITER_LIMIT: Duration = Duration::from_secs(10);
-/// Milliseconds of a day.
-const DAY_MS: i64 = 86_400_000;
 
 /// Why the service ended.
 #[derive(Debug, thiserror::Error)]

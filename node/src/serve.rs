@@ -20,7 +20,7 @@ use stockmesh_service::link::{HelloInfo, LinkState, run_push};
 use stockmesh_service::metrics::Monitoring;
 use stockmesh_service::server::{ServerOptions, bind, serve, shutdown_signal};
 use stockmesh_service::{Cluster, DataFolder, Dialer, Security};
-use stockmesh_types::{Epoch, LogTime, NodeId};
+use stockmesh_types::{DAY_MS, Epoch, LogTime, NodeId};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -51,8 +51,6 @@ use crate::writer::{self, OnFault, Parts, WriterHandle};
 
 /// The first epoch of a store. Later epochs begin with a recovery, and are recorded in the store.
 const FIRST_EPOCH: Epoch = Epoch(1);
-/// Milliseconds of a day.
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 /// How long a recovery's request may take before the peer is reported as not answering.
 const ASK: Duration = Duration::from_secs(30);
 /// How long a question to the desk may take.

@@ -17,7 +17,7 @@ use stockmesh_proto::coordinator::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::files::FileError;
 use stockmesh_tables::{Fault, Faults};
-use stockmesh_types::Reason;
+use stockmesh_types::{DAY_MS, Reason};
 
 use super::documents::gather;
 use super::lookup::{self, CALLS, FEW};
@@ -25,8 +25,6 @@ use super::master::list_nodes;
 use super::order_file::key;
 use super::plan_file::{FileDemand, FileLane};
 use super::{Asking, CliError, call};
-
-const DAY_MS: i64 = 86_400_000;
 
 /// The coordinator's data on the planned items.
 pub(super) struct Seen {

@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 
 use stockmesh_proto::desk::v1::OrderStory;
-
-const DAY_MS: i64 = 24 * 3_600_000;
+use stockmesh_types::DAY_MS;
 
 /// Units that a customer may return, by order line: units shipped within the last `days`, minus returned units, minus `announced` (returns that the
 /// customer has already announced).

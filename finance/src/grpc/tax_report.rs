@@ -5,15 +5,12 @@ use stockmesh_proto::finance::v1::{
     TaxTreatment,
 };
 use stockmesh_service::page::{decode_token, encode_token, page_size};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{DAY_MS, Reason, Reject};
 use tonic::Status;
 
 use super::readers::{Readers, day, month, refused};
 use crate::overrides::{Place, Wanted, overrides};
 use crate::tax_report::{Row, RowKey, TaxReport, Total, TotalKey, Treatment, tax_report};
-
-/// Milliseconds of a day.
-const DAY_MS: i64 = 86_400_000;
 
 fn wire_row((key, row): (RowKey, Row)) -> TaxRow {
     let RowKey { entity, currency, jurisdiction, rate_ppm, treatment } = key;

@@ -7,12 +7,11 @@ use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::{Approval, InvoiceState, OfficeRecord};
 use stockmesh_finance_core::sections::{Section, Total};
 use stockmesh_finance_core::statements::{amount_of, income_statement};
+use stockmesh_types::DAY_MS;
 
 use super::{Figure, Question, by_month_only, months};
 use crate::store::{Among, Reader, StoreError};
 
-/// Milliseconds of a day.
-const DAY_MS: i64 = 86_400_000;
 /// Fulfilment accounts, each including its sub-accounts.
 const FULFILMENT: [&str; 3] = ["Expenses:Freight", "Expenses:Packaging", "Expenses:Fulfilment"];
 

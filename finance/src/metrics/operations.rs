@@ -9,14 +9,13 @@ use prost::Message as _;
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_types::DAY_MS;
 
 use super::{Figure, Question};
 use crate::store::{Reader, Steps, StoreError};
 
 /// Metrics computed here.
 pub(super) const IDS: [&str; 2] = ["fill-rate", "order-cycle-time"];
-/// Milliseconds of a day.
-const DAY_MS: i64 = 86_400_000;
 /// Most orders kept in memory: about 300 MB.
 const MOST: usize = 3_000_000;
 

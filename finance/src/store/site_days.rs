@@ -7,6 +7,7 @@ use prost::Message as _;
 use rusqlite::{Connection, OptionalExtension as _, params};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{DeclineReason, Disposition, EntryBody};
+use stockmesh_types::DAY_MS;
 
 use super::archive::bodies_of;
 use super::metrics::Steps;
@@ -27,7 +28,6 @@ pub(crate) const DISPOSITIONS: [(Disposition, &str); 6] = [
     (Disposition::WriteOff, "write off"),
 ];
 
-const DAY_MS: i64 = 86_400_000;
 /// The archive also has facts that the books refused. Their numbers must not overflow a sum.
 const MAX_TERM: i64 = 1 << 36;
 

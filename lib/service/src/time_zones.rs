@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZoneDatabase;
+use stockmesh_types::DAY_MS;
 
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 /// Days before now (and, in `AFTER`, after now) for which offset changes are listed.
 const BEFORE: i64 = 400;
 const AFTER: i64 = 3_660;

@@ -10,12 +10,11 @@ use stockmesh_proto::convert::check_price;
 use stockmesh_proto::desk::v1::{BudgetQuota, ClosedSale, GetEntitlementsResponse, PromotionUse};
 use stockmesh_proto::feed::v1::{CounterSaleLine, LinePromotion};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_types::{DAY_MS, Reject};
 
 use super::file::{self, Outcome, change_account};
 use super::{Catalog, SitePromotions};
 
-const DAY_MS: i64 = 86_400_000;
 /// Time that a till has to send a priced sale.
 pub const HOLD_MS: i64 = 7 * DAY_MS;
 /// Time in which a void gives a sale's discounts back to their budgets.

@@ -3,11 +3,9 @@
 use stockmesh_node::engine::Engine;
 use stockmesh_node::engine::handhelds::{RefusedStep, Step, last_step, refused_steps, taken};
 use stockmesh_node::store::{Mark, Store};
-use stockmesh_types::{LogTime, Reason};
+use stockmesh_types::{DAY_MS, LogTime, Reason};
 
 use crate::common::{LossyStore, NOON, context, group, key, ready, receipt, stamp};
-
-const DAY_MS: i64 = 86_400_000;
 
 fn step(handheld: &str, number: u64) -> Step {
     Step { handheld: handheld.into(), number, made_ms: NOON + i64::try_from(number).unwrap(), happened: None }

@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::reject::{Reason, Reject};
 
+/// A day in UTC, ms. A local day can be an hour shorter or longer.
+pub const DAY_MS: i64 = 86_400_000;
+
 /// Milliseconds since 1970-01-01T00:00:00Z. In the coordinator: the maximum of all stamps in the log so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LogTime(pub i64);
@@ -20,7 +23,7 @@ impl LogTime {
     /// The UTC calendar date.
     #[must_use]
     pub fn date(self) -> BusinessDate {
-        BusinessDate::from_days(self.0.div_euclid(86_400_000))
+        BusinessDate::from_days(self.0.div_euclid(DAY_MS))
     }
 }
 

@@ -13,6 +13,7 @@ use stockmesh_proto::node::v1::counter_service_client::CounterServiceClient;
 use stockmesh_proto::node::v1::{RecordSaleRequest, RecordSaleResponse, SellRequest, SellResponse, StockLevel};
 use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::Clients;
+use stockmesh_types::DAY_MS;
 use tonic::Status;
 
 use crate::world::{World, balance, eventually, key_of, now_ms, place, price, shipment, web_order};
@@ -20,7 +21,6 @@ use crate::world::{World, balance, eventually, key_of, now_ms, place, price, shi
 const STORE: &str = "store-1";
 const COST_MINOR: i64 = 250;
 const PRICE_MINOR: i64 = 1_000;
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 /// Concurrent tills and people.
 const CALLERS: usize = 32;
 

@@ -1,9 +1,8 @@
 //! Calendars in local time. Offsets are data: no replica asks its machine for a time zone.
 
 use stockmesh_proto::coordinator::v1 as api;
-use stockmesh_types::BusinessDate;
+use stockmesh_types::{BusinessDate, DAY_MS};
 
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 const MINUTE_MS: i64 = 60 * 1_000;
 
 /// Monday to Friday.

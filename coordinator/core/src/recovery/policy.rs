@@ -12,7 +12,7 @@ use stockmesh_proto::coordinator::v1::{GrantPolicy, NodeRightsMetrics, NodeStand
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{GrantPolicySet, grant_policy_set};
 use stockmesh_proto::raft::v1::SetGrantPolicies;
-use stockmesh_types::{NodeId, Quantity, Reason, Reject};
+use stockmesh_types::{DAY_MS, NodeId, Quantity, Reason, Reject};
 
 use super::{ItemScope, Kept, NodeScope, Scope, Velocity, Work};
 use crate::State;
@@ -30,8 +30,6 @@ const MAX_IN_FORCE: usize = 100_000;
 const MAX_WORKS: usize = 1_000;
 /// Maximum units of a floor or reserve.
 const MAX_UNITS: Quantity = 1_000_000_000;
-/// A day, in milliseconds.
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 impl State {
     /// The scopes that may apply to a cell, highest precedence first.

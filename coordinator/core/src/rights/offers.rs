@@ -3,15 +3,13 @@
 //! Until then the node's units are kept for the waiting line: see [`State::declined_for_now`].
 
 use stockmesh_proto::raft::v1::OfferAgain;
-use stockmesh_types::ExceptionCode;
+use stockmesh_types::{DAY_MS, ExceptionCode};
 
 use crate::State;
 use crate::answer::Answer;
 use crate::apply::{Stop, Tx};
 use crate::records::{AllocationRecord, Declined, LineRecord};
 use crate::validate::MAX_CELLS;
-
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 impl State {
     /// Whether a node is due to be asked again by `now_ms`, and that is not logged yet.

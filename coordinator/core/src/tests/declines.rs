@@ -8,12 +8,11 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AllocationDeclined, DeclineReason};
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{CancelOrder, RaiseFeatureLevel};
+use stockmesh_types::DAY_MS;
 
 use super::audit::audit;
 use super::world::{World, key, order};
 use crate::{State, decide};
-
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 /// A node with 5 units that declined a first order for 3; a second order wants 4.
 fn declined(reason: DeclineReason) -> World {

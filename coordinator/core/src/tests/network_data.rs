@@ -9,7 +9,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{ShipmentDispatched, ShipmentLine};
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{SetNetworkData, UpdateItems};
-use stockmesh_types::{BusinessDate, Reason, Reject};
+use stockmesh_types::{BusinessDate, DAY_MS, Reason, Reject};
 
 use super::audit::audit;
 use super::world::{START_MS, World, hash, item, key, order};
@@ -23,8 +23,6 @@ mod release;
 mod rules;
 mod storm;
 mod waiting;
-
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 fn day(text: &str) -> i64 {
     BusinessDate::parse(text).unwrap().days()

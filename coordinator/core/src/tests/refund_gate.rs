@@ -8,14 +8,13 @@ use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;
-use stockmesh_types::{OrderId, Reason, Reject};
+use stockmesh_types::{DAY_MS, OrderId, Reason, Reject};
 
 use super::audit::audit;
 use super::refunds::{come_back, sold_at};
 use super::world::{World, command, order, request_id};
 use crate::{Answer, ExceptionFilter, State};
 
-const DAY_MS: i64 = 86_400_000;
 const NONE: i64 = i64::MAX;
 
 /// A person with limits, minor units.

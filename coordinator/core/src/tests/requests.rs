@@ -2,12 +2,11 @@
 
 use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;
-use stockmesh_types::Reason;
+use stockmesh_types::{DAY_MS, Reason};
 
 use super::world::{START_MS, World, command, item, request_id};
 use crate::Answer;
 
-const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 const AHEAD_MS: i64 = 5 * 60 * 1_000;
 
 fn create(name: &str) -> Kind {

@@ -20,7 +20,7 @@ use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServic
 use stockmesh_proto::desk::v1::OrderStory;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Backoff, Reject};
+use stockmesh_types::{Backoff, DAY_MS, Reject};
 
 use super::orders::{Failure, NEVER, ask};
 use super::port::Placed;
@@ -29,7 +29,6 @@ use super::{ShopConnection, credentials, erasure, stored};
 
 /// Amazon's limit for keeping a buyer's data after delivery.
 pub const BUYER_DAYS: u32 = 30;
-const DAY_MS: i64 = 86_400_000;
 const HOLD_NOTE: &str = "The buyer asks to cancel: do that in Seller Central. A release ships it";
 
 /// By the network's id of the order, with the name of its shop.

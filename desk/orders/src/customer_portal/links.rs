@@ -6,6 +6,7 @@ use desk_base::people::sessions::hash_random;
 use kit::keys::Keys;
 use kit::restore_log::{self, Entry, Replay};
 use kit::store::{Connection, StoreError, columns, params};
+use stockmesh_types::DAY_MS;
 
 pub const MIGRATION: &str = "
 -- Links by which customers see their order.
@@ -20,7 +21,6 @@ CREATE TABLE order_link (
 const REPLACED: &str = "order link";
 /// Bytes of a token.
 const BYTES: usize = 24;
-const DAY_MS: i64 = 24 * 3_600_000;
 
 fn token(keys: &Keys, order_id: &str, number: u64) -> String {
     URL_SAFE_NO_PAD.encode(&keys.secret(&format!("order link {number} {order_id}"))[..BYTES])

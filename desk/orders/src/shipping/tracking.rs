@@ -15,7 +15,7 @@ use stockmesh_proto::desk::v1::DeliveryData;
 use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{DAY_MS, Reason, Reject};
 
 use super::carrier::{Carrier, CarrierError, Gateway};
 use super::tables::{self, Parcel, State, due, set_scans, update};
@@ -26,7 +26,6 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const AT_ONCE: usize = 4;
 /// Delay after an unanswered request, milliseconds.
 const LATER_MS: i64 = 5 * 60_000;
-const DAY_MS: i64 = 24 * 3_600_000;
 /// A label that its carrier has not seen after this time was not used.
 const UNUSED_MS: i64 = 14 * DAY_MS;
 /// Polling of a parcel stops after this time.

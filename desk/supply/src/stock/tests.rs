@@ -17,7 +17,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_proto::feed::v1::{self as feed, EntryBody};
 use stockmesh_service::access::Site;
-use stockmesh_types::{NodeId, Principal, Reason};
+use stockmesh_types::{DAY_MS, NodeId, Principal, Reason};
 
 use super::transfers::FetchedTransfer;
 use super::*;
@@ -29,7 +29,6 @@ const OTHERS: &str = "
     CREATE TABLE order_backorder (order_id TEXT, item TEXT, units INTEGER);
     CREATE TABLE sales_rate (item TEXT, node TEXT, units INTEGER, changed INTEGER, PRIMARY KEY (item, node));";
 const ALONE: Capabilities = &[&Stock];
-const DAY_MS: i64 = 86_400_000;
 
 fn key(item: &str) -> Option<StockKey> {
     Some(StockKey { item: item.to_owned(), grade: 1, ..StockKey::default() })

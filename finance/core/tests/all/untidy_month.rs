@@ -13,9 +13,7 @@ use stockmesh_proto::feed::v1::{
     AdjustReason, Disposition, PeriodMarked, PeriodReopenProposed, PeriodSoftClosed, SuspenseAction,
     SuspenseResolutionApproved, SuspenseResolutionProposed,
 };
-use stockmesh_types::{NodeId, Reason};
-
-const DAY_MS: i64 = 86_400_000;
+use stockmesh_types::{DAY_MS, NodeId, Reason};
 
 /// Posts a fact that its writer's clock stamped `days` after it arrived.
 fn ahead(ledger: &mut Ledger, participant: &str, fact: Fact, days: i64, business_date: &str) -> Vec<String> {

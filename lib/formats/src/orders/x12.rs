@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use rust_decimal::{Decimal, RoundingStrategy};
 use stockmesh_tables::{Fault, Faults};
-use stockmesh_types::{Country, Currency};
+use stockmesh_types::{Country, Currency, DAY_MS};
 
 use super::x12_terms::terms;
 use super::{Handling, Handlings, Paid, Person, ShopLine, ShopOrder, State};
@@ -18,7 +18,6 @@ use crate::kept::Kept;
 use crate::x12::{PIECES, Segment, day, segments};
 use crate::{Content, Options, Understood};
 
-const DAY_MS: i64 = 86_400_000;
 /// Longest reference of a customer.
 const MAX_REFERENCE: usize = 64;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::response::Response;
 use maud::{Markup, html};
-use stockmesh_types::Reject;
+use stockmesh_types::{DAY_MS, Reject};
 
 use super::{LEADS, batch_rows, trolley_address};
 use crate::floor::lists::links;
@@ -15,7 +15,6 @@ use crate::floor::waiting::{Stage, Waiting, look};
 use crate::warehouse::refills;
 use crate::writer::View;
 
-const DAY_MS: i64 = 86_400_000;
 const MOST_CUT_OFFS: usize = 8;
 
 /// The orders of one cut-off.
