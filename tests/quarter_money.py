@@ -5,6 +5,8 @@ import itertools
 from xml.etree import ElementTree
 
 from quarter_business import COMPANY, IBAN, STORES, Business, pounds, table
+from quarter_orders import HOTEL
+from sample_business import expect
 
 OPENING_BALANCE, ACCOUNT_FEE, AMAZON_SUBSCRIPTION = 500_000, 850, 100
 PAYOUT_COLUMNS = "balance_transaction_id,reporting_category,gross,fee,net,payment_intent_id,payment_metadata[order_id],automatic_payout_id,automatic_payout_effective_at,currency"
@@ -95,6 +97,8 @@ class Money:
         owner.open("/bank")
         if is_first:
             owner.press("Book opening balance")
+        if any(HOTEL.upper() in text for _, text, _ in lines):
+            expect(f" to {HOTEL}" in owner.text(), f"the hotel's invoice does not name it: {owner.text()}")
         while "No bank line waits" not in owner.text():
             if owner.controls("Accept"):
                 owner.press("Accept")

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stockmesh_finance_core::accounts::{PAYMENT_FEES, Role, chart_line, part};
 use stockmesh_finance_core::bank_proposals::{OpenItem, order_number, order_numbers};
 use stockmesh_finance_core::records::{
-    BankPart, OfficeRecord, PartKind, Statement, TRANSFER_PREFIX, buyer_key, exchange_keys, invoice_key,
-    order_bills_key, payee_key, payment_key, payout_key, voucher_key,
+    BankPart, OfficeRecord, PartKind, Statement, TRANSFER_PREFIX, exchange_keys, invoice_key, order_bills_key,
+    payee_key, payment_key, payout_key, voucher_key,
 };
 use stockmesh_proto::finance::v1::BankAccountBalance;
 use stockmesh_types::BusinessDate;
@@ -153,10 +153,7 @@ fn supplier_name(reader: &Reader, supplier: &str) -> Result<String, StoreError> 
 }
 
 fn customer_name(reader: &Reader, customer: String) -> Result<String, StoreError> {
-    Ok(match reader.office(&buyer_key(&customer))? {
-        Some(OfficeRecord::Buyer(buyer)) => buyer.present.party.name,
-        _ => customer,
-    })
+    Ok(reader.buyer(&customer)?.map_or(customer, |buyer| buyer.present.party.name))
 }
 
 /// Name of the customer of a voucher's first line; empty: it has none.
@@ -165,10 +162,7 @@ fn voucher_customer(reader: &Reader, key: &BankKey, voucher_id: &str) -> Result<
         return Ok(String::new());
     };
     let Some(line) = voucher.lines.into_iter().next() else { return Ok(String::new()) };
-    match reader.office(&order_bills_key(&key.entity, &key.currency, &line.order_id))? {
-        Some(OfficeRecord::OrderBills(bills)) => customer_name(reader, bills.customer),
-        _ => customer_name(reader, line.customer),
-    }
+    customer_name(reader, reader.customer_of(&key.entity, &key.currency, &line.order_id)?.unwrap_or(line.customer))
 }
 
 /// A part with the names that people know it by. `date` stands in where it has no day of its own.
@@ -197,7 +191,8 @@ pub(crate) fn named(
                 reader.office(&order_bills_key(&key.entity, &key.currency, &id))?
             {
                 item.number = bills.invoices.last().map(|one| one.id.clone()).unwrap_or_default();
-                item.party = customer_name(reader, bills.customer)?;
+                let customer = reader.customer_of(&key.entity, &key.currency, &id)?;
+                item.party = customer_name(reader, customer.unwrap_or_default())?;
             }
         }
         PartKind::Document => {

@@ -3,7 +3,7 @@
 use rusqlite::{OptionalExtension as _, Row, params};
 use stockmesh_finance_core::accounts::{Role, chart_line};
 use stockmesh_finance_core::records::{
-    BuyerRecord, ChargeState, Customer, Invoiced, OfficeRecord, Sale, SaleLine, buyer_key, order_key,
+    BuyerRecord, ChargeState, Customer, Invoiced, OfficeRecord, Sale, SaleLine, buyer_key, order_bills_key, order_key,
 };
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, OrderAccount};
 
@@ -69,7 +69,7 @@ impl Reader {
     /// See [`StoreError`].
     pub fn refunds_owed_on_account(&self, size: usize) -> Result<Vec<OpenOrder>, StoreError> {
         let mut statement = self.connection().prepare_cached(
-            "SELECT entity, currency, order_id, coalesce(bills.state ->> 'customer', ''), since, -amount_minor \
+            "SELECT entity, currency, order_id, coalesce(sale.state ->> 'customer', ''), since, -amount_minor \
              FROM account CROSS JOIN open_item ON open_item.account = account.id \
              CROSS JOIN office AS bills ON bills.id = 'order-bills:' || entity || ':' || currency || ':' || order_id \
              CROSS JOIN sale ON sale.id = 'order:' || order_id \
@@ -82,6 +82,20 @@ impl Reader {
             found.push(open_order(row, Vec::new())?);
         }
         Ok(found)
+    }
+
+    /// Customer of an order, or of an invoice from before these books.
+    pub(crate) fn customer_of(
+        &self,
+        entity: &str,
+        currency: &str,
+        order_id: &str,
+    ) -> Result<Option<String>, StoreError> {
+        let mut statement = self.connection().prepare_cached(
+            "SELECT coalesce((SELECT state ->> 'customer' FROM sale WHERE id = ?1), \
+             (SELECT state ->> 'customer' FROM office WHERE id = ?2))",
+        )?;
+        Ok(statement.query_row([order_key(order_id), order_bills_key(entity, currency, order_id)], |row| row.get(0))?)
     }
 
     /// Orders on account with unshipped units, sorted by order. An empty `customer` means all customers.
