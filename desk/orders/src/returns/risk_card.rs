@@ -19,6 +19,10 @@ fn of_order(order_id: &str, lines: Vec<ProposedReturnLine>) -> GetReturnRiskRequ
     GetReturnRiskRequest { order_id: order_id.to_owned(), lines, customer_id: String::new() }
 }
 
+fn needs_second_person(visitor: &Visitor, level: ReturnRiskLevel) -> bool {
+    level == ReturnRiskLevel::High && !visitor.client().decides_alone()
+}
+
 async fn render(visitor: &Visitor, request: GetReturnRiskRequest) -> Markup {
     let Some(risk) = load(visitor, request).await else { return html! {} };
     let (tone, score) = say::score(&risk);
@@ -29,7 +33,7 @@ async fn render(visitor: &Visitor, request: GetReturnRiskRequest) -> Markup {
         footer { small {
             (say::basis(&risk))
             @if risk.reasons.is_empty() { " " (say::NO_SIGNALS) }
-            @if risk.level() == ReturnRiskLevel::High { " " (say::NEEDS_SECOND) }
+            @if needs_second_person(visitor, risk.level()) { " " (say::NEEDS_SECOND) }
         } }
     };
     card_with(say::RISK, badge(tone, &score), content)
@@ -52,6 +56,6 @@ pub async fn risk_effects(visitor: &Visitor, order_id: &str, lines: Vec<Proposed
     for one in &risk.reasons {
         score = format!("{score} {}.", say::reason(one, &risk, &visitor.locale));
     }
-    let needs_second = (risk.level() == ReturnRiskLevel::High).then(|| say::NEEDS_SECOND.to_owned());
+    let needs_second = needs_second_person(visitor, risk.level()).then(|| say::NEEDS_SECOND.to_owned());
     [score].into_iter().chain(needs_second).collect()
 }

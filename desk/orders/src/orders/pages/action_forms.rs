@@ -35,6 +35,9 @@ pub async fn preview(State(stories): State<Stories>, visitor: Visitor, Path(id):
         Err(reject) => Ok(forms.refuse(&visitor.query, reject, |forms| with_input(forms, &view, &subject))),
         Ok(action) if action.is_allowed(&visitor.client()) => {
             let mut preview = action.preview(&subject);
+            if visitor.client().decides_alone() {
+                preview.effects.retain(|effect| effect != say::SECOND_DECIDES);
+            }
             if action.refund_for_goods(subject.standing).is_some() {
                 preview.effects.extend(returns::risk_effects(&visitor, &view.story.order_id, Vec::new()).await);
             }

@@ -134,6 +134,7 @@ pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMone
         .column(say::AMOUNT, |entry| Cell::money(entry.minor, &refunds.currency_code));
     let (due, paid, open) = sums(&account, money);
     let open = open - trail.owed_elsewhere_minor(order_id);
+    let open = open + subject.waived_part(-open - money.map_or(0, |money| money.refunding_minor));
     // Prepaid terms count added goods as paid, and the desk hears of an addition a moment after the coordinator.
     let has_uncollected = money.is_some_and(|money| money.problems.iter().any(is_uncollected));
     let is_behind = story.lines.len() < subject.standing.status.lines.len();

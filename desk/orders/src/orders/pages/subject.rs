@@ -81,7 +81,11 @@ impl Subject<'_> {
         if minor == 0 {
             return Flash::done(say::NOTHING_TO_REFUND);
         }
-        let answer = Flash::done(say::done::granted(&self.money(minor)));
+        let waived_minor = self.waived_part(minor);
+        if waived_minor == minor {
+            return Flash::done(say::done::SET_OFF);
+        }
+        let answer = Flash::done(say::done::granted(&self.money(minor - waived_minor)));
         if self.paid_here.is_some() { answer.with(say::done::GOES_BACK) } else { answer }
     }
 

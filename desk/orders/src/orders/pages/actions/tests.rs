@@ -91,3 +91,30 @@ fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
         [say::GOES_ON.to_owned(), say::overpays("£10.00")]
     );
 }
+
+#[test]
+fn the_answer_to_a_refund_leaves_out_what_was_waived() {
+    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
+    let mut standing = Standing::default();
+    standing.refunds.currency_code = "GBP".into();
+    let answer = |paid_minor: i64| {
+        let payment = |kind: &str, captured_minor| Payment { kind: kind.into(), captured_minor, ..Payment::default() };
+        let payments = vec![payment("cash", paid_minor), payment("waived", 6_000 - paid_minor)];
+        let subject = Subject {
+            standing: &standing,
+            pending: &[],
+            goods: &BTreeMap::new(),
+            customer: "",
+            is_overpaid: false,
+            paid_here: Some(&OrderMoney { payments, ..OrderMoney::default() }),
+            waivers: &[],
+            trail: &Trail::default(),
+            locale: &Locale::new(&config),
+        };
+        subject.refunded(6_000).text
+    };
+    assert_eq!(
+        [6_000, 4_000, 0].map(answer),
+        ["Refund of £60.00 granted.", "Refund of £40.00 granted.", say::done::SET_OFF]
+    );
+}

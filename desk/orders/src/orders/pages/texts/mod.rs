@@ -332,6 +332,7 @@ pub(crate) mod done {
     pub const CONFIRMED: &str = "Marked as refunded";
     pub const WAITS: &str = "It awaits approval by a second person";
     pub const WAIVED: &str = "Waived";
+    pub const SET_OFF: &str = "Set off against the waived amount. Nothing is paid out.";
     pub const HELD: &str = "On hold";
     pub const RELEASED: &str = "Hold released";
     pub const REJECTED: &str = "Refund rejected";
