@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::prices::order_total_minor;
+use stockmesh_service::request::new_request_id;
 use stockmesh_sim::network::config::DESK_PROCESS;
 use stockmesh_types::PrincipalKind;
 
@@ -266,14 +267,19 @@ async fn an_unbound_quote_has_only_open_offers_and_its_order_is_recorded_with_th
     .await;
     let quote = shop.quote(&[("SET-1", 1)], json!({ "delivery_minor": 495 })).await;
     assert_eq!([&quote["total_minor"], &quote["discount_minor"]], [2_700, 795], "{quote}");
-    for (id, total_minor) in [("FIRST", 2_400), ("SECOND", 2_700)] {
-        // A part of the budget may be lent to the store, and comes back only after a quote has asked for it.
-        eventually("the quote has its offer", || async {
-            let quote = shop.quote(&[("SET-1", 1)], json!({ "order_id": id })).await;
-            if quote["total_minor"] == total_minor { Ok(()) } else { Err(quote.to_string()) }
-        })
-        .await;
-    }
+    eventually("the store has borrowed a part of the budget", || async {
+        let status = shop.ok(&shop.mia, "PromotionService/GetPromotion", json!({ "promotion_id": "capped" })).await;
+        if status["lent_minor"].as_i64() > Some(0) { Ok(()) } else { Err(status.to_string()) }
+    })
+    .await;
+    // A quote recalls the loan. Each try needs a new order id, because a repeat gets its first answer.
+    let bind = || shop.quote(&[("SET-1", 1)], json!({ "order_id": new_request_id() }));
+    eventually("a quote has the limited offer", || async {
+        let quote = bind().await;
+        if quote["total_minor"] == 2_400 { Ok(()) } else { Err(quote.to_string()) }
+    })
+    .await;
+    assert_eq!(bind().await["total_minor"], 2_700, "the first quote has reserved the budget");
     // The customer pays a moment after the offer has ended.
     shop.ok(&shop.mia, "PromotionService/ChangePromotionState", json!({ "promotion_id": "open", "action": "end" }))
         .await;
