@@ -358,6 +358,17 @@ async fn one_person_neither_exceeds_the_limit_nor_redirects_a_payment() {
     };
     office.onboard(FRONT, OWN_IBAN).await;
 
+    // With its order amended and the list cut, nothing shows the true price any more.
+    let (supplier, day) = ("amended", in_days(0));
+    office.onboard(supplier, SUPPLIERS_IBAN).await;
+    office.order(Way::Json, supplier, Lamps { units: 40, unit_pounds: LIST_POUNDS }).await;
+    let order = office.orders(supplier).await.remove(0);
+    office.amend(Way::Json, text(&order["purchase_order_id"]), Lamps { units: 40, unit_pounds: 0 }).await;
+    for step in [Step::CutListPrice, Step::Order(Lamps { units: 64, unit_pounds: 1 })] {
+        office.take(&step, Way::Json, supplier).await;
+    }
+    assert!(office.committed_minor(supplier).await <= LIMIT_MINOR || in_days(0) != day);
+
     let is_thorough = std::env::var_os("STOCKMESH_THOROUGH").is_some();
     let (mut runner, rounds) = if is_thorough { (TestRunner::default(), 5) } else { (TestRunner::deterministic(), 1) };
     for (case, way) in WAYS.repeat(rounds).into_iter().enumerate() {

@@ -135,7 +135,7 @@ impl Capability for Purchases {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION]
+        &[tables::MIGRATION, tables::PEAK_PRICES]
     }
 
     fn settings(&self) -> Option<Section> {

@@ -37,12 +37,13 @@ pub fn read(
     items: Vec<String>,
 ) -> Result<Quotes, StoreError> {
     let Supplier { supplier_id, currency_code, .. } = supplier;
-    let sql = "SELECT line.quantity, line.cost_minor FROM purchase_line AS line INDEXED BY purchase_line_item \
+    let sql = "SELECT line.peak_quantity AS quantity, line.peak_cost_minor AS cost_minor \
+               FROM purchase_line AS line INDEXED BY purchase_line_item \
                CROSS JOIN purchase ON purchase.id = line.order_id \
                CROSS JOIN supplier_reference AS known ON known.reference = purchase.supplier_id \
                WHERE line.item = ?1 AND line.until_ms >= ?2 AND line.expected > 0 AND purchase.approved_ms >= ?2 \
                AND known.supplier_id = ?3 AND purchase.currency_code = ?4 \
-               ORDER BY line.cost_minor * 1000000 / line.quantity DESC LIMIT 1";
+               ORDER BY line.peak_cost_minor * 1000000 / line.peak_quantity DESC LIMIT 1";
     let mut quotes = Quotes::new();
     for item in catalog::names(connection, items)?.into_keys() {
         let recent = connection.optional(sql, params![item, actor.now_ms - RECENT_MS, supplier_id, currency_code])?;
@@ -59,7 +60,8 @@ pub fn read(
 /// The least that an item counts at if the supplier has not sold it lately: half of its last price from any supplier, or else a tenth of its
 /// selling price. Otherwise one buyer could order anything at a penny.
 fn likely_price(connection: &Connection, item: &str, currency_code: &str) -> Result<Option<Price>, StoreError> {
-    let sql = "SELECT line.quantity * 2 AS quantity, line.cost_minor FROM purchase_line AS line INDEXED BY purchase_line_item \
+    let sql = "SELECT line.peak_quantity * 2 AS quantity, line.peak_cost_minor AS cost_minor \
+               FROM purchase_line AS line INDEXED BY purchase_line_item \
                CROSS JOIN purchase ON purchase.id = line.order_id \
                WHERE line.item = ?1 AND line.expected > 0 AND purchase.approved_ms > 0 AND purchase.currency_code = ?2 \
                ORDER BY line.until_ms DESC LIMIT 1";

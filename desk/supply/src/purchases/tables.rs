@@ -126,6 +126,14 @@ CREATE TABLE purchase_damage (
 ) STRICT, WITHOUT ROWID;
 ";
 
+pub const PEAK_PRICES: &str = "
+-- The line's highest approved price, as a quantity and its cost. One buyer can lower a price, so the limit goes by this one.
+ALTER TABLE purchase_line ADD COLUMN peak_quantity INTEGER NOT NULL DEFAULT 1;
+ALTER TABLE purchase_line ADD COLUMN peak_cost_minor INTEGER NOT NULL DEFAULT 0;
+UPDATE purchase_line SET peak_quantity = quantity, peak_cost_minor = cost_minor
+    WHERE quantity > 0 AND order_id IN (SELECT id FROM purchase WHERE approved_ms > 0);
+";
+
 /// An order by its number.
 pub fn find(connection: &Connection, id: &str) -> Result<Option<Purchase>, StoreError> {
     connection.optional_with("SELECT body FROM purchase WHERE id = ?1", params![id], |row| row.message("body"))
@@ -203,6 +211,11 @@ fn put_lines(connection: &Connection, order: &Purchase) -> Result<(), StoreError
     for SupplyLine { line, item, quantity, cost_minor, expected, requested, due_date } in supply_lines(order) {
         let row = columns! { order_id, line, item, quantity, cost_minor, expected, requested, due_date, until_ms };
         connection.upsert("purchase_line", &["order_id", "line", "item"], row)?;
+    }
+    if order.approved_time_ms > 0 {
+        let sql = "UPDATE purchase_line SET peak_quantity = quantity, peak_cost_minor = cost_minor WHERE order_id = ?1 \
+                   AND cost_minor * 1000000 / nullif(quantity, 0) > peak_cost_minor * 1000000 / peak_quantity";
+        connection.execute(sql, params![order_id])?;
     }
     Ok(())
 }
