@@ -1,7 +1,8 @@
-//! Sends requests at their scheduled times, without waiting for earlier requests.
+//! Sends requests at their scheduled times, without waiting for earlier requests. Only a cart's requests wait until it is filled.
 //!
 //! Must not know: the nodes' stock, limits, reports.
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -17,7 +18,7 @@ use stockmesh_service::Cluster;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{explain, reason_of};
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tonic::{Code, Status};
 
 use super::floor::Floor;
@@ -81,6 +82,36 @@ impl Drive {
     }
 }
 
+/// Carts whose fill has no answer yet. If an order overtook its fill, one try could be refused and another placed.
+#[derive(Default)]
+struct Fills(HashMap<u64, watch::Receiver<()>>);
+
+impl Fills {
+    /// The fill lasts until the result is dropped.
+    fn begin(&mut self, ask: Ask) -> Option<watch::Sender<()>> {
+        let Ask::FillCart(cart) = ask else { return None };
+        if self.0.len() == self.0.capacity() {
+            self.0.retain(|_, fill| fill.has_changed().is_ok());
+        }
+        let (sender, receiver) = watch::channel(());
+        self.0.insert(cart, receiver);
+        Some(sender)
+    }
+
+    fn wait(&self, ask: Ask) -> impl Future<Output = ()> + use<> {
+        let fill = match ask {
+            Ask::ExtendCart(cart) | Ask::OrderCart(cart) => self.0.get(&cart).cloned(),
+            _ => None,
+        };
+        async move {
+            if let Some(mut fill) = fill {
+                // Nothing is ever sent: it ends with its sender.
+                let _ = fill.changed().await;
+            }
+        }
+    }
+}
+
 struct Sender {
     clients: Vec<Cluster>,
     orders: Arc<Orders>,
@@ -93,7 +124,7 @@ struct Sender {
 
 impl Sender {
     fn send_all(&self, schedule: Schedule, runtime: &Handle) {
-        let began = Instant::now();
+        let (began, mut fills) = (Instant::now(), Fills::default());
         for (n, Arrival { at_us, ask }) in schedule.enumerate() {
             if self.progress.stop.load(Ordering::Relaxed) {
                 return;
@@ -106,7 +137,9 @@ impl Sender {
             let (hold_seconds, floor) = (self.hold_seconds, self.floor.clone());
             progress.sent.fetch_add(1, Ordering::Relaxed);
             progress.under_way.fetch_add(1, Ordering::Relaxed);
+            let (filling, filled) = (fills.begin(ask), fills.wait(ask));
             runtime.spawn(async move {
+                filled.await;
                 let end = match (ask, &floor) {
                     (Ask::Sell(_) | Ask::Receive(_) | Ask::Correct(_) | Ask::Return(_), Some(floor)) => {
                         floor.ask(ask).await
@@ -124,7 +157,7 @@ impl Sender {
                 measured.note(Kind::of(ask), at_us, ended_us, end);
                 drop(measured);
                 progress.under_way.fetch_sub(1, Ordering::Relaxed);
-                drop(room);
+                drop((filling, room));
             });
         }
     }
@@ -235,5 +268,23 @@ pub fn ended(status: &Status) -> End {
         }
         Code::PermissionDenied | Code::Unauthenticated => End::Failed(format!("{reason}: {}", explain(status))),
         _ => End::Failed(reason),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_cart_is_ordered_only_once_its_fill_has_ended() {
+        let mut fills = Fills::default();
+        let filling = fills.begin(Ask::FillCart(1));
+        (2..100).for_each(|cart| drop(fills.begin(Ask::FillCart(cart))));
+        let is_free = |ask| fills.wait(ask).now_or_never().is_some();
+        assert_eq!([Ask::OrderCart(1), Ask::ExtendCart(1), Ask::OrderCart(2)].map(is_free), [false, false, true]);
+        drop(filling);
+        assert!(is_free(Ask::OrderCart(1)));
     }
 }
