@@ -109,15 +109,19 @@ class Quarter:
         if weekday == 0:
             self.orders.place_hotel_order()
         self.orders.trade()
-        if number == 1 or business.chance(0.1):
+        kills, closes = number == 1 or business.chance(0.1), business.today.day == 1 and number > 0
+        if kills and not closes:
             self.kill_a_service()
         self.orders.wait_for_provider()
         if (business.today + DAY).day == 1:
             self.money.charge_account_fee()
-        if business.today.day == 1 and number:
+        if closes:
             quarter_close.close(business, yesterday)
             quarter_close.end_today(business)
             print(f"{yesterday:%B} equals the tally, and is closed", flush=True)
+            # Today shows a restart for a day, so this one follows the check.
+            if kills:
+                self.kill_a_service()
 
     def run(self) -> None:
         """A month can be closed once each site has worked in the next, so the business trades on the day after the quarter too."""

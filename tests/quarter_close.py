@@ -82,7 +82,7 @@ def file_return(business: Business, quarter_end: datetime.date, boxes: dict[int,
 
 
 def end_today(business: Business) -> None:
-    """The owner resolves the shortages, whose credit notes have come. Nothing else may wait, except the day's notice of a killed service."""
+    """The owner resolves the shortages, whose credit notes have come. Nothing else may wait."""
     owner = business.owner
 
     def waiting() -> object:
@@ -93,7 +93,6 @@ def end_today(business: Business) -> None:
                 owner.open(next(link["href"] for link in owner.main.all("a") if link["href"].startswith("/today/exception")))
             owner.press("Mark as resolved", {"resolution": "credited"})
             return waiting()
-        is_only_restart = re.search(r"\|1 case waits for you\|.* failed and was restarted [^|]*\(SIGKILL\)\.\|", owner.text())
-        return not is_only_restart and any(link["href"].startswith("/today/case") for link in owner.main.all("a")) and owner.text()
+        return [link.text() for link in owner.main.all("a") if link["href"].startswith("/today/case")] and owner.text()
 
     eventually("cases wait on Today", waiting)
