@@ -61,9 +61,23 @@ fn a_form_comes_back_as_the_action_that_made_it() {
     );
 }
 
+fn with_subject<T>(standing: &Standing, money: &OrderMoney, read: impl FnOnce(&Subject<'_>) -> T) -> T {
+    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
+    read(&Subject {
+        standing,
+        pending: &[],
+        goods: &BTreeMap::new(),
+        customer: "",
+        is_overpaid: false,
+        paid_here: Some(money),
+        waivers: &[],
+        trail: &Trail::default(),
+        locale: &Locale::new(&config),
+    })
+}
+
 #[test]
 fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
-    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
     let mut standing = Standing::default();
     standing.refunds.currency_code = "GBP".into();
     standing.refunds.cancelled_refundable_minor = 2_000;
@@ -71,17 +85,7 @@ fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
         Some(OrderAccount { charged_minor: 5_000, cancelled_minor: 2_000, ..OrderAccount::default() });
     let preview = |action: &Action, captured_minor: i64| {
         let money = OrderMoney { captured_minor, owed_minor: 3_000 - captured_minor, ..OrderMoney::default() };
-        action.preview(&Subject {
-            standing: &standing,
-            pending: &[],
-            goods: &BTreeMap::new(),
-            customer: "",
-            is_overpaid: false,
-            paid_here: Some(&money),
-            waivers: &[],
-            trail: &Trail::default(),
-            locale: &Locale::new(&config),
-        })
+        with_subject(&standing, &money, |subject| action.preview(subject))
     };
     let buttons = [0, 3_000, 3_500, 5_000].map(|paid| preview(&Action::RefundCancelled, paid).button);
     assert_eq!(buttons, ["", "", "Refund £5.00", "Refund £20.00"]);
@@ -94,24 +98,14 @@ fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
 
 #[test]
 fn the_answer_to_a_refund_leaves_out_what_was_waived() {
-    let config = kit::testing::config_of("listen = \"127.0.0.1:1\"\ndata_dir = \"x\"\n", CAPABILITIES);
     let mut standing = Standing::default();
     standing.refunds.currency_code = "GBP".into();
     let answer = |paid_minor: i64| {
         let payment = |kind: &str, captured_minor| Payment { kind: kind.into(), captured_minor, ..Payment::default() };
         let payments = vec![payment("cash", paid_minor), payment("waived", 6_000 - paid_minor)];
-        let subject = Subject {
-            standing: &standing,
-            pending: &[],
-            goods: &BTreeMap::new(),
-            customer: "",
-            is_overpaid: false,
-            paid_here: Some(&OrderMoney { payments, ..OrderMoney::default() }),
-            waivers: &[],
-            trail: &Trail::default(),
-            locale: &Locale::new(&config),
-        };
-        subject.refunded(6_000).text
+        with_subject(&standing, &OrderMoney { payments, ..OrderMoney::default() }, |subject| {
+            subject.refunded(6_000).text
+        })
     };
     assert_eq!(
         [6_000, 4_000, 0].map(answer),
