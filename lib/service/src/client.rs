@@ -1,7 +1,7 @@
 //! Outgoing connections, to a single address or to a group of replicas with a leader.
 //!
 //! A call is repeated with the same request until a deadline: requests carry ids, so a repeat takes effect once. A slow attempt is not cut off: the
-//! next address is asked beside it, and the first final answer counts.
+//! next address is asked beside it. The first success counts; a refusal waits for the other attempts, because one of them may still take effect.
 //! Must not know: the meaning of a call.
 
 use std::collections::BTreeMap;
@@ -310,13 +310,25 @@ struct Tries<'a> {
     turns: usize,
     /// The most informative failure so far.
     telling: Option<Status>,
+    /// The call's result, unless a running attempt succeeds. No attempt begins after it.
+    refusal: Option<Status>,
 }
 
 impl<'a> Tries<'a> {
     fn new(cluster: &'a Cluster) -> Result<Self, Status> {
         let (now, next) = (Instant::now(), cluster.first_address()?);
         let (end, backoff) = (now + cluster.inner.deadline, Backoff::new(BACKOFF));
-        Ok(Self { cluster, end, backoff, asked: Vec::new(), next, next_at: now, turns: 0, telling: None })
+        Ok(Self {
+            cluster,
+            end,
+            backoff,
+            asked: Vec::new(),
+            next,
+            next_at: now,
+            turns: 0,
+            telling: None,
+            refusal: None,
+        })
     }
 
     /// Returns the channel for an attempt, if one is due. Returns an error when the deadline has passed.
@@ -351,9 +363,13 @@ impl<'a> Tries<'a> {
         if !is_retryable(&failure) {
             // A business answer: this replica does answer.
             self.answered(at);
-            return Err(failure);
+            self.refusal.get_or_insert(failure);
+            return self.await_others();
         }
         let address = self.asked.remove(at);
+        if self.refusal.is_some() {
+            return self.await_others();
+        }
         let leader = leader_of(&failure).filter(|leader| *leader != address);
         tracing::debug!(address, leader, error = %explain(&failure), "no final answer; trying on");
         self.note(failure);
@@ -367,6 +383,12 @@ impl<'a> Tries<'a> {
         Ok(())
     }
 
+    /// Returns the refusal once no attempt is running.
+    fn await_others(&mut self) -> Result<(), Status> {
+        self.next_at = self.end;
+        if self.asked.is_empty() { Err(self.give_up()) } else { Ok(()) }
+    }
+
     fn note(&mut self, failure: Status) {
         if self.telling.as_ref().is_none_or(|known| tells(&failure) >= tells(known)) {
             self.telling = Some(failure);
@@ -375,6 +397,9 @@ impl<'a> Tries<'a> {
 
     /// The failure of the whole call.
     fn give_up(&mut self) -> Status {
+        if let Some(refusal) = self.refusal.take() {
+            return refusal;
+        }
         if !self.asked.is_empty() {
             self.note(Status::deadline_exceeded(format!("{} did not answer", self.asked.join(", "))));
         }

@@ -128,6 +128,30 @@ async fn a_slow_attempt_goes_on_while_another_address_is_asked() {
     assert_eq!(preferred(&cluster).as_deref(), Some("desk:1"));
 }
 
+/// The second attempt is refused. The first ends after it with `late`, or never.
+async fn overtaken_by_a_refusal(late: Option<Result<usize, Status>>) -> (Result<usize, Code>, usize) {
+    let (refused, late) = (&tokio::sync::Notify::new(), &late);
+    let attempt = |number| async move {
+        if number > 0 {
+            refused.notify_one();
+            return Err(Status::failed_precondition("out of stock"));
+        }
+        refused.notified().await;
+        let Some(outcome) = late.clone() else { return std::future::pending().await };
+        outcome
+    };
+    let (answer, tries) = numbered(&cluster(&["a:1", "b:1", "c:1"], 3_000), attempt).await;
+    (answer.map_err(|status| status.code()), tries)
+}
+
+#[tokio::test]
+async fn a_refusal_counts_only_if_no_slower_attempt_succeeds() {
+    let refused = (Err(Code::FailedPrecondition), 2);
+    assert_eq!(overtaken_by_a_refusal(Some(Ok(7))).await, (Ok(7), 2));
+    assert_eq!(overtaken_by_a_refusal(Some(Err(Status::unavailable("down")))).await, refused);
+    assert_eq!(overtaken_by_a_refusal(None).await, refused);
+}
+
 #[tokio::test]
 async fn a_silent_replica_does_not_use_up_the_deadline() {
     let cluster = cluster(&["a:1", "b:1"], 6_000);
