@@ -49,6 +49,16 @@ class Quarter:
         business.sign_in()
         business.launcher.wait_until_agreed()
 
+    def dismiss_restart(self) -> None:
+        owner, notice = self.business.owner, "failed and was restarted"
+        owner.wait_for(notice, "/today?whose=all")
+
+        def is_shown() -> bool:
+            quarter_close.dismiss_notices(self.business)
+            return notice in owner.open("/today?whose=all")
+
+        eventually("Today shows a dismissed notice", is_shown)
+
     def trade_and_restore(self) -> None:
         """The stores' day is younger than the backup."""
         business, file = self.business, str(self.business.launcher.folder.parent / "morning.backup")
@@ -109,19 +119,17 @@ class Quarter:
         if weekday == 0:
             self.orders.place_hotel_order()
         self.orders.trade()
-        kills, closes = number == 1 or business.chance(0.1), business.today.day == 1 and number > 0
-        if kills and not closes:
+        if number == 1 or business.chance(0.1):
             self.kill_a_service()
+        if number == 1:
+            self.dismiss_restart()
         self.orders.wait_for_provider()
         if (business.today + DAY).day == 1:
             self.money.charge_account_fee()
-        if closes:
+        if business.today.day == 1 and number:
             quarter_close.close(business, yesterday)
             quarter_close.end_today(business)
             print(f"{yesterday:%B} equals the tally, and is closed", flush=True)
-            # Today shows a restart for a day, so this one follows the check.
-            if kills:
-                self.kill_a_service()
 
     def run(self) -> None:
         """A month can be closed once each site has worked in the next, so the business trades on the day after the quarter too."""

@@ -81,11 +81,19 @@ def file_return(business: Business, quarter_end: datetime.date, boxes: dict[int,
     expect("Filed" in business.owner.text() and not found, f"the filed return: {found} {business.owner.text()}")
 
 
+def dismiss_notices(business: Business) -> None:
+    owner = business.owner
+    owner.open("/setup")
+    for _ in owner.controls("Dismiss"):
+        owner.press("Dismiss", times=2)
+
+
 def end_today(business: Business) -> None:
-    """The owner resolves the shortages, whose credit notes have come. Nothing else may wait."""
+    """The owner resolves the shortages, whose credit notes have come, and dismisses restarts. Nothing else may wait."""
     owner = business.owner
 
     def waiting() -> object:
+        dismiss_notices(business)
         owner.open("/today?whose=all")
         if shortages := owner.controls("Received less than ordered"):
             owner.open(shortages[0]["href"])

@@ -86,7 +86,7 @@ impl Capability for Setup {
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         let router = Router::new()
-            .route(ADDRESS, get(pages::show))
+            .route(ADDRESS, get(pages::show).post(pages::dismiss))
             .route(WAIT, get(pages::wait))
             .route(APPROVALS, get(approvals_page::show).post(approvals_page::save))
             .route(SITES, get(sites::show).post(sites::submit))
@@ -113,7 +113,8 @@ impl Capability for Setup {
     }
 
     fn problems(&self, desk: &Desk) -> Vec<Source> {
-        let problems = desk.get::<watch::Findings>().all();
-        vec![Source::capped("setup", SHOW, move |_| Ok(problems.clone()))]
+        let findings = desk.get::<watch::Findings>();
+        let (lasting, notices) = (findings.lasting(), findings.notices());
+        vec![Source::capped("setup", SHOW, move |connection| Ok([lasting.clone(), notices.open(connection)?].concat()))]
     }
 }

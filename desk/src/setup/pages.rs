@@ -8,8 +8,8 @@ use desk_base::launcher;
 use desk_catalog::items;
 use kit::web::flash::Flash;
 use kit::web::page::bare;
-use kit::web::request::{Visitor, address};
-use kit::web::{Editor, Field, Head, Icon, Reply, Tone, card, meter, notice};
+use kit::web::request::{Form, Visitor, address};
+use kit::web::{Editor, Field, Head, Icon, Reply, Tone, card, meter, notice, post_form};
 use maud::{Markup, PreEscaped, html};
 use ring::digest::{SHA256, digest};
 use stockmesh_office_proto::v1::{BusinessProfile, GetSetupResponse, SetupStep};
@@ -62,13 +62,35 @@ fn checklist_card(visitor: &Visitor, steps: &[SetupStep]) -> Markup {
     }
 }
 
+async fn problems(visitor: &Visitor) -> Result<Markup, Reject> {
+    let findings = visitor.desk.get::<watch::Findings>();
+    let (notices, may_dismiss) = (findings.notices(), visitor.client().may(CHANGE));
+    let notices = visitor.desk.readers.read(move |connection| Ok(notices.open(connection)?)).await?;
+    Ok(html! {
+        @for problem in findings.lasting() { (notice(Tone::Care, &problem.text)) }
+        @for one in &notices {
+            @let since = one.since_ms.to_string();
+            @let form = post_form(ADDRESS, &[("notice", &one.id), ("since", &since)], html! { button { (say::DISMISS) } });
+            (notice(Tone::Care, html! { (one.text) @if may_dismiss { (form) } }))
+        }
+    })
+}
+
+pub async fn dismiss(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(CHANGE)?;
+    let (id, since_ms) = (form.get("notice").to_owned(), form.number::<i64>("since").unwrap_or_default());
+    let (notices, by) =
+        (visitor.desk.get::<watch::Findings>().notices(), visitor.credentials.caller.principal().clone());
+    let outcome = visitor.desk.writer.run(move |connection| notices.dismiss(connection, &by, &id, since_ms)).await;
+    Ok(visitor.finish(ADDRESS, outcome.map(|()| Flash::done(say::DISMISSED))))
+}
+
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let GetSetupResponse { steps, business } = checklist::get(&visitor.client()).await?;
     let (has_launcher, business) = (business.is_some(), business.unwrap_or_default());
-    let problems = visitor.desk.get::<watch::Findings>().all();
     let main = html! {
-        @for problem in &problems { (notice(Tone::Care, &problem.text)) }
+        (problems(&visitor).await?)
         div.split.flip {
             (checklist_card(&visitor, &steps))
             div.stack {

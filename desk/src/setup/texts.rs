@@ -50,6 +50,9 @@ pub const UNDONE: &str = "The change was undone";
 pub const APPLYING: &str = "Applying your change";
 pub const APPLYING_HELP: &str =
     "Stockmesh restarts with the new settings, which takes some seconds. This page goes on by itself.";
+pub const DISMISS: &str = "Dismiss";
+pub const DISMISSED: &str = "Notice dismissed";
+pub const AGAIN: &str = "This has happened again since the page was loaded. Read the new notice first.";
 pub const CHECK_AGAIN: &str = "Check again";
 pub const NOT_SET: &str = "Not set";
 pub const NOT_SHOWN: &str = "Not shown";

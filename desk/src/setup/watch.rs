@@ -12,35 +12,68 @@ use desk_supply::purchases;
 use kit::Desk;
 use kit::jobs::{Cause, Pace, Task};
 use kit::problems::Problem;
-use kit::store::{Connection, StoreError, audit};
+use kit::store::{Connection, Stop, StoreError, audit};
 use stockmesh_office_proto::v1::{ProcessHealth, ProcessState};
 use stockmesh_proto::coordinator::v1::GetClusterStatusRequest;
 use stockmesh_proto::coordinator::v1::cluster_service_client::ClusterServiceClient;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::{Cluster, Dialer};
-use stockmesh_types::Backoff;
+use stockmesh_types::{Backoff, Principal, Reason, Reject};
 use tonic::transport::Channel;
 
 use super::texts as say;
 
-/// Time for which a restart or an undone change stays a problem.
+/// Time for which a notice stays a problem, unless it is dismissed.
 const SHOWN_MS: i64 = 24 * 3_600_000;
 /// Audit action of an undone change.
 const UNDONE: &str = "business.change_undone";
+/// Audit action of a dismissed notice. Its subject is the notice's id.
+const DISMISSED: &str = "business.notice_dismissed";
 const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Open problems, by the check that found them.
 #[derive(Default)]
-pub struct Findings(Mutex<BTreeMap<&'static str, Vec<Problem>>>);
+pub struct Findings {
+    /// Problems that last until their cause is gone, by the check that found them.
+    lasting: Mutex<BTreeMap<&'static str, Vec<Problem>>>,
+    notices: Mutex<Notices>,
+}
+
+/// Restarts and an undone change. They are over, so a person may dismiss them.
+#[derive(Clone, Default)]
+pub struct Notices(Vec<Problem>);
+
+impl Notices {
+    /// Those that nobody has dismissed since they last happened.
+    pub fn open(&self, connection: &Connection) -> Result<Vec<Problem>, StoreError> {
+        let dismissed = if self.0.is_empty() { Vec::new() } else { audit::subjects(connection, DISMISSED)? };
+        let is_open =
+            |notice: &&Problem| !dismissed.iter().any(|(time_ms, id)| *id == notice.id && *time_ms >= notice.since_ms);
+        Ok(self.0.iter().filter(is_open).cloned().collect())
+    }
+
+    /// Dismisses the notice that the person saw. A later failure of the same service stays open.
+    pub fn dismiss(&self, connection: &Connection, by: &Principal, id: &str, since_ms: i64) -> Result<(), Stop> {
+        match self.open(connection)?.iter().find(|notice| notice.id == id) {
+            Some(notice) if notice.since_ms != since_ms => Err(Reject::new(Reason::RevisionChanged, say::AGAIN).into()),
+            // The launcher's clock may be ahead of this desk's.
+            Some(_) => Ok(audit::record_at(connection, now_ms().max(since_ms), by, DISMISSED, id)?),
+            None => Ok(()),
+        }
+    }
+}
 
 impl Findings {
-    pub fn all(&self) -> Vec<Problem> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).values().flatten().cloned().collect()
+    pub fn lasting(&self) -> Vec<Problem> {
+        self.lasting.lock().unwrap_or_else(PoisonError::into_inner).values().flatten().cloned().collect()
+    }
+
+    pub fn notices(&self) -> Notices {
+        self.notices.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// A problem that was open already keeps its start.
     fn replace(&self, check: &'static str, mut found: Vec<Problem>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.lasting.lock().unwrap_or_else(PoisonError::into_inner);
         let known = all.entry(check).or_default();
         for problem in &mut found {
             problem.since_ms =
@@ -83,7 +116,10 @@ async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
     let (business, now_ms) = (launcher::business(desk).await?.unwrap_or_default(), now_ms());
     let locale = desk.locale();
     let of_process = |process: &ProcessHealth| failure(process, &say::service(&locale, &process.name), now_ms);
-    let mut found: Vec<Problem> = business.processes.iter().filter_map(of_process).collect();
+    let (down, running): (Vec<_>, Vec<_>) =
+        business.processes.iter().partition(|process| process.state() == ProcessState::Down);
+    let mut found: Vec<Problem> = down.into_iter().filter_map(of_process).collect();
+    let mut notices: Vec<Problem> = running.into_iter().filter_map(of_process).collect();
     if !business.undone.is_empty() {
         let subject = format!("version {}", business.version);
         let (id, wanted) = (format!("undone {subject}"), subject.clone());
@@ -92,7 +128,7 @@ async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
             desk.writer.run(move |connection| Ok(audit::record_again(connection, now_ms, UNDONE, &subject)?)).await?;
         }
         let problem = Problem::delivery(id, say::was_undone(&business.undone), since_ms.unwrap_or(now_ms));
-        found.extend(Some(problem).filter(|problem| now_ms - problem.since_ms < SHOWN_MS));
+        notices.extend(Some(problem).filter(|problem| now_ms - problem.since_ms < SHOWN_MS));
     }
     // The pages refuse this, but a file or the command line can bring it about.
     if desk.config.get::<kit::approvals::Settings>().one_person {
@@ -101,7 +137,9 @@ async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
             found.push(Problem::delivery("alone".to_owned(), say::not_alone(&approvers.join(", ")), now_ms));
         }
     }
-    desk.get::<Findings>().replace("launcher", found);
+    let findings = desk.get::<Findings>();
+    *findings.notices.lock().unwrap_or_else(PoisonError::into_inner) = Notices(notices);
+    findings.replace("launcher", found);
     // The end of a change shows in nothing that wakes an idle task.
     Ok(Pace::idle_unless(business.changing))
 }
@@ -111,7 +149,7 @@ async fn ask_replicas(desk: &Desk) -> Result<Pace, Cause> {
     let status = |channel: Channel| async move {
         ClusterServiceClient::new(channel).get_cluster_status(GetClusterStatusRequest {}).await
     };
-    let (known, mut found) = (desk.get::<Findings>().all(), Vec::new());
+    let (known, mut found) = (desk.get::<Findings>().lasting(), Vec::new());
     let replicas = desk.coordinator.call(status).await?.replicas;
     for replica in replicas {
         let id = format!("ungoverned {}", replica.replica_id);

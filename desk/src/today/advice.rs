@@ -18,9 +18,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
             ("Settle it in Suspense", "It is booked once the missing document or your decision is there.")
         }
         Document::PartnerStock { .. } => ("Check the partner's figure", "Enter it as a count if it is right."),
-        Document::Setup => {
-            ("Check Set-up", "The case closes once its cause is gone. A restart or an undone change shows for a day.")
-        }
+        Document::Setup => (
+            "Check Set-up",
+            "The case closes once its cause is gone. Dismiss the notice of a restart or an undone change there.",
+        ),
         Document::Backups => (
             "Take a backup",
             "Remove the cause, then choose Back up now under Backups. The case closes with the next good backup.",
