@@ -124,6 +124,7 @@ class Quarter:
         if number == 1:
             self.dismiss_restart()
         self.orders.wait_for_provider()
+        self.orders.wait_for_captures()
         if (business.today + DAY).day == 1:
             self.money.charge_account_fee()
         if business.today.day == 1 and number:

@@ -74,6 +74,15 @@ class Orders:
 
         eventually("the cards' totals, as paid and as owed", differences)
 
+    def wait_for_captures(self) -> None:
+        """The desk dates a capture when the provider's answer arrives, so the night must not pass before that."""
+
+        def is_unrecorded(order: Order) -> bool:
+            payments = json.loads(self.business.web_shop.request(f"/v1/orders/{order.number}/money")[1])["payments"]
+            return any(payment["captured_minor"] != payment["amount_minor"] for payment in payments)
+
+        eventually("the desk's captures", lambda: [order.number for order in self.waiting() if order.channel == "web" and is_unrecorded(order)])
+
     def place_web_order(self) -> None:
         if not (lines := self.in_stock()):
             return
