@@ -43,7 +43,7 @@ pub struct Findings {
 pub struct Notices(Vec<Problem>);
 
 impl Notices {
-    /// Those that nobody has dismissed since they last happened.
+    /// Returns the notices that nobody has dismissed since they last happened.
     pub fn open(&self, connection: &Connection) -> Result<Vec<Problem>, StoreError> {
         let dismissed = if self.0.is_empty() { Vec::new() } else { audit::subjects(connection, DISMISSED)? };
         let is_open =
