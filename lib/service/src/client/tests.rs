@@ -140,7 +140,7 @@ async fn overtaken_by_a_refusal(late: Option<Result<usize, Status>>) -> (Result<
         let Some(outcome) = late.clone() else { return std::future::pending().await };
         outcome
     };
-    let (answer, tries) = numbered(&cluster(&["a:1", "b:1", "c:1"], 3_000), attempt).await;
+    let (answer, tries) = numbered(&cluster(&["a:1", "b:1", "c:1"], 6_000), attempt).await;
     (answer.map_err(|status| status.code()), tries)
 }
 
