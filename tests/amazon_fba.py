@@ -7,7 +7,6 @@ With STOCKMESH_AMAZON_MODELS, each request and answer is checked against Amazon'
 """
 
 import os
-import shutil
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -164,7 +163,7 @@ def scenario(office: Owner, folder: Path, cleanup: ExitStack) -> None:
     first_day.items(office, folder)
     first_day.badge(office)
     day.connect(folder)
-    hand = Hand([shutil.which(tool) or tool for tool in ("chromium", "chromedriver")], f"{folder}/handheld", "")
+    hand = Hand(f"{folder}/handheld", "")
     cleanup.callback(hand.end)
     day.send(hand)
     day.trade()

@@ -11,7 +11,6 @@ import datetime
 import random
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -19,7 +18,7 @@ from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
-from driver import ELEMENT, Checks, Refused, ended, listening
+from driver import ELEMENT, Checks, Refused
 from first_day import OWNER, CountingBrowser, Owner, company, review, start, tax
 from office_import import accept, wait_for
 from office_staff import PASSWORD, Session, Stuck
@@ -322,17 +321,12 @@ def main() -> int:
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
     parser.add_argument("--manual", type=Path, help="folder for the manual's screenshots")
     arguments = parser.parse_args()
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not chromium or not chromedriver:
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-bank-", ignore_cleanup_errors=True)))
-        driver = subprocess.Popen([chromedriver, "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = CountingBrowser(listening(driver), chromium, f"{folder}/office")
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = CountingBrowser(f"{folder}/office")
+        cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
         office = Owner(start(arguments.program, folder, cleanup), browser, checks)
         office.manual = arguments.manual

@@ -17,14 +17,13 @@ import json
 import quopri
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
-from driver import WIDE, Browser, Checks, Keyboard, Refused, ended, listening
+from driver import WIDE, Browser, Checks, Keyboard, Refused
 from handheld import Shop, until
 
 PASSWORD = "one of the long passwords"
@@ -498,18 +497,14 @@ def main() -> int:
     parser.add_argument("--shots", type=Path, help="folder for pictures and source of the pages")
     parser.add_argument("roles", nargs="*", choices=[*ROLES, []], help="people who work; default: all")
     arguments = parser.parse_args()
-    tools = [shutil.which(name) for name in ("chromium", "chromedriver")]
-    if not all(tools):
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     axe = arguments.axe.read_text() if arguments.axe else ""
     with tempfile.TemporaryDirectory(prefix="stockmesh-browser-") as folder:
         shop = Shop(arguments.program, Path(folder) / "shop")
-        driver = subprocess.Popen([tools[1], "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         try:
             hire(shop)
-            browser = (Keyboard if arguments.keyboard else Browser)(listening(driver), tools[0], f"{folder}/profile")
+            browser = (Keyboard if arguments.keyboard else Browser)(f"{folder}/profile")
             checks = Checks(browser, arguments.shots, axe)
             try:
                 for role in arguments.roles or ROLES:
@@ -521,9 +516,8 @@ def main() -> int:
                         if arguments.shots:
                             browser.shot(arguments.shots / f"stuck-{role}.png")
             finally:
-                browser.ask("DELETE", "")
+                browser.end()
         finally:
-            ended(driver, signal.SIGTERM)
             shop.end()
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
     return 1 if checks.wrong else 0

@@ -14,8 +14,6 @@ import email
 import email.policy
 import re
 import shutil
-import signal
-import subprocess
 import sys
 import tempfile
 import urllib.parse
@@ -26,7 +24,7 @@ from email.message import EmailMessage
 from pathlib import Path
 from xml.etree import ElementTree
 
-from driver import Browser, Checks, Refused, ended, listening
+from driver import Browser, Checks, Refused
 from handheld import ENTER, Hand, Shop, until
 from office_days import day
 from office_staff import OWNER, Office, Stuck
@@ -265,22 +263,17 @@ def main() -> int:
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
     parser.add_argument("--manual", type=Path, help="folder for the manual's screenshots")
     arguments = parser.parse_args()
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not chromium or not chromedriver:
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     for pictures in filter(None, (arguments.shots, arguments.manual)):
         pictures.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-buying-", ignore_cleanup_errors=True))
         shop = Shop(arguments.program, Path(folder) / "shop", options=("--governed-all",))
         cleanup.callback(shop.end)
-        driver = subprocess.Popen([chromedriver, "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = Browser(listening(driver), chromium, f"{folder}/profile")
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = Browser(f"{folder}/profile")
+        cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
         floor = f"http://{shop.floor[0]}:{shop.floor[1]}"
-        Buying(Office(shop, browser, checks, arguments.manual), lambda: Hand([chromium, chromedriver], f"{folder}/hand", floor)).run()
+        Buying(Office(shop, browser, checks, arguments.manual), lambda: Hand(f"{folder}/hand", floor)).run()
     print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
     return 1 if checks.wrong else 0
 

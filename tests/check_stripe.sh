@@ -7,19 +7,21 @@ cd "$(dirname "$0")/.."
 
 python="${1:?a Python with the package localstripe}"
 log="$(mktemp "${TMPDIR:-/tmp}/localstripe.XXXXXX")"
-port="$("$python" -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')"
-"$python" -m localstripe --port "$port" --from-scratch > "$log" 2>&1 &
+"$python" -u -m localstripe --port 0 --from-scratch > "$log" 2>&1 &
 double=$!
 trap 'kill "$double" 2> /dev/null || true; rm -f "$log"' EXIT
-for _ in $(seq 100); do
-    ! grep -q 'Running on' "$log" || break
-    kill -0 "$double" 2> /dev/null || { cat "$log" >&2; exit 1; }
-    sleep 0.1
-done
 
+# await TEXT: the double's log has it, or a minute is over.
+await() {
+    local end=$((SECONDS + 60))
+    until grep -q "$1" "$log"; do
+        kill -0 "$double" 2> /dev/null && [ "$SECONDS" -lt "$end" ] || { echo "localstripe never said \"$1\"" >&2; tail -20 "$log" >&2; exit 1; }
+        sleep 0.1
+    done
+}
+
+await 'Running on'
+port="$(sed -n 's/.*Running on .*:\([0-9]*\) .*/\1/p' "$log")"
 STOCKMESH_STRIPE="http://127.0.0.1:$port" cargo test --locked --workspace --test durability payments
-# It sends events a second after their cause.
-sleep 2
-delivered="$(grep -c 'successfully delivered' "$log" || true)"
-[ "$delivered" -gt 0 ] || { echo "the desk took no event" >&2; tail -20 "$log" >&2; exit 1; }
-echo "localstripe: every order was captured and refunded, and the desk took $delivered events"
+await 'successfully delivered'
+echo "localstripe: every order was captured and refunded, and the desk took $(grep -c 'successfully delivered' "$log") events"

@@ -9,10 +9,7 @@ import base64
 import hmac
 import json
 import re
-import shutil
-import signal
 import struct
-import subprocess
 import sys
 import tempfile
 import time
@@ -22,7 +19,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from callers import Certified, Json, Person, request_id
-from driver import Browser, Checks, Refused, ended, listening
+from driver import Browser, Checks, Refused
 from first_day import Owner
 from office_staff import PASSWORD, Stuck
 from sample_business import eventually, sample
@@ -205,17 +202,12 @@ def main() -> int:
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
     parser.add_argument("scenes", nargs="*", choices=[*SCENES, []], metavar="SCENE", help=f"{', '.join(SCENES)}; default: all")
     arguments = parser.parse_args()
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not chromium or not chromedriver:
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-controls-", ignore_cleanup_errors=True)))
-        driver = subprocess.Popen([chromedriver, "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = Browser(listening(driver), chromium, f"{folder}/office")
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = Browser(f"{folder}/office")
+        cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
         shop = cleanup.enter_context(sample(arguments.program.resolve(), folder / "shop"))
         staff = Staff(shop, Person.owner(shop))

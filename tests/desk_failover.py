@@ -18,7 +18,6 @@ import random
 import re
 import shutil
 import signal
-import socket
 import sqlite3
 import subprocess
 import tempfile
@@ -34,6 +33,7 @@ from pathlib import Path
 from desk_doubles import HOST, Json, Provider, balance, fetch
 from driver import ended
 from handheld import Shop
+from ports import reserved_port
 from postgres import USER, VARIABLE, Server
 
 PATIENCE_SECONDS = 90
@@ -61,20 +61,12 @@ def differences(found: Json, expected: Json) -> Json:
     return {key: (found.get(key), "expected", expected.get(key)) for key in found | expected if found.get(key) != expected.get(key)}
 
 
-def spare_port(cleanup: ExitStack) -> int:
-    """A port that stays bound, so that no outgoing connection takes it while its server is down."""
-    holder = cleanup.enter_context(socket.socket())
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind((HOST, 0))
-    return int(holder.getsockname()[1])
-
-
 class Desk:
     """One desk process with a data folder of its own. The first has the shop's folder."""
 
     def __init__(self, shop: Shop, name: str, provider: Provider, cleanup: ExitStack) -> None:
         self.shop, self.name, self.data = shop, name, shop.folder / "data" / name
-        self.grpc, self.pages, self.metrics = (spare_port(cleanup) for _ in range(3))
+        self.grpc, self.pages, self.metrics = (reserved_port() for _ in range(3))
         self.config, self.is_healthy = shop.folder / f"{name}.toml", False
         self.process: subprocess.Popen[bytes] | None = None
         secret, ports = shop.folder / "provider.key", iter((self.grpc, self.pages))
@@ -207,7 +199,7 @@ class Drill:
         key = json.loads(shop.run("desk", "account", "add", "web", "--system", *(f"--role={role}" for role in ROLES), "--output", "json"))["key"]
         os.kill(shop.services("desk")[0], signal.SIGTERM)
         wait("the shop's desk ends", lambda: shop.services("desk"))
-        self.primary, self.standby, self.earlier = (Server(folder / name, spare_port(cleanup)) for name in ("primary", "standby", "earlier"))
+        self.primary, self.standby, self.earlier = (Server(folder / name, reserved_port()) for name in ("primary", "standby", "earlier"))
         self.database = self.primary
         self.desks = [Desk(shop, name, self.provider, cleanup) for name in ("desk", "desk-2", "desk-3")]
         # The balancer takes the addresses that people, nodes and finance know.

@@ -6,14 +6,18 @@ import base64
 import contextlib
 import json
 import os
-import re
+import shutil
+import signal
 import subprocess
 import sys
+import tempfile
 import time
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
+
+from ports import reserved_port
 
 # Name of an element in answers of WebDriver.
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
@@ -36,8 +40,11 @@ class Refused(Exception):
 class Browser:
     """One browser, by WebDriver."""
 
-    def __init__(self, driver: str, chromium: str, profile: str) -> None:
-        self.driver = driver
+    def __init__(self, profile: str) -> None:
+        chromium = shutil.which("chromium")
+        if not chromium or not shutil.which("chromedriver"):
+            sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
+        self.process, self.driver = start_driver()
         arguments = [
             "--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
             "--disable-component-update", "--disable-sync", "--hide-scrollbars", f"--user-data-dir={profile}",
@@ -47,7 +54,17 @@ class Browser:
         options = {"binary": chromium, "args": arguments}
         wanted = {"alwaysMatch": {"browserName": "chrome", "goog:chromeOptions": options}}
         self.session = ""
-        self.session = self.ask("POST", "/session", {"capabilities": wanted})["sessionId"]
+        try:
+            self.session = self.ask("POST", "/session", {"capabilities": wanted})["sessionId"]
+        except BaseException:
+            ended(self.process, signal.SIGTERM)
+            raise
+
+    def end(self) -> None:
+        try:
+            self.ask("DELETE", "")
+        finally:
+            ended(self.process, signal.SIGTERM)
 
     def ask(self, method: str, path: str, body: dict | None = None):
         address = self.driver + (f"/session/{self.session}{path}" if self.session else path)
@@ -268,12 +285,26 @@ class Checks:
         self.that(headings == 1, f"{name} has one main heading" + ("" if headings == 1 else f", not {headings}"))
 
 
-def listening(driver: subprocess.Popen) -> str:
-    """Address of a chromedriver that chose its port."""
-    for line in driver.stdout:
-        if match := re.search(r"started successfully on port (\d+)", line):
-            return f"http://127.0.0.1:{match[1]}"
-    sys.exit("chromedriver did not start")
+def start_driver() -> tuple[subprocess.Popen, str]:
+    """A chromedriver that listens, and its address. It also starts where many ports are in use:
+
+    >>> import socket
+    >>> with contextlib.ExitStack() as held:
+    ...     in_use = [held.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(800)]
+    ...     for _ in range(40):
+    ...         ended(start_driver()[0], signal.SIGTERM)
+    """
+    # Left to choose, it takes a port that is free in IPv6, and exits if that port is in use in IPv4.
+    port = reserved_port()
+    with tempfile.TemporaryFile("w+") as said:
+        driver = subprocess.Popen(["chromedriver", f"--port={port}"], stdout=subprocess.PIPE, stderr=said, text=True)
+        line = ""
+        for line in driver.stdout:
+            if "started successfully" in line:
+                return driver, f"http://127.0.0.1:{port}"
+        status = driver.wait()
+        said.seek(0)
+        sys.exit(f"chromedriver did not start (status {status}):\n{said.read()}{line}")
 
 
 def ended(process: subprocess.Popen, how: int) -> None:

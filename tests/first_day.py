@@ -26,7 +26,7 @@ from pathlib import Path
 import figures
 import plain_text
 from cashier import Cashier
-from driver import WIDE, Browser, Checks, Refused, ended, listening
+from driver import WIDE, Browser, Checks, Refused, ended
 from handheld import ENTER, Hand, until
 from office_import import accept, wait_for
 from office_staff import PASSWORD, Office, Session, Stuck, kind_of
@@ -346,9 +346,6 @@ def main() -> int:
     parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
     arguments = parser.parse_args()
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not chromium or not chromedriver:
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
@@ -357,11 +354,9 @@ def main() -> int:
         server.daemon_threads = True
         threading.Thread(target=server.serve_forever, daemon=True).start()
         cleanup.callback(server.shutdown)
-        driver = subprocess.Popen([chromedriver, "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = CountingBrowser(listening(driver), chromium, f"{folder}/office")
-        cleanup.callback(browser.ask, "DELETE", "")
-        hand = Hand([chromium, chromedriver], f"{folder}/handheld", "")
+        browser = CountingBrowser(f"{folder}/office")
+        cleanup.callback(browser.end)
+        hand = Hand(f"{folder}/handheld", "")
         cleanup.callback(hand.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
 

@@ -522,9 +522,6 @@ def main() -> int:
     parser.add_argument("--keyboard", action="store_true", help="everything is done by keyboard")
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and their HTML")
     arguments = parser.parse_args()
-    tools = [shutil.which(name) for name in ("chromium", "chromedriver")]
-    if not all(tools):
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-floor-", ignore_cleanup_errors=True) as folder:
@@ -532,7 +529,7 @@ def main() -> int:
         try:
             fill(shop)
             wifi = Wifi(*shop.floor)
-            hand = Hand(tools, f"{folder}/profile", wifi.address, Keyboard if arguments.keyboard else Browser)
+            hand = Hand(f"{folder}/profile", wifi.address, Keyboard if arguments.keyboard else Browser)
             checks = FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
             sign_in(hand, checks, shop.badges["alex"])
             day = [out, goods_in, pickup, counter, *till.DAY, shelf, keyboard, speed, out_of_reach, storm, alone, own_carrier, evening, dismissed]

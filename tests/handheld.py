@@ -10,7 +10,7 @@ import threading
 import time
 from pathlib import Path
 
-from driver import WIDE, Browser, Checks, Refused, ended, listening
+from driver import WIDE, Browser, Checks, Refused, ended
 
 PHONE, TABLET = (390, 844), (820, 1180)
 ENTER = "\ue007"
@@ -191,14 +191,13 @@ def until(check, seconds: float = 20):
 class Hand:
     """A person with a handheld. Scans, taps and typed letters are counted."""
 
-    def __init__(self, tools: list[str], profile: str, base: str, kind: type[Browser] = Browser) -> None:
-        self.tools, self.profile, self.base, self.kind = tools, profile, base, kind
+    def __init__(self, profile: str, base: str, kind: type[Browser] = Browser) -> None:
+        self.profile, self.base, self.kind = profile, base, kind
         self.scans, self.taps, self.typed, self.tally = 0, 0, 0, []
         self.begin()
 
     def begin(self) -> None:
-        self.driver = subprocess.Popen([self.tools[1], "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        self.browser = self.kind(listening(self.driver), self.tools[0], self.profile)
+        self.browser = self.kind(self.profile)
         self.browser.size(PHONE)
 
     def kill(self) -> None:
@@ -213,15 +212,12 @@ class Hand:
                     os.kill(int(one.name), signal.SIGKILL)
                 except ProcessLookupError:
                     pass  # it went with its parent
-        ended(self.driver, signal.SIGTERM)
+        ended(self.browser.process, signal.SIGTERM)
         for lock in Path(self.profile).glob("Singleton*"):
             lock.unlink()
 
     def end(self) -> None:
-        try:
-            self.browser.ask("DELETE", "")
-        finally:
-            ended(self.driver, signal.SIGTERM)
+        self.browser.end()
 
     def keys(self, text: str) -> None:
         presses = [{"type": kind, "value": letter} for letter in text for kind in ("keyDown", "keyUp")]

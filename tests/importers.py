@@ -16,21 +16,16 @@ import datetime
 import json
 import os
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
+from ports import reserved_port
+
 DAY = "2026-11-21"
 ORDERS_LINES = 4
 STORES = ("store-1", "store-2", "store-3")
-
-
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
 
 
 def peak_mb(pid):
@@ -54,7 +49,7 @@ class Network:
 
     def __init__(self, programs, folder):
         self.programs, self.folder, self.running = programs, folder, {}
-        self.ports = {name: free_port() for name in ("coordinator", "finance", "node")}
+        self.ports = {name: reserved_port() for name in ("coordinator", "finance", "node")}
         at = {name: f"127.0.0.1:{port}" for name, port in self.ports.items()}
         self.serve("coordinator", f"""replica_id = 1
 listen = "{at['coordinator']}"

@@ -45,10 +45,10 @@ class Upgraded(Wifi):
 class Kept:
     """One handheld, one shop, and an order for each case."""
 
-    def __init__(self, program: str, folder: Path, tools: list[str]) -> None:
+    def __init__(self, program: str, folder: Path) -> None:
         self.shop, self.folder, self.wrong = Shop(program, folder / "shop"), folder, 0
         self.wifi = Upgraded(*self.shop.floor)
-        self.hand = Hand(tools, f"{folder}/profile", self.wifi.address)
+        self.hand = Hand(f"{folder}/profile", self.wifi.address)
 
     def fill(self, names: list[str]) -> None:
         shop = self.shop
@@ -212,7 +212,7 @@ class Kept:
         hand.end()
         copied = shutil.copytree(hand.profile, f"{self.folder}/copy", ignore=shutil.ignore_patterns("Singleton*"))
         hand.begin()
-        other = Hand(hand.tools, copied, hand.base)
+        other = Hand(copied, hand.base)
         try:
             for one in (hand, other):
                 one.browser.go(f"{one.base}/pick?order=KEPT-copy")
@@ -236,11 +236,8 @@ def main() -> int:
     arguments = parser.parse_args()
     if unknown := set(arguments.cases) - set(CASES):
         parser.error(f"there is no case {', '.join(unknown)}")
-    tools = [shutil.which(name) for name in ("chromium", "chromedriver")]
-    if not all(tools):
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     with tempfile.TemporaryDirectory(prefix="stockmesh-kept-", ignore_cleanup_errors=True) as folder:
-        kept = Kept(arguments.program, Path(folder), tools)
+        kept = Kept(arguments.program, Path(folder))
         try:
             kept.fill(arguments.cases)
             for case in arguments.cases:

@@ -28,7 +28,8 @@ import first_day
 from driver import ended
 from first_day import MailHandler, Owner
 from handheld import until
-from new_business import free_port, is_listening, play
+from new_business import is_listening, play
+from ports import reserved_port
 
 MAILBOX, REFRESH_TOKEN = "orders@shop.example", "1//refresh-token"
 SCOPE = "https://outlook.office365.com/.default"
@@ -87,7 +88,7 @@ def start_dovecot(folder: Path, issuer: int, relay: int, cleanup: ExitStack) -> 
         subprocess.run([*new, "-subj", f"/CN={name}", "-keyout", f"{name}.key", "-out", f"{name}.pem", *more], cwd=folder, check=True, capture_output=True)
     own = (getpass.getuser(), getpass.getuser(), grp.getgrgid(os.getgid()).gr_name)
     login, user, group = ("dovenull", "dovecot", "dovecot") if os.getuid() == 0 else own
-    port = free_port()
+    port = reserved_port()
     (folder / "oauth2.conf").write_text(f"""
 introspection_mode = post
 introspection_url = http://127.0.0.1:{issuer}/introspect

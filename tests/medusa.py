@@ -33,10 +33,11 @@ import urllib.request
 import uuid
 from pathlib import Path
 
-from driver import Browser, ended, listening
+from driver import Browser, ended
 from handheld import Shop
 from office_import import PRICE_MINOR, SKU, import_sheet, write_sheet
 from office_staff import Session
+from ports import reserved_port
 
 MEDUSA = "2.21.2"
 HERE = Path(__file__).resolve().parent
@@ -62,12 +63,6 @@ def eventually(look, patience: float = 60.0):
     while not (found := look()) and time.monotonic() < end:
         time.sleep(0.2)
     return found
-
-
-def free_port() -> int:
-    with socket.socket() as one:
-        one.bind(("127.0.0.1", 0))
-        return one.getsockname()[1]
 
 
 def ask(address: str, verb: str, path: str, body=None, headers: dict | None = None, patience: float = 120.0):
@@ -136,7 +131,7 @@ class Database:
     """PostgreSQL in a folder, as a user that it takes."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.port = folder, free_port()
+        self.folder, self.port = folder, reserved_port()
         found = shutil.which("initdb") or next(map(str, Path("/usr/lib/postgresql").glob("*/bin/initdb")), None)
         if not found:
             sys.exit("PostgreSQL is not there: its initdb and pg_ctl are needed")
@@ -261,7 +256,7 @@ class Medusa:
     """The shop."""
 
     def __init__(self, folder: Path, database: str, desk: str, key: str, items: list[str] = ITEMS) -> None:
-        self.folder, self.port, self.slowest, self.put_off = folder, free_port(), 0.0, []
+        self.folder, self.port, self.slowest, self.put_off = folder, reserved_port(), 0.0, []
         self.address = f"http://127.0.0.1:{self.port}"
         # Medusa reports to its makers unless this file says no.
         settings = folder / "config" / "medusa"
@@ -533,10 +528,8 @@ def request_id() -> str:
 def import_in_browser(network: Network, sheet: Path) -> str:
     """The owner signs in and imports a file. Returns the last page's text."""
     with contextlib.ExitStack() as cleanup:
-        driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = Browser(listening(driver), shutil.which("chromium") or "chromium", str(network.folder / "profile"))
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = Browser(str(network.folder / "profile"))
+        cleanup.callback(browser.end)
         browser.go(f"{network.pages}/sign-in")
         for field in ("name", "password"):
             browser.type(f"[name={field}]", network.door[field])

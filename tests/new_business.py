@@ -2,24 +2,16 @@
 
 import argparse
 import shutil
-import signal
 import socket
-import subprocess
-import sys
 import tempfile
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
 import first_day
-from driver import Browser, Checks, Refused, ended, listening
+from driver import Browser, Checks, Refused
 from first_day import Owner
 from office_staff import Stuck
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return int(probe.getsockname()[1])
 
 
 def is_listening(port: int) -> bool:
@@ -34,17 +26,12 @@ def play(description: str, scenario: Callable[[Owner, Path, ExitStack], None]) -
     parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
     arguments = parser.parse_args()
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not chromium or not chromedriver:
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-", ignore_cleanup_errors=True)))
-        driver = subprocess.Popen([chromedriver, "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = Browser(listening(driver), chromium, f"{folder}/office")
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = Browser(f"{folder}/office")
+        cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
         office = Owner(first_day.start(arguments.program, folder, cleanup), browser, checks)
         try:

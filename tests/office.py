@@ -11,15 +11,13 @@ It needs chromium and chromedriver on PATH. The exit status is 0 only when every
 
 import argparse
 import shutil
-import signal
-import subprocess
 import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
 import office_days as days
-from driver import Browser, Checks, ended, listening
+from driver import Browser, Checks
 from handheld import Shop
 from office_import import spreadsheet
 from office_items import items
@@ -50,9 +48,6 @@ def main() -> int:
     parser.add_argument("--manual", type=Path, help="folder for the manual's screenshots")
     parser.add_argument("scenarios", nargs="*", choices=[*SCENARIOS, []], metavar="SCENARIO", help=f"{', '.join(SCENARIOS)}; default: all")
     arguments = parser.parse_args()
-    chromium, chromedriver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not chromium or not chromedriver:
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     if arguments.manual:
         arguments.manual.mkdir(parents=True, exist_ok=True)
     chosen = {name for asked in arguments.scenarios or SCENARIOS for name in (asked, *NEEDS.get(asked, ()))}
@@ -60,10 +55,8 @@ def main() -> int:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-office-"))
         shop = Shop(arguments.program, Path(folder) / "shop")
         cleanup.callback(shop.end)
-        driver = subprocess.Popen([chromedriver, "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = Browser(listening(driver), chromium, f"{folder}/profile")
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = Browser(f"{folder}/profile")
+        cleanup.callback(browser.end)
         checks = Checks(browser, None, arguments.axe.read_text() if arguments.axe else "")
         office = Office(shop, browser, checks, arguments.manual)
         for name, scenario in SCENARIOS.items():

@@ -4,17 +4,17 @@ import email
 import email.policy
 import json
 import re
-import socket
 import subprocess
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from email.message import EmailMessage
 from pathlib import Path
 
 from desk_doubles import HOST, Listener, Provider, fetch
 from first_day import MailHandler
+from ports import reserved_port
 from sample_business import eventually, expect, run
 
 ACCESS_KEY, SECRET_KEY = "backup-key", "the-secret-of-the-key"
@@ -73,11 +73,6 @@ class Storage:
     folder: Path
 
 
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as held:
-        return [held.enter_context(socket.create_server((HOST, 0))).getsockname()[1] for _ in range(count)]
-
-
 @contextmanager
 def storage(weed: Path, folder: Path) -> Iterator[Storage]:
     """Runs SeaweedFS, with one key and an empty bucket."""
@@ -85,7 +80,7 @@ def storage(weed: Path, folder: Path) -> Iterator[Storage]:
     credentials = [{"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}]
     (folder / "s3.json").write_text(json.dumps({"identities": [{"name": "shop", "credentials": credentials, "actions": ["Admin"]}]}))
     names = [f"{part}.port{kind}" for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")]
-    ports = dict(zip(names, free_ports(len(names)), strict=True))
+    ports = {name: reserved_port() for name in names}
     flags = [f"-ip={HOST}", f"-ip.bind={HOST}", f"-dir={folder}", "-s3", f"-s3.config={folder}/s3.json", "-s3.port.iceberg=0"]
     flags += ["-master.telemetry=false", "-master.volumeSizeLimitMB=64", "-volume.max=50", "-volume.minFreeSpace=0", *(f"-{name}={port}" for name, port in ports.items())]
     with (folder / "weed.log").open("w") as log:

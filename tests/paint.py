@@ -68,14 +68,11 @@ def main() -> int:
     parser.add_argument("--orders", type=int, default=10_000)
     parser.add_argument("--slower", type=float, default=6)
     arguments = parser.parse_args()
-    tools = [shutil.which(name) for name in ("chromium", "chromedriver")]
-    if not all(tools):
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     with tempfile.TemporaryDirectory(prefix="stockmesh-paint-", ignore_cleanup_errors=True) as folder:
         shop = Shop(arguments.program, Path(folder) / "shop")
         try:
             place(shop, 5)
-            hand = Hand(tools, f"{folder}/profile", "http://{}:{}".format(*shop.floor))
+            hand = Hand(f"{folder}/profile", "http://{}:{}".format(*shop.floor))
             hand.home()
             badge, pin = shop.badges["alex"]
             hand.keys(badge + ENTER)

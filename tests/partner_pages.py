@@ -19,8 +19,9 @@ import first_day
 from driver import ended
 from first_day import STORE, WAREHOUSE, Owner
 from handheld import until
-from new_business import free_port, is_listening, play
+from new_business import is_listening, play
 from office_staff import PASSWORD, Session
+from ports import reserved_port
 
 NAME, SECRET = "Northpoint & Sons", "the partner's password"
 CONNECTIONS = "/settings/connections"
@@ -30,7 +31,7 @@ class Server:
     """The warehouse's SFTP server, with the folders `from` and `to`."""
 
     def __init__(self, folder: Path, cleanup: ExitStack) -> None:
-        self.folder, self.cleanup, self.port = folder, cleanup, free_port()
+        self.folder, self.cleanup, self.port = folder, cleanup, reserved_port()
         for name in ("from", "to"):
             (folder / name).mkdir(parents=True)
         if os.getuid() == 0:

@@ -11,13 +11,14 @@ import os
 import pwd
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+
+from ports import reserved_port
 
 VARIABLE = "STOCKMESH_TEST_DATABASE"
 USER = "desk"
@@ -33,12 +34,6 @@ def programs() -> Path:
     return Path(initdb).resolve().parent
 
 
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
 class Server:
     """A server with `data` and `log` in a folder. Options are settings such as `fsync=off`.
 
@@ -46,7 +41,7 @@ class Server:
     """
 
     def __init__(self, folder: Path, port: int = 0, options: Sequence[str] = ()) -> None:
-        self.folder, self.port, self.options = folder, port or free_port(), list(options)
+        self.folder, self.port, self.options = folder, port or reserved_port(), list(options)
         self.data = folder / "data"
         self.owner = pwd.getpwnam("nobody") if os.getuid() == 0 else None
         folder.mkdir(parents=True, exist_ok=True)

@@ -269,13 +269,12 @@ def main() -> int:
     parser.add_argument("--axe", type=Path)
     parser.add_argument("--shots", type=Path)
     arguments = parser.parse_args()
-    tools = [shutil.which(name) or sys.exit(f"{name} is not on PATH") for name in ("chromium", "chromedriver")]
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-receipts-", ignore_cleanup_errors=True) as folder, contextlib.ExitStack() as ends:
         shop = Shop(arguments.program, Path(folder) / "shop")
         ends.callback(shop.end)
-        hand = Hand(tools, f"{folder}/profile", f"http://{shop.floor[0]}:{shop.floor[1]}")
+        hand = Hand(f"{folder}/profile", f"http://{shop.floor[0]}:{shop.floor[1]}")
         ends.callback(hand.end)
         day = Day(shop, hand, FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else ""))
         for work in (day.set_up, day.sale, day.void_and_exchange, day.order, day.delivery, day.blind_count, day.link_cut, day.lost_journal):

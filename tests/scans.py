@@ -108,9 +108,9 @@ class Book:
 class Person(Hand):
     """Somebody who works by what the page shows, with a browser that may die at any moment."""
 
-    def __init__(self, tools: list[str], profile: str, base: str, clock: Clock) -> None:
+    def __init__(self, profile: str, base: str, clock: Clock) -> None:
         self.clock, self.wrong_by, self.badge, self.dead, self.deaths, self.killer = clock, 0, (), threading.Event(), 0, None
-        super().__init__(tools, profile, base)
+        super().__init__(profile, base)
 
     def begin(self) -> None:
         super().begin()
@@ -201,7 +201,7 @@ class Person(Hand):
 class Day:
     """The day: its work, its accidents, and the book of it."""
 
-    def __init__(self, arguments: argparse.Namespace, folder: Path, tools: list[str]) -> None:
+    def __init__(self, arguments: argparse.Namespace, folder: Path) -> None:
         self.chance, self.book, self.clock = random.Random(arguments.seed), Book(), Clock(folder)
         self.shop = Shop(arguments.program, folder / "shop", self.clock.environment)
         self.silent, self.accidents, self.tasks, self.wrong = [], collections.Counter(), collections.Counter(), []
@@ -210,7 +210,7 @@ class Day:
         self.work = self.plan(arguments.scans)
         self.fill()
         self.wifi = Wifi(*self.shop.floor)
-        self.person = Person(tools, f"{folder}/profile", self.wifi.address, self.clock)
+        self.person = Person(f"{folder}/profile", self.wifi.address, self.clock)
 
     # The day before.
 
@@ -579,11 +579,8 @@ def main() -> int:
     parser.add_argument("--scans", type=int, default=2000)
     parser.add_argument("--seed", type=int, default=1)
     arguments = parser.parse_args()
-    tools = [shutil.which(name) for name in ("chromium", "chromedriver")]
-    if not all(tools):
-        sys.exit("chromium and chromedriver are not on PATH: on Debian, apt-get install chromium chromium-driver")
     with tempfile.TemporaryDirectory(prefix="stockmesh-scans-", ignore_cleanup_errors=True) as folder:
-        day = Day(arguments, Path(folder), tools)
+        day = Day(arguments, Path(folder))
         try:
             day.begin()
             begun = time.monotonic()

@@ -4,15 +4,12 @@
 import base64
 import hmac
 import json
-import shutil
-import signal
-import subprocess
 import sys
 import urllib.request
 from contextlib import ExitStack
 from pathlib import Path
 
-from driver import Browser, Checks, ended, listening
+from driver import Browser, Checks
 from office_staff import OWNER, Office
 from shopify import fill, shop_with
 from shopify_orders import Order
@@ -132,10 +129,8 @@ def main() -> int:
     arguments = parser.parse_args()
     with running(arguments) as world, ExitStack() as cleanup:
         fill(world)
-        driver = subprocess.Popen(["chromedriver", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        cleanup.callback(ended, driver, signal.SIGTERM)
-        browser = Browser(listening(driver), shutil.which("chromium") or "chromium", str(world.network.folder / "profile"))
-        cleanup.callback(browser.ask, "DELETE", "")
+        browser = Browser(str(world.network.folder / "profile"))
+        cleanup.callback(browser.end)
         checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
         office = Office(world.network, browser, checks, None)
         for scenario in (connect, look_after, leave):

@@ -50,7 +50,6 @@ def main() -> int:
     parser.add_argument("--only", nargs="+", choices=AREAS, default=list(AREAS))
     parser.add_argument("--short", action="store_true", help="only a few scenes of each area")
     arguments = parser.parse_args()
-    tools = [shutil.which(name) or sys.exit(f"{name} is not on PATH") for name in ("chromium", "chromedriver")]
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-day-", ignore_cleanup_errors=True) as folder, ExitStack() as ends:
@@ -61,7 +60,7 @@ def main() -> int:
 
         def device(name: str, person: str) -> tuple[Hand, Wifi]:
             wifi = Wifi(shop.floor[0], int(shop.floor[1]))
-            hand = Hand(tools, f"{folder}/{name}", wifi.address)
+            hand = Hand(f"{folder}/{name}", wifi.address)
             ends.callback(hand.end)
             until(lambda: sign_in(hand, shop.badges[person]), 60)
             return hand, wifi

@@ -10,7 +10,6 @@ import argparse
 import json
 import random
 import re
-import shutil
 import sys
 import tempfile
 from collections.abc import Callable
@@ -310,7 +309,6 @@ def main() -> int:
     parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core")
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
     arguments = parser.parse_args()
-    tools = [shutil.which(name) or sys.exit(f"{name} is not on PATH") for name in ("chromium", "chromedriver")]
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-tills-", ignore_cleanup_errors=True) as root, ExitStack() as ends:
@@ -325,7 +323,7 @@ def main() -> int:
 
         def till(name: str, site: str, drawer: str) -> Till:
             wifi = Wifi("127.0.0.1", int(shop.settings(f"node-{site}")["floor"]["listen"].rpartition(":")[2]))
-            hand = Hand(tools, f"{root}/{name}", wifi.address)
+            hand = Hand(f"{root}/{name}", wifi.address)
             ends.callback(hand.end)
             until(lambda: sign_in(hand, badges[name]), 60)
             return Till(hand, wifi, drawer, FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else ""))

@@ -9,7 +9,6 @@ It needs chromium and chromedriver on PATH.
 import argparse
 import json
 import re
-import shutil
 import sys
 import tempfile
 import time
@@ -301,7 +300,6 @@ def main() -> int:
     parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and for the papers")
     parser.add_argument("--only", nargs="+", choices=("totes", "customs"), default=["totes", "customs"])
     arguments = parser.parse_args()
-    tools = [shutil.which(name) or sys.exit(f"{name} is not on PATH") for name in ("chromium", "chromedriver")]
     if arguments.shots:
         arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-totes-", ignore_cleanup_errors=True) as folder, ExitStack() as ends:
@@ -311,7 +309,7 @@ def main() -> int:
 
         def device(name: str) -> tuple[Hand, Wifi]:
             wifi = Wifi(*site.floor)
-            hand = Hand(tools, f"{folder}/{name}", wifi.address)
+            hand = Hand(f"{folder}/{name}", wifi.address)
             ends.callback(hand.end)
             until(lambda: sign_in(hand, badges[name]), 60)
             return hand, wifi
