@@ -93,8 +93,8 @@ area! {
         scan_item: "Add an item: barcode or SKU", "Artikel hinzufügen: Barcode oder Artikelnummer";
         add: "Add", "Hinzufügen";
         backordered: "{n} × {item} out of stock everywhere: no date yet", "{n} × {item} nirgends vorrätig: noch kein Termin";
-        not_here: "{n} × {item} would wait for stock here. Try delivery, or have a manager request a transfer.",
-            "{n} × {item} müsste hier auf Ware warten. Lieferung wählen oder eine Umlagerung anfordern lassen.";
+        not_here: "{n} × {item} would wait for stock here. Units kept for the till can be sold, but not ordered. Try delivery, or have a manager request a transfer.",
+            "{n} × {item} müsste hier auf Ware warten. Für die Kasse reservierte Ware lässt sich verkaufen, aber nicht bestellen. Lieferung wählen oder eine Umlagerung anfordern lassen.";
         in_network: "In stock at one of our sites", "An einem unserer Standorte vorrätig";
         find_customer: "Customer: name, email or phone", "Kunde: Name, E-Mail oder Telefon";
         new_customer: "New customer", "Neuer Kunde";
