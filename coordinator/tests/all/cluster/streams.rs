@@ -189,12 +189,13 @@ async fn a_watcher_sees_changes_and_resumes_at_another_replica() {
 
     let ask = BatchGetAvailabilityRequest {
         stock_keys: ["MUG-3", "NO-SUCH", "MUG-1"].map(key).to_vec(),
-        max_staleness_ms: 60_000,
+        // The first watcher had this replica confirmed before the last order. A wider bound would allow that state.
+        max_staleness_ms: 1,
         channel: String::new(),
     };
     let mut client = AvailabilityStreamServiceClient::new(group.channel(0));
     let answer = client.batch_get_availability(ask).await.unwrap().into_inner();
-    assert_eq!(answer.available_to_fulfill, [4, 0, 6], "the first such call has asked a quorum");
+    assert_eq!(answer.available_to_fulfill, [4, 0, 6], "the call has asked a quorum");
     assert!(answer.staleness_ms.is_some());
     drop((stream, all));
     group.end().await;
