@@ -250,9 +250,29 @@ fn cards(line: &BankItem, takings: &[&OpenItem], usual: Option<(i64, usize)>) ->
     proposal(parts, is_named && is_usual && is_alone).filter(|_| is_named || is_usual)
 }
 
-fn guess(line: &BankItem) -> Option<Proposal> {
+/// A VAT payment that is no return's amount settles the open returns, oldest first. A rest goes to their common account.
+fn vat_payment(line: &BankItem, documents: &[&OpenItem]) -> Option<Proposal> {
+    let is_open = |item: &&&OpenItem| {
+        item.part.kind == PartKind::VatReturn && item.part.amount_minor.signum() == line.amount_minor.signum()
+    };
+    let mut returns: Vec<_> = documents.iter().filter(is_open).collect();
+    returns.sort_by_key(|item| item.date);
+    let (mut parts, mut rest_minor) = (Vec::new(), line.amount_minor);
+    for OpenItem { part, .. } in returns {
+        let amount_minor = std::cmp::min_by_key(rest_minor, part.amount_minor, |minor| minor.abs());
+        parts.push(BankPart { amount_minor, ..part.clone() });
+        rest_minor -= amount_minor;
+    }
+    parts.push(BankPart::new(PartKind::Account, VAT_DUE, rest_minor));
+    parts.retain(|part| part.amount_minor != 0);
+    proposal(parts, false)
+}
+
+fn guess(line: &BankItem, documents: &[&OpenItem]) -> Option<Proposal> {
     let account = match line.amount_minor {
-        _ if has_word(line, "HMRC FINANZAMT") && has_word(line, "VAT UMSATZSTEUER") => VAT_DUE,
+        _ if has_word(line, "HMRC FINANZAMT") && has_word(line, "VAT UMSATZSTEUER") => {
+            return vat_payment(line, documents);
+        }
         1.. if has_word(line, "INTEREST ZINSEN") => "Income:Interest",
         minor if (-MAX_CHARGE_MINOR..0).contains(&minor) && has_word(line, CHARGE_WORDS) => "Expenses:BankCharges",
         _ => return None,
@@ -306,7 +326,7 @@ pub fn propose(
     let fees = left.map(|(line, _)| runs(line, &takings).iter().map(|run| run.fee_ppm).collect());
     let usual = usual_fee(&fees.chain(earlier_fees.iter().map(|fee| vec![*fee])).collect::<Vec<_>>());
     for (line, found) in lines.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
-        *found = cards(line, &takings, usual).or_else(|| guess(line));
+        *found = cards(line, &takings, usual).or_else(|| guess(line, &documents));
         take(&mut takings, found);
     }
     found.into_iter().map(Option::unwrap_or_default).collect()
@@ -340,6 +360,23 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn a_vat_payment_of_another_amount_settles_the_oldest_returns() {
+        let items = [("VAT-2", 20_090), ("VAT-1", 20_000)].map(|(id, day)| {
+            let (part, date) = (BankPart::new(PartKind::VatReturn, id, -10_000), BusinessDate::from_days(day));
+            OpenItem { part, document_kind: String::new(), party: "HMRC".into(), number: String::new(), date }
+        });
+        let proposed = |amount_minor| -> Vec<String> {
+            let (date, (reference, document)) = (BusinessDate::from_days(20_100), Default::default());
+            let line = BankItem { date, amount_minor, reference, text: "HMRC VAT".into(), document, matched: None };
+            let found = propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap());
+            found[0].parts.iter().map(|part| format!("{} {}", part.id, part.amount_minor)).collect()
+        };
+        assert_eq!(proposed(-9_000), ["VAT-1 -9000"]);
+        assert_eq!(proposed(-20_500), ["VAT-1 -10000", "VAT-2 -10000", "Liabilities:VatDue -500"]);
+        assert_eq!(proposed(300), ["Liabilities:VatDue 300"]);
     }
 
     #[test]
