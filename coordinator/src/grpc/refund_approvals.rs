@@ -4,6 +4,7 @@
 //! before a decision is logged.
 
 use stockmesh_coordinator_core::{Answer, validate};
+use stockmesh_proto::convert::WAIVER_PREFIX;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
     ApproveRefundRequest, ApproveRefundResponse, CountDisbursementRequest, CountDisbursementResponse, PendingRefund,
@@ -24,9 +25,18 @@ impl Refunds {
         &self,
         request: Request<RequestRefundRequest>,
     ) -> Result<Response<RequestRefundResponse>, Status> {
-        let is_voucher = !request.get_ref().voucher_id.is_empty();
-        // Only finance counts its vouchers.
-        let asked = self.asked_with_roles(&request, if is_voucher { &[PrincipalKind::Finance] } else { ORDERS })?;
+        let RequestRefundRequest { voucher_id, refund_id, with_return, cancelled, pays_order_id, .. } =
+            request.get_ref();
+        let is_voucher = !voucher_id.is_empty();
+        let books_waiver =
+            refund_id.starts_with(WAIVER_PREFIX) && !with_return && !cancelled && pays_order_id.is_empty();
+        // Only finance counts its vouchers. A waiver was counted when it was approved, and the desk has a till's limits for any more.
+        let kinds: &[PrincipalKind] = match (is_voucher, books_waiver) {
+            (true, _) => &[PrincipalKind::Finance],
+            (false, true) => &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk],
+            (false, false) => ORDERS,
+        };
+        let asked = self.asked_with_roles(&request, kinds)?;
         let message = request.into_inner();
         validate::request_refund(&message).map_err(|reject| to_status(&reject))?;
         let reason = self.return_reasons.find(&message.reason, message.with_return || message.cancelled);

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use stockmesh_proto::coordinator::v1::{Allocation, GetRefundsResponse, LineRefunds, OrderLineStatus, OrderStatus};
 use stockmesh_proto::prices;
-use stockmesh_types::{Charge, Terms};
+use stockmesh_types::{Charge, Terms, share};
 
 /// An order and its refunds, as the coordinator has them.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +18,35 @@ pub struct Standing {
     pub status: OrderStatus,
     /// Refunds and account.
     pub refunds: GetRefundsResponse,
+}
+
+/// A reduction of the price of a line's units, or of a charge.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Allowance {
+    /// Line; 0: it is on a charge.
+    pub line: u32,
+    /// Units of the line.
+    pub quantity: i64,
+    /// Charge; 0: it is on a line.
+    pub charge: u32,
+    /// Amount, tax included, minor units.
+    pub minor: i64,
+}
+
+/// Spreads an amount over the largest possible allowances in proportion, so that each tax rate falls by its share. The result may add up to less.
+///
+/// Each part depends only on those after it, so an interrupted run can go on with the rest.
+#[must_use]
+pub fn spread_allowance(mut minor: i64, mut most: Vec<Allowance>) -> Vec<Allowance> {
+    most.retain(|part| part.minor > 0);
+    let mut room_minor: i64 = most.iter().map(|part| part.minor).sum();
+    for part in &mut most {
+        let share_minor = share(minor.clamp(0, room_minor), 0, part.minor, room_minor);
+        (minor, room_minor) = (minor - share_minor, room_minor - part.minor);
+        part.minor = share_minor;
+    }
+    most.retain(|part| part.minor > 0);
+    most
 }
 
 /// A cancellation: its units by outcome, and their price.
@@ -157,6 +186,20 @@ impl Standing {
         let left = self.refunds_of(line).refundable_minor - self.due_for_returns(line).1;
         self.price_minor(line, 0, units.min(self.kept(line))).min(left).max(0)
     }
+
+    /// The largest allowance on each line and charge, in their order.
+    pub fn allowances(&self) -> impl Iterator<Item = Allowance> {
+        let lines = self.status.lines.iter().map(|&OrderLineStatus { line, .. }| {
+            let quantity = self.kept(line);
+            Allowance { line, quantity, charge: 0, minor: self.allowable_minor(line, quantity) }
+        });
+        let charges = self.refunds.charges.iter();
+        lines.chain(charges.map(|of| Allowance {
+            charge: of.charge,
+            minor: of.refundable_minor,
+            ..Allowance::default()
+        }))
+    }
 }
 
 #[cfg(test)]
@@ -170,6 +213,19 @@ mod tests {
         let tax =
             TaxLine { rate_ppm: 200_000, taxable_minor: net_minor, tax_minor: net_minor / 5, ..TaxLine::default() };
         Some(LinePrice { sales_minor: net_minor, taxes: vec![tax], ..LinePrice::default() })
+    }
+
+    #[test]
+    fn an_allowance_is_spread_in_proportion_also_when_it_is_resumed() {
+        let spread = |minor, most: &[i64]| -> Vec<i64> {
+            let most = most.iter().map(|&minor| Allowance { minor, ..Allowance::default() }).collect();
+            spread_allowance(minor, most).iter().map(|part| part.minor).collect()
+        };
+        assert_eq!(spread(4_500, &[3_000, 0, 6_000]), [1_500, 3_000]);
+        assert_eq!(spread(100, &[100, 100, 100]), [33, 34, 33]);
+        assert_eq!(spread(100 - 33, &[100, 100]), [34, 33]);
+        assert_eq!(spread(2_000, &[1_200, 600]), [1_200, 600]);
+        assert!(spread(-1, &[100]).is_empty() && spread(100, &[]).is_empty());
     }
 
     fn allocation(node: &str, quantity: i64, awaits_release: bool) -> Allocation {

@@ -58,7 +58,7 @@ impl Desk {
     /// The same desk with another caller, who gets a certificate with these blank-separated roles.
     pub fn joined_by(&self, kind: PrincipalKind, id: &str, roles: &str) -> Self {
         let ca = DevCa::open(&self.certificates).expect("the network has a CA");
-        let roles: Vec<_> = roles.split(' ').map(|role| RoleGrant::parse(role).expect(role)).collect();
+        let roles: Vec<_> = roles.split_whitespace().map(|role| RoleGrant::parse(role).expect(role)).collect();
         ca.issue_with_roles(id, &[Principal { kind, id: id.to_owned() }], &roles, &[], 1).expect("it is issued");
         Self { caller: id.to_owned(), ..self.clone() }
     }

@@ -1,7 +1,7 @@
 //! Tests payments with real processes: the desk places and lifts order holds at the coordinator, captures payment for shipped goods, and pays
 //! refunds.
 
-use stockmesh_proto::common::v1::{HoldReason, Money, Order, PaymentTerms};
+use stockmesh_proto::common::v1::{ChargeKind, HoldReason, LinePrice, Money, Order, OrderCharge, PaymentTerms};
 use stockmesh_proto::coordinator::v1::PlaceOrderRequest;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{OrderState, RequestRefundRequest};
@@ -9,9 +9,11 @@ use stockmesh_proto::desk::v1::payment_service_client::PaymentServiceClient;
 use stockmesh_proto::desk::v1::{AddPaymentRequest, GetOrderMoneyRequest, OrderMoney};
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::reason_of;
+use stockmesh_types::PrincipalKind;
 use tonic::Status;
 
-use crate::world::{World, eventually, shipment, web_order};
+use crate::desk::Desk;
+use crate::world::{World, balance, eventually, price, shipment, web_order};
 
 const MUG: &str = "MUG-1";
 
@@ -99,4 +101,46 @@ async fn an_order_waits_for_its_payment_and_is_captured_when_it_leaves() {
     money(&world, "PAY-2", "no exception", |money| money.problems.is_empty()).await;
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");
+}
+
+/// A zero-rated book for 30.00, a mug for 12.00 and delivery for 6.00 have 3.00 of VAT.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_waiver_lowers_each_line_and_charge_by_its_share() {
+    let world = World::start_with_desk().await;
+    world.master_data(&["BOOK-1", MUG]).await;
+    for item in ["BOOK-1", MUG] {
+        world.receive("dc-1", item, 50, 250).await;
+        world.wait_until_available(item, 50).await;
+    }
+    let desk = Desk::of(&world);
+    // The second waiver is more than the price of the goods, and its approver may not request refunds.
+    let cases = [("HALF", "24.00", 2_400, "customer-service", 150), ("MOST", "1.60", 4_640, "controller", 160)];
+    for (id, paid, waived_minor, role, vat_minor) in cases {
+        let mut order = web_order(id, &[("BOOK-1", 1), (MUG, 1)]);
+        order.lines[0].price = Some(LinePrice { sales_minor: 3_000, ..LinePrice::default() });
+        order.charges.push(OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price: Some(price(1, 500)) });
+        world.place(&order).await.unwrap();
+        money(&world, id, "a price", |money| money.charged_minor > 0).await;
+        desk.office(&["payment", "add", &format!("p-{id}"), id, paid, "--kind", "cash", "--site", "store-1"]).await;
+        desk.office(&["payment", "waive", &format!("w-{id}"), id, "--reason", "goodwill"]).await;
+        desk.joined_by(PrincipalKind::User, role, role)
+            .office(&["payment", "approve-waiver", &format!("w-{id}")])
+            .await;
+        for (node, task) in &world.work_of(id, 2).await {
+            world.clients.ship_items(shipment(node, task, task.quantity)).await.unwrap();
+        }
+        let expected = (waived_minor, waived_minor, 0);
+        let is_settled =
+            |money: &OrderMoney| (money.credited_minor, money.refunded_minor, money.owed_minor) == expected;
+        money(&world, id, "a lower price", is_settled).await;
+        eventually("the books have the VAT of the amount paid, and no debt", || async {
+            let books = world.trial_balance().await;
+            let found = ["Liabilities:TaxPayable", "Assets:PspClearing"].map(|account| balance(&books, account));
+            if found == [-vat_minor, 0] { Ok(()) } else { Err(format!("{books:?}")) }
+        })
+        .await;
+    }
+    let refund = ["refund", "request", "r-1", "HALF", "1", "1", "--amount", "1.00"];
+    let said = desk.joined_by(PrincipalKind::Desk, "main", "").try_coordinator(&refund).await;
+    assert!(said.complaint.contains("NOT_ALLOWED"), "the desk gives no other refund by itself: {said:?}");
 }
