@@ -477,8 +477,9 @@ impl Planner<'_> {
     /// a payment was forgotten.
     fn is_left_unpaid(&mut self, claims: &Claims) -> bool {
         let latest_ms = self.places.iter().map(|place| place.payment.created_ms).max();
-        // No payment is on its way for an order that somebody released without any.
-        let is_released_unpaid = latest_ms.is_none() && claims.payment_let_go_ms > 0;
+        // No payment is on its way for an order that somebody released before payments covered it.
+        let was_covered = latest_ms.is_some() && self.commands.iter().any(|command| command.verb == Verb::Lift);
+        let is_released_unpaid = claims.payment_let_go_ms > 0 && !was_covered;
         let until_ms = if is_released_unpaid { 0 } else { latest_ms.unwrap_or(claims.placed_ms) + GRACE_MS };
         if self.due_minor <= self.cover_minor() + claims.awaited_minor() {
             return false;

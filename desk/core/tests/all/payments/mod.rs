@@ -310,15 +310,23 @@ fn an_order_that_was_let_go_by_hand_is_held_again_for_a_new_loss() {
 }
 
 #[test]
-fn an_order_that_is_released_without_any_payment_is_told_at_once() {
-    let mut world = World::new(2, PaymentTerms::Prepaid);
-    world.settle();
-    assert_eq!(world.problems, [], "a payment may follow");
-    world.now_ms += 1_000;
-    let (order_id, reason) = ("o".to_owned(), HoldReason::Payment.into());
-    world.say(Fact::OrderHoldLifted(OrderHoldLifted { order_id, reason, judged: false }));
-    world.settle();
-    assert_eq!(world.problems, [ExceptionCode::PaymentMissing]);
+fn an_order_that_is_released_unpaid_or_partly_paid_is_told_at_once() {
+    for is_partly_paid in [false, true] {
+        let mut world = World::new(2, PaymentTerms::Prepaid);
+        if is_partly_paid {
+            world.pay("a", Kind::Cash, 100);
+        }
+        world.settle();
+        assert_eq!(world.problems, [], "a payment may follow");
+        world.now_ms += 1_000;
+        let (order_id, reason) = ("o".to_owned(), HoldReason::Payment.into());
+        world.say(Fact::OrderHoldLifted(OrderHoldLifted { order_id, reason, judged: false }));
+        world.settle();
+        assert_eq!(world.problems, [ExceptionCode::PaymentMissing]);
+        world.pay("b", Kind::Cash, 100);
+        world.settle();
+        assert_eq!(world.problems, [ExceptionCode::PaymentMissing], "also after an instalment");
+    }
 }
 
 /// Goods for 12.00 are added to an order that a card covers, and leave with the others.

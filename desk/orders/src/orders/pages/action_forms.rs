@@ -6,7 +6,6 @@ use kit::web::service_client::{ServiceClient, is_down};
 use kit::web::{Field, Reply, action};
 use maud::{Markup, html};
 use stockmesh_desk_core::cases::check_lines_seen;
-use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::{principal, principal_text};
 use stockmesh_types::{Principal, Reason, Reject};
@@ -47,11 +46,18 @@ pub async fn preview(State(stories): State<Stories>, visitor: Visitor, Path(id):
     }
 }
 
-/// Refuses a refund that was previewed before another one: two people may be answering the same complaint. A repeat passes.
-fn check_refunds_seen(subject: &Subject<'_>, seen: Option<usize>, request: &str) -> Result<(), Reject> {
+/// Refuses a refund whose preview is out of date: two people may be answering the same complaint, or one has taken a payment. A repeat passes.
+pub(super) fn check_refund_seen(subject: &Subject<'_>, form: &Form, request: &str) -> Result<(), Reject> {
     let ids = subject.refund_ids();
-    if seen.is_some_and(|seen| ids.len() > seen) && !ids.contains(&refund_id(request).as_str()) {
+    if ids.contains(&refund_id(request).as_str()) {
+        return Ok(());
+    }
+    if form.number("refunds").is_some_and(|seen: usize| ids.len() > seen) {
         return Err(Reject::new(Reason::RevisionChanged, say::REFUNDED_MEANWHILE));
+    }
+    let differs = |field, minor: i64| form.number(field).is_some_and(|seen: i64| seen != minor);
+    if differs("debt", subject.debt_minor()) || differs("paid", subject.paid_for_cancelled()) {
+        return Err(Reject::new(Reason::RevisionChanged, say::CHANGED_MEANWHILE));
     }
     Ok(())
 }
@@ -63,7 +69,7 @@ pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): 
     let (subject, forms) = (view.subject(&visitor.locale)?, Forms::new(&visitor, &id));
     let (request, action) = (form.request()?, Action::read(&form, &subject)?);
     let seen = check_lines_seen(&subject.standing.status, form.number("lines").unwrap_or(0));
-    if let Err(reject) = seen.and_then(|()| check_refunds_seen(&subject, form.number("refunds"), &request)) {
+    if let Err(reject) = seen.and_then(|()| check_refund_seen(&subject, &form, &request)) {
         return Ok(forms.finish(Err(reject)));
     }
     Ok(match action.carry_out(&visitor.client(), &view.story.order_id, &request, &subject).await {
@@ -95,7 +101,7 @@ pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>) -> Markup
 
 /// Actions that are shown with their effects at once, each with its title.
 fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, Action)> {
-    let Standing { status, refunds } = subject.standing;
+    let status = &subject.standing.status;
     let mut actions = Vec::new();
     for refund in subject.pending {
         let by = refund.people.as_ref().and_then(|people| people.asked_by.as_ref());
@@ -125,7 +131,7 @@ fn without_input(subject: &Subject<'_>, client: &ServiceClient) -> Vec<(String, 
     if subject.is_overpaid {
         actions.push((say::OVERPAID.to_owned(), Action::PayBack));
     }
-    if subject.paid_part(refunds.cancelled_refundable_minor, 0) > 0 {
+    if subject.paid_for_cancelled() > 0 {
         actions.push((say::FOR_CANCELLED.to_owned(), Action::RefundCancelled));
     }
     for line in status.lines.iter().map(|line| line.line) {

@@ -172,7 +172,10 @@ impl Action {
             Self::Reject(refund) => ("reject", vec![field("refund", refund)]),
         };
         if matches!(self, Self::Allow { .. } | Self::RefundCharge { .. }) {
-            fields.push(field("refunds", &subject.refund_ids().len()));
+            fields.extend([field("refunds", &subject.refund_ids().len()), field("debt", &subject.debt_minor())]);
+        }
+        if *self == Self::RefundCancelled {
+            fields.push(field("paid", &subject.paid_for_cancelled()));
         }
         fields.push(field("do", &name));
         fields
@@ -215,6 +218,16 @@ impl Action {
         }
     }
 
+    /// The part of a refund of `minor` that is not paid out, because the customer owes as much for the order.
+    fn settled_debt(&self, subject: &Subject<'_>, minor: i64) -> i64 {
+        match self {
+            Self::RefundReturned { .. } | Self::Allow { .. } | Self::RefundCharge { .. } => {
+                subject.debt_minor().min(minor)
+            }
+            _ => 0,
+        }
+    }
+
     /// Refuses a refund that the coordinator would refuse for its size.
     pub fn check(&self, subject: &Subject<'_>) -> Result<(), Reject> {
         let standing = subject.standing;
@@ -252,13 +265,19 @@ impl Action {
             if minor <= 0 {
                 return Preview::default();
             }
-            let waived_minor = subject.waived_part(minor);
-            let amount = subject.money(minor - waived_minor);
+            let unpaid_minor = self.settled_debt(subject, minor);
+            let waived_minor = subject.waived_part(minor - unpaid_minor);
+            let amount = subject.money(minor - unpaid_minor - waived_minor);
             let mut effects = vec![say::gets(customer, &amount)];
+            effects.extend((unpaid_minor > 0).then(|| say::settles_debt(&subject.money(unpaid_minor))));
             effects.extend((waived_minor > 0).then(|| say::not_paid_out(&subject.money(waived_minor))));
             effects.extend([stock, say::LIMIT.to_owned()]);
             let awaited = subject.trail.sources.iter().filter(|source| source.awaits_goods);
             effects.extend(awaited.map(|source| say::back::will_wait(&source.order_id)));
+            if unpaid_minor == minor {
+                effects.splice(..2, [say::lowers_debt(&subject.money(minor))]);
+                return Preview { effects, button: say::LOWER_DEBT.to_owned() };
+            }
             Preview { effects, button: say::refund(&amount) }
         };
         match self {
@@ -270,16 +289,15 @@ impl Action {
                 let goods: Vec<_> = effect.lines.iter().map(|(line, units)| subject.units(*line, *units)).collect();
                 let mut effects = vec![say::ends(&kit::web::texts::names(goods.iter().map(String::as_str)))];
                 effects.extend(say::cancel_stock(&effect));
-                effects.push(match (standing.terms(), subject.paid_part(effect.minor, effect.minor)) {
+                let covered_minor = subject.paid_part(effect.minor, effect.minor);
+                effects.push(match (standing.terms(), covered_minor - subject.waived_part(covered_minor)) {
                     (Terms::Prepaid, 0) => say::cancel_money(Terms::OnShipment, &subject.money(effect.minor)),
                     (Terms::Prepaid, paid_minor) => say::cancel_money(Terms::Prepaid, &subject.money(paid_minor)),
                     (terms, _) => say::cancel_money(terms, &subject.money(effect.minor)),
                 });
                 Preview { effects, button: say::cancel(&effect) }
             }
-            Self::RefundCancelled => {
-                refund(subject.paid_part(standing.refunds.cancelled_refundable_minor, 0), say::STOCK_STAYS.to_owned())
-            }
+            Self::RefundCancelled => refund(subject.paid_for_cancelled(), say::STOCK_STAYS.to_owned()),
             Self::RefundReturned { .. } => {
                 refund(self.refund_for_goods(standing).unwrap_or(0), say::STOCK_STAYS.to_owned())
             }
@@ -492,7 +510,13 @@ impl Action {
         };
         let amount = refund.and_then(|refund| refund.amount);
         Ok(match amount {
-            Some(amount) => subject.refunded(amount.minor),
+            Some(Money { minor, .. }) if *self == Self::RefundCancelled => {
+                subject.refunded(subject.paid_part(minor, 0))
+            }
+            Some(Money { minor, .. }) => match self.settled_debt(subject, minor) {
+                unpaid_minor @ 1.. if unpaid_minor == minor => Flash::done(say::done::DEBT_LOWERED),
+                unpaid_minor => subject.refunded(minor - unpaid_minor),
+            },
             None => Flash { tone: Tone::Care, ..Flash::done(say::done::WAITS) },
         })
     }

@@ -8,6 +8,7 @@ use stockmesh_proto::common::v1::OrderAccount;
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_proto::desk::v1::{OrderMoney, OrderStory};
+use stockmesh_types::Terms;
 
 use super::actions::Subject;
 use super::cards::is_uncollected;
@@ -141,6 +142,12 @@ pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMone
     let headline = match open {
         0 if has_uncollected => say::added_unpaid(&subject.money(due)),
         0 if is_behind => subject.money(due),
+        // Only finance knows what is paid of an invoice.
+        1.. if subject.paid_here.is_none() && subject.standing.terms() == Terms::OnAccount => {
+            say::by_invoice(&subject.money(due))
+        }
+        // The customer has had credit for goods that they had not paid.
+        1.. if paid < 0 => say::is_unpaid(&subject.money(open)),
         _ => say::money(open, &subject.money(due), &subject.money(paid), &subject.money(-open)),
     };
     html! {

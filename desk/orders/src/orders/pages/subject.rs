@@ -50,6 +50,24 @@ impl Subject<'_> {
         minor.min(money.captured_minor - price_minor).max(0)
     }
 
+    /// The amount that the customer has paid for cancelled goods whose refund nobody has granted yet.
+    pub fn paid_for_cancelled(&self) -> i64 {
+        self.paid_part(self.standing.refunds.cancelled_refundable_minor, 0)
+    }
+
+    /// The amount that is due and that nothing covers. A refund for shipped goods settles it before anything is paid out.
+    pub fn debt_minor(&self) -> i64 {
+        let Some(money) = self.paid_here else { return 0 };
+        let (standing, account) = (self.standing, self.standing.refunds.account.unwrap_or_default());
+        // Returned goods, and refunds that are not paid yet, have lowered the amount owed already.
+        let returned_minor: i64 = standing.status.lines.iter().map(|line| standing.due_for_returns(line.line).1).sum();
+        let later_minor = (account.charged_minor - account.cancelled_minor - account.received_minor).max(0);
+        let invoiced = money.payments.iter().filter(|payment| payment.kind == Kind::Account.word());
+        let covered_minor = money.authorised_minor + invoiced.map(|payment| payment.authorised_minor).sum::<i64>();
+        (money.owed_minor + returned_minor + money.refunding_minor - money.awaited_minor - later_minor - covered_minor)
+            .max(0)
+    }
+
     /// The part of a refund that is only set off against a waiver. Real payments are refunded first.
     pub fn waived_part(&self, minor: i64) -> i64 {
         let Some(money) = self.paid_here else { return 0 };

@@ -6,6 +6,7 @@ use kit::web::locale::Locale;
 use stockmesh_proto::common::v1::OrderAccount;
 use stockmesh_proto::desk::v1::OrderMoney;
 
+use super::super::action_forms::check_refund_seen;
 use super::*;
 use crate::CAPABILITIES;
 use crate::payments::Trail;
@@ -94,6 +95,44 @@ fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
         [0, 1_000].map(|paid| preview(&cash, paid).effects[1].clone()),
         [say::GOES_ON.to_owned(), say::overpays("£10.00")]
     );
+}
+
+#[test]
+fn a_refund_of_a_partly_paid_order_names_the_part_that_is_not_paid_out() {
+    let mut standing = Standing::default();
+    standing.refunds.currency_code = "GBP".into();
+    let preview = |owed_minor| {
+        let (action, money) =
+            (Action::RefundCharge { charge: 1, minor: 600 }, OrderMoney { owed_minor, ..OrderMoney::default() });
+        with_subject(&standing, &money, |subject| action.preview(subject))
+    };
+    assert_eq!([0, 400, 900].map(|owed| preview(owed).button), ["Refund £6.00", "Refund £2.00", say::LOWER_DEBT]);
+    assert_eq!(preview(400).effects[..2], [say::gets("", "£2.00"), say::settles_debt("£4.00")]);
+    assert_eq!(preview(900).effects[..2], [say::lowers_debt("£6.00"), say::STOCK_STAYS.to_owned()]);
+}
+
+#[test]
+fn a_refund_is_refused_if_a_payment_came_after_its_preview() {
+    let mut standing = Standing::default();
+    standing.refunds.currency_code = "GBP".into();
+    standing.refunds.cancelled_refundable_minor = 2_000;
+    standing.refunds.account = Some(OrderAccount {
+        charged_minor: 5_000,
+        cancelled_minor: 2_000,
+        received_minor: 5_000,
+        ..OrderAccount::default()
+    });
+    let money =
+        |captured_minor| OrderMoney { captured_minor, owed_minor: 3_000 - captured_minor, ..OrderMoney::default() };
+    for (action, paid_minor) in [(Action::RefundCancelled, 3_500), (Action::RefundCharge { charge: 1, minor: 600 }, 0)]
+    {
+        let fields = with_subject(&standing, &money(paid_minor), |subject| action.fields(subject));
+        let query: Vec<_> = fields.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let form = Form::of(&format!("/?{}", query.join("&")).parse().unwrap());
+        let passes =
+            |paid| with_subject(&standing, &money(paid), |subject| check_refund_seen(subject, &form, "r").is_ok());
+        assert_eq!([paid_minor, 5_000].map(passes), [true, false], "{action:?}");
+    }
 }
 
 #[test]

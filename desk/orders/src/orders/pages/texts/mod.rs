@@ -132,6 +132,8 @@ pub(crate) const KEEPS: &str = "without return";
 
 kit::texts! {
     goods_of(order: &str) = "Goods of order {order}";
+    by_invoice(due: &str) = "{due}, by invoice";
+    is_unpaid(open: &str) = "{open} is unpaid";
     added_unpaid(due: &str) = "{due}, added items not paid yet";
     above_price(amount: &str, most: &str) = "{amount} is more than the {most} that can be refunded for this";
     units_left(most: i64) = "no more than {} can be refunded this way", units(most);
@@ -234,6 +236,7 @@ pub(crate) const NOTHING_TO_CANCEL: &str = "Nothing of this is left to cancel.";
 pub(crate) const GETS_NOTHING: &str = "Nothing is refunded.";
 pub(crate) const LIMIT: &str = "Above your limit it needs approval.";
 pub(crate) const STOCK_STAYS: &str = "Stock does not change.";
+pub(crate) const LOWER_DEBT: &str = "Lower the unpaid amount";
 pub(crate) const FOR_CANCELLED: &str = "Refund cancelled items";
 pub(crate) const OVERPAID: &str = "The customer overpaid";
 pub(crate) const PAY_BACK: &str = "Refund overpayment";
@@ -247,6 +250,7 @@ pub(crate) const GOES_ON: &str = "The order is released once nothing is due.";
 pub(crate) const WAIVE: &str = "Waive amount due";
 pub(crate) const SECOND_DECIDES: &str = "It needs approval by a second person.";
 pub(crate) const WAIVED_MEANWHILE: &str = "somebody else has approved this waiver meanwhile";
+pub(crate) const CHANGED_MEANWHILE: &str = "the amount to refund has changed meanwhile: check it again";
 pub(crate) const REFUNDED_MEANWHILE: &str = "this order got another refund meanwhile: check whether yours is still due";
 pub(crate) const NOTHING_TO_REFUND: &str = "Nothing is left to refund";
 pub(crate) const NOT_WAIVED: &str = "Nothing is waived";
@@ -261,6 +265,8 @@ kit::texts! {
     refund(amount: &str) = "Refund {amount}";
     gets(customer: &str, amount: &str) =
         "{} gets {amount}, by the original payment method.", if customer.is_empty() { "The customer" } else { customer };
+    settles_debt(amount: &str) = "Another {amount} settles what is unpaid, and is not paid out.";
+    lowers_debt(amount: &str) = "The unpaid amount falls by {amount}. Nothing is paid out.";
     not_paid_out(amount: &str) = "Another {amount} was waived, and is not paid out.";
     for_returned(goods: &str) = "Refund returned {goods}";
     keeps(goods: &str) = "They keep {goods}. If they return all of this item later, the last refund is that much lower.";
@@ -332,6 +338,7 @@ pub(crate) mod done {
     pub const CONFIRMED: &str = "Marked as refunded";
     pub const WAITS: &str = "It awaits approval by a second person";
     pub const WAIVED: &str = "Waived";
+    pub const DEBT_LOWERED: &str = "Set off against the unpaid amount. Nothing is paid out.";
     pub const SET_OFF: &str = "Set off against the waived amount. Nothing is paid out.";
     pub const HELD: &str = "On hold";
     pub const RELEASED: &str = "Hold released";
