@@ -248,6 +248,29 @@ class Day:
         files = [*self.shop.folder.glob("data/*/*.receipts*"), *self.shop.folder.glob("data/desk/*.sqlite*"), *self.shop.folder.glob("logs/*")]
         self.checks.that(until(lambda: files and not any(b"late@" in file.read_bytes() for file in files), 150), "its address is not kept")
 
+    def unpaid_order(self) -> None:
+        """An order holds lamps while it waits for its payment, and then leaves partly paid."""
+        run, till = self.shop.run, Cashier(self.hand)
+        run("node", "receive", "--line", "LAMP=8@60.00", "--currency", "GBP")
+        order = ["--id", "OWES-1", "--line", "LAMP=4@65.00", "--postal-code", "LS1", "--vat-percent", "20", "--hold", "payment"]
+        until(lambda: re.search(r"LAMP.* [1-9]", run("coordinator", "atp", "totals", "LAMP")), 60)
+        run("coordinator", "order", "place", *order)
+        self.step("do=cash-open&name=till-1&amount=100")
+        till.open()
+        till.scan(*["LAMP"] * 5)
+        till.tap("Cash", "Exact")
+        self.shows("units that a held order has are sold only after a question", "Sell anyway")
+        run("desk", "payment", "add", "p-1", "OWES-1", "12.00", "--kind", "cash", "--site", "store-1")
+        run("coordinator", "order", "lift-hold", "OWES-1", "--reason", "payment")
+        until(lambda: "OWES-1" in run("node", "tasks", "--open"), 60)
+        run("node", "ship", "--order", "OWES-1", "--carrier", "own")
+        until(lambda: "is unpaid" in self.go("/return?sale=OWES-1") or self.hand.sees("is unpaid", seconds=2), 60)
+        till.scan("LAMP")
+        till.tap("Changed")
+        self.has("its return names the debt, and is no exchange", till.text(), "£300.00 of this order is unpaid", "Refund", without="Exchange")
+        self.checks.page("return-unpaid")
+        self.has("nor on a stale page", self.post("/till/swaps", "order=OWES-1"), "take the payment first")
+
     def lost_journal(self) -> None:
         self.shop.kill_node()
         for file in self.shop.folder.glob("data/*/*.receipts*"):
@@ -277,7 +300,8 @@ def main() -> int:
         hand = Hand(f"{folder}/profile", f"http://{shop.floor[0]}:{shop.floor[1]}")
         ends.callback(hand.end)
         day = Day(shop, hand, FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else ""))
-        for work in (day.set_up, day.sale, day.void_and_exchange, day.order, day.delivery, day.blind_count, day.link_cut, day.lost_journal):
+        works = (day.set_up, day.sale, day.void_and_exchange, day.order, day.delivery, day.blind_count, day.link_cut, day.lost_journal)
+        for work in (*works, day.unpaid_order):
             try:
                 work()
             except (Refused, RuntimeError) as error:

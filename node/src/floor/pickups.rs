@@ -145,7 +145,7 @@ async fn one(floor: &Floor, person: &Person, pickup: &Pickup, all: usize, code: 
     let age = pickup.minimum_age_years;
     let may_be_unpaid = floor.settings.counter.is_some()
         && floor.is_linked(&person.node)
-        && !super::desk::is_paid(floor, person, &pickup.order_id).await;
+        && super::desk::amount_due(floor, person, &pickup.order_id).await.is_none_or(|due| due.minor > 0);
     let main = html! {
         section.plate {
             h1 { (t.n(t.fetch, units)) " " (huge(&pickup.order_id)) }

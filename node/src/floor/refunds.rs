@@ -195,7 +195,11 @@ async fn one(floor: &Floor, person: &Person, id: &str, wrong: Option<&Reject>) -
     } else if found.iter().all(|one| one.refund.state() == RefundState::Refused) {
         let why = found.first().map_or("", |one| &one.refund.refused_because);
         // The coordinator's refusal ends in its reason code, for programs.
-        let why = why.rsplit_once(" [").filter(|_| why.ends_with(']')).map_or(why, |(words, _)| words);
+        let why = match why.strip_suffix(']').and_then(|why| why.rsplit_once(" [")) {
+            Some((_, code)) if code == Reason::RefundExceedsUnits.code() => t.refunded_already,
+            Some((words, _)) => words,
+            None => why,
+        };
         let main = html! {
             section.plate { h1 { (t.refund_refused) } @if found[0].tender != Tender::Unspecified { p { (t.give_goods_back) } } }
             (list(&sum.goods)) p { (sentence(why)) }

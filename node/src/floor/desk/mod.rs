@@ -15,6 +15,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use maud::{Markup, html};
 use serde_json::json;
+use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::site_counter_service_client::SiteCounterServiceClient;
 use stockmesh_proto::desk::v1::{
     AddCounterCustomerRequest, Cashier, CounterCustomer, CustomerDetails, FindPurchasesRequest, GetAmountDueRequest,
@@ -93,11 +94,11 @@ pub(super) async fn purchases(floor: &Floor, person: &Person, query: &str) -> Ve
     found.map(|found| found.purchases).unwrap_or_default()
 }
 
-/// Whether the desk says that an order has nothing to pay.
-pub(super) async fn is_paid(floor: &Floor, person: &Person, order_id: &str) -> bool {
-    let Ok(cashier) = cashier(floor, person) else { return false };
+/// The amount that a customer has yet to pay for an order; `None`: the desk does not say.
+pub(super) async fn amount_due(floor: &Floor, person: &Person, order_id: &str) -> Option<Money> {
+    let cashier = cashier(floor, person).ok()?;
     let request = GetAmountDueRequest { cashier, order_id: order_id.to_owned(), payment_id: String::new() };
-    ask!(floor.desk, QUICK, get_amount_due, request).is_ok_and(|found| found.due.unwrap_or_default().minor == 0)
+    ask!(floor.desk, QUICK, get_amount_due, request).ok().map(|found| found.due.unwrap_or_default())
 }
 
 async fn add_customer(floor: &Floor, person: &Person, form: &Form) -> Result<CounterCustomer, Reject> {

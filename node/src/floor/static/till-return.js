@@ -17,7 +17,7 @@ import { load, park } from './till-state.js';
 /** @import { Fields, Goods, Payment, Returnable, Unit } from './till-types.js' */
 /** @typedef {{ id: string, goods: Goods, most: number, paid: number | null, unit?: number | null, each?: number, typed?: boolean, quantity: number, damaged: number, units: Unit[], bundle?: string, offers?: string[] }} Line */
 
-const { proof, title, step, reasons, void: voidable, lines: bought } = /** @type {Returnable} */ (terms.returnable);
+const { proof, title, step, reasons, void: voidable, lines: bought, unpaid } = /** @type {Returnable} */ (terms.returnable);
 /** Without a record of the sale, any goods may come back. */
 const isOpen = proof === 'none' || proof === 'other_store';
 /** A void takes its cash out of the drawer that has the sale. */
@@ -199,13 +199,13 @@ function draw() {
   const panel = openPanel();
   const choice = (/** @type {typeof reasons[number]} */ one) => button(one.text, () => { reason = one; return reckon(); }, { 'aria-pressed': `${one === reason}`, 'aria-label': one.text });
   const why = el('section', { class: 'reasons' }, el('h2', {}, t('till_reason')), choices(...reasons.map(choice)), reason?.unsellable ? el('p', { class: 'care' }, t('till_not_resold')) : null);
-  const note = refund.fee ? t('till_fee', { amount: amount(refund.fee) }) : proof === 'order' ? t('till_as_paid') : proof === 'other_store' && refund.minor === null ? t('till_told_later') : '';
+  const note = refund.fee ? t('till_fee', { amount: amount(refund.fee) }) : proof === 'order' && !unpaid ? t('till_as_paid') : proof === 'other_store' && refund.minor === null ? t('till_told_later') : '';
   const head = units ? plate(t('till_refund'), refund.minor === null ? `${units} ×` : amount(refund.minor), note) : plate(t(isOpen || lines.length ? 'till_scan_back' : 'till_all_returned'), '');
   const buttons = units
-    ? [(proof === 'order' && (!terms.drawer || refund.minor === null)) || refund.minor === 0 ? null : button(t('till_exchange'), exchange), button(t('till_refund'), payBack, MAIN)]
+    ? [(proof === 'order' && (!terms.drawer || refund.minor === null || unpaid)) || refund.minor === 0 ? null : button(t('till_exchange'), exchange), button(t('till_refund'), payBack, MAIN)]
     : [voidable && (isOwnTill || voidable.every((one) => one.kind !== 'cash')) ? button(t('till_void'), () => voidSale(voidable)) : null];
   const scrolled = root.querySelector('.basket')?.scrollTop ?? 0;
-  const basket = el('section', { class: 'basket' }, el('h2', {}, title), el('ol', { class: 'lines' }, ...lines.map(lineRow)));
+  const basket = el('section', { class: 'basket' }, el('h2', {}, title), unpaid ? el('p', { class: 'care' }, unpaid) : null, el('ol', { class: 'lines' }, ...lines.map(lineRow)));
   fill(side, ...(panel ? [panel] : [search, reasons.length ? why : null]));
   fill(root, head, side, basket, el('div', { class: 'reach' }, ...(panel || isDone ? [] : buttons)));
   basket.scrollTop = scrolled;

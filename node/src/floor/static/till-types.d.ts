@@ -30,6 +30,7 @@ export interface Returnable {
   lines: { id: string; goods: Goods; quantity: number; paid_minor: number | null; unit_minor: number | null; bundle: string; offers: string[] }[];
   reasons: { code: string; text: string; fee_ppm: number; unsellable: boolean }[];
   void: Payment[] | null;
+  unpaid: string | null;
 }
 
 /** A serial number, or a whole GS1 scan with its lot or serial number. */

@@ -1,13 +1,10 @@
 //! Steps at the till: a sale, its void, and a basket that nobody paid for.
 
-use std::time::Duration;
-
 use stockmesh_proto::common::v1::LinePrice;
 use stockmesh_proto::feed::v1::{CounterSaleLine, SaleDetails, TenderKind};
-use stockmesh_proto::node::v1::{RecordSaleRequest, SellOutcome, SellRequest, VoidSaleRequest};
+use stockmesh_proto::node::v1::{RecordSaleRequest, SellRequest, VoidSaleRequest};
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_proto::till::paid_minor;
-use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{Reason, Reject};
 
@@ -24,8 +21,6 @@ use crate::prices::Basket;
 const AS_SHOWN: &str = "the handheld showed this price";
 /// Override reason for goods that replace others at their price.
 const SWAPPED: &str = "swap of size or colour";
-/// Pauses between attempts at a sale while recalled units are on their way.
-const RECALL_PAUSES_MS: [u64; 5] = [50, 100, 200, 400, 800];
 
 /// A device without Wi-Fi may have added tax at a rate that has changed since. The tax is then taken out of the amount that the customer paid.
 fn keep_amount_paid(form: &Form, key: &str, line: &mut CounterSaleLine) -> Result<(), Reject> {
@@ -41,27 +36,13 @@ fn keep_amount_paid(form: &Form, key: &str, line: &mut CounterSaleLine) -> Resul
     Ok(())
 }
 
-/// Sells units that no order holds. If the counter has retained too few, it recalls some from online sale first.
-async fn sell_free_units(doing: &Doing<'_>, inside: Inside, request: SellRequest) -> Result<(), Reject> {
-    let is_short =
-        |sold: &Result<(), Reject>| sold.as_ref().is_err_and(|reject| reject.reason == Reason::InsufficientRetained);
-    let again = |recall| SellRequest { request_id: new_request_id(), recall, ..request.clone() };
-    let mut sold = inside.clone().call(request.clone()).await.map(drop);
-    if !is_short(&sold) || !doing.floor.is_linked(&doing.person.node) {
-        return sold;
+/// Sells units that no order holds. Each try waits up to 1.5 s for units that it recalls from online sale. More than two could outlast the
+/// device's patience of 6 s, and it would queue the sale without asking the cashier.
+async fn sell_free_units(inside: Inside, request: SellRequest) -> Result<(), Reject> {
+    match inside.clone().call(request.clone()).await {
+        Err(reject) if reject.reason == Reason::InsufficientRetained => inside.call(request).await.map(drop),
+        sold => sold.map(drop),
     }
-    // A recall must not use up the step's number. Should this call sell, the sale's own number stops a repeat.
-    if (Inside { step: None, ..inside.clone() }).call(again(true)).await?.outcome() == SellOutcome::Sold {
-        return Ok(());
-    }
-    for pause_ms in RECALL_PAUSES_MS {
-        tokio::time::sleep(Duration::from_millis(pause_ms)).await;
-        sold = inside.clone().call(again(false)).await.map(drop);
-        if !is_short(&sold) {
-            break;
-        }
-    }
-    sold
 }
 
 /// Books a sale at the amounts that the customer saw. It is refused only while the cashier waits: otherwise the customer has left with the goods,
@@ -125,7 +106,7 @@ pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
             price_reason,
             details,
         };
-        sell_free_units(doing, inside, request).await?;
+        sell_free_units(inside, request).await?;
     } else {
         inside
             .call(RecordSaleRequest {

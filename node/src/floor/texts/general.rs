@@ -175,9 +175,11 @@ area! {
         pay_back_cash: "Refund in cash", "Bar erstatten";
         pay_back_card: "Refund to card", "Auf die Karte erstatten";
         goes_back: "To refund", "Zu erstatten";
-        office_pays: "Pay nothing here. The office refunds it to the original payment.", "Hier nichts auszahlen. Das Büro erstattet auf die ursprüngliche Zahlungsart.";
+        office_pays: "Pay nothing here. The office refunds it to the original payment, less anything unpaid.",
+            "Hier nichts auszahlen. Das Büro erstattet auf die ursprüngliche Zahlungsart, abzüglich offener Beträge.";
         refund_follows: "Their refund follows", "Die Erstattung folgt";
         follows_why: "The store is offline. The refund goes to the original payment when it is online again.", "Die Filiale ist gerade nicht verbunden. Danach geht die Erstattung zurück, wie bezahlt wurde.";
+        refunded_already: "These goods were refunded or exchanged already.", "Diese Ware wurde schon erstattet oder umgetauscht.";
         refund_refused: "No refund", "Keine Erstattung";
         give_goods_back: "Give the goods back to the customer.", "Die Ware dem Kunden zurückgeben.";
         agreed_by: "Approved by {person}", "Genehmigt von {person}";

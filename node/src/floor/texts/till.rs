@@ -220,6 +220,8 @@ area! {
         till_n_damaged: "{n} damaged, not for sale", "{n} beschädigt, nicht verkäuflich";
         till_not_resold: "Set the goods aside. They don’t go back on sale.", "Die Ware beiseitelegen. Sie geht nicht zurück in den Verkauf.";
         till_fee: "{amount} is kept as a fee.", "{amount} werden als Gebühr einbehalten.";
+        order_is_unpaid: "{n} of this order is unpaid. A refund settles that first. For an exchange, take the payment first.",
+            "{n} dieser Bestellung sind offen. Eine Erstattung gleicht zuerst das aus. Für einen Umtausch erst kassieren.";
         till_as_paid: "It goes back as it was paid.", "Es geht zurück, wie es bezahlt wurde.";
         till_told_later: "The store that sold it states the amount.", "Die verkaufende Filiale nennt den Betrag.";
         till_refund: "Refund", "Erstattung";

@@ -48,6 +48,8 @@ pub(super) struct Returnable {
     reasons: Vec<Value>,
     /// Tenders that a void gives back; `None`: the sale can't be voided.
     void: Option<Value>,
+    /// The warning that the order is not paid in full.
+    unpaid: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -76,6 +78,15 @@ pub(in crate::floor) fn is_unsellable(reason: &str) -> bool {
 pub(in crate::floor) fn fee_minor(floor: &Floor, reason: &str, minor: i64) -> i64 {
     let ppm = floor.api.return_reasons().iter().find(|one| one.code == reason).map_or(0, |one| one.fee_ppm);
     i64::try_from(i128::from(minor) * i128::from(ppm) / 1_000_000).unwrap_or(0)
+}
+
+/// The warning that an order is not paid in full, if the desk says so. Its refund settles that debt first, so it can't pay for other goods.
+pub(super) async fn unpaid(floor: &Floor, person: &Person, order_id: &str) -> Option<String> {
+    if !floor.is_linked(&person.node) {
+        return None;
+    }
+    let (t, due) = (person.texts, desk::amount_due(floor, person, order_id).await?);
+    (due.minor > 0).then(|| t.n(t.till.order_is_unpaid, t.money(due.minor, &due.currency_code)))
 }
 
 /// The lines of a sale that have units left.
@@ -153,7 +164,9 @@ async fn returnable(
         ("authorisation", order.authorisation_id),
     ];
     let lines = order.lines.into_iter().map(line).collect();
-    Ok(Some((Returnable { proof: "order", title, step, lines, ..found }, Currency::new(&order.currency_code).ok())))
+    let unpaid = unpaid(floor, person, order.order_id.as_str()).await;
+    let currency = Currency::new(&order.currency_code).ok();
+    Ok(Some((Returnable { proof: "order", title, step, lines, unpaid, ..found }, currency)))
 }
 
 fn plain(t: &Texts, found: &Returnable) -> Markup {

@@ -8,11 +8,11 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde_json::json;
-use stockmesh_types::{ItemId, Reject, share};
+use stockmesh_types::{ItemId, Reason, Reject, share};
 
 use super::basket::sku;
 use super::known_sale::KnownSale;
-use super::reply;
+use super::{reply, returns};
 use crate::floor::people::{Agreement, Person};
 use crate::floor::steps::Form;
 use crate::floor::{Floor, orders};
@@ -43,6 +43,9 @@ async fn returned(floor: &Floor, person: &Person, form: &Form) -> Result<Vec<(St
             add(back.stock_key.as_ref().map_or("", |key| &key.item), back.quantity, minor);
         }
     } else {
+        if let Some(warning) = returns::unpaid(floor, person, form.get("order")).await {
+            return Err(Reject::new(Reason::InvalidValue, warning));
+        }
         let prices = orders::Prices::of(floor, form.get("order")).await?;
         for (id, quantity) in [form.lines("line")?, form.lines("bad")?].concat().into_iter().filter(|(_, n)| *n > 0) {
             let (line, key) = orders::line_of(id)?;
