@@ -1,10 +1,11 @@
-//! Tests the pages of orders and returns over HTTP: bulk actions, holds, a plain return, and the second person for a customer with a high return risk.
+//! Tests the pages of orders and returns over HTTP: bulk actions, holds, a plain return, waivers, and the second person for a customer with a high return risk.
 
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::Reason;
 
 use crate::customers::ask;
+use crate::desk::Desk;
 use crate::restores::ITEM;
 use crate::signed_in::sign_in;
 use crate::world::{World, eventually, shipment, web_order};
@@ -140,4 +141,36 @@ async fn a_hold_stops_the_site_that_has_the_order_until_its_last_reason_is_relea
     desk.coordinator(&["order", "lift-hold", "W-1", "--reason", "review"]).await;
     let task = is_held_for("W-1", "").await;
     world.clients.ship_items(shipment("dc-1", &task, 2)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_controller_decides_a_waiver_from_today_without_access_to_its_order() {
+    let world = &World::start_with_desk().await;
+    world.master_data(&[ITEM]).await;
+    world.receive("dc-1", ITEM, 20, 400).await;
+    world.wait_until_available(ITEM, 20).await;
+    let dana = &sign_in(world, "dana", "customer-service").await;
+    let cora = &sign_in(world, "cora", "controller").await;
+    world.place(&web_order("W-1", &[(ITEM, 1)])).await.unwrap();
+    shows(world, dana, "/orders/W-1", "£12.00").await;
+    let desk = Desk::of(world);
+    desk.office(&["payment", "add", "p-1", "W-1", "7.00", "--kind", "cash", "--site", "store-1"]).await;
+    has(&ask(world, "GET /orders/W-1", cora, "").await, "HTTP/1.1 403");
+
+    for (id, decision, answer) in [("w-1", "reject", "Nothing is waived"), ("w-2", "approve", "Waived")] {
+        desk.office(&["payment", "waive", id, "W-1", "--reason", "goodwill"]).await;
+        let path = format!("/today/waiver?id={id}");
+        shows(world, cora, "/today", &format!("href=\"{path}\"")).await;
+        let page = ask(world, &format!("GET {path}"), cora, "").await;
+        has(&page, "Waive £5.00");
+        has(&page, "goodwill");
+        for _double_click in 0..2 {
+            has(&post(world, cora, "/today/waiver", &format!("id={id}&do={decision}")).await, answer);
+        }
+        has(&ask(world, &format!("GET {path}"), cora, "").await, "decided already");
+    }
+    for stale in ["id=w-1&do=approve", "id=w-2&do=reject", "id=p-1&do=reject"] {
+        has(&post(world, cora, "/today/waiver", stale).await, "Not done");
+    }
+    shows(world, dana, "/orders/W-1", "£12.00, all settled").await;
 }

@@ -11,6 +11,7 @@ use stockmesh_types::{Principal, Reason, Reject};
 use super::{Kind, Rules, record};
 use crate::readers::Readers;
 use crate::store::Connection;
+use crate::web::request::address;
 use crate::web::service_client::{ServiceClient, may_at, soon};
 
 const STATES: [ApprovalState; 3] = [ApprovalState::Pending, ApprovalState::Approved, ApprovalState::Rejected];
@@ -22,6 +23,7 @@ pub struct Source<'a> {
     fetch: Option<BoxFuture<'a, Result<Vec<Approval>, Reject>>>,
     may_decide: bool,
     is_by_role: bool,
+    page: Option<&'static str>,
 }
 
 /// Selects approvals.
@@ -68,7 +70,7 @@ impl<'a> Source<'a> {
     /// A kind whose records the desk keeps.
     #[must_use]
     pub fn stored(rules: &'static Rules) -> Self {
-        Self { kind: &rules.kind, fetch: None, may_decide: true, is_by_role: false }
+        Self { kind: &rules.kind, fetch: None, may_decide: true, is_by_role: false, page: None }
     }
 
     /// Narrows who decides, for kinds that share one method.
@@ -83,16 +85,22 @@ impl<'a> Source<'a> {
         Self { is_by_role: true, ..self }
     }
 
+    /// Names the page for those who decide the kind but may not read its subject. It takes the subject as `id`.
+    #[must_use]
+    pub fn decided_at(self, page: &'static str) -> Self {
+        Self { page: Some(page), ..self }
+    }
+
     /// A kind that another service keeps. `pending` runs only for callers who may see the kind. The kit fills in `kind`, `state` and `has_role`.
     pub fn fetched(
         kind: &'static Kind,
         pending: impl Future<Output = Result<Vec<Approval>, Reject>> + Send + 'a,
     ) -> Self {
-        Self { kind, fetch: Some(Box::pin(pending)), may_decide: true, is_by_role: false }
+        Self { kind, fetch: Some(Box::pin(pending)), may_decide: true, is_by_role: false, page: None }
     }
 
-    async fn read(self, readers: &Readers, viewer: &Principal, query: &Query) -> Result<Vec<Approval>, Reject> {
-        match self.fetch {
+    async fn read(&mut self, readers: &Readers, viewer: &Principal, query: &Query) -> Result<Vec<Approval>, Reject> {
+        match self.fetch.take() {
             None => stored(self.kind, readers, viewer.clone(), query.clone()).await,
             Some(_) if !query.has_state(ApprovalState::Pending) => Ok(Vec::new()),
             Some(fetch) => {
@@ -100,6 +108,16 @@ impl<'a> Source<'a> {
                 Ok(soon(fetch).await?.into_iter().map(pending).collect())
             }
         }
+    }
+
+    /// An approval as the caller sees it; `None`: their roles don't count at its site.
+    fn visible(&self, approval: Approval, credentials: &Credentials) -> Option<Approval> {
+        let Kind { name, read, decide } = *self.kind;
+        let [reads, has_role] = [read, decide].map(|method| may_at(credentials, method, &approval.node));
+        let has_role = has_role && self.may_decide;
+        let page = |page| address(page, &[("id", &approval.subject)]);
+        let link = if reads { approval.link } else { self.page.map(page).unwrap_or_default() };
+        (reads || has_role).then(|| Approval { kind: name.to_owned(), has_role, link, ..approval })
     }
 }
 
@@ -121,14 +139,6 @@ async fn stored(
     readers.read(read).await
 }
 
-/// An approval as the caller sees it; `None`: their roles don't count at its site.
-fn visible((kind, may_decide): (&Kind, bool), approval: Approval, credentials: &Credentials) -> Option<Approval> {
-    let [reads, has_role] = [kind.read, kind.decide].map(|method| may_at(credentials, method, &approval.node));
-    let has_role = has_role && may_decide;
-    let link = if reads { approval.link } else { String::new() };
-    (reads || has_role).then(|| Approval { kind: kind.name.to_owned(), has_role, link, ..approval })
-}
-
 /// Lists the approvals that the caller may read or decide. All services are asked at once.
 ///
 /// # Errors
@@ -144,7 +154,7 @@ pub async fn list<'a>(client: &'a ServiceClient, query: &Query) -> Result<Listin
 }
 
 pub(super) async fn join(
-    sources: Vec<Source<'_>>,
+    mut sources: Vec<Source<'_>>,
     readers: &Readers,
     credentials: &Credentials,
     query: &Query,
@@ -154,21 +164,17 @@ pub(super) async fn join(
         let message = format!("{:?} is none of {}", query.kind, names.join(", "));
         return Err(Reject::new(Reason::InvalidValue, message).field("kind"));
     }
-    let (mut kinds, mut reads) = (Vec::new(), Vec::new());
-    for source in sources {
-        let kind = source.kind;
+    sources.retain(|Source { kind, .. }| {
         let is_allowed = judge(kind.read, credentials).is_ok() || judge(kind.decide, credentials).is_ok();
-        if is_allowed && (query.kind.is_empty() || query.kind == kind.name) {
-            kinds.push((kind, source.may_decide));
-            reads.push(source.read(readers, credentials.caller.principal(), query));
-        }
-    }
-    let answers = join_all(reads).await;
+        is_allowed && (query.kind.is_empty() || query.kind == kind.name)
+    });
+    let viewer = credentials.caller.principal();
+    let answers = join_all(sources.iter_mut().map(|source| source.read(readers, viewer, query))).await;
     let mut listing = Listing::default();
-    for (kind, answer) in kinds.into_iter().zip(answers) {
+    for (source, answer) in sources.iter().zip(answers) {
         match answer {
-            Ok(found) => listing.approvals.extend(found.into_iter().filter_map(|one| visible(kind, one, credentials))),
-            Err(_) => listing.missing_kinds.push(kind.0.name.to_owned()),
+            Ok(found) => listing.approvals.extend(found.into_iter().filter_map(|one| source.visible(one, credentials))),
+            Err(_) => listing.missing_kinds.push(source.kind.name.to_owned()),
         }
     }
     listing.approvals.retain(|one| query.after.as_ref().is_none_or(|last| position(one) < position(last)));

@@ -83,6 +83,8 @@ pub(crate) const CONFIRM: &str = "stockmesh.desk.v1.PaymentService/ConfirmPaymen
 /// The method that refunds an overpayment.
 pub const PAY_BACK: &str = "stockmesh.desk.v1.PaymentService/PayBackOverpayment";
 
+/// Page on which a waiver is decided without its order.
+pub(crate) const WAIVER_PAGE: &str = "/today/waiver";
 /// Audit action of a released card, and of a rejected waiver.
 const RELEASED: &str = "payment.released";
 
@@ -217,11 +219,38 @@ pub(crate) async fn approve_waiver(client: &ServiceClient, payment_id: &str) -> 
     client.desk.writer.run(move |connection| waivers::approve(connection, &payment_id, &credentials)).await
 }
 
+/// A waiver that awaits a decision, and the unpaid amount of its order.
+///
+/// # Errors
+/// `UNKNOWN_ORDER_PAYMENT`, `PAYMENT_DECIDED`.
+pub(crate) async fn pending_waiver(desk: &Desk, payment_id: String) -> Result<(Payment, i64), Reject> {
+    desk.readers.read(move |connection| waivers::pending(connection, &payment_id)).await
+}
+
+/// Rejects a waiver. A repeat changes nothing.
+///
+/// # Errors
+/// `UNKNOWN_ORDER_PAYMENT`, `PAYMENT_DECIDED`.
+pub(crate) async fn reject_waiver(client: &ServiceClient, payment_id: &str) -> Result<(), Reject> {
+    let (payment_id, by) = (payment_id.to_owned(), client.credentials().caller.principal().clone());
+    let reject = move |connection: &Connection| {
+        let waiver = waivers::find(connection, &payment_id)?;
+        if !waiver.approved_by.is_empty() {
+            return Err(Reject::new(Reason::PaymentDecided, "somebody else has approved this waiver meanwhile").into());
+        }
+        if waiver.awaits_waiver() {
+            release_payment(connection, &payment_id, &by)?;
+        }
+        Ok(())
+    };
+    client.desk.writer.run(reject).await
+}
+
 /// Releases a card's authorisation, or rejects a waiver.
 ///
 /// # Errors
 /// Refusals of `ReleasePayment`.
-pub(crate) async fn release(desk: &Desk, payment_id: String, by: Principal) -> Result<Payment, Reject> {
+async fn release(desk: &Desk, payment_id: String, by: Principal) -> Result<Payment, Reject> {
     desk.writer.run(move |connection| release_payment(connection, &payment_id, &by)).await
 }
 
@@ -368,7 +397,7 @@ impl Capability for Payments {
     }
 
     fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
-        vec![approvals::Source::stored(&waivers::RULES)]
+        vec![approvals::Source::stored(&waivers::RULES).decided_at(WAIVER_PAGE)]
     }
 
     fn problems(&self, _: &Desk) -> Vec<kit::problems::Source> {

@@ -104,13 +104,28 @@ pub fn ask(connection: &Connection, request: &WaivePaymentRequest, by: &Principa
     Ok(payment)
 }
 
-/// A waiver that this person may approve, or has approved.
-pub fn approvable(connection: &Connection, payment_id: &str, by: &Principal) -> Result<Payment, Stop> {
+/// A waiver in any state.
+pub fn find(connection: &Connection, payment_id: &str) -> Result<Payment, Stop> {
     let payment = tables::find(connection, payment_id)?.filter(|payment| payment.kind == Kind::Waived);
-    let payment = payment.ok_or_else(|| {
+    Ok(payment.ok_or_else(|| {
         Reject::new(Reason::UnknownOrderPayment, format!("nobody asked to waive a payment {payment_id:?}"))
             .field("payment_id")
-    })?;
+    })?)
+}
+
+/// A waiver that awaits a decision, and the unpaid amount of its order.
+pub fn pending(connection: &Connection, payment_id: &str) -> Result<(Payment, i64), Stop> {
+    let payment = find(connection, payment_id)?;
+    if !payment.awaits_waiver() {
+        return Err(Reject::new(Reason::PaymentDecided, "this waiver is decided already").into());
+    }
+    let money = money_of(connection, &payment.order_id)?;
+    Ok((payment, money.as_ref().map_or(0, unpaid_minor)))
+}
+
+/// A waiver that this person may approve, or has approved.
+pub fn approvable(connection: &Connection, payment_id: &str, by: &Principal) -> Result<Payment, Stop> {
+    let payment = find(connection, payment_id)?;
     if payment.approved_by == by.to_string() {
         return Ok(payment);
     }

@@ -31,8 +31,8 @@ const APPROVE: &str = "stockmesh.coordinator.v1.RefundService/ApproveRefund";
 const REJECT: &str = "stockmesh.coordinator.v1.RefundService/RejectRefund";
 const HOLD: &str = "stockmesh.coordinator.v1.OrderHoldService/HoldOrder";
 const WAIVE: &str = "stockmesh.desk.v1.PaymentService/WaivePayment";
-const APPROVE_WAIVER: &str = "stockmesh.desk.v1.PaymentService/ApproveWaiver";
-const REJECT_WAIVER: &str = "stockmesh.desk.v1.PaymentService/ReleasePayment";
+pub(super) const APPROVE_WAIVER: &str = "stockmesh.desk.v1.PaymentService/ApproveWaiver";
+pub(super) const REJECT_WAIVER: &str = "stockmesh.desk.v1.PaymentService/ReleasePayment";
 const RELEASE: &str = "stockmesh.coordinator.v1.OrderHoldService/LiftHold";
 const APPROVE_PRICES: &str = "stockmesh.coordinator.v1.OrderHoldService/ApprovePrices";
 
@@ -454,15 +454,7 @@ impl Action {
             }
             Self::RejectWaiver(payment) => {
                 judge(REJECT_WAIVER, client.credentials())?;
-                let mut payments = subject.paid_here.iter().flat_map(|money| &money.payments);
-                if payments.any(|known| known.payment_id == *payment && known.state == "captured") {
-                    return Err(Reject::new(Reason::PaymentDecided, say::WAIVED_MEANWHILE));
-                }
-                // A form that is sent again finds it decided.
-                if subject.waivers.iter().any(|waived| waived.payment_id == *payment) {
-                    payments::release(&client.desk, payment.clone(), client.credentials().caller.principal().clone())
-                        .await?;
-                }
+                payments::reject_waiver(client, payment).await?;
                 return Ok(Flash::done(say::NOT_WAIVED));
             }
             Self::Waive { minor, why } => {

@@ -19,6 +19,7 @@ mod subject;
 pub mod texts;
 mod tracking_form;
 mod view;
+mod waiver_page;
 
 use std::sync::Arc;
 
@@ -75,6 +76,7 @@ impl Capability for OrderPages {
             .route("/orders/{id}/close", post(cards::close_problem))
             .route("/orders/{id}/return", post(return_form::submit))
             .route(crate::returns::reviews::PAGE, get(review_page::show).post(review_page::submit))
+            .route(crate::payments::WAIVER_PAGE, get(waiver_page::show).post(waiver_page::submit))
             .route("/orders/{id}/tracking", get(tracking_form::show).post(tracking_form::submit))
             .route("/orders/{id}/amend", post(amend::submit))
             .route("/orders/{id}/do", get(action_forms::preview).post(action_forms::submit))

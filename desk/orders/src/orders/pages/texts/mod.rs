@@ -249,7 +249,7 @@ pub(crate) const BOOK_IT: &str = "Record payment";
 pub(crate) const GOES_ON: &str = "The order is released once nothing is due.";
 pub(crate) const WAIVE: &str = "Waive amount due";
 pub(crate) const SECOND_DECIDES: &str = "It needs approval by a second person.";
-pub(crate) const WAIVED_MEANWHILE: &str = "somebody else has approved this waiver meanwhile";
+pub(crate) const AMOUNT_DUE: &str = "Amount due";
 pub(crate) const CHANGED_MEANWHILE: &str = "the amount to refund has changed meanwhile: check it again";
 pub(crate) const REFUNDED_MEANWHILE: &str = "this order got another refund meanwhile: check whether yours is still due";
 pub(crate) const NOTHING_TO_REFUND: &str = "Nothing is left to refund";
@@ -281,6 +281,7 @@ kit::texts! {
     overpays(amount: &str) = "This is {amount} more than the customer owes, and has to be refunded.";
     need_not_pay(amount: &str) = "The customer need not pay {amount}. It lowers the price of the goods.";
     waive(amount: &str) = "Waive {amount}";
+    waiver_of(order: &str) = "Waiver for order {order}";
     reject_waiver(amount: &str) = "Reject waiver of {amount}";
     wants_waived(amount: &str, who: &str) = "{who} asks to waive {amount}";
     ships_unpaid(amount: &str) = "{amount} is not paid yet. Once released, the goods go out without that payment.";
