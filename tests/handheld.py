@@ -257,10 +257,14 @@ class Hand:
         self.taps += 1
         fits = f"[starts-with(normalize-space(.), '{name}')]"
         path = f"//main//a{fits} | //footer//a{fits} | //footer//button{fits} | //main//button{fits} | //header//a{fits}"
-        found = until(lambda: [one for one in self.browser.ask("POST", "/elements", {"using": "xpath", "value": path})])
-        if not found:
-            raise Refused(f"there is no {name!r} at {self.browser.ask('GET', '/url')}: {self.see('body')!r}")
-        self.browser.hit(next(iter(found[0].values())))
+
+        def hit() -> None:
+            found = until(lambda: self.browser.ask("POST", "/elements", {"using": "xpath", "value": path}))
+            if not found:
+                raise Refused(f"there is no {name!r} at {self.browser.ask('GET', '/url')}: {self.see('body')!r}")
+            self.browser.hit(next(iter(found[0].values())))
+
+        self.browser.steady(hit)
         time.sleep(0.15)
 
     def type(self, css: str, text: str) -> None:
