@@ -11,6 +11,15 @@ from office_staff import Stuck
 if TYPE_CHECKING:
     from first_day import Owner
 
+# Makes a page wait for a site, and holds each of its requests back until `held[n].send()`.
+SLOW_REFRESH = """
+const real = fetch;
+globalThis.held = [];
+globalThis.fetch = (address, options) => new Promise((send) => held.push({ send, ...options })).then(() => real(address, options));
+const wait = () => document.querySelector('main').insertAdjacentHTML('afterbegin', '<template data-waits></template>');
+document.addEventListener('readystatechange', wait, { once: true });
+"""
+
 
 class Week:
     def __init__(self, office: "Owner", hand: Hand, at_site: Callable[[str], None], order: str) -> None:
@@ -246,6 +255,34 @@ class Week:
         office.save()
         office.sees("an owner who works alone approves an expense by entering it", "Approved on entry")
 
+    def pay_while_the_page_refreshes(self, page: str) -> None:
+        """The payment is taken in a second tab, so the first tab's next refresh has fewer actions."""
+        office, browser = self.office, self.office.browser
+        script = office.devtools("Page.addScriptToEvaluateOnNewDocument", {"source": SLOW_REFRESH})
+        browser.go(page)
+        office.devtools("Page.removeScriptToEvaluateOnNewDocument", script)
+        first = browser.ask("GET", "/window")
+        browser.ask("POST", "/window", browser.ask("POST", "/window/new"))
+        browser.go(page)
+        office.act("Record cash or card", {"way": "Cash", "site": "Arcade"})
+        office.press("Record payment")
+        office.wait("the payment ends the hold", lambda: "Release" not in office.text(".action > summary"))
+        browser.ask("DELETE", "/window")
+        browser.ask("POST", "/window", {"handle": first})
+
+        def refreshes(count: int) -> None:
+            if not until(lambda: browser.run("return held.length") == count, 30):
+                raise Stuck("the page does not refresh")
+
+        refreshes(1)
+        browser.run("[...document.querySelectorAll('.action')].find((it) => it.textContent.startsWith('Cancel items')).open = true; held[0].send()")
+        refreshes(2)
+        unfolded = office.text(".action[open] > summary")
+        office.checks.that(unfolded == "Cancel items", f"a refresh keeps the unfolded action: {unfolded}")
+        office.press("Hold order")
+        office.checks.that(browser.run("return held[1].signal.aborted"), "a click drops the refresh that is under way")
+        browser.go(page)
+
     def cancel_a_paid_order(self) -> None:
         office = self.office
         office.search(self.order)
@@ -257,9 +294,7 @@ class Week:
         page = self.order_a_mug("D. Doubter", "d@example.com")
         office.go_to("/today")
         office.sees("Today does not urge to ship unpaid goods", "Wait for the payment")
-        office.browser.go(page)
-        office.act("Record cash or card", {"way": "Cash", "site": "Arcade"})
-        office.press("Record payment")
+        self.pay_while_the_page_refreshes(page)
         office.act("Cancel items", {})
         office.save()
         office.go_to("/today")

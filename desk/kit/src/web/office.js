@@ -9,7 +9,10 @@ const FIELDS = 'input, select, textarea';
 
 /** @param {Node} node */
 function keyOf(node) {
-  return node instanceof Element ? `${node.nodeName} ${node.getAttribute('name')} ${node.classList[0]}` : node.nodeName;
+  if (!(node instanceof Element)) return node.nodeName;
+  // Actions come and go. Matched by position, an unfolded one would turn into its neighbour.
+  const title = node.matches('details.action') ? node.firstElementChild?.textContent : '';
+  return `${node.nodeName} ${node.getAttribute('name')} ${node.classList[0]} ${title}`;
 }
 
 /** @param {Field} field */
@@ -288,7 +291,12 @@ function start() {
 /** Fetches a page again while it waits for a site, until somebody works in it. */
 async function awaitSite() {
   let isUsed = false;
-  for (const kind of ['pointerdown', 'keydown']) addEventListener(kind, () => (isUsed = true), { once: true });
+  const stop = () => {
+    // An answer that is under way would move the page under the pointer.
+    if (!isUsed) cancel();
+    isUsed = true;
+  };
+  for (const kind of ['pointerdown', 'keydown']) addEventListener(kind, stop, { once: true });
   // The figures follow a moment after the site's answer.
   for (let round = 0, last = 20; round < last; round += 1) {
     await new Promise((resume) => setTimeout(resume, 1_500));
