@@ -268,8 +268,9 @@ class Medusa:
         }
         self.install()
         shutil.copytree(HERE / "medusa", folder, dirs_exist_ok=True)
-        self.card_down = folder / "card.down"
+        self.card_down, self.card_slow = folder / "card.down", folder / "card.slow"
         self.card_down.unlink(missing_ok=True)
+        self.card_slow.unlink(missing_ok=True)
         self.medusa("db:migrate", "--skip-scripts")
         filled = self.medusa("exec", "./shop.mjs", *items, MUG, BULKY)
         self.made = json.loads(re.search(r"FILLED (.*)", filled)[1])
@@ -520,6 +521,23 @@ def cards(network: Network, shop: Medusa) -> None:
     failed.check_charged(0, "and is refunded when the provider is back")
 
 
+def failed_payment(network: Network, shop: Medusa, to_desk: Link) -> None:
+    """A payment fails while the shop can't reach the desk. Its units are for sale again when the link is back, not an hour later."""
+    free = network.free(BULKY)
+    shop.card_slow.touch()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        checkout = pool.submit(shop.check_out, {BULKY: 1}, 0, "pp_card", [])
+        check(bool(eventually(lambda: network.free(BULKY) == free - 1)), "a unit is reserved while its customer pays")
+        to_desk.cut()
+        shop.card_down.touch()
+        shop.card_slow.unlink()
+        kind, _ = checkout.result()
+    check(kind == "refused", f"the payment fails while the link is cut: {kind}")
+    shop.card_down.unlink()
+    to_desk.mend()
+    check(bool(eventually(lambda: network.free(BULKY) == free)), f"its unit is released when the link is back: {network.free(BULKY)} of {free} are free")
+
+
 def request_id() -> str:
     """A UUIDv7."""
     return str(uuid.UUID(int=int(time.time() * 1_000) << 80 | 7 << 76 | 2 << 62 | random.getrandbits(62)))
@@ -708,6 +726,7 @@ def main() -> int:
                 settled(network, shop, ITEMS[0], sold)
                 news(network, shop, sold)
                 cards(network, shop)
+                failed_payment(network, shop, to_desk)
             if not arguments.short and not arguments.catalog:
                 receive(network, shop, ITEMS[1], arguments.units)
                 sold = rush(network, shop, ITEMS[1], arguments.customers, arguments.orders, kill_the_desk(network))

@@ -1,6 +1,8 @@
 // A payment provider for tests that acts like Medusa's provider for Stripe: it authorises at checkout, and a capture takes the whole authorisation.
-// It refuses refunds and releases while the shop's folder has a file `card.down`. A payment's `data` says what the customer's card was charged.
+// It refuses authorisations, refunds and releases while the shop's folder has a file `card.down`, and delays authorisations while it has `card.slow`.
+// A payment's `data` says what the customer's card was charged.
 const { existsSync } = require("node:fs");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { AbstractPaymentProvider, BigNumber, ModuleProvider, Modules } = require("@medusajs/framework/utils");
 
 /** @typedef {{ data: { authorised_pence: number, charged_pence: number } }} Payment */
@@ -24,6 +26,10 @@ class Card extends AbstractPaymentProvider {
 
   /** @param {Payment} payment */
   async authorizePayment({ data }) {
+    while (existsSync("card.slow")) {
+      await sleep(50);
+    }
+    mustBeUp();
     return { status: "authorized", data };
   }
 

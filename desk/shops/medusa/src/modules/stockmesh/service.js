@@ -11,6 +11,7 @@ const Turns = require("./turns");
 const PUTS_OFF = [408, 409, 429, 500, 502, 503, 504];
 /** Reasons of the desk that customers can do something about: the goods are gone, or have ended. */
 const SOLD_OUT = ["INSUFFICIENT_RIGHTS", "NOT_RANGED"];
+const RETRY_MS = 1_000;
 /** @type {Omit<Required<Options>, "url" | "key" | "channel">} */
 const USUAL = { unreachable: "refuse", holdSeconds: 3_600, patienceMs: 8_000, queueMs: 90_000 };
 
@@ -54,6 +55,8 @@ class Reservations {
     this.logger = logger ?? console;
     /** @type {Map<string, { name: string, endTurn: () => void }>} Reservations of carts that are being paid for. */
     this.open = new Map();
+    /** @type {Map<string, number>} Reservations whose release the desk has not answered, each with the time by which it has expired. */
+    this.unreleased = new Map();
     this.turns = new Turns(this.options.queueMs);
   }
 
@@ -153,15 +156,42 @@ class Reservations {
   }
 
   /**
-   * Gives units up that nobody buys.
+   * Gives units up that nobody buys. If the desk does not answer, the release is retried in the background.
    *
    * @param {string} name
    */
   async release(name) {
-    const answer = await this.post(`reservations/${encodeURIComponent(name)}/release`, {}, `release ${name}`);
-    // One that there is not, or that has ended, keeps nothing.
-    if (!answer) {
-      this.logger.warn(`Stockmesh keeps ${name} until its time is over: it does not answer`);
+    if (await this.sendRelease(name)) {
+      return;
+    }
+    this.logger.warn(`Stockmesh keeps ${name} until it answers again`);
+    const isRetrying = this.unreleased.size > 0;
+    this.unreleased.set(name, Date.now() + this.options.holdSeconds * 1_000);
+    if (!isRetrying) {
+      void this.retryReleases();
+    }
+  }
+
+  /**
+   * Any answer will do: a reservation that there is not, or that has ended, keeps nothing.
+   *
+   * @param {string} name
+   */
+  sendRelease(name) {
+    return this.post(`reservations/${encodeURIComponent(name)}/release`, {}, `release ${name}`);
+  }
+
+  /** One at a time, because every checkout of an outage leaves a release. The loop also visits entries that are added meanwhile. */
+  async retryReleases() {
+    for (const [name, expiry] of this.unreleased) {
+      if (Date.now() >= expiry || (await this.sendRelease(name))) {
+        this.unreleased.delete(name);
+        continue;
+      }
+      await wait(RETRY_MS);
+      // To the back, so that one that keeps failing blocks no other.
+      this.unreleased.delete(name);
+      this.unreleased.set(name, expiry);
     }
   }
 }
