@@ -101,5 +101,5 @@ pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "
 /// Highest feature level that this build supports. 1: the first release. 2: everything that came with log commands beyond 20. 3: reservations. 4:
 /// refunds record the people involved and wait for a second person; orders that wait for credit record who placed them. 5: amendments change the
 /// taxes of an order, and finance hears of each purchase order's supplier. From level 6 on, units that a site refuses are
-/// expected again. Level 6 may change until a release names it.
-pub const FEATURE_LEVEL: u32 = 6;
+/// expected again. 7: routing rules, closures of nodes, and moves to a chosen node. Level 7 may change until a release names it.
+pub const FEATURE_LEVEL: u32 = 7;

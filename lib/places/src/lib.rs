@@ -1,0 +1,1 @@
+//! Coordinates of postal codes and towns.
