@@ -1,3 +1,5 @@
 //! The fulfilment network at the desk: routing rules, carriers, the sites' terms, and the page that shows them at work.
 //!
 //! Must not know: buying, the books, shops and partners.
+
+pub mod document;

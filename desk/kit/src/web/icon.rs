@@ -26,6 +26,8 @@ impl Icon {
     pub const STOCK: Self = Self("M2.5 10.3H10V17H2.5zM10 10.3h7.5V17H10zM6.2 10.3V3.5h7.6v6.8");
     pub const INCOMING: Self = Self("M10 2.5V10M7 7.2l3 3 3-3M6.5 5H3v12h14V5h-3.5M3 13h14");
     pub const TRANSFERS: Self = Self("M3 6.2h13.5m-3-3l3 3-3 3M17 13.8H3.5m3-3l-3 3 3 3");
+    pub const ROUTING: Self = Self("M2.5 10H7l4-5h6.5m-2.5-2.5L17.5 5 15 7.5M7 10l4 5h6.5M15 12.5l2.5 2.5-2.5 2.5");
+    pub const CARRIERS: Self = Self("M7 5h10.5v10H7zM12.2 5v3.5M1.5 7.5h3M2.5 10h2M1.5 12.5h3");
     pub const COUNTS: Self = Self("M7 4H4v13.5h12V4h-3M7 2.5h6v3H7zM7.3 11.5l2 2 3.5-4");
     pub const ITEMS: Self = Self("M10 2.5l7 3.7v7.6l-7 3.7-7-3.7V6.2zM3 6.2l7 3.8 7-3.8M10 10v7.5");
     pub const PROMOTIONS: Self = Self("M15.5 4.5l-11 11M3.6 5.8a2.2 2.2 0 1 0 4.4 0a2.2 2.2 0 1 0 -4.4 0M12 14.2a2.2 2.2 0 1 0 4.4 0a2.2 2.2 0 1 0 -4.4 0");
