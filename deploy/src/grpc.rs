@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use stockmesh_office_proto::v1::launcher_service_server::{LauncherService, LauncherServiceServer};
 use stockmesh_office_proto::v1::{
-    AddBusinessSiteRequest, AddBusinessSiteResponse, BeginBackupRequest, BeginBackupResponse, BusinessProfile,
-    BusinessSite, GetBusinessRequest, GetBusinessResponse, StoreBackupsAtRequest, StoreBackupsAtResponse,
-    UpdateBusinessRequest, UpdateBusinessResponse,
+    AddBusinessSiteRequest, AddBusinessSiteResponse, AddBusinessSitesRequest, AddBusinessSitesResponse,
+    BeginBackupRequest, BeginBackupResponse, BusinessProfile, BusinessSite, GetBusinessRequest, GetBusinessResponse,
+    StoreBackupsAtRequest, StoreBackupsAtResponse, UpdateBusinessRequest, UpdateBusinessResponse,
 };
 use stockmesh_service::access::add_descriptors;
 use stockmesh_service::clock::now_ms;
@@ -149,6 +149,19 @@ impl LauncherService for Handlers {
     ) -> Result<Response<UpdateBusinessResponse>, Status> {
         self.update(self.admit(request).map_err(refused)?).await?;
         Ok(Response::new(UpdateBusinessResponse { business: Some(self.profile()) }))
+    }
+
+    async fn add_business_sites(
+        &self,
+        request: Request<AddBusinessSitesRequest>,
+    ) -> Result<Response<AddBusinessSitesResponse>, Status> {
+        for new in self.admit(request).map_err(refused).and_then(|request| match request.validate_only {
+            true => Err(Status::unimplemented("validate_only")),
+            false => Ok(request.sites),
+        })? {
+            self.add_site(new.site.unwrap_or_default()).await?;
+        }
+        Ok(Response::new(AddBusinessSitesResponse { business: Some(self.profile()), refusals: Vec::new() }))
     }
 
     async fn add_business_site(

@@ -385,7 +385,7 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
         processes: health.into_values().collect(),
         changing,
         undone,
-        backups: None,
+        ..BusinessProfile::default()
     }
 }
 
