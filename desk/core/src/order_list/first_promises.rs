@@ -143,6 +143,15 @@ impl<'a> FirstPromises<'a> {
         dues.collect()
     }
 
+    /// Takes a line's next units off a site, which has shipped them, and returns the earliest day that was promised for them.
+    pub(super) fn ship(&mut self, node: &str, line: u32, units: i64) -> Option<&'a str> {
+        let batches = self.lines.get_mut(&line)?.at.get_mut(node)?;
+        batches.reverse();
+        let shipped = take_last(batches, units);
+        batches.reverse();
+        earliest(&shipped).map(|batch| batch.date)
+    }
+
     /// Due day of a line's waiting units, if they were promised before.
     pub(super) fn due_out_of_stock(&self, line: &StoryLine) -> Option<OrderDue> {
         let first = earliest(&self.lines.get(&line.line)?.lost)?;

@@ -5,6 +5,7 @@
 //! Must not know: tables, the customer's details.
 
 mod first_promises;
+pub mod fulfilment;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -55,7 +55,7 @@ fn of_parcel(parcel: &StoryParcel, words: &Words<'_>) -> String {
     };
     let because = match parcel.short_at.as_str() {
         "" => String::new(),
-        short => format!(", because {short} did not have {}", if plural { "them" } else { "it" }),
+        short => format!(", because {short} did not have enough"),
     };
     match parcel.state.as_str() {
         "fetched" => format!("{goods} {} fetched at {node}.", if plural { "were" } else { "was" }),

@@ -120,7 +120,7 @@ fn a_split_order_is_told_as_to_the_customer() {
     assert_eq!(
         story.summary,
         "Mug, blue and Tea, 500 g left on Tue 8 Dec and should arrive on Wed 9 Dec. \
-         Kettle, steel leaves on Fri 11 Dec and arrives on Sat 12 Dec, because leeds did not have it."
+         Kettle, steel leaves on Fri 11 Dec and arrives on Sat 12 Dec, because leeds did not have enough."
     );
     assert_eq!((story.state.as_str(), story.total_minor), ("partly_left", 300));
     let [left, to_come] = story.parcels.as_slice() else { panic!("{:#?}", story.parcels) };

@@ -18,6 +18,7 @@ impl Icon {
     pub const ORDERS: Self = Self("M4.5 7h11l1 10.5h-13zM7.3 9.5v-4a2.7 2.7 0 0 1 5.4 0v4");
     pub const PRICES: Self = Self("M3 3h6.6l8 8-6.6 6.6-8-8zM6.8 6.8h.1");
     pub const SITES: Self = Self("M2.5 8l1.7-4.7h11.6L17.5 8zM4 8v9h12V8M8.2 17v-5h3.6v5");
+    pub const NETWORK: Self = Self("M7.8 4.7a2.2 2.2 0 1 0 4.4 0a2.2 2.2 0 1 0 -4.4 0M2.3 15a2.2 2.2 0 1 0 4.4 0a2.2 2.2 0 1 0 -4.4 0M13.3 15a2.2 2.2 0 1 0 4.4 0a2.2 2.2 0 1 0 -4.4 0M9 6.7L5.5 13M11 6.7l3.5 6.3M6.7 15h6.6");
     pub const BOOKS: Self = Self("M4 9h12v8.3H4zM6.7 9V6a3.3 3.3 0 0 1 6.6 0v3");
     pub const MAIL: Self = Self("M2.5 4.5h15v11h-15zM2.5 5l7.5 6 7.5-6");
     pub const OVERVIEW: Self = Self("M3 3h5.5v8H3zM11.5 3H17v4h-5.5zM11.5 10H17v7h-5.5zM3 14h5.5v3H3z");

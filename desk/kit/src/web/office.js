@@ -2,6 +2,7 @@
 // request that a button would send, and merges the answer into the page.
 
 const PAUSE_MS = 250;
+const REFRESH_MS = 10_000;
 const DRAFT = `draft ${location.pathname}${location.search}`;
 const FIELDS = 'input, select, textarea';
 
@@ -305,5 +306,20 @@ async function awaitSite() {
   }
 }
 
+/** Fetches a page again and again while it is in view. A failure marks it as out of date, until a fetch succeeds. */
+async function keepCurrent() {
+  for (;;) {
+    await new Promise((resume) => setTimeout(resume, REFRESH_MS));
+    // A fetch would cancel a filter that is being typed, or empty an open menu's fields.
+    if (document.hidden || document.querySelector('body[aria-busy], main details[open]')) continue;
+    // A server that hangs must not leave old figures unmarked.
+    const overdue = setTimeout(() => { cancel(); document.body.toggleAttribute('data-stale', true); }, REFRESH_MS);
+    const isCurrent = await load(location.href, null);
+    clearTimeout(overdue);
+    if (!running?.signal.aborted) document.body.toggleAttribute('data-stale', !isCurrent);
+  }
+}
+
 start();
+if (document.querySelector('[data-refreshes]')) keepCurrent();
 if (document.querySelector('[data-waits]')) awaitSite();

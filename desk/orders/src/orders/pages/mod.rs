@@ -33,6 +33,7 @@ use kit::web::stale_cache::StaleCache;
 use kit::web::{Counting, Icon, Search};
 use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_office_proto::v1::return_review_service_server::ReturnReviewServiceServer;
+use stockmesh_proto::coordinator::v1::OrderStatus;
 use tonic::service::RoutesBuilder;
 
 use crate::orders::LiveOrder;
@@ -54,6 +55,14 @@ pub struct OrderInvoicesSlot {
     pub customer: String,
     /// It is on account, or its terms are unknown.
     pub is_on_account: bool,
+}
+
+/// Slot on the page of an order: the choice of its sites.
+pub struct OrderSourcingSlot {
+    /// The order at the coordinator.
+    pub status: OrderStatus,
+    /// The status is current, so actions may be offered.
+    pub is_fresh: bool,
 }
 
 pub struct OrderPages;

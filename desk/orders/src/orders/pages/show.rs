@@ -17,11 +17,12 @@ use stockmesh_proto::desk::v1::{CustomerDetails, OrderStory, StoryLine, StoryPar
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Terms;
 
-use super::OrderInvoicesSlot;
 use super::actions::Subject;
 use super::tracking_form;
 use super::view::OrderView;
-use super::{GET, action_forms, cards, list, money, review_page, texts as say, with_money};
+use super::{
+    GET, OrderInvoicesSlot, OrderSourcingSlot, action_forms, cards, list, money, review_page, texts as say, with_money,
+};
 use crate::orders::history::Stories;
 use crate::orders::shop_sync;
 use crate::orders::texts::{ACTIONS, STATUS, title};
@@ -69,6 +70,12 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     };
     let order = subject.as_ref().and_then(|subject| subject.standing.status.order.as_ref());
     let is_fresh = view.live.as_ref().is_ok_and(|live| live.as_of_ms.is_none());
+    let sourcing = match &subject {
+        Some(subject) => {
+            fill_slot(&visitor, &OrderSourcingSlot { status: subject.standing.status.clone(), is_fresh }).await?
+        }
+        None => html! {},
+    };
     let actions = html! {
         @if let Some(subject) = subject.as_ref().filter(|_| is_fresh) { (action_forms::all(&visitor, &view, subject)) }
         @if let Some(link) = messages::link_form(&story.order_id, &visitor.client()) { (link) }
@@ -105,6 +112,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
                 (cards::lines(&visitor, story, order))
                 (discounts)
                 (parcels(locale, story, &editable))
+                (sourcing)
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
                 @if !link.0.is_empty() { (card(say::AWAITING_PAYMENT, html! { div.body { (link) } })) }
                 (invoices)

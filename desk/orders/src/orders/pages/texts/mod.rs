@@ -96,7 +96,7 @@ pub(crate) fn changes(cancelled: i64, returned: i64) -> String {
 }
 
 kit::texts! {
-    short_at(site: &str) = "Out of stock at {site}";
+    short_at(site: &str) = "{site} had too few at the time";
     expected(day: &str) = "Stock expected {day}";
     ready_on(day: &str) = "Ready {day}";
     ships_on(day: &str) = "Ships {day}";
