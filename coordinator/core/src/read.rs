@@ -270,6 +270,7 @@ impl State {
             sourcing: sourcing.map(|sourcing| api::SourcingSummary { place_assumed, ..sourcing }),
             shipments: self.shipments_of_order(index),
             holds: self.order_holds(index),
+            pending_change: None,
         }
     }
 
@@ -283,6 +284,7 @@ impl State {
             lost: allocation.lost,
             cancel_requested: allocation.requested,
             awaits_release: !allocation.released && allocation.open() > 0,
+            packed: false,
         });
         allocations.collect()
     }

@@ -129,6 +129,9 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::CashDifference => {
             ("Look into the difference", "Compare the store's day report with its receipts. Then mark it as resolved.")
         }
+        Code::ChangeTooLate => {
+            ("Tell the customer", "Ask the carrier to redirect the parcel if need be. Then mark it as resolved.")
+        }
         Code::CardNotSettled => {
             ("Check the payment at the provider", "Settle the amount with the customer, then mark it as resolved.")
         }

@@ -111,6 +111,7 @@ exceptions! {
     41 CustomsDataMissing "CUSTOMS_DATA_MISSING" Warning "controller" "the data in the item master",
     42 CashDifference "CASH_DIFFERENCE" Warning "controller" "a person who has looked into it",
     43 CardNotSettled "CARD_NOT_SETTLED" Critical "controller" "a person who has settled it with the customer",
+    44 ChangeTooLate "CHANGE_TOO_LATE" Critical "customer service" "a person who has told the customer",
 }
 
 impl ExceptionCode {

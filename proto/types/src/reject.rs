@@ -170,7 +170,7 @@ reasons! {
     481 NoPickup "NO_PICKUP" FailedPrecondition "Customers can't fetch goods at this node.",
     482 TooManyShipments "TOO_MANY_SHIPMENTS" FailedPrecondition "The order can't be shipped in as few shipments as its sourcing profile allows.",
     483 OrderClosed "ORDER_CLOSED" FailedPrecondition "Everything of the order has shipped or is cancelled: place a new one.",
-    484 AtNodes "AT_NODES" FailedPrecondition "Nodes have work for the order: its destination can't change any more.",
+    484 AtNodes "AT_NODES" FailedPrecondition "Work at nodes has gone too far for this change of the order.",
     485 OrderPricesUnknown "ORDER_PRICES_UNKNOWN" FailedPrecondition "After a restore of the group only the work of the order was found, not its prices: place a new order for missing units.",
     2820 OrderChanged "ORDER_CHANGED" FailedPrecondition "The order changed while its taxes were computed: send the change again, as a new request.",
     470 ItemInUse "ITEM_IN_USE" FailedPrecondition "The item was granted or ordered: this can't change any more.",

@@ -82,6 +82,7 @@ pub(crate) fn cells_of(fact: &Fact) -> Option<usize> {
         | Fact::OrderHoldLifted(_)
         | Fact::OrderChargesCancelled(_)
         | Fact::OrderTaxChanged(_)
+        | Fact::OrderDeliveryChanged(_)
         | Fact::PurchaseOrderPlaced(_)
         | Fact::RefundCommitted(_)
         | Fact::DeskFeedBegun(_)

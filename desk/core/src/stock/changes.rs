@@ -274,6 +274,7 @@ pub fn changes(fact: &Fact) -> Vec<Change<'_>> {
         | Fact::OrderHeld(_)
         | Fact::OrderHoldLifted(_)
         | Fact::OrderTaxChanged(_)
+        | Fact::OrderDeliveryChanged(_)
         | Fact::OrderPromised(_)
         | Fact::PurchaseOrderPlaced(_)
         | Fact::RefundCommitted(_)

@@ -217,6 +217,7 @@ impl<R: Records> Books<R> {
             | Fact::ItemRanged(_)
             | Fact::AllocationOpened(_)
             | Fact::CancellationRequested(_)
+            | Fact::OrderDeliveryChanged(_)
             | Fact::RightsReturned(_)
             | Fact::RecallRequested(_)
             | Fact::GrantPolicySet(_)
