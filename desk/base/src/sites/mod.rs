@@ -28,7 +28,7 @@ use tonic::service::RoutesBuilder;
 
 pub use directory::{heard_from, known, list, nodes, terms_of};
 pub use tables::{all as profiles, concerns, get as profile, has_orders};
-pub use texts::status as status_words;
+pub use texts::{kind as kind_words, status as status_words};
 
 pub struct Sites;
 
