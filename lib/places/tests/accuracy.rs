@@ -1,4 +1,4 @@
-//! Measures the table against GeoNames' postal files in `STOCKMESH_DATA/postcodes`. The table is not made from them.
+//! Measures the table against GeoNames' postal files in `STOCKMESH_DATA/postcodes`.
 //!
 //! Must not know: the table's format.
 
@@ -51,29 +51,38 @@ fn addresses(file: &Path, country: &str) -> Vec<Address> {
     addresses.into_values().collect()
 }
 
-/// Median error in km, and the percentage of orders whose nearest site is the truly nearest. Sites and customers are drawn from the addresses, and both
-/// are located.
-fn measure(addresses: &[Address], customer_at: fn(&Address) -> &Point) -> (f64, f64) {
-    let mut errors: Vec<f64> = addresses.iter().map(|address| km(&address.truly, customer_at(address))).collect();
+type Position = fn(&Address) -> &Point;
+
+fn median_error_km(addresses: &[Address], at: Position) -> f64 {
+    let mut errors: Vec<f64> = addresses.iter().map(|address| km(&address.truly, at(address))).collect();
     errors.sort_by(f64::total_cmp);
+    errors[errors.len() / 2]
+}
+
+/// The share of orders that get the truly nearest site, and the mean detour of all orders. Sites and customers are drawn from the addresses.
+fn routing(addresses: &[Address], site_at: Position, customer_at: Position) -> String {
     let mut seed = 1_u64;
     let mut draw = || {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         &addresses[(seed >> 33) as usize % addresses.len()]
     };
-    let mut right = 0;
+    let (mut right, mut detours_km) = (0, 0.0);
     for _ in 0..NETWORKS {
         let sites: [&Address; SITES] = std::array::from_fn(|_| draw());
-        let nearest = |distance: &dyn Fn(&Address) -> f64| {
-            sites.iter().map(|site| (distance(site), site.truly)).min_by(|a, b| a.0.total_cmp(&b.0)).unwrap().1
-        };
         for _ in 0..ORDERS {
             let customer = draw();
-            let chosen = nearest(&|site| km(&site.with_town, customer_at(customer)));
-            right += u32::from(chosen == nearest(&|site| km(&site.truly, &customer.truly)));
+            let true_km_of_nearest = |site_at: Position, to: &Point| {
+                let distances = sites.iter().map(|site| (km(site_at(site), to), site));
+                km(&distances.min_by(|a, b| a.0.total_cmp(&b.0)).unwrap().1.truly, &customer.truly)
+            };
+            let chosen_km = true_km_of_nearest(site_at, customer_at(customer));
+            let detour_km = chosen_km - true_km_of_nearest(|site| &site.truly, &customer.truly);
+            right += u32::from(detour_km == 0.0);
+            detours_km += detour_km;
         }
     }
-    (errors[errors.len() / 2], f64::from(right) * 100.0 / (NETWORKS * ORDERS) as f64)
+    let orders = (NETWORKS * ORDERS) as f64;
+    format!("{:.1} % nearest, {:.1} km further", f64::from(right) * 100.0 / orders, detours_km / orders)
 }
 
 #[test]
@@ -85,10 +94,13 @@ fn half_of_all_codes_are_located_within_25_km() {
     }
     for country in ["GB", "IE", "DE", "NL", "US"] {
         let addresses = addresses(&folder.join(format!("{country}.txt.gz")), country);
-        let (error_km, share) = measure(&addresses, |address| &address.by_code);
-        println!("  code alone: median error {error_km:.1} km, nearest of {SITES} sites {share:.1} %");
-        assert!(error_km <= 25.0, "{country}");
-        let (error_km, share) = measure(&addresses, |address| &address.with_town);
-        println!("  with town:  median error {error_km:.1} km, nearest of {SITES} sites {share:.1} %");
+        let inputs: [(&str, Position); 2] = [("code alone", |at| &at.by_code), ("with town", |at| &at.with_town)];
+        for (input, customer_at) in inputs {
+            let error_km = median_error_km(&addresses, customer_at);
+            let exact = routing(&addresses, |site| &site.truly, customer_at);
+            let located = routing(&addresses, |site| &site.with_town, customer_at);
+            println!("  {input}: median error {error_km:.1} km; exact sites: {exact}; located sites: {located}");
+            assert!(error_km <= 25.0, "{country}");
+        }
     }
 }
