@@ -3,11 +3,12 @@
 
 use crate::tree::{cargo_tree, dependencies, files, read, rust_files};
 
-const CORES: [&str; 15] = [
+const CORES: [&str; 16] = [
     "proto/types",
     "lib/tables",
     "lib/sheets",
     "lib/formats",
+    "lib/places",
     "lib/pricing",
     "lib/pdf",
     "lib/bills",
@@ -70,6 +71,7 @@ fn nothing_impure_comes_in_through_another_dependency() {
         "stockmesh-tables",
         "stockmesh-sheets",
         "stockmesh-formats",
+        "stockmesh-places",
         "stockmesh-pricing",
         "stockmesh-pdf",
         "stockmesh-json",

@@ -9,7 +9,7 @@
 //! [`messages`] go to customers, [`customer_portal`] is the customer's order page, and [`alerts`] go to staff. [`shipping`] chooses carrier services and
 //! reads carrier scans. Other systems: [`api`], [`webhooks`], [`partners`], [`shops`]. Office pages: [`effects`], [`cases`]. [`data_migration`] imports the
 //! data of an old system. [`order_list`] and [`returns`] build the rows of the office's lists. [`items`] has the rules of the item master,
-//! and [`bundles`] turns a bundle into order lines.
+//! and [`bundles`] turns a bundle into order lines. [`places`] locates addresses.
 
 pub mod about;
 pub mod accounts;
@@ -33,6 +33,7 @@ pub mod order_list;
 mod other_units;
 pub mod partners;
 pub mod payments;
+pub mod places;
 pub mod planning;
 pub mod prices;
 pub mod promotions;

@@ -11,8 +11,8 @@ mod town;
 
 use stockmesh_types::Country;
 
-pub use postal_code::{check_postal_code, check_postal_prefix, has_prefix};
-use table::{Record, TOWNS};
+pub use postal_code::{check_postal_code, check_postal_prefix, has_postal_codes, has_prefix};
+use table::{Bytes, Record, TOWNS};
 
 /// The estimated position of an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +42,13 @@ pub fn locate(country_code: &str, postal_code: &str, town: &str) -> Option<Locat
     let country = canonical(country_code);
     let at = |(latitude_e7, longitude_e7), by| Some(Located { latitude_e7, longitude_e7, by });
     let namesakes = town::named(country, town);
-    if let Some(area) = postal_code::area(country, postal_code) {
+    let mut areas = postal_code::areas(country, postal_code).into_iter().flatten();
+    let town_in = |area: &Bytes| {
         let nearest = namesakes.iter().min_by_key(|town| area.km_to(town));
-        let within = nearest.filter(|town| area.km_to(town) <= area.reach_km());
-        return at(within.unwrap_or(area).point_e7(), LocatedBy::PostalCode);
+        nearest.filter(|town| area.km_to(town) <= area.reach_km())
+    };
+    if let Some(finest) = areas.clone().find_map(town_in).or_else(|| areas.next()) {
+        return at(finest.point_e7(), LocatedBy::PostalCode);
     }
     match namesakes.first() {
         Some(town) => at(town.point_e7(), LocatedBy::Town),

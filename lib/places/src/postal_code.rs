@@ -144,24 +144,24 @@ fn number_of(district: &[u8]) -> &[u8] {
     &district[..district.iter().take_while(|sign| sign.is_ascii_digit()).count()]
 }
 
-/// The smallest known area that a code lies in.
-pub(crate) fn area(country: &str, postal_code: &str) -> Option<&'static Bytes> {
-    let format = Format::of(country)?;
+/// Whether the table has a country's postal codes and towns.
+#[must_use]
+pub fn has_postal_codes(country_code: &str) -> bool {
+    Format::of(canonical(country_code)).is_some()
+}
+
+/// The smallest known area of a code or of its leading part, and that of the code with a leading zero that it may have lost.
+pub(crate) fn areas(country: &str, postal_code: &str) -> [Option<&'static Bytes>; 2] {
     let code = Code::read(country, postal_code);
     let signs = code.signs();
-    if !format.has_beginning(signs) {
-        return None;
-    }
+    let Some(format) = Format::of(country).filter(|format| format.has_beginning(signs)) else { return [None; 2] };
     let exactly = |key: &[u8]| find(AREAS, country, key).first();
     if country == "GB" {
         let (area, district, _) = code.british();
-        return exactly(&signs[..area.len() + number_of(district).len()]).or_else(|| exactly(area));
+        return [exactly(&signs[..area.len() + number_of(district).len()]).or_else(|| exactly(area)), None];
     }
     let longest = |signs: &[u8]| (1..=signs.len().min(KEY_BYTES)).rev().find_map(|length| exactly(&signs[..length]));
-    if format.lacks_zero(signs) {
-        return longest(&[b"0", signs].concat());
-    }
-    longest(signs)
+    [longest(signs), if format.lacks_zero(signs) { longest(&[b"0", signs].concat()) } else { None }]
 }
 
 /// Whether a postal code begins with a prefix, whatever their case, blanks and hyphens.

@@ -26,7 +26,9 @@ fn an_address_is_located_by_its_finest_known_part() {
         ("IE", "t12 x70a", "", PostalCode, (51.90, -8.47)),
         ("IE", "", "Dublin 4", Town, (53.33, -6.25)),
         ("DE", "D-80331", "", PostalCode, (48.14, 11.58)),
-        ("DE", "1067", "", PostalCode, (51.05, 13.74)),
+        // Four digits begin a code, unless the town shows that a zero was lost.
+        ("DE", "8033", "", PostalCode, (48.14, 11.58)),
+        ("DE", "1067", "Dresden", PostalCode, (51.05, 13.74)),
         ("DE", "", "Muenchen", Town, (48.14, 11.58)),
         ("FR", "13001", "Marseille Cedex 01", PostalCode, (43.30, 5.38)),
         ("NL", "9711 LM", "", PostalCode, (53.22, 6.57)),

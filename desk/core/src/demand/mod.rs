@@ -88,12 +88,12 @@ pub fn is_warehouse(node: &Node) -> bool {
     matches!(node.kind(), NodeKind::DistributionCenter | NodeKind::ThirdPartyLogistics)
 }
 
-/// Great-circle distance; `None`: a place has no coordinates.
+/// Great-circle distance; `None`: a place has neither coordinates nor a known postal code.
 #[must_use]
 pub fn distance_km(from: Option<&Place>, to: Option<&Place>) -> Option<i64> {
     let radians = |place: &Place| {
-        let degrees_e7 = [place.latitude_e7, place.longitude_e7];
-        (degrees_e7 != [0, 0]).then(|| degrees_e7.map(|e7| (f64::from(e7) / 1e7).to_radians()))
+        let (north, east) = crate::places::coordinates_e7(place)?;
+        Some([north, east].map(|e7| (f64::from(e7) / 1e7).to_radians()))
     };
     let ([north, east], [to_north, to_east]) = (radians(from?)?, radians(to?)?);
     let cosine = north.sin() * to_north.sin() + north.cos() * to_north.cos() * (east - to_east).cos();

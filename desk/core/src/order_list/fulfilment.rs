@@ -63,8 +63,8 @@ pub fn fulfilment(facts: &[Told]) -> Option<Fulfilment> {
                     return None;
                 }
                 let tenths = |e7: i32| e7.saturating_add(E7_PER_TENTH / 2).div_euclid(E7_PER_TENTH);
-                let place = placed.ship_to.as_ref().filter(|place| (place.latitude_e7, place.longitude_e7) != (0, 0));
-                order.destination = place.map(|place| (tenths(place.latitude_e7), tenths(place.longitude_e7)));
+                let place = placed.ship_to.as_ref().and_then(crate::places::coordinates_e7);
+                order.destination = place.map(|(north, east)| (tenths(north), tenths(east)));
             }
             Some(Fact::OrderPromised(promised)) => {
                 latest = Some(promised);
