@@ -99,7 +99,8 @@ pub(super) async fn readdress(
         // The shop has erased the customer.
         return Ok(());
     };
-    let request = AmendOrderRequest { ship_to: Some(conversion::place(&placed.recipient)), ..amendment(order) };
+    let ship_to = stockmesh_desk_core::places::with_town(conversion::place(&placed.recipient), &address.city);
+    let request = AmendOrderRequest { ship_to: Some(ship_to), ..amendment(order) };
     match ask!(desk, link, AmendmentServiceClient, amend_order, request) {
         Err(status) if known_reason(&status) == Some(Reason::AtNodes) => {
             let country = current(desk, link, order).await?.ship_to.unwrap_or_default().country_code;

@@ -105,8 +105,8 @@ impl Change {
 
     /// An address as the coordinator stores it: the location, without the person.
     fn place(address: &PostalAddress) -> Place {
-        let PostalAddress { country_code, postal_code, .. } = address.clone();
-        Place { country_code, postal_code, ..Place::default() }
+        let PostalAddress { country_code, postal_code, city, .. } = address.clone();
+        stockmesh_desk_core::places::with_town(Place { country_code, postal_code, ..Place::default() }, &city)
     }
 
     /// The changed part of the order, for a quote of where it ships from and when.
@@ -395,6 +395,7 @@ mod tests {
         let change = read("/?change=address&street=2+Example+Road&city=Leeds&postal_code=LS1&country=gb").unwrap();
         let message = change.message("r", "o-1");
         let place = Place { country_code: "GB".into(), postal_code: "LS1".into(), ..Place::default() };
+        let place = stockmesh_desk_core::places::with_town(place, "Leeds");
         assert_eq!((message.ship_to, message.delivery, message.add.len()), (Some(place), None, 0));
     }
 }
