@@ -9,7 +9,7 @@ use crate::site::{FINANCE, NODES, Programs, Site, replica};
 use crate::world::eventually;
 
 /// Releases that have images.
-const RELEASES: [&str; 3] = ["a2b3cba", "ee931c7d", "818bb4f1"];
+const RELEASES: [&str; 4] = ["a2b3cba", "ee931c7d", "818bb4f1", "e82e0154"];
 /// Settings for a replica that never stands for election. It reports its folder's contents, and adds nothing to them.
 const QUIET: &str = "tick_ms = 10000\nelection_ticks = 1000";
 /// Figures that vary with the address or the day: dates of uncollected shipments, and end-of-day entries.
