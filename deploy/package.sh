@@ -53,6 +53,7 @@ done
 install -D -m 644 -t "$root/usr/share/doc/stockmesh" ../CHANGELOG.md
 cp -r ../docs "$root/usr/share/doc/stockmesh"
 install -D -m 644 ../LICENSE "$root/usr/share/doc/stockmesh/copyright"
+install -D -m 644 ../lib/places/data/README.md "$root/usr/share/doc/stockmesh/copyright-places.md"
 install -D -m 644 -t "$root/usr/share/doc/stockmesh/monitoring" monitoring/*
 install -D -m 644 -t "$root/usr/share/doc/stockmesh/move-in" move-in/*
 

@@ -103,7 +103,7 @@ def zip_codes(package: str) -> dict[str, Point]:
     for code, row in rows.items():
         if row["latitude"] and row["state"] not in ("AA", "AE", "AP"):
             regions[code[:3]][code] = (row["latitude"], row["longitude"])
-    points = {}
+    points: dict[str, Point] = {}
     for region, codes in regions.items():
         middle = middle_of(codes.values())
         points |= {region: middle} | {code: at for code, at in codes.items() if km(at, middle) > ZIP_KM}
@@ -178,7 +178,8 @@ def main(geonames: str, code_point: str, zipcodes: str) -> None:
         if country in ("DE", "AT"):
             aliases |= {name.translate({ord("ä"): "ae", ord("ö"): "oe", ord("ü"): "ue"}) for name in aliases}
         records += [record(country, key, town.point, key == town_key(town.name)) for key in {*map(town_key, aliases)}]
-    (HERE / "towns.bin").write_bytes(b"".join(sorted(records, key=lambda record: record[:7])))
+    records.sort(key=lambda record: record[:7])
+    (HERE / "towns.bin").write_bytes(b"".join(records))
 
 
 if __name__ == "__main__":
