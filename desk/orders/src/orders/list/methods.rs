@@ -12,8 +12,9 @@ use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::story::Words;
 use stockmesh_office_proto::v1::order_list_service_server::OrderListService;
 use stockmesh_office_proto::v1::{
-    AddOrderNoteRequest, AddOrderNoteResponse, GetOrderViewTotalsRequest, GetOrderViewTotalsResponse,
-    ListOrderNotesRequest, ListOrderNotesResponse, ListOrdersRequest, ListOrdersResponse, OrderListState,
+    AddOrderNoteRequest, AddOrderNoteResponse, ChangeOrderAddressRequest, ChangeOrderAddressResponse,
+    GetOrderViewTotalsRequest, GetOrderViewTotalsResponse, ListOrderNotesRequest, ListOrderNotesResponse,
+    ListOrdersRequest, ListOrdersResponse, OrderListState,
 };
 use stockmesh_pricing::price::check_channel;
 use stockmesh_service::clock::now_ms;
@@ -21,8 +22,8 @@ use stockmesh_service::page::page_size;
 use stockmesh_types::{BusinessDate, LogTime, NodeId, PartyId, Reason, Reject};
 use tonic::Request;
 
-use super::notes;
 use super::queries::{self, OrderQuery, SORTS, is_filling};
+use super::{addresses, notes};
 use crate::orders::history::story_of;
 use crate::{customers, orders, shipping};
 
@@ -177,6 +178,14 @@ impl OrderListService for Handlers {
         request: Request<GetOrderViewTotalsRequest>,
     ) -> Reply<GetOrderViewTotalsResponse> {
         reply(view_totals(&self.0, request.into_inner().node).await.map_err(refused)?)
+    }
+
+    async fn change_order_address(
+        &self,
+        request: Request<ChangeOrderAddressRequest>,
+    ) -> Reply<ChangeOrderAddressResponse> {
+        let client = self.0.client(&request)?;
+        reply(addresses::change_address(&client, request.into_inner()).await.map_err(refused)?)
     }
 
     async fn add_order_note(&self, request: Request<AddOrderNoteRequest>) -> Reply<AddOrderNoteResponse> {

@@ -4,6 +4,7 @@
 //! queue fills the list after an upgrade or a rebuild, while the desk serves.
 //! Must not know: payments, pages.
 
+pub(crate) mod addresses;
 pub mod methods;
 pub mod notes;
 mod queries;
