@@ -197,7 +197,7 @@ impl State {
     }
 
     pub(crate) fn node_message(&self, node: &NodeRecord) -> api::Node {
-        let work = self.feeds.get(node.destination);
+        let (work, index) = (self.feeds.get(node.destination), self.nodes.find(node.id.as_str()));
         api::Node {
             node: node.id.to_string(),
             kind: node.fixed.kind.into(),
@@ -209,6 +209,7 @@ impl State {
             work_acknowledged_seq: work.map(|work| work.acknowledged.seq).unwrap_or_default(),
             work_seq: work.map(|work| work.head.seq).unwrap_or_default(),
             standing: self.standing_message(node).into(),
+            closures: index.map(|node| self.network.schedule.closures_of(node).to_vec()).unwrap_or_default(),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Availability, overall or for one sales channel.
 //!
-//! A channel sees the free stock of the nodes that it may use, less its safety stock at each node. It never sees units that are protected for other
+//! Nobody sees the stock of closed nodes, or units kept for a shelf. A channel sees the nodes that it may use, less its safety stock at each. It never sees units that are protected for other
 //! channels (`network_data`). A particular order may get fewer units, depending on its destination, service and date. A quote tells how many.
 //!
 //! Must not know: consistency levels of reads, pagination.
@@ -10,11 +10,12 @@ use stockmesh_types::{Quantity, StockKey};
 
 use crate::State;
 use crate::network_data::Limits;
-use crate::records::{Cell, KeyRecord};
+use crate::records::Cell;
 
 /// Availability as one channel sees it.
 pub struct Offered<'a> {
     state: &'a State,
+    channel: &'a str,
     /// `None`: stock is the only limit.
     limits: Option<Limits<'a>>,
 }
@@ -24,7 +25,7 @@ impl State {
     #[must_use]
     pub fn offered_to<'a>(&'a self, channel: &'a str) -> Offered<'a> {
         let limits = (!channel.is_empty()).then(|| self.network.terms().limits(channel)).flatten();
-        Offered { state: self, limits }
+        Offered { state: self, channel, limits }
     }
 
     /// Availability over all nodes, one for each key asked. A key that nobody granted or ordered has nothing.
@@ -38,31 +39,34 @@ impl State {
 impl Offered<'_> {
     /// Units of a cell that can be promised.
     fn free(&self, node: u32, cell: &Cell) -> Quantity {
-        if cell.free() <= 0 || self.state.recovery.is_fenced(node) {
+        let Self { state, limits, .. } = self;
+        if cell.free() <= 0 || state.recovery.is_fenced(node) || state.closure(node, state.log_time().0).is_some() {
             return 0;
         }
-        let Some(limits) = &self.limits else { return cell.free() };
-        let record = &self.state.nodes[node];
-        if limits.allow(record.id.as_str(), record.fixed.kind) {
-            (cell.free() - limits.safety_stock()).max(0)
-        } else {
-            0
+        let record = &state.nodes[node];
+        if limits.as_ref().is_some_and(|limits| !limits.allow(record.id.as_str(), record.fixed.kind)) {
+            return 0;
         }
+        (cell.free() - limits.as_ref().map_or(0, Limits::safety_stock).max(state.shelf_units(node))).max(0)
     }
 
-    fn total(&self, record: &KeyRecord) -> Quantity {
-        let all = self.state.recovery.free_of(record);
-        let Some(limits) = &self.limits else { return all };
-        let mine: Quantity = record.cells.iter().map(|(node, cell)| self.free(*node, cell)).sum();
-        mine.min(all - limits.left_for_others(record.key.item.as_str())).max(0)
+    fn total(&self, key: u32) -> Quantity {
+        let now_ms = self.state.log_time().0;
+        let all = self.state.orderable(key, now_ms);
+        if self.limits.is_none() {
+            return all;
+        }
+        let mine: Quantity = self.state.keys[key].cells.iter().map(|(node, cell)| self.free(*node, cell)).sum();
+        mine.min(all - self.state.left_for_others(key, self.channel, now_ms)).max(0)
     }
 
     /// A stock key's availability by node. A key that was never granted or ordered has none.
     #[must_use]
     pub fn by_node(&self, key: &StockKey) -> api::Availability {
         let mut answer = api::Availability { stock_key: Some(key.into()), ..Default::default() };
-        if let Some(record) = self.state.key_index(key).and_then(|index| self.state.keys.get(index)) {
-            answer.available_to_fulfill = self.total(record);
+        if let Some(index) = self.state.key_index(key) {
+            let record = &self.state.keys[index];
+            answer.available_to_fulfill = self.total(index);
             answer.backordered = record.waiting_total;
             answer.held = record.cells.iter().map(|(_, cell)| cell.held).sum();
             let free = record.cells.iter().map(|(node, cell)| (*node, self.free(*node, cell)));
@@ -77,7 +81,7 @@ impl Offered<'_> {
     /// Promisable and waiting units of a stock key, by dense index.
     #[must_use]
     pub fn totals(&self, key: u32) -> (Quantity, Quantity) {
-        self.state.keys.get(key).map_or((0, 0), |record| (self.total(record), record.waiting_total))
+        self.state.keys.get(key).map_or((0, 0), |record| (self.total(key), record.waiting_total))
     }
 
     /// The totals with their stock key, as a message; `None` for an unknown index.
@@ -85,7 +89,7 @@ impl Offered<'_> {
     pub fn message(&self, key: u32) -> Option<api::AvailabilityTotal> {
         self.state.keys.get(key).map(|record| api::AvailabilityTotal {
             stock_key: Some((&record.key).into()),
-            available_to_fulfill: self.total(record),
+            available_to_fulfill: self.total(key),
             backordered: record.waiting_total,
         })
     }

@@ -67,6 +67,12 @@ pub(crate) struct NodeFixed {
     pub costs: NodeCosts,
 }
 
+impl NodeFixed {
+    pub fn is_unpriced(&self) -> bool {
+        self.costs == NodeCosts::default()
+    }
+}
+
 /// A stock key, its cells and its backorder queue.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyRecord {

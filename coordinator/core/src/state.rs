@@ -218,6 +218,7 @@ impl State {
             || self.has_late_supply()
             || self.has_expired_reservation(self.log_time().0)
             || self.has_missed_cut_off(self.log_time().0)
+            || self.has_schedule_due(self.log_time().0)
             || self.has_offer_due(self.log_time().0)
             || self.has_release_due(self.log_time().0)
             || self.supply.fetched.to_look_at().next().is_some()

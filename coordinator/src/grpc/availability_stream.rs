@@ -257,14 +257,13 @@ impl Watcher {
         self.freshness.staleness().map_or(u32::MAX, whole_ms)
     }
 
-    /// Sends the changes after `cursor`. Sends everything if the changes are unknown, or if the network data that limits the channel has changed.
+    /// Sends the changes after `cursor`. Sends everything if the changes are unknown, or if network data or closures have changed.
     /// Returns the new cursor, and whether anything was sent.
     async fn pass(&self, cursor: Option<WatchCursor>) -> Result<(WatchCursor, bool), Gone> {
         let (applied, network_version) = {
             let state = self.context.handle.state().read();
-            (state.applied_index(), state.network_data_version())
+            (state.applied_index(), state.offer_version())
         };
-        let network_version = if self.channel.is_empty() { 0 } else { network_version };
         let since = match cursor.filter(|cursor| cursor.network_version == network_version) {
             Some(cursor) => self.context.handle.changes().since(cursor.index),
             None => Since::Unknown(applied),

@@ -61,6 +61,13 @@ impl NetworkDataService for NetworkDataHandlers {
             return self.forward(&asked, message, forward).await;
         }
         self.resolve(&mut data);
+        if !data.rules.is_empty() {
+            let state = self.handle.state().copy();
+            let problem = state.network_data_problems(&data).into_iter().next();
+            if let Some(problem) = problem.filter(|_| !state.remembers(&message.request_id)) {
+                return Err(to_status(&problem.within("data")));
+            }
+        }
         let set = SetNetworkData { data: Some(data), expected_version: message.expected_version };
         let command = command_of(&asked, &message.request_id, &message, command::Kind::SetNetworkData(set));
         match self.submit(command).await? {
@@ -77,8 +84,14 @@ impl NetworkDataService for NetworkDataHandlers {
     ) -> Result<Response<GetNetworkDataResponse>, Status> {
         self.asked(&request, READERS)?;
         self.linearize().await?;
-        let (data, version) = self.handle.state().read().network_data();
-        Ok(Response::new(GetNetworkDataResponse { data: Some(data), version }))
+        let state = self.handle.state().read();
+        let ((data, version), (set_by, set_time_ms)) = (state.network_data(), state.network_data_author().unzip());
+        Ok(Response::new(GetNetworkDataResponse {
+            data: Some(data),
+            version,
+            set_by,
+            set_time_ms: set_time_ms.unwrap_or(0),
+        }))
     }
 
     async fn try_sourcing(

@@ -261,6 +261,7 @@ impl<W> Leader<W> {
         let waits = state.backlog_nonempty()
             || state.has_expired_reservation(now_ms)
             || state.has_missed_cut_off(now_ms)
+            || state.has_schedule_due(now_ms)
             || state.has_offer_due(now_ms)
             || state.has_release_due(now_ms);
         if waits {

@@ -9,7 +9,8 @@ use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{
-    AmendOrder, Command, CommitOrder, CreateItems, HoldOrder, LiftHold, RegisterNode, RequestRefund, UpdateItems,
+    AmendOrder, Command, CommitOrder, CreateItems, HoldOrder, LiftHold, RegisterNode, RequestRefund, SetNetworkData,
+    UpdateItems,
 };
 use stockmesh_types::{Group, Incarnation, NodeId, OrderId, Quantity, Reject};
 
@@ -19,6 +20,7 @@ use super::{Stop, Tx};
 use crate::State;
 use crate::answer::{Part, Shown};
 use crate::codec::{Reader, Writer, Wrong};
+use crate::network_data::{ROUTING_LEVEL, has_routing};
 
 // `once`: at most once for its request id, and a repeat gets the first answer. `always`: as often as it is logged.
 // `takes`: its decision gives away free units, which the leader's overlay must know before it is applied. `leaves`: it does not.
@@ -66,7 +68,7 @@ commands! {
     ReleaseReservation          3               once    leaves  release_reservation
     ExpireReservations          3               always  leaves  expire_reservations
     // Where it was set, decisions carry dates, which earlier releases would drop.
-    SetNetworkData              3               once    leaves  set_network_data
+    SetNetworkData              level_of_data   once    leaves  set_network_data
     SetBidPrices                3               once    leaves  set_bid_prices
     FindMissedCutOffs           3               always  leaves  find_missed_cut_offs
     OfferAgain                  3               always  leaves  offer_again
@@ -83,6 +85,12 @@ commands! {
     AcceptDoubleDelivery        4               once    leaves  accept_double_delivery
     NoteSilence                 4               always  leaves  note_silence
     SetBusinessSettings         5               once    leaves  set_business_settings
+    UpdateNodes                 7               once    leaves  update_nodes
+    ApplySchedule               7               always  leaves  apply_schedule
+}
+
+fn level_of_data(command: &SetNetworkData) -> u32 {
+    if command.data.as_ref().is_some_and(has_routing) { ROUTING_LEVEL } else { 3 }
 }
 
 /// Earlier releases know no marketplace's warehouse, and would drop the latest shipping day.
@@ -100,6 +108,7 @@ fn has_ship_by(delivery: Option<&DeliveryTerms>) -> bool {
 /// The first release would drop attributes.
 fn level_of_items(command: &CreateItems) -> u32 {
     match () {
+        () if has_category(&command.items) => ROUTING_LEVEL,
         () if has_tax_class(&command.items) => 4,
         () if command.items.iter().any(|item| item.attributes.is_some()) => 2,
         () => 1,
@@ -111,8 +120,16 @@ fn has_tax_class(items: &[api::Item]) -> bool {
     items.iter().filter_map(|item| item.attributes.as_ref()).any(|attributes| !attributes.tax_class.is_empty())
 }
 
+fn has_category(items: &[api::Item]) -> bool {
+    items.iter().filter_map(|item| item.attributes.as_ref()).any(|attributes| !attributes.category.is_empty())
+}
+
 fn level_of_update(command: &UpdateItems) -> u32 {
-    if has_tax_class(&command.items) { 4 } else { 2 }
+    match () {
+        () if has_category(&command.items) => ROUTING_LEVEL,
+        () if has_tax_class(&command.items) => 4,
+        () => 2,
+    }
 }
 
 /// Releases before level 4 would ship grouped lines separately, and forget that prices include taxes.
@@ -370,6 +387,11 @@ answers! {
         /// Version in force.
         version: u64,
     }
+    /// Nodes have changed, or closures and protections have begun or ended.
+    140 ScheduleApplied {
+        /// Count of such changes.
+        changes: u64,
+    }
     /// Bid prices are set.
     71 BidPricesSet {
         /// Number of bid prices in force.
@@ -432,7 +454,7 @@ impl Answer {
             | Self::ShortfallsWorkedOff { asked: units }
             | Self::SubstitutesReserved { reserved: units, left_out: _ } => *units,
             // Each step looks at more, whatever it finds.
-            Self::WorkContinued { more: _ } => 1,
+            Self::WorkContinued { more: _ } | Self::ScheduleApplied { changes: _ } => 1,
             Self::ItemsAnnounced { told: count }
             | Self::LateSupplyFound { found: count }
             | Self::CutOffsMissed { found: count }

@@ -5,6 +5,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use prost::Message;
+use stockmesh_proto::coordinator::v1::SourcingSummary;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
     DeskFeedBegun, ExceptionRaised, ExceptionResolved, FeedRef, FeedStanding, OrderPromised, PromisedPart,
@@ -17,7 +19,7 @@ use super::{Stop, Tx};
 use crate::State;
 use crate::answer::Answer;
 use crate::fault::full;
-use crate::network_data::day_text;
+use crate::network_data::{ParcelCost, ROUTING_LEVEL, day_text};
 use crate::tables::DESK;
 
 /// Maximum desks per group.
@@ -65,7 +67,11 @@ impl State {
             quantity,
             short_at: lacked(key, quantity).unwrap_or_default(),
         };
+        let ParcelCost { postage_minor, handling_minor, distance_km } = self.parcel_cost(order, node);
         let mut part = PromisedPart {
+            postage_minor,
+            handling_minor,
+            distance_km,
             node: self.nodes.name(node),
             units: units.into_iter().map(promised).collect(),
             ..PromisedPart::default()
@@ -77,6 +83,19 @@ impl State {
             part.delivery_date = day_text(planned.delivery_day);
         }
         part
+    }
+
+    /// Costs of a node's part: those of its planned shipment, or else those of the order's first decision.
+    fn parcel_cost(&self, order: u32, node: u32) -> ParcelCost {
+        if self.feature_level() < ROUTING_LEVEL {
+            return ParcelCost::default();
+        }
+        if let Some(planned) = self.network.planned(order, node) {
+            return planned.cost;
+        }
+        let first = SourcingSummary::decode(self.orders[order].sourcing()).unwrap_or_default();
+        let part = first.chosen.iter().find(|part| part.node == self.nodes[node].id.as_str());
+        part.map(ParcelCost::from).unwrap_or_default()
     }
 }
 

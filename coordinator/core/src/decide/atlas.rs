@@ -157,13 +157,15 @@ pub(super) struct Atlas {
     least_fixed: Cost,
     regions: BTreeMap<(i32, i32), Region>,
     uses: u64,
+    /// The count of nodes' changes that the rates were read at.
+    changes: u64,
 }
 
 impl Atlas {
-    /// The nodes as seen from a place. Nodes only join, and keep their place and costs.
+    /// The nodes as seen from a place.
     pub fn seen_from<'a>(&'a mut self, state: &State, place: &Place) -> View<'a> {
         let place = &*state.located(place).0;
-        if self.nodes.len() != state.nodes.len() {
+        if (self.nodes.len(), self.changes) != (state.nodes.len(), state.network.schedule.changes) {
             self.read(state);
         }
         let width = if self.nodes.len() > MANY_NODES { 2 } else { 1 };
@@ -175,7 +177,7 @@ impl Atlas {
             let region = Region::of(&self.nodes, at, width);
             self.regions.insert(at, region);
         }
-        let Self { nodes, two_fixed, least_fixed, regions, uses } = self;
+        let Self { nodes, two_fixed, least_fixed, regions, uses, changes: _ } = self;
         // It was made above when it was not there.
         let region = regions.entry(at).or_insert_with(|| Region::of(nodes, at, width));
         region.used = *uses;
@@ -184,6 +186,7 @@ impl Atlas {
 
     fn read(&mut self, state: &State) {
         self.regions.clear();
+        self.changes = state.network.schedule.changes;
         let rates = (0..).zip(state.nodes.iter());
         let rates =
             rates.map(|(node, record)| Rates { costs: record.fixed.costs, direction: state.direction_of(node) });

@@ -109,7 +109,7 @@ pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) 
                 look.take(node_index, take.units);
                 free -= take.units;
                 left -= take.units;
-                order.ships.push(node_index);
+                order.ships.extend(new.then_some(node_index));
                 let promise = Promise { line: line.line, node_index, quantity: take.units };
                 let order_id = state.orders[line.order].id.to_string();
                 promises.push(BackorderPromise { order_id, promise: Some(promise), shipment });

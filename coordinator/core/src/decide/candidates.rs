@@ -67,13 +67,13 @@ const HAVING_ANY: usize = 16;
 
 impl<M: Fn(u32) -> bool, L: Fn(u32) -> Quantity> Offer<'_, M, L> {
     /// Units of a need that a node can ship.
-    fn available(&self, state: &State, need: usize, node: u32) -> Quantity {
+    pub(super) fn available(&self, state: &State, need: usize, node: u32) -> Quantity {
         let Some(key) = self.wanted[need].key else { return 0 };
         let free = state.keys[key].cells.get_dense(node).map_or(0, Cell::free);
         if free <= 0 || !(self.may)(node) || state.recovery.is_fenced(node) {
             return 0;
         }
-        let kept = self.rules.map_or(0, Rules::safety_stock) + self.overlay.fetched(state, key, node);
+        let kept = self.rules.map_or(0, |rules| rules.kept_at(state, node)) + self.overlay.fetched(state, key, node);
         (free - self.overlay.taken(key, node) - (self.less)(node) - kept).max(0)
     }
 
@@ -289,6 +289,7 @@ impl State {
             };
             if let Some((rules, route)) = rules.zip(candidates.routes.get(local).and_then(Option::as_ref)) {
                 rules.describe(route, &mut part, grams, &handling_of(&self.nodes[*node].fixed.costs));
+                part.tier = rules.tier(self, *node);
                 let raised = |need: usize| candidates.marked_down.get(need).copied().unwrap_or(0);
                 let bid = |take: &&Take| Cost::from(take.units) * (problem.bid(take.need, local) - raised(take.need));
                 part.bid_minor = whole(takes.iter().filter(|take| take.node == local).map(|take| bid(&take)).sum());
@@ -316,6 +317,9 @@ impl State {
             network_version,
             // Told with the answer, and never logged.
             place_assumed: String::new(),
+            rule: rules.and_then(Rules::rule).map(|rule| rule.name.clone()).unwrap_or_default(),
+            runner_up: Vec::new(),
+            passed_over: Vec::new(),
             chosen,
             total_minor: total,
             proven_optimal: answer.proven(),

@@ -13,12 +13,12 @@ use stockmesh_proto::raft::v1::Promise;
 use stockmesh_types::{OrderId, Quantity, Reason, Reject};
 
 use super::Overlay;
-use super::candidates::{Offer, Wanted};
+use super::candidates::Offer;
 use super::distance::kilometres;
 use super::order::{no_group, promises, wanted};
 use super::rules::Rules;
 use crate::State;
-use crate::records::{Cell, NONE};
+use crate::records::NONE;
 
 /// Nodes of the answer that are left out, one at a time, to find the next best ways.
 const DONE_WITHOUT: usize = 8;
@@ -133,31 +133,13 @@ fn excluded(state: &State, order: &Order, declined: &[u32], answer: &[u32]) -> R
     let (wanted, _) = wanted(state, &overlay, order)?;
     let rules = Rules::of(state, order, state.log_time().0)?;
     let to = state.direction_to(required(&order.ship_to, "order.ship_to")?);
-    let kept = rules.as_ref().map_or(0, Rules::safety_stock);
-    let ruled = |node: u32| {
-        let rules = rules.as_ref()?;
-        rules.route(state, &overlay, node, kilometres(state.direction_of(node), to)).err()
-    };
-    let keys: Vec<u32> = wanted.iter().filter_map(|Wanted { key, .. }| *key).collect();
     let mut counts: BTreeMap<Fence, u32> = BTreeMap::new();
-    for node in 0..u32::try_from(state.nodes.len()).unwrap_or(u32::MAX) {
-        let cells = || keys.iter().filter_map(|key| state.keys.cell(*key, node));
-        let fence = if answer.contains(&node) {
-            continue;
-        } else if state.recovery.is_fenced(node) || state.nodes[node].marks.gone {
-            Fence::Unusable
-        } else if declined.contains(&node) {
-            Fence::Declined
-        } else if cells().next().is_none() {
-            Fence::NoRights
-        } else if cells().all(|cell: &Cell| cell.free() <= 0) {
-            Fence::NothingFree
-        } else if cells().all(|cell: &Cell| cell.free() <= kept) {
-            Fence::SafetyStock
-        } else if let Some(fence) = ruled(node) {
-            fence
-        } else {
-            Fence::Dearer
+    for node in (0..).take(state.nodes.len()).filter(|node| !answer.contains(node)) {
+        let distance_km = kilometres(state.direction_of(node), to);
+        let fence = match state.fence(&overlay, rules.as_ref(), &wanted, node, distance_km) {
+            Some(Fence::Unusable) => Fence::Unusable,
+            _ if declined.contains(&node) => Fence::Declined,
+            fence => fence.unwrap_or(Fence::Dearer),
         };
         *counts.entry(fence).or_default() += 1;
     }

@@ -23,9 +23,11 @@ mod rules;
 pub mod sourcing;
 mod substitutes;
 mod taken;
+mod tiers;
 mod trial;
 mod waited;
 pub(crate) mod whereabouts;
+mod why;
 
 pub use amendment::amendment;
 pub use backorders::backorders;
@@ -35,8 +37,8 @@ pub use order::{Beside, OrderDecision, check_placement, is_placed, order, order_
 pub use overlay::Overlay;
 pub use reservations::reservation;
 use stockmesh_proto::raft::v1::{
-    AnnounceItems, ContinueWork, ExpireReservations, FindLateSupply, FindMissedCutOffs, OfferAgain, WorkOffShortfalls,
-    command,
+    AnnounceItems, ApplySchedule, ContinueWork, ExpireReservations, FindLateSupply, FindMissedCutOffs, OfferAgain,
+    WorkOffShortfalls, command,
 };
 pub use substitutes::substitutes;
 pub use trial::{MAX_TRIED, try_sourcing};
@@ -65,6 +67,9 @@ pub fn next_step_at(state: &State, overlay: &Overlay, budget: usize, now_ms: i64
     if state.has_expired_reservation(now_ms) {
         let limit = u32::try_from(MAX_CELLS).unwrap_or(u32::MAX);
         return Some(command::Kind::ExpireReservations(ExpireReservations { limit }));
+    }
+    if state.has_schedule_due(now_ms) {
+        return Some(command::Kind::ApplySchedule(ApplySchedule {}));
     }
     if state.has_offer_due(now_ms) {
         let limit = u32::try_from(MAX_CELLS).unwrap_or(u32::MAX);

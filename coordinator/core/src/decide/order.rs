@@ -13,6 +13,7 @@ use super::repeat::is_repeat;
 use super::reservations::plan_reserved;
 use super::rules::Rules;
 use super::sourcing::Take;
+use super::why;
 use crate::State;
 use crate::apply::commit_order::order_id_reused;
 use crate::validate::{MAX_CELLS, deliver_by, placed_time};
@@ -104,7 +105,9 @@ pub fn order_beside(
         return Ok(None);
     }
     state.check_incarnation(incarnation)?;
-    let (placed_time_ms, Plan { promises, sourcing, .. }) = plan_new(state, overlay, order, reservation_id, now_ms)?;
+    let (placed_time_ms, Plan { promises, mut sourcing, .. }) =
+        plan_new(state, overlay, order, reservation_id, now_ms)?;
+    why::record(state, overlay, order, &mut sourcing, now_ms)?;
     let commit = CommitOrder {
         holds: state.first_holds(order),
         order: None,
@@ -254,7 +257,8 @@ pub(super) fn plan(
     let (candidates, answer) = state.source(&offer);
     if candidates.refused {
         let most = rules.and_then(Rules::most_shipments).map_or(0, |(most, _)| most);
-        let message = format!("it takes more shipments than the {most} that its sourcing profile allows");
+        let message =
+            format!("it takes more shipments than the {most} that its routing rule or sourcing profile allows");
         return Err(Reject::new(Reason::TooManyShipments, message).field("order.lines"));
     }
     let needed = answer.takes.len();
@@ -307,7 +311,7 @@ fn left_by_queue(state: &State, overlay: &Overlay, key: u32) -> Quantity {
     let in_vain = if record.waiting_total > 0 { overlay.waited.borrow().in_vain(state, key) } else { 0 };
     match overlay.will_wait(key, record.waiting_total - state.supply.fetched.of_key(key).units - in_vain) {
         0 => Quantity::MAX,
-        waits => (state.recovery.free_of(record) - overlay.total(key) - waits).max(0),
+        waits => (state.orderable(key, state.log_time().0) - overlay.total(key) - waits).max(0),
     }
 }
 

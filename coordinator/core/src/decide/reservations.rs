@@ -8,7 +8,7 @@ use stockmesh_types::{Quantity, Reason, Reject};
 use super::Overlay;
 use super::candidates::{Offer, Wanted};
 use super::order::{Plan, no_group, plan};
-use super::rules::Rules;
+use super::rules::{Rules, rule_of};
 use super::sourcing::{Answer, Take};
 use crate::State;
 use crate::reservations::too_few;
@@ -80,6 +80,17 @@ pub(super) fn plan_reserved(
     let mut holds = state.holds_of(reservation);
     // Nothing is promised from a node that is fenced: the order is sourced elsewhere.
     holds.retain(|(_, node), _| !state.recovery.is_fenced(*node));
+    // A cart knows too little for a routing rule, and its site may have closed since. It keeps its units only if the order would get fewer otherwise.
+    let is_closed = |(_, node): &(u32, u32)| state.closure(*node, now_ms).is_some();
+    let mut afresh = None;
+    if rule_of(state, order, now_ms).is_some() || holds.keys().any(is_closed) {
+        let mut freed = state.clone();
+        holds.iter().for_each(|((key, node), units)| freed.keys.pretend_free(*key, *node, *units));
+        afresh = plan(&freed, overlay, order, &[], MAX_CELLS, now_ms).ok();
+    }
+    if let Some(whole) = afresh.take_if(|plan| plan.short == 0) {
+        return Ok(whole);
+    }
     let mut promises = Vec::new();
     let mut rest = Order { lines: Vec::new(), ..order.clone() };
     for line in &order.lines {
@@ -109,6 +120,9 @@ pub(super) fn plan_reserved(
         promises.extend(more.promises);
         short = more.short;
         needed += more.needed;
+    }
+    if let Some(afresh) = afresh.filter(|plan| plan.short <= short) {
+        return Ok(afresh);
     }
     let as_reserved = rest.lines.is_empty() && reservation.lines.iter().all(|line| line.lapsed == 0);
     let mut sourcing = summary(state, overlay, order, &promises, short, now_ms)?;

@@ -1,21 +1,13 @@
 //! Sources an order by the network data (sites, carriers, sourcing rules). Every node with stock gets a shipping route. Exclusion rules (*fences*)
 //! remove some nodes, and the search compares the rest.
 
-use stockmesh_proto::coordinator::v1::SplitFallback;
 use stockmesh_types::Quantity;
 
 use super::candidates::{Candidates, Offer, handling_of};
-use super::rules::Rules;
-use super::sourcing::{self, Answer, Cost, Problem, fewer_units, solve_within};
+use super::rules::{Route, Rules};
+use super::sourcing::Answer;
+use super::tiers::{Choice, Site, choose};
 use crate::State;
-
-/// Maximum nodes that are all compared. With more, only the cheapest for each need are compared, and the answer states its gap to a bound over all
-/// nodes.
-const WEIGHED: usize = 64;
-
-/// Nodes compared in a larger problem: the cheapest that have all units of a need, and the cheapest that have any.
-const HAVING_ALL: usize = 6;
-const HAVING_ANY: usize = 10;
 
 impl State {
     /// Routes, rates and bid prices of the nodes of a problem.
@@ -67,64 +59,16 @@ impl State {
         rules: &Rules<'_>,
     ) -> (Candidates, Answer) {
         let mut all = self.all_nodes(offer, self.direction_to(offer.ship_to));
-        let over_all = (all.nodes.len() > WEIGHED).then(|| floor(&all.problem));
-        if over_all.is_some() {
-            let few = cheapest(&all.problem);
-            let covered = |need: usize| {
-                few.iter().map(|node| all.problem.available(need, *node)).sum::<Quantity>()
-                    >= all.problem.needs[need].take
-            };
-            // Scattered over more nodes than were picked: all of them, however long it takes.
-            if (0..all.problem.needs.len()).all(covered) {
-                all.problem = all.problem.only(&few);
-                all.nodes = few.iter().map(|node| all.nodes[*node]).collect();
-                all.routes = few.iter().map(|node| all.routes[*node].take()).collect();
-            }
-        }
-        let mut answer = sourcing::solve(&all.problem);
-        if let Some((most, fallback)) = rules.most_shipments().filter(|(most, _)| answer.nodes() > *most) {
-            match solve_within(&all.problem, most) {
-                Some(fewer) => answer = fewer,
-                None => match fallback {
-                    SplitFallback::Unspecified | SplitFallback::Split => {}
-                    SplitFallback::Refuse => all.refused = true,
-                    SplitFallback::Short => {
-                        all.problem = fewer_units(&all.problem, most);
-                        answer = sourcing::solve(&all.problem);
-                        if most > 1 {
-                            // The nodes were picked one after the other.
-                            answer.lower_bound = answer.lower_bound.min(0);
-                        }
-                    }
-                },
-            }
-        }
-        if let Some(floor) = over_all {
-            answer.lower_bound = answer.lower_bound.min(floor);
-        }
+        let grams = all.problem.grams();
+        let rank = |(node, route): (&(u32, i64), &Option<Route>)| Site {
+            rank: route.as_ref().map(|route| rules.rank(self, *node, route, grams)).unwrap_or_default(),
+            distance_km: node.1,
+            ships: offer.ships.contains(&node.0),
+        };
+        let sites: Vec<Site> = all.nodes.iter().zip(&all.routes).map(rank).collect();
+        let limit = rules.most_shipments().map(|(most, fallback)| (most.saturating_sub(offer.ships.len()), fallback));
+        let Choice { answer, refused } = choose(&all.problem, &sites, rules.rule(), limit);
+        all.refused = refused;
         (all, answer)
     }
-}
-
-/// Lower bound on the cost of any answer, with one shipment or several.
-fn floor(problem: &Problem) -> Cost {
-    let several = problem.two_fixed() + problem.relaxed_over_all();
-    problem.best_alone().map_or(several, |(_, cost)| cost.min(several))
-}
-
-/// The cheapest nodes for each need, and the cheapest node for the whole order.
-fn cheapest(problem: &Problem) -> Vec<usize> {
-    let mut few: Vec<usize> = problem.best_alone().map(|(node, _)| node).into_iter().collect();
-    for (need, of) in problem.needs.iter().enumerate().filter(|(_, need)| need.take > 0) {
-        let mut having: Vec<usize> =
-            (0..problem.nodes.len()).filter(|node| problem.available(need, *node) > 0).collect();
-        having.sort_by_cached_key(|node| {
-            (problem.nodes[*node].fixed + Cost::from(of.take) * problem.smooth_cost(need, *node), *node)
-        });
-        few.extend(having.iter().filter(|node| problem.available(need, **node) >= of.take).take(HAVING_ALL));
-        few.extend(having.iter().take(HAVING_ANY));
-    }
-    few.sort_unstable();
-    few.dedup();
-    few
 }

@@ -7,15 +7,17 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use stockmesh_proto::common::v1::{DeliveryTerms, NodeKind, Order, Place};
-use stockmesh_proto::coordinator::v1::{Fence, HandlingCosts, SourcingCost, SourcingProfile, SplitFallback};
+use stockmesh_proto::common::v1::{DeliveryTerms, ItemAttributes, NodeKind, Order, Place};
+use stockmesh_proto::coordinator::v1::{
+    Fence, HandlingCosts, RoutingRule, SourcingCost, SourcingProfile, SplitFallback,
+};
 use stockmesh_types::{BusinessDate, Quantity, Reason, Reject, country_code};
 
 use super::Overlay;
 use super::candidates::Wanted;
 use super::sourcing::{Cost, MICRO, Rate, Shipper, Tariff};
 use crate::State;
-use crate::network_data::{Channel, Departure, PICKUP, Profile, Service, Site, Terms, Zone, day_text};
+use crate::network_data::{Channel, Departure, PICKUP, Profile, Rule, Service, Site, Terms, Zone, day_text};
 
 /// Cost of a late day if no profile states it, minor units: enough to justify a faster service, but not any price.
 const LATE_DAY_MINOR: i64 = 1_000;
@@ -25,6 +27,8 @@ pub(crate) struct Rules<'a> {
     terms: &'a Terms,
     profile: Option<&'a Profile>,
     channel: Option<&'a Channel>,
+    /// The routing rule that the order follows, with its place in the list.
+    rule: Option<(usize, &'a Rule)>,
     order: &'a Order,
     to: &'a Place,
     /// The destination is too vague to rule a node out by distance.
@@ -51,6 +55,8 @@ struct Ride {
     leaves: Departure,
     delivery_day: i64,
     late_days: u32,
+    /// The site had no room in an earlier collection.
+    is_deferred: bool,
     /// Rating for the ride's dates.
     rating: Cost,
 }
@@ -65,6 +71,18 @@ pub(crate) struct Route {
     handling: Option<HandlingCosts>,
 }
 
+/// The standing of a node for an order, apart from its costs.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Rank {
+    pub tier: u32,
+    /// Lower arrives sooner: days late, or without a latest date the day of delivery.
+    pub arrival: i64,
+    /// The site is full, so that the parcel would wait for a later collection.
+    pub is_full: bool,
+    /// Other sites have rates, and this one has none: it only looks free.
+    pub is_unpriced: bool,
+}
+
 /// A candidate node in the current state.
 struct Spot<'s> {
     state: &'s State,
@@ -77,6 +95,23 @@ fn minor(amount: i64) -> Cost {
     Cost::from(amount) * MICRO
 }
 
+/// Attributes of an order's items.
+fn attributes<'s>(state: &'s State, order: &Order) -> impl Iterator<Item = &'s ItemAttributes> {
+    let items = order.lines.iter().filter_map(|line| state.items.find(&line.stock_key.as_ref()?.item));
+    items.filter_map(|item| state.supply.items.attributes(item))
+}
+
+/// The first routing rule that fits an order, with its place in the list.
+pub(super) fn rule_of<'s>(state: &'s State, order: &Order, now_ms: i64) -> Option<(usize, &'s Rule)> {
+    let terms = state.network.terms();
+    if terms.rules.is_empty() {
+        return None;
+    }
+    let day = terms.day(if order.placed_time_ms > 0 { order.placed_time_ms } else { now_ms });
+    let has_category = |category: &str| attributes(state, order).any(|attributes| attributes.category == category);
+    terms.rules.iter().enumerate().find(|(_, rule)| rule.fits(order, day, has_category))
+}
+
 impl<'a> Rules<'a> {
     /// The rules of an order that is decided at `now_ms`; `None`: nothing but the rates of nodes counts.
     ///
@@ -84,7 +119,8 @@ impl<'a> Rules<'a> {
     /// [`Reason::UnknownService`], [`Reason::UnknownNode`] and [`Reason::NoPickup`] of its delivery.
     pub fn of(state: &'a State, order: &'a Order, now_ms: i64) -> Result<Option<Self>, Reject> {
         let terms = &**state.network.terms();
-        if terms.is_empty() && order.delivery.is_none() {
+        let by_costs_alone = !state.nodes.has_unpriced() && !state.network.schedule.has_closures();
+        if terms.is_empty() && order.delivery.is_none() && by_costs_alone {
             return Ok(None);
         }
         static NOWHERE: Place =
@@ -111,14 +147,12 @@ impl<'a> Rules<'a> {
             }
         }
         let channel = terms.channel(&order.channel);
-        let hazardous = order.lines.iter().any(|line| {
-            let item = line.stock_key.as_ref().and_then(|key| state.items.find(&key.item));
-            item.and_then(|item| state.supply.items.attributes(item)).is_some_and(|attributes| attributes.hazardous)
-        });
+        let hazardous = attributes(state, order).any(|attributes| attributes.hazardous);
         Ok(Some(Self {
             terms,
             profile: terms.profile_of(channel),
             channel,
+            rule: if pickup.is_some() { None } else { rule_of(state, order, now_ms) },
             order,
             to: order.ship_to.as_ref().unwrap_or(&NOWHERE),
             is_vague: order.ship_to.as_ref().is_some_and(|place| state.is_vague(place)),
@@ -136,13 +170,45 @@ impl<'a> Rules<'a> {
         self.profile.map_or(0, |profile| minor(of(&profile.data)))
     }
 
-    /// Units of each stock key that the channel leaves at each node.
-    pub fn safety_stock(&self) -> Quantity {
-        self.channel.map_or(0, |channel| channel.safety_stock)
+    /// The rules for a part of an order: they follow the routing rule of the whole, which is given by its place in the list.
+    pub fn following(self, rule: Option<usize>) -> Self {
+        let rule = rule.filter(|_| self.pickup.is_none()).and_then(|n| Some((n, self.terms.rules.get(n)?)));
+        Self { rule, ..self }
+    }
+
+    pub fn rule(&self) -> Option<&'a RoutingRule> {
+        self.rule.map(|(_, rule)| &rule.data)
+    }
+
+    /// Units of each stock key that the order leaves at a node: for the shelf, or as the channel's safety stock.
+    pub fn kept_at(&self, state: &State, node: u32) -> Quantity {
+        self.channel.map_or(0, |channel| channel.safety_stock).max(state.shelf_units(node))
+    }
+
+    /// The tier of a node; 0 without a routing rule.
+    pub fn tier(&self, state: &State, node: u32) -> u32 {
+        let record = &state.nodes[node];
+        self.rule.and_then(|(_, rule)| rule.tier(record.id.as_str(), record.fixed.kind)).unwrap_or(0)
+    }
+
+    /// The standing of a node on its route, for a parcel of this weight.
+    pub(super) fn rank(&self, state: &State, (node, distance_km): (u32, i64), route: &Route, grams: i128) -> Rank {
+        let ride = route.rides.iter().min_by_key(|ride| self.rate(ride, distance_km).price(grams));
+        let has_latest = self.deliver_by.or(self.ship_by).is_some();
+        Rank {
+            tier: self.tier(state, node),
+            arrival: ride.map_or(i64::MAX, |ride| if has_latest { ride.late_days.into() } else { ride.delivery_day }),
+            is_full: ride.is_some_and(|ride| ride.is_deferred),
+            is_unpriced: ride.is_none() && self.terms.has_sites() && state.nodes[node].fixed.is_unpriced(),
+        }
     }
 
     /// Maximum shipments, and the fallback for an order that needs more; `None`: no limit.
     pub fn most_shipments(&self) -> Option<(usize, SplitFallback)> {
+        if let Some(rule) = self.rule().filter(|rule| rule.max_shipments > 0) {
+            let stated = Some(rule.fallback()).filter(|fallback| *fallback != SplitFallback::Unspecified);
+            return Some((rule.max_shipments as usize, stated.unwrap_or(SplitFallback::Short)));
+        }
         let profile = &self.profile?.data;
         let most = usize::try_from(profile.max_shipments).ok().filter(|most| *most > 0)?;
         Some((most, profile.fallback()))
@@ -159,10 +225,10 @@ impl<'a> Rules<'a> {
                 // At most 10^8 cubic centimetres.
                 of.weight_grams = of.weight_grams.max((volume * 1_000 + per_kg - 1) / per_kg);
             }
-            let left = self.terms.left_for_others(record.key.item.as_str(), &self.order.channel);
+            let left = state.left_for_others(key, &self.order.channel, self.now_ms);
             if left > 0 {
                 self.passing.set(true);
-                let free = state.recovery.free_of(record) - overlay.total(key);
+                let free = state.orderable(key, self.now_ms) - overlay.total(key);
                 of.at_most = of.at_most.min((free - left).max(0));
             }
         }
@@ -180,12 +246,18 @@ impl<'a> Rules<'a> {
         self.passing.get()
     }
 
-    /// The rule that excludes a node at this distance until the network data changes.
+    /// The rule that excludes a node at this distance until [`State::offer_version`] changes.
     pub fn bars(&self, state: &State, node: u32, distance_km: i64) -> Option<Fence> {
         let record = &state.nodes[node];
         let (name, kind) = (record.id.as_str(), record.fixed.kind);
         if self.pickup.is_some_and(|pickup| pickup != node) {
             return Some(Fence::Pickup);
+        }
+        if let Some(closure) = state.closure(node, self.now_ms) {
+            return Some(if closure.pause { Fence::Paused } else { Fence::Closed });
+        }
+        if self.rule.is_some_and(|(_, rule)| rule.tier(name, kind).is_none()) {
+            return Some(Fence::Rule);
         }
         if self.channel.is_some_and(|channel| !channel.nodes.allow(name, kind)) {
             return Some(Fence::Channel);
@@ -243,9 +315,17 @@ impl<'a> Rules<'a> {
 
     fn rides(&self, spot: &Spot<'_>, distance_km: i64) -> Result<Vec<Ride>, Fence> {
         let Spot { state, overlay, node, site } = *spot;
-        let full = |leaves: &Departure| state.is_full(node, leaves, overlay.load(node, leaves.day), self.now_ms);
+        let was_full = Cell::new(false);
+        let full = |leaves: &Departure| {
+            let is_full = state.is_full(node, leaves, overlay.load(node, leaves.day), self.now_ms);
+            was_full.set(was_full.get() || is_full);
+            is_full
+        };
         if self.pickup.is_some() {
             let leaves = self.terms.pickup(site, self.now_ms, full).ok_or(Fence::Capacity)?;
+            if state.is_shut(node, leaves.cut_off_ms) {
+                return Err(Fence::Closed);
+            }
             let ride = self.ride(spot, None, leaves, leaves.day);
             return if self.is_in_time(&ride) { Ok(vec![ride]) } else { Err(Fence::Late) };
         }
@@ -261,17 +341,24 @@ impl<'a> Rules<'a> {
                 continue;
             }
             let leaves = self.terms.departure(site, collected, self.now_ms, full);
+            let is_deferred = was_full.take();
             let arrives = leaves.and_then(|leaves| Some((leaves, self.terms.delivery(service, zone, leaves.day)?)));
             let Some((leaves, delivery_day)) = arrives else {
                 lacks = Fence::Capacity;
                 continue;
             };
-            let ride = self.ride(spot, Some(collected.service), leaves, delivery_day);
-            if self.is_in_time(&ride) {
+            let ride = Ride { is_deferred, ..self.ride(spot, Some(collected.service), leaves, delivery_day) };
+            if state.is_shut(node, leaves.cut_off_ms) {
+                lacks = Fence::Closed;
+            } else if self.is_in_time(&ride) {
                 rides.push(ride);
             } else {
                 lacks = Fence::Late;
             }
+        }
+        if self.rule().is_some_and(|rule| rule.keep_day) {
+            let least_late = rides.iter().map(|ride| ride.late_days).min();
+            rides.retain(|ride| Some(ride.late_days) == least_late);
         }
         if rides.is_empty() { Err(lacks) } else { Ok(rides) }
     }
@@ -285,11 +372,11 @@ impl<'a> Rules<'a> {
         let today = self.terms.today(site, self.now_ms);
         let mut rating = late_day * Cost::from(late_days)
             + self.rating(|profile| profile.transit_day_minor) * Cost::from(days(delivery_day - today));
-        if site.shipments_per_day > 0 {
+        if let Some(capacity) = site.capacity(leaves.day).filter(|capacity| *capacity > 0) {
             let load = state.network.load(node, leaves.day) + overlay.load(node, leaves.day);
-            rating += self.rating(|profile| profile.load_minor) * Cost::from(load) / Cost::from(site.shipments_per_day);
+            rating += self.rating(|profile| profile.load_minor) * Cost::from(load) / Cost::from(capacity);
         }
-        Ride { service, leaves, delivery_day, late_days, rating }
+        Ride { service, leaves, delivery_day, late_days, is_deferred: false, rating }
     }
 
     fn is_in_time(&self, ride: &Ride) -> bool {

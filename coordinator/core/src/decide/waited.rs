@@ -15,7 +15,7 @@ use stockmesh_types::Quantity;
 
 use super::Overlay;
 use super::distance::kilometres;
-use super::rules::Rules;
+use super::rules::{Rules, rule_of};
 use crate::State;
 use crate::records::Stirred;
 
@@ -30,14 +30,16 @@ const RARELY: i64 = 4;
 /// Lines that one scan assigns to groups.
 const TAKEN_IN: usize = 1_024;
 
-/// Properties that the orders of a group share: channel, pickup node, country, a one-degree square, and whether the square is a guess.
-type Alike = (String, String, String, i32, i32, bool);
+/// Properties that the orders of a group share: channel, pickup node, country, a one-degree square, whether the square is a guess, and routing rule.
+type Alike = (String, String, String, i32, i32, bool, Option<usize>);
 
 /// Lines of one stock key that the same nodes may serve, by the network data alone.
 #[derive(Clone, Debug)]
 struct Group {
     /// The first order of the group, without its lines.
     sample: Order,
+    /// Place of its routing rule in the list.
+    rule: Option<usize>,
     lines: BTreeSet<u32>,
     /// Lines before this one could not use the free units.
     looked: u32,
@@ -89,7 +91,7 @@ struct Rest {
 /// Notes about all waiting lines.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Waited {
-    /// Version of the network data.
+    /// See [`State::offer_version`].
     version: u64,
     queues: BTreeMap<u32, Queue>,
     /// Stock key at which the next step begins.
@@ -104,8 +106,8 @@ pub(crate) struct Look<'a> {
     queue: &'a mut Queue,
     /// The next line of each group, and of the ungrouped lines.
     heads: BTreeSet<(u32, Option<usize>)>,
-    /// Nodes that may serve a group, and the safety stock that each keeps; computed when a line of the group is next.
-    serves: BTreeMap<usize, (Vec<u32>, Quantity)>,
+    /// Nodes that may serve a group, and the units that each keeps; computed when a line of the group is next.
+    serves: BTreeMap<usize, Vec<(u32, Quantity)>>,
     now_ms: i64,
     last: Option<u32>,
 }
@@ -142,8 +144,8 @@ impl Waited {
 
     /// Stock keys to look at now, at most `limit`: each step begins where the last one ended.
     pub fn keys(&mut self, state: &State, limit: usize) -> Vec<u32> {
-        if self.version != state.network.terms().version {
-            *self = Self { version: state.network.terms().version, ..Self::default() };
+        if self.version != state.offer_version() {
+            *self = Self { version: state.offer_version(), ..Self::default() };
         }
         if self.queues.len() > 2 * state.keys.ready().len() + limit {
             self.queues.retain(|key, _| state.keys.ready().get(key).is_some());
@@ -159,7 +161,7 @@ impl Waited {
     pub fn in_vain(&self, state: &State, key: u32) -> Quantity {
         let (record, queue) = (&state.keys[key], self.queues.get(&key));
         let is_true = |queue: &&Queue| queue.stirred == record.stirred && queue.waiting <= record.waiting_total;
-        let version = state.network.terms().version;
+        let version = state.offer_version();
         let queue = queue.filter(|queue| self.version == version && is_true(queue));
         queue.map_or(0, |queue| queue.groups.iter().map(|group| group.in_vain).sum())
     }
@@ -222,7 +224,9 @@ impl Queue {
     }
 
     fn add(&mut self, state: &State, line: u32) {
-        let Order { channel, ship_to, delivery, .. } = State::order_body(&state.orders[state.orders.line(line).order]);
+        let order = State::order_body(&state.orders[state.orders.line(line).order]);
+        let rule = rule_of(state, &order, state.log_time().0).map(|(place, _)| place);
+        let Order { channel, ship_to, delivery, .. } = order;
         let pickup_node = delivery.map(|delivery| delivery.pickup_node).unwrap_or_default();
         let to = ship_to.clone().unwrap_or_default();
         let there = state.located(&to).0;
@@ -234,11 +238,12 @@ impl Queue {
             square(there.latitude_e7),
             square(there.longitude_e7),
             state.is_vague(&to),
+            rule,
         );
         let group = *self.by_order.entry(alike).or_insert_with(|| {
             let delivery = (!pickup_node.is_empty()).then(|| DeliveryTerms { pickup_node, ..DeliveryTerms::default() });
             let sample = Order { channel, ship_to, delivery, ..Order::default() };
-            self.groups.push(Group { sample, lines: BTreeSet::new(), looked: 0, in_vain: 0, again_ms: i64::MAX });
+            self.groups.push(Group { sample, rule, lines: BTreeSet::new(), looked: 0, in_vain: 0, again_ms: i64::MAX });
             self.groups.len() - 1
         });
         self.groups[group].lines.insert(line);
@@ -267,17 +272,17 @@ impl Group {
         self.sample.delivery.is_some()
     }
 
-    /// The `nodes` that may serve the group and have units above the safety stock, and that safety stock.
-    fn served_by(&self, state: &State, nodes: &BTreeMap<u32, Spare>, now_ms: i64) -> (Vec<u32>, Quantity) {
-        let rules = Rules::of(state, &self.sample, now_ms).unwrap_or_default();
-        let keeps = rules.as_ref().map_or(0, Rules::safety_stock);
+    /// The `nodes` that may serve the group and have more units than they keep, each with the units that it keeps.
+    fn served_by(&self, state: &State, nodes: &BTreeMap<u32, Spare>, now_ms: i64) -> Vec<(u32, Quantity)> {
+        let rules = Rules::of(state, &self.sample, now_ms).unwrap_or_default().map(|rules| rules.following(self.rule));
+        let keeps = |node: u32| rules.as_ref().map_or(0, |rules| rules.kept_at(state, node));
         let to = self.sample.ship_to.as_ref().map(|place| state.direction_to(place)).unwrap_or_default();
         let may = |node: u32| {
             let nearest_km = (kilometres(state.direction_of(node), to) - ACROSS_KM).max(0);
             rules.as_ref().is_none_or(|rules| rules.bars(state, node, nearest_km).is_none())
         };
-        let there = nodes.iter().filter(|(_, spare)| spare.of(self.fetches()) > keeps);
-        (there.map(|(node, _)| *node).filter(|node| may(*node)).collect(), keeps)
+        let there = nodes.iter().filter(|(node, spare)| spare.of(self.fetches()) > keeps(**node));
+        there.map(|(node, _)| *node).filter(|node| may(*node)).map(|node| (node, keeps(node))).collect()
     }
 }
 
@@ -291,8 +296,8 @@ impl Look<'_> {
         let risen: BTreeMap<u32, Spare> = self.queue.spare.iter().filter(rose).map(|(node, of)| (*node, *of)).collect();
         for (n, group) in self.queue.groups.iter_mut().enumerate() {
             let helped = || {
-                let (nodes, keeps) = group.served_by(self.state, &risen, self.now_ms);
-                nodes.iter().any(|node| had(node).of(group.fetches()) <= keeps)
+                let nodes = group.served_by(self.state, &risen, self.now_ms);
+                nodes.iter().any(|(node, keeps)| had(node).of(group.fetches()) <= *keeps)
             };
             if group.again_ms <= self.now_ms || (group.looked > 0 && !risen.is_empty() && helped()) {
                 (group.looked, group.in_vain, group.again_ms) = (0, 0, i64::MAX);
@@ -346,8 +351,8 @@ impl Look<'_> {
     fn can_serve(&mut self, n: usize) -> bool {
         let (group, spare) = (&self.queue.groups[n], &self.queue.spare);
         let served_by = || group.served_by(self.state, spare, self.now_ms);
-        let (nodes, keeps) = self.serves.entry(n).or_insert_with(served_by);
-        nodes.iter().any(|node| spare.get(node).is_some_and(|spare| spare.of(group.fetches()) > *keeps))
+        let nodes = self.serves.entry(n).or_insert_with(served_by);
+        nodes.iter().any(|(node, keeps)| spare.get(node).is_some_and(|spare| spare.of(group.fetches()) > *keeps))
     }
 
     /// Deducts units of a node that were promised or set aside.

@@ -20,6 +20,25 @@ pub(crate) struct Calendar {
     offsets: Vec<(i64, i64)>,
 }
 
+/// Local days in a row, both included.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Days {
+    pub first: Option<i64>,
+    pub last: Option<i64>,
+}
+
+impl Days {
+    /// From a range that was checked; without one, every day.
+    pub fn of(range: Option<&api::DateRange>) -> Self {
+        let day = |date: &str| BusinessDate::parse(date).ok().map(BusinessDate::days);
+        Self { first: range.and_then(|of| day(&of.first_date)), last: range.and_then(|of| day(&of.last_date)) }
+    }
+
+    pub fn contains(self, day: i64) -> bool {
+        self.first.is_none_or(|first| first <= day) && self.last.is_none_or(|last| day <= last)
+    }
+}
+
 /// Days of the week as bits; `none` when nothing is named.
 pub(super) fn weekday_bits(weekdays: &[u32], none: u8) -> u8 {
     // They were checked to be 1 to 7.

@@ -1,5 +1,7 @@
 //! Validates network data and reports all errors at once.
 
+mod routing;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::common::v1::NodeKind;
@@ -9,6 +11,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{BusinessDate, ItemId, NodeId, Reason, Reject};
 
+pub(crate) use self::routing::has_routing;
 use crate::validate::MAX_COST_MINOR;
 
 /// Maximum problems reported.
@@ -34,7 +37,8 @@ type Names<'a> = BTreeSet<&'a str>;
 /// All problems of network data, each with its path, at most 1,000. Data without problems may be set. `level` is the group's feature level: groups
 /// before level 4 accepted sites that no shipment can leave.
 pub(crate) fn problems(data: &NetworkData, level: u32) -> Vec<Reject> {
-    let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups } = data;
+    let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups, rules, calendar } =
+        data;
     let mut check = Check::default();
     let bytes = prost::Message::encoded_len(data);
     if bytes > MAX_BYTES {
@@ -50,7 +54,8 @@ pub(crate) fn problems(data: &NetworkData, level: u32) -> Vec<Reject> {
     let profile_names = check.names("profiles", 100, profiles, |of| &of.name);
     let group_names = check.names("groups", 1_000, groups, |of| &of.name);
     check.names("channels", 100, channels, |of| &of.channel);
-    for (n, DistributionGroup { name: _, nodes }) in groups.iter().enumerate() {
+    for (n, DistributionGroup { name: _, nodes, title }) in groups.iter().enumerate() {
+        check.title(&format!("groups[{n}].title"), title);
         check.count(&format!("groups[{n}].nodes"), nodes.len(), 1, MAX_NODES);
         check.nodes(&format!("groups[{n}].nodes"), nodes);
     }
@@ -96,6 +101,10 @@ pub(crate) fn problems(data: &NetworkData, level: u32) -> Vec<Reject> {
         check.profile(&format!("profiles[{n}]"), profile);
         check.groups(&format!("profiles[{n}].groups"), &profile.groups, &group_names);
     }
+    if !calendar.is_empty() {
+        check.known("calendar", "calendar", calendar, &calendar_names);
+    }
+    check.rules(rules, &group_names, &services.into_values().flatten().collect());
     check.problems
 }
 
@@ -236,14 +245,16 @@ impl Check {
     }
 
     fn carrier(&mut self, at: &str, carrier: &Carrier, calendars: &Names<'_>) {
-        let Carrier { name: _, calendar, services } = carrier;
+        let Carrier { name: _, calendar, services, title } = carrier;
+        self.title(&format!("{at}.title"), title);
         if !calendar.is_empty() {
             self.known(&format!("{at}.calendar"), "calendar", calendar, calendars);
         }
         self.count(&format!("{at}.services"), services.len(), 1, 20);
         self.names(&format!("{at}.services"), 20, services, |of| &of.name);
-        for (n, CarrierService { name, zones, hazardous: _ }) in services.iter().enumerate() {
+        for (n, CarrierService { name, zones, hazardous: _, title }) in services.iter().enumerate() {
             let at = format!("{at}.services[{n}]");
+            self.title(&format!("{at}.title"), title);
             if name == super::PICKUP {
                 self.add(&format!("{at}.name"), Reason::InvalidId, format!("{name:?} stands for what customers fetch"));
             }
@@ -255,8 +266,7 @@ impl Check {
         }
     }
 
-    fn zone(&mut self, at: &str, zone: &Zone) {
-        let Zone { name: _, countries, postal_prefixes, max_distance_km, transit_days, steps, further_kg_minor } = zone;
+    fn destinations(&mut self, at: &str, countries: &[String], postal_prefixes: &[String]) {
         for (n, country) in countries.iter().enumerate() {
             if country.len() != 2 || !country.bytes().all(|byte| byte.is_ascii_uppercase()) {
                 let message = format!("{country:?} is not an ISO 3166-1 code of two capital letters");
@@ -269,6 +279,13 @@ impl Check {
                 self.add(&format!("{at}.postal_prefixes[{n}]"), Reason::InvalidValue, message);
             }
         }
+    }
+
+    fn zone(&mut self, at: &str, zone: &Zone) {
+        let Zone { name: _, countries, postal_prefixes, max_distance_km, transit_days, steps, further_kg_minor, title } =
+            zone;
+        self.title(&format!("{at}.title"), title);
+        self.destinations(at, countries, postal_prefixes);
         self.range(&format!("{at}.max_distance_km"), i64::from(*max_distance_km), 0, 20_100);
         self.range(&format!("{at}.transit_days"), i64::from(*transit_days), 0, 60);
         self.price(&format!("{at}.further_kg_minor"), *further_kg_minor);
@@ -307,7 +324,11 @@ impl Check {
             bring_pickups,
             shipments_per_hour: _,
             opens_minute,
+            capacities,
+            shelf_units,
         } = site;
+        self.capacities(at, capacities);
+        self.range(&format!("{at}.shelf_units"), *shelf_units, 0, 1_000_000_000);
         if nodes.is_empty() && kinds.is_empty() {
             self.add(&format!("{at}.nodes"), Reason::MissingField, "name nodes, or kinds of nodes".to_owned());
         }
@@ -384,10 +405,17 @@ impl Check {
         }
         self.count(&format!("{at}.protected"), protected.len(), 0, MAX_PROTECTED);
         let mut seen = BTreeSet::new();
-        for (n, ProtectedUnits { item, units }) in protected.iter().enumerate() {
+        for (n, ProtectedUnits { item, units, percent, dates }) in protected.iter().enumerate() {
             let at = format!("{at}.protected[{n}]");
             self.keep(&format!("{at}.item"), ItemId::new(item).map(|_| ()));
-            self.range(&format!("{at}.units"), *units, 1, 1_000_000_000);
+            match percent {
+                0 => self.range(&format!("{at}.units"), *units, 1, 1_000_000_000),
+                _ if *units != 0 => {
+                    self.add(&at, Reason::InvalidValue, "state units or a percentage, not both".to_owned())
+                }
+                _ => self.range(&format!("{at}.percent"), i64::from(*percent), 1, 100),
+            }
+            self.dates(&format!("{at}.dates"), dates.as_ref());
             if !seen.insert(item) {
                 self.add(&format!("{at}.item"), Reason::DuplicateLine, format!("item {item} stands twice"));
             }

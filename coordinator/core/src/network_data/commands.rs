@@ -8,7 +8,7 @@ use stockmesh_proto::coordinator::v1::BidPrice;
 use stockmesh_proto::raft::v1::{SetBidPrices, SetNetworkData};
 use stockmesh_types::{Reason, Reject};
 
-use super::{Terms, problems};
+use super::{ROUTING_LEVEL, Terms, problems};
 use crate::State;
 use crate::answer::Answer;
 use crate::apply::{Stop, Tx};
@@ -34,6 +34,10 @@ impl Tx<'_> {
         }
         let version = present + 1;
         self.state.network.set_terms(Arc::new(Terms::of(version, data.clone())));
+        if self.state.feature_level() >= ROUTING_LEVEL {
+            self.state.network.author = self.principal.clone().map(|principal| (principal, self.state.log_time().0));
+            self.state.reschedule();
+        }
         // Other sites may have goods brought now.
         self.state.supply.fetched.look_at_all();
         self.effects.until_level_4(&version.to_be_bytes());

@@ -50,7 +50,9 @@ impl State {
             let service = terms.service(collected.service);
             service.is_some_and(|service| service.carrier == planned.carrier && service.name == planned.service)
         })?;
-        let full = |leaves: &Departure| self.is_full(node, leaves, 0, self.log_time().0);
+        let full = |leaves: &Departure| {
+            self.is_full(node, leaves, 0, self.log_time().0) || self.is_shut(node, leaves.cut_off_ms)
+        };
         let leaves = terms.departure(site, collected, self.log_time().0, full)?;
         // As many days on its way as before, and then the next on which the carrier delivers.
         let delivery_day = terms.next_delivery(collected.service, planned.delivery_day + leaves.day - planned.ship_day);

@@ -2,12 +2,17 @@
 //!
 //! ```text
 //!   check      finds all errors in network data before it is set
+//!   reach      finds routing rules that no site can meet
 //!   terms      queries for decisions: collections, zones, rates, channels, profiles
+//!   routing    the rule of an order, and the tiers of its sites
+//!   protection units kept for shelves and for channels
+//!   schedule   closures of nodes; UpdateNodes, ApplySchedule
 //!   calendar   local days and minutes, from offsets that are data
 //!   commands   SetNetworkData, SetBidPrices
 //!   planned    shipments of open orders with their dates, counted by day and node
 //!   table      stores all of the above
 //!   missed     shipments that did not leave with their collection
+//!   workloads  reads of planned work against capacity
 //! ```
 //!
 //! A group without network data has none of this: its orders are sourced, kept and answered as if this module were not there.
@@ -18,17 +23,25 @@ mod check;
 mod commands;
 mod missed;
 mod planned;
+mod protection;
+mod reach;
+mod routing;
 mod saved;
+mod schedule;
 mod table;
 mod terms;
+mod workloads;
 
+use stockmesh_proto::common::v1::Principal;
 use stockmesh_proto::coordinator::v1::{BidPrice, NetworkData};
 use stockmesh_types::Reject;
 
-pub(crate) use self::check::problems;
+pub(crate) use self::check::{has_routing, problems};
 pub(crate) use self::planned::day_text;
+pub(crate) use self::routing::Rule;
 pub(crate) use self::saved::NetworkDataRecord;
-pub(crate) use self::table::{NetworkState, Planned};
+pub(crate) use self::schedule::ROUTING_LEVEL;
+pub(crate) use self::table::{NetworkState, ParcelCost, Planned};
 pub(crate) use self::terms::{Channel, Departure, Limits, Profile, Service, Site, Terms, Zone};
 use crate::State;
 use crate::page::{Page, page};
@@ -40,7 +53,14 @@ impl State {
     /// All problems of network data, each with its path, at most 1,000. Data without problems may be set.
     #[must_use]
     pub fn network_data_problems(&self, data: &NetworkData) -> Vec<Reject> {
-        problems(data, self.feature_level())
+        let problems = problems(data, self.feature_level());
+        if problems.is_empty() { self.unmet_rules(data) } else { problems }
+    }
+
+    /// The caller who set the network data in force, and when; unknown before feature level 7.
+    #[must_use]
+    pub fn network_data_author(&self) -> Option<(Principal, i64)> {
+        self.network.author.clone()
     }
 
     /// The network data in force and its version; 0: none was ever set.

@@ -8,7 +8,7 @@ use stockmesh_proto::coordinator::v1::{PlannedShipment, SourcingCost};
 use stockmesh_proto::feed::v1::ShipmentPlan;
 use stockmesh_types::BusinessDate;
 
-use super::{Departure, PICKUP, Planned};
+use super::{Departure, PICKUP, ParcelCost, Planned, ROUTING_LEVEL};
 use crate::State;
 use crate::apply::Tx;
 use crate::apply::commit_order::rights_changed;
@@ -34,7 +34,7 @@ impl State {
     pub(crate) fn is_full(&self, node: u32, leaves: &Departure, more: u32, now_ms: i64) -> bool {
         let (record, terms) = (&self.nodes[node], self.network.terms());
         let Some(site) = terms.site(record.id.as_str(), record.fixed.kind) else { return false };
-        if site.shipments_per_day > 0 && self.network.load(node, leaves.day) + more >= site.shipments_per_day {
+        if site.capacity(leaves.day).is_some_and(|capacity| self.network.load(node, leaves.day) + more >= capacity) {
             return true;
         }
         let begins = self.begins(node, leaves, now_ms);
@@ -145,8 +145,9 @@ impl Tx<'_> {
             let release_ms = self.state.release_time(node, cut_off_ms);
             // Units opened there without a date, such as substitutes, leave with it.
             let open = open_at(&self.state.orders, order, node);
+            let cost = if self.state.feature_level() >= ROUTING_LEVEL { part.into() } else { ParcelCost::default() };
             let planned =
-                Planned { ship_day, delivery_day, cut_off_ms, release_ms, carrier, service, open, left: false };
+                Planned { ship_day, delivery_day, cut_off_ms, release_ms, carrier, service, open, left: false, cost };
             self.state.put_planned(order, node, planned);
             self.state.add_load(node, &Departure { day: ship_day, cut_off_ms });
         }

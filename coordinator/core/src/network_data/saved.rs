@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use prost::Message;
-use stockmesh_proto::coordinator::v1::NetworkData;
+use stockmesh_proto::common::v1::Principal;
+use stockmesh_proto::coordinator::v1::{NetworkData, NodeClosures};
 
-use super::{Planned, Terms};
+use super::schedule::Schedule;
+use super::{ParcelCost, Planned, Terms};
 use crate::State;
 use crate::codec::{Reader, Saved, Writer, Wrong};
 
@@ -18,6 +20,13 @@ pub(crate) enum NetworkDataRecord {
     Load((i64, u32), u32),
     Busy((i64, u32, i64), i64),
     Bid((u32, u32), i64),
+    /// This and the following records exist from feature level 7 on.
+    Cost((u32, u32), ParcelCost),
+    Author(Principal, i64),
+    /// The count of changes, and the next beginning or end.
+    Schedule(u64, i64),
+    Closures(u32, NodeClosures),
+    Peak(u32, i64),
 }
 
 impl Saved for NetworkDataRecord {
@@ -29,9 +38,18 @@ impl Saved for NetworkDataRecord {
                 to.slice(&data.encode_to_vec());
             }
             Self::Planned((order, node), planned) => {
-                // `release_ms` is a record of its own, for the few that have one.
-                let Planned { ship_day, delivery_day, cut_off_ms, release_ms: _, carrier, service, open, left } =
-                    planned;
+                // `release_ms` and `cost` are records of their own, for those that have one.
+                let Planned {
+                    ship_day,
+                    delivery_day,
+                    cut_off_ms,
+                    release_ms: _,
+                    carrier,
+                    service,
+                    open,
+                    left,
+                    cost: _,
+                } = planned;
                 to.u8(1);
                 [order, node, open].into_iter().for_each(|number| to.u32(*number));
                 [ship_day, delivery_day, cut_off_ms].into_iter().for_each(|number| to.i64(*number));
@@ -64,6 +82,32 @@ impl Saved for NetworkDataRecord {
                 to.u32(*node);
                 to.i64(*minor);
             }
+            Self::Cost((order, node), ParcelCost { postage_minor, handling_minor, distance_km }) => {
+                to.u8(6);
+                [order, node, distance_km].into_iter().for_each(|number| to.u32(*number));
+                to.i64(*postage_minor);
+                to.i64(*handling_minor);
+            }
+            Self::Author(principal, time_ms) => {
+                to.u8(7);
+                to.slice(&principal.encode_to_vec());
+                to.i64(*time_ms);
+            }
+            Self::Schedule(changes, next_ms) => {
+                to.u8(8);
+                to.u64(*changes);
+                to.i64(*next_ms);
+            }
+            Self::Closures(node, closures) => {
+                to.u8(9);
+                to.u32(*node);
+                to.slice(&closures.encode_to_vec());
+            }
+            Self::Peak(key, units) => {
+                to.u8(10);
+                to.u32(*key);
+                to.i64(*units);
+            }
         }
     }
 
@@ -85,6 +129,7 @@ impl Saved for NetworkDataRecord {
                     service: from.shared_text()?,
                     open,
                     left: from.flag()?,
+                    cost: ParcelCost::default(),
                 };
                 Self::Planned((order, node), planned)
             }
@@ -92,6 +137,14 @@ impl Saved for NetworkDataRecord {
             3 => Self::Bid((from.u32()?, from.u32()?), from.i64()?),
             5 => Self::Busy((from.i64()?, from.u32()?, from.i64()?), from.i64()?),
             4 => Self::Release((from.u32()?, from.u32()?), from.i64()?),
+            6 => {
+                let (at, distance_km) = ((from.u32()?, from.u32()?), from.u32()?);
+                Self::Cost(at, ParcelCost { postage_minor: from.i64()?, handling_minor: from.i64()?, distance_km })
+            }
+            7 => Self::Author(Principal::decode(from.slice()?).map_err(|error| error.to_string())?, from.i64()?),
+            8 => Self::Schedule(from.u64()?, from.i64()?),
+            9 => Self::Closures(from.u32()?, NodeClosures::decode(from.slice()?).map_err(|error| error.to_string())?),
+            10 => Self::Peak(from.u32()?, from.i64()?),
             other => return Err(format!("{other} is no tag of network data")),
         })
     }
@@ -105,12 +158,22 @@ impl State {
         let (loads, busy) = (self.network.loads(), self.network.busy());
         let data = (terms.version > 0).then(|| NetworkDataRecord::Data(terms.version, Box::new(terms.data.clone())));
         let later = planned.iter().filter(|(_, planned)| planned.release_ms > 0);
+        let priced = planned.iter().filter(|(_, planned)| planned.cost != ParcelCost::default());
+        let Schedule { closures, peaks, changes, next_ms } = &self.network.schedule;
+        let closures = closures.iter().map(|(node, all)| (*node, NodeClosures { closures: all.to_vec() }));
         data.into_iter()
             .chain(planned.iter().map(|(at, planned)| NetworkDataRecord::Planned(*at, planned.clone())))
             .chain(later.map(|(at, planned)| NetworkDataRecord::Release(*at, planned.release_ms)))
             .chain(busy.iter().map(|(at, busy_ms)| NetworkDataRecord::Busy(*at, *busy_ms)))
             .chain(loads.iter().map(|(at, load)| NetworkDataRecord::Load(*at, *load)))
             .chain(bids.iter().map(|(at, minor)| NetworkDataRecord::Bid(*at, *minor)))
+            .chain(priced.map(|(at, planned)| NetworkDataRecord::Cost(*at, planned.cost)))
+            .chain(
+                self.network.author.clone().map(|(principal, time_ms)| NetworkDataRecord::Author(principal, time_ms)),
+            )
+            .chain(((*changes, *next_ms) != (0, 0)).then_some(NetworkDataRecord::Schedule(*changes, *next_ms)))
+            .chain(closures.map(|(node, closures)| NetworkDataRecord::Closures(node, closures)))
+            .chain(peaks.iter().map(|(key, units)| NetworkDataRecord::Peak(*key, *units)))
     }
 
     /// Restores one record. `None` if a referenced record is missing.
@@ -139,6 +202,22 @@ impl State {
                 self.keys.get(key)?;
                 self.nodes.get(node)?;
                 self.network.set_bid((key, node), minor);
+            }
+            NetworkDataRecord::Cost((order, node), cost) => {
+                let planned = self.network.planned(order, node)?.clone();
+                self.put_planned(order, node, Planned { cost, ..planned });
+            }
+            NetworkDataRecord::Author(principal, time_ms) => self.network.author = Some((principal, time_ms)),
+            NetworkDataRecord::Schedule(changes, next_ms) => {
+                (self.network.schedule.changes, self.network.schedule.next_ms) = (changes, next_ms);
+            }
+            NetworkDataRecord::Closures(node, all) => {
+                self.nodes.get(node)?;
+                self.network.schedule.set_closures(node, all.closures);
+            }
+            NetworkDataRecord::Peak(key, units) => {
+                self.keys.get(key)?;
+                self.network.schedule.raise_peak(key, units);
             }
         }
         Some(())

@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use stockmesh_proto::common::v1::Principal;
+use stockmesh_proto::coordinator::v1::SourcingCost;
+
+use super::schedule::Schedule;
 use super::{Departure, Terms};
 use crate::cow::CowMap;
 
@@ -11,6 +15,9 @@ const FORGOTTEN_AT_ONCE: usize = 8;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NetworkState {
     terms: Arc<Terms>,
+    /// The caller who set the terms, and when.
+    pub(super) author: Option<(Principal, i64)>,
+    pub schedule: Schedule,
     /// Parts of orders that have not fully left, by dense index of order and node.
     planned: CowMap<(u32, u32), Planned, 64>,
     /// Shipments that a carrier collects, keyed by collection time, order and node.
@@ -43,6 +50,23 @@ pub(crate) struct Planned {
     pub open: u32,
     /// Some units have shipped.
     pub left: bool,
+    /// As decided; all 0 before feature level 7.
+    pub cost: ParcelCost,
+}
+
+/// Real costs of a shipment, minor units, and its distance.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ParcelCost {
+    pub postage_minor: i64,
+    pub handling_minor: i64,
+    pub distance_km: u32,
+}
+
+impl From<&SourcingCost> for ParcelCost {
+    fn from(part: &SourcingCost) -> Self {
+        let distance_km = u32::try_from(part.distance_km).unwrap_or(0);
+        Self { postage_minor: part.shipment_minor, handling_minor: part.handling_minor, distance_km }
+    }
 }
 
 impl Planned {

@@ -9,7 +9,9 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_types::{Quantity, country_code};
 
-use super::calendar::{Calendar, on_weekday, weekday_bits};
+use super::Rule;
+use super::calendar::{Calendar, Days, on_weekday, weekday_bits};
+use super::protection::Protection;
 use crate::decide::sourcing::{Cost, MICRO};
 
 /// Milliseconds of an hour.
@@ -34,8 +36,13 @@ pub(crate) struct Terms {
     by_kind: BTreeMap<i32, usize>,
     channels: BTreeMap<String, Channel>,
     profiles: BTreeMap<String, Profile>,
-    /// Protected units by item: the channels that they are kept for, with the amounts.
-    protected: BTreeMap<String, Vec<(String, Quantity)>>,
+    /// By item.
+    pub(super) protected: BTreeMap<String, Vec<Protection>>,
+    pub rules: Vec<Rule>,
+    /// Time zone of the dates of rules and protections.
+    dates: Calendar,
+    /// Some site keeps units for its shelf.
+    pub has_shelves: bool,
 }
 
 /// A carrier's service.
@@ -72,7 +79,10 @@ pub(crate) struct Site {
     calendar: usize,
     pub collections: Vec<Collected>,
     /// 0: any number.
-    pub shipments_per_day: u32,
+    shipments_per_day: u32,
+    /// Exceptions to that number, by weekdays and dates; the first that fits holds.
+    capacities: Vec<(u8, Days, u32)>,
+    pub shelf_units: Quantity,
     /// 0: any number.
     pub shipments_per_hour: u32,
     opens_minute: u32,
@@ -106,8 +116,6 @@ pub(crate) struct Channel {
 
 /// Limits that hold for every order of a channel.
 pub(crate) struct Limits<'a> {
-    terms: &'a Terms,
-    name: &'a str,
     channel: Option<&'a Channel>,
     profile: Option<&'a Profile>,
 }
@@ -136,7 +144,7 @@ const DEFAULT_PROFILE: &str = "default";
 const USUAL_PRIORITY: u32 = 5;
 
 impl Nodes {
-    fn of(names: &[String], kinds: &[i32]) -> Self {
+    pub(super) fn of(names: &[String], kinds: &[i32]) -> Self {
         Self { names: names.iter().cloned().collect(), kinds: kinds.to_vec() }
     }
 
@@ -173,7 +181,14 @@ impl Terms {
                 let weekdays = weekday_bits(&of.weekdays, u8::MAX);
                 Some(Collected { service, cut_off_minute: of.cut_off_minute, weekdays })
             });
+            let mut capacities: Vec<_> = site.capacities.iter().collect();
+            capacities.sort_by_key(|of| of.dates.is_none());
+            let capacities = capacities
+                .into_iter()
+                .map(|of| (weekday_bits(&of.weekdays, u8::MAX), Days::of(of.dates.as_ref()), of.shipments));
             Site {
+                capacities: capacities.collect(),
+                shelf_units: site.shelf_units,
                 calendar: calendar_of.get(site.calendar.as_str()).copied().unwrap_or(0),
                 collections: collected.collect(),
                 shipments_per_day: site.shipments_per_day,
@@ -190,10 +205,10 @@ impl Terms {
         let by_node =
             data.sites.iter().enumerate().flat_map(|(n, of)| of.nodes.iter().map(move |node| (node.clone(), n)));
         let by_kind = data.sites.iter().enumerate().flat_map(|(n, of)| of.kinds.iter().map(move |kind| (*kind, n)));
-        let mut protected: BTreeMap<String, Vec<(String, Quantity)>> = BTreeMap::new();
+        let mut protected: BTreeMap<String, Vec<Protection>> = BTreeMap::new();
         for channel in &data.channels {
             for of in &channel.protected {
-                protected.entry(of.item.clone()).or_default().push((channel.channel.clone(), of.units));
+                protected.entry(of.item.clone()).or_default().push(Protection::of(&channel.channel, of));
             }
         }
         let grouped = |names: &[String]| -> Vec<String> {
@@ -222,6 +237,12 @@ impl Terms {
                 .collect(),
             profiles: data.profiles.iter().map(profile).collect(),
             protected,
+            rules: data.rules.iter().map(|rule| Rule::of(rule, grouped)).collect(),
+            dates: calendar_of
+                .get(data.calendar.as_str())
+                .map(|n| Calendar::of(&data.calendars[*n]))
+                .unwrap_or_default(),
+            has_shelves: sites.iter().any(|site| site.shelf_units > 0),
             sites,
             data,
         }
@@ -229,7 +250,23 @@ impl Terms {
 
     /// Whether the data has nothing that could change a decision.
     pub fn is_empty(&self) -> bool {
-        self.sites.is_empty() && self.channels.is_empty() && self.profiles.is_empty()
+        self.sites.is_empty() && self.channels.is_empty() && self.profiles.is_empty() && self.rules.is_empty()
+    }
+
+    /// Whether any site has an entry.
+    pub fn has_sites(&self) -> bool {
+        !self.sites.is_empty()
+    }
+
+    /// The day of a moment, as rules and protections count it.
+    pub fn day(&self, time_ms: i64) -> i64 {
+        self.dates.local(time_ms).0
+    }
+
+    /// The moments at which protections begin and end.
+    pub(super) fn turning_points(&self) -> impl Iterator<Item = i64> {
+        let days = self.protected.values().flatten().flat_map(|of| [of.days.first, of.days.last.map(|day| day + 1)]);
+        days.flatten().map(|day| self.dates.moment(day, 0))
     }
 
     /// The site entry that applies to a node.
@@ -263,15 +300,9 @@ impl Terms {
     }
 
     /// Limits of a channel; `None`: stock is the only limit.
-    pub fn limits<'a>(&'a self, name: &'a str) -> Option<Limits<'a>> {
+    pub fn limits(&self, name: &str) -> Option<Limits<'_>> {
         let channel = self.channel(name);
-        (!self.is_empty()).then(|| Limits { terms: self, name, channel, profile: self.profile_of(channel) })
-    }
-
-    /// Units of an item that a channel leaves for others.
-    pub fn left_for_others(&self, item: &str, channel: &str) -> Quantity {
-        let kept = self.protected.get(item).map(Vec::as_slice).unwrap_or_default();
-        kept.iter().filter(|(other, _)| other != channel).map(|(_, units)| units).sum()
+        (!self.is_empty()).then(|| Limits { channel, profile: self.profile_of(channel) })
     }
 
     /// Whether any channel has a higher or lower priority than others.
@@ -306,12 +337,21 @@ impl Terms {
         full: impl Fn(&Departure) -> bool,
     ) -> Option<Departure> {
         let Collected { service: _, cut_off_minute, weekdays } = collected;
-        self.leaves(site, *cut_off_minute, *weekdays, now_ms, full)
+        self.leaves(site, *cut_off_minute, *weekdays, site.preparation_days, now_ms, full)
+    }
+
+    /// The next time that any carrier comes to a site.
+    pub fn next_collection(&self, site: &Site, now_ms: i64, shut: impl Fn(&Departure) -> bool) -> Option<Departure> {
+        let next = site
+            .collections
+            .iter()
+            .filter_map(|of| self.leaves(site, of.cut_off_minute, of.weekdays, 0, now_ms, &shut));
+        next.min_by_key(|leaves| leaves.cut_off_ms)
     }
 
     /// The departure of a pickup: when the goods are ready.
     pub fn pickup(&self, site: &Site, now_ms: i64, full: impl Fn(&Departure) -> bool) -> Option<Departure> {
-        self.leaves(site, site.pickup_cut_off_minute, u8::MAX, now_ms, full)
+        self.leaves(site, site.pickup_cut_off_minute, u8::MAX, site.preparation_days, now_ms, full)
     }
 
     /// The local day of a site.
@@ -332,6 +372,7 @@ impl Terms {
         site: &Site,
         cut_off_minute: u32,
         weekdays: u8,
+        preparation_days: u32,
         now_ms: i64,
         full: impl Fn(&Departure) -> bool,
     ) -> Option<Departure> {
@@ -340,7 +381,7 @@ impl Terms {
         // After the cut-off the day is over for this order, be it for leaving or for getting ready.
         let first = today + i64::from(minute >= cut_off_minute);
         let working = (first..=today + HORIZON_DAYS).filter(|day| calendar.is_open(*day));
-        let ready = working.skip(site.preparation_days as usize).filter(|day| on_weekday(weekdays, *day));
+        let ready = working.skip(preparation_days as usize).filter(|day| on_weekday(weekdays, *day));
         let mut leaves = ready.map(|day| Departure { day, cut_off_ms: calendar.moment(day, cut_off_minute) });
         leaves.find(|leaves| !full(leaves))
     }
@@ -374,6 +415,15 @@ impl Terms {
     }
 }
 
+impl Site {
+    /// Shipments that the site can prepare on a local day; `None`: any number.
+    pub fn capacity(&self, day: i64) -> Option<u32> {
+        let exception =
+            self.capacities.iter().find(|(weekdays, days, _)| on_weekday(*weekdays, day) && days.contains(day));
+        exception.map(|(.., shipments)| *shipments).or((self.shipments_per_day > 0).then_some(self.shipments_per_day))
+    }
+}
+
 impl Profile {
     /// Whether a node ships for orders of this profile at all.
     pub fn allows(&self, node: &str, kind: NodeKind) -> bool {
@@ -395,11 +445,6 @@ impl Limits<'_> {
     pub fn safety_stock(&self) -> Quantity {
         self.channel.map_or(0, |channel| channel.safety_stock)
     }
-
-    /// Units of an item that it leaves for other channels.
-    pub fn left_for_others(&self, item: &str) -> Quantity {
-        self.terms.left_for_others(item, self.name)
-    }
 }
 
 impl Zone {
@@ -413,17 +458,26 @@ impl Zone {
         }
     }
 
+    fn reaches(&self, country: &str) -> bool {
+        let countries = &self.data.countries;
+        countries.is_empty() || countries.iter().any(|other| country_code(other) == country_code(country))
+    }
+
     fn takes(&self, to: &Place, distance_km: i64) -> bool {
-        let ZoneData { countries, postal_prefixes, max_distance_km, .. } = &self.data;
-        (countries.is_empty()
-            || countries.iter().any(|country| country_code(country) == country_code(&to.country_code)))
-            && (postal_prefixes.is_empty()
-                || postal_prefixes.iter().any(|prefix| to.postal_code.starts_with(prefix.as_str())))
+        let ZoneData { postal_prefixes, max_distance_km, .. } = &self.data;
+        let begins = |prefix: &String| stockmesh_places::has_prefix(&to.country_code, &to.postal_code, prefix);
+        self.reaches(&to.country_code)
+            && (postal_prefixes.is_empty() || postal_prefixes.iter().any(begins))
             && (*max_distance_km == 0 || distance_km <= i64::from(*max_distance_km))
     }
 }
 
 impl Service {
+    /// Whether the service delivers anywhere in a country.
+    pub fn reaches(&self, country: &str) -> bool {
+        self.zones.iter().any(|zone| zone.reaches(country))
+    }
+
     /// The zone that a place lies in, so many kilometres from the node.
     pub fn zone(&self, to: &Place, distance_km: i64) -> Option<&Zone> {
         self.zones.iter().find(|zone| zone.takes(to, distance_km))

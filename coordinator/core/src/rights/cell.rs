@@ -84,6 +84,7 @@ impl Tx<'_> {
         if after.free() > before.free() {
             self.state.keys.stir(key).rose = self.index;
             self.state.supply.fetched.look_at(key);
+            self.state.note_peak(key);
         }
         Ok(after)
     }

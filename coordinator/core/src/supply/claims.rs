@@ -229,7 +229,7 @@ impl Tx<'_> {
             return Ok(());
         }
         // Where network data has a say, the leader decides which lines get them, and when they leave.
-        if !self.state.network.terms().is_empty() {
+        if !self.state.network.terms().is_empty() || self.state.closure(node, self.state.log_time().0).is_some() {
             return Ok(());
         }
         // Pickups at this node go first, and pickups elsewhere get nothing here.

@@ -9,7 +9,7 @@ use stockmesh_types::{Reason, Reject};
 
 use crate::cow::CowVec;
 use crate::index::IdIndex;
-use crate::records::{Marks, NodeRecord};
+use crate::records::{Marks, NodeFixed, NodeRecord};
 
 /// Nodes with coordinates, by country and postal area.
 pub(crate) type Areas = BTreeMap<(String, String), Vec<u32>>;
@@ -18,6 +18,8 @@ pub(crate) type Areas = BTreeMap<(String, String), Vec<u32>>;
 pub(crate) struct Nodes {
     rows: CowVec<NodeRecord, 16>,
     by_id: IdIndex,
+    /// Nodes without any costs.
+    unpriced: usize,
     /// Computed when a decision first needs it; `apply` only clears it.
     areas: Arc<OnceLock<Areas>>,
 }
@@ -58,10 +60,24 @@ impl Nodes {
     /// Adds a new node. `None` if the index would overflow.
     pub fn add(&mut self, record: NodeRecord) -> Option<u32> {
         let id = record.id.clone();
+        self.unpriced += usize::from(record.fixed.is_unpriced());
         let index = self.rows.push(record)?;
         self.by_id.insert(id.as_str(), index);
         self.areas = Arc::default();
         Some(index)
+    }
+
+    /// Replaces the place and costs of a node.
+    pub fn change(&mut self, node: u32, fixed: NodeFixed) {
+        let row = &mut self.rows[node];
+        self.unpriced = self.unpriced + usize::from(fixed.is_unpriced()) - usize::from(row.fixed.is_unpriced());
+        (row.fixed, row.direction) = (Arc::new(fixed), Arc::default());
+        self.areas = Arc::default();
+    }
+
+    /// Whether some node has no costs, so that costs alone can't rank the nodes.
+    pub fn has_unpriced(&self) -> bool {
+        self.unpriced > 0
     }
 
     /// Lets the node handle an item. Returns whether that is new.

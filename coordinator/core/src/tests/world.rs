@@ -157,7 +157,7 @@ impl World {
                 Answer::ShortfallsWorkedOff { asked } => asked > 0,
                 Answer::SubstitutesReserved { reserved, left_out } => reserved > 0 && left_out == 0,
                 // Each step of it looks at more; the last one ends it.
-                Answer::WorkContinued { .. } => true,
+                Answer::WorkContinued { .. } | Answer::ScheduleApplied { .. } => true,
                 Answer::ReservationsExpired { expired } => expired > 0,
                 Answer::ItemsAnnounced { told } => told > 0,
                 Answer::LateSupplyFound { found } | Answer::CutOffsMissed { found } => found > 0,

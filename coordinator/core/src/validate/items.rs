@@ -60,6 +60,7 @@ fn check_attributes(item: &Item, attributes: &ItemAttributes) -> Result<(), Reje
         volume_cm3,
         hazardous: _,
         tax_class,
+        category,
     } = attributes;
     let invalid = |field: &str, message: String| Err(Reject::new(Reason::InvalidValue, message).field(field));
     at_most(packs.len(), MAX_PACKS, "packs")?;
@@ -103,6 +104,9 @@ fn check_attributes(item: &Item, attributes: &ItemAttributes) -> Result<(), Reje
         let message =
             format!("tax_class is {shown:?}, and has at most {MAX_TAX_CLASS} small letters, digits and dashes");
         return invalid("tax_class", message);
+    }
+    if category.chars().count() > 200 {
+        return invalid("category", "a category has at most 200 characters".to_owned());
     }
     if !["", "A", "B", "C"].contains(&abc_class.as_str()) {
         let shown: String = abc_class.chars().take(20).collect();

@@ -6,7 +6,8 @@ use super::items::check_item;
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::convert;
 use stockmesh_proto::coordinator::v1::{
-    CreateItemsRequest, Node, NodeCosts, RangeItemsRequest, RecallRightsRequest, RegisterNodeRequest,
+    CreateItemsRequest, Node, NodeChange, NodeClosure, NodeCosts, RangeItemsRequest, RecallRightsRequest,
+    RegisterNodeRequest, UpdateNodesRequest,
 };
 use stockmesh_types::{ItemId, LegalEntity, NodeId, Reason, Reject, RequestId, StockKey, quantity};
 
@@ -63,13 +64,17 @@ pub(crate) fn check_node(node: &Node) -> Result<(), Reject> {
     convert::specified::<wire::NodeKind>(node.kind, "kind")?;
     convert::check_place(&node.place, "place")?;
     LegalEntity::new(&node.legal_entity).map_err(|reject| reject.field("legal_entity"))?;
+    check_costs(convert::required(&node.costs, "costs")?)
+}
+
+fn check_costs(costs: &NodeCosts) -> Result<(), Reject> {
     let NodeCosts {
         handling_per_shipment_minor,
         handling_per_unit_minor,
         parcel_fixed_minor,
         parcel_per_kg_minor,
         parcel_per_kg_1000km_minor,
-    } = convert::required(&node.costs, "costs")?;
+    } = costs;
     for (rate, field) in [
         (handling_per_shipment_minor, "handling_per_shipment_minor"),
         (handling_per_unit_minor, "handling_per_unit_minor"),
@@ -83,6 +88,51 @@ pub(crate) fn check_node(node: &Node) -> Result<(), Reject> {
         }
     }
     Ok(())
+}
+
+/// Checks the shape of changes of nodes.
+///
+/// # Errors
+/// The field that is missing or wrong, with its path.
+pub fn update_nodes(request: &UpdateNodesRequest) -> Result<RequestId, Reject> {
+    let id = RequestId::new(&request.request_id).map_err(|reject| reject.field("request_id"))?;
+    check_node_changes(&request.changes)?;
+    Ok(id)
+}
+
+pub(crate) fn check_node_changes(changes: &[NodeChange]) -> Result<(), Reject> {
+    count(changes.len(), "changes")?;
+    let mut nodes = BTreeSet::new();
+    for (n, change) in changes.iter().enumerate() {
+        let at = format!("changes[{n}]");
+        check_node_change(change).map_err(|reject| reject.within(&at))?;
+        if !nodes.insert(&change.node) {
+            return Err(Reject::new(Reason::DuplicateLine, format!("node {} stands twice", change.node)).field(at));
+        }
+    }
+    Ok(())
+}
+
+fn check_node_change(change: &NodeChange) -> Result<(), Reject> {
+    const MAX_CLOSURES: usize = 50;
+    let NodeChange { node, place, costs, closures } = change;
+    NodeId::new(node).map_err(|reject| reject.field("node"))?;
+    if place.is_some() {
+        convert::check_place(place, "place")?;
+    }
+    costs.as_ref().map(check_costs).transpose()?;
+    let closures = closures.as_ref().map_or(&[][..], |of| &of.closures);
+    if closures.len() > MAX_CLOSURES {
+        let message = format!("{} closures, and a node has at most {MAX_CLOSURES}", closures.len());
+        return Err(Reject::new(Reason::TooManyLines, message).field("closures"));
+    }
+    let is_wrong =
+        |of: &NodeClosure| of.from_time_ms < 0 || (of.until_time_ms != 0 && of.until_time_ms <= of.from_time_ms);
+    match closures.iter().position(is_wrong) {
+        Some(n) => Err(Reject::new(Reason::InvalidDate, "a closure must end after it begins")
+            .field(format!("closures.closures[{n}]"))),
+        None => Ok(()),
+    }
 }
 
 /// Checks the shape of an assortment.

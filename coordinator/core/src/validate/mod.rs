@@ -17,8 +17,8 @@ pub(crate) use facts::{cells_of, writer};
 pub use holds::{approve_credit, approve_prices, hold_order, lift_hold, order_holds};
 pub(crate) use items::check_item;
 pub use items::update_items;
-pub(crate) use master_data::{MAX_COST_MINOR, MAX_ITEMS, check_node};
-pub use master_data::{create_items, range_items, recall_rights, register_node, stock_keys};
+pub(crate) use master_data::{MAX_COST_MINOR, MAX_ITEMS, check_node, check_node_changes};
+pub use master_data::{create_items, range_items, recall_rights, register_node, stock_keys, update_nodes};
 pub(crate) use orders::{MAX_LINES, deliver_by, placed_time};
 pub use orders::{amend_order, amendment, cancel_order, move_order, order};
 pub use reservations::{

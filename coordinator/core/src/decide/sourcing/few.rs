@@ -17,6 +17,9 @@ pub fn solve_within(problem: &Problem, most: usize) -> Option<Answer> {
     if any.nodes() <= most {
         return Some(any);
     }
+    if most == 0 {
+        return None;
+    }
     let fitted = problem.fitted();
     let problem = fitted.as_ref().unwrap_or(problem);
     // No answer is cheaper than one from any number of nodes.
@@ -46,20 +49,21 @@ pub fn solve_within(problem: &Problem, most: usize) -> Option<Answer> {
     Some(Answer { lower_bound: floor.min(answer.cost), ..answer })
 }
 
-/// Reduces the problem to the units that `most` nodes have. Greedily picks the node that adds most units; the cheaper node wins a tie.
+/// Reduces the problem to the units that the `given` nodes and `most` others have. Greedily picks the node that adds most units; the lower `rank`
+/// wins a tie, and then the cheaper node.
 #[must_use]
-pub fn fewer_units(problem: &Problem, most: usize) -> Problem {
+pub fn fewer_units(problem: &Problem, given: &[usize], most: usize, rank: impl Fn(usize) -> u32) -> Problem {
     let mut left: Vec<Quantity> = problem.needs.iter().map(|need| need.take).collect();
     let mut chosen: Vec<usize> = Vec::new();
-    for _ in 0..most {
+    for round in 0..given.len().saturating_add(most) {
         let adds = |node: usize| -> Quantity {
             left.iter().enumerate().map(|(need, left)| problem.available(need, node).min(*left)).sum()
         };
         let others = (0..problem.nodes.len()).filter(|node| !chosen.contains(node)).map(|node| (adds(node), node));
         let best = others
             .filter(|(units, _)| *units > 0)
-            .min_by_key(|(units, node)| (-units, problem.nodes[*node].fixed, *node));
-        let Some((_, node)) = best else { break };
+            .min_by_key(|(units, node)| (-units, rank(*node), problem.nodes[*node].fixed, *node));
+        let Some(node) = given.get(round).copied().or(best.map(|(_, node)| node)) else { break };
         chosen.push(node);
         for (need, left) in left.iter_mut().enumerate() {
             *left -= (*left).min(problem.available(need, node));

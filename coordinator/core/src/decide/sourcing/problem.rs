@@ -288,16 +288,21 @@ impl Problem {
     /// The cheapest node that can ship everything alone, with its cost.
     pub(crate) fn best_alone(&self) -> Option<(usize, Cost)> {
         let can = |node: &usize| (0..self.needs.len()).all(|need| self.available(need, *node) >= self.needs[need].take);
-        let cost = |node: usize| {
-            let shipper = &self.nodes[node];
-            let (mut grams, mut cost) = (0i128, 0);
-            for (need, of) in self.needs.iter().enumerate() {
-                grams += i128::from(of.take) * i128::from(of.weight_grams);
-                cost += Cost::from(of.take) * self.flat_cost(need, node);
-            }
-            cost + grams * shipper.per_gram + shipper.parcel(grams)
-        };
-        (0..self.nodes.len()).filter(can).map(|node| (node, cost(node))).min_by_key(|(node, cost)| (*cost, *node))
+        (0..self.nodes.len())
+            .filter(can)
+            .map(|node| (node, self.cost_of_all(node)))
+            .min_by_key(|(node, cost)| (*cost, *node))
+    }
+
+    /// Cost of a node if it shipped everything, whether or not it has the units.
+    pub(crate) fn cost_of_all(&self, node: usize) -> Cost {
+        let shipper = &self.nodes[node];
+        let (mut grams, mut cost) = (0i128, 0);
+        for (need, of) in self.needs.iter().enumerate() {
+            grams += i128::from(of.take) * i128::from(of.weight_grams);
+            cost += Cost::from(of.take) * self.flat_cost(need, node);
+        }
+        cost + grams * shipper.per_gram + shipper.parcel(grams)
     }
 
     /// Sum of the two lowest fixed costs: a lower bound on any answer with two nodes or more.

@@ -105,7 +105,7 @@ proptest! {
                 prop_assert_eq!(answer.cost, least);
             }
             (None, None) => {
-                let fewer = fewer_units(&problem, most);
+                let fewer = fewer_units(&problem, &[], most, |_| 0);
                 let answer = solve(&fewer);
                 check_takes(&fewer, &answer)?;
                 prop_assert!(nodes_of(&answer.takes) <= most);
