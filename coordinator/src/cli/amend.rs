@@ -144,6 +144,7 @@ pub(super) async fn move_order(asking: &Asking, args: MoveArgs) -> Result<(), Cl
         order_id,
         from_node: from,
         delivery,
+        ..Default::default()
     };
     let response = call!(asking, AmendmentServiceClient, move_order, request)?;
     let status = response.status.unwrap_or_default();

@@ -168,6 +168,7 @@ pub(super) fn attributes(attributes: &ItemAttributes) -> Value {
         volume_cm3,
         hazardous,
         tax_class,
+        category: _,
     } = attributes;
     let packs = packs.iter().map(|pack| json!({ "name": pack.name, "base_units": pack.base_units }));
     let codes = scan_codes.iter().map(|code| json!({ "code": code.code, "pack": code.pack }));

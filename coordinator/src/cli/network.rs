@@ -171,7 +171,7 @@ fn clock(minute: u32) -> String {
 }
 
 async fn show(asking: &Asking) -> Result<(), CliError> {
-    let GetNetworkDataResponse { data, version } = get(asking).await?;
+    let GetNetworkDataResponse { data, version, .. } = get(asking).await?;
     let data = data.unwrap_or_default();
     let mut table = Table::new(&["site", "calendar", "collections", "shipments a day", "pickup until"]);
     let mut sites = Vec::new();

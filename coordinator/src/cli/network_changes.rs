@@ -12,7 +12,7 @@ use super::{Asking, json as told};
 
 /// A named part of network data: kind, name and content.
 fn named(data: NetworkData) -> BTreeMap<(&'static str, String), Vec<u8>> {
-    let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups } = data;
+    let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups, .. } = data;
     let mut named = BTreeMap::new();
     for mut calendar in calendars {
         // The service works them out from the time zone.

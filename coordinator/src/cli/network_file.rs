@@ -341,7 +341,11 @@ impl File {
             channels: channels.into_iter().map(Channel::wire).collect(),
             profiles: profiles.into_iter().map(Profile::wire).collect(),
             dimensional_cm3_per_kg,
-            groups: groups.into_iter().map(|Group { name, nodes }| api::DistributionGroup { name, nodes }).collect(),
+            groups: groups
+                .into_iter()
+                .map(|Group { name, nodes }| api::DistributionGroup { name, nodes, ..Default::default() })
+                .collect(),
+            ..Default::default()
         }
     }
 }
@@ -362,8 +366,9 @@ impl Carrier {
             name,
             zones: zones.into_iter().map(Zone::wire).collect(),
             hazardous,
+            ..Default::default()
         };
-        api::Carrier { name, calendar, services: services.into_iter().map(service).collect() }
+        api::Carrier { name, calendar, services: services.into_iter().map(service).collect(), ..Default::default() }
     }
 }
 
@@ -379,6 +384,7 @@ impl Zone {
             transit_days,
             steps: rates.into_iter().map(step).collect(),
             further_kg_minor: further_kg,
+            ..Default::default()
         }
     }
 }
@@ -420,6 +426,7 @@ impl Site {
             pickup_cut_off_minute: pickup_cut_off.map_or(0, |minute| minute.0),
             release_minutes,
             bring_pickups,
+            ..Default::default()
         }
     }
 }
@@ -427,7 +434,7 @@ impl Site {
 impl Channel {
     fn wire(self) -> api::ChannelTerms {
         let Self { name, groups, nodes, kinds: of, priority, safety_stock, protected, profile, credit_check } = self;
-        let kept = |Protected { item, units }| api::ProtectedUnits { item, units };
+        let kept = |Protected { item, units }| api::ProtectedUnits { item, units, ..Default::default() };
         api::ChannelTerms {
             channel: name,
             nodes,

@@ -81,8 +81,7 @@ impl AmendmentService for Amendments {
             }),
             Answer::OrderCancelled { order, cancelled: _, requested } => MoveOrderResponse {
                 status: self.handle.state().read().order_at(order),
-                requested,
-            }
+                requested, ..Default::default() }
         )
     }
 }

@@ -123,9 +123,18 @@ pub fn deliveries(sites: &[&str]) -> coordinator::NetworkData {
     let steps = vec![coordinator::WeightStep { up_to_grams: 30_000, price_minor: 395 }];
     let zone =
         coordinator::Zone { name: "all".into(), transit_days: 1, steps, further_kg_minor: 100, ..Default::default() };
-    let service = coordinator::CarrierService { name: "standard".into(), zones: vec![zone], hazardous: false };
-    let carrier =
-        coordinator::Carrier { name: "example-post".into(), calendar: String::new(), services: vec![service] };
+    let service = coordinator::CarrierService {
+        name: "standard".into(),
+        zones: vec![zone],
+        hazardous: false,
+        ..Default::default()
+    };
+    let carrier = coordinator::Carrier {
+        name: "example-post".into(),
+        calendar: String::new(),
+        services: vec![service],
+        ..Default::default()
+    };
     let collection = coordinator::Collection {
         carrier: "example-post".into(),
         service: "standard".into(),

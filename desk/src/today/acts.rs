@@ -120,7 +120,13 @@ impl Act {
                 ask!(client, coordinator, OrderHoldServiceClient::lift_hold, message).await.map(drop)
             }
             Self::Move { from } => {
-                let message = MoveOrderRequest { request_id, order_id, from_node: from.clone(), delivery: None };
+                let message = MoveOrderRequest {
+                    request_id,
+                    order_id,
+                    from_node: from.clone(),
+                    delivery: None,
+                    ..Default::default()
+                };
                 ask!(client, coordinator, AmendmentServiceClient::move_order, message).await.map(drop)
             }
             Self::Cancel => {

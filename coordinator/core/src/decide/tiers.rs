@@ -103,7 +103,8 @@ impl<'a> Weighted<'a> {
                 let is_enough = self.covers(&some) && (most >= some.len() || self.within(&some, most).is_some());
                 is_enough.then_some(some)
             };
-            nodes = self.growing(&nodes, |rank| rank.arrival).find_map(suffice)?;
+            let earliest = self.growing(&nodes, |rank| rank.arrival).find_map(suffice)?;
+            nodes = earliest;
         }
         if self.rule.is_some_and(|rule| rule.avoid_split) {
             most = most.min(self.parcels(&self.fewest_parcels(&nodes).takes));

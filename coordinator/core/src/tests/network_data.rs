@@ -75,7 +75,12 @@ pub(super) fn data() -> NetworkData {
     };
     let mut calendars: Vec<Calendar> = zones().into_iter().map(calendar).collect();
     calendars.push(Calendar { name: "post".into(), weekdays: (1..=6).collect(), ..Calendar::default() });
-    let service = |name: &str, zones: Vec<Zone>| CarrierService { name: name.into(), zones, hazardous: name == "slow" };
+    let service = |name: &str, zones: Vec<Zone>| CarrierService {
+        name: name.into(),
+        zones,
+        hazardous: name == "slow",
+        ..Default::default()
+    };
     let services = vec![
         service("slow", vec![zone("all", 3, &[(500, 300), (1_000, 350), (5_000, 600)])]),
         service("fast", vec![zone("all", 1, &[(1_000, 700), (5_000, 1_100)])]),
@@ -94,7 +99,7 @@ pub(super) fn data() -> NetworkData {
     };
     NetworkData {
         calendars,
-        carriers: vec![Carrier { name: "post".into(), calendar: "post".into(), services }],
+        carriers: vec![Carrier { name: "post".into(), calendar: "post".into(), services, ..Default::default() }],
         sites: zones().into_iter().enumerate().map(site).collect(),
         channels: (0..3).map(|n| channel(&format!("site-{n}"), &[&format!("n{n}")])).collect(),
         ..NetworkData::default()
@@ -193,7 +198,7 @@ fn what_is_wrong_with_network_data_is_listed_whole() {
             data.channels = vec![ChannelTerms { channel: "web".into(), profile: "p".into(), ..Default::default() }];
         }),
         ("channels[0].protected[0].units", Reason::InvalidValue, |data| {
-            let protected = vec![ProtectedUnits { item: "A".into(), units: 0 }];
+            let protected = vec![ProtectedUnits { item: "A".into(), units: 0, ..Default::default() }];
             data.channels = vec![ChannelTerms { channel: "web".into(), protected, ..Default::default() }];
         }),
         ("profiles[0].late_day_minor", Reason::InvalidValue, |data| {
@@ -201,7 +206,7 @@ fn what_is_wrong_with_network_data_is_listed_whole() {
         }),
         ("channels[0].groups[0]", Reason::InvalidValue, |data| data.channels[0].groups = vec!["north".into()]),
         ("groups[0].nodes", Reason::MissingField, |data| {
-            data.groups = vec![DistributionGroup { name: "north".into(), nodes: Vec::new() }];
+            data.groups = vec![DistributionGroup { name: "north".into(), nodes: Vec::new(), ..Default::default() }];
         }),
         ("profiles[0].fallback", Reason::UnspecifiedEnum, |data| {
             data.profiles = vec![SourcingProfile { name: "p".into(), fallback: 9, ..Default::default() }];

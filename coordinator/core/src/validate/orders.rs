@@ -186,7 +186,7 @@ pub fn amendment(request: &AmendOrderRequest) -> Result<(), Reject> {
 /// # Errors
 /// The field that is missing or wrong, with its path.
 pub fn move_order(request: &MoveOrderRequest) -> Result<(), Reject> {
-    let MoveOrderRequest { request_id, order_id, from_node, delivery } = request;
+    let MoveOrderRequest { request_id, order_id, from_node, delivery, .. } = request;
     RequestId::new(request_id).map_err(|reject| reject.field("request_id"))?;
     OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?;
     if !from_node.is_empty() {

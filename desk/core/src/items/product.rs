@@ -250,6 +250,7 @@ impl Product {
             volume_cm3: values.number("volume_cm3"),
             hazardous: values.has("hazardous"),
             tax_class: values.get("tax_class").to_owned(),
+            category: String::new(),
         };
         Item {
             item: variant.item.clone(),
@@ -322,6 +323,7 @@ fn values_of(item: &Item) -> Values {
         volume_cm3,
         hazardous,
         tax_class,
+        category: _,
     } = item.attributes.clone().unwrap_or_default();
     let mut values = Values::default();
     let mut add = |field: &str, entry: String| {

@@ -102,6 +102,7 @@ fn an_item_becomes_a_product_without_losing_anything() {
         volume_cm3: 500,
         hazardous: true,
         tax_class: "books".into(),
+        category: String::new(),
     };
     let item = Item { item: "KIT".into(), weight_grams: 7, attributes: Some(attributes), ..Item::default() };
     let mut product = Product::default();

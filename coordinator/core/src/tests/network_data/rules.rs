@@ -46,7 +46,8 @@ fn every_fence_is_named_with_its_nodes() {
     let stores = with(|profile| profile.kinds = vec![NodeKind::Store.into()]);
     assert_eq!(fences(stores, &asked), [(Fence::Profile, 4)]);
     let mut north = with(|profile| profile.groups = vec!["north".into()]);
-    north.groups = vec![DistributionGroup { name: "north".into(), nodes: vec!["n1".into(), "n2".into()] }];
+    north.groups =
+        vec![DistributionGroup { name: "north".into(), nodes: vec!["n1".into(), "n2".into()], ..Default::default() }];
     assert_eq!(fences(north.clone(), &asked), [(Fence::Dearer, 1), (Fence::Profile, 2)]);
     north.profiles.clear();
     north.channels.push(ChannelTerms { groups: vec!["north".into()], ..channel("web", &["n3"]) });
@@ -142,7 +143,7 @@ fn parcels_are_priced_by_their_steps_and_by_their_size() {
 #[test]
 fn a_channel_leaves_what_is_protected_for_another() {
     let mut kept = data();
-    let protected = vec![ProtectedUnits { item: "A".into(), units: 190 }];
+    let protected = vec![ProtectedUnits { item: "A".into(), units: 190, ..Default::default() }];
     kept.channels.push(ChannelTerms { protected, ..channel("vip", &[]) });
     let world = world(kept);
     let mut asked = plain(&[("A", 30), ("B", 30)]);
@@ -155,7 +156,7 @@ fn a_channel_leaves_what_is_protected_for_another() {
 #[test]
 fn availability_of_a_channel_is_what_its_orders_get() {
     let mut data = data();
-    let protected = vec![ProtectedUnits { item: "A".into(), units: 70 }];
+    let protected = vec![ProtectedUnits { item: "A".into(), units: 70, ..Default::default() }];
     data.channels.extend([
         ChannelTerms { protected, ..channel("vip", &[]) },
         ChannelTerms { safety_stock: 15, ..channel("web", &[]) },
