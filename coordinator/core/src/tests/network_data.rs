@@ -20,8 +20,10 @@ mod dates;
 mod pickups;
 mod places;
 mod release;
+mod routing;
 mod rules;
 mod storm;
+mod tiers;
 mod waiting;
 
 fn day(text: &str) -> i64 {
