@@ -29,6 +29,12 @@ fn words(fence: Fence) -> &'static str {
         Fence::Pickup => "the customer fetches it elsewhere",
         Fence::SafetyStock => "has only the channel's safety stock left",
         Fence::Declined => "declined this work, and is not asked for it now",
+        Fence::Paused => "paused",
+        Fence::Closed => "closed",
+        Fence::Rule => "in no tier of the routing rule",
+        Fence::LaterTier => "in a later tier of the routing rule",
+        Fence::Partial => "with only a part of the order",
+        Fence::Shelf => "keeping their free units for the shelf",
     }
 }
 
