@@ -2,7 +2,7 @@
 
 use stockmesh_proto::common::v1::Place;
 
-use super::whereabouts::{has_coordinates, in_its_country};
+use super::whereabouts::point_of;
 
 /// Mean radius of the earth.
 pub(crate) const RADIUS_KM: f64 = 6_371.008_8;
@@ -29,13 +29,10 @@ pub(crate) fn kilometres(a: Direction, b: Direction) -> i64 {
     whole
 }
 
-/// Great-circle distance between two places in whole kilometres. A place without coordinates uses its country's default town.
+/// Great-circle distance between two places in whole kilometres. A place without coordinates is located by its postal code or its country.
 #[must_use]
 pub fn distance_km(from: &Place, to: &Place) -> i64 {
-    let there = |place: &Place| match in_its_country(place) {
-        Some(town) if !has_coordinates(place) => direction(&town),
-        _ => direction(place),
-    };
+    let there = |place: &Place| direction(&point_of(place).map(|(point, _)| point).unwrap_or_default());
     kilometres(there(from), there(to))
 }
 

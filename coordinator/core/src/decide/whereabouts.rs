@@ -1,12 +1,15 @@
-//! Estimates coordinates for a place that has none. The estimate is the position of a node in the same postal area, or else of the country's default
-//! town. A distance estimated from the country alone is used to rank nodes, but never to exclude one.
+//! Estimates coordinates for a place that has none: those of its postal code, or else of its country's default town. Where `lib/places` has no
+//! postal codes of a country, a node in the same postal area stands in. A distance from the country alone ranks nodes, but never excludes one.
+//!
+//! Only `decide` and reads may call this: a new table must not change how a log replays.
 //!
 //! Must not know: stock, rules, costs.
 
 use std::borrow::Cow;
 
+use stockmesh_places::{LocatedBy, has_postal_codes, locate};
 use stockmesh_proto::common::v1::Place;
-use stockmesh_types::{Country, country_code};
+use stockmesh_types::country_code;
 
 use super::distance::{Direction, direction};
 use crate::State;
@@ -15,8 +18,8 @@ use crate::tables::{Areas, Nodes};
 /// How the coordinates of a place are known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Known {
-    /// They were given.
-    Exactly,
+    /// They were given, or are those of its postal code.
+    Well,
     /// The place is roughly at this node.
     Near(u32),
     /// By its country alone, or not at all.
@@ -24,17 +27,26 @@ pub(super) enum Known {
 }
 
 /// Whether a place has coordinates. 0 degrees north and east lies in the sea, and counts as unset.
-pub(super) fn has_coordinates(place: &Place) -> bool {
+fn has_coordinates(place: &Place) -> bool {
     (place.latitude_e7, place.longitude_e7) != (0, 0)
 }
 
-/// The place with the coordinates of its country's default town.
-pub(super) fn in_its_country(place: &Place) -> Option<Place> {
-    let (latitude_e7, longitude_e7) = Country::entered(&place.country_code).ok()?.town_e7();
-    Some(Place { latitude_e7, longitude_e7, ..place.clone() })
+/// A place that has nothing but coordinates.
+fn point(latitude_e7: i32, longitude_e7: i32) -> Place {
+    Place { latitude_e7, longitude_e7, ..Place::default() }
 }
 
-/// Letters and digits of a postal code, and the length of its area prefix: the leading letters (`LS1 1AA`), or two digits.
+/// The point of a place: its own, its postal code's or its country's. `None`: there is no such country.
+pub(super) fn point_of(place: &Place) -> Option<(Place, Known)> {
+    if has_coordinates(place) {
+        return Some((point(place.latitude_e7, place.longitude_e7), Known::Well));
+    }
+    let found = locate(&place.country_code, &place.postal_code, "")?;
+    let known = if found.by == LocatedBy::Country { Known::Hardly } else { Known::Well };
+    Some((point(found.latitude_e7, found.longitude_e7), known))
+}
+
+/// Letters and digits of a postal code, and the length of its area prefix: the leading letters (`K1A 0B1`), or two digits.
 fn coded(place: &Place) -> Option<(String, usize)> {
     let letters = place.postal_code.chars().filter(char::is_ascii_alphanumeric);
     let code: String = letters.map(|letter| letter.to_ascii_uppercase()).collect();
@@ -61,35 +73,45 @@ fn areas_of(nodes: &Nodes) -> Areas {
 }
 
 impl State {
+    /// Like [`point_of`], with nodes standing in.
+    fn estimated(&self, place: &Place) -> (Place, Known) {
+        let found = match point_of(place) {
+            Some(found) if found.1 == Known::Well || has_postal_codes(&place.country_code) => return found,
+            found => found,
+        };
+        let at = |place: &Place| point(place.latitude_e7, place.longitude_e7);
+        let near = node_near(&self.nodes, place).map(|node| (at(&self.nodes[node].fixed.place), Known::Near(node)));
+        near.or(found).unwrap_or_else(|| {
+            // A country that nobody knows: as good as any other place.
+            let first = self.nodes.iter().map(|node| &node.fixed.place).find(|place| has_coordinates(place));
+            (at(first.unwrap_or(place)), Known::Hardly)
+        })
+    }
+
     /// A place with its own coordinates, or with assumed coordinates.
     pub(super) fn located<'a>(&self, place: &'a Place) -> (Cow<'a, Place>, Known) {
         if has_coordinates(place) {
-            return (Cow::Borrowed(place), Known::Exactly);
+            return (Cow::Borrowed(place), Known::Well);
         }
-        if let Some(node) = node_near(&self.nodes, place) {
-            let Place { latitude_e7, longitude_e7, .. } = self.nodes[node].fixed.place;
-            return (Cow::Owned(Place { latitude_e7, longitude_e7, ..place.clone() }), Known::Near(node));
-        }
-        // A country that nobody knows: as good as any other place.
-        let first = || self.nodes.iter().map(|node| &node.fixed.place).find(|place| has_coordinates(place)).cloned();
-        (Cow::Owned(in_its_country(place).or_else(first).unwrap_or_else(|| place.clone())), Known::Hardly)
+        let (Place { latitude_e7, longitude_e7, .. }, known) = self.estimated(place);
+        (Cow::Owned(Place { latitude_e7, longitude_e7, ..place.clone() }), known)
     }
 
     /// Where a place lies, as far as that is known.
     pub(crate) fn direction_to(&self, place: &Place) -> Direction {
-        direction(&self.located(place).0)
+        direction(&self.estimated(place).0)
     }
 
     /// Whether a place is too vague to rule a node out by distance.
     pub(super) fn is_vague(&self, place: &Place) -> bool {
-        self.located(place).1 == Known::Hardly
+        self.estimated(place).1 == Known::Hardly
     }
 
-    /// The assumption about a place without coordinates, for people; empty: none.
+    /// The assumption about a place without coordinates or a known postal code, for people; empty: none.
     pub(crate) fn assumed(&self, place: &Place) -> String {
         let Place { country_code, postal_code, .. } = place;
-        match self.located(place).1 {
-            Known::Exactly => String::new(),
+        match self.estimated(place).1 {
+            Known::Well => String::new(),
             Known::Near(node) => {
                 format!(
                     "{country_code} {postal_code} has no coordinates: it is taken to lie where {} is",
@@ -97,9 +119,10 @@ impl State {
                 )
             }
             Known::Hardly => {
-                let code = if postal_code.is_empty() { String::new() } else { format!(" {postal_code}") };
+                let code =
+                    if postal_code.is_empty() { "is missing".to_owned() } else { format!("{postal_code} is unknown") };
                 format!(
-                    "{country_code}{code} has no coordinates, and no node is in its postal area: no distance keeps a node out"
+                    "the postal code {code}, so only the country {country_code} is known: no distance keeps a node out"
                 )
             }
         }
@@ -127,12 +150,10 @@ mod tests {
             area_of(&Place { country_code: country_code.into(), postal_code: postal_code.into(), ..Place::default() })
         };
         for (country, code, of) in [
-            ("GB", "LS1 1AA", Some(("GB", "LS"))),
-            ("UK", "ls11aa", Some(("GB", "LS"))),
-            ("DE", "10115", Some(("DE", "10"))),
-            ("NL", "1012 AB", Some(("NL", "10"))),
-            ("GB", "", None),
-            ("GB", "LS", None),
+            ("CA", "k1a 0b1", Some(("CA", "K"))),
+            ("CH", "8001", Some(("CH", "80"))),
+            ("CH", "", None),
+            ("CH", "80", None),
         ] {
             assert_eq!(area(country, code), of.map(|(country, area)| (country.to_owned(), area.to_owned())), "{code}");
         }

@@ -26,17 +26,21 @@ fn distances(data: NetworkData, asked: &wire::Order) -> (Vec<(String, i64)>, Str
 }
 
 #[test]
-fn a_postal_code_lies_where_a_node_of_its_area_is() {
-    // All nodes of this world are in one area, the first of them 0 km from its customers.
-    let (chosen, assumed, _) = distances(near(150, false), &to("GB", "N1 9GU"));
-    assert_eq!(chosen, [("n0".to_owned(), 0)]);
-    assert!(assumed.contains("taken to lie where n0 is"), "{assumed}");
+fn a_known_postal_code_is_as_good_as_coordinates() {
+    let mut exact = to("GB", "PL1 2AA");
+    let plymouth = exact.ship_to.as_mut().unwrap();
+    (plymouth.latitude_e7, plymouth.longitude_e7) = (503_700_000, -41_400_000);
+    let (chosen, assumed, _) = distances(near(0, false), &to("GB", "PL1 2AA"));
+    let (truly, ..) = distances(near(0, false), &exact);
+    assert_eq!((&chosen[0].0, assumed.as_str()), (&truly[0].0, ""));
+    assert!((chosen[0].1 - truly[0].1).abs() <= 3, "{chosen:?} {truly:?}");
+    assert_eq!(distances(near(150, false), &to("GB", "PL1 2AA")).2, 1, "every node is too far");
 }
 
 #[test]
 fn a_country_alone_keeps_no_node_out() {
     // With 0 degrees north and east, 5,600 km away, the order would wait for ever.
-    for asked in [to("GB", ""), to("GB", "SW1A 1AA"), to("XX", "")] {
+    for asked in [to("GB", ""), to("GB", "ZZ1 1AA"), to("CH", "8001"), to("XX", "")] {
         let (chosen, assumed, short) = distances(near(10, false), &asked);
         assert_eq!((chosen.len(), short), (1, 0), "{assumed}");
         assert!(assumed.contains("no distance keeps a node out"), "{assumed}");
