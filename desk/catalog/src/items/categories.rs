@@ -13,7 +13,7 @@ const MAX_ATTRIBUTES: usize = 50;
 const MAX_CHOICES: usize = 200;
 
 /// A category and those above it, upwards; empty: it does not exist.
-fn ancestry(connection: &Connection, category_id: &str) -> Result<Vec<Category>, StoreError> {
+pub(super) fn ancestry(connection: &Connection, category_id: &str) -> Result<Vec<Category>, StoreError> {
     let (mut found, mut next) = (Vec::new(), category_id.to_owned());
     let sql = "SELECT body FROM item_category WHERE category_id = ?1";
     while let Some(category) = connection.optional_with(sql, params![next], |row| row.message::<Category>("body"))? {
@@ -103,6 +103,9 @@ pub fn set_category(connection: &Connection, request: SetCategoryRequest, by: &P
         connection.one("SELECT count(*) FROM item_category WHERE category_id <> ?1", params![category_id])?;
     if others >= MAX_CATEGORIES {
         return Err(invalid("category_id", format!("there are {MAX_CATEGORIES} categories already")).into());
+    }
+    if ancestry(connection, category_id)?.first().is_some_and(|before| before.parent_id != *parent_id) {
+        super::category_sync::queue_all(connection)?;
     }
     connection.upsert(
         "item_category",

@@ -3,7 +3,7 @@
 use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::items::{Product, differences};
 
-use super::{history, products};
+use super::{category_sync, history, products};
 use crate::items::catalog;
 
 /// An empty product whose id is the SKU, or the SKU with a number if that is taken.
@@ -27,6 +27,9 @@ pub(super) fn merge(connection: &Connection, limit: usize, now_ms: i64) -> Resul
             Some(product_id) => products::load(connection, &product_id)?,
             None => new_product(connection, item)?,
         };
+        if before.values.has("category") {
+            category_sync::queue(connection, item)?;
+        }
         let mut after = before.clone();
         match catalog::record(connection, item)? {
             Some(record) => after.merge(&record),

@@ -10,6 +10,7 @@
 
 pub mod catalog;
 mod categories;
+mod category_sync;
 mod changes;
 mod grpc;
 mod history;
@@ -97,7 +98,7 @@ impl Capability for Items {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION, range::MIGRATION, thumbnails::MIGRATION]
+        &[tables::MIGRATION, range::MIGRATION, thumbnails::MIGRATION, category_sync::MIGRATION]
     }
 
     fn fills_itself(&self) -> bool {
@@ -119,7 +120,7 @@ impl Capability for Items {
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
         let cleanup = cleanup_task(desk, submit::STAGING, changes::is_any_staging, changes::drop_half_staged);
-        [publish::task(desk), range::task(desk)].into_iter().chain(cleanup).collect()
+        [publish::task(desk), range::task(desk), category_sync::task(desk)].into_iter().chain(cleanup).collect()
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<Source<'a>> {

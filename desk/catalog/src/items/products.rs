@@ -170,6 +170,9 @@ pub(super) fn save(connection: &Connection, before: &Product, after: &Product) -
             put_variant(connection, after, place, variant)?;
         }
     }
+    for product in [before, after].into_iter().filter(|product| product.values.has("category")) {
+        product.variants.iter().try_for_each(|variant| super::category_sync::queue(connection, &variant.item))?;
+    }
     let (product_id, values) = (&after.id, &after.values);
     let [old_status, status] = [before, after].map(|product| product.status().map_or("", Status::word));
     let is_gone = after.variants.is_empty();

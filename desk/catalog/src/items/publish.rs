@@ -21,6 +21,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Principal, Reason, Reject, RejectKind};
 
+use super::category_sync::{category_of, with_category};
 use super::plan::{Plan, plan};
 use super::{Settings, changes, history, merge, products, range};
 use crate::items::catalog;
@@ -36,7 +37,7 @@ const BATCH_BYTES: usize = 1 << 20;
 const NEW: u64 = u64::MAX;
 
 /// Held during each step.
-const LOCK: &str = "items";
+pub(super) const LOCK: &str = "items";
 
 /// The coordinator's items.
 #[tonic::async_trait]
@@ -72,6 +73,9 @@ struct Prepared {
     plan: Plan,
     /// Base versions of the items whose fields at the coordinator change.
     versions: BTreeMap<String, u64>,
+    /// Their categories at the coordinator, which only `category_sync` changes.
+    #[serde(default)]
+    categories: BTreeMap<String, String>,
 }
 
 impl Prepared {
@@ -80,6 +84,10 @@ impl Prepared {
         let variants = product.variants.iter();
         variants
             .filter_map(|one| Some(Item { version: *self.versions.get(&one.item)?, ..product.item_of(one) }))
+            .map(|item| {
+                let category = self.categories.get(&item.item).map_or("", String::as_str);
+                with_category(item, category)
+            })
             .collect()
     }
 }
@@ -130,9 +138,17 @@ fn next_due(connection: &Connection, now_ms: i64) -> Result<Option<(i64, Product
     connection.optional_with(sql, params![scheduled, applying, now_ms, BATCH], changes::read)
 }
 
+fn has_unmerged(connection: &Connection) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM catalog_item INDEXED BY catalog_item_unmerged WHERE unmerged = 1", params![])
+}
+
 fn has_work(connection: &Connection, now_ms: i64) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM catalog_item INDEXED BY catalog_item_unmerged WHERE unmerged = 1";
-    Ok(connection.exists(sql, params![])? || next_due(connection, now_ms)?.is_some())
+    Ok(has_unmerged(connection)? || next_due(connection, now_ms)?.is_some())
+}
+
+/// Whether a batch is under way, or a change from outside is not merged yet.
+pub(super) fn is_unsettled(connection: &Connection) -> Result<bool, StoreError> {
+    Ok(has_unmerged(connection)? || in_flight(connection)?.is_some())
 }
 
 fn in_flight(connection: &Connection) -> Result<Option<Batch>, StoreError> {
@@ -162,14 +178,15 @@ fn plan_again(
     if differences != outcome.differences {
         return Err(Reject::new(Reason::ItemChanged, "the product was changed after this change was submitted").into());
     }
-    let mut versions = BTreeMap::new();
+    let (mut versions, mut categories) = (BTreeMap::new(), BTreeMap::new());
     for variant in plan.after.variants.iter().filter(|variant| variant.is_published() && !variant.is_bundle()) {
         let record = catalog::record(connection, &variant.item)?;
         if record.as_ref().is_none_or(|record| !is_same_item(record, &plan.after.item_of(variant))) {
+            categories.extend(record.as_ref().map(|record| (variant.item.clone(), category_of(record).to_owned())));
             versions.insert(variant.item.clone(), record.map_or(NEW, |record| record.version));
         }
     }
-    Ok(Prepared { plan, versions })
+    Ok(Prepared { plan, versions, categories })
 }
 
 /// Ends one product of a change, as refused if its outcome has a problem.

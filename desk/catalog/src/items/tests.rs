@@ -20,7 +20,7 @@ use tempfile::TempDir;
 
 use super::publish::{Coordinator, commit, prepare, send};
 use super::submit::{Review, repeated, stage};
-use super::{categories, changes, history, products};
+use super::{categories, category_sync, changes, history, products};
 use crate::items::catalog;
 
 const NOW_MS: i64 = 1_000;
@@ -427,4 +427,49 @@ fn a_renamed_item_keeps_its_id_and_all_its_skus() {
     office.change(ANN, vec![rename("MUG", "CUP")]).unwrap();
     assert_eq!(catalog::given_skus(office.connection(), "MUG").unwrap(), ["BEAKER", "CUP"]);
     assert_eq!(kit::store::audit::subjects(office.connection(), "item.renamed").unwrap().len(), 3);
+}
+
+#[test]
+fn the_coordinator_gets_an_items_category_and_those_above_it() {
+    let office = Office::new(false);
+    let connection = office.connection();
+    let set_category = |category_id: &str, parent_id: &str| {
+        let (name, category_id, parent_id) = (category_id.into(), category_id.into(), parent_id.into());
+        let category = Some(Category { category_id, name, parent_id, ..Category::default() });
+        let request = SetCategoryRequest { category, ..SetCategoryRequest::default() };
+        categories::set_category(connection, request, &Principal::insecure()).unwrap();
+    };
+    let held = || category_sync::category_of(&office.coordinator.0.lock().unwrap()["LAMP"]).to_owned();
+    let synced = || {
+        let seen = products::last_changed(connection).unwrap();
+        while let Some(items) = category_sync::prepare(connection).unwrap() {
+            let (accepted, refused) = category_sync::send(&office.coordinator, items).now_or_never().unwrap().unwrap();
+            category_sync::commit(connection, &accepted, &refused).unwrap();
+        }
+        office.copy();
+        office.work(NOW_MS);
+        assert_eq!(office.told(seen), [], "channels hear nothing");
+        held()
+    };
+    let change = |field: [&str; 3]| assert_eq!(office.change(ANN, vec![edit("LAMP", &[field])]).unwrap().applied, 1);
+    for (category_id, parent_id) in [("home", ""), ("garden", ""), ("lamps", "home")] {
+        set_category(category_id, parent_id);
+    }
+    office.change(ANN, vec![single("LAMP", "active")]).unwrap();
+    change(["", "category", "lamps"]);
+    assert_eq!(held(), "", "publishing needs no feature level");
+    assert_eq!(synced(), "home > lamps");
+
+    change(["LAMP", "weight_grams", "200"]);
+    assert_eq!(held(), "home > lamps", "another change keeps it");
+    assert_eq!(synced(), "home > lamps");
+    set_category("lamps", "garden");
+    assert_eq!(synced(), "garden > lamps");
+
+    office.set_outside("LAMP", "LAMP", 9);
+    office.copy();
+    office.work(NOW_MS);
+    assert_eq!(synced(), "garden > lamps", "an import that dropped it is made up for");
+    change(["", "category", ""]);
+    assert_eq!(synced(), "");
 }
