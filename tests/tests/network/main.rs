@@ -50,6 +50,7 @@ mod partners;
 mod payment_runs;
 mod payments;
 mod pipes;
+mod places;
 mod plan_try;
 mod planning;
 mod plans;

@@ -88,6 +88,7 @@ pub async fn quote(
     let (unpriced, recipient) = draft(client, node, required(given, "order")?).await?;
     let mut order = unpriced.clone();
     let discount_minor = prices::price_order(&client.desk, &mut order, &[]).await?.discount_minor;
+    let address = recipient.as_ref().and_then(|recipient| recipient.address.clone());
     let request = PlaceOrderForCustomerRequest {
         order: Some(order.clone()),
         recipient,
@@ -95,6 +96,7 @@ pub async fn quote(
         ..Default::default()
     };
     Box::pin(prices::bundles::preview_order(&client.desk, &mut order)).await?;
+    crate::orders::destination::locate(&mut order, address.as_ref());
     let mut answer = quote_order(client, &order, true).await?;
     // The quote of a pickup counts only the store's own stock.
     if order.delivery.is_some() && !answer.shortages.is_empty() && brings_pickups(client, node).await? {

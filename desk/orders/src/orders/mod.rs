@@ -7,6 +7,7 @@
 //! The coordinator owns orders, and `desk_base::order_facts` has their facts. Each folder here is a capability of its own.
 
 pub(crate) mod backlog;
+pub(crate) mod destination;
 pub mod entry;
 mod expected_dates;
 pub(crate) mod forms;

@@ -17,8 +17,10 @@ use stockmesh_proto::convert::{required, short_text};
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
-use stockmesh_proto::coordinator::v1::{HoldOrderRequest, PlaceOrderRequest, QuoteOrderRequest};
-use stockmesh_proto::desk::v1::{CustomerDetails, PlaceOrderForCustomerRequest, PlaceOrderForCustomerResponse};
+use stockmesh_proto::coordinator::v1::{HoldOrderRequest, PlaceOrderRequest, PlaceOrderResponse, QuoteOrderRequest};
+use stockmesh_proto::desk::v1::{
+    CustomerDetails, PlaceOrderForCustomerRequest, PlaceOrderForCustomerResponse, PostalAddress,
+};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
@@ -26,6 +28,7 @@ use stockmesh_service::status::{known_reason, retry_delay, to_status};
 use stockmesh_types::{OrderId, Reason, Reject};
 use tonic::Status;
 
+use super::destination;
 use crate::customers::addresses::{after_order, while_placing};
 use crate::customers::changes::changed;
 use crate::customers::failover::lost_customer;
@@ -45,6 +48,8 @@ struct Placement {
     placed: bool,
     /// The customer was created with the order.
     new_customer: bool,
+    /// The stored address of a known customer, at the first attempt.
+    known_address: Option<PostalAddress>,
 }
 
 /// The customer reference for the order: the given reference, or the one found by e-mail address.
@@ -72,7 +77,7 @@ fn note_order(
     recipient: Option<&CustomerDetails>,
 ) -> Result<Placement, Stop> {
     if let Some((named, new_customer, placed)) = noted(connection, order_id)? {
-        return Ok(Placement { fresh: false, named, placed, new_customer });
+        return Ok(Placement { fresh: false, named, placed, new_customer, known_address: None });
     }
     let (known, named) = match reference(connection, keys, given, details)? {
         Some(named) => (get(connection, keys, &named)?, named),
@@ -87,7 +92,8 @@ fn note_order(
         }
         add_with_order(connection, keys, (order_id, &named), details, recipient, now_ms())?;
     }
-    Ok(Placement { fresh: true, named, placed: false, new_customer: known.is_none() })
+    let (new_customer, known_address) = (known.is_none(), known.and_then(|known| known.details?.address));
+    Ok(Placement { fresh: true, named, placed: false, new_customer, known_address })
 }
 
 /// The keys of an order's writes: its id first, then each name by which another order could find or add the same customer.
@@ -136,6 +142,30 @@ async fn checked(desk: &Desk, request: &PlaceOrderForCustomerRequest) -> Result<
     Ok(order)
 }
 
+/// The address that a request names for its goods.
+fn address_of(request: &PlaceOrderForCustomerRequest) -> Option<&PostalAddress> {
+    [&request.recipient, &request.customer].into_iter().find_map(|details| details.as_ref()?.address.as_ref())
+}
+
+/// Places an order at the coordinator, located by the town of `address`.
+async fn send(
+    desk: &Desk,
+    credentials: &Credentials,
+    mut message: PlaceOrderRequest,
+    address: Option<&PostalAddress>,
+) -> Result<PlaceOrderResponse, Status> {
+    let order = message.order.get_or_insert_default();
+    let has_own = order.ship_to.as_ref().is_some_and(|place| (place.latitude_e7, place.longitude_e7) != (0, 0));
+    destination::locate(order, address);
+    let ask = |channel, request| async move { OrderServiceClient::new(channel).place_order(request).await };
+    let status = match desk.call_as(credentials, &desk.coordinator, message.clone(), ask).await {
+        Err(status) if !has_own && known_reason(&status) == Some(Reason::OrderIdReused) => status,
+        answer => return answer,
+    };
+    message.order = Some(destination::as_placed(desk, message.order.take().unwrap_or_default()).await?.ok_or(status)?);
+    desk.call_as(credentials, &desk.coordinator, message, ask).await
+}
+
 /// Makes the checks of [`place`], and changes nothing.
 ///
 /// # Errors
@@ -147,6 +177,7 @@ pub async fn check_placement(
 ) -> Result<(), Status> {
     let mut order = checked(desk, &request).await.map_err(|reject| to_status(&reject))?;
     Box::pin(bundles::preview_order(desk, &mut order)).await.map_err(|reject| to_status(&reject))?;
+    destination::locate(&mut order, address_of(&request));
     let order_id = order.order_id.clone();
     let earlier = desk.readers.read(move |connection| Ok(noted(connection, &order_id)?)).await;
     let earlier = earlier.map_err(|reject| to_status(&reject))?.map(|(named, ..)| named);
@@ -218,6 +249,7 @@ async fn place_with(
     let refused = |reject: Reject| to_status(&reject);
     let mut order = checked(desk, &request).await.map_err(refused)?;
     Box::pin(bundles::expand_order(desk, &mut order)).await.map_err(refused)?;
+    let address = address_of(&request).cloned();
     let PlaceOrderForCustomerRequest {
         order: _,
         customer,
@@ -256,8 +288,8 @@ async fn place_with(
         holds: holds.iter().copied().chain(review).map(i32::from).collect(),
         ..PlaceOrderRequest::default()
     };
-    let ask = |channel, request| async move { OrderServiceClient::new(channel).place_order(request).await };
-    let answer = match desk.call_as(credentials, &desk.coordinator, message, ask).await {
+    let address = address.as_ref().or(noted.known_address.as_ref());
+    let answer = match Box::pin(send(desk, credentials, message, address)).await {
         Ok(answer) => answer,
         Err(status) => {
             if is_bound && is_final(&status) {
@@ -308,7 +340,13 @@ mod tests {
 
     #[test]
     fn a_customer_goes_only_with_an_order_that_was_certainly_refused() {
-        let noted = |fresh, placed| Placement { fresh, named: "c-1".to_owned(), placed, new_customer: true };
+        let noted = |fresh, placed| Placement {
+            fresh,
+            named: "c-1".to_owned(),
+            placed,
+            new_customer: true,
+            known_address: None,
+        };
         let refused = |reason| to_status(&Reject::new(reason, "no"));
         for (fresh, placed, status, expected) in [
             (true, false, refused(Reason::UnknownItem), Outcome::Refused),

@@ -235,7 +235,9 @@ impl<'a> Draft<'a> {
         let address = address.filter(|address| !address.country_code.is_empty());
         let address = address.ok_or_else(|| missing(say::NO_ADDRESS, DELIVERY.name))?;
         let (country_code, postal_code) = (address.country_code, address.postal_code);
-        order.ship_to = Some(Place { country_code, postal_code, ..Place::default() });
+        // Located here, so that the form's quote names the site that will ship.
+        let place = Place { country_code, postal_code, ..Place::default() };
+        order.ship_to = Some(stockmesh_desk_core::places::with_town(place, &address.city));
         Ok(recipient)
     }
 

@@ -11,6 +11,7 @@ use kit::web::request::{Visitor, encoded};
 use kit::web::{Cell, Head, Reply, Table, Tone, badge, card, facts, history, notice};
 use maud::{Markup, html};
 use stockmesh_desk_core::payments::Step;
+use stockmesh_places::{LocatedBy, has_postal_codes, locate};
 use stockmesh_proto::address;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::desk::v1::{CustomerDetails, OrderStory, StoryLine, StoryParcel, StoryUnits};
@@ -136,6 +137,23 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     Ok(visitor.page(Head::new(title(&story.order_id)).badges(list::status(&story.state)).line(line), content))
 }
 
+/// How a destination with an unknown postcode was located.
+fn estimate(view: &OrderView) -> Option<&'static str> {
+    let order = view.live.as_ref().ok()?.content.standing.status.order.as_ref()?;
+    let is_pickup = order.delivery.as_ref().is_some_and(|terms| !terms.pickup_node.is_empty());
+    let place = order.ship_to.as_ref().filter(|_| !is_pickup)?;
+    let by = |town| locate(&place.country_code, &place.postal_code, town);
+    if by("")?.by == LocatedBy::PostalCode {
+        return None;
+    }
+    let town = view.recipient.address.as_ref().and_then(|address| by(&address.city));
+    match (place.latitude_e7, place.longitude_e7) {
+        (0, 0) if has_postal_codes(&place.country_code) => Some(say::LOCATED_BY_COUNTRY),
+        (0, 0) => Some(say::LOCATED_ROUGHLY),
+        point => town.filter(|town| (town.latitude_e7, town.longitude_e7) == point).map(|_| say::LOCATED_BY_TOWN),
+    }
+}
+
 fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
     let CustomerDetails { name, email, phone, address: postal, .. } = &view.recipient;
     let link = |href: String, text: &str| html! { @if !text.is_empty() { a.whole href=(href) { (text) } } };
@@ -154,7 +172,10 @@ fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
     let details = facts(&[
         (say::NAME, &customer),
         (say::RECIPIENT, &if *name == view.name { "" } else { name.as_str() }),
-        (say::ADDRESS, &html! { @for line in &lines { div { (line) } } }),
+        (
+            say::ADDRESS,
+            &html! { @for line in &lines { div { (line) } } @if let Some(text) = estimate(view) { small { (text) } } },
+        ),
         (say::EMAIL, &link(format!("mailto:{email}"), email)),
         (say::PHONE, &link(format!("tel:{}", phone.replace(' ', "")), phone)),
     ]);
