@@ -108,7 +108,10 @@ pub(super) fn rule_of<'s>(state: &'s State, order: &Order, now_ms: i64) -> Optio
         return None;
     }
     let day = terms.day(if order.placed_time_ms > 0 { order.placed_time_ms } else { now_ms });
-    let has_category = |category: &str| attributes(state, order).any(|attributes| attributes.category == category);
+    let has_category = |category: &str| {
+        attributes(state, order)
+            .any(|of| of.category == category || of.category.split(" > ").any(|one| one == category))
+    };
     terms.rules.iter().enumerate().find(|(_, rule)| rule.fits(order, day, has_category))
 }
 

@@ -92,7 +92,7 @@ fn note_order(
         }
         add_with_order(connection, keys, (order_id, &named), details, recipient, now_ms())?;
     }
-    let (new_customer, known_address) = (known.is_none(), known.and_then(|known| known.details?.address));
+    let (new_customer, known_address) = (known.is_none(), known.and_then(|known| known.details.address));
     Ok(Placement { fresh: true, named, placed: false, new_customer, known_address })
 }
 

@@ -104,7 +104,8 @@ fn the_first_rule_whose_conditions_hold_applies() {
         let mut special = rule("Special", &[&["n2"]]);
         when(special.conditions.insert(RuleConditions::default()));
         let mut world = world(chain(vec![special, rule("Usual", &[&["n1"]])]));
-        let attributes = Some(ItemAttributes { category: "Coats".into(), ..ItemAttributes::default() });
+        let attributes =
+            Some(ItemAttributes { category: "Clothes > Coats > Parkas".into(), ..ItemAttributes::default() });
         let items = vec![Item { attributes, ..item("B", 200) }];
         world.write(Kind::UpdateItems(UpdateItems { items, allow_missing: false })).unwrap();
         let mut fitting = web("fits", &[("A", 1)]);
