@@ -62,6 +62,9 @@ pub(super) fn choose(
     rule: Option<&RoutingRule>,
     limit: Option<(usize, SplitFallback)>,
 ) -> Choice {
+    if real.needs.iter().all(|need| need.take == 0) {
+        return Choice { answer: solve(real), refused: false };
+    }
     let mut weighted = Weighted::of(real, sites, rule);
     let (most, fallback) = limit.unwrap_or((usize::MAX, SplitFallback::Split));
     let within = weighted.best(most);
