@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from office_staff import OWNER, STAFF, Office, Session, kind_of
 
-STOCK = "stock incoming transfers"
+STOCK = "network stock incoming transfers"
 BOOKS = "sales sites reports payables bill-inbox receivables bank journal books vat"
 SELLING = "orders returns customers receipts gift-cards"
 # Each role's navigation after the overview, with its settings.

@@ -3,3 +3,6 @@
 //! Must not know: buying, the books, shops and partners.
 
 pub mod document;
+pub mod moves;
+pub mod overview;
+pub mod why;

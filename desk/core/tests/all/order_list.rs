@@ -1,5 +1,6 @@
 //! Tests an order's row in the list: state, total, views, and the due day that later promises don't move.
 
+use stockmesh_desk_core::order_list::fulfilment::fulfilment;
 use stockmesh_desk_core::order_list::{listed_order, note_text};
 use stockmesh_office_proto::v1::{ListedOrder, OrderDelayReason, OrderListState, OrderListView};
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, Money, Order, OrderCharge, OrderHold};
@@ -169,4 +170,60 @@ fn a_note_is_a_short_text_in_lines() {
         let reject = note_text(text).unwrap_err();
         assert_eq!((reject.reason, reject.field.as_str()), (reason, "text"));
     }
+}
+
+#[test]
+fn an_order_is_on_time_if_each_unit_leaves_by_its_first_day() {
+    let journey = |later: Vec<(&'static str, Fact)>, days: &[&str]| {
+        let all = [vec![mugs(|_| ())], later].concat();
+        let mut facts = told((0..).zip(all).map(|(hours, (writer, fact))| (writer, hours, fact)).collect());
+        let shipments = facts.iter_mut().filter(|told| told.participant != COORDINATOR);
+        shipments.zip(days).for_each(|(told, day)| told.body.business_date = (*day).to_owned());
+        fulfilment(&facts).map(|order| (order.is_on_time, order.shipped_ms > 0, order.parcels.len()))
+    };
+    let both = || promise(&[("leeds", 2, TUESDAY)], 0);
+    let backordered = vec![
+        promise(&[("leeds", 1, TUESDAY)], 1),
+        leeds_ships(1),
+        promise(&[("leeds", 2, THURSDAY)], 0),
+        leeds_ships(1),
+    ];
+    for (later, days, expected) in [
+        (vec![both(), leeds_ships(2)], vec![TUESDAY], Some((Some(true), true, 1))),
+        (
+            vec![both(), promise(&[("leeds", 2, THURSDAY)], 0), leeds_ships(2)],
+            vec![THURSDAY],
+            Some((Some(false), true, 1)),
+        ),
+        (
+            vec![promise(&[("york", 2, TUESDAY)], 0), promise(&[("leeds", 2, THURSDAY)], 0), leeds_ships(2)],
+            vec![THURSDAY],
+            Some((Some(false), true, 1)),
+        ),
+        (vec![both(), leeds_ships(1)], vec![TUESDAY], Some((Some(true), false, 1))),
+        (backordered[..2].to_vec(), vec![TUESDAY], Some((Some(true), false, 1))),
+        (backordered, vec![TUESDAY, THURSDAY], Some((Some(true), true, 1))),
+        (vec![promise(&[("leeds", 2, "")], 0), leeds_ships(2)], vec![THURSDAY], Some((None, true, 1))),
+        (vec![both(), cancelled(2), promise(&[], 0)], vec![], None),
+    ] {
+        assert_eq!(journey(later.clone(), &days), expected, "{later:?}");
+    }
+}
+
+#[test]
+fn a_parcel_keeps_its_cost_when_it_has_left_and_one_unknown_cost_hides_the_orders() {
+    let priced = |node: &str, postage_minor: i64| PromisedPart {
+        postage_minor,
+        ..part(node, &[(1, 1, "")], (TUESDAY, TUESDAY))
+    };
+    let cost = |promises: Vec<Vec<PromisedPart>>| {
+        let promises = promises.into_iter().map(|parts| (COORDINATOR, 1, promised(parts, &[])));
+        let facts = told([(COORDINATOR, 0, placed(&[("MUG", 2)]))].into_iter().chain(promises).collect());
+        fulfilment(&facts).unwrap().cost_minor()
+    };
+    assert_eq!(
+        cost(vec![vec![priced("leeds", 300), priced("york", 450)], vec![priced("leeds", 0), priced("york", 400)]]),
+        700
+    );
+    assert_eq!(cost(vec![vec![priced("leeds", 300), priced("york", 0)]]), 0);
 }

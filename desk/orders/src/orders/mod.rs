@@ -35,6 +35,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_types::Reject;
 
 pub(crate) use expected_dates::expect;
+pub use forms::order_address;
 pub use live_order::{LiveOrder, known, waiting_refunds};
 pub(crate) use place::place_on_hold;
 pub use place::{check_placement, place};

@@ -5,6 +5,7 @@
 //! Must not know: payments, pages.
 
 pub(crate) mod addresses;
+pub mod fulfilments;
 pub mod methods;
 pub mod notes;
 mod queries;
@@ -36,7 +37,8 @@ pub(crate) use refresh::{dequeue_returns, queued_returns};
 
 pub struct OrderList;
 
-const MIGRATIONS: &[&str] = &["
+const MIGRATIONS: &[&str] = &[
+    "
 -- Orders whose row is missing or out of date.
 CREATE TABLE order_queue (
     order_id TEXT PRIMARY KEY,
@@ -113,7 +115,9 @@ CREATE INDEX order_note_by_customer ON order_note (customer);
 -- Every erasure tries this insert for each reference of the customer, also of one whose details the desk never had.
 CREATE TRIGGER order_note_erased BEFORE INSERT ON erased_customer WHEN new.reference <> ''
 BEGIN DELETE FROM order_note WHERE customer = new.reference; END;
-"];
+",
+    fulfilments::MIGRATION,
+];
 
 impl Capability for OrderList {
     fn name(&self) -> &'static str {
@@ -144,7 +148,8 @@ impl Capability for OrderList {
 
     fn reset(&self, connection: &Connection) -> Result<(), StoreError> {
         let sql = "DELETE FROM order_queue; DELETE FROM order_return_queue; DELETE FROM order_row; \
-                   DELETE FROM order_view; DELETE FROM order_total; DELETE FROM order_backorder;";
+                   DELETE FROM order_view; DELETE FROM order_total; DELETE FROM order_backorder; \
+                   DELETE FROM order_fulfilment; DELETE FROM fulfilment_sum;";
         connection.execute_batch(sql)
     }
 

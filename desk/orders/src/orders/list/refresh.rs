@@ -12,10 +12,13 @@ use kit::fleet::Lane;
 use kit::jobs::{Cause, Pace, Task};
 use kit::store::{Connection, Row, StoreError, columns, params, to_json};
 use prost::Message;
+use stockmesh_desk_core::order_list::fulfilment::{Fulfilment, fulfilment};
 use stockmesh_desk_core::order_list::{backorders, has_returns, listed_order};
 use stockmesh_office_proto::v1::{ListedOrder, OrderListView};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::BusinessDate;
+
+use super::fulfilments;
 
 const INTERVAL: Duration = Duration::from_millis(250);
 /// Orders of one transaction.
@@ -34,6 +37,7 @@ pub(super) struct BuiltRow {
     order: Option<ListedOrder>,
     /// Units that wait for stock, by item.
     waiting: BTreeMap<String, i64>,
+    fulfilment: Option<Fulfilment>,
     has_returns: bool,
     rest_ms: usize,
 }
@@ -67,7 +71,8 @@ pub(super) fn build(connection: &Connection, now_ms: i64) -> Result<Vec<BuiltRow
         let (order, has_returns, rest_ms) = (listed_order(&facts), has_returns(&facts), facts.len() * REST_MS_PER_FACT);
         let is_waiting = order.as_ref().is_some_and(|order| order.views.contains(&i32::from(OrderListView::Waiting)));
         let waiting = if is_waiting { backorders(&facts) } else { BTreeMap::new() };
-        Ok(BuiltRow { order_id: order_id.clone(), fact: *fact, order, waiting, has_returns, rest_ms })
+        let fulfilment = fulfilment(&facts);
+        Ok(BuiltRow { order_id: order_id.clone(), fact: *fact, order, waiting, fulfilment, has_returns, rest_ms })
     })
 }
 
@@ -78,13 +83,15 @@ pub(super) fn store(connection: &Connection, rows: &[BuiltRow], now_ms: i64) -> 
     let sql = "SELECT order_id, body FROM order_row WHERE order_id IN (SELECT value FROM json_each(?1))";
     let stored = connection.all_with(sql, params![ids], |row| Ok((row.get("order_id")?, row.message("body")?)))?;
     let mut stored = BTreeMap::<String, ListedOrder>::from_iter(stored);
-    for BuiltRow { order_id, fact, order, waiting, has_returns, rest_ms } in rows {
+    let mut journeys = Vec::new();
+    for BuiltRow { order_id, fact, order, waiting, fulfilment, has_returns, rest_ms } in rows {
         connection.execute("DELETE FROM order_queue WHERE order_id = ?1 AND fact = ?2", params![order_id, fact])?;
         if *has_returns {
             let sql = "INSERT INTO order_return_queue (order_id) VALUES (?1) ON CONFLICT DO NOTHING";
             connection.execute(sql, params![order_id])?;
         }
         let Some(order) = order else { continue };
+        journeys.push((order.placed_time_ms, order_id.as_str(), fulfilment.as_ref()));
         connection.execute("DELETE FROM order_backorder WHERE order_id = ?1", params![order_id])?;
         let old = stored.remove(order_id);
         let due_day = order.due.as_ref().and_then(|due| day_of(&due.date)).unwrap_or(NO_DUE_DAY);
@@ -113,7 +120,8 @@ pub(super) fn store(connection: &Connection, rows: &[BuiltRow], now_ms: i64) -> 
             connection.insert("order_view", columns! { list_view, node, placed_ms, order_id, after_day })?;
         }
     }
-    changes.store(connection)
+    changes.store(connection)?;
+    fulfilments::store(connection, &journeys)
 }
 
 fn day_of(date: &str) -> Option<i64> {

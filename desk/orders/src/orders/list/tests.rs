@@ -19,6 +19,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{BusinessDate, FeedId, LogTime, Principal, Reason};
 use tempfile::TempDir;
 
+use super::fulfilments::{self, HOUR_MS, Sums};
 use super::methods::query_of;
 use super::{notes, queries, refresh};
 
@@ -234,6 +235,52 @@ fn merged_customers_have_one_list_and_one_total() {
         let spent: Vec<_> = totals.spent.iter().map(|money| (money.currency_code.as_str(), money.minor)).collect();
         assert_eq!((totals.orders, totals.last_order_id.as_str()), (3, "C"));
         assert_eq!(spent, [("EUR", 100), ("GBP", 700)]);
+    }
+}
+
+#[test]
+fn the_networks_sums_follow_moves_shipments_and_cancellations() {
+    let mut shop = Shop::with(CAPABILITIES);
+    let promise = |shop: &mut Shop, order_id: &str, parts: &[(&str, i64, u32)]| {
+        let part = |&(node, postage_minor, distance_km): &(&str, i64, u32)| {
+            let units = vec![PromisedUnits { line: 1, quantity: 1, ..PromisedUnits::default() }];
+            let (node, ship_date) = (node.to_owned(), "2026-12-10".to_owned());
+            PromisedPart { node, units, ship_date, postage_minor, distance_km, ..PromisedPart::default() }
+        };
+        let (order_id, parts) = (order_id.to_owned(), parts.iter().map(part).collect());
+        shop.tell(COORDINATOR, Fact::OrderPromised(OrderPromised { order_id, parts, waits: Vec::new() }));
+    };
+    for order_id in ["moved", "split", "unpriced", "cancelled"] {
+        shop.place(order_id, "c-1", "GBP", 100);
+        promise(&mut shop, order_id, &[("leeds", if order_id == "unpriced" { 0 } else { 300 }, 10)]);
+    }
+    shop.refresh();
+    promise(&mut shop, "moved", &[("york", 400, 40)]);
+    promise(&mut shop, "split", &[("leeds", 300, 10), ("york", 500, 40)]);
+    promise(&mut shop, "cancelled", &[]);
+    shop.ship("moved", "york");
+    shop.ship("split", "york");
+    let expected = Sums {
+        placed: 3,
+        split: 1,
+        costed: 2,
+        cost_minor: 1_200,
+        measured: 4,
+        distance_km: 100,
+        shipped: 1,
+        on_time: 1,
+    };
+    for _ in ["as facts came", "after a rebuild"] {
+        shop.refresh();
+        let sums =
+            |hour: i64| fulfilments::sums(shop.connection(), &(NOW_MS + hour * HOUR_MS..NOW_MS + (hour + 1) * HOUR_MS));
+        assert_eq!([sums(-1).unwrap(), sums(0).unwrap()], [Sums::default(), expected]);
+        let sites = fulfilments::site_records(shop.connection(), NOW_MS).unwrap();
+        let figures = |node: &str| {
+            (sites[node].costed, sites[node].cost_minor, sites[node].best_hour, sites[node].active_until_ms)
+        };
+        assert_eq!([figures("leeds"), figures("york")], [(1, 300, 0, 0), (2, 900, 2, NOW_MS + HOUR_MS)]);
+        shop.rebuild();
     }
 }
 

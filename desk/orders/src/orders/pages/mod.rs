@@ -46,7 +46,7 @@ pub(crate) use list::status_cell;
 /// Anyone who may call this method may search orders, and has them in the navigation.
 pub const FIND: &str = "stockmesh.desk.v1.OrderStoryService/FindOrders";
 /// Anyone who may call this method may see a single order.
-const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
+pub const GET: &str = "stockmesh.desk.v1.OrderStoryService/GetOrderStory";
 
 /// Slot on the page of an order: its invoices.
 pub struct OrderInvoicesSlot {
