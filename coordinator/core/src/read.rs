@@ -257,7 +257,7 @@ impl State {
             backordered: line.waiting.max(0),
             shipped: line.shipped,
             returned: line.returned,
-            allocations: self.allocations_of(line.first_allocation),
+            allocations: self.allocations_of(line),
             expectations: self.expectations(index, line),
         });
         let order = Self::order_body(record);
@@ -271,12 +271,12 @@ impl State {
             sourcing: sourcing.map(|sourcing| api::SourcingSummary { place_assumed, ..sourcing }),
             shipments: self.shipments_of_order(index),
             holds: self.order_holds(index),
-            pending_change: None,
+            pending_change: self.pending_change(index),
         }
     }
 
-    fn allocations_of(&self, first: u32) -> Vec<api::Allocation> {
-        let allocations = self.allocation_records(first).map(|allocation| api::Allocation {
+    fn allocations_of(&self, line: &crate::records::LineRecord) -> Vec<api::Allocation> {
+        let allocations = self.orders.indexed_allocations_of(line).map(|(index, allocation)| api::Allocation {
             id: Some(allocation.id.into()),
             node: self.nodes.name(allocation.node),
             quantity: allocation.quantity,
@@ -285,7 +285,7 @@ impl State {
             lost: allocation.lost,
             cancel_requested: allocation.requested,
             awaits_release: !allocation.released && allocation.open() > 0,
-            packed: false,
+            packed: self.is_packed(index),
         });
         allocations.collect()
     }

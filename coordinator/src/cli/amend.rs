@@ -32,7 +32,7 @@ pub(super) struct AmendArgs {
     /// VAT on the new lines, percent, levied by the country that the order ships to. If omitted, an order at the group's tax rates gets them
     #[arg(long, value_name = "PERCENT", value_parser = typed::percent)]
     vat_percent: Option<u32>,
-    /// Service for units that no node has yet
+    /// New service, until the order is packed
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
     /// Latest date of delivery (2026-12-24)
@@ -41,7 +41,7 @@ pub(super) struct AmendArgs {
     /// Pickup node for units that no node has yet; empty: ship them
     #[arg(long, value_name = "NODE")]
     pickup_at: Option<String>,
-    /// Country of the new destination. Allowed only until a node has heard of the order
+    /// Country of the new destination. Allowed until the order is packed
     #[arg(long, value_parser = typed::country)]
     country: Option<String>,
     /// Its postal code
@@ -120,6 +120,9 @@ pub(super) struct MoveArgs {
     /// Move work away from this node only; if omitted, from every node that works on the order
     #[arg(long, value_name = "NODE", default_value = "", hide_default_value = true, conflicts_with = "pickup_at")]
     from: String,
+    /// Ship from this node, whatever the routing rule says (may be repeated); if omitted, from the best other nodes
+    #[arg(long, value_name = "NODE", conflicts_with = "pickup_at")]
+    to: Vec<String>,
     /// New pickup node; empty: ship the order
     #[arg(long, value_name = "NODE")]
     pickup_at: Option<String>,
@@ -129,7 +132,7 @@ pub(super) struct MoveArgs {
 }
 
 pub(super) async fn move_order(asking: &Asking, args: MoveArgs) -> Result<(), CliError> {
-    let MoveArgs { order_id, from, pickup_at, request_id } = args;
+    let MoveArgs { order_id, from, to, pickup_at, request_id } = args;
     let delivery = match pickup_at {
         None => None,
         Some(pickup_node) => {
@@ -144,7 +147,8 @@ pub(super) async fn move_order(asking: &Asking, args: MoveArgs) -> Result<(), Cl
         order_id,
         from_node: from,
         delivery,
-        ..Default::default()
+        to_nodes: to,
+        validate_only: false,
     };
     let response = call!(asking, AmendmentServiceClient, move_order, request)?;
     let status = response.status.unwrap_or_default();

@@ -366,6 +366,9 @@ pub(super) fn print_dates(asking: &Asking, status: &OrderStatus) {
         if let Some(assumed) = status.sourcing.as_ref().map(|of| &of.place_assumed).filter(|text| !text.is_empty()) {
             say!("{assumed}");
         }
+        if let Some(change) = &status.pending_change {
+            say!("a change waits for {} to give the work back", change.nodes.join(", "));
+        }
         for hold in &status.holds {
             say!("on hold: {}", super::holds::told(hold));
         }

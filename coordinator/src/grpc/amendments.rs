@@ -1,6 +1,6 @@
 //! Order amendments, decided and logged at the leader.
 
-use stockmesh_coordinator_core::{Answer, validate};
+use stockmesh_coordinator_core::{Answer, State, decide, validate};
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
 use stockmesh_proto::coordinator::v1::amendment_service_server::AmendmentService;
@@ -9,6 +9,7 @@ use stockmesh_proto::coordinator::v1::{
     MoveOrderResponse,
 };
 use stockmesh_proto::raft::v1::{AcceptDoubleDelivery, AmendOrder, command};
+use stockmesh_service::status::to_status;
 use stockmesh_types::OrderId;
 use tonic::{Request, Response, Status};
 
@@ -18,7 +19,25 @@ use crate::taxes::AmendedTaxes;
 
 service!(Amendments);
 
+/// The command of a move. The leader decides where the units go.
+fn moving(request: &MoveOrderRequest) -> AmendOrder {
+    let MoveOrderRequest { request_id: _, order_id, from_node, delivery, to_nodes, validate_only: _ } = request.clone();
+    AmendOrder { order_id, delivery, moves: true, from_node, to_nodes, ..AmendOrder::default() }
+}
+
 impl Amendments {
+    /// Costs and dates of a move, worked out on a copy of the state.
+    async fn preview(&self, request: &MoveOrderRequest) -> Result<Response<MoveOrderResponse>, Status> {
+        self.linearize().await?;
+        let (live, asked) = (self.handle.state().clone(), moving(request));
+        let preview = move |state: &State| {
+            let index = decide::find_placed(&live.read(), &OrderId::new(&asked.order_id)?)?;
+            let now_ms = jiff::Timestamp::now().as_millisecond().max(state.log_time().0);
+            decide::preview_move(state, index, &asked, now_ms)
+        };
+        self.studies.run(preview).await
+    }
+
     /// The command of a request, with its taxes. The leader decides where new lines ship from.
     async fn undecided(&self, request: &AmendOrderRequest) -> Result<AmendOrder, Status> {
         let AmendedTaxes { add, change, more_minor: _ } = self.amended_taxes(request).await?;
@@ -69,19 +88,24 @@ impl AmendmentService for Amendments {
     }
 
     async fn move_order(&self, request: Request<MoveOrderRequest>) -> Result<Response<MoveOrderResponse>, Status> {
+        if request.get_ref().validate_only {
+            self.asked(&request, ORDERS)?;
+            validate::move_order(request.get_ref()).map_err(|reject| to_status(&reject))?;
+            return self.preview(request.get_ref()).await;
+        }
+        let costs;
         logged!(
             self, request, ORDERS, validate::move_order, AmendmentServiceClient::move_order,
-            |message| command::Kind::AmendOrder(AmendOrder {
-                order_id: message.order_id.clone(),
-                delivery: message.delivery.clone(),
-                moves: true,
-                from_node: message.from_node.clone(),
-                // The leader decides where the units are reserved.
-                ..AmendOrder::default()
-            }),
+            |message| {
+                // The leader's decision gives the refusals. A move is not refused for lack of its costs.
+                costs = self.preview(&message).await.map(Response::into_inner).unwrap_or_default();
+                command::Kind::AmendOrder(moving(&message))
+            },
             Answer::OrderCancelled { order, cancelled: _, requested } => MoveOrderResponse {
                 status: self.handle.state().read().order_at(order),
-                requested, ..Default::default() }
+                requested,
+                ..costs
+            }
         )
     }
 }

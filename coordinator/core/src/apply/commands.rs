@@ -152,6 +152,9 @@ fn level_of_order(command: &CommitOrder) -> u32 {
 
 /// Releases before level 4 would move nothing. Releases before level 5 would keep the old taxes.
 fn level_of_change(command: &AmendOrder) -> u32 {
+    if command.reroute.is_some() || !command.to_nodes.is_empty() {
+        return ROUTING_LEVEL;
+    }
     if has_ship_by(command.delivery.as_ref()) {
         return MARKETPLACE_LEVEL;
     }

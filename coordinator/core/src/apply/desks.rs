@@ -126,6 +126,7 @@ impl Tx<'_> {
 
     /// Notes a change in how an order ships. Desks are told at the end of the command.
     pub(crate) fn promise_changed(&mut self, order: u32) {
+        self.note_progress(order);
         if !self.state.feeds.desks().is_empty() {
             self.promised.push(order);
         }
@@ -137,8 +138,8 @@ impl Tx<'_> {
         orders.sort_unstable();
         orders.dedup();
         for order in orders.drain(..) {
-            // A transfer is no order of a customer.
-            if !self.state.orders[order].is_transfer() {
+            // A transfer is no order of a customer. The dates of a pending change are no promise yet.
+            if !self.state.orders[order].is_transfer() && self.state.holds.reroutes.change(order).is_none() {
                 self.emit_desks(&Fact::OrderPromised(self.state.promised(order)));
             }
         }

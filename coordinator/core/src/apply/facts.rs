@@ -6,13 +6,14 @@ use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::convert::{self, allocation_id};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    AllocationDeclined, CancellationAnswered, DeclineReason, RecallRequested, RightsGranted, SaleRecorded,
+    AllocationDeclined, CancellationAnswered, DeclineReason, ItemPacked, RecallRequested, RightsGranted, SaleRecorded,
     ShipmentDispatched, ShortfallReported, SoldAtCounter, TransferShipped,
 };
 use stockmesh_types::{Quantity, Reason, Reject};
 
 use super::{Stop, Tx};
 use crate::answer::Notice;
+use crate::network_data::ROUTING_LEVEL;
 use crate::records::Declined;
 use crate::rights::{Cancelled, MAX_KEYS};
 use crate::tables::Orders;
@@ -66,6 +67,10 @@ impl Tx<'_> {
             Fact::ShipmentDispatched(shipment) => self.shipment_dispatched(node, shipment),
             Fact::AllocationDeclined(declined) => self.allocation_declined(node, declined),
             Fact::CancellationAnswered(answer) => self.cancellation_answered(node, answer),
+            Fact::ItemPacked(packed) => {
+                self.item_packed(node, packed);
+                Ok(())
+            }
             Fact::ShortfallReported(shortfall) => self.shortfall_reported(node, shortfall),
             Fact::ReturnReceived(returned) => self.return_received(node, returned),
             Fact::RecoveryEnded(_) => {
@@ -118,7 +123,6 @@ impl Tx<'_> {
             // The node's word on its new epoch: the coordinator began it by its own command.
             | Fact::EpochOpened(_)
             | Fact::ItemPicked(_)
-            | Fact::ItemPacked(_)
             | Fact::ReturnInspected(_)
             | Fact::StockMoved(_)
             | Fact::StockPutAway(_)
@@ -204,6 +208,16 @@ impl Tx<'_> {
         let key = self.fact_key(&fact.stock_key)?;
         self.change_cell(key, node, |cell| cell.granted = cell.granted.max(granted))?;
         self.turn_claims(key, node)
+    }
+
+    /// Notes packed units: their order's destination and delivery terms can't change any more.
+    fn item_packed(&mut self, node: u32, fact: &ItemPacked) {
+        if self.state.feature_level() >= ROUTING_LEVEL
+            && let Ok(allocation) = self.fact_allocation(node, &fact.allocation)
+            && self.state.orders.allocation(allocation).open() > 0
+        {
+            self.state.holds.reroutes.set_packed(allocation, fact.packed_total);
+        }
     }
 
     /// Transition 5. All lines are checked before the first takes effect.

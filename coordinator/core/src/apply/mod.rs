@@ -116,6 +116,8 @@ pub(crate) struct Tx<'a> {
     pub announcing: u64,
     /// Orders whose shipping changed, and of which desks were not told yet.
     pub promised: Vec<u32>,
+    /// Orders whose pending change may be over, or whose substitutes were freed.
+    pub rerouted: Vec<u32>,
 }
 
 /// Why a command ends early.
@@ -188,6 +190,7 @@ impl State {
             emptied: Vec::new(),
             announcing: 0,
             promised: Vec::new(),
+            rerouted: Vec::new(),
         };
         tx.level_rose(level);
         tx.applied.outcomes.reserve_exact(entry.len());
@@ -237,6 +240,7 @@ impl Tx<'_> {
     /// Processes the consequences of all of a command's changes at once. Transfers go first, because they change supplies.
     fn follow_up(&mut self) -> Result<(), Stop> {
         self.refresh_transfers()?;
+        self.settle_reroutes();
         for order in std::mem::take(&mut self.closed) {
             // Finance may have more to tell of it.
             if !self.state.recovery.restore.waits() {

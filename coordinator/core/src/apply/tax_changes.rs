@@ -49,7 +49,7 @@ fn set_prices(order: &mut Order, fact: &OrderTaxChanged) {
 
 impl Tx<'_> {
     /// Puts new taxes into an order's body, and tells finance and desks. The caller stores the body.
-    pub(super) fn change_taxes(&mut self, order: u32, body: &mut Order, change: &TaxChange) {
+    pub(crate) fn change_taxes(&mut self, order: u32, body: &mut Order, change: &TaxChange) {
         let TaxChange { order_hash: _, lines, charges, difference } = change;
         // The first shipment earns the charges, and may have been reported after the leader looked.
         let is_earned = self.state.orders.lines_of(&self.state.orders[order]).any(|(_, line)| line.shipped > 0);

@@ -1,16 +1,19 @@
-//! Sourcing of lines that an amendment adds to a placed order.
+//! Sourcing for an amendment of a placed order: its new lines, or the new way of its promised units.
 
 use std::collections::BTreeMap;
 
 use stockmesh_proto::common::v1::{Order, ShortagePolicy};
+use stockmesh_proto::coordinator::v1::MoveOrderResponse;
 use stockmesh_proto::raft::v1::{AddedPromise, AmendOrder, Promise, Substitute};
 use stockmesh_types::{Quantity, Reason, Reject};
 
 use super::Overlay;
 use super::candidates::{Offer, Wanted};
+use super::moves::Moving;
 use super::order::{Plan, no_group, plan};
 use super::rules::Rules;
 use crate::State;
+use crate::network_data::ROUTING_LEVEL;
 use crate::validate::{MAX_CELLS, deliver_by};
 
 /// Decides where the new lines of an amendment ship from; the request names no promises. Nodes that already have work for the order ship the new
@@ -33,25 +36,22 @@ pub fn amendment(
         shipments: Vec::new(),
         holds: Vec::new(),
         substitutes: Vec::new(),
+        reroute: None,
         ..asked.clone()
     };
     let known = state.orders.by_id(&asked.order_id).filter(|_| !state.remembers(request_id));
     let Some(index) = known else { return Ok(undecided) };
-    let body = State::order_body(&state.orders[index]);
-    let order = Order {
-        lines: asked.add.clone(),
-        delivery: asked.delivery.clone().or(body.delivery.clone()),
-        ship_to: asked.ship_to.clone().or(body.ship_to.clone()),
-        ..body
-    };
-    if let Some(delivery) = &asked.delivery {
-        if !asked.moves {
-            state.check_pickup(index, delivery)?;
-        }
-        deliver_by(asked.delivery.as_ref(), now_ms)?;
-        // An unknown service or pickup node.
-        let at = |reject: Reject| Reject { field: reject.field.replacen("order.", "", 1), ..reject };
-        Rules::of(state, &order, now_ms).map_err(at)?;
+    let order = checked(state, index, asked, now_ms)?;
+    if reroutes(state, index, asked) {
+        let moving = Moving::of(state, overlay, index, asked, now_ms)?;
+        // Units that no node has heard of may wait for a node that can follow the change.
+        let may_wait = !asked.moves && state.nodes_at_work(&state.orders[index]).is_empty();
+        return match moving.reroute() {
+            Ok(_) if moving.is_empty() && may_wait => Ok(undecided),
+            Ok(reroute) => Ok(AmendOrder { reroute: Some(reroute), ..undecided }),
+            Err(_) if may_wait => Ok(undecided),
+            Err(reject) => Err(reject),
+        };
     }
     if asked.moves {
         let may_wait = asked.delivery.is_some();
@@ -88,7 +88,62 @@ pub fn amendment(
     Ok(AmendOrder { promises, shipments: sourcing.chosen, holds, ..undecided })
 }
 
-/// Chooses where to reserve a moving order's units until its current nodes have answered. Excludes the nodes that the order leaves.
+/// Costs and dates of a move of the order at `index`, which is not made. `state` may be a copy without order ids.
+///
+/// # Errors
+/// The refusals of the move.
+pub fn preview_move(state: &State, index: u32, asked: &AmendOrder, now_ms: i64) -> Result<MoveOrderResponse, Reject> {
+    let unknown =
+        || Reject::new(Reason::UnknownOrder, format!("there is no order {}", asked.order_id)).field("order_id");
+    let status = Some(state.order_at(index).ok_or_else(unknown)?);
+    let (overlay, order) = (Overlay::new(), checked(state, index, asked, now_ms)?);
+    if reroutes(state, index, asked) {
+        return Ok(MoveOrderResponse { status, ..Moving::of(state, &overlay, index, asked, now_ms)?.preview()? });
+    }
+    elsewhere(state, &overlay, index, &order, &asked.from_node, asked.delivery.is_some(), now_ms)?;
+    let movable = state.movable(index, &asked.from_node)?;
+    let requested = movable.into_iter().map(|allocation| state.orders.allocation(allocation).unasked()).sum();
+    Ok(MoveOrderResponse { status, requested, ..MoveOrderResponse::default() })
+}
+
+/// Checks an amendment against its order. Returns its new lines as an order with the new destination and terms.
+fn checked(state: &State, index: u32, asked: &AmendOrder, now_ms: i64) -> Result<Order, Reject> {
+    state.check_open(index)?;
+    let order = Order { lines: asked.add.clone(), ..state.body_after(index, Some(asked)) };
+    if let Some(delivery) = &asked.delivery {
+        if !asked.moves {
+            state.check_pickup(index, delivery)?;
+        }
+        deliver_by(asked.delivery.as_ref(), now_ms)?;
+        // An unknown service or pickup node.
+        let at = |reject: Reject| Reject { field: reject.field.replacen("order.", "", 1), ..reject };
+        Rules::of(state, &order, now_ms).map_err(at)?;
+    }
+    if state.feature_level() >= ROUTING_LEVEL {
+        state.check_change(index, asked)?;
+    }
+    if asked.to_nodes.is_empty() || reroutes(state, index, asked) {
+        return Ok(order);
+    }
+    let refusal = if state.feature_level() < ROUTING_LEVEL {
+        let message = format!("choosing the nodes of a move needs feature level {ROUTING_LEVEL}: raise the level");
+        Reject::new(Reason::FeatureLevelTooLow, message)
+    } else {
+        Reject::new(Reason::InvalidValue, "a pickup node is named in the delivery terms: leave to_nodes out")
+    };
+    Err(refusal.field("to_nodes"))
+}
+
+/// Whether the order's promised units are sourced again together.
+fn reroutes(state: &State, index: u32, asked: &AmendOrder) -> bool {
+    state.feature_level() >= ROUTING_LEVEL
+        && (asked.moves || state.is_change(index, asked))
+        && (asked.add.is_empty() && asked.lower.is_empty())
+        && !state.concerns_pickup(index, asked)
+}
+
+/// Chooses where to reserve a moving order's units until its current nodes have answered. Excludes the nodes that the order leaves. Serves changes
+/// of the pickup node, and groups below feature level 7.
 fn elsewhere(
     state: &State,
     overlay: &Overlay,

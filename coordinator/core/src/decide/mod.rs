@@ -10,6 +10,7 @@ mod backorders;
 mod candidates;
 mod distance;
 mod explain;
+mod moves;
 #[cfg(test)]
 mod nearness_tests;
 mod order;
@@ -29,7 +30,7 @@ mod waited;
 pub(crate) mod whereabouts;
 mod why;
 
-pub use amendment::amendment;
+pub use amendment::{amendment, preview_move};
 pub use backorders::backorders;
 pub use distance::distance_km;
 pub use explain::{explain, explain_placed, find_placed};

@@ -152,9 +152,12 @@ impl Overlay {
             }
             command::Kind::AmendOrder(amend) => {
                 self.add_loads(proposal, state, &amend.shipments);
-                for Substitute { allocation, node_index, quantity } in &amend.substitutes {
+                self.add_loads(proposal, state, amend.reroute.as_ref().map_or(&[], |reroute| &reroute.shipments));
+                let rerouted = amend.reroute.iter().flat_map(|reroute| &reroute.units);
+                for Substitute { allocation, node_index, quantity } in amend.substitutes.iter().chain(rerouted) {
                     let index =
                         allocation_id(allocation, "allocation").ok().and_then(|id| state.orders.allocation_index(id));
+                    let index = index.filter(|index| state.orders.allocation(*index).node != *node_index);
                     let line = index.and_then(|index| state.orders.lines().get(state.orders.allocation(index).line));
                     taken.extend(line.map(|line| ProposedUnits {
                         key: line.key,

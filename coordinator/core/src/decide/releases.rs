@@ -32,7 +32,7 @@ pub(super) fn release(state: &State, overlay: &Overlay, now_ms: i64) -> Option<R
             }
             lines += of_order;
             // Larger orders stay where they are: a search for each would delay new orders.
-            let moved = if of_order > LINES {
+            let moved = if of_order > LINES || state.holds.reroutes.was_moved(order) {
                 None
             } else {
                 let before = copy.get_or_insert_with(|| state.clone());

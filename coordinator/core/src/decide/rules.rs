@@ -169,6 +169,11 @@ impl<'a> Rules<'a> {
         }))
     }
 
+    /// The rules for nodes that people chose: only sites and carriers count.
+    pub fn by_choice(self) -> Self {
+        Self { profile: None, channel: None, rule: None, ..self }
+    }
+
     fn rating(&self, of: fn(&SourcingProfile) -> i64) -> Cost {
         self.profile.map_or(0, |profile| minor(of(&profile.data)))
     }

@@ -8,6 +8,7 @@ use stockmesh_proto::raft::v1::{ReserveSubstitutes, Substitute};
 use super::Overlay;
 use super::backorders::awaits_its_node;
 use super::candidates::{Offer, Wanted};
+use super::moves::parcel_nodes;
 use super::rules::Rules;
 use crate::State;
 use crate::validate::MAX_CELLS;
@@ -22,6 +23,8 @@ const KEYS_AT_ONCE: usize = 1_024;
 pub fn substitutes(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) -> Option<ReserveSubstitutes> {
     let budget = budget.min(MAX_CELLS);
     let mut substitutes = Vec::new();
+    // Parcels of orders, with the substitutes of this step.
+    let mut parcels: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
     let mut waited = overlay.waited.borrow_mut();
     let keys = state.recovery.broken.substitutable().iter().filter(|(key, ())| !waited.rests(state, *key, now_ms));
     let keys: Vec<u32> = keys.take(KEYS_AT_ONCE).map(|(key, ())| *key).collect();
@@ -62,8 +65,12 @@ pub fn substitutes(state: &State, overlay: &Overlay, budget: usize, now_ms: i64)
             let may = |node| node != broken.node && !(line.excludes && state.excludes(line, node));
             let less = |node: u32| taken.get(&node).copied().unwrap_or(0);
             let rules = rules.as_ref();
-            let offer = Offer { overlay, wanted: &[wanted], ship_to: &ship_to, may, ships: &[], less, rules };
+            let ships = parcels.entry(line.order).or_insert_with(|| parcel_nodes(state, line.order, &[]));
+            let offer = Offer { overlay, wanted: &[wanted], ship_to: &ship_to, may, ships, less, rules };
             let (candidates, answer) = state.source(&offer);
+            if candidates.refused {
+                continue;
+            }
             for take in answer.takes {
                 if substitutes.len() >= budget {
                     return Some(ReserveSubstitutes { substitutes });
@@ -71,6 +78,9 @@ pub fn substitutes(state: &State, overlay: &Overlay, budget: usize, now_ms: i64)
                 let node_index = candidates.nodes[take.node].0;
                 *taken.entry(node_index).or_default() += take.units;
                 free -= take.units;
+                if !ships.contains(&node_index) {
+                    ships.push(node_index);
+                }
                 let allocation = Some(broken.id.into());
                 substitutes.push(Substitute { allocation, node_index, quantity: take.units });
             }

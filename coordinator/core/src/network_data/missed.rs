@@ -90,7 +90,7 @@ impl Tx<'_> {
             );
             let open = i64::from(planned.open);
             let mut next = next.unwrap_or(Planned { cut_off_ms: 0, ..planned.clone() });
-            let is_held = self.state.holds.is_on_hold(order) || self.state.holds.has_incomplete(order);
+            let is_held = self.state.holds.is_on_hold(order) || self.state.holds.has_incomplete(order) || open == 0;
             if is_held && !self.state.nodes_at_work(&self.state.orders[order]).contains(&node) {
                 // The node missed nothing, and the people who hold the order know that it waits.
                 next.release_ms = self.state.release_time(node, next.cut_off_ms);

@@ -173,6 +173,17 @@ impl Tx<'_> {
         if !self.state.network.shrink(order, node, left) {
             return;
         }
+        // A parcel that has not left waits for the units that move to its node.
+        let stays = self.state.feature_level() >= ROUTING_LEVEL
+            && self.state.network.planned(order, node).is_some_and(|planned| !planned.left)
+            && self.state.stands_in(order, node);
+        if !stays {
+            self.end_shipment(order, node);
+        }
+    }
+
+    /// Deletes a planned shipment, and returns its capacity unless some of it has left.
+    pub(crate) fn end_shipment(&mut self, order: u32, node: u32) {
         if let Some(planned) = self.state.network.take(order, node).filter(|planned| !planned.left) {
             self.state.take_load(node, &planned.leaves());
         }

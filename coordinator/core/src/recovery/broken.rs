@@ -39,7 +39,8 @@ impl BrokenPromises {
         ((of, at) == (key, node)).then(|| (allocation, self.units(allocation, node)))
     }
 
-    fn units(&self, allocation: u32, node: u32) -> Quantity {
+    /// Units that a node holds for an allocation.
+    pub fn units(&self, allocation: u32, node: u32) -> Quantity {
         self.substitutes.get(&(allocation, node)).copied().unwrap_or(0)
     }
 

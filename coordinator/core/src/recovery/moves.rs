@@ -1,5 +1,5 @@
 //! Moves an order to other nodes after its work was released. Each original node is asked to cancel its work. Until that node answers, the units are
-//! reserved at the new nodes, as they are for a broken promise.
+//! reserved at the new nodes, as they are for a broken promise. From feature level 7 on this serves only changes of the pickup node: see `reroute`.
 //!
 //! Must not know: why an order moves.
 

@@ -184,6 +184,10 @@ impl Tx<'_> {
         while next != NONE && used < left.max(2) {
             let record = *self.state.orders.allocation(next);
             let units = record.unasked();
+            if self.state.holds.reroutes.kept(next) > 0 {
+                self.state.holds.reroutes.set_kept(next, 0);
+                touched.push(next);
+            }
             if !record.released {
                 self.withdraw(next, units)?;
                 self.source_anew(record.line, units);

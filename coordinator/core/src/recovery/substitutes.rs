@@ -26,7 +26,8 @@ impl State {
             // More is live than is wanted: nobody needs a substitute.
             return -held;
         }
-        self.orders.allocation(allocation).breakable() - held
+        let lacking = self.orders.allocation(allocation).breakable() - held;
+        lacking - self.holds.reroutes.kept(allocation).min(lacking.max(0))
     }
 
     /// A broken promise of this stock key might be reserved elsewhere.
@@ -82,6 +83,19 @@ impl Tx<'_> {
         Ok(())
     }
 
+    pub(super) fn free_substitute(
+        &mut self,
+        allocation: u32,
+        key: u32,
+        node: u32,
+        units: Quantity,
+    ) -> Result<(), Stop> {
+        self.state.recovery.broken.let_go(allocation, key, node, units);
+        self.change_cell(key, node, |cell| cell.held -= units)?;
+        self.note_reroute(self.state.orders.line(self.state.orders.allocation(allocation).line).order);
+        Ok(())
+    }
+
     /// Frees substitutes in excess of the units that may still be cancelled, and notes whether more should be reserved.
     pub(crate) fn fit_substitutes(&mut self, allocation: u32) -> Result<(), Stop> {
         let record = *self.state.orders.allocation(allocation);
@@ -93,8 +107,7 @@ impl Tx<'_> {
         while beyond > 0 {
             let Some((node, held)) = self.state.recovery.broken.substitutes_of(allocation).last() else { break };
             let units = held.min(beyond);
-            self.state.recovery.broken.let_go(allocation, key, node, units);
-            self.change_cell(key, node, |cell| cell.held -= units)?;
+            self.free_substitute(allocation, key, node, units)?;
             beyond -= units;
         }
         self.note_wanting(allocation);
@@ -123,8 +136,7 @@ impl Tx<'_> {
             self.may_ask -= 1;
             let Some((allocation, held)) = self.state.recovery.broken.held_at(key, node) else { break };
             let units = held.min(at_most - released);
-            self.state.recovery.broken.let_go(allocation, key, node, units);
-            self.change_cell(key, node, |cell| cell.held -= units)?;
+            self.free_substitute(allocation, key, node, units)?;
             released += units;
             self.fit_substitutes(allocation)?;
         }

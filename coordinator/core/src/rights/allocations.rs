@@ -230,14 +230,20 @@ impl Tx<'_> {
         // An order may move away from a node that is short of nothing: its units are free there, except those that the
         // cell owes.
         let back = if self.state.holds.is_moving(allocation) { lost } else { units.min(lost + broken) };
+        let kept = self.state.units_to_keep(allocation, word, units - for_customer, lost);
         self.change_cell(key, node, |cell| {
             cell.open -= units;
+            cell.held += kept;
             cell.returned += back;
             // A loss is owed on top of the shortfall that was reported before it: units that cover one do not cover
             // both.
             cell.aim += lost;
             cell.asked -= answered;
         })?;
+        // Before the allocation closes, so that its shipment stays planned.
+        if kept > 0 {
+            self.open_kept(allocation, kept)?;
+        }
         if asked == 0 {
             self.state.holds.has_moved(allocation);
         }
@@ -250,8 +256,8 @@ impl Tx<'_> {
         match for_good {
             Some(reason) => self.cancel_for_good(line, units - for_customer, reason),
             None => {
-                let substituted = self.open_substitutes(allocation, units - for_customer)?;
-                self.source_anew(line, units - for_customer - substituted);
+                let substituted = self.open_substitutes(allocation, units - for_customer - kept)?;
+                self.source_anew(line, units - for_customer - kept - substituted);
             }
         }
         self.fit_substitutes(allocation)?;
@@ -265,6 +271,7 @@ impl Tx<'_> {
         if record.open() > 0 {
             return Ok(());
         }
+        self.state.holds.reroutes.set_packed(allocation, 0);
         let LineRecord { key, order, .. } = *self.state.orders.line(record.line);
         if self.state.orders.later_in_cell(allocation) == NONE {
             if self.state.keys.cell(key, record.node).is_none_or(|cell| cell.last_open != allocation) {

@@ -23,6 +23,7 @@ impl Tx<'_> {
     /// Takes shipped or cancelled units off an order; the last ones close it.
     pub(crate) fn close_units(&mut self, order: u32, units: Quantity) {
         self.transfers.extend(self.state.supply.transfer_of_order(order));
+        self.note_progress(order);
         if self.state.orders.close_units(order, units) {
             self.order_ended(order);
         }
@@ -40,6 +41,7 @@ impl Tx<'_> {
 
     /// Notes that an order ended. Its holds and groups end after the command, which may still replace cancelled units.
     fn order_ended(&mut self, order: u32) {
+        self.state.holds.reroutes.set_moved(order, false);
         if self.state.holds.is_on_hold(order) || self.state.holds.has_groups(order) {
             self.closed.push(order);
         }

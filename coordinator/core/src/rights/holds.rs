@@ -19,6 +19,7 @@ use stockmesh_proto::feed::v1::{OrderHeld, OrderHoldLifted};
 use stockmesh_proto::raft::v1::{HoldOrder, LiftHold};
 use stockmesh_types::{Principal, Quantity, Reason, Reject, is_second_person};
 
+use super::changes::CHANGING;
 use super::order_holds::JUDGED;
 use super::{Hold, HoldRecord};
 use crate::State;
@@ -45,7 +46,8 @@ fn not_on_hold(order_id: &str) -> Reject {
 impl State {
     /// Holds of an order.
     pub(crate) fn order_holds(&self, order: u32) -> Vec<OrderHold> {
-        self.holds.of(order).map(|(reason, hold)| hold.to_wire(reason)).collect()
+        let shown = self.holds.of(order).filter(|(reason, _)| *reason != CHANGING);
+        shown.map(|(reason, hold)| hold.to_wire(reason)).collect()
     }
 
     /// Holds that an order's channel imposes from the start, regardless of the request.
@@ -59,7 +61,7 @@ impl State {
     #[must_use]
     pub fn list_held_orders(&self, after: u64, limit: usize, reason: i32) -> Page<OrderStatus> {
         let from = u32::try_from(after).unwrap_or(u32::MAX);
-        let wanted = |order: u32| reason == 0 || self.holds.get(order, reason).is_some();
+        let wanted = |order: u32| self.holds.of(order).any(|(of, _)| of != CHANGING && (reason == 0 || reason == of));
         let status = |order: u32| wanted(order).then(|| self.order_status(order, &self.orders[order]));
         page(limit, self.holds.orders_from(from).map(|order| (u64::from(order) + 1, status(order))))
     }
@@ -122,11 +124,12 @@ impl State {
                 self.orders.lines().has(line).then_some(())?;
                 self.orders.restore_beyond(order, line, units);
             }
+            HoldRecord::Reroute(record) => self.holds.reroutes.restore(record, &self.orders)?,
         }
         Some(())
     }
 
-    fn keep_back(&mut self, order: u32, reason: i32, hold: Hold) {
+    pub(super) fn keep_back(&mut self, order: u32, reason: i32, hold: Hold) {
         if !self.holds.is_on_hold(order) {
             self.network.stop_releases(order);
         }
@@ -134,7 +137,7 @@ impl State {
     }
 
     /// Ends a hold. After the last hold, unreleased work goes out at its release time, or now.
-    fn let_go(&mut self, order: u32, reason: i32) {
+    pub(super) fn let_go(&mut self, order: u32, reason: i32) {
         self.holds.lift(order, reason);
         if self.holds.is_on_hold(order) {
             return;
@@ -199,7 +202,7 @@ impl Tx<'_> {
     }
 
     /// Holds back an order's unreleased work.
-    fn begin_hold(&mut self, order: u32, reason: HoldReason, note: &str, placed_by: &str) {
+    pub(super) fn begin_hold(&mut self, order: u32, reason: HoldReason, note: &str, placed_by: &str) {
         // One that is there already gets another note.
         let before = self.state.holds.get(order, reason.into());
         let since_ms = before.map_or(self.state.log_time().0, |hold| hold.since_ms);

@@ -5,6 +5,7 @@
 //! - `queue` holds backordered units; `offers` offers work again to nodes that had no capacity.
 //! - `release` sends nodes their work when it is due. `holds` holds back the work of single orders, and `together` the work of lines that ship
 //!   together. `order_holds` is the table for both.
+//! - `changes` gives an order another destination or other delivery terms once its nodes have answered; `reroutes` is its table.
 //! - `ends` tells when an order is over.
 //!
 //! Transitions and invariants have the numbers of the specification: `promise-rights.md` beside this file.
@@ -12,12 +13,14 @@
 
 mod allocations;
 mod cell;
+mod changes;
 mod ends;
 mod holds;
 mod offers;
 mod order_holds;
 mod queue;
 mod release;
+mod reroutes;
 mod shortfall;
 mod together;
 

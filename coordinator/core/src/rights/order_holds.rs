@@ -6,6 +6,7 @@ use std::sync::Arc;
 use stockmesh_proto::common::v1::{HoldReason, OrderHold};
 use stockmesh_types::Quantity;
 
+use super::reroutes::{RerouteRecord, Reroutes};
 use crate::codec::{Reader, Saved, Writer, Wrong};
 use crate::cow::CowMap;
 
@@ -37,6 +38,7 @@ pub(crate) struct OrderHolds {
     moving: CowMap<u32, (), 64>,
     /// The first person to accept that the customer may get an order twice, as `kind/id`.
     doubles: CowMap<u32, Arc<str>, 64>,
+    pub reroutes: Reroutes,
 }
 
 /// One record of a snapshot.
@@ -49,6 +51,7 @@ pub(crate) enum HoldRecord {
     Double(u32, Arc<str>),
     /// Live units in excess of the order, by order and line.
     Beyond((u32, u32), Quantity),
+    Reroute(RerouteRecord),
 }
 
 impl OrderHolds {
@@ -111,6 +114,7 @@ impl OrderHolds {
     pub fn has_moved(&mut self, allocation: u32) {
         if !self.moving.is_empty() {
             self.moving.remove(&allocation);
+            self.reroutes.set_kept(allocation, 0);
         }
     }
 
@@ -179,13 +183,14 @@ impl OrderHolds {
 
     /// All records, in a fixed order.
     pub fn records(&self) -> impl Iterator<Item = HoldRecord> {
-        let Self { holds, let_go, buyers, groups, moving, doubles } = self;
+        let Self { holds, let_go, buyers, groups, moving, doubles, reroutes } = self;
         let kept = holds.iter().map(|(at, hold)| HoldRecord::Hold(*at, hold.clone()));
         kept.chain(let_go.iter().map(|(part, ())| HoldRecord::LetGo(*part)))
             .chain(buyers.iter().map(|(order, buyer)| HoldRecord::Buyer(*order, Arc::clone(buyer))))
             .chain(groups.iter().map(|(group, incomplete)| HoldRecord::Group(*group, *incomplete)))
             .chain(moving.iter().map(|(allocation, ())| HoldRecord::Moving(*allocation)))
             .chain(doubles.iter().map(|(order, person)| HoldRecord::Double(*order, Arc::clone(person))))
+            .chain(reroutes.records().map(HoldRecord::Reroute))
     }
 
     /// Orders on hold from `first` on, each once.
@@ -244,6 +249,10 @@ impl Saved for HoldRecord {
                 to.u32(*line);
                 to.i64(*units);
             }
+            Self::Reroute(record) => {
+                to.u8(7);
+                record.write(to);
+            }
         }
     }
 
@@ -261,6 +270,7 @@ impl Saved for HoldRecord {
             4 => Self::Moving(from.u32()?),
             5 => Self::Double(from.u32()?, from.shared_text()?),
             6 => Self::Beyond((from.u32()?, from.u32()?), from.i64()?),
+            7 => Self::Reroute(RerouteRecord::read(from)?),
             other => return Err(format!("{other} is no tag of holds")),
         })
     }

@@ -72,7 +72,7 @@ fn what_is_refused_changes_nothing() {
         (Reason::DuplicateLine, AmendOrder { add: vec![added(1, "A", 1)], ..amendment("o") }),
         (Reason::UnknownItem, AmendOrder { add: vec![added(2, "Z", 1)], ..amendment("o") }),
         (Reason::InsufficientRights, AmendOrder { lower: lower(1, 1), add: vec![added(2, "A", 3)], ..amendment("o") }),
-        (Reason::AtNodes, AmendOrder { ship_to: Some(place(0)), ..amendment("o") }),
+        (Reason::AtNodes, AmendOrder { ship_to: Some(place(0)), lower: lower(1, 1), ..amendment("o") }),
     ];
     for (expected, asked) in cases {
         assert_eq!(reason(world.amend(&asked)), expected, "{asked:?}");

@@ -58,7 +58,8 @@ pub fn audit(state: &State) {
         assert!(has <= breakable, "more is held for a promise than may be cancelled of it: {allocation:?}");
         let key = state.orders.line(allocation.line).key;
         let wanting = state.recovery.broken.wanting().get(&(key, index)).is_some();
-        let wanted = has < breakable && state.orders.line(allocation.line).waiting >= 0;
+        let wanted =
+            has + state.holds.reroutes.kept(index) < breakable && state.orders.line(allocation.line).waiting >= 0;
         assert_eq!(wanting, wanted, "{allocation:?}, {has} held elsewhere");
     }
     // After a fence was set or lifted, indices follow in steps.
@@ -180,7 +181,8 @@ fn shipments(state: &State) {
     }
     let mut loads: BTreeMap<(i64, u32), u32> = BTreeMap::new();
     for (at, planned) in state.network.all_planned().iter() {
-        assert_eq!(Some(&planned.open), open.get(at), "a shipment and its open allocations: {at:?} {planned:?}");
+        let open = open.get(at).copied().or(state.stands_in(at.0, at.1).then_some(0));
+        assert_eq!(Some(planned.open), open, "a shipment and its open allocations: {at:?} {planned:?}");
         *loads.entry((planned.ship_day, at.1)).or_default() += 1;
     }
     let today = state.log_time().date().days();

@@ -17,6 +17,7 @@ use crate::decide::{self, OrderDecision, Overlay};
 use crate::{Answer, State};
 
 mod dates;
+mod moves;
 mod pickups;
 mod places;
 mod release;

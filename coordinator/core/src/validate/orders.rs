@@ -186,8 +186,21 @@ pub fn amendment(request: &AmendOrderRequest) -> Result<(), Reject> {
 /// # Errors
 /// The field that is missing or wrong, with its path.
 pub fn move_order(request: &MoveOrderRequest) -> Result<(), Reject> {
-    let MoveOrderRequest { request_id, order_id, from_node, delivery, .. } = request;
-    RequestId::new(request_id).map_err(|reject| reject.field("request_id"))?;
+    let MoveOrderRequest { request_id, order_id, from_node, delivery, to_nodes, validate_only } = request;
+    if !validate_only {
+        RequestId::new(request_id).map_err(|reject| reject.field("request_id"))?;
+    }
+    if to_nodes.len() > super::MAX_CELLS {
+        let message = format!("{} nodes, and a move names at most {}", to_nodes.len(), super::MAX_CELLS);
+        return Err(Reject::new(Reason::TooManyLines, message).field("to_nodes"));
+    }
+    for node in to_nodes {
+        NodeId::new(node).map_err(|reject| reject.field("to_nodes"))?;
+        if node == from_node {
+            return Err(Reject::new(Reason::InvalidValue, format!("{node} is the node that the order leaves"))
+                .field("to_nodes"));
+        }
+    }
     OrderId::new(order_id).map_err(|reject| reject.field("order_id"))?;
     if !from_node.is_empty() {
         NodeId::new(from_node).map_err(|reject| reject.field("from_node"))?;

@@ -8,23 +8,34 @@ use stockmesh_proto::common::v1::{CancelReason, DeliveryTerms, Order, ShortagePo
 use stockmesh_proto::convert;
 use stockmesh_proto::feed::v1::OrderPlaced;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::raft::v1::{AddedPromise, AmendOrder, Promise};
+use stockmesh_proto::raft::v1::{AddedPromise, AmendOrder, Promise, Reroute};
 use stockmesh_types::{Quantity, Reason, Reject};
 
 use super::super::emit::Delivery;
 use super::super::tax_changes::check_basis;
 use super::super::{Stop, Tx};
-use super::Line;
+use super::{Line, rights_changed};
 use crate::State;
 use crate::answer::Answer;
 use crate::fault::full;
 use crate::logged::{OrderParts, Unread, pickup_of};
+use crate::network_data::ROUTING_LEVEL;
 use crate::records::LineRecord;
 use crate::rights::{NewAllocation, hold_reason};
 use crate::tables::Orders;
 use crate::validate::MAX_LINES;
 
 impl State {
+    /// Refuses to change an order that is over.
+    pub(crate) fn check_open(&self, order: u32) -> Result<(), Reject> {
+        if !self.is_over(order) {
+            return Ok(());
+        }
+        let id = &self.orders[order].id;
+        let message = format!("everything of order {id} has shipped or is cancelled: place a new one");
+        Err(Reject::new(Reason::OrderClosed, message).field("order_id"))
+    }
+
     /// Refuses a change of pickup node once a node has the work, because that node would follow its first instructions.
     pub(crate) fn check_pickup(&self, order: u32, delivery: &DeliveryTerms) -> Result<(), Reject> {
         let record = &self.orders[order];
@@ -49,10 +60,7 @@ impl Tx<'_> {
             return Err(crate::recovery::restoring("units that seem to wait may be at a node").into());
         }
         let order = self.state.orders.named(order_id)?;
-        if self.state.is_over(order) {
-            let message = format!("everything of order {order_id} has shipped or is cancelled: place a new one");
-            return Err(Reject::new(Reason::OrderClosed, message).field("order_id").into());
-        }
+        self.state.check_open(order)?;
         let at_lower = |reject: Reject| Reject { field: reject.field.replacen("lines", "lower", 1), ..reject };
         let taken = if lower.is_empty() { Vec::new() } else { self.wanted(order, lower).map_err(at_lower)? };
         if taken.is_empty() && !lower.is_empty() {
@@ -67,6 +75,19 @@ impl Tx<'_> {
         }
         if let Some(place) = ship_to {
             convert::check_place(&Some(place.clone()), "ship_to")?;
+        }
+        let is_change = self.state.feature_level() >= ROUTING_LEVEL && self.state.is_change(order, command);
+        if self.state.feature_level() >= ROUTING_LEVEL {
+            self.state.check_change(order, command)?;
+            if let Some(reroute) = &command.reroute {
+                return self.reroute_order(order, command, reroute);
+            }
+            // The work was released after the decision.
+            if is_change && !moves && !self.state.nodes_at_work(&self.state.orders[order]).is_empty() {
+                return Err(rights_changed().into());
+            }
+        }
+        if ship_to.is_some() {
             check_no_work(&self.state.orders, order)?;
         }
         let mut body = State::order_body(&self.state.orders[order]);
@@ -80,7 +101,8 @@ impl Tx<'_> {
             );
             return Err(Reject::new(Reason::OrderPricesUnknown, message).field("add").into());
         }
-        if delivery.is_some() {
+        // Terms that only repeat a pending change take effect with it.
+        if delivery.is_some() && self.state.holds.reroutes.change(order).is_none() {
             body.delivery.clone_from(delivery);
         }
         if ship_to.is_some() {
@@ -107,7 +129,10 @@ impl Tx<'_> {
         let (cancelled, requested) = self.take_off(taken)?;
         body.lines.extend(add.iter().cloned());
         self.change_body(order, &body);
-        if delivery.is_some() || ship_to.is_some() {
+        if is_change {
+            self.tell_changed(order, &self.request_id.clone(), command, false);
+        }
+        if is_change || (self.state.feature_level() < ROUTING_LEVEL && (delivery.is_some() || ship_to.is_some())) {
             self.source_again(order)?;
         }
         let requested = requested + self.ask_to_move(&moved)?;
@@ -119,6 +144,25 @@ impl Tx<'_> {
             self.drop_empty_shipments(order, shipments);
         }
         Ok(Answer::OrderCancelled { order, cancelled, requested })
+    }
+
+    /// A move or a change with its decision. A change without work at nodes is over at the end of this command.
+    fn reroute_order(&mut self, order: u32, command: &AmendOrder, reroute: &Reroute) -> Result<Answer, Stop> {
+        if let Some(change) = &command.taxes {
+            check_basis(&State::order_body(&self.state.orders[order]), change)?;
+        }
+        let moved = self.state.check_reroute(order, command, reroute)?;
+        self.check_room(&self.state.unplanned(order, &reroute.shipments))?;
+
+        let is_change = self.state.is_change(order, command);
+        if is_change {
+            self.begin_change(order, command);
+        }
+        if command.moves {
+            self.state.holds.reroutes.set_moved(order, true);
+        }
+        let requested = self.reroute(order, &moved, &reroute.shipments, is_change)?;
+        Ok(Answer::OrderCancelled { order, cancelled: 0, requested })
     }
 
     /// Sources unreleased units again: they go first in their queue, and the next step promises them.

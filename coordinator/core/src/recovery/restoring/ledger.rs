@@ -74,6 +74,7 @@ impl Tx<'_> {
                 Fact::OrderTaxChanged(changed) if self.state.feature_level() >= TAX_CHANGE_LEVEL => {
                     self.tax_change_found(changed);
                 }
+                Fact::OrderDeliveryChanged(changed) => self.change_found(changed),
                 Fact::RefundCommitted(refund) => self.refund_found(refund),
                 Fact::OrderHeld(held) => self.hold_found(held),
                 Fact::OrderHoldLifted(lifted) => self.lift_found(lifted),

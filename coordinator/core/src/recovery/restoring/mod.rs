@@ -195,6 +195,7 @@ impl Tx<'_> {
         self.state.orders.end_unordered();
         self.state.recovery.restore.cancelled = CowMap::default();
         for order in self.state.holds.orders_from(0).collect::<Vec<_>>() {
+            self.note_progress(order);
             self.end_holds(order);
         }
         self.applied.touched_all = true;

@@ -146,6 +146,7 @@ impl Network {
             }
         }
         assert!(!state.backlog_nonempty());
+        assert!(state.list_orders(0, usize::MAX, None).items.iter().all(|status| status.pending_change.is_none()));
         assert!(!state.recovery.has_fenced() && state.recovery.broken.substitutes().is_empty());
     }
 }

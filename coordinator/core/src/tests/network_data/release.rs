@@ -209,6 +209,4 @@ fn until_its_release_an_order_may_go_elsewhere_and_faster() {
     let work = told(&world, "n0");
     assert_eq!(work.iter().map(|of| (of.line, of.quantity)).collect::<Vec<_>>(), [(1, 2), (2, 1)]);
     assert!(work.iter().all(|of| of.ship_to.as_ref() == Some(&moved)));
-    let again = world.amend(&amend(None, Some(moved), &[]));
-    assert_eq!(reason(again), Reason::AtNodes, "it is being packed");
 }
