@@ -42,6 +42,7 @@ pub fn about(participant: &str, fact: &Fact) -> Option<About> {
     let about = match fact {
         Fact::OrderPlaced(fact) => tells(order(&fact.order.as_ref()?.order_id)),
         Fact::OrderTaxChanged(fact) => tells(order(&fact.order_id)),
+        Fact::OrderDeliveryChanged(fact) => tells(order(&fact.order_id)),
         Fact::OrderPromised(fact) => tells(order(&fact.order_id)),
         Fact::OrderLineCancelled(fact) => tells(order(&fact.order_id)),
         Fact::OrderHeld(fact) => tells(order(&fact.order_id)),

@@ -101,14 +101,18 @@ impl Standing {
         self.refunds.lines.iter().find(|line| line.line == number).copied().unwrap_or_default()
     }
 
-    /// A site that has received the order and works on it as released. `with_gone`: shipped work counts too.
+    /// A site that has packed units of the order that have not left.
     #[must_use]
-    pub fn site_at_work(&self, with_gone: bool) -> Option<&str> {
+    pub fn site_that_packed(&self) -> Option<&str> {
         let mut allocations = self.status.lines.iter().flat_map(|line| &line.allocations);
-        let at_work = |one: &&Allocation| {
-            let gone = if with_gone { 0 } else { one.shipped };
-            !one.awaits_release && one.quantity > one.cancelled + gone
-        };
+        allocations.find(|allocation| allocation.packed).map(|allocation| allocation.node.as_str())
+    }
+
+    /// A site that has received the order and has units of it left to ship.
+    #[must_use]
+    pub fn site_at_work(&self) -> Option<&str> {
+        let mut allocations = self.status.lines.iter().flat_map(|line| &line.allocations);
+        let at_work = |one: &&Allocation| !one.awaits_release && one.quantity > one.cancelled + one.shipped;
         allocations.find(at_work).map(|allocation| allocation.node.as_str())
     }
 
@@ -270,11 +274,11 @@ mod tests {
     #[test]
     fn a_site_is_at_work_once_it_has_heard_of_the_order() {
         let mut standing = three_mugs();
-        assert_eq!((standing.site_at_work(true), standing.site_at_work(false)), (Some("store-1"), Some("store-1")));
+        assert_eq!(standing.site_at_work(), Some("store-1"));
         standing.status.lines[0].allocations[0].shipped = 1;
-        assert_eq!((standing.site_at_work(true), standing.site_at_work(false)), (Some("store-1"), None));
+        assert_eq!(standing.site_at_work(), None);
         standing.status.lines[0].allocations[0] = allocation("store-1", 1, true);
-        assert_eq!(standing.site_at_work(true), None);
+        assert_eq!(standing.site_at_work(), None);
     }
 
     #[test]

@@ -29,7 +29,7 @@ const AT_ONCE: usize = 500;
 
 pub struct Handlers(pub Context);
 
-/// The recipient of an order at a node; `None`: the desk has not heard of it yet.
+/// The recipient of an order at a node; `None`: the desk has not heard of it yet, or its address is about to change.
 fn recipient(
     connection: &Connection,
     (keys, mail): (&Keys, Option<&Mail>),
@@ -37,7 +37,7 @@ fn recipient(
     node: &str,
     node_stretches: bool,
 ) -> Result<Option<OrderRecipient>, StoreError> {
-    if !concerns(connection, order_id, node)? {
+    if !concerns(connection, order_id, node)? || customers::addressed_ms(connection, order_id)?.is_none() {
         return Ok(None);
     }
     let Some((customer_id, channel)) = order_facts::customer_and_channel(connection, order_id)? else {

@@ -27,13 +27,16 @@ pub async fn label(desk: &Arc<Desk>, request: RequestLabelRequest) -> Result<Req
     let (from, packed, now) = (desk.get::<Gateway>().sender(&question.node), question.packing.lines.clone(), now_ms());
     let read = move |connection: &Connection| {
         let Some(customer) = order_facts::customer_of(connection, &order_id)? else { return Ok(None) };
+        let Some(addressed_ms) = customers::addressed_ms(connection, &order_id)? else { return Ok(None) };
         let to = customers::recipient(connection, &reading.keys, &order_id, &customer)?;
         let declared = to.as_ref().map(|to| customs::of_parcel(connection, &order_id, (&from, to), &packed, now));
-        Ok(Some((to, order_facts::facts(connection, &order_id)?, declared.transpose()?.flatten())))
+        Ok(Some((to, addressed_ms, order_facts::facts(connection, &order_id)?, declared.transpose()?.flatten())))
     };
-    let Some((to, facts, customs)) = desk.readers.read(read).await? else { return Ok(RequestLabelResponse::default()) };
+    let Some((to, addressed_ms, facts, customs)) = desk.readers.read(read).await? else {
+        return Ok(RequestLabelResponse::default());
+    };
     // Carriers need an address. The node prints what it knows.
     let Some(to) = to.filter(|to| to.address.is_some()) else { return Ok(own) };
     let days = days_left(&facts, &question.node, &Locale::new(&desk.config).date(now));
-    answer(&desk.writer, desk.get(), Question { to, days, customs, ..question }, now).await
+    answer(&desk.writer, desk.get(), Question { to, addressed_ms, days, customs, ..question }, now).await
 }

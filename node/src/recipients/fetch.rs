@@ -44,6 +44,8 @@ pub struct Fetching {
 struct Progress {
     /// Number of the last piece of work that was looked at.
     work: u64,
+    /// Number of the last piece of work that is not new, also when all work is read again; `None`: none was read yet.
+    known: Option<u64>,
     /// When the desk was last asked; `None`: not yet.
     asked: Option<Instant>,
     /// When done orders were last looked for; `None`: not yet.
@@ -56,7 +58,7 @@ fn is_over(since: Option<Instant>, period: Duration) -> bool {
 
 /// Fetches until shutdown.
 pub async fn follow(fetching: Fetching, mut stopping: watch::Receiver<bool>) {
-    let mut progress = Progress { work: 0, asked: None, tidied: None };
+    let mut progress = Progress { work: 0, known: None, asked: None, tidied: None };
     loop {
         let turn = async {
             let more = fetching.round(&mut progress).await.unwrap_or_else(|error| {
@@ -118,14 +120,20 @@ impl Fetching {
     /// Notes the orders of new work.
     async fn take_on(&self, progress: &mut Progress) -> Result<(), RecipientsError> {
         loop {
-            let after = progress.work;
-            let look = self.node.read(move |view| Ok(view.state.orders_taken_on(after, AT_ONCE)));
+            let (after, known) = (progress.work, progress.known);
+            let look = self.node.read(move |view| {
+                let (orders, last) = view.state.orders_taken_on(after, AT_ONCE);
+                let known = known.unwrap_or(view.state.meta().accepted);
+                Ok((orders, last, known, view.state.orders_given_again(after.max(known), last, view.archive)))
+            });
             // A busy node is read again in the next round.
-            let Ok((orders, last)) = look.await else { return Ok(()) };
+            let Ok((orders, last, known, again)) = look.await else { return Ok(()) };
+            progress.known = Some(known.max(last));
             if last == after {
                 return Ok(());
             }
-            self.recipients.with(move |file| file.want(&orders)).await?;
+            // Work that was given back and comes again may be for another address: an old one must not reach its label.
+            self.recipients.with(move |file| file.want(&orders).and_then(|()| file.doubt(&again))).await?;
             progress.work = last;
         }
     }

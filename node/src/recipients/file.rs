@@ -86,6 +86,14 @@ impl File {
         Ok(transaction.commit()?)
     }
 
+    /// Sets the stored recipients of orders aside until the desk has answered again.
+    pub fn doubt(&self, orders: &[OrderId]) -> Outcome<()> {
+        let connection = self.connection();
+        let mut doubt = connection
+            .prepare_cached("UPDATE recipient SET answered = 0, asked = 0, ask_ms = 0 WHERE order_id = ?1")?;
+        Ok(orders.iter().try_for_each(|order| doubt.execute([order.as_str()]).map(drop))?)
+    }
+
     /// Schedules an immediate query for an order, even if its recipient is known: the address may have been corrected since.
     pub fn ask(&self, order: &OrderId) -> Outcome<()> {
         let connection = self.connection();

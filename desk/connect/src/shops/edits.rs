@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
-use desk_orders::customers;
+use desk_orders::customers::{self, AddressChange};
 use desk_orders::orders::import::conversion::details;
 use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
 use kit::Desk;
 use kit::store::Connection;
 use stockmesh_desk_core::bundles::item_of;
 use stockmesh_desk_core::shops::Unbooked;
-use stockmesh_proto::common::v1::{HoldReason, Order};
+use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    AmendOrderRequest, GetOrderRequest, GetRefundsRequest, HoldOrderRequest, RequestRefundRequest,
+    AmendOrderRequest, GetOrderRequest, GetRefundsRequest, HoldOrderRequest, OrderStatus, RequestRefundRequest,
 };
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::Reason;
@@ -28,7 +29,9 @@ use super::port::Placed;
 use super::{ShopConnection, conversion};
 
 const READDRESSED: &str = "the shop changed the address after the order was taken";
-const OTHER_COUNTRY: &str = "the shop changed the country after a site had the order, which changes its tax and carrier: cancel it, and place a new one";
+const UNDELIVERABLE: &str =
+    "the shop changed the address, and no site with the goods delivers there: cancel the order, or correct the address";
+const OTHER_COUNTRY: &str = "the shop changed the country after a site had packed the order, or a partner had it, which changes its tax and carrier: cancel it, and place a new one";
 
 /// Puts the shop's change before the reason of a refusal.
 fn refusal(change: &str, status: Status) -> Failure {
@@ -38,9 +41,9 @@ fn refusal(change: &str, status: Status) -> Failure {
     }
 }
 
-async fn current(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow) -> Result<Order, Status> {
+async fn current(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow) -> Result<OrderStatus, Status> {
     let answer = ask!(desk, link, OrderServiceClient, get_order, GetOrderRequest { order_id: order.order_id.clone() })?;
-    Ok(answer.status.and_then(|status| status.order).unwrap_or_default())
+    Ok(answer.status.unwrap_or_default())
 }
 
 fn amendment(order: &ShopOrderRow) -> AmendOrderRequest {
@@ -56,7 +59,7 @@ pub(super) async fn add(
     id: &str,
 ) -> Result<(), Failure> {
     let Some(goods) = placed.goods.iter().find(|goods| goods.id == id) else { return Ok(()) };
-    let known = current(desk, link, order).await?.lines;
+    let known = current(desk, link, order).await?.order.unwrap_or_default().lines;
     if !order.lines.iter().any(|of| of == id) {
         let mut unmapped = known.iter().filter(|line| line.line as usize > order.lines.len());
         // A person may have added it here too, or this desk before it was restored.
@@ -88,7 +91,7 @@ async fn hold(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow, note: &s
         .map_err(|status| refusal(READDRESSED, status))
 }
 
-/// Sends an order to the shop's new address. A site that has its work may have a label with the old one, so the order is then held.
+/// Sends an order to the shop's new address. If its sites can't follow any more, or can't deliver there, the order is held.
 pub(super) async fn readdress(
     desk: &Arc<Desk>,
     link: &ShopConnection,
@@ -101,26 +104,39 @@ pub(super) async fn readdress(
     };
     let ship_to = stockmesh_desk_core::places::with_town(conversion::place(&placed.recipient), &address.city);
     let request = AmendOrderRequest { ship_to: Some(ship_to), ..amendment(order) };
-    match ask!(desk, link, AmendmentServiceClient, amend_order, request) {
-        Err(status) if known_reason(&status) == Some(Reason::AtNodes) => {
-            let country = current(desk, link, order).await?.ship_to.unwrap_or_default().country_code;
-            if country != placed.recipient.country {
-                if order.trouble != OTHER_COUNTRY {
-                    hold(desk, link, order, "The customer has chosen another country in the shop.").await?;
+    let (request_id, before) = (request.request_id.clone(), current(desk, link, order).await?);
+    let after = match ask!(desk, link, AmendmentServiceClient, amend_order, request) {
+        Ok(answer) => answer.status,
+        Err(status) => {
+            let country =
+                before.order.as_ref().and_then(|known| known.ship_to.clone()).unwrap_or_default().country_code;
+            let (note, trouble) = match known_reason(&status) {
+                Some(Reason::AtNodes) if country == placed.recipient.country => {
+                    ("The shop changed the address. If a parcel has its label, pack it again.", None)
                 }
-                return Err(Failure::Order(OTHER_COUNTRY.to_owned()));
+                Some(Reason::AtNodes) => ("The customer has chosen another country in the shop.", Some(OTHER_COUNTRY)),
+                Some(Reason::InsufficientRights | Reason::TooManyShipments) => {
+                    ("The customer has chosen an address in the shop that no site can serve.", Some(UNDELIVERABLE))
+                }
+                _ => return Err(refusal(READDRESSED, status)),
+            };
+            if trouble != Some(order.trouble.as_str()) {
+                hold(desk, link, order, note).await?;
             }
-            hold(desk, link, order, "The shop changed the address. If a parcel has its label, pack it again.").await?;
+            if let Some(trouble) = trouble {
+                return Err(Failure::Order(trouble.to_owned()));
+            }
+            None
         }
-        answer => drop(answer.map_err(|status| refusal(READDRESSED, status))?),
-    }
+    };
+    let change = AddressChange::new(request_id, &before, after.as_ref(), now_ms());
     let (with, row) = (
         Arc::clone(desk),
         ShopOrderRow { recipient: conversion::checksum(&placed.recipient, &desk.keys), ..order.clone() },
     );
     let store = move |connection: &Connection| {
         let customer = desk_base::order_facts::customer_of(connection, &row.order_id)?.unwrap_or_default();
-        customers::readdress(connection, &with.keys, &row.order_id, &customer, address)?;
+        customers::follow_change(connection, &with.keys, (&row.order_id, &customer), address, &change)?;
         tables::update(connection, &row)?;
         Ok(row)
     };

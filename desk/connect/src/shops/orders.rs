@@ -429,12 +429,17 @@ async fn step(
         }
         stock::note_imported(desk, link, &order.lines, &open).await?;
     }
+    let known_recipient = order.recipient.clone();
     // A change that the network refuses is reported last, so that it holds up no other.
     let mut edited = match &shop.details {
         Some(_) if goes_elsewhere && placed.marketplace.is_none() => edits::readdress(desk, link, order, placed).await,
         _ if goes_elsewhere => Err(Failure::Order(ELSEWHERE.to_owned())),
         _ => Ok(()),
     };
+    // Goods can be added once the sites have followed the new address.
+    if order.recipient != known_recipient && matches!(next, Next::Add(..)) {
+        return Ok(Some(now_ms() + SOON_MS));
+    }
     edited = edited.and(edits::book(desk, link, &order.order_id, &unbooked).await);
     if let Next::Add(id, otherwise) = next {
         match edits::add(desk, link, order, placed, &id).await {

@@ -96,6 +96,8 @@ pub const ADDRESSES: &[Address] = &[
         .answer("story.parcels"),
     row("POST", "/v1/orders/{order_id}/cancel", "cancel_order", "OrderService/CancelOrder"),
     row("POST", "/v1/orders/{order_id}/amend", "amend_order", "AmendmentService/AmendOrder"),
+    row("POST", "/v1/orders/{order_id}/address", "change_order_address", "OrderListService/ChangeOrderAddress")
+        .body("address"),
     row("GET", "/v1/orders/{order_id}/returns", "list_returns", "RefundService/ListReturnAuthorisations"),
     row("POST", "/v1/orders/{order_id}/returns", "authorise_return", "RefundService/AuthoriseReturn")
         .names(&[("order_id", "authorisation.order_id")])

@@ -52,6 +52,7 @@ const METHODS: &[(&str, &[Tie])] = &[
     ("OrderStoryService/GetOrderStory", ORDER),
     ("OrderService/CancelOrder", ORDER),
     ("AmendmentService/AmendOrder", ORDER),
+    ("OrderListService/ChangeOrderAddress", ORDER),
     ("PaymentService/AddPayment", ORDER),
     ("PaymentService/GetOrderMoney", ORDER),
     ("PaymentService/MakePaymentLink", ORDER),

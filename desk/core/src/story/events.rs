@@ -4,8 +4,9 @@ use stockmesh_proto::common::v1::{CancelReason, HoldReason};
 use stockmesh_proto::convert;
 use stockmesh_proto::desk::v1::StoryEvent;
 use stockmesh_proto::feed::v1::{
-    AllocationDeclined, DeclineReason, Disposition, ExceptionRaised, OrderHeld, OrderLineCancelled, OrderPlaced,
-    OrderPromised, PickupClosed, PickupOutcome, PickupStaged, PromisedPart, ReturnInspected, ShipmentDispatched,
+    AllocationDeclined, DeclineReason, Disposition, ExceptionRaised, OrderDeliveryChanged, OrderHeld,
+    OrderLineCancelled, OrderPlaced, OrderPromised, PickupClosed, PickupOutcome, PickupStaged, PromisedPart,
+    ReturnInspected, ShipmentDispatched,
 };
 use stockmesh_types::ExceptionCode;
 
@@ -24,6 +25,16 @@ impl Teller<'_> {
             text,
             by: by.map(|by| by.to_string()).unwrap_or_default(),
         });
+    }
+
+    pub(super) fn delivery_changed(&mut self, told: &Told, changed: &OrderDeliveryChanged) {
+        let what = match (&changed.ship_to, &changed.delivery) {
+            (Some(_), Some(_)) => "Address and delivery",
+            (Some(_), None) => "Address",
+            (None, _) => "Delivery",
+        };
+        let outcome = if changed.too_late { "not changed: a parcel had left" } else { "changed" };
+        self.event(told, "order.delivery_changed", "", format!("{what} {outcome}"));
     }
 
     fn goods(&self, line: u32, units: i64) -> String {

@@ -162,6 +162,7 @@ impl<'a> Teller<'a> {
         match fact {
             Fact::OrderPlaced(placed) => self.placed(told, placed),
             Fact::OrderTaxChanged(changed) => self.tax_changed(told, changed),
+            Fact::OrderDeliveryChanged(changed) => self.delivery_changed(told, changed),
             Fact::OrderPromised(promised) => self.promised(told, promised),
             Fact::OrderLineCancelled(cancelled) => self.cancelled(told, cancelled),
             Fact::OrderHeld(held) => self.held(told, held),

@@ -9,6 +9,7 @@ pub mod changes;
 mod erased;
 pub(crate) mod failover;
 pub mod grpc;
+mod moves;
 pub mod pages;
 pub mod records;
 mod search;
@@ -23,14 +24,16 @@ use desk_catalog::prices::{Buyer, Buyers};
 use kit::config::Config;
 use kit::jobs::Task;
 use kit::keys::Keys;
-use kit::store::{Connection, KeyedTables, StoreError, params};
+use kit::store::{Arrived, Connection, KeyedTables, StoreError, params};
 use kit::web::Search;
 use kit::web::request::Visitor;
 use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_proto::desk::v1::{CustomerDetails, GetDeskStatusResponse};
+use stockmesh_proto::feed::v1::entry_body::Fact;
 
 pub use changes::{Changes, changes, was_erased};
 pub(crate) use erased::erase_for_good;
+pub use moves::{AddressChange, addressed_ms, follow_change};
 pub use tables::{
     check_addressee, copy_recipient, forget_recipient, group_of, groups, put, readdress, resolve, set_placed,
 };
@@ -80,6 +83,7 @@ CREATE INDEX recipient_of ON recipient (reference);
 ALTER TABLE customer ADD COLUMN customer_group TEXT NOT NULL DEFAULT '';
 CREATE INDEX customer_by_group ON customer (customer_group);
 ",
+    moves::MIGRATION,
 ];
 
 impl Capability for Customers {
@@ -94,6 +98,15 @@ impl Capability for Customers {
     fn keyed_tables(&self) -> KeyedTables {
         let (written, read) = (vec!["customer", "customer_word", "recipient"], vec!["customer_alias"]);
         KeyedTables { written, read, appended: Vec::new() }
+    }
+
+    fn uses(&self, _participant: &str, fact: &Fact) -> bool {
+        matches!(fact, Fact::OrderDeliveryChanged(outcome) if outcome.ship_to.is_some())
+    }
+
+    fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
+        let Fact::OrderDeliveryChanged(outcome) = arrived.fact else { return Ok(()) };
+        moves::settle(connection, outcome)
     }
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {

@@ -218,13 +218,17 @@ pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str
         return Err(damaged("a customer who is merged is gone"));
     };
     // Texts that were encrypted for the one are encrypted for the other.
-    let read = |row: &Row<'_>| Ok((row.get::<String>("order_id")?, row.get::<Option<Vec<u8>>>("details")?));
-    let sql = "SELECT order_id, details FROM recipient WHERE reference = ?1";
-    for (order_id, details) in connection.all_with(sql, params![merged], read)? {
-        let about = of_order(&order_id);
-        let details = details.map(|details| opened(keys, &from, &about, &details)).transpose()?;
-        let details = details.map(|details| sealed(keys, &to, &about, &details)).transpose()?;
-        connection.update("recipient", &["order_id"], columns! { order_id, reference, details })?;
+    let read = |row: &Row<'_>| {
+        let about = of_order(&row.get::<String>("order_id")?);
+        let again = |column: &str| {
+            let details = row.get::<Option<Vec<u8>>>(column)?.map(|text| opened(keys, &from, &about, &text));
+            details.transpose()?.map(|details| sealed(keys, &to, &about, &details)).transpose()
+        };
+        Ok((row.get::<String>("order_id")?, again("details")?, again("earlier")?))
+    };
+    let sql = "SELECT order_id, details, earlier FROM recipient WHERE reference = ?1";
+    for (order_id, details, earlier) in connection.all_with(sql, params![merged], read)? {
+        connection.update("recipient", &["order_id"], columns! { order_id, reference, details, earlier })?;
     }
     let sql = "UPDATE customer SET customer_group = ?2 WHERE reference = ?1 AND customer_group = ''";
     connection.execute(sql, params![reference, group_of(connection, merged)?])?;

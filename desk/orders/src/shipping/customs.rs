@@ -10,7 +10,7 @@ use desk_catalog::prices::CurrentPrices;
 use kit::problems::Problem;
 use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::shipping::customs::{Declaration, ItemData, Sale, area, crosses_border, declare};
-use stockmesh_proto::common::v1::{Order, PackedLine};
+use stockmesh_proto::common::v1::{Order, PackedLine, Place};
 use stockmesh_proto::desk::v1::CustomerDetails;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_types::{Currency, ExceptionCode, LogTime};
@@ -28,18 +28,28 @@ pub(super) fn placed(connection: &Connection, order: &Order, time_ms: i64) -> Re
     connection.execute(sql, params![order.order_id, area(&to.country_code, &to.postal_code), time_ms])
 }
 
+pub(super) fn readdressed(connection: &Connection, order_id: &str, to: &Place) -> Result<(), StoreError> {
+    let sql = "UPDATE unshipped_order SET area = ?2 WHERE order_id = ?1";
+    connection.execute(sql, params![order_id, area(&to.country_code, &to.postal_code)])
+}
+
 pub(super) fn shipped(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     connection.execute("DELETE FROM unshipped_order WHERE order_id = ?1", params![order_id])
 }
 
-/// An order with the lines that were added later.
+/// An order with its present destination, and the lines that were added later.
 pub(super) fn order(connection: &Connection, order_id: &str) -> Result<Order, StoreError> {
-    let mut parts = order_facts::facts(connection, order_id)?.into_iter().filter_map(|told| match told.body.fact {
-        Some(Fact::OrderPlaced(placed)) => placed.order,
-        _ => None,
-    });
-    let mut order = parts.next().unwrap_or_default();
-    order.lines.extend(parts.flat_map(|part| part.lines));
+    let mut order = Order::default();
+    for told in order_facts::facts(connection, order_id)? {
+        match told.body.fact {
+            Some(Fact::OrderPlaced(placed)) if order.order_id.is_empty() => order = placed.order.unwrap_or_default(),
+            Some(Fact::OrderPlaced(placed)) => order.lines.extend(placed.order.into_iter().flat_map(|part| part.lines)),
+            Some(Fact::OrderDeliveryChanged(changed)) if !changed.too_late => {
+                order.ship_to = changed.ship_to.or(order.ship_to)
+            }
+            _ => {}
+        }
+    }
     Ok(order)
 }
 

@@ -20,6 +20,7 @@ use super::carrier::{Bought, Carrier, CarrierError, Consignment, Files, Gateway}
 use super::customs::Declared;
 use super::papers;
 use super::tables::{self, Parcel, State};
+use super::tracking::has_left;
 
 /// A node's label request, with the desk's data about the order.
 #[derive(Clone, Debug)]
@@ -33,6 +34,8 @@ pub struct Question {
     pub tracking: String,
     /// Recipient.
     pub to: CustomerDetails,
+    /// When the order got this address, milliseconds; 0: with the order.
+    pub addressed_ms: i64,
     /// Days until the order should be there; `None`: nothing was promised.
     pub days: Option<i64>,
     pub packing: Packing,
@@ -57,6 +60,7 @@ impl Question {
             weight_grams,
             tracking,
             to: CustomerDetails::default(),
+            addressed_ms: 0,
             days: None,
             packing: packing.unwrap_or_default(),
             customs: None,
@@ -218,6 +222,38 @@ async fn refuse(writer: &Writer, number: i64, why: String) -> Reject {
     change(writer, number, note).await.err().unwrap_or(reject)
 }
 
+/// Voids the label of a parcel that was begun for an earlier address and has not left. `false`: the carrier does not answer.
+async fn void_outdated(
+    writer: &Writer,
+    carrier: &dyn Carrier,
+    question: &Question,
+    now_ms: i64,
+) -> Result<bool, Reject> {
+    let Question { node, shipment_id, addressed_ms, .. } = question.clone();
+    let find = move |connection: &Connection| match tables::of_shipment(connection, &node, shipment_id.as_str())? {
+        Some(parcel) if parcel.created_ms < addressed_ms && !has_left(connection, &parcel)? => Ok(Some(parcel)),
+        _ => Ok(None),
+    };
+    let Some(parcel) = writer.run(find).await? else { return Ok(true) };
+    if parcel.state == State::Labelled && parcel.provider == carrier.name() {
+        match carrier.void(&parcel.reference).await {
+            Ok(()) => {}
+            // The parcel needs its new label, whether or not the old one is refunded.
+            Err(CarrierError::Refused(_)) => {
+                tracing::warn!(parcel = parcel.number, "a carrier does not void an old label")
+            }
+            Err(CarrierError::Silent { .. } | CarrierError::Unrated(_)) => return Ok(false),
+        }
+    }
+    let void = move |parcel: &mut Parcel| {
+        // Another request may have done this, and bought the new label.
+        if parcel.created_ms < addressed_ms {
+            (parcel.state, parcel.created_ms) = (State::Voided, now_ms.max(addressed_ms));
+        }
+    };
+    change(writer, parcel.number, void).await.map(|_| true)
+}
+
 /// Answers a node. Without a carrier, or while it is silent, the node prints a label of its own.
 ///
 /// # Errors
@@ -231,6 +267,9 @@ pub async fn answer(
     let Some(carrier) = gateway.carrier() else {
         return Ok(RequestLabelResponse { own: true, ..RequestLabelResponse::default() });
     };
+    if question.addressed_ms > 0 && !void_outdated(writer, &*carrier, &question, now_ms).await? {
+        return Ok(RequestLabelResponse::default());
+    }
     let (asked, prefix, name) = (question.clone(), gateway.gs1_prefix.clone(), carrier.name());
     let parcel = writer.run(move |connection| open(connection, &asked, name, &prefix, now_ms)).await?;
     if parcel.state == State::Labelled && parcel.tracking == question.tracking {

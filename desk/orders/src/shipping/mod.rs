@@ -101,8 +101,13 @@ impl Capability for Shipping {
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
-        matches!(fact, Fact::ReturnReceived(_) | Fact::OrderPlaced(_) | Fact::ShipmentDispatched(_))
-            && about(participant, fact).is_some()
+        matches!(
+            fact,
+            Fact::ReturnReceived(_)
+                | Fact::OrderPlaced(_)
+                | Fact::OrderDeliveryChanged(_)
+                | Fact::ShipmentDispatched(_)
+        ) && about(participant, fact).is_some()
     }
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
@@ -110,6 +115,9 @@ impl Capability for Shipping {
             Fact::ReturnReceived(back) => tables::came_back(connection, &back.order_id, arrived.body.time_ms),
             Fact::OrderPlaced(placed) => {
                 placed.order.as_ref().map_or(Ok(()), |order| customs::placed(connection, order, arrived.body.time_ms))
+            }
+            Fact::OrderDeliveryChanged(changed) if !changed.too_late => {
+                changed.ship_to.as_ref().map_or(Ok(()), |to| customs::readdressed(connection, &changed.order_id, to))
             }
             Fact::ShipmentDispatched(parcel) => customs::shipped(connection, &parcel.order_id),
             _ => Ok(()),

@@ -230,12 +230,12 @@ pub fn update(connection: &Connection, parcel: &Parcel) -> Result<(), StoreError
         trouble,
         closed,
         look_ms,
-        created_ms: _,
+        created_ms,
     } = parcel;
     let row = columns! {
         number, weight_grams, state: state.word(), provider, reference, carrier, service, tracking,
         tracking_key: tracking_key(tracking), url, delivery: delivery.word(), delivery_ms, expected_date, updated_ms,
-        trouble, closed, look_ms,
+        trouble, closed, look_ms, created_ms,
     };
     connection.update("parcel", &["number"], row)
 }

@@ -83,6 +83,27 @@ impl Desk {
 }
 
 #[tokio::test]
+async fn a_label_for_an_earlier_address_is_replaced_once() {
+    let desk = Desk::start().await;
+    let old = desk.label("s-1").await.unwrap();
+    let (node, order_id, shipment_id) = ("dc-1".to_owned(), desk.order_id.clone(), "s-1".to_owned());
+    let request = RequestLabelRequest {
+        node,
+        order_id,
+        shipment_id,
+        weight_grams: 500,
+        tracking: old.tracking.clone(),
+        packing: None,
+    };
+    let addressed_ms = desk.now_ms + MINUTE;
+    let question = Question { to: to("9 New Street"), addressed_ms, ..Question::read(request).unwrap() };
+    let ask = || answer(&desk.writer, &desk.gateway, question.clone(), addressed_ms + MINUTE);
+    let new = ask().await.unwrap().label.unwrap();
+    assert_ne!(new.tracking, old.tracking);
+    assert_eq!((ask().await.unwrap().label, desk.bought()), (Some(new), 2));
+}
+
+#[tokio::test]
 async fn a_parcel_gets_one_label_however_often_its_node_asks() {
     let desk = Desk::start().await;
     let label = desk.label("s-1").await.unwrap();

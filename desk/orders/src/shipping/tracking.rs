@@ -84,7 +84,7 @@ fn event(parcel: &Parcel, text: String) -> Data {
 }
 
 /// Whether the node says that a parcel left.
-fn has_left(connection: &Connection, parcel: &Parcel) -> Result<bool, StoreError> {
+pub(super) fn has_left(connection: &Connection, parcel: &Parcel) -> Result<bool, StoreError> {
     let facts = order_facts::facts(connection, &parcel.order_id)?;
     let is_it = |fact: &Option<Fact>| matches!(fact, Some(Fact::ShipmentDispatched(shipment)) if shipment.shipment_id == parcel.shipment_id);
     Ok(facts.iter().any(|told| is_it(&told.body.fact)))

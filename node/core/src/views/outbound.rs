@@ -121,6 +121,21 @@ impl NodeState {
         (orders, last)
     }
 
+    /// Orders of the open allocations with numbers above `after` and up to `last` whose line had work here before that was cancelled.
+    #[must_use]
+    pub fn orders_given_again(&self, after: u64, last: u64, archive: &dyn Archive) -> Vec<OrderId> {
+        let mut lines = std::collections::BTreeMap::<&OrderId, Vec<u32>>::new();
+        for (_, allocation, _) in self.open_tasks_after(after).take_while(|(number, ..)| *number <= last) {
+            lines.entry(&allocation.order_id).or_default().push(allocation.line);
+        }
+        lines.retain(|order, lines| {
+            let work = self.work_of_order(order, archive).unwrap_or_default();
+            work.iter()
+                .any(|(_, earlier)| earlier.cancelled > 0 && earlier.left() == 0 && lines.contains(&earlier.line))
+        });
+        lines.into_keys().cloned().collect()
+    }
+
     /// Whether the node has units of an order left to ship.
     #[must_use]
     pub fn is_order_open(&self, order: &OrderId, archive: &dyn Archive) -> bool {

@@ -158,6 +158,15 @@ impl Capability for OrderList {
         Ok(())
     }
 
+    fn screen<'a>(
+        &self,
+        client: &'a kit::web::service_client::ServiceClient,
+        method: &str,
+        request: &[u8],
+    ) -> Option<kit::Screening<'a>> {
+        addresses::screen(client, method, request)
+    }
+
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(OrderListServiceServer::new(methods::Handlers(desk.into())));
     }

@@ -83,7 +83,7 @@ pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): 
 }
 
 /// All actions that the visitor may take; empty if there are none.
-pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>) -> Markup {
+pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>, services: &amend::Services) -> Markup {
     let (forms, address) = (Forms::new(visitor, &view.story.order_id), ROUTE.address(&view.story.order_id));
     // An unpaid order waits for its money: shipping it anyway is never the suggested step.
     let is_risky = |ready: &Action| *ready == Action::Release(HoldReason::Payment) && subject.unpaid_minor() > 0;
@@ -95,7 +95,7 @@ pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>) -> Markup
         (with_input(&forms, view, subject))
         (return_form::form(&forms, view, subject))
         (exchanges::form(&forms, subject.standing, |line| subject.units(line, 1)))
-        (amend::forms(&forms, subject.standing, view.recipient.address.clone().unwrap_or_default()))
+        (amend::forms(&forms, subject.standing, view.recipient.address.clone().unwrap_or_default(), services))
     }
 }
 

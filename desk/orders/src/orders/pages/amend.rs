@@ -1,7 +1,7 @@
 //! Amends an order that has not shipped in full: additional goods, another delivery, another address. The coordinator amends the order atomically.
 //! The address itself is stored at the desk.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
 use axum::extract::Path;
 use desk_catalog::items::catalog;
@@ -9,15 +9,20 @@ use desk_catalog::prices;
 use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
+use kit::web::page::sentence;
 use kit::web::request::{Form, Visitor};
-use kit::web::service_client::{ask, is_down};
+use kit::web::service_client::{ask, is_down, soon};
 use kit::web::{Field, Reply};
 use maud::{Markup, html};
 use stockmesh_desk_core::effects::Standing;
-use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, Place, StockKey, TaxLine};
+use stockmesh_office_proto::v1::ChangeOrderAddressRequest;
+use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, StockKey, TaxLine};
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
+use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
-use stockmesh_proto::coordinator::v1::{AmendOrderRequest, QuoteOrderRequest, QuoteOrderResponse};
+use stockmesh_proto::coordinator::v1::{
+    AmendOrderRequest, CarrierService, GetNetworkDataRequest, QuoteOrderRequest, QuoteOrderResponse,
+};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_service::request::new_request_id;
@@ -26,9 +31,10 @@ use stockmesh_types::{Reason, Reject};
 use super::actions::missing;
 use super::texts::amendments as say;
 use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields};
+use crate::orders::list::addresses::{change_address, check_addressee, place_of};
 use crate::orders::{known, tax_by_class, texts as order_texts};
+use crate::payments;
 use crate::payments::money_of;
-use crate::{customers, payments};
 
 const AMEND: &str = "stockmesh.coordinator.v1.AmendmentService/AmendOrder";
 const ROUTE: Route = Route { path: "amend", method: "post", selector: "change" };
@@ -103,12 +109,6 @@ impl Change {
         })
     }
 
-    /// An address as the coordinator stores it: the location, without the person.
-    fn place(address: &PostalAddress) -> Place {
-        let PostalAddress { country_code, postal_code, city, .. } = address.clone();
-        stockmesh_desk_core::places::with_town(Place { country_code, postal_code, ..Place::default() }, &city)
-    }
-
     /// The changed part of the order, for a quote of where it ships from and when.
     fn question(&self, standing: &Standing, order: &Order) -> Order {
         let open = |line: &OrderLine| {
@@ -122,8 +122,7 @@ impl Change {
                 (asked.lines, asked.delivery) = (order.lines.iter().filter_map(open).collect(), Some(terms.clone()));
             }
             Self::Send(address) => {
-                (asked.lines, asked.ship_to) =
-                    (order.lines.iter().filter_map(open).collect(), Some(Self::place(address)));
+                (asked.lines, asked.ship_to) = (order.lines.iter().filter_map(open).collect(), Some(place_of(address)));
             }
         }
         // Prices are those of whole lines, and of no interest here.
@@ -131,17 +130,15 @@ impl Change {
         asked
     }
 
-    /// Refuses a change before confirmation if a site already has the work, since the coordinator would refuse it anyway.
+    /// Refuses a change before confirmation if its sites are too far with the work, since the coordinator would refuse it anyway.
     fn check_work(&self, standing: &Standing, order: &Order) -> Result<(), Reject> {
-        let (site, field) = match self {
+        let (obstacle, field) = match self {
             Self::Add(_) => return Ok(()),
-            Self::Deliver(terms) => {
-                let present = order.delivery.as_ref().map_or("", |known| known.pickup_node.as_str());
-                (standing.site_at_work(false).filter(|_| present != terms.pickup_node), "delivery.pickup_node")
-            }
-            Self::Send(_) => (standing.site_at_work(true), "ship_to"),
+            Self::Deliver(terms) if terms.pickup_node.is_empty() => (obstacle(standing, order, false), "delivery"),
+            Self::Deliver(_) => (standing.site_at_work().map(say::at_work), "delivery.pickup_node"),
+            Self::Send(_) => (obstacle(standing, order, true), "ship_to"),
         };
-        site.map_or(Ok(()), |site| Err(Reject::new(Reason::AtNodes, say::at_work(site)).field(field)))
+        obstacle.map_or(Ok(()), |why| Err(Reject::new(Reason::AtNodes, why).field(field)))
     }
 
     fn message(&self, request_id: &str, order_id: &str) -> AmendOrderRequest {
@@ -153,7 +150,7 @@ impl Change {
         match self {
             Self::Add(line) => message.add = vec![line.clone()],
             Self::Deliver(terms) => message.delivery = Some(terms.clone()),
-            Self::Send(address) => message.ship_to = Some(Self::place(address)),
+            Self::Send(address) => message.ship_to = Some(place_of(address)),
         }
         message
     }
@@ -166,8 +163,11 @@ impl Change {
         let day = quote.sourcing.as_ref().map(|sourcing| sourcing.delivery_date.as_str()).unwrap_or_default();
         let day = if day.is_empty() { String::new() } else { locale.day(day) };
         let is_new = matches!(self, Self::Add(_));
-        // Units that the order has already are not free for this question: only further goods can be short.
-        let is_short = !quote.shortages.is_empty();
+        // Units that the order has are not free for this question. An answer without one of their sites says nothing of the change.
+        let mut allocations = standing.status.lines.iter().flat_map(|line| &line.allocations);
+        let is_unsure =
+            allocations.any(|of| of.quantity > of.cancelled + of.shipped && !nodes.contains(&of.node.as_str()));
+        let is_short = !quote.shortages.is_empty() || (is_unsure && !is_new);
         let added = match self {
             Self::Add(line) => line.price.as_ref().map(stockmesh_types::Charge::from),
             Self::Deliver(_) | Self::Send(_) => None,
@@ -187,21 +187,51 @@ impl Change {
                 effects.insert(0, say::adds(line, locale));
                 effects.push(order_texts::MARKDOWN.to_owned());
             }
-            Self::Send(address) => {
-                effects.insert(0, say::goes_to(address));
-                effects.push(say::AT_SITES.to_owned());
-            }
+            Self::Send(address) => effects.insert(0, say::goes_to(address)),
             Self::Deliver(_) => {}
         }
+        effects.extend(standing.site_at_work().filter(|_| !is_new).map(|site| say::gives_back(&locale.site(site))));
         effects
     }
 }
 
+/// Why an order's address, or else its delivery, can't change any more.
+fn obstacle(standing: &Standing, order: &Order, is_address: bool) -> Option<String> {
+    if is_address && standing.status.lines.iter().any(|line| line.shipped > 0) {
+        return Some(say::HAS_LEFT.to_owned());
+    }
+    let is_fetched = order.delivery.as_ref().is_some_and(|terms| !terms.pickup_node.is_empty());
+    standing
+        .site_at_work()
+        .filter(|_| is_fetched)
+        .map(say::at_work)
+        .or_else(|| standing.site_that_packed().map(say::packed))
+}
+
+/// Carriers' services by name, with their titles. `None`: the visitor can't read them, or has no form for them.
+pub type Services = Option<BTreeMap<String, String>>;
+
+fn may_amend(visitor: &Visitor, standing: &Standing) -> bool {
+    standing.status.lines.iter().any(|line| standing.cancellable(line) > 0) && visitor.client().may(AMEND)
+}
+
+/// The services that an order's form offers.
+pub async fn services(visitor: &Visitor, standing: &Standing) -> Services {
+    may_amend(visitor, standing).then_some(())?;
+    let client = visitor.client();
+    let found = soon(ask!(client, coordinator, NetworkDataServiceClient::get_network_data, GetNetworkDataRequest {}));
+    let services = found.await.ok()?.data.unwrap_or_default().carriers.into_iter().flat_map(|carrier| carrier.services);
+    let titled = |CarrierService { name, title, .. }| {
+        let title = if title.is_empty() { sentence(&name.replace('-', " ")) } else { title };
+        (name, title)
+    };
+    Some(services.map(titled).collect())
+}
+
 /// The forms for an order with open units, if the visitor may amend it. `address`: the current one.
-pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> Markup {
-    let is_open = standing.status.lines.iter().any(|line| standing.cancellable(line) > 0);
-    let may_amend = is_open && forms.visitor.client().may(AMEND);
-    let Some(order) = standing.status.order.as_ref().filter(|_| may_amend) else { return html! {} };
+pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress, services: &Services) -> Markup {
+    let order = standing.status.order.as_ref().filter(|_| may_amend(forms.visitor, standing));
+    let Some(order) = order else { return html! {} };
     let (terms, lines) = (order.delivery.clone().unwrap_or_default(), &address.lines);
     let mut sites = crate::orders::pickup_sites(forms.visitor, AMEND);
     if !terms.pickup_node.is_empty() && !sites.contains(&terms.pickup_node) {
@@ -211,6 +241,16 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
     let mut pickups = vec![("", say::NO_PICKUP)];
     pickups.extend(sites.iter().zip(&names).map(|(id, name)| (id.as_str(), name.as_str())));
     let text = |name, label| Field::text(name, label).max_length(100);
+    let mut choices = vec![("", say::ANY_SERVICE)];
+    choices.extend(services.iter().flatten().map(|(name, title)| (name.as_str(), title.as_str())));
+    let is_listed = services.is_some() && choices.iter().any(|(name, _)| *name == terms.service);
+    let service = if is_listed {
+        Field::choice("service", say::SERVICE, &choices)
+    } else {
+        Field::text("service", say::SERVICE).optional()
+    };
+    let closed =
+        |is_address| obstacle(standing, order, is_address).map(|why| forms.visitor.locale.with_site_names(&why));
     html! {
         (forms.form(&ROUTE, "add", say::ADD, &[
             (Field::hidden("line"), &next_line(order).to_string()),
@@ -218,13 +258,15 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress) -> 
             (UNITS, "1"),
             (Field::money("price", say::PRICE).optional().hint(say::PRICE_HINT).path("amount"), ""),
         ]))
-        (forms.form(&ROUTE, "delivery", say::DELIVERY, &[
-            (text("service", say::SERVICE).optional().path("delivery.service"), &terms.service),
-            (Field::date("deliver_by", say::DELIVER_BY).optional().path("delivery.deliver_by"), &terms.deliver_by),
-            (Field::choice("pickup_node", say::PICKUP, &pickups).path("delivery.pickup_node"), &terms.pickup_node),
-        ]))
-        // Nobody types an address that is refused then.
-        @if let Some(site) = standing.site_at_work(true) { (forms.unavailable(say::ADDRESS, &say::at_work(&forms.visitor.locale.site(site)))) } @else {
+        // Nobody types a change that is refused then.
+        @if let Some(why) = closed(false) { (forms.unavailable(say::DELIVERY, &why)) } @else {
+            (forms.form(&ROUTE, "delivery", say::DELIVERY, &[
+                (service.path("delivery.service"), &terms.service),
+                (Field::date("deliver_by", say::DELIVER_BY).optional().path("delivery.deliver_by"), &terms.deliver_by),
+                (Field::choice("pickup_node", say::PICKUP, &pickups).path("delivery.pickup_node"), &terms.pickup_node),
+            ]))
+        }
+        @if let Some(why) = closed(true) { (forms.unavailable(say::ADDRESS, &why)) } @else {
             (forms.form(&ROUTE, "address", say::ADDRESS, &[
                 (text("street", say::STREET).optional(), lines.first().map_or("", String::as_str)),
                 (text("more", say::MORE).optional(), &lines.get(1..).unwrap_or_default().join(", ")),
@@ -273,59 +315,58 @@ pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Rep
         page.confirm(&ROUTE, &preview, &confirmed_fields(&completed, &request), is_sure)
     };
     Ok(match outcome {
-        Ok(Some(effects)) => confirm(effects),
-        Ok(None) => page.finish(Ok(Flash::done(say::DONE))),
+        Ok(Outcome::Effects(effects)) => confirm(effects),
+        Ok(Outcome::Done { waits }) => page.finish(Ok(Flash::done(if waits { say::SENT } else { say::DONE }))),
         // The coordinator may have changed it. The same request gets the first answer then, and an address is kept here.
         Err(reject) if is_sure && is_down(&reject) => confirm(Vec::new()),
-        Err(reject) => page.refuse(&form, reject, |page| forms(page, &standing, PostalAddress::default())),
+        Err(reject) => {
+            let services = services(&visitor, &standing).await;
+            page.refuse(&form, reject, |page| forms(page, &standing, PostalAddress::default(), &services))
+        }
     })
 }
 
-/// The effects of an unconfirmed change; `None`: the change was carried out.
-async fn amend(
-    visitor: &Visitor,
-    standing: &Standing,
-    form: &Form,
-    request: &str,
-) -> Result<Option<Vec<String>>, Reject> {
+enum Outcome {
+    /// Effects of an unconfirmed change.
+    Effects(Vec<String>),
+    /// The coordinator has taken the change; `waits`: sites have yet to answer.
+    Done { waits: bool },
+}
+
+async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &str) -> Result<Outcome, Reject> {
     let order = standing.status.order.clone().ok_or_else(|| Reject::new(Reason::UnknownOrder, "no such order"))?;
     let (client, id) = (&visitor.client(), order.order_id.as_str());
     let mut change = Change::read(form, &order, &visitor.locale)?;
     if let Change::Add(line) = &mut change {
         tax_by_class(client, &order, line).await?;
     }
-    let customer = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
-    if matches!(change, Change::Send(_)) {
-        // The coordinator has no address: without one here the parcel would go to the old one.
-        let (desk, id, customer) = (Arc::clone(&visitor.desk), order.order_id.clone(), customer.clone());
-        let look = move |connection: &Connection| customers::check_addressee(connection, &desk.keys, &id, &customer);
-        visitor.desk.readers.read(look).await?;
-    }
     if form.get("sure") != "1" {
         change.check_work(standing, &order)?;
+        if matches!(change, Change::Send(_)) {
+            check_addressee(client, &order).await?;
+        }
         let by_terms = money_of(&visitor.desk, id).await.is_ok_and(|money| money.by_terms);
         let (order, amendment) = (Some(change.question(standing, &order)), Some(change.message(request, id)));
         let message = QuoteOrderRequest { order, compute_taxes: false, amendment, check_placement: false };
         let quote = ask!(client, coordinator, OrderStreamServiceClient::quote_order, message).await?;
-        return Ok(Some(change.effects(&quote, standing, by_terms, &visitor.locale)));
+        return Ok(Outcome::Effects(change.effects(&quote, standing, by_terms, &visitor.locale)));
     }
     if let Change::Add(line) = &change {
         payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
     }
-    ask!(client, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?;
-    if let Change::Send(address) = change {
-        let (desk, id) = (Arc::clone(&visitor.desk), order.order_id.clone());
-        let readdress =
-            move |connection: &Connection| customers::readdress(connection, &desk.keys, &id, &customer, address);
-        visitor.desk.writer.run(readdress).await?;
-    }
-    Ok(None)
+    let status = if let Change::Send(address) = change {
+        let (request_id, order_id, address) = (request.to_owned(), id.to_owned(), Some(address));
+        change_address(client, ChangeOrderAddressRequest { request_id, order_id, address }).await?.status
+    } else {
+        ask!(client, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?.status
+    };
+    Ok(Outcome::Done { waits: status.is_some_and(|status| status.pending_change.is_some()) })
 }
 
 #[cfg(test)]
 mod tests {
     use crate::CAPABILITIES;
-    use stockmesh_proto::common::v1::TaxRegime;
+    use stockmesh_proto::common::v1::{Place, TaxRegime};
     use stockmesh_proto::coordinator::v1::{Allocation, OrderLineStatus, OrderStatus};
     use stockmesh_types::Charge;
 
@@ -376,18 +417,19 @@ mod tests {
         let line = OrderLineStatus { line: 4, ordered: 1, allocations: vec![allocation], ..OrderLineStatus::default() };
         let status = OrderStatus { lines: vec![line], ..OrderStatus::default() };
         let mut standing = Standing { status, ..Standing::default() };
-        for (query, field) in [
-            ("/?change=address&city=Leeds&country=gb", Some("ship_to")),
-            ("/?change=delivery&pickup_node=store-1", Some("delivery.pickup_node")),
-            ("/?change=delivery&service=express", None),
-            ("/?change=add&item=MUG&units=1&price=1.00", None),
-        ] {
-            let refused = read(query).unwrap().check_work(&standing, &order()).err();
-            assert_eq!(refused.map(|reject| reject.field).as_deref(), field, "{query}");
-        }
-        standing.status.lines[0].allocations[0].awaits_release = true;
-        let change = read("/?change=address&city=Leeds&country=gb").unwrap();
-        assert_eq!(change.check_work(&standing, &order()), Ok(()), "nobody has heard of it");
+        let refused = |standing: &Standing| {
+            let queries = ["address&city=Leeds&country=gb", "delivery&service=express", "delivery&pickup_node=store-1"];
+            queries.map(|query| read(&format!("/?change={query}")).unwrap().check_work(standing, &order()).is_err())
+        };
+        assert_eq!(refused(&standing), [false, false, true]);
+        standing.status.lines[0].shipped = 1;
+        assert_eq!(refused(&standing), [true, false, true]);
+        standing.status.lines[0].shipped = 0;
+        standing.status.lines[0].allocations[0].packed = true;
+        assert_eq!(refused(&standing), [true, true, true]);
+        standing.status.lines[0].allocations[0] =
+            Allocation { quantity: 1, awaits_release: true, ..Allocation::default() };
+        assert_eq!(refused(&standing), [false; 3], "nobody has heard of it");
     }
 
     #[test]

@@ -22,7 +22,8 @@ use super::actions::Subject;
 use super::tracking_form;
 use super::view::OrderView;
 use super::{
-    GET, OrderInvoicesSlot, OrderSourcingSlot, action_forms, cards, list, money, review_page, texts as say, with_money,
+    GET, OrderInvoicesSlot, OrderSourcingSlot, action_forms, amend, cards, list, money, review_page, texts as say,
+    with_money,
 };
 use crate::orders::history::Stories;
 use crate::orders::shop_sync;
@@ -77,8 +78,13 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
         }
         None => html! {},
     };
+    let services = match subject.as_ref().filter(|_| is_fresh) {
+        Some(subject) => amend::services(&visitor, subject.standing).await,
+        None => None,
+    };
+    let pending = subject.as_ref().and_then(|subject| subject.standing.status.pending_change.as_ref());
     let actions = html! {
-        @if let Some(subject) = subject.as_ref().filter(|_| is_fresh) { (action_forms::all(&visitor, &view, subject)) }
+        @if let Some(subject) = subject.as_ref().filter(|_| is_fresh) { (action_forms::all(&visitor, &view, subject, &services)) }
         @if let Some(link) = messages::link_form(&story.order_id, &visitor.client()) { (link) }
     };
     let events = story.events.iter().map(|event| {
@@ -99,7 +105,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
             .as_ref()
             .is_some_and(|of| of.standing.status.holds.iter().any(|hold| hold.reason() == HoldReason::Payment));
     let content = html! {
-        @if is_lifting && !visitor.query.get("said").is_empty() { template data-waits {} }
+        @if (is_lifting || pending.is_some()) && !visitor.query.get("said").is_empty() { template data-waits {} }
         @match &view.live {
             Ok(live) => { (live.strip(locale, say::COORDINATOR)) }
             Err(_) => { (notice(Tone::Care, say::NO_AMOUNTS)) }
@@ -107,6 +113,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
         div.split {
             div.stack {
                 (review_page::notices(&visitor, &view.reviews))
+                @if let Some(change) = pending { (notice(Tone::Care, locale.with_site_names(&say::amendments::pending(change)))) }
                 (warnings(&visitor, &view, subject.as_ref()))
                 @if let Some(why) = &shop_problem { (notice(Tone::Care, sentence(&with_money(locale, why, &story.currency_code)) + ".")) }
                 section.plate { h2 { (say::SAY) } p { (locale.with_site_names(summary(story, subject.as_ref()))) } }

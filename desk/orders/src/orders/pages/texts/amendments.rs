@@ -3,13 +3,15 @@
 use kit::web::locale::Locale;
 use kit::web::texts::names;
 use stockmesh_proto::common::v1::OrderLine;
+use stockmesh_proto::coordinator::v1::PendingChange;
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_types::Terms;
 
 pub const ADD: &str = "Add item";
 pub const DELIVERY: &str = "Change delivery";
 pub const ADDRESS: &str = "Change address";
-pub const AT_SITES: &str = "It is refused once a site has the order: cancel the items then, and order them again.";
+pub const HAS_LEFT: &str = "A parcel has left: cancel what has not shipped, and order it again";
+pub const ANY_SERVICE: &str = "Any";
 pub const PRICE: &str = "Total price";
 pub const PRICE_HINT: &str = "For all units, tax included. Leave empty for the list price.";
 pub const ITEM_HINT: &str = "Name, SKU or barcode.";
@@ -25,12 +27,22 @@ pub const REGION: &str = "Region";
 pub const COUNTRY: &str = "Country";
 pub const CHANGE: &str = "Update order";
 pub const DONE: &str = "Order updated";
+pub const SENT: &str = "Change sent to the site";
 pub const TAX_CHANGES: &str = "The tax on the order changes.";
 pub const COSTS_NOTHING: &str = "The price stays as it is.";
 
 kit::texts! {
     adds(line: &OrderLine, locale: &Locale) = "The order gets {} × {}.", line.quantity, locale.sku(line.stock_key.as_ref().map_or("", |key| &key.item));
     at_work(site: &str) = "{site} has the work already, as it was ordered: cancel what has not shipped, and order it again";
+    packed(site: &str) = "{site} has packed the order: cancel it, and order it again";
+    gives_back(site: &str) = "{site} has the order, and gets the change. If the parcel leaves first, the order stays as it is, and you are told.";
+}
+
+/// A change that waits for sites.
+pub fn pending(change: &PendingChange) -> String {
+    let what = if change.ship_to.is_some() { "address" } else { "delivery" };
+    let sites = names(change.nodes.iter().map(String::as_str));
+    format!("The new {what} waits for {sites} to confirm. A parcel that leaves first goes as it was ordered.")
 }
 
 pub fn goes_to(address: &PostalAddress) -> String {
@@ -44,7 +56,7 @@ pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String
     let from = names(nodes.iter().copied());
     match (nodes.is_empty() || is_short, is_new, day) {
         (true, true, _) => "Not all of it is in stock: it waits until it is.".to_owned(),
-        (true, false, _) => "The day is known afterwards. What is at a site already ships as planned.".to_owned(),
+        (true, false, _) => "The order keeps its goods. Site and day are known afterwards.".to_owned(),
         (false, _, "") => format!("It ships from {from}."),
         (false, _, day) => format!("It ships from {from}, and arrives by {day}."),
     }
