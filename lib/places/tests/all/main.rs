@@ -1,0 +1,4 @@
+//! Tests of the package through its public items.
+
+mod accuracy;
+mod addresses;
