@@ -19,7 +19,7 @@ use crate::ports;
 pub struct Business {
     /// Raised by each change.
     pub version: u64,
-    /// Legal entity of all sites. It never changes.
+    /// Legal entity of `company`. It never changes.
     pub legal_entity: String,
     /// The company that sells.
     pub company: Company,
@@ -42,6 +42,12 @@ pub struct Business {
     pub carrier: Provider,
     /// Sites, in the order in which they were added.
     pub sites: Vec<Site>,
+    /// Sites that are being added.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_sites: Vec<NewSite>,
+    /// Further companies, in the order in which they were added.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub entities: Vec<Entity>,
     /// The launcher's machine.
     pub machine: Machine,
     /// Machines that joined, and codes for more.
@@ -96,6 +102,18 @@ pub struct Company {
     /// Its UK account number, eight digits.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub account_number: String,
+}
+
+/// A further company, with books of its own.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Entity {
+    /// Its legal entity. It never changes.
+    pub id: String,
+    /// The company.
+    pub company: Company,
+    /// ISO 4217 code of its books and its tills.
+    pub currency: String,
 }
 
 /// A postal address.
@@ -262,6 +280,43 @@ pub struct Site {
     pub address: Address,
     /// Machine of its node.
     pub placement: Placement,
+    /// One of the further companies; empty: the business's first.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub legal_entity: String,
+}
+
+/// A site that was asked for, and is not open yet.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewSite {
+    /// The site, without ports.
+    pub site: Site,
+    /// Latitude and longitude in 1e-7 degrees.
+    pub point_e7: [i32; 2],
+    /// Its node will run on another machine.
+    pub is_remote: bool,
+    /// Handed to the desk before the site opens.
+    pub terms: FirstTerms,
+    /// The coordinator and the desk know it.
+    pub is_registered: bool,
+}
+
+/// A new site's hours and terms, as in the desk's `SiteUpdate`.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FirstTerms {
+    /// Empty: the business's.
+    pub time_zone: String,
+    /// Weekday, and the minutes at which the site opens and closes.
+    pub hours: Vec<[u32; 3]>,
+    /// Name of its group.
+    pub group: Option<String>,
+    /// 1 (Monday) to 7.
+    pub dispatch_weekdays: Vec<u32>,
+    /// Of its last collection.
+    pub cut_off_minute: Option<u32>,
+    /// 0: no limit.
+    pub shipments_per_day: Option<u32>,
 }
 
 /// Kind of a site.
@@ -363,6 +418,8 @@ impl Business {
             payments: Provider::default(),
             carrier: Provider::default(),
             sites: Vec::new(),
+            new_sites: Vec::new(),
+            entities: Vec::new(),
             machine: Machine {
                 listen: Ipv4Addr::LOCALHOST.into(),
                 name: String::new(),
@@ -393,6 +450,21 @@ impl Business {
     /// The file can't be written.
     pub fn save(&self, folder: &Folder) -> anyhow::Result<()> {
         folder::write(&folder.state(), &serde_json::to_string_pretty(self)?)
+    }
+
+    /// The legal entity of a site.
+    #[must_use]
+    pub fn entity_of<'a>(&'a self, site: &'a Site) -> &'a str {
+        if site.legal_entity.is_empty() { &self.legal_entity } else { &site.legal_entity }
+    }
+
+    /// The company of a site, and its currency.
+    #[must_use]
+    pub fn company_of(&self, site: &Site) -> (&Company, &str) {
+        match self.entities.iter().find(|entity| entity.id == site.legal_entity) {
+            Some(entity) => (&entity.company, &entity.currency),
+            None => (&self.company, &self.currency),
+        }
     }
 
     /// Ports that the business holds on this machine, even while a service is down.

@@ -7,8 +7,9 @@ use std::sync::Arc;
 use stockmesh_office_proto::v1::launcher_service_server::{LauncherService, LauncherServiceServer};
 use stockmesh_office_proto::v1::{
     AddBusinessSiteRequest, AddBusinessSiteResponse, AddBusinessSitesRequest, AddBusinessSitesResponse,
-    BeginBackupRequest, BeginBackupResponse, BusinessProfile, BusinessSite, GetBusinessRequest, GetBusinessResponse,
-    StoreBackupsAtRequest, StoreBackupsAtResponse, UpdateBusinessRequest, UpdateBusinessResponse,
+    BeginBackupRequest, BeginBackupResponse, BusinessProfile, BusinessSiteRefusal, GetBusinessRequest,
+    GetBusinessResponse, NewBusinessSite, StoreBackupsAtRequest, StoreBackupsAtResponse, UpdateBusinessRequest,
+    UpdateBusinessResponse,
 };
 use stockmesh_service::access::add_descriptors;
 use stockmesh_service::clock::now_ms;
@@ -23,12 +24,14 @@ use tonic::{Request, Response, Status};
 use crate::backup::nightly;
 use crate::join::{self, Hub};
 use crate::launcher::{Launcher, fault};
-use crate::{network, page_ports, tell, wire};
+use crate::sites::SiteAdder;
+use crate::{network, tell, wire};
 
 /// Serves until the program ends.
 pub(crate) async fn serve(launcher: Arc<Launcher>, hub: Arc<Hub>, options: ServerOptions, listener: TcpListener) {
     add_descriptors(stockmesh_office_proto::FILE_DESCRIPTOR_SET);
-    let routes = Routes::new(LauncherServiceServer::new(Handlers { launcher, security: options.security.clone() }));
+    let handlers = Handlers { adder: SiteAdder::start(&launcher), launcher, security: options.security.clone() };
+    let routes = Routes::new(LauncherServiceServer::new(handlers));
     let routes = routes.add_service(join::service(hub, options.security.clone()));
     let names = ["stockmesh.office.v1.LauncherService"];
     if let Err(error) = server::serve(options, listener, routes, &names, std::future::pending()).await {
@@ -38,6 +41,7 @@ pub(crate) async fn serve(launcher: Arc<Launcher>, hub: Arc<Hub>, options: Serve
 
 struct Handlers {
     launcher: Arc<Launcher>,
+    adder: Arc<SiteAdder>,
     security: Security,
 }
 
@@ -55,7 +59,8 @@ impl Handlers {
 
     fn profile(&self) -> BusinessProfile {
         let backups = Some(nightly::status(self.launcher.folder()));
-        BusinessProfile { backups, ..wire::profile(self.launcher.snapshot(), self.launcher.health()) }
+        let site_problems = self.adder.problems();
+        BusinessProfile { backups, site_problems, ..wire::profile(self.launcher.snapshot(), self.launcher.health()) }
     }
 
     async fn update(&self, request: UpdateBusinessRequest) -> Result<(), Status> {
@@ -78,38 +83,6 @@ impl Handlers {
             return Ok(());
         }
         change.business = next;
-        change.commit().await.map_err(refused)
-    }
-
-    async fn add_site(&self, entered: BusinessSite) -> Result<(), Status> {
-        let is_remote = entered.remote;
-        let (mut site, place) = wire::site(entered).map_err(|reject| refused(reject.within("site")))?;
-        let mut change = self.launcher.change().await;
-        let business = &mut change.business;
-        if business.currency.is_empty() || business.time_zone.is_empty() {
-            let message = "choose the business's currency and time zone before you add a site";
-            return Err(refused(Reject::new(Reason::MissingField, message)));
-        }
-        if let Some(known) = business.sites.iter().find(|known| known.id == site.id) {
-            if (&known.name, known.kind, &known.address) == (&site.name, site.kind, &site.address) {
-                return Ok(());
-            }
-            if known.name != site.name {
-                let message = format!("{} already has this id", known.name);
-                return Err(refused(Reject::new(Reason::NodeExists, message).field("site.node")));
-            }
-        }
-        let name = site.name.to_lowercase();
-        if business.sites.iter().any(|known| known.name.to_lowercase() == name || known.id == name) {
-            return Err(refused(Reject::new(Reason::NodeExists, "another site has this name").field("site.name")));
-        }
-        if !is_remote {
-            site.placement = page_ports::place_site(business).map_err(|error| refused(fault(&error)))?;
-        }
-        business.sites.push(site.clone());
-        // A registration can't be undone, so the check comes first. The site is stored last: after a failure the same request completes it.
-        change.check().await.map_err(refused)?;
-        network::register(&self.launcher, &change.business, &site, place).await?;
         change.commit().await.map_err(refused)
     }
 }
@@ -155,21 +128,26 @@ impl LauncherService for Handlers {
         &self,
         request: Request<AddBusinessSitesRequest>,
     ) -> Result<Response<AddBusinessSitesResponse>, Status> {
-        for new in self.admit(request).map_err(refused).and_then(|request| match request.validate_only {
-            true => Err(Status::unimplemented("validate_only")),
-            false => Ok(request.sites),
-        })? {
-            self.add_site(new.site.unwrap_or_default()).await?;
-        }
-        Ok(Response::new(AddBusinessSitesResponse { business: Some(self.profile()), refusals: Vec::new() }))
+        let refusals = self.adder.request(self.admit(request).map_err(refused)?).await.map_err(refused)?;
+        let refusals = refusals.into_iter().map(|(index, reject)| BusinessSiteRefusal {
+            index: u32::try_from(index).unwrap_or(u32::MAX),
+            field: reject.field,
+            message: reject.message,
+        });
+        Ok(Response::new(AddBusinessSitesResponse { business: Some(self.profile()), refusals: refusals.collect() }))
     }
 
     async fn add_business_site(
         &self,
         request: Request<AddBusinessSiteRequest>,
     ) -> Result<Response<AddBusinessSiteResponse>, Status> {
-        let request = self.admit(request).map_err(refused)?;
-        self.add_site(request.site.unwrap_or_default()).await?;
+        let site = self.admit(request).map_err(refused)?.site.unwrap_or_default();
+        let (node, sites) = (site.node.clone(), vec![NewBusinessSite { site: Some(site), update: None }]);
+        let refusals = self.adder.request(AddBusinessSitesRequest { sites, validate_only: false }).await;
+        if let Some((_, reject)) = refusals.map_err(refused)?.pop() {
+            return Err(refused(reject.within("site")));
+        }
+        self.adder.added(&node).await.map_err(refused)?;
         Ok(Response::new(AddBusinessSiteResponse { business: Some(self.profile()) }))
     }
 }

@@ -4,6 +4,7 @@
 //!   cli ── up, status                        service: this program as one of the four services
 //!    │
 //!   grpc ── wire, network                    the desk reads and changes the business
+//!    │      sites                            adds sites in the background
 //!    │      join                             further machines, and their side of it
 //!    │
 //!   launcher                                 one change at a time: check, store, restart, undo
@@ -31,6 +32,7 @@ pub mod process;
 pub mod sample;
 pub mod service;
 pub mod settings;
+mod sites;
 pub mod supervisor;
 mod takeover;
 mod wire;

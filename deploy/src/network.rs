@@ -2,24 +2,33 @@
 //!
 //! Must not know: processes and files.
 
+use std::collections::BTreeMap;
+
 use stockmesh_office_proto::v1::site_directory_service_client::SiteDirectoryServiceClient;
-use stockmesh_office_proto::v1::{SetSiteDetailsRequest, SiteDetails};
+use stockmesh_office_proto::v1::site_update_service_client::SiteUpdateServiceClient;
+use stockmesh_office_proto::v1::{
+    ListSitesRequest, SetSiteDetailsRequest, SiteDetails, SiteProfile, SiteUpdate, UpdateSitesRequest,
+};
 use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    ListItemsRequest, ListOrdersRequest, Node, NodeCosts, RangeItemsRequest, RegisterNodeRequest,
+    ListItemsRequest, ListNodesRequest, ListOrdersRequest, Node, NodeChange, NodeCosts, RangeItemsRequest,
+    RegisterNodeRequest, UpdateNodesRequest,
 };
 use stockmesh_proto::desk::v1::ListPriceChangesRequest;
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
 use stockmesh_proto::finance::v1::ListJournalEntriesRequest;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
+use stockmesh_service::Cluster;
 use stockmesh_service::request::new_request_id;
+use stockmesh_service::status::known_reason;
+use stockmesh_types::Reason;
 use tonic::Status;
 use tonic::transport::Channel;
 
-use crate::business::{Business, Site, SiteKind};
+use crate::business::{Business, Site};
 use crate::launcher::Launcher;
 use crate::settings::{local, replicas};
 use crate::wire;
@@ -37,7 +46,7 @@ pub(crate) async fn has_traded(launcher: &Launcher, business: &Business) -> Resu
         let request = ListJournalEntriesRequest { page_size: 1, ..Default::default() };
         LedgerServiceClient::new(channel).list_journal_entries(request).await
     };
-    let desk = launcher.client(vec![local(business.machine.desk_port)]);
+    let desk = desk(launcher, business);
     let finance = launcher.client(vec![local(business.machine.finance_port)]);
     let coordinator = launcher.client(replicas(business));
     let is_priced = !desk.call(prices).await?.changes.is_empty();
@@ -46,20 +55,78 @@ pub(crate) async fn has_traded(launcher: &Launcher, business: &Business) -> Resu
     Ok(is_priced || is_ordered || is_booked)
 }
 
-/// Estimates in minor units, which only rank the sites for an order: a warehouse handles cheaply, and a store picks by hand.
-fn costs(kind: SiteKind) -> NodeCosts {
-    let (handling_per_shipment_minor, handling_per_unit_minor) = match kind {
-        SiteKind::Warehouse => (150, 4),
-        SiteKind::ThirdParty | SiteKind::DropShipper | SiteKind::Marketplace => (220, 6),
-        SiteKind::Store | SiteKind::DarkStore => (300, 12),
-    };
-    NodeCosts {
-        handling_per_shipment_minor,
-        handling_per_unit_minor,
-        parcel_fixed_minor: 350,
-        parcel_per_kg_minor: 45,
-        parcel_per_kg_1000km_minor: 60,
+fn desk(launcher: &Launcher, business: &Business) -> Cluster {
+    launcher.client(vec![local(business.machine.desk_port)])
+}
+
+pub(crate) async fn nodes(launcher: &Launcher, business: &Business) -> Result<Vec<Node>, Status> {
+    let (coordinator, mut nodes, mut page_token) = (launcher.client(replicas(business)), Vec::new(), String::new());
+    loop {
+        let request = &ListNodesRequest { page_size: 1_000, page_token };
+        let list = |channel| async move { NetworkServiceClient::new(channel).list_nodes(request.clone()).await };
+        let page = coordinator.call(list).await?;
+        nodes.extend(page.nodes);
+        if page.next_page_token.is_empty() {
+            return Ok(nodes);
+        }
+        page_token = page.next_page_token;
     }
+}
+
+/// The sites as the desk has them, with their present names and addresses.
+pub(crate) async fn profiles(launcher: &Launcher, business: &Business) -> Result<Vec<SiteProfile>, Status> {
+    let (desk, mut sites, mut page_token) = (desk(launcher, business), Vec::new(), String::new());
+    loop {
+        let request = &ListSitesRequest { page_size: 1_000, page_token };
+        let list = |channel| async move { SiteDirectoryServiceClient::new(channel).list_sites(request.clone()).await };
+        let page = desk.call(list).await?;
+        sites.extend(page.sites);
+        if page.next_page_token.is_empty() {
+            return Ok(sites);
+        }
+        page_token = page.next_page_token;
+    }
+}
+
+/// A registered node.
+pub(crate) struct RegisteredSite {
+    pub node: Node,
+    /// Its name at the desk; empty: it has none.
+    pub name: String,
+}
+
+/// By id.
+pub(crate) async fn registered(
+    launcher: &Launcher,
+    business: &Business,
+) -> Result<BTreeMap<String, RegisteredSite>, Status> {
+    let (nodes, profiles) = (nodes(launcher, business).await?, profiles(launcher, business).await?);
+    let mut names: BTreeMap<String, String> =
+        profiles.into_iter().map(|site| (site.node, site.details.unwrap_or_default().name)).collect();
+    Ok(nodes
+        .into_iter()
+        .map(|node| (node.node.clone(), RegisteredSite { name: names.remove(&node.node).unwrap_or_default(), node }))
+        .collect())
+}
+
+pub(crate) async fn update_nodes(
+    launcher: &Launcher,
+    business: &Business,
+    changes: Vec<NodeChange>,
+) -> Result<(), Status> {
+    let request = &UpdateNodesRequest { request_id: new_request_id(), changes };
+    let update = |channel| async move { NetworkServiceClient::new(channel).update_nodes(request.clone()).await };
+    launcher.client(replicas(business)).call(update).await.map(drop)
+}
+
+pub(crate) async fn update_sites(
+    launcher: &Launcher,
+    business: &Business,
+    updates: Vec<SiteUpdate>,
+) -> Result<(), Status> {
+    let request = &UpdateSitesRequest { updates };
+    let update = |channel| async move { SiteUpdateServiceClient::new(channel).update_sites(request.clone()).await };
+    desk(launcher, business).call(update).await.map(drop)
 }
 
 /// Registers a site, names it at the desk, and ranges all items there. Each step may be repeated.
@@ -69,26 +136,50 @@ pub(crate) async fn register(
     site: &Site,
     place: Place,
 ) -> Result<(), Status> {
-    let coordinator = launcher.client(replicas(business));
+    register_node(launcher, business, site, place).await?;
+    name_and_range(launcher, business, site, "").await
+}
+
+/// Registers a node without costs, so that distance decides until the business enters its own. A node that exists is left as it is.
+pub(crate) async fn register_node(
+    launcher: &Launcher,
+    business: &Business,
+    site: &Site,
+    place: Place,
+) -> Result<(), Status> {
     let node = Node {
         node: site.id.clone(),
         kind: wire::node_kind(site.kind).into(),
         place: Some(place),
-        legal_entity: business.legal_entity.clone(),
-        costs: Some(costs(site.kind)),
+        legal_entity: business.entity_of(site).to_owned(),
+        costs: Some(NodeCosts::default()),
         ..Node::default()
     };
     let request = &RegisterNodeRequest { request_id: new_request_id(), node: Some(node) };
     let register = |channel| async move { NetworkServiceClient::new(channel).register_node(request.clone()).await };
-    coordinator.call(register).await?;
+    match launcher.client(replicas(business)).call(register).await {
+        Err(status) if known_reason(&status) != Some(Reason::NodeExists) => Err(status),
+        _ => Ok(()),
+    }
+}
 
+/// The range comes first: the desk may refuse a name.
+pub(crate) async fn name_and_range(
+    launcher: &Launcher,
+    business: &Business,
+    site: &Site,
+    time_zone: &str,
+) -> Result<(), Status> {
+    range_items(&launcher.client(replicas(business)), site).await?;
     let address = Some(wire::postal_address(&site.address));
-    let details = SiteDetails { name: site.name.clone(), address, time_zone: String::new() };
+    let details = SiteDetails { name: site.name.clone(), address, time_zone: time_zone.to_owned() };
     let request = &SetSiteDetailsRequest { node: site.id.clone(), details: Some(details), expected_version: 0 };
     let name =
         |channel| async move { SiteDirectoryServiceClient::new(channel).set_site_details(request.clone()).await };
-    launcher.client(vec![local(business.machine.desk_port)]).call(name).await?;
+    desk(launcher, business).call(name).await.map(drop)
+}
 
+async fn range_items(coordinator: &Cluster, site: &Site) -> Result<(), Status> {
     let mut page_token = String::new();
     loop {
         let request = &ListItemsRequest { page_size: 1_000, page_token, brief: true };

@@ -110,7 +110,8 @@ pub(crate) fn of_simulator(folder: &Folder) -> anyhow::Result<Option<Business>> 
         };
         let placement = Placement::Here { port: node.port("listen")?, floor_port };
         let address = Address { country: "GB".to_owned(), ..Address::default() };
-        business.sites.insert(0, Site { id: id.to_owned(), name: name.to_owned(), kind, address, placement });
+        let [id, name] = [id, name].map(str::to_owned);
+        business.sites.insert(0, Site { id, name, kind, address, placement, legal_entity: String::new() });
         // Its one rule allowed devices only the second by which simulated clocks differ.
         if let Some(Value::Array(hosted)) = node.0.get_mut("nodes") {
             for entry in hosted.iter_mut().filter_map(Value::as_table_mut) {

@@ -3,8 +3,8 @@
 //! Must not know: processes, files or other services.
 
 use stockmesh_office_proto::v1::{
-    ApprovalRules, ApprovalStyle, BusinessCompany, BusinessMail, BusinessProfile, BusinessProvider, BusinessSite,
-    LockedSetting, UpdateBusinessRequest,
+    ApprovalRules, ApprovalStyle, BusinessCompany, BusinessEntity, BusinessMail, BusinessProfile, BusinessProvider,
+    BusinessSite, BusinessSiteProgress, LockedSetting, UpdateBusinessRequest,
 };
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::desk::v1::PostalAddress;
@@ -15,6 +15,7 @@ use crate::business::{
     Address, Approvals, Business, Company, Mail, MailApp, Placement, Provider, SIMULATED, Site, SiteKind,
 };
 use crate::launcher::Snapshot;
+use crate::sites::companies;
 use crate::supervisor::Health;
 
 // No looser than the desk's limits: it sees a site only after the registration, which can't be undone.
@@ -92,7 +93,7 @@ fn uk_account(entered: &BusinessCompany, iban: &str) -> Result<(String, String),
     Ok((sort_code, number))
 }
 
-fn company(entered: BusinessCompany) -> Result<Company, Reject> {
+pub(crate) fn company(entered: BusinessCompany) -> Result<Company, Reject> {
     let iban = iban(&entered.iban)?;
     let (sort_code, account_number) = uk_account(&entered, &iban)?;
     Ok(Company {
@@ -263,6 +264,9 @@ pub(crate) fn updated(stored: &Business, request: UpdateBusinessRequest, now_ms:
     if let Some(entered) = &request.carrier {
         business.carrier = provider(entered, &stored.carrier, "easypost").map_err(|reject| reject.within("carrier"))?;
     }
+    if let Some(entered) = request.entity {
+        companies::set(&mut business, entered).map_err(|reject| reject.within("entity"))?;
+    }
     if !business.carrier.key.is_empty() && business.company.address.lines.is_empty() {
         return Err(invalid("company.address.lines", "a carrier needs the company's address, as the sender"));
     }
@@ -289,18 +293,21 @@ pub(crate) fn site(entered: BusinessSite) -> Result<(Site, Place), Reject> {
             return Err(invalid("address.region", "enter the state or province as two letters, like OH"));
         }
     }
-    let (latitude_e7, longitude_e7) = match (entered.latitude_e7, entered.longitude_e7) {
-        (0, 0) => Country::entered(&address.country)?.town_e7(),
-        given => given,
+    stockmesh_places::check_postal_code(&address.country, &address.postal_code)
+        .map_err(|reject| reject.field("address.postal_code"))?;
+    let point_e7 = match stockmesh_places::locate(&address.country, &address.postal_code, &address.city) {
+        Some(found) if (entered.latitude_e7, entered.longitude_e7) == (0, 0) => [found.latitude_e7, found.longitude_e7],
+        _ => [entered.latitude_e7, entered.longitude_e7],
     };
-    let place = Place {
-        country_code: address.country.clone(),
-        postal_code: address.postal_code.clone(),
-        latitude_e7,
-        longitude_e7,
-    };
-    let placement = Placement::Elsewhere { floor_url: String::new() };
-    Ok((Site { id: entered.node, name, kind, address, placement }, place))
+    if point_e7[0].unsigned_abs() > 900_000_000 || point_e7[1].unsigned_abs() > 1_800_000_000 {
+        return Err(invalid("latitude_e7", "a latitude is at most 90 degrees, and a longitude 180"));
+    }
+    let (place, placement) = (place(&address, point_e7), Placement::Elsewhere { floor_url: String::new() });
+    Ok((Site { id: entered.node, name, kind, address, placement, legal_entity: entered.legal_entity }, place))
+}
+
+pub(crate) fn place(address: &Address, [latitude_e7, longitude_e7]: [i32; 2]) -> Place {
+    Place { country_code: address.country.clone(), postal_code: address.postal_code.clone(), latitude_e7, longitude_e7 }
 }
 
 pub(crate) fn node_kind(kind: SiteKind) -> NodeKind {
@@ -317,6 +324,11 @@ pub(crate) fn node_kind(kind: SiteKind) -> NodeKind {
 pub(crate) fn postal_address(address: &Address) -> PostalAddress {
     let Address { lines, city, postal_code, region, country } = address.clone();
     PostalAddress { lines, city, postal_code, region, country_code: country }
+}
+
+fn business_company(company: Company) -> BusinessCompany {
+    let Company { name, address, vat_number, iban, sort_code, account_number } = company;
+    BusinessCompany { name, address: Some(postal_address(&address)), vat_number, iban, sort_code, account_number }
 }
 
 pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
@@ -342,7 +354,19 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
         },
         node: site.id,
         name: site.name,
+        legal_entity: if site.legal_entity.is_empty() { business.legal_entity.clone() } else { site.legal_entity },
         ..BusinessSite::default()
+    });
+    let new_sites = business.new_sites.into_iter();
+    let new_sites = new_sites.map(|new| BusinessSiteProgress {
+        node: new.site.id,
+        name: new.site.name,
+        is_registered: new.is_registered,
+    });
+    let entities = business.entities.into_iter().map(|entity| BusinessEntity {
+        legal_entity: entity.id,
+        company: Some(business_company(entity.company)),
+        currency_code: entity.currency,
     });
     let locked = locked.into_iter().map(|setting| LockedSetting {
         file: setting.file,
@@ -352,14 +376,7 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
     });
     BusinessProfile {
         version: business.version,
-        company: Some(BusinessCompany {
-            address: Some(postal_address(&company.address)),
-            name: company.name,
-            vat_number: company.vat_number,
-            iban: company.iban,
-            sort_code: company.sort_code,
-            account_number: company.account_number,
-        }),
+        company: Some(business_company(company)),
         currency_code: business.currency,
         time_zone: business.time_zone,
         one_person: business.one_person,
@@ -379,6 +396,8 @@ pub(crate) fn profile(snapshot: Snapshot, health: Health) -> BusinessProfile {
         payments: Some(provider(business.payments)),
         carrier: Some(provider(business.carrier)),
         sites: sites.collect(),
+        new_sites: new_sites.collect(),
+        entities: entities.collect(),
         legal_entity: business.legal_entity,
         desk_url: machine.url(machine.pages_port),
         locked: locked.collect(),

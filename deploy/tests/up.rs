@@ -7,19 +7,25 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stockmesh::business::Business;
+use stockmesh::business::{Business, Machine};
 use stockmesh::folder::Folder;
-use stockmesh::launcher::{LAUNCHER, security};
+use stockmesh::launcher::{LAUNCHER, OPERATOR, security};
 use stockmesh::settings::local;
 use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
+use stockmesh_office_proto::v1::site_directory_service_client::SiteDirectoryServiceClient;
 use stockmesh_office_proto::v1::{
-    AddBusinessSiteRequest, BusinessProfile, BusinessSite, GetBusinessRequest, UpdateBusinessRequest,
+    AddBusinessSiteRequest, AddBusinessSitesRequest, BusinessProfile, BusinessSite, GetBusinessRequest,
+    NewBusinessSite, SetSiteDetailsRequest, SiteDetails, SiteUpdate, UpdateBusinessRequest,
 };
-use stockmesh_proto::common::v1::NodeKind;
+use stockmesh_proto::common::v1::{NodeKind, Place};
+use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
+use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
+use stockmesh_proto::coordinator::v1::{GetNetworkDataRequest, ListNodesRequest, Node, NodeCosts, RegisterNodeRequest};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::Dialer;
+use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
-use stockmesh_types::Reason;
+use stockmesh_types::{Country, Reason};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout, Command};
@@ -74,7 +80,7 @@ fn client(folder: &Folder, certificate: &str) -> LauncherServiceClient<Channel> 
 async fn settled(client: &mut LauncherServiceClient<Channel>) -> BusinessProfile {
     loop {
         let business = client.get_business(GetBusinessRequest::default()).await.unwrap().into_inner().business.unwrap();
-        if !business.changing {
+        if !business.changing && business.new_sites.is_empty() {
             return business;
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -157,6 +163,78 @@ async fn a_change_is_undone(folder: &Folder) {
     std::fs::remove_file(own).unwrap();
 }
 
+/// A channel to one of the business's services, with every role.
+fn operator(folder: &Folder, port: impl Fn(&Machine) -> u16) -> Channel {
+    let address = local(port(&Business::load(folder).unwrap().unwrap().machine));
+    Dialer::new(security(folder, OPERATOR).unwrap()).channel(&address).unwrap()
+}
+
+fn address(postal_code: &str) -> Option<PostalAddress> {
+    Some(PostalAddress { country_code: "GB".into(), postal_code: postal_code.into(), ..PostalAddress::default() })
+}
+
+/// Registers a store in Inverness as release 0.3.0 did, and asks for two more sites.
+async fn ask_for_sites(folder: &Folder) {
+    let (latitude_e7, longitude_e7) = Country::entered("GB").unwrap().town_e7();
+    let costs = NodeCosts {
+        handling_per_shipment_minor: 300,
+        handling_per_unit_minor: 12,
+        parcel_fixed_minor: 350,
+        parcel_per_kg_minor: 45,
+        parcel_per_kg_1000km_minor: 60,
+    };
+    let node = Node {
+        node: "inverness".into(),
+        kind: NodeKind::Store.into(),
+        place: Some(Place { country_code: "GB".into(), postal_code: "IV1 1HT".into(), latitude_e7, longitude_e7 }),
+        legal_entity: "MAIN".into(),
+        costs: Some(costs),
+        ..Node::default()
+    };
+    let mut network = NetworkServiceClient::new(operator(folder, |machine| machine.replica_ports[0]));
+    network.register_node(RegisterNodeRequest { request_id: new_request_id(), node: Some(node) }).await.unwrap();
+
+    let site = |node: &str, postal_code: &str| {
+        let (kind, address) = (NodeKind::ThirdPartyLogistics.into(), address(postal_code));
+        let site = BusinessSite { node: node.into(), name: node.to_uppercase(), kind, address, ..Default::default() };
+        let update = SiteUpdate { group: Some("South".into()), shipments_per_day: Some(40), ..SiteUpdate::default() };
+        NewBusinessSite { site: Some(site), update: Some(update) }
+    };
+    let mut launcher = client(folder, "desk");
+    for (postal_code, refused, new) in [("D02 X285", 1, 0), ("NR2 1NH", 0, 2)] {
+        let sites = vec![site("truro", "TR1 2HE"), site("norwich", postal_code)];
+        let answer = launcher.add_business_sites(AddBusinessSitesRequest { sites, validate_only: false }).await;
+        let answer = answer.unwrap().into_inner();
+        assert_eq!((answer.refusals.len(), answer.business.unwrap().new_sites.len()), (refused, new));
+    }
+}
+
+/// After a crash, the sites that were asked for are whole, and all lie at their addresses without costs.
+async fn sites_are_finished(folder: &Folder) {
+    let business = settled(&mut client(folder, "desk")).await;
+    assert_eq!((business.sites.len(), &business.site_problems), (3, &Vec::new()));
+    assert!(pid(&business, "node-norwich") > 0);
+    let coordinator = operator(folder, |machine| machine.replica_ports[0]);
+    let data = NetworkDataServiceClient::new(coordinator.clone()).get_network_data(GetNetworkDataRequest {}).await;
+    assert_eq!(data.unwrap().into_inner().data.unwrap().groups[0].nodes, ["truro", "norwich"]);
+
+    let details = Some(SiteDetails { name: "Penzance".into(), address: address("TR18 2NG"), time_zone: String::new() });
+    let moved = SetSiteDetailsRequest { node: "leeds".into(), details, expected_version: 0 };
+    SiteDirectoryServiceClient::new(operator(folder, |machine| machine.desk_port))
+        .set_site_details(moved)
+        .await
+        .unwrap();
+    loop {
+        let nodes = NetworkServiceClient::new(coordinator.clone()).list_nodes(ListNodesRequest::default()).await;
+        let nodes = nodes.unwrap().into_inner().nodes;
+        let north: Vec<i32> = nodes.iter().map(|node| node.place.as_ref().unwrap().latitude_e7 / 10_000_000).collect();
+        if north == [50, 57, 50, 52] {
+            return assert!(nodes.iter().all(|node| node.costs.unwrap_or_default() == NodeCosts::default()));
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
 async fn scenario(dir: &Path) {
     let folder = Folder::new(dir).unwrap();
     let mut up = Up::start(dir);
@@ -177,6 +255,7 @@ async fn scenario(dir: &Path) {
     let (is_well, said) = status(dir).await;
     assert!(is_well && said.contains("failures: 1"), "{said}");
     a_change_is_undone(&folder).await;
+    ask_for_sites(&folder).await;
 
     // No service outlives the launcher, or the next start would find its ports and folders taken.
     up.child.kill().await.unwrap();
@@ -184,6 +263,7 @@ async fn scenario(dir: &Path) {
     assert!(!is_well && said.contains("not running"), "{said}");
     let mut up = Up::start(dir);
     assert_eq!(up.says("Stockmesh is open: ").await, format!("http://{host}/"));
+    sites_are_finished(&folder).await;
     assert!(status(dir).await.0);
     signal(up.child.id().unwrap(), Signal::SIGTERM);
     assert!(up.child.wait().await.unwrap().success());

@@ -103,6 +103,7 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &desk_books::opening_balances::OpeningBalances,
     &desk_books::close::Close,
     &desk_books::site_performance::Figures,
+    &desk_network::sites::SitePages,
     &today::Today,
     &setup::Setup,
     &overview::Overview,

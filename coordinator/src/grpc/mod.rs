@@ -116,6 +116,8 @@ const ORDER_READERS: &[PrincipalKind] =
 const MASTER_DATA: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System];
 /// Callers that may create, update and range items. The desk publishes approved changes in its own name.
 const ITEM_WRITERS: &[PrincipalKind] = &[PrincipalKind::User, PrincipalKind::System, PrincipalKind::Desk];
+/// Callers that may change nodes. The desk moves a site to its new address in its own name.
+const NODE_WRITERS: &[PrincipalKind] = ITEM_WRITERS;
 /// Callers that may order and move goods. The desk places approved purchase orders and refills in its own name.
 const SUPPLY_WRITERS: &[PrincipalKind] = ITEM_WRITERS;
 /// Callers that may read data that is not personal.

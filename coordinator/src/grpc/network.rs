@@ -14,7 +14,7 @@ use stockmesh_service::status::to_status;
 use tonic::{Request, Response, Status};
 
 use super::logged::{logged, next, page_of};
-use super::{ITEM_WRITERS, MASTER_DATA, READERS, command_of, other_answer, service};
+use super::{ITEM_WRITERS, MASTER_DATA, NODE_WRITERS, READERS, command_of, other_answer, service};
 
 const LIST: &str = "nodes";
 
@@ -59,7 +59,7 @@ impl NetworkService for Network {
         logged!(
             self,
             request,
-            MASTER_DATA,
+            NODE_WRITERS,
             validate::update_nodes,
             NetworkServiceClient::update_nodes,
             |message| command::Kind::UpdateNodes(UpdateNodes { changes: message.changes.clone() }),

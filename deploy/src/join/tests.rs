@@ -29,6 +29,7 @@ fn shop() -> Business {
         kind: SiteKind::Store,
         address: Address::default(),
         placement,
+        legal_entity: String::new(),
     };
     business.sites = vec![
         site("leeds", Placement::Here { port: 6, floor_port: 7 }),

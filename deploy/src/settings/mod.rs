@@ -16,7 +16,9 @@ use toml::{Table, Value};
 
 pub use overrides::{Locked, Overrides};
 
-use crate::business::{Address, Approvals, Business, Mail, Placement, Provider, SIMULATED, Site, SiteKind};
+use crate::business::{
+    Address, Approvals, Business, Company, Entity, Mail, Placement, Provider, SIMULATED, Site, SiteKind,
+};
 use crate::certificates::{paths, principal};
 use crate::folder::{self, Folder};
 use crate::join::fleet::Replica;
@@ -177,6 +179,30 @@ impl ProcessSettings {
         }
     }
 
+    /// Sets a company's currency, and its name and account on invoices. Its VAT returns follow its country.
+    fn set_books(&mut self, legal_entity: &str, company: &Company, currency: &str, prefix: &str) {
+        self.set_text(&format!("accounting.functional_currencies.{legal_entity}"), currency);
+        if company.name.is_empty() {
+            return;
+        }
+        let address = &company.address;
+        let street = address.lines.join(", ");
+        for (key, text) in [
+            ("prefix", prefix),
+            ("iban", company.iban.as_str()),
+            ("sort_code", company.sort_code.as_str()),
+            ("account_number", company.account_number.as_str()),
+            ("party.name", company.name.as_str()),
+            ("party.street", street.as_str()),
+            ("party.city", address.city.as_str()),
+            ("party.postal_code", address.postal_code.as_str()),
+            ("party.country_code", address.country.as_str()),
+            ("party.vat_id", company.vat_number.as_str()),
+        ] {
+            self.set_text(&format!("accounting.invoicing.{legal_entity}.{key}"), text);
+        }
+    }
+
     fn set_sender(&mut self, site: &str, name: &str, address: &Address) {
         if address.lines.is_empty() {
             return;
@@ -261,13 +287,12 @@ impl Generator<'_> {
     }
 
     fn finance(&self) -> ProcessSettings {
-        let Business { legal_entity, company, currency, machine, .. } = self.business;
+        let Business { legal_entity, company, currency, entities, machine, .. } = self.business;
         let holder = principal(PrincipalKind::Finance, MAIN);
         let mut process = self.process(FINANCE, ServiceKind::Finance, machine.finance_port, holder);
         process.set("id", MAIN);
         process.set("coordinator", replicas(self.business));
         process.set("desk", vec![local(machine.desk_port)]);
-        process.set_text(&format!("accounting.functional_currencies.{legal_entity}"), currency);
         process.set_path("arrivals_dir", &self.surroundings.folder.arrivals());
         self.owners(&mut process);
         let Business { one_person, approvals, .. } = self.business;
@@ -278,29 +303,19 @@ impl Generator<'_> {
         );
         process.set_unless("accounting.payables.bill_alone_minor", approvals.bill_minor, &0);
         process.set_unless("accounting.payables.parts_add_up", approvals.payment_minor > 0, &false);
-        if !company.name.is_empty() {
-            let address = &company.address;
-            let street = address.lines.join(", ");
-            for (key, text) in [
-                ("prefix", "INV-"),
-                ("iban", company.iban.as_str()),
-                ("sort_code", company.sort_code.as_str()),
-                ("account_number", company.account_number.as_str()),
-                ("party.name", company.name.as_str()),
-                ("party.street", street.as_str()),
-                ("party.city", address.city.as_str()),
-                ("party.postal_code", address.postal_code.as_str()),
-                ("party.country_code", address.country.as_str()),
-                ("party.vat_id", company.vat_number.as_str()),
-            ] {
-                process.set_text(&format!("accounting.invoicing.{legal_entity}.{key}"), text);
-            }
+        process.set_books(legal_entity, company, currency, "INV-");
+        for (number, Entity { id, company, currency }) in (2..).zip(entities) {
+            process.set_books(id, company, currency, &format!("INV{number}-"));
+        }
+        if !entities.is_empty() {
+            // Otherwise the company of the first site would hold customers' payments.
+            process.set("accounting.deposit_entity", legal_entity.as_str());
         }
         process
     }
 
     fn node(&self, site: &Site, port: u16, floor_port: u16) -> ProcessSettings {
-        let Business { currency, time_zone, payments, machine, .. } = self.business;
+        let Business { time_zone, payments, machine, .. } = self.business;
         let holder = principal(PrincipalKind::Node, &site.id);
         let mut process = self.process(&node_process_name(&site.id), ServiceKind::Node, port, holder);
         process.set("coordinator", replicas(self.business));
@@ -328,7 +343,8 @@ impl Generator<'_> {
             let Address { country, region, .. } = &site.address;
             let taxed_by =
                 if site.address.is_taxed_by_region() { format!("{country}-{region}") } else { country.clone() };
-            process.set("floor.counter.currency", currency.as_str());
+            let (company, currency) = self.business.company_of(site);
+            process.set("floor.counter.currency", currency);
             process.set_unless(
                 "floor.counter.discount_percent",
                 rules.till_discount_percent,
@@ -337,7 +353,6 @@ impl Generator<'_> {
             process.set_unless("floor.counter.gift_cards_minor", rules.gift_card_minor, &usual.gift_card_minor);
             process.set("floor.counter.tax_jurisdiction", taxed_by);
             process.set_text("floor.counter.postal_code", &site.address.postal_code);
-            let company = &self.business.company;
             let vat = if company.vat_number.is_empty() { String::new() } else { format!("VAT {}", company.vat_number) };
             let town = format!("{} {}", site.address.city, site.address.postal_code).trim().to_owned();
             let seller = [company.name.clone(), site.name.clone(), site.address.lines.join(", "), town, vat];
@@ -402,7 +417,7 @@ impl Generator<'_> {
         if !carrier.name.is_empty() {
             process.set_sender("default", &company.name, &company.address);
             for site in sites {
-                process.set_sender(&site.id, &company.name, &site.address);
+                process.set_sender(&site.id, &self.business.company_of(site).0.name, &site.address);
             }
         }
         process

@@ -7,8 +7,14 @@ fn shop() -> Business {
     business.currency = "USD".into();
     business.time_zone = "America/New_York".into();
     let address = Address { country: "US".into(), region: "OH".into(), ..Address::default() };
-    let site =
-        |id: &str, kind, placement| Site { id: id.into(), name: id.into(), kind, address: address.clone(), placement };
+    let site = |id: &str, kind, placement| Site {
+        id: id.into(),
+        name: id.into(),
+        kind,
+        address: address.clone(),
+        placement,
+        legal_entity: String::new(),
+    };
     business.sites = vec![
         site("depot", SiteKind::Warehouse, Placement::Here { port: 6, floor_port: 7 }),
         site("akron", SiteKind::Store, Placement::Here { port: 8, floor_port: 9 }),
@@ -152,4 +158,26 @@ fn a_file_that_would_be_ignored_or_would_hide_a_process_is_refused() {
 fn a_desk_outside_the_backups_is_refused() {
     let refusal = Overrides::default().add("desk", "database = 'postgresql://desk@localhost/desk'").unwrap_err();
     assert!(refusal.to_string().starts_with("remove database"), "{refusal}");
+}
+
+#[test]
+fn a_further_company_has_its_own_books_invoices_and_tills() {
+    let mut business = shop();
+    let address = Address { country: "IE".into(), ..Address::default() };
+    let company = Company { name: "Acme Ireland".into(), address: address.clone(), ..Company::default() };
+    business.entities.push(Entity { id: "IRELAND".into(), company, currency: "EUR".into() });
+    let dublin = Site { id: "dublin".into(), address, legal_entity: "IRELAND".into(), ..business.sites[1].clone() };
+    business.sites.push(dublin);
+    let all = generated(&business, Overrides::default());
+    for (process, key, expected) in [
+        ("node-dublin", "floor.counter.currency", "EUR"),
+        ("node-dublin", "floor.counter.tax_jurisdiction", "IE"),
+        ("node-akron", "floor.counter.currency", "USD"),
+        ("finance", "accounting.functional_currencies.IRELAND", "EUR"),
+        ("finance", "accounting.invoicing.IRELAND.party.country_code", "IE"),
+        ("finance", "accounting.invoicing.IRELAND.prefix", "INV2-"),
+        ("finance", "accounting.deposit_entity", "MAIN"),
+    ] {
+        assert_eq!(value(&all, process, key), Some(expected.into()), "{key}");
+    }
 }

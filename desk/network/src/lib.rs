@@ -5,4 +5,5 @@
 pub mod document;
 pub mod moves;
 pub mod overview;
+pub mod sites;
 pub mod why;

@@ -23,7 +23,7 @@ use super::columns::{self, Mapping};
 use super::drafts::{self, Draft, HEARTBEAT, Stage};
 use super::kinds::{CURRENCY, DATES, IGNORE_COLUMNS, Kind, Reader, SITE_NAMES};
 use super::outcome::{Outcome, State};
-use super::{documents, history, products, recognise, sheets, statements, supplier_prices, texts as say};
+use super::{documents, history, products, recognise, sheets, sites, statements, supplier_prices, texts as say};
 
 /// Runs at a time. With the limits of one file, this bounds the desk's memory.
 pub static TURNS: Semaphore = Semaphore::const_new(2);
@@ -112,6 +112,7 @@ impl Job<'_> {
             Reader::Minimums => sheets::minimums(self, outcome).await,
             Reader::SupplierPrices => supplier_prices::read(self, outcome).await,
             Reader::Sales => sheets::sales(self, outcome).await,
+            Reader::Sites => sites::read(self, outcome).await,
             Reader::Orders | Reader::Statements | Reader::Payouts | Reader::Invoice => {
                 documents::run(self, outcome).await
             }

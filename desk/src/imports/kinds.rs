@@ -98,6 +98,7 @@ pub enum Reader {
     Minimums,
     SupplierPrices,
     Sales,
+    Sites,
     Orders,
     Statements,
     Payouts,
@@ -129,7 +130,7 @@ impl PartialEq for Kind {
 }
 
 /// Of two kinds that fit a table equally well, the earlier one is taken.
-pub static KINDS: [Kind; 13] = [
+pub static KINDS: [Kind; 14] = [
     Kind {
         code: products::KIND,
         name: "Products with prices and stock",
@@ -241,6 +242,19 @@ pub static KINDS: [Kind; 13] = [
                  2024-03-14,{site},store,MUG-1,3,24.88,6.00\r\n2024-03-15,{site},web,TEA-1,1,6.50,3.10\r\n",
     },
     Kind {
+        code: "sites",
+        name: "Sites",
+        reader: Reader::Sites,
+        methods: &[desk_base::sites::SET_DETAILS],
+        options: &[COUNTRY],
+        effect: "Adds new sites, and changes those whose code or name is known. Empty cells change nothing. A site can be closed, but not removed.",
+        unit: "site",
+        list: Some((desk_network::sites::ADDRESS, desk_network::sites::SHOW)),
+        sample: "Site,Type,Street,Town,Postcode,Country,Company,Group,Opening hours,Dispatch days,Cut-off,Shipments a day\r\n\
+                 Example warehouse,Warehouse,\"Unit 4, Example Park\",Daventry,NN11 0ZZ,GB,,Warehouses,Daily 6-22,Mon-Sat,18:00,no limit\r\n\
+                 Example store,Store,12 Sample Arcade,Truro,TR1 0ZZ,GB,,South,Mon-Sat 9-17:30; Sun 10-16,Mon-Fri,14:00,40\r\n",
+    },
+    Kind {
         code: "orders",
         name: "Orders",
         reader: Reader::Orders,
@@ -307,6 +321,7 @@ impl Kind {
             Reader::Minimums => MINIMUMS.to_vec(),
             Reader::SupplierPrices => price_list::FIELDS.to_vec(),
             Reader::Sales => history::FIELDS.to_vec(),
+            Reader::Sites => desk_network::sites::sheet::FIELDS.to_vec(),
             Reader::Statements => BANK_TABLE.to_vec(),
             Reader::Products | Reader::Orders | Reader::Payouts | Reader::Invoice => Vec::new(),
         }

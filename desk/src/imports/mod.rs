@@ -19,6 +19,7 @@ mod preview;
 mod products;
 mod recognise;
 mod sheets;
+mod sites;
 mod statements;
 mod supplier_prices;
 #[cfg(test)]

@@ -55,6 +55,9 @@ pub struct Outcome {
     pub statements: Vec<super::statements::Preview>,
     /// The import of products that carries on; empty: none.
     pub import_id: String,
+    /// Sites that the launcher is adding.
+    #[serde(default)]
+    pub new_sites: usize,
 }
 
 fn encode_products<S: Serializer>(products: &Option<ProductImportPreview>, to: S) -> Result<S::Ok, S::Error> {

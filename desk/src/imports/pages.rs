@@ -178,8 +178,8 @@ async fn keep(visitor: Visitor, upload: Upload) -> Result<String, Reject> {
         return Err(Reject::new(Reason::MissingField, say::NO_FILE).field(FILE.name));
     }
     let name: String = upload.name.chars().filter(|letter| !letter.is_control()).take(MAX_NAME).collect();
-    let is_products = upload.form.get(preview::KIND) == super::products::KIND;
-    let currency = if is_products { prices::usual_currency(visitor).await? } else { prices::currency(visitor).await? };
+    // The latest price may be one for a store abroad.
+    let currency = prices::usual_currency(visitor).await?;
     let mut values = BTreeMap::from([
         (CURRENCY.name, currency),
         (DATES.name, "auto".to_owned()),

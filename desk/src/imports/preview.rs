@@ -93,8 +93,9 @@ pub fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item =
 
 fn rows_card(visitor: &Visitor, draft: &Draft) -> Markup {
     let (outcome, is_booked) = (&draft.outcome, draft.stage == Stage::Booked);
+    let is_sites = draft.plan.kind.is_some_and(|kind| kind.reader == Reader::Sites);
     let label = |state: State| match state {
-        State::New if outcome.products.is_some() => (Tone::Fine, say::TO_IMPORT),
+        State::New if outcome.products.is_some() || (is_sites && !is_booked) => (Tone::Fine, say::TO_IMPORT),
         State::New => (Tone::Fine, if is_booked { say::IMPORTED } else { say::NEW }),
         State::There => (Tone::Neutral, say::THERE),
         State::Skipped => (Tone::Stop, say::SKIPPED),
@@ -142,7 +143,8 @@ fn busy_page(visitor: &Visitor, draft: &Draft) -> Reply {
     Ok(page)
 }
 
-fn result_page(visitor: &Visitor, draft: &Draft) -> Reply {
+/// `problems` came up after the booking.
+fn result_page(visitor: &Visitor, draft: &Draft, problems: &[String]) -> Reply {
     let list = draft.plan.kind.and_then(|kind| kind.list).filter(|(_, method)| visitor.client().may(method));
     let actions = html! {
         @if let Some((path, _)) = list { a.button href=(path) { (say::VIEW) } }
@@ -155,7 +157,7 @@ fn result_page(visitor: &Visitor, draft: &Draft) -> Reply {
         let tone = if draft.outcome.count(State::Skipped) > 0 { Tone::Care } else { Tone::Fine };
         notice(tone, say::imported(&count(visitor, draft, State::New)))
     };
-    Ok(visitor.page(head(draft).actions(actions), html! { (summary) (rows_card(visitor, draft)) }))
+    Ok(visitor.page(head(draft).actions(actions), html! { (summary) (list_card(visitor, say::PROBLEMS, problems.iter().map(String::as_str))) (rows_card(visitor, draft)) }))
 }
 
 fn preview_page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: Option<&Form>) -> Reply {
@@ -201,7 +203,14 @@ pub async fn show(visitor: Visitor) -> Reply {
         Stage::Booked if !draft.outcome.import_id.is_empty() => {
             Ok(redirect(&products::pages::address_of(&draft.outcome.import_id)))
         }
-        Stage::Booked => result_page(&visitor, &draft),
+        Stage::Booked if draft.outcome.new_sites > 0 => {
+            let business = desk_base::launcher::business(&visitor.desk).await?.unwrap_or_default();
+            match crate::setup::progress_page(&business, draft.outcome.new_sites, &address_of(&draft.id)) {
+                Some(page) => Ok(page),
+                None => result_page(&visitor, &draft, &business.site_problems),
+            }
+        }
+        Stage::Booked => result_page(&visitor, &draft, &[]),
         Stage::Previewed => {
             let kind = draft.plan.kind.map_or("", |kind| kind.code);
             let mut editor = Editor::new(&visitor.locale).with(&Field::hidden(KIND), kind);

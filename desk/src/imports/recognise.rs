@@ -17,6 +17,8 @@ use super::texts as say;
 const HEAD_BYTES: usize = 256 << 10;
 const MAX_ITEM_ROWS: usize = 200_000;
 const NAME: &str = "title|name|product name|item name|product|style name|description";
+const SITE_HEADINGS: &str = "site|site name|store name|branch name|location name|site type|store type|opening hours|dispatch days|cut-off|capacity|shipments a day";
+const NO_SITE_HEADINGS: &str = "sku|item|barcode|quantity|on hand|minimum|customer|customer no|amount|date";
 const RATES: &[Field] = &[Field::text("currency", "").required(), Field::number("rate", "").required()];
 
 /// Tables that only other importers read, each with its name for people.
@@ -116,10 +118,13 @@ fn of_table(file: &[u8], opened: &Opened, sites: &[String]) -> Option<Result<Rea
 fn best_fit(opened: &Opened) -> Option<Result<Reader, &'static str>> {
     // Our own files may have such headings too, beside our SKUs.
     let is_from_supplier = has_all(opened, &[TELLING_HEADINGS]) && !has_all(opened, &["sku"]) && !has_variants(opened);
+    // Customers have names and addresses too, and stock has sites.
+    let is_of_sites = has_all(opened, &[SITE_HEADINGS]) && !has_all(opened, &[NO_SITE_HEADINGS]);
     let ours = KINDS
         .iter()
         .filter(|kind| kind.reader != Reader::Products)
         .filter(|kind| kind.reader != Reader::SupplierPrices || is_from_supplier)
+        .filter(|kind| kind.reader != Reader::Sites || is_of_sites)
         .map(|kind| (score(opened, &kind.fields()), Ok(kind.reader)));
     let others = elsewhere().map(|(name, fields)| (score(opened, fields), Err(name)));
     // One known heading proves nothing. Of equal scores, prices win, since price lists often name their items; then the first.

@@ -30,6 +30,16 @@ fn tables_are_recognised_under_titles_and_with_a_column_for_each_site() {
 }
 
 #[test]
+fn a_list_of_stores_is_told_from_one_of_customers() {
+    assert_eq!(recognised("Store name,Type,Address,City,Postcode\nTruro,Store,1 Quay,Truro,TR1 2HE\n"), Ok("sites"));
+    assert_eq!(
+        recognised("site,code,type,address,status,street,town\nTruro,truro,Store,x,Online,1 Quay,Truro\n"),
+        Ok("sites")
+    );
+    assert_eq!(recognised("Name,Address,Town,Postcode,Country\nJ. Doe,1 Quay,Truro,TR1 2HE,GB\n"), Ok("customers"));
+}
+
+#[test]
 fn the_inventory_of_shopify_is_stock_and_its_products_are_items() {
     assert_eq!(recognised("Handle,Title,SKU,Location,On hand (current)\nmug,Mug,MUG-1,Shop,12\n"), Ok("stock"));
     assert_eq!(recognised("Handle,Title,SKU,HS Code,COO,Shop\nmug,Mug,MUG-1,,,12\n"), Ok("stock"));

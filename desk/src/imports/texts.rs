@@ -137,6 +137,7 @@ pub fn field(name: &str) -> String {
         "paid_price" => "Unit price, after discounts".to_owned(),
         "line_discount" => "Discount on the whole row".to_owned(),
         "price_per" => "Units that the price is for".to_owned(),
+        "cut_off" => "Cut-off".to_owned(),
         "kind" => "Sale or refund".to_owned(),
         "customer" => "Customer number".to_owned(),
         "street2" => "Street, second line".to_owned(),

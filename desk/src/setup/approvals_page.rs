@@ -211,7 +211,7 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
         change::change(&visitor.client(), request).await
     };
     match saved.await {
-        Ok(business) => Ok(pages::finish(&visitor, &business, false, Flash::done(say::SAVED))),
+        Ok(business) => Ok(pages::finish(&visitor, &business, Flash::done(say::SAVED))),
         Err(reject) => page(&visitor, &business, &pages::refused(editor, reject, business.version)).await,
     }
 }

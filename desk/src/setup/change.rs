@@ -11,7 +11,7 @@ use kit::Desk;
 use kit::store::{Connection, audit};
 use kit::web::service_client::{ServiceClient, is_down, refusal};
 use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
-use stockmesh_office_proto::v1::{BusinessProfile, BusinessProvider, UpdateBusinessRequest};
+use stockmesh_office_proto::v1::{BusinessEntity, BusinessProfile, BusinessProvider, UpdateBusinessRequest};
 use stockmesh_service::Cluster;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject, is_person};
@@ -53,7 +53,10 @@ impl Part {
     fn is_in(self, request: &UpdateBusinessRequest) -> bool {
         match self {
             Self::Company => {
-                request.company.is_some() || !request.currency_code.is_empty() || !request.time_zone.is_empty()
+                request.company.is_some()
+                    || request.entity.is_some()
+                    || !request.currency_code.is_empty()
+                    || !request.time_zone.is_empty()
             }
             Self::Approvals => request.one_person.is_some() || request.approvals.is_some(),
             Self::Mail => request.mail.is_some(),
@@ -102,13 +105,11 @@ pub async fn business(desk: &Desk) -> Result<BusinessProfile, Reject> {
     launcher::business(desk).await?.ok_or_else(no_launcher)
 }
 
-/// The settings of a business by the paths of their fields, as forms write them. No secret is among them.
-pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
-    let (company, mail) = (business.company.clone().unwrap_or_default(), business.mail.clone().unwrap_or_default());
+/// A company's settings by the paths of their fields.
+pub fn entity_values(entity: &BusinessEntity) -> Vec<(&'static str, String)> {
+    let company = entity.company.clone().unwrap_or_default();
     let address = company.address.unwrap_or_default();
-    let or = |text: String, usual: &str| if text.is_empty() { usual.to_owned() } else { text };
-    let provider = |provider: Option<BusinessProvider>| or(provider.unwrap_or_default().name, NONE);
-    let mut values = vec![
+    vec![
         ("company.name", company.name),
         ("company.address.country_code", address.country_code),
         ("company.address.lines", address.lines.join("\n")),
@@ -119,7 +120,18 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
         ("company.iban", company.iban),
         ("company.sort_code", company.sort_code),
         ("company.account_number", company.account_number),
-        ("currency_code", business.currency_code.clone()),
+        ("currency_code", entity.currency_code.clone()),
+    ]
+}
+
+/// The settings of a business by the paths of their fields, as forms write them. No secret is among them.
+pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
+    let (company, currency_code) = (business.company.clone(), business.currency_code.clone());
+    let mail = business.mail.clone().unwrap_or_default();
+    let or = |text: String, usual: &str| if text.is_empty() { usual.to_owned() } else { text };
+    let provider = |provider: Option<BusinessProvider>| or(provider.unwrap_or_default().name, NONE);
+    let mut values = entity_values(&BusinessEntity { legal_entity: String::new(), company, currency_code });
+    values.extend([
         ("time_zone", business.time_zone.clone()),
         ("one_person", if business.one_person { "yes" } else { "no" }.to_owned()),
         ("mail.sender", mail.sender),
@@ -133,7 +145,7 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
         ("mail.client_id", mail.client_id),
         ("payments.name", provider(business.payments.clone())),
         ("carrier.name", provider(business.carrier.clone())),
-    ];
+    ]);
     values.extend(super::approvals_page::values(business));
     values
 }
@@ -162,7 +174,11 @@ fn wanted(before: &BusinessProfile, request: UpdateBusinessRequest) -> BusinessP
 
 /// Values that differ, and the names of the secrets that the request has.
 fn differences(before: &BusinessProfile, after: &BusinessProfile, request: &UpdateBusinessRequest) -> Vec<Difference> {
-    let pairs = values(before).into_iter().zip(values(after));
+    let further = request.entity.iter().flat_map(|entity| {
+        let known = before.entities.iter().find(|known| known.legal_entity == entity.legal_entity);
+        entity_values(&known.cloned().unwrap_or_default()).into_iter().zip(entity_values(entity))
+    });
+    let pairs = values(before).into_iter().zip(values(after)).chain(further);
     let changed = pairs.filter(|(old, new)| old != new).map(|((field, old), (_, new))| (field.to_owned(), old, new));
     let payments = request.payments.clone().unwrap_or_default();
     let carrier = request.carrier.clone().unwrap_or_default();
@@ -229,7 +245,8 @@ pub async fn change(client: &ServiceClient, request: UpdateBusinessRequest) -> R
         let name = client.person();
         desk.readers.read(move |connection| people::check_alone(connection, &name, now_ms())).await?;
     }
-    let subject = parts.iter().map(|part| part.word()).collect::<Vec<_>>().join(" ");
+    let further = request.entity.iter().filter_map(|entity| Some(entity.company.as_ref()?.name.as_str()));
+    let subject = parts.iter().map(|part| part.word()).chain(further).collect::<Vec<_>>().join(" ");
     detached(apply(client.clone(), before, request, subject, intended)).await
 }
 
@@ -253,9 +270,11 @@ async fn apply(
     if after.version != before.version {
         record(&client, "business.changed", subject, differences(&before, &after, request)).await?;
     }
-    if after.currency_code != before.currency_code {
+    let of_entity = request.entity.as_ref().map(|entity| entity.currency_code.to_uppercase());
+    let own = Some(after.currency_code.clone()).filter(|currency| *currency != before.currency_code);
+    if let Some(currency) = own.or(of_entity.filter(|currency| *currency != after.currency_code)) {
         // If this fails, the checklist shows the limits as open, and their page offers them.
-        let limits = tokio::spawn(rates::give_usual_limits(client, after.currency_code.clone()));
+        let limits = tokio::spawn(rates::give_usual_limits(client, currency));
         let _ = tokio::time::timeout(LIMITS_WAIT, limits).await;
     }
     Ok(after)

@@ -49,7 +49,8 @@ fn step(name: &str, state: Result<&str, &str>) -> SetupStep {
 
 /// Countries of the company and its sites that have no tax rate, so that nothing can be sold there.
 pub fn untaxed(business: &BusinessProfile, tables: &Tables) -> BTreeSet<String> {
-    let company = business.company.iter().map(|company| &company.address);
+    let company = business.company.iter().chain(business.entities.iter().flat_map(|entity| &entity.company));
+    let company = company.map(|company| &company.address);
     let addresses = company.chain(business.sites.iter().map(|site| &site.address)).flatten();
     let countries = addresses.map(|address| address.country_code.clone());
     countries.filter(|code| !code.is_empty() && !tables.has_rates(code)).collect()

@@ -21,7 +21,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::change::{self, NONE, Part};
 use super::pages::{self, VERSION, read_only};
-use super::{ADDRESS, CHANGE, SHOW, texts as say, trials};
+use super::{ADDRESS, CHANGE, COMPANIES, SHOW, texts as say, trials};
 
 const fn secret(name: &'static str, label: &'static str) -> Field<'static> {
     Field::password(name, label).optional().max_length(1_000).autocomplete("new-password").hint(say::SECRET_HINT)
@@ -92,11 +92,20 @@ const CARRIER: [Field; 3] = [
     secret("carrier.event_secret", say::EVENT_SECRET),
 ];
 
+pub fn company_fields() -> impl Iterator<Item = Field<'static>> {
+    [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, SORT_CODE, ACCOUNT])
+}
+
+pub fn read_company(editor: &Editor) -> Result<BusinessCompany, Reject> {
+    let (name, address) = (editor.text(&NAME)?, Some(read_address(editor, &SEAT)?));
+    let (vat_number, iban) = (editor.text(&VAT)?, editor.text(&IBAN)?);
+    let (sort_code, account_number) = (editor.text(&SORT_CODE)?, editor.text(&ACCOUNT)?);
+    Ok(BusinessCompany { name, address, vat_number, iban, sort_code, account_number })
+}
+
 fn fields(part: Part) -> Vec<Field<'static>> {
     match part {
-        Part::Company => {
-            [NAME].into_iter().chain(SEAT).chain([VAT, IBAN, SORT_CODE, ACCOUNT, CURRENCY, ZONE]).collect()
-        }
+        Part::Company => company_fields().chain([CURRENCY, ZONE]).collect(),
         Part::Approvals => Vec::new(),
         Part::Mail => vec![SENDER, REPLY_TO, SERVER, PORT, TLS, OAUTH, USER, PASSWORD],
         Part::Payments => PAYMENTS.into(),
@@ -166,7 +175,8 @@ async fn page(part: Part, visitor: &Visitor, business: &BusinessProfile, editor:
             }
         }),
     };
-    Ok(visitor.page(Head::new(title).line(help), main))
+    let further = html! { @if part == Part::Company && !business.currency_code.is_empty() { a.button href=(COMPANIES) { (say::COMPANIES) } } };
+    Ok(visitor.page(Head::new(title).line(help).actions(further), main))
 }
 
 async fn show(part: Part, visitor: Visitor) -> Reply {
@@ -180,7 +190,7 @@ async fn show(part: Part, visitor: Visitor) -> Reply {
 }
 
 /// A typed value, or else the country's usual one.
-fn or_usual(editor: &Editor, field: &Field<'_>, usual: Option<&str>) -> Result<String, Reject> {
+pub fn or_usual(editor: &Editor, field: &Field<'_>, usual: Option<&str>) -> Result<String, Reject> {
     let typed = Some(editor.text(field)?).filter(|typed| !typed.is_empty());
     let missing = || Reject::new(Reason::MissingField, say::NOT_PROPOSED).field(field.name);
     typed.or(usual.map(str::to_owned)).ok_or_else(missing)
@@ -195,14 +205,11 @@ fn read(part: Part, editor: &Editor) -> Result<UpdateBusinessRequest, Reject> {
     let mut request = UpdateBusinessRequest { base_version: pages::seen_version(editor), ..Default::default() };
     match part {
         Part::Company => {
-            let (name, address) = (editor.text(&NAME)?, read_address(editor, &SEAT)?);
-            let usual = usual_rates::country(&address.country_code);
+            let company = read_company(editor)?;
+            let usual = company.address.as_ref().and_then(|address| usual_rates::country(&address.country_code));
             request.currency_code = or_usual(editor, &CURRENCY, usual.map(|usual| usual.currency_code))?.to_uppercase();
             request.time_zone = or_usual(editor, &ZONE, usual.map(|usual| usual.time_zone))?;
-            let (vat_number, iban) = (editor.text(&VAT)?, editor.text(&IBAN)?);
-            let (sort_code, account_number) = (editor.text(&SORT_CODE)?, editor.text(&ACCOUNT)?);
-            request.company =
-                Some(BusinessCompany { name, address: Some(address), vat_number, iban, sort_code, account_number });
+            request.company = Some(company);
         }
         Part::Approvals => {}
         Part::Mail => {
@@ -264,7 +271,7 @@ async fn submit(part: Part, visitor: Visitor, form: Form) -> Reply {
     let mut reject = match save(part, &visitor, &editor, is_test).await {
         Ok(business) => {
             let outcome = Flash::done(if is_test { say::TESTED } else { say::SAVED });
-            return Ok(pages::finish(&visitor, &business, false, outcome));
+            return Ok(pages::finish(&visitor, &business, outcome));
         }
         Err(reject) => reject,
     };

@@ -6,6 +6,7 @@
 mod approvals_page;
 mod change;
 mod checklist;
+mod companies;
 mod dispatch;
 mod forms;
 mod grpc;
@@ -32,11 +33,13 @@ use stockmesh_office_proto::v1::setup_service_server::SetupServiceServer;
 use tonic::service::RoutesBuilder;
 
 pub use pages::pointer;
+pub use sites::{add_many as add_sites, check as check_sites, progress_page};
 
 pub struct Setup;
 
 const ADDRESS: &str = "/setup";
 const APPROVALS: &str = "/setup/approvals";
+const COMPANIES: &str = "/setup/companies";
 const SITES: &str = "/setup/sites";
 const DISPATCH: &str = "/setup/dispatch";
 const TAX: &str = "/setup/tax";
@@ -89,6 +92,7 @@ impl Capability for Setup {
             .route(ADDRESS, get(pages::show).post(pages::dismiss))
             .route(WAIT, get(pages::wait))
             .route(APPROVALS, get(approvals_page::show).post(approvals_page::save))
+            .route(COMPANIES, get(companies::show).post(companies::save))
             .route(SITES, get(sites::show).post(sites::submit))
             .route(DISPATCH, get(dispatch::show).post(dispatch::save))
             .route(TAX, get(tax_pages::list).post(tax_pages::add_usual))

@@ -8,14 +8,14 @@ use desk_base::launcher;
 use desk_catalog::items;
 use kit::web::flash::Flash;
 use kit::web::page::bare;
-use kit::web::request::{Form, Visitor, address};
+use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Icon, Reply, Tone, card, meter, notice, post_form};
 use maud::{Markup, PreEscaped, html};
 use ring::digest::{SHA256, digest};
 use stockmesh_office_proto::v1::{BusinessProfile, GetSetupResponse, SetupStep};
 use stockmesh_types::{Reason, Reject};
 
-use super::{ADDRESS, CHANGE, SHOW, SITES, WAIT, change, checklist, sites, texts as say, watch};
+use super::{ADDRESS, CHANGE, SHOW, WAIT, change, checklist, sites, texts as say, watch};
 
 /// Version of the settings that a form showed.
 pub const VERSION: Field = Field::hidden("version");
@@ -25,8 +25,11 @@ const SHOW_PEOPLE: &str = "stockmesh.office.v1.PeopleService/ListPeople";
 const SCRIPT: &str = "const next = document.getElementById('next').href;
 const ask = async () => {
   const answer = await fetch(next, { redirect: 'manual' }).catch(() => null);
-  if (answer && answer.status !== 202 && answer.status < 500) location.replace(next);
-  else setTimeout(ask, 500);
+  if (answer && answer.status !== 202 && answer.status < 500) return location.replace(next);
+  const page = new DOMParser().parseFromString(await answer?.text().catch(() => '') ?? '', 'text/html');
+  const [shown, fresh] = [document, page].map((it) => it.getElementById('progress'));
+  if (fresh && fresh.innerHTML !== shown.innerHTML) shown.replaceChildren(...fresh.childNodes);
+  setTimeout(ask, 500);
 };
 setTimeout(ask, 1000);";
 
@@ -125,10 +128,14 @@ pub async fn pointer(visitor: &Visitor) -> Result<Markup, Reject> {
     })
 }
 
-fn waiting_page(is_for_site: bool) -> Response {
-    let next = address(WAIT, &[("site", if is_for_site { "yes" } else { "" })]);
+/// The page that waits until `next` has an answer other than this page.
+pub fn waiting_page(next: &str, progress: Markup) -> Response {
     let main = html! {
-        div.door.card { div.body { h1 { (say::APPLYING) } p { (say::APPLYING_HELP) } a.button id="next" href=(next) { (say::CHECK_AGAIN) } } }
+        div.door.card { div.body {
+            h1 { (say::APPLYING) } p { (say::APPLYING_HELP) }
+            div.stack id="progress" role="status" { (progress) }
+            a.button id="next" href=(next) { (say::CHECK_AGAIN) }
+        } }
         script { (PreEscaped(SCRIPT)) }
     };
     let hash = BASE64_STANDARD.encode(digest(&SHA256, SCRIPT.as_bytes()));
@@ -139,22 +146,22 @@ fn waiting_page(is_for_site: bool) -> Response {
 }
 
 /// Ends a form that the launcher took. The waiting page is the answer itself: a redirect could reach the desk too late.
-pub fn finish(visitor: &Visitor, business: &BusinessProfile, is_for_site: bool, outcome: Flash) -> Response {
-    if business.changing {
-        return waiting_page(is_for_site);
-    }
-    visitor.finish(if is_for_site { SITES } else { ADDRESS }, Ok(outcome))
+pub fn finish(visitor: &Visitor, business: &BusinessProfile, outcome: Flash) -> Response {
+    if business.changing { waiting_page(WAIT, html! {}) } else { visitor.finish(ADDRESS, Ok(outcome)) }
 }
 
 pub async fn wait(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
-    let (business, is_for_site) = (change::business(&visitor.desk).await?, !visitor.query.get("site").is_empty());
+    let business = change::business(&visitor.desk).await?;
+    if !visitor.query.get("site").is_empty() {
+        return Ok(sites::finish(&visitor, &business));
+    }
     let outcome = if business.undone.is_empty() {
-        Flash::done(if is_for_site { say::SITE_ADDED } else { say::SAVED })
+        Flash::done(say::SAVED)
     } else {
         Flash::refused(say::UNDONE, &Reject::new(Reason::InvalidValue, business.undone.as_str()))
     };
-    Ok(finish(&visitor, &business, is_for_site, outcome))
+    Ok(finish(&visitor, &business, outcome))
 }
 
 /// A value that can't be changed here, in place of its field.

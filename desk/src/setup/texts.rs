@@ -143,13 +143,29 @@ pub const KINDS: &[(&str, &str)] = &[
     ("warehouse", "Warehouse"),
     ("store", "Store, with a till"),
     ("dark-store", "Dark store"),
+    ("3pl", "Logistics partner (3PL)"),
     ("marketplace", "Amazon's warehouses (FBA)"),
 ];
 pub const RUNS_HERE: &str = "The site runs on this machine.";
 pub const OWN_MACHINE: &str = "Give a site its own machine";
 pub const ADD_SITE: &str = "Add site";
-pub const SITE_EFFECT: &str = "This takes some seconds. A site can't be removed, and its type can't change.";
+pub const SITE_EFFECT: &str =
+    "This takes some seconds. A site can be closed but not removed, and its type and company can't change.";
 pub const SITE_ADDED: &str = "Site added";
+pub const IMPORT_SITES: &str = "Import sites";
+pub const GOES_ON: &str = "You can leave this page: the sites are added anyway.";
+pub const TO_SITES: &str = "Go to Sites";
+pub const OWNER: &str = "Company";
+pub const OTHER_COMPANY: &str = "A store in a country with another currency needs a company there.";
+pub const COMPANIES: &str = "Companies";
+pub const COMPANIES_HELP: &str =
+    "Each company has its own books and VAT returns. It owns the stock of its sites, and makes their sales.";
+pub const NEW_COMPANY: &str = "New company";
+pub const EDIT_COMPANY: &str = "Edit company";
+pub const ADD_COMPANY: &str = "Add company";
+pub const COMPANY_EFFECT: &str = "Its tills need prices in its currency, and its country needs tax rates.";
+pub const ENTITY_CURRENCY_HINT: &str =
+    "Like EUR. Empty: the country's, in the UK and the EU. Currency and country are fixed with its first site.";
 pub const COMPANY_FIRST: &str = "A site needs the company's currency and time zone.";
 
 pub const FILTER: &str = "Filter rates";
@@ -194,6 +210,9 @@ texts! {
     steps_done(done: usize, all: usize) = "{done} of {all} steps done";
     next(title: &str) = "Next: {title}";
     sites(count: usize) = "{count} {}", if count == 1 { "site" } else { "sites" };
+    registered(done: usize, all: usize) = "Registering sites: {done} of {all}";
+    started(done: usize, all: usize) = "Starting sites: {done} of {all}";
+    not_added_yet(count: usize, why: &str) = "Stockmesh keeps trying to add {}. {why}", sites(count);
     rates_for(count: usize) = "Rates for {count} {}", if count == 1 { "country" } else { "countries" };
     no_rate_for(country: &str) = "{country} has no tax rate";
     usual_of(country: &str) = "Usual rates: {country}";

@@ -120,6 +120,13 @@ async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
         business.processes.iter().partition(|process| process.state() == ProcessState::Down);
     let mut found: Vec<Problem> = down.into_iter().filter_map(of_process).collect();
     let mut notices: Vec<Problem> = running.into_iter().filter_map(of_process).collect();
+    if let Some(problem) = business.site_problems.last().filter(|_| !business.new_sites.is_empty()) {
+        found.push(Problem::delivery(
+            "new sites".to_owned(),
+            say::not_added_yet(business.new_sites.len(), problem),
+            now_ms,
+        ));
+    }
     if !business.undone.is_empty() {
         let subject = format!("version {}", business.version);
         let (id, wanted) = (format!("undone {subject}"), subject.clone());
@@ -141,7 +148,7 @@ async fn ask_launcher(desk: &Desk) -> Result<Pace, Cause> {
     *findings.notices.lock().unwrap_or_else(PoisonError::into_inner) = Notices(notices);
     findings.replace("launcher", found);
     // The end of a change shows in nothing that wakes an idle task.
-    Ok(Pace::idle_unless(business.changing))
+    Ok(Pace::idle_unless(business.changing || !business.new_sites.is_empty()))
 }
 
 /// Each replica has its own setting, and takes unsigned changes while it leads.

@@ -125,9 +125,14 @@ impl SiteGoodsService for Handlers {
                    WHERE item = ?1 AND node <> '' AND node <> ?2 AND available > 0 AND is_lost = 0 \
                    ORDER BY available DESC, node LIMIT 20";
         let read = self.0.read(move |connection, _| {
-            Ok(connection.all_with(sql, params![item, node], |row| {
+            let mut found: Vec<SiteStock> = connection.all_with(sql, params![item, node], |row| {
                 Ok(SiteStock { node: row.get("node")?, available: row.get("available")? })
-            })?)
+            })?;
+            // A till must not send its customer to a site that is paused or closed.
+            let (mut closed, now_ms) = (desk_base::sites::profiles(connection)?, stockmesh_service::clock::now_ms());
+            closed.retain(|site| desk_base::sites::closure_at(&site.closures, now_ms).is_some());
+            found.retain(|stock| closed.iter().all(|site| site.node != stock.node));
+            Ok(found)
         });
         reply(FetchItemStockResponse { sites: read.await? })
     }

@@ -4,13 +4,13 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 
 use desk_base::people::badges;
-use desk_base::sites;
+use desk_base::{launcher, sites};
 use desk_supply::purchases::documents::letterhead_of;
 use kit::grpc::{Reply, refused, reply};
 use kit::store::{Connection, StoreError};
 use kit::web::service_client::refusal;
 use prost::Message;
-use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
+use stockmesh_office_proto::v1::{BusinessProfile, SiteProfile, SiteStatus};
 use stockmesh_proto::coordinator::v1::CreateTransferRequest;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::desk::v1::site_network_service_server::SiteNetworkService;
@@ -25,10 +25,11 @@ use tonic::Request;
 
 use super::grpc::Handlers;
 
-/// `own` is the business's company. A letterhead names that of a legal entity.
-fn address(connection: &Connection, site: SiteProfile, own: &str) -> Result<SiteAddress, StoreError> {
+/// A letterhead's name goes before the company's in Set-up.
+fn address(connection: &Connection, site: SiteProfile, business: &BusinessProfile) -> Result<SiteAddress, StoreError> {
     let named = letterhead_of(connection, &site.legal_entity)?.map(|letterhead| letterhead.name);
-    let company = named.filter(|name| !name.is_empty()).unwrap_or_else(|| own.to_owned());
+    let own = launcher::company_of(business, &site.legal_entity).map(|company| company.name.clone());
+    let company = named.filter(|name| !name.is_empty()).or(own).unwrap_or_default();
     let details = site.details.unwrap_or_default();
     Ok(SiteAddress { node: site.node, name: details.name, address: details.address, company })
 }
@@ -36,11 +37,10 @@ fn address(connection: &Connection, site: SiteProfile, own: &str) -> Result<Site
 impl SiteNetworkService for Handlers {
     async fn fetch_sites(&self, request: Request<FetchSitesRequest>) -> Reply<FetchSitesResponse> {
         self.node(&request, &request.get_ref().node).map_err(refused)?;
-        let business = desk_base::launcher::business(&self.0).await.map_err(refused)?;
-        let own = business.and_then(|business| business.company).unwrap_or_default().name;
+        let business = launcher::business(&self.0).await.map_err(refused)?.unwrap_or_default();
         let read = self.0.read(move |connection, _| {
             let open = sites::profiles(connection)?.into_iter().filter(|site| site.status() != SiteStatus::Retired);
-            Ok(open.map(|site| address(connection, site, &own)).collect::<Result<_, _>>()?)
+            Ok(open.map(|site| address(connection, site, &business)).collect::<Result<_, _>>()?)
         });
         let sites = read.await?;
         let mut answer = FetchSitesResponse { version: String::new(), sites };

@@ -11,9 +11,11 @@ use kit::web::service_client::{refusal, soon};
 use kit::{Capability, Desk, StartError, TypeMap};
 use serde::Deserialize;
 use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
-use stockmesh_office_proto::v1::{BusinessProfile, GetBusinessRequest, GetBusinessResponse};
+use stockmesh_office_proto::v1::{
+    BusinessCompany, BusinessProfile, BusinessSite, GetBusinessRequest, GetBusinessResponse,
+};
 use stockmesh_service::{Cluster, Dialer};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Country, Reason, Reject};
 use unicode_normalization::UnicodeNormalization;
 
 /// A change restarts services, and the launcher allows a call 30 seconds.
@@ -73,11 +75,35 @@ fn id_of(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
 /// The id for a new site. A site of this name keeps its id, so a repeat adds nothing.
 pub fn site_id(desk: &Desk, business: &BusinessProfile, name: &str) -> String {
     let name = name.trim();
-    // A site that an interrupted attempt registered has no name yet.
-    id_of(name, |id| match business.sites.iter().find(|known| known.node == id) {
-        Some(known) => known.name != name,
-        None => desk.sites.get(id).is_ok_and(|known| known.name != name && known.name != id),
+    id_of(name, |id| {
+        // A site that an interrupted attempt registered has no name yet.
+        let listed = desk.sites.get(id).ok().map(|known| known.name).filter(|listed| listed != id);
+        let added = business.sites.iter().find(|known| known.node == id).map(|known| &known.name);
+        let new = business.new_sites.iter().find(|new| new.node == id).map(|new| &new.name);
+        listed.as_ref().or(added).or(new).is_some_and(|known| known != name)
     })
+}
+
+/// The company of a legal entity: a further one, or else the business's first.
+pub fn company_of<'a>(business: &'a BusinessProfile, legal_entity: &str) -> Option<&'a BusinessCompany> {
+    let further = business.entities.iter().find(|entity| entity.legal_entity == legal_entity);
+    further.map_or(&business.company, |entity| &entity.company).as_ref()
+}
+
+/// The legal entity for a site that names none: that of the first company in its country, or else the business's first.
+pub fn local_entity(business: &BusinessProfile, site: &BusinessSite) -> String {
+    let country = site.address.as_ref().and_then(|address| Country::entered(&address.country_code).ok());
+    let is_local = |id: &&str| {
+        let address = company_of(business, id).and_then(|company| company.address.as_ref());
+        address.is_some_and(|address| Some(address.country_code.as_str()) == country.map(Country::code))
+    };
+    companies(business).into_iter().map(|(id, _)| id).find(is_local).unwrap_or(&business.legal_entity).to_owned()
+}
+
+/// Each company's legal entity and name, the business's first one first.
+pub fn companies(business: &BusinessProfile) -> Vec<(&str, &str)> {
+    let ids = [&business.legal_entity].into_iter().chain(business.entities.iter().map(|one| &one.legal_entity));
+    ids.map(|id| (id.as_str(), company_of(business, id).map_or("", |company| company.name.as_str()))).collect()
 }
 
 /// The table `[launcher]`, which the launcher writes.

@@ -69,9 +69,12 @@ pub(super) async fn issue(
         if request.purpose() != JoinPurpose::Site || !request.node.is_empty() {
             return Err(Reject::new(Reason::InvalidValue, say::NEW_OR_KNOWN).field("new_site"));
         }
+        let business = crate::launcher::business(desk).await?.unwrap_or_default();
         if site.node.is_empty() {
-            let business = crate::launcher::business(desk).await?.unwrap_or_default();
             site.node = crate::launcher::site_id(desk, &business, &site.name);
+        }
+        if site.legal_entity.is_empty() {
+            site.legal_entity = crate::launcher::local_entity(&business, site);
         }
         request.node.clone_from(&site.node);
     } else if request.purpose() == JoinPurpose::Site && !list(desk).await?.waiting_nodes.contains(&request.node) {

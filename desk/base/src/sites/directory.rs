@@ -12,7 +12,7 @@ use kit::store::Connection;
 use kit::web::KnownSite;
 use kit::web::service_client::{ServiceClient, ask, is_down, refusal, soon};
 use stockmesh_office_proto::v1::{
-    GetSiteResponse, SetSiteDetailsRequest, SetSiteHoursRequest, SiteProfile, SiteStatus,
+    GetSiteResponse, SetSiteDetailsRequest, SetSiteHoursRequest, SiteDetails, SiteProfile, SiteStatus,
 };
 use stockmesh_proto::coordinator::v1::SiteTerms;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
@@ -22,7 +22,8 @@ use stockmesh_service::access::judge;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{NodeId, Reason, Reject};
 
-use super::{SET_DETAILS, SET_HOURS, rules, tables};
+use super::{SET_DETAILS, SET_HOURS, place, rules, tables, texts as say};
+use crate::launcher;
 
 const POLL: Duration = Duration::from_secs(2);
 const SHARING: Duration = Duration::from_secs(1);
@@ -89,6 +90,7 @@ async fn reload(desk: &Desk) -> Result<(), Reject> {
 
 async fn poll(desk: &Desk) -> Result<Pace, Cause> {
     refresh(desk).await?;
+    place::move_due(desk).await?;
     Ok(Pace::Idle)
 }
 
@@ -108,7 +110,7 @@ pub async fn nodes(desk: &Desk) -> Result<Vec<Node>, Reject> {
 }
 
 /// Takes over the coordinator's nodes. Mostly nothing is new, which costs no transaction.
-async fn refresh(desk: &Desk) -> Result<(), Reject> {
+pub async fn refresh(desk: &Desk) -> Result<(), Reject> {
     let nodes = Arc::new(nodes(desk).await?);
     let (listed, directory) = (Arc::clone(&nodes), desk.sites.clone());
     if desk.readers.read(move |connection| Ok(tables::outdated(connection, &listed)?.is_empty())).await? {
@@ -163,7 +165,7 @@ pub fn terms_of<'a>(data: &'a NetworkData, site: &SiteProfile) -> Option<&'a Sit
     named.or_else(|| data.sites.iter().find(|terms| terms.kinds.contains(&site.kind)))
 }
 
-pub fn collections(data: &NetworkData, site: &SiteProfile) -> Vec<Collection> {
+pub(super) fn collections(data: &NetworkData, site: &SiteProfile) -> Vec<Collection> {
     terms_of(data, site).map(|terms| terms.collections.clone()).unwrap_or_default()
 }
 
@@ -184,7 +186,23 @@ pub async fn set_details(client: &ServiceClient, request: SetSiteDetailsRequest)
     let missing = || Reject::new(Reason::MissingField, "details is missing").field("details");
     let details =
         rules::checked_details(details.ok_or_else(missing)?, now_ms()).map_err(|reject| reject.within("details"))?;
+    check_country(&client.desk, &node, &details).await?;
     change(client, SET_DETAILS, &node, expected_version, move |site| site.details = Some(details)).await
+}
+
+/// Refuses another country for a site that the launcher runs: its till would go on with the old tax and currency.
+pub async fn check_country(desk: &Desk, node: &str, details: &SiteDetails) -> Result<(), Reject> {
+    let country = details.address.as_ref().map_or("", |address| address.country_code.as_str());
+    if country.is_empty() || place::address_of(&profile(desk, node).await?).country_code == country {
+        return Ok(());
+    }
+    let sites = launcher::business(desk).await?.unwrap_or_default().sites;
+    match sites.into_iter().find(|site| site.node == node).and_then(|site| site.address) {
+        Some(first) if first.country_code != country => {
+            Err(Reject::new(Reason::InvalidValue, say::OTHER_COUNTRY).field("details.address.country_code"))
+        }
+        _ => Ok(()),
+    }
 }
 
 pub async fn set_hours(client: &ServiceClient, request: SetSiteHoursRequest) -> Result<SiteProfile, Reject> {

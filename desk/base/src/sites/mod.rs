@@ -1,25 +1,23 @@
 //! Sites: names, addresses and opening hours of the coordinator's nodes, and the orders that concern each.
 //!
-//! It keeps `desk.sites` current, from which all pages take the names of sites. Must not know: other capabilities, except the launcher.
+//! It keeps `desk.sites` current, from which all pages take the names of sites. Must not know: pages, or other capabilities except the launcher.
 
-mod directory;
+pub mod directory;
 mod grpc;
-mod pages;
-mod rules;
+pub mod place;
+pub mod rules;
 mod tables;
 #[cfg(test)]
 mod tests;
-mod texts;
+pub mod texts;
 
 use std::sync::Arc;
 
-use axum::Router;
 use kit::config::Config;
 use kit::jobs::Task;
 use kit::keys::Keys;
 use kit::store::{Arrived, Connection, StoreError};
-use kit::web::page::Destination;
-use kit::web::{Icon, KnownSite};
+use kit::web::KnownSite;
 use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_desk_core::about::about;
 use stockmesh_office_proto::v1::site_directory_service_server::SiteDirectoryServiceServer;
@@ -27,6 +25,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use tonic::service::RoutesBuilder;
 
 pub use directory::{heard_from, known, list, nodes, terms_of};
+pub use rules::{closure_at, is_closed_for_good};
 pub use tables::{all as profiles, concerns, get as profile, has_orders};
 pub use texts::{kind as kind_words, status as status_words};
 
@@ -34,11 +33,8 @@ pub struct Sites;
 
 /// The site of a total over all sites.
 pub const ALL_SITES: &str = "";
-const ADDRESS: &str = "/settings/sites";
-/// Anyone who may call this method may see the pages.
-const SHOW: &str = "stockmesh.office.v1.SiteDirectoryService/GetSite";
-const SET_DETAILS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteDetails";
-const SET_HOURS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteHours";
+pub const SET_DETAILS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteDetails";
+pub const SET_HOURS: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteHours";
 
 impl Capability for Sites {
     fn name(&self) -> &'static str {
@@ -93,25 +89,6 @@ impl Capability for Sites {
 
     fn report(&self, desk: &Desk) -> serde_json::Value {
         serde_json::json!(directory::contacts(desk))
-    }
-
-    fn pages(&self, desk: &Arc<Desk>) -> Router {
-        pages::routes(desk)
-    }
-
-    fn purpose(&self, path: &str) -> Option<&'static str> {
-        (path == ADDRESS).then_some("Stores and warehouses, with addresses and opening hours")
-    }
-
-    fn destinations(&self) -> &'static [Destination] {
-        &[Destination {
-            path: ADDRESS,
-            title: texts::SITES,
-            icon: Icon::SITES,
-            group: "Settings",
-            method: SHOW,
-            rank: 80,
-        }]
     }
 
     fn sites(&self, connection: &Connection) -> Result<Vec<KnownSite>, StoreError> {

@@ -10,7 +10,7 @@ use stockmesh_proto::coordinator::v1::{Node, NodeStanding};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_types::{Principal, Reason, Reject};
 
-use super::{rules, texts as say};
+use super::{place, rules, texts as say};
 
 pub const MIGRATIONS: &[&str] = &[
     "
@@ -103,6 +103,8 @@ pub fn outdated(connection: &Connection, nodes: &[Node]) -> Result<Vec<SiteProfi
             kind: node.kind,
             legal_entity: node.legal_entity.clone(),
             status: status.into(),
+            place: node.place.clone(),
+            closures: node.closures.clone(),
             ..stored.clone().unwrap_or_else(|| first_profile(node))
         };
         if stored.as_ref() != Some(&site) {
@@ -143,6 +145,7 @@ pub fn change(
         rules::check_unique(&site, &all(connection)?)?;
     }
     site.version += 1;
+    site.is_place_due |= place::moves(&before, &site);
     put(connection, &site)?;
     let differences = rules::differences(&before, &site);
     let values: Vec<(&str, &dyn Display, &dyn Display)> =

@@ -2,13 +2,13 @@
 
 use kit::store::{Connection, Stop, Store, audit};
 use stockmesh_office_proto::v1::{OpeningHours, SiteDetails, SiteProfile, SiteStatus};
-use stockmesh_proto::common::v1::NodeKind;
+use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::{Collection, NetworkData, Node, NodeStanding, SiteTerms};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_types::{Principal, Reason};
 
 use super::directory::{OFFLINE_MS, collections, status};
-use super::{Sites, rules, tables, texts as say};
+use super::{Sites, place, rules, tables, texts as say};
 
 fn node(id: &str, standing: NodeStanding) -> Node {
     Node { node: id.to_owned(), kind: NodeKind::Store.into(), standing: standing.into(), ..Node::default() }
@@ -78,6 +78,37 @@ fn bad_details_name_their_field() {
     ] {
         assert_eq!(rules::checked_details(wrong, 0).unwrap_err().field, field);
     }
+    let address = Some(address("GB", "D02 X285", "Dublin"));
+    let abroad = rules::checked_details(SiteDetails { address, ..SiteDetails::default() }, 0).unwrap_err();
+    assert!(abroad.field == "address.postal_code" && abroad.message.contains("Ireland"), "{abroad:?}");
+}
+
+fn address(country: &str, postal_code: &str, town: &str) -> PostalAddress {
+    let [country_code, postal_code, city] = [country, postal_code, town].map(str::to_owned);
+    PostalAddress { country_code, postal_code, city, ..PostalAddress::default() }
+}
+
+#[test]
+fn a_place_follows_a_new_address_but_not_a_completed_one() {
+    let site = |address: PostalAddress, place: &Place| SiteProfile {
+        details: Some(SiteDetails { address: Some(address), ..SiteDetails::default() }),
+        place: Some(place.clone()),
+        ..SiteProfile::default()
+    };
+    let (leeds, truro) = (address("GB", "LS1 4AP", "Leeds"), address("GB", "TR1 2HE", "Truro"));
+    let (located, _) = place::located(&leeds).unwrap();
+    let by_hand = Place { latitude_e7: located.latitude_e7 + 12_345, ..located.clone() };
+    let (capital, _) = place::located(&address("GB", "", "")).unwrap();
+    for (old, place, new, moves) in [
+        (leeds.clone(), &located, truro.clone(), true),
+        (leeds.clone(), &by_hand, truro.clone(), true),
+        (leeds.clone(), &by_hand, address("GB", "ls14ap", "LEEDS"), false),
+        (leeds.clone(), &located, PostalAddress::default(), false),
+        (address("GB", "LS1", ""), &by_hand, leeds, false),
+        (address("GB", "", ""), &capital, truro, true),
+    ] {
+        assert_eq!(place::moves(&site(old.clone(), place), &site(new.clone(), place)), moves, "{old:?} {new:?}");
+    }
 }
 
 #[test]
@@ -85,6 +116,9 @@ fn hours_are_read_as_people_type_them_and_never_overlap() {
     for (typed, outcome) in [
         ("14:00 - 17.30, 9-13", Ok("09:00–13:00, 14:00–17:30")),
         ("00:00–24:00", Ok("00:00–24:00")),
+        ("9am to 5.30PM", Ok("09:00–17:30")),
+        ("12pm-12am", Ok("12:00–24:00")),
+        ("1-5pm", Err(say::NO_HOURS)),
         ("closed", Ok("")),
         ("9", Err(say::NO_HOURS)),
         ("9:60-17", Err(say::NO_HOURS)),

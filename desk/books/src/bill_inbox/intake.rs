@@ -29,8 +29,9 @@ const MAX_NAME_CHARS: usize = 200;
 /// Our own companies, by the letterheads and the business settings.
 pub(super) async fn ourselves(desk: &Desk) -> Result<Vec<Party>, Reject> {
     let letterheads = desk.readers.read(|connection| Ok(purchases::documents::letterheads(connection)?)).await?;
-    let company = launcher::business(desk).await.ok().flatten().and_then(|business| business.company);
-    let company = company.map(|one| Party {
+    let business = launcher::business(desk).await.ok().flatten().unwrap_or_default();
+    let further = business.entities.into_iter().filter_map(|entity| entity.company);
+    let companies = business.company.into_iter().chain(further).map(|one| Party {
         name: one.name,
         vat_number: one.vat_number,
         bank_account: one.iban,
@@ -39,7 +40,7 @@ pub(super) async fn ourselves(desk: &Desk) -> Result<Vec<Party>, Reject> {
     Ok(letterheads
         .into_iter()
         .map(|one| Party { name: one.name, vat_number: one.vat_number, ..Party::default() })
-        .chain(company)
+        .chain(companies)
         .collect())
 }
 

@@ -11,7 +11,7 @@ use stockmesh_desk_core::suppliers::{calendar, lead_time_days, prices, weekday_b
 use stockmesh_forecast::{Calendar, Grain, Holiday, Model, Series};
 use stockmesh_office_proto::v1::{PlanRule, PlanSettings, PurchaseLimits, Supplier};
 use stockmesh_proto::common::v1::NodeKind;
-use stockmesh_proto::coordinator::v1::{Node, NodeStanding};
+use stockmesh_proto::coordinator::v1::Node;
 use stockmesh_replenishment::{LeadTime, Offer, Settings};
 use stockmesh_types::{BusinessDate, Currency, Reject};
 
@@ -53,7 +53,7 @@ pub struct PlanContext {
     pub window: Window,
     pub settings: PlanSettings,
     pub segment_rules: Vec<PlanRule>,
-    /// Without lost sites and drop-ship suppliers.
+    /// Without sites that are lost or closed for good, and drop-ship suppliers.
     pub sites: BTreeMap<String, SiteTerms>,
     /// The company's minor units for one of each currency.
     pub rates: BTreeMap<String, f64>,
@@ -68,7 +68,7 @@ impl PlanContext {
     /// The models of `earlier` serve until they are fitted again.
     pub async fn load(desk: &Desk, earlier: Option<&Self>) -> Result<Arc<Self>, Reject> {
         let mut nodes = sites::nodes(desk).await?;
-        nodes.retain(|node| node.standing() != NodeStanding::Lost && node.kind() != NodeKind::DropShipSupplier);
+        nodes.retain(|node| !crate::stock::is_site_gone(node) && node.kind() != NodeKind::DropShipSupplier);
         let models = Mutex::new(earlier.map(|context| lock(&context.models).clone()).unwrap_or_default());
         let (locale, today) = (desk.locale(), sales::today(desk).days());
         let read = move |connection: &Connection| {

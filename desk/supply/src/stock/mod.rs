@@ -51,6 +51,7 @@ pub(crate) use levels::get as level;
 pub(crate) use levels::{ALL_SITES, counts};
 pub use minimums::set_minimums;
 pub use reserved::CartObserver;
+pub(crate) use sites::is_gone as is_site_gone;
 pub(crate) use supply::{OpenTransfer, mark_changed, open_transfers};
 pub(crate) use tables::write_in_batches;
 pub(crate) use transfers::refresh_transfer;

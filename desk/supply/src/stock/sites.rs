@@ -1,11 +1,13 @@
-//! Registered sites, sampled from the coordinator. The stock of a site that was declared lost is not available.
+//! Registered sites, sampled from the coordinator. The stock of a site that was declared lost, or is closed for good, is not available.
 
+use desk_base::sites::is_closed_for_good;
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
 use kit::store::{Connection, StoreError, from_row, params};
 use kit::web::service_client::soon;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::{ListNodesRequest, Node, NodeStanding};
+use stockmesh_service::clock::now_ms;
 use stockmesh_types::{NodeId, Reason, Reject};
 
 use super::coordinator::fetch_all;
@@ -38,11 +40,16 @@ async fn sample(desk: &Desk) -> Result<(), Reject> {
     write_in_batches(desk, changed, BATCH, put).await
 }
 
+/// Whether a site was declared lost, or is closed for good.
+pub fn is_gone(node: &Node) -> bool {
+    node.standing() == NodeStanding::Lost || is_closed_for_good(&node.closures, now_ms())
+}
+
 fn changed(connection: &Connection, nodes: Vec<Node>) -> Result<Vec<Node>, StoreError> {
     let sql = "SELECT 1 FROM stock_site WHERE node = ?1 AND is_lost = ?2";
     let mut changed = Vec::new();
     for node in nodes {
-        if !connection.exists(sql, params![node.node, node.standing() == NodeStanding::Lost])? {
+        if !connection.exists(sql, params![node.node, is_gone(&node)])? {
             changed.push(node);
         }
     }
@@ -50,7 +57,7 @@ fn changed(connection: &Connection, nodes: Vec<Node>) -> Result<Vec<Node>, Store
 }
 
 pub fn put(connection: &Connection, node: &Node) -> Result<(), StoreError> {
-    let is_lost = node.standing() == NodeStanding::Lost;
+    let is_lost = is_gone(node);
     let sql = "INSERT INTO stock_site (node, is_lost, marked_item) VALUES (?1, ?2, ?3) \
                ON CONFLICT (node) DO UPDATE SET is_lost = ?2, marked_item = ''";
     connection.execute(sql, params![node.node, is_lost, is_lost.then_some("")])

@@ -302,6 +302,13 @@ fn a_lost_site_keeps_its_stock_on_hand_and_has_none_available_until_it_is_back()
     tables.apply("dc", 2, receipt(key("TEA"), 3));
     assert_eq!(tables.quantities("TEA", ALL_SITES).available, 0);
     assert_eq!(declare(NodeStanding::Recovering), (11, 11));
+
+    for (until_time_ms, available) in [(i64::MAX, 11), (0, 1)] {
+        let closure = stockmesh_proto::coordinator::v1::NodeClosure { from_time_ms: 1, until_time_ms, pause: false };
+        sites::put(&tables.0, &Node { node: "dc".into(), closures: vec![closure], ..Default::default() }).unwrap();
+        sites::mark_levels(&tables.0).unwrap();
+        assert_eq!(tables.quantities("MUG", ALL_SITES).available, available, "closed until {until_time_ms}");
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Pages: signing in, Settings → People, one's own account, and the audit log.
 
 mod account;
-mod audit;
+pub mod audit;
 mod list;
 mod new;
 mod password;

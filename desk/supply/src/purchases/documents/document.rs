@@ -61,7 +61,8 @@ impl Document {
         let (order_id, locale) = (order_id.to_owned(), desk.locale());
         let mut document = desk.readers.read(move |connection| Self::read(connection, &order_id, &locale)).await?;
         if document.letterhead.name.is_empty() {
-            let company = launcher::business(desk).await?.and_then(|business| business.company);
+            let business = launcher::business(desk).await?.unwrap_or_default();
+            let company = launcher::company_of(&business, &document.legal_entity).cloned();
             let name = Mail::of(desk).map_or_else(|| document.legal_entity.clone(), Mail::shop);
             let BusinessCompany { name, address, vat_number, .. } =
                 company.unwrap_or(BusinessCompany { name, ..Default::default() });

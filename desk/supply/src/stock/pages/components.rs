@@ -115,7 +115,7 @@ pub fn held(position: &StockPosition) -> i64 {
 
 pub fn status(position: &StockPosition) -> (Tone, &'static str) {
     match position.status() {
-        _ if position.is_lost => (Tone::Stop, say::SITE_LOST),
+        _ if position.is_lost => (Tone::Stop, say::SITE_CLOSED),
         StockStatus::OutOfStock => (Tone::Stop, say::OUT_OF_STOCK),
         StockStatus::Low => (Tone::Care, say::LOW),
         StockStatus::Fine => (Tone::Fine, say::IN_STOCK),
