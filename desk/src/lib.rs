@@ -104,6 +104,8 @@ pub const CAPABILITIES: kit::Capabilities = &[
     &desk_books::close::Close,
     &desk_books::site_performance::Figures,
     &desk_network::sites::SitePages,
+    &desk_network::routing::Routing,
+    &desk_network::carriers::Carriers,
     &today::Today,
     &setup::Setup,
     &overview::Overview,

@@ -14,8 +14,10 @@ use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::{drawn_for, new_request_id};
 use stockmesh_service::say;
 
-use super::network_changes::{changes, changes_json, say_changes};
+use super::network_changes::{Change, changes_json, say_changes};
+use super::network_export::export;
 use super::network_file::{FORMAT, File};
+use super::network_import::Import;
 use super::{Asking, CliError, bid_file, call, json};
 
 /// Prices per request.
@@ -23,7 +25,10 @@ pub(super) const AT_ONCE: usize = 5_000;
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum NetworkCommand {
-    /// Replace calendars, carriers, sites, channels and profiles from a file, and list the changes
+    /// Replace calendars, carriers, sites, channels, profiles and rules from a file, and list the changes
+    ///
+    /// Once the office's pages have saved network data, whatever the file lacks is kept and listed. To remove parts then, edit the file of
+    /// `network export`, which is refused if the data has changed since.
     #[command(after_help = FORMAT)]
     Import {
         /// The file
@@ -34,6 +39,9 @@ pub(super) enum NetworkCommand {
         /// Accept an empty file, which removes all network data
         #[arg(long)]
         allow_empty: bool,
+        /// Replace all data with the file, also what pages have saved and what has changed since its export
+        #[arg(long)]
+        replace: bool,
         /// Refuse if the data changed since this version; 0: any version
         #[arg(long, default_value_t = 0)]
         expected_version: u64,
@@ -41,6 +49,8 @@ pub(super) enum NetworkCommand {
         #[arg(long, value_name = "UUID")]
         request_id: Option<String>,
     },
+    /// Print the data in force as a file for `network import`
+    Export,
     /// Show the data in force
     Show,
 }
@@ -100,14 +110,17 @@ pub(super) enum BidCommand {
     List,
 }
 
-/// Reads network data from a file. An empty file is refused unless `allow_empty` is set.
-fn read(path: &Path, allow_empty: bool) -> Result<NetworkData, CliError> {
-    let data = files::document::<File>(path)?.wire();
-    if data == NetworkData::default() && !allow_empty {
+/// Reads a file, and plans its import. An empty file is refused unless `allow_empty` is set.
+async fn plan(asking: &Asking, path: &Path, allow_empty: bool, replace: bool) -> Result<Import, CliError> {
+    let file = files::document::<File>(path)?;
+    let (based_on, data) = (file.based_on, file.wire());
+    let is_empty = data == NetworkData::default();
+    if is_empty && !allow_empty {
         let why = "it holds no network data, and would take all away: --allow-empty does that";
         return Err(FileError::wrong(path, why).into());
     }
-    Ok(data)
+    let import = Import::plan(data, based_on, get(asking).await?, replace || is_empty);
+    import.map_err(|why| FileError::wrong(path, why).into())
 }
 
 async fn get(asking: &Asking) -> Result<GetNetworkDataResponse, CliError> {
@@ -116,31 +129,53 @@ async fn get(asking: &Asking) -> Result<GetNetworkDataResponse, CliError> {
 
 pub(super) async fn run(asking: &Asking, command: NetworkCommand) -> Result<(), CliError> {
     match command {
-        NetworkCommand::Import { file, dry_run: true, allow_empty, .. } => {
-            check(asking, read(&file, allow_empty)?).await
+        NetworkCommand::Import { file, dry_run: true, allow_empty, replace, .. } => {
+            check(asking, plan(asking, &file, allow_empty, replace).await?).await
         }
-        NetworkCommand::Import { file, dry_run: false, allow_empty, expected_version, request_id } => {
-            let data = read(&file, allow_empty)?;
-            let changes = changes(get(asking).await?.data.unwrap_or_default(), data.clone());
-            let request = SetNetworkDataRequest {
-                request_id: request_id.unwrap_or_else(|| drawn_for("--request-id")),
-                data: Some(data),
-                expected_version,
-                validate_only: false,
+        NetworkCommand::Import { file, dry_run: false, allow_empty, replace, expected_version, request_id } => {
+            let Import { data, changes, kept, needs_version } = plan(asking, &file, allow_empty, replace).await?;
+            // A repeat of an import that took effect would be another request under the same id.
+            let version = if needs_version > 0 && expected_version == 0 && changes.is_empty() {
+                needs_version
+            } else {
+                let request = SetNetworkDataRequest {
+                    request_id: request_id.unwrap_or_else(|| drawn_for("--request-id")),
+                    data: Some(data),
+                    expected_version: if expected_version == 0 { needs_version } else { expected_version },
+                    validate_only: false,
+                };
+                call!(asking, NetworkDataServiceClient, set_network_data, request)?.version
             };
-            let version = call!(asking, NetworkDataServiceClient, set_network_data, request)?.version;
             let table = Table::new(&["version"]).row(vec![version.to_string()]);
-            print(asking.output, &table, &json!({ "version": version, "changes": changes_json(&changes) }));
+            let value = json!({ "version": version, "changes": changes_json(&changes), "kept": changes_json(&kept) });
+            print(asking.output, &table, &value);
             say_changes(asking, &changes, ": ");
+            say_kept(asking, &kept, ": ");
+            Ok(())
+        }
+        NetworkCommand::Export => {
+            let GetNetworkDataResponse { data, version, .. } = get(asking).await?;
+            for line in export(&data.unwrap_or_default(), version) {
+                say!("{line}");
+            }
             Ok(())
         }
         NetworkCommand::Show => show(asking).await,
     }
 }
 
+fn say_kept(asking: &Asking, kept: &[Change], verb: &str) {
+    say_changes(asking, kept, verb);
+    if !kept.is_empty() && asking.output == OutputFormat::Table {
+        say!(
+            "pages have saved network data, so what the file lacks stays; to remove it, edit the file of `network export`, or use --replace"
+        );
+    }
+}
+
 /// Lists all problems, and exits with status 1 if there are any.
-async fn check(asking: &Asking, data: NetworkData) -> Result<(), CliError> {
-    let changes = changes(get(asking).await?.data.unwrap_or_default(), data.clone());
+async fn check(asking: &Asking, import: Import) -> Result<(), CliError> {
+    let Import { data, changes, kept, needs_version: _ } = import;
     let request = SetNetworkDataRequest { data: Some(data), validate_only: true, ..Default::default() };
     let response = call!(asking, NetworkDataServiceClient, set_network_data, request)?;
     let mut table = Table::new(&["field", "reason", "what"]);
@@ -154,12 +189,14 @@ async fn check(asking: &Asking, data: NetworkData) -> Result<(), CliError> {
     let count = response.problems.len();
     let value = json!({
         "problems": problems.collect::<Vec<_>>(), "version": response.version, "changes": changes_json(&changes),
+        "kept": changes_json(&kept),
     });
     print(asking.output, &table, &value);
     if count > 0 {
         return Err(CliError::Usage(format!("{count} problems: nothing was changed")));
     }
     say_changes(asking, &changes, " would be ");
+    say_kept(asking, &kept, " would be ");
     if asking.output == OutputFormat::Table {
         say!("\nnothing is wrong with it; nothing was changed");
     }
@@ -215,6 +252,7 @@ async fn show(asking: &Asking) -> Result<(), CliError> {
         "calendars": calendars.collect::<Vec<_>>(),
         "carriers": carriers.collect::<Vec<_>>(),
         "channels": data.channels.iter().map(|channel| channel.channel.as_str()).collect::<Vec<_>>(),
+        "rules": data.rules.iter().map(|rule| rule.name.as_str()).collect::<Vec<_>>(),
         "profiles": data.profiles.iter().map(|profile| profile.name.as_str()).collect::<Vec<_>>(),
     });
     print(asking.output, &table, &value);
@@ -234,7 +272,7 @@ pub(super) async fn run_profile(asking: &Asking, command: ProfileCommand) -> Res
         ProfileCommand::List => return list_profiles(asking).await,
         ProfileCommand::Try { profile, file, orders, channel } => (profile, file, orders, channel),
     };
-    let data = file.as_deref().map(|file| read(file, true)).transpose()?;
+    let data = file.as_deref().map(files::document::<File>).transpose()?.map(File::wire);
     let request = TrySourcingRequest { data, profile: profile.unwrap_or_default(), orders, channel };
     let response = call!(asking, NetworkDataServiceClient, try_sourcing, request)?;
     let (today, tried) = (response.today.unwrap_or_default(), response.tried.unwrap_or_default());

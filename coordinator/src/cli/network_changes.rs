@@ -1,10 +1,10 @@
-//! Lists an import's changes to the network data, by name. An import replaces all of the data.
+//! Lists an import's changes to the network data, by name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
 use serde_json::json;
-use stockmesh_proto::coordinator::v1::NetworkData;
+use stockmesh_proto::coordinator::v1::{NetworkData, SplitFallback};
 use stockmesh_service::output::OutputFormat;
 use stockmesh_service::say;
 
@@ -12,7 +12,8 @@ use super::{Asking, json as told};
 
 /// A named part of network data: kind, name and content.
 fn named(data: NetworkData) -> BTreeMap<(&'static str, String), Vec<u8>> {
-    let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups, .. } = data;
+    let NetworkData { calendars, carriers, sites, channels, profiles, dimensional_cm3_per_kg, groups, rules, calendar } =
+        data;
     let mut named = BTreeMap::new();
     for mut calendar in calendars {
         // The service works them out from the time zone.
@@ -27,7 +28,20 @@ fn named(data: NetworkData) -> BTreeMap<(&'static str, String), Vec<u8>> {
     }
     named.extend(groups.iter().map(|of| (("group", of.name.clone()), of.encode_to_vec())));
     named.extend(channels.iter().map(|of| (("channel", of.channel.clone()), of.encode_to_vec())));
-    named.extend(profiles.iter().map(|of| (("profile", of.name.clone()), of.encode_to_vec())));
+    for mut profile in profiles {
+        if profile.fallback() == SplitFallback::Unspecified {
+            profile.set_fallback(SplitFallback::Split);
+        }
+        named.insert(("profile", profile.name.clone()), profile.encode_to_vec());
+    }
+    named.extend(rules.iter().map(|of| (("rule", of.name.clone()), of.encode_to_vec())));
+    if rules.len() > 1 {
+        let order: Vec<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
+        named.insert(("order of", "rules".to_owned()), order.join("\n").into_bytes());
+    }
+    if !calendar.is_empty() {
+        named.insert(("dates_calendar", String::new()), calendar.into_bytes());
+    }
     if dimensional_cm3_per_kg != 0 {
         let said = dimensional_cm3_per_kg.to_be_bytes().to_vec();
         named.insert(("dimensional_cm3_per_kg", String::new()), said);
@@ -36,7 +50,7 @@ fn named(data: NetworkData) -> BTreeMap<(&'static str, String), Vec<u8>> {
 }
 
 /// A change of network data: kind, name and result.
-type Change = (&'static str, String, &'static str);
+pub(super) type Change = (&'static str, String, &'static str);
 
 /// The changes from `before` to `after`: kind, name, and effect.
 pub(super) fn changes(before: NetworkData, after: NetworkData) -> Vec<Change> {

@@ -7,84 +7,18 @@ use stockmesh_proto::coordinator::v1 as api;
 use stockmesh_tables::{CountryCode, Day as Date};
 
 use super::master::KindArg;
+use super::network_rules::Rule;
 
 /// Shown in the command's help: a complete file that loads when pasted. Lines are short enough for a terminal not to wrap them.
-pub(super) const FORMAT: &str = r#"# FILE, in TOML or JSON. Money is in minor units; times of day and dates
-# are the site's own. This example is a whole file:
-dimensional_cm3_per_kg = 5000        # 0 or left out: only weight counts
-
-[[calendar]]
-name = "uk"
-time_zone = "Europe/London"
-days = ["mon", "tue", "wed", "thu", "fri"]  # left out: these
-holidays = [2026-12-25, 2026-12-28]
-extra_days = [2026-12-19]
-
-[[carrier]]
-name = "royal-mail"
-calendar = "uk"                      # when it delivers; left out: every day
-[[carrier.service]]
-name = "next-day"
-hazardous = false
-[[carrier.service.zone]]             # the first that fits is taken
-name = "mainland"
-countries = ["GB"]
-postal_prefixes = []
-max_km = 0
-transit_days = 1
-rates = [[1000, 350], [5000, 520]]   # up to grams, price
-further_kg = 60
-
-[[site]]
-nodes = ["dc-1"]                     # or kinds = ["store"]
-calendar = "uk"
-collections = [
-  { carrier = "royal-mail", service = "next-day", cut_off = "16:00" },
-]
-shipments_per_day = 4000
-shipments_per_hour = 500             # for a van that can still be caught
-opens = "06:00"
-preparation_days = 0
-handling = { per_shipment = 90, per_unit = 5 }
-pickup_cut_off = "15:00"             # left out: nothing is fetched here
-bring_pickups = false                # true: other nodes send what lacks
-release_minutes = 240                # work goes out so long before its
-                                     # cut-off; 0: at once
-
-[[group]]                            # a distribution group
-name = "north"
-nodes = ["store-1", "store-2"]
-
-[[channel]]
-name = "web"
-groups = []                          # with nodes and kinds, all count
-kinds = ["distribution-center", "store"]
-priority = 3                         # 1 (first) to 9
-safety_stock = 1
-protected = []                       # [{ item = "MUG-1", units = 50 }]
-profile = "standard"
-credit_check = false                 # true: what is bought on account
-                                     # waits for finance
-
-[[profile]]                          # "default" holds for channels without
-name = "standard"
-groups = []                          # only nodes of these; left out: all
-same_country = true
-max_km = 800
-max_silent_minutes = 60
-on_time_only = false
-max_shipments = 2
-fallback = "split"                   # or "short", "refuse"
-per_shipment = 50
-per_100_km = 0
-late_day = 1000
-transit_day = 0
-load = 0
-bid_price_percent = 100"#;
+pub(super) const FORMAT: &str = include_str!("network_example.toml");
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct File {
+    /// The version that `network export` wrote the file from.
+    pub(super) based_on: Option<u64>,
+    #[serde(default)]
+    dates_calendar: String,
     #[serde(default)]
     dimensional_cm3_per_kg: i64,
     #[serde(default, rename = "calendar")]
@@ -99,6 +33,8 @@ pub(super) struct File {
     channels: Vec<Channel>,
     #[serde(default, rename = "profile")]
     profiles: Vec<Profile>,
+    #[serde(default, rename = "rule")]
+    rules: Vec<Rule>,
 }
 
 #[derive(Deserialize)]
@@ -136,6 +72,8 @@ fn weekdays(days: &[Day]) -> Vec<u32> {
 struct Carrier {
     name: String,
     #[serde(default)]
+    title: String,
+    #[serde(default)]
     calendar: String,
     #[serde(default, rename = "service")]
     services: Vec<Service>,
@@ -146,6 +84,8 @@ struct Carrier {
 struct Service {
     name: String,
     #[serde(default)]
+    title: String,
+    #[serde(default)]
     hazardous: bool,
     #[serde(default, rename = "zone")]
     zones: Vec<Zone>,
@@ -155,6 +95,8 @@ struct Service {
 #[serde(deny_unknown_fields)]
 struct Zone {
     name: String,
+    #[serde(default)]
+    title: String,
     #[serde(default)]
     countries: Vec<CountryCode>,
     #[serde(default)]
@@ -191,6 +133,25 @@ struct Site {
     bring_pickups: bool,
     #[serde(default)]
     release_minutes: u32,
+    #[serde(default)]
+    capacities: Vec<Capacity>,
+    #[serde(default)]
+    shelf_units: i64,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Capacity {
+    #[serde(default)]
+    days: Vec<Day>,
+    from: Option<Date>,
+    until: Option<Date>,
+    shipments: u32,
+}
+
+pub(super) fn date_range(from: Option<Date>, until: Option<Date>) -> Option<api::DateRange> {
+    let [first_date, last_date] = [from, until].map(|date| date.map(String::from).unwrap_or_default());
+    Some(api::DateRange { first_date, last_date }).filter(|range| *range != api::DateRange::default())
 }
 
 #[derive(Deserialize)]
@@ -216,6 +177,8 @@ struct Handling {
 #[serde(deny_unknown_fields)]
 struct Group {
     name: String,
+    #[serde(default)]
+    title: String,
     nodes: Vec<String>,
 }
 
@@ -245,16 +208,31 @@ struct Channel {
 #[serde(deny_unknown_fields)]
 struct Protected {
     item: String,
+    #[serde(default)]
     units: i64,
+    #[serde(default)]
+    percent: u32,
+    from: Option<Date>,
+    until: Option<Date>,
 }
 
 #[derive(Clone, Copy, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum Fallback {
+pub(super) enum Fallback {
     #[default]
     Split,
     Short,
     Refuse,
+}
+
+impl Fallback {
+    pub(super) fn wire(self) -> i32 {
+        match self {
+            Self::Split => api::SplitFallback::Split.into(),
+            Self::Short => api::SplitFallback::Short.into(),
+            Self::Refuse => api::SplitFallback::Refuse.into(),
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -295,7 +273,7 @@ struct Profile {
 /// A node kind, spelled as for `node register --kind`.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(try_from = "String")]
-struct Kind(NodeKind);
+pub(super) struct Kind(NodeKind);
 
 impl TryFrom<String> for Kind {
     type Error = String;
@@ -309,7 +287,7 @@ impl TryFrom<String> for Kind {
     }
 }
 
-fn kinds(kinds: &[Kind]) -> Vec<i32> {
+pub(super) fn kinds(kinds: &[Kind]) -> Vec<i32> {
     kinds.iter().map(|Kind(kind)| (*kind).into()).collect()
 }
 
@@ -333,7 +311,18 @@ impl TryFrom<String> for Minute {
 impl File {
     /// Converts the file to the API's message.
     pub(super) fn wire(self) -> api::NetworkData {
-        let Self { dimensional_cm3_per_kg, calendars, carriers, sites, groups, channels, profiles } = self;
+        let Self {
+            based_on: _,
+            dates_calendar,
+            dimensional_cm3_per_kg,
+            calendars,
+            carriers,
+            sites,
+            groups,
+            channels,
+            profiles,
+            rules,
+        } = self;
         api::NetworkData {
             calendars: calendars.into_iter().map(Calendar::wire).collect(),
             carriers: carriers.into_iter().map(Carrier::wire).collect(),
@@ -343,9 +332,10 @@ impl File {
             dimensional_cm3_per_kg,
             groups: groups
                 .into_iter()
-                .map(|Group { name, nodes }| api::DistributionGroup { name, nodes, ..Default::default() })
+                .map(|Group { name, title, nodes }| api::DistributionGroup { name, nodes, title })
                 .collect(),
-            ..Default::default()
+            rules: rules.into_iter().map(Rule::wire).collect(),
+            calendar: dates_calendar,
         }
     }
 }
@@ -361,20 +351,20 @@ impl Calendar {
 
 impl Carrier {
     fn wire(self) -> api::Carrier {
-        let Self { name, calendar, services } = self;
-        let service = |Service { name, hazardous, zones }: Service| api::CarrierService {
+        let Self { name, title, calendar, services } = self;
+        let service = |Service { name, title, hazardous, zones }: Service| api::CarrierService {
             name,
             zones: zones.into_iter().map(Zone::wire).collect(),
             hazardous,
-            ..Default::default()
+            title,
         };
-        api::Carrier { name, calendar, services: services.into_iter().map(service).collect(), ..Default::default() }
+        api::Carrier { name, calendar, services: services.into_iter().map(service).collect(), title }
     }
 }
 
 impl Zone {
     fn wire(self) -> api::Zone {
-        let Self { name, countries, postal_prefixes, max_km, transit_days, rates, further_kg } = self;
+        let Self { name, title, countries, postal_prefixes, max_km, transit_days, rates, further_kg } = self;
         let step = |(up_to_grams, price_minor)| api::WeightStep { up_to_grams, price_minor };
         api::Zone {
             name,
@@ -384,7 +374,7 @@ impl Zone {
             transit_days,
             steps: rates.into_iter().map(step).collect(),
             further_kg_minor: further_kg,
-            ..Default::default()
+            title,
         }
     }
 }
@@ -404,7 +394,14 @@ impl Site {
             pickup_cut_off,
             bring_pickups,
             release_minutes,
+            capacities,
+            shelf_units,
         } = self;
+        let capacity = |Capacity { days, from, until, shipments }: Capacity| api::DayCapacity {
+            weekdays: weekdays(&days),
+            dates: date_range(from, until),
+            shipments,
+        };
         let collection = |Collection { carrier, service, cut_off, days }: Collection| api::Collection {
             carrier,
             service,
@@ -426,7 +423,8 @@ impl Site {
             pickup_cut_off_minute: pickup_cut_off.map_or(0, |minute| minute.0),
             release_minutes,
             bring_pickups,
-            ..Default::default()
+            capacities: capacities.into_iter().map(capacity).collect(),
+            shelf_units,
         }
     }
 }
@@ -434,7 +432,12 @@ impl Site {
 impl Channel {
     fn wire(self) -> api::ChannelTerms {
         let Self { name, groups, nodes, kinds: of, priority, safety_stock, protected, profile, credit_check } = self;
-        let kept = |Protected { item, units }| api::ProtectedUnits { item, units, ..Default::default() };
+        let kept = |Protected { item, units, percent, from, until }| api::ProtectedUnits {
+            item,
+            units,
+            percent,
+            dates: date_range(from, until),
+        };
         api::ChannelTerms {
             channel: name,
             nodes,
@@ -451,11 +454,6 @@ impl Channel {
 
 impl Profile {
     fn wire(self) -> api::SourcingProfile {
-        let fallback = match self.fallback {
-            Fallback::Split => api::SplitFallback::Split,
-            Fallback::Short => api::SplitFallback::Short,
-            Fallback::Refuse => api::SplitFallback::Refuse,
-        };
         api::SourcingProfile {
             name: self.name,
             kinds: kinds(&self.kinds),
@@ -465,7 +463,7 @@ impl Profile {
             max_silent_minutes: self.max_silent_minutes,
             on_time_only: self.on_time_only,
             max_shipments: self.max_shipments,
-            fallback: fallback.into(),
+            fallback: self.fallback.wire(),
             shipment_minor: self.per_shipment,
             per_100_km_minor: self.per_100_km,
             late_day_minor: self.late_day,
@@ -478,10 +476,10 @@ impl Profile {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn parse(text: &str) -> Result<api::NetworkData, String> {
+    pub(in crate::cli) fn parse(text: &str) -> Result<api::NetworkData, String> {
         stockmesh_tables::document(text.as_bytes().to_vec()).map(File::wire).map_err(|fault| fault.to_string())
     }
 

@@ -2,8 +2,10 @@
 //!
 //! Must not know: buying, the books, shops and partners.
 
+pub mod carriers;
 pub mod document;
 pub mod moves;
 pub mod overview;
+pub mod routing;
 pub mod sites;
 pub mod why;

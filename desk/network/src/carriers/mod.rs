@@ -56,6 +56,13 @@ impl Capability for Carriers {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: CARRIERS, title: "Carriers", icon: Icon::CARRIERS, group: "Fulfilment", method: SET, rank: 28 }]
+        &[Destination {
+            path: CARRIERS,
+            title: "Carriers",
+            icon: Icon::CARRIERS,
+            group: "Fulfilment",
+            method: SET,
+            rank: 28,
+        }]
     }
 }

@@ -49,7 +49,10 @@ const HEADINGS: [(Meaning, &str); 10] = [
     (Meaning::Countries, "country|countries|countrycode|countrycodes"),
     (Meaning::Postcodes, "postcode|postcodes|postalcode|postalcodes|postcodeareas|zip|zips|zipcodes"),
     (Meaning::Days, "days|transit|transitdays|daysintransit|transittime|deliverydays"),
-    (Meaning::Further, "extra|eachextra|perextra|further|eachfurther|additional|eachadditional|peradditional|per|perthereafter|thereafter"),
+    (
+        Meaning::Further,
+        "extra|eachextra|perextra|further|eachfurther|additional|eachadditional|peradditional|per|perthereafter|thereafter",
+    ),
     (Meaning::Note, "note|notes|comment|comments|carrier|currency|description"),
 ];
 
@@ -76,7 +79,10 @@ fn meaning(text: &str, currency: Currency) -> Option<Meaning> {
     let is_kg = entries::unit(&text).is_some_and(|grams| grams >= 1_000.0);
     let found = found.filter(|(meaning, _)| *meaning != Meaning::Further || is_kg);
     let is_unit = words.is_empty() && entries::unit(&text).is_some();
-    found.map(|(meaning, _)| *meaning).or(is_unit.then_some(Meaning::UpTo)).or(text.starts_with('#').then_some(Meaning::Note))
+    found
+        .map(|(meaning, _)| *meaning)
+        .or(is_unit.then_some(Meaning::UpTo))
+        .or(text.starts_with('#').then_some(Meaning::Note))
 }
 
 /// `2 kg`, `up to 2kg`, `0-2 kg`: the lower bound, if one is stated, and the upper.
@@ -84,7 +90,8 @@ fn band(text: &str, unit: Option<f64>) -> Result<(Option<Weight>, Weight), Strin
     let lower = text.to_lowercase().replace(['–', '—'], "-");
     let openings = ["up to", "not over", "max", "<=", "≤", "<"];
     let rest = openings.iter().find_map(|words| lower.strip_prefix(words)).unwrap_or(&lower);
-    let (from, up_to) = rest.split_once('-').or_else(|| rest.split_once(" to ")).map_or((None, rest), |(from, to)| (Some(from), to));
+    let (from, up_to) =
+        rest.split_once('-').or_else(|| rest.split_once(" to ")).map_or((None, rest), |(from, to)| (Some(from), to));
     let from = from.map(|from| entries::weight(from, entries::unit(up_to).or(unit))).transpose()?;
     Ok((from, entries::weight(up_to, unit)?))
 }
@@ -96,7 +103,9 @@ pub fn check_step(earlier: &[WeightStep], from: Option<Weight>, step: &WeightSte
     match from {
         _ if earlier.len() == MAX_STEPS => Err(format!("a zone has at most {MAX_STEPS} weights")),
         _ if step.price_minor < 0 => Err("the price is below 0".to_owned()),
-        Some(from) if from.grams > step.up_to_grams => Err(format!("the weights from {} to {up_to} go down", weight(from.grams))),
+        Some(from) if from.grams > step.up_to_grams => {
+            Err(format!("the weights from {} to {up_to} go down", weight(from.grams)))
+        }
         Some(from) if from.grams < last.up_to_grams => {
             Err(format!("the weights from {} overlap with those up to {reached}", weight(from.grams)))
         }
@@ -140,15 +149,26 @@ impl CardZone {
         let outcome = match meaning {
             _ if text.is_empty() => Ok(()),
             Meaning::Countries => entries::countries(&text).and_then(|read| settle(&mut self.countries, read)),
-            Meaning::Postcodes if self.countries.is_empty() => settle(&mut self.prefixes, entries::listed_prefixes(&text)),
-            Meaning::Postcodes => entries::prefixes(&text, &self.countries).and_then(|read| settle(&mut self.prefixes, read)),
+            Meaning::Postcodes if self.countries.is_empty() => {
+                settle(&mut self.prefixes, entries::listed_prefixes(&text))
+            }
+            Meaning::Postcodes => {
+                entries::prefixes(&text, &self.countries).and_then(|read| settle(&mut self.prefixes, read))
+            }
             Meaning::Days => {
                 // Of `2-3 days`, only the later day can be promised.
                 let last = text.rsplit(|letter: char| !letter.is_ascii_digit()).find(|digits| !digits.is_empty());
-                let days = last.and_then(|days| days.parse().ok()).filter(|days| *days <= 60 && !text.to_lowercase().contains('h'));
-                days.map_or_else(|| Err(format!("{text:?} is no number of days up to 60")), |days| settle(&mut self.days, Some(days)))
+                let days = last
+                    .and_then(|days| days.parse().ok())
+                    .filter(|days| *days <= 60 && !text.to_lowercase().contains('h'));
+                days.map_or_else(
+                    || Err(format!("{text:?} is no number of days up to 60")),
+                    |days| settle(&mut self.days, Some(days)),
+                )
             }
-            Meaning::Further => row.amount(column, currency).map_or(Ok(()), |read| settle(&mut self.further_kg_minor, read)),
+            Meaning::Further => {
+                row.amount(column, currency).map_or(Ok(()), |read| settle(&mut self.further_kg_minor, read))
+            }
             _ => Ok(()),
         };
         if let Err(message) = outcome {
@@ -188,7 +208,11 @@ impl Card {
     fn weights(&self, row: &Row<'_>, column: &str, unit: Option<f64>) -> Option<(Option<Weight>, Weight)> {
         let (mut from, up_to) = band(&row.text(column), unit).map_err(|message| row.wrong(column, message)).ok()?;
         if let Some((column, own)) = self.column(Meaning::From).filter(|(column, _)| row.has(column)) {
-            from = Some(entries::weight(&row.text(&column), own.or(unit)).map_err(|message| row.wrong(&column, message)).ok()?);
+            from = Some(
+                entries::weight(&row.text(&column), own.or(unit))
+                    .map_err(|message| row.wrong(&column, message))
+                    .ok()?,
+            );
         }
         Some((from, up_to))
     }
@@ -196,7 +220,8 @@ impl Card {
     /// The zone that a row names, with all that the row says of it. An empty name stands for the zone above, as in merged cells.
     fn zone_of(&mut self, row: &Row<'_>, above: &mut String) -> &mut CardZone {
         let area = [Meaning::Countries, Meaning::Postcodes].map(|meaning| self.text(row, meaning)).join(" ");
-        let title = if self.column(Meaning::Zone).is_some() { self.text(row, Meaning::Zone) } else { area.trim().to_owned() };
+        let title =
+            if self.column(Meaning::Zone).is_some() { self.text(row, Meaning::Zone) } else { area.trim().to_owned() };
         if !title.is_empty() {
             *above = title;
         }
@@ -240,10 +265,15 @@ impl Card {
 /// The zones of a card. If it has a column of services, only the rows of `service` are read.
 pub fn read(opened: Opened, currency: Currency, service: &str) -> Result<Vec<CardZone>, Faults> {
     let of_headings = |meanings: &[Meaning]| {
-        let names = HEADINGS.iter().filter(|(meaning, _)| meanings.contains(meaning)).flat_map(|(_, names)| names.split('|'));
-        names.flat_map(|name| ["", "kg", "g", "lb", "lbs", "oz"].map(|unit| format!("{name}{unit}"))).collect::<Vec<_>>().join("|")
+        let names =
+            HEADINGS.iter().filter(|(meaning, _)| meanings.contains(meaning)).flat_map(|(_, names)| names.split('|'));
+        names
+            .flat_map(|name| ["", "kg", "g", "lb", "lbs", "oz"].map(|unit| format!("{name}{unit}")))
+            .collect::<Vec<_>>()
+            .join("|")
     };
-    let (needed, optional) = (of_headings(&[Meaning::UpTo, Meaning::Zone, Meaning::Countries]), of_headings(&[Meaning::Price]));
+    let (needed, optional) =
+        (of_headings(&[Meaning::UpTo, Meaning::Zone, Meaning::Countries]), of_headings(&[Meaning::Price]));
     let columns = Columns { needed: &[&needed], optional: &[&optional], numbers: &[], dates: &[] };
     let unmapped = Unmapped::find(opened, &columns)?;
     let mut card = Card { currency, known: Vec::new(), prices: Vec::new(), zones: Vec::new() };
@@ -252,11 +282,15 @@ pub fn read(opened: Opened, currency: Currency, service: &str) -> Result<Vec<Car
         match meaning(heading, currency) {
             Some(Meaning::Note) if heading.eq_ignore_ascii_case("currency") => {
                 let other = unmapped.values(at).find(|code| !code.eq_ignore_ascii_case(currency.code()));
-                faults.extend(other.map(|code| Fault::file(format!("its prices are in {code}, and must be in {currency}"))));
+                faults.extend(
+                    other.map(|code| Fault::file(format!("its prices are in {code}, and must be in {currency}"))),
+                );
             }
             Some(Meaning::Note) => {}
             Some(meaning) if card.column(meaning).is_some() => {
-                faults.push(Fault::file(format!("the column {heading:?} means the same as an earlier one: remove one of them")));
+                faults.push(Fault::file(format!(
+                    "the column {heading:?} means the same as an earlier one: remove one of them"
+                )));
             }
             Some(meaning) => card.known.push((at.to_string(), meaning, entries::unit(heading))),
             None => card.prices.push((at.to_string(), heading.to_owned())),
@@ -267,7 +301,9 @@ pub fn read(opened: Opened, currency: Currency, service: &str) -> Result<Vec<Car
         faults.extend(unread.filter_map(|at| unmapped.question(at, Qualifier::OF_AMOUNTS)));
         card.prices = vec![(price, String::new())];
     } else if card.column(Meaning::UpTo).is_none() {
-        card.prices.retain(|(_, heading)| heading.contains(|letter: char| letter.is_ascii_digit()) || entries::unit(heading).is_some());
+        card.prices.retain(|(_, heading)| {
+            heading.contains(|letter: char| letter.is_ascii_digit()) || entries::unit(heading).is_some()
+        });
     } else if card.column(Meaning::Zone).or(card.column(Meaning::Countries)).is_some() {
         card.prices.clear();
     }
@@ -280,13 +316,15 @@ pub fn read(opened: Opened, currency: Currency, service: &str) -> Result<Vec<Car
     let known = card.known.iter().filter(|(_, meaning, _)| *meaning != Meaning::Price);
     let known = known.map(|(column, meaning, _)| (column, *meaning == Meaning::Further));
     let mapped = known.chain(card.prices.iter().map(|(column, _)| (column, true)));
-    let table = unmapped.map(mapped.map(|(column, is_number)| (column.clone(), column.parse().ok(), is_number)).collect());
+    let table =
+        unmapped.map(mapped.map(|(column, is_number)| (column.clone(), column.parse().ok(), is_number)).collect());
     if table.len() > MAX_ROWS {
         return Err(Fault::file(format!("a rate card has at most {MAX_ROWS} rows")).into());
     }
     let (mut zone_above, mut service_above) = (String::new(), String::new());
     table.rows(|row| {
-        service_above = Some(card.text(row, Meaning::Service)).filter(|name| !name.is_empty()).unwrap_or(service_above.clone());
+        service_above =
+            Some(card.text(row, Meaning::Service)).filter(|name| !name.is_empty()).unwrap_or(service_above.clone());
         if (service_above.is_empty() || is_same_title(&service_above, service)) && card.zones.len() <= MAX_ZONES {
             card.read(row, &mut zone_above);
         }
@@ -310,10 +348,13 @@ pub fn insert(zones: &mut Vec<Zone>, zone: Zone) {
 /// The zones of a service after an import. Addresses and days that the card does not state are those of the old zone of that name, or else `usual`.
 pub fn zones(card: Vec<CardZone>, old: &[Zone], usual: &Zone) -> Vec<Zone> {
     let mut zones: Vec<Zone> = Vec::new();
-    let mut card: Vec<_> = card.into_iter().map(|read| {
-        let named = old.iter().position(|zone| is_same_title(&shown(&zone.title, &zone.name), &read.title));
-        (named.or((read.title.is_empty() && old.len() == 1).then_some(0)), read)
-    }).collect();
+    let mut card: Vec<_> = card
+        .into_iter()
+        .map(|read| {
+            let named = old.iter().position(|zone| is_same_title(&shown(&zone.title, &zone.name), &read.title));
+            (named.or((read.title.is_empty() && old.len() == 1).then_some(0)), read)
+        })
+        .collect();
     // Old zones keep their order, which decides where they overlap.
     card.sort_by_key(|(known, _)| known.unwrap_or(usize::MAX));
     for (known, CardZone { title, countries, prefixes, days, steps, further_kg_minor, unpriced: _ }) in card {

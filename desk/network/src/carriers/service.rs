@@ -26,12 +26,15 @@ use crate::routing::{CARRIERS, SERVICE, SET};
 
 const CARRIER: Field = Field::text("carrier_title", "Carrier").max_length(60).datalist("carriers").hint("Such as DPD");
 const TITLE: Field = Field::text("title", "Service").max_length(60).hint("Such as Next day");
-const DAYS: Field = Field::text("days", "The carrier delivers on").optional().hint("Such as Mon-Sat. Empty: as before, or Mon-Fri.");
-const HOLIDAYS: Field = Field::text("holidays", "But not on").optional().max_length(12_000).hint("Such as 2027-12-25, 2027-12-27");
+const DAYS: Field =
+    Field::text("days", "The carrier delivers on").optional().hint("Such as Mon-Sat. Empty: as before, or Mon-Fri.");
+const HOLIDAYS: Field =
+    Field::text("holidays", "But not on").optional().max_length(12_000).hint("Such as 2027-12-25, 2027-12-27");
 const HAZARDOUS: Field = Field::checkbox("hazardous", "Takes hazardous goods");
 const CUT_OFF: Field = Field::time("cut_off", "Cut-off").hint("Orders up to this time leave on the same day.");
 const COLLECTS: &str = "collects";
-const DROP_STAND_IN: Field = Field::checkbox("drop_stand_in", "Remove Post Standard, which stood in for a carrier and has no prices");
+const DROP_STAND_IN: Field =
+    Field::checkbox("drop_stand_in", "Remove Post Standard, which stood in for a carrier and has no prices");
 const FILE: Field = Field::upload("file", "Rate card", ".csv,.tsv,.txt,.xlsx,.xls,.ods")
     .optional()
     .hint("A table of weights and prices, with zones as rows or as columns. It replaces all zones of the service.");
@@ -62,8 +65,10 @@ fn stand_in(data: &NetworkData) -> Option<(String, String)> {
 /// Values and labels of the sites at which a new service can collect.
 fn collection_choices(names: &Names) -> Vec<(String, String)> {
     let kinds = KINDS.iter().filter(|kind| open_sites(names).any(|site| site.kind() == **kind));
-    let kinds = kinds.map(|kind| Subject::Kind((*kind).into())).map(|kind| (subject_key(&kind), names.subjects(&[kind])));
-    let ends = [("all", "All sites that ship"), ("none", "No site yet")].map(|(key, label)| (key.to_owned(), label.to_owned()));
+    let kinds =
+        kinds.map(|kind| Subject::Kind((*kind).into())).map(|kind| (subject_key(&kind), names.subjects(&[kind])));
+    let ends = [("all", "All sites that ship"), ("none", "No site yet")]
+        .map(|(key, label)| (key.to_owned(), label.to_owned()));
     ends[..1].iter().cloned().chain(kinds).chain(ends[1..].iter().cloned()).collect()
 }
 
@@ -181,7 +186,13 @@ fn add(data: &mut NetworkData, carrier: &str, title: &str) -> (usize, usize) {
 }
 
 /// Lets a new service collect at the chosen sites. `idle` sites shipped nothing before, and "all sites" leaves them so.
-fn collect(data: &mut NetworkData, names: &Names, editor: &Editor, term: &Term, idle: &BTreeSet<Subject>) -> Result<(), Reject> {
+fn collect(
+    data: &mut NetworkData,
+    names: &Names,
+    editor: &Editor,
+    term: &Term,
+    idle: &BTreeSet<Subject>,
+) -> Result<(), Reject> {
     let (minute, choice) = (Value::Number(editor.minute(&CUT_OFF)?.into()), editor.get(&Field::hidden(COLLECTS)));
     terms::complete(data, &names.sites, &names.time_zone);
     let all = Subject::all(&[data]);
@@ -198,16 +209,32 @@ fn collect(data: &mut NetworkData, names: &Names, editor: &Editor, term: &Term, 
 }
 
 /// The draft after the form. `card`: the zones of its file.
-fn edit(draft: &Draft, editor: &Editor, form: &Form, card: Option<Vec<rate_card::CardZone>>) -> Result<NetworkData, Reject> {
+fn edit(
+    draft: &Draft,
+    editor: &Editor,
+    form: &Form,
+    card: Option<Vec<rate_card::CardZone>>,
+) -> Result<NetworkData, Reject> {
     let (names, mut data) = (&draft.names, draft.data.clone());
-    let (carrier_title, title, is_new) = (editor.text(&CARRIER)?, editor.text(&TITLE)?, editor.get(&SERVICE_KEY).is_empty());
+    let (carrier_title, title, is_new) =
+        (editor.text(&CARRIER)?, editor.text(&TITLE)?, editor.get(&SERVICE_KEY).is_empty());
     let (at, place) = if is_new { add(&mut data, &carrier_title, &title) } else { find(&data, form)? };
     let has_title = |known: &str, name: &str, title: &str| is_same_title(&shown(known, name), title);
-    if data.carriers.iter().enumerate().any(|(other, one)| other != at && has_title(&one.title, &one.name, &carrier_title)) {
+    if data
+        .carriers
+        .iter()
+        .enumerate()
+        .any(|(other, one)| other != at && has_title(&one.title, &one.name, &carrier_title))
+    {
         return Err(editor.blame(&CARRIER, invalid("another carrier has this name")));
     }
     let carrier = &mut data.carriers[at];
-    if carrier.services.iter().enumerate().any(|(other, one)| other != place && has_title(&one.title, &one.name, &title)) {
+    if carrier
+        .services
+        .iter()
+        .enumerate()
+        .any(|(other, one)| other != place && has_title(&one.title, &one.name, &title))
+    {
         return Err(editor.blame(&TITLE, invalid("the carrier has a service of this name already")));
     }
     if !is_new {
@@ -218,7 +245,9 @@ fn edit(draft: &Draft, editor: &Editor, form: &Form, card: Option<Vec<rate_card:
     retitle(&mut service.title, &service.name, title);
     service.hazardous = editor.is_ticked(&HAZARDOUS);
     match card {
-        Some(_) if zone::typed_rows(editor) > 0 => return Err(editor.blame(&FILE, invalid("type the rates or choose a file, not both"))),
+        Some(_) if zone::typed_rows(editor) > 0 => {
+            return Err(editor.blame(&FILE, invalid("type the rates or choose a file, not both")));
+        }
         Some(card) => {
             let countries = entries::read(editor, &COUNTRIES, entries::countries)?;
             let usual = Zone { countries, transit_days: small(editor, &TRANSIT)?, ..Zone::default() };
@@ -233,7 +262,13 @@ fn edit(draft: &Draft, editor: &Editor, form: &Form, card: Option<Vec<rate_card:
     let cut_off = Term::CutOff(carrier.name.clone(), carrier.services[place].name.clone());
     let before = deliveries(&data, &data.carriers[at]);
     let typed = entries::read(editor, &DAYS, entries::weekdays)?;
-    let weekdays = if !typed.is_empty() { typed } else if is_known { before.weekdays } else { (1..=5).collect() };
+    let weekdays = if !typed.is_empty() {
+        typed
+    } else if is_known {
+        before.weekdays
+    } else {
+        (1..=5).collect()
+    };
     let holidays = entries::read(editor, &HOLIDAYS, entries::dates)?;
     let holidays = if is_new && holidays.is_empty() { before.holidays } else { holidays };
     set_deliveries(&mut data, at, &names.time_zone, weekdays, holidays);
@@ -257,7 +292,10 @@ pub async fn save(visitor: Visitor, upload: Upload) -> Reply {
         match upload::parse(file, move |opened| rate_card::read(opened, currency, &service)).await {
             Ok(zones) => card = Some(zones),
             Err(faults) => {
-                let message = format!("the rate card has {}: mend it, and choose it again", words::counted(faults.0.len(), "problem"));
+                let message = format!(
+                    "the rate card has {}: mend it, and choose it again",
+                    words::counted(faults.0.len(), "problem")
+                );
                 editor.refuse(editor.blame(&FILE, invalid(message)));
                 return page(&visitor, &draft, &editor, &faults.0);
             }

@@ -9,7 +9,8 @@ use crate::routing::words::Names;
 
 fn read(text: &str, old: &[Zone]) -> Result<Vec<Zone>, String> {
     let opened = Opened::read(text.as_bytes().to_vec()).unwrap();
-    let card = rate_card::read(opened, Currency::new("GBP").unwrap(), "Next day").map_err(|faults| faults.to_string())?;
+    let card =
+        rate_card::read(opened, Currency::new("GBP").unwrap(), "Next day").map_err(|faults| faults.to_string())?;
     Ok(rate_card::zones(card, old, &Zone { transit_days: 5, ..Zone::default() }))
 }
 

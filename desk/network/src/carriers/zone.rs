@@ -14,19 +14,24 @@ use super::{CARRIER_KEY, SERVICE_KEY, find};
 use crate::document::{is_same_title, new_name, shown};
 use crate::routing::draft::{Draft, fingerprint};
 use crate::routing::entries::{self, invalid, written_countries};
-use crate::routing::pages::{SAVE, SAVE_EFFECT, SEEN, amount, check_seen, form_of, gone, refused, saved, small, unless_zero};
+use crate::routing::pages::{
+    SAVE, SAVE_EFFECT, SEEN, amount, check_seen, form_of, gone, refused, saved, small, unless_zero,
+};
 use crate::routing::words::{service_label, weight};
 use crate::routing::{CARRIERS, SET, ZONE};
 
 /// Empty for a new zone.
 const KEY: Field = Field::hidden("zone");
 const TITLE: Field = Field::text("title", "Name").max_length(60).hint("Such as Highlands");
-pub const COUNTRIES: Field =
-    Field::text("countries", "To countries").optional().max_length(4_000).hint("Such as United Kingdom, Ireland. Empty: all.");
+pub const COUNTRIES: Field = Field::text("countries", "To countries")
+    .optional()
+    .max_length(4_000)
+    .hint("Such as United Kingdom, Ireland. Empty: all.");
 const POSTCODES: Field =
     Field::text("postcodes", "To postcodes that begin with").optional().max_length(8_000).hint("Such as BT, IV, PA20");
 const DISTANCE: Field = Field::number("distance", "Within km of the site", 1, 20_100).optional();
-pub const TRANSIT: Field = Field::number("transit", "Days in transit", 0, 60).hint("1: on the day after the collection");
+pub const TRANSIT: Field =
+    Field::number("transit", "Days in transit", 0, 60).hint("1: on the day after the collection");
 const FURTHER: Field = Field::money("further", "Each further kg").optional();
 /// Empty rows below the typed rates.
 const SPARE: usize = 2;
@@ -126,8 +131,10 @@ pub async fn show(visitor: Visitor) -> Reply {
         (FURTHER, if zone.further_kg_minor == 0 { String::new() } else { money(zone.further_kg_minor) }),
     ];
     let steps = zone.steps.iter().enumerate();
-    let steps = steps.flat_map(|(at, step)| step_names(at).into_iter().zip([weight(step.up_to_grams), money(step.price_minor)]));
-    let form = form_of(keys.into_iter().chain(fields).map(|(field, value)| (field.name.to_owned(), value)).chain(steps));
+    let steps = steps
+        .flat_map(|(at, step)| step_names(at).into_iter().zip([weight(step.up_to_grams), money(step.price_minor)]));
+    let form =
+        form_of(keys.into_iter().chain(fields).map(|(field, value)| (field.name.to_owned(), value)).chain(steps));
     page(&visitor, &draft, &editor_of(&visitor, &form))
 }
 
@@ -145,7 +152,8 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
         let at = zones.iter().position(|zone| zone.name == editor.get(&KEY));
         let old = at.map(|at| zones.remove(at)).unwrap_or_default();
         now = fingerprint(&old);
-        let mut zone = Zone { title: editor.text(&TITLE)?, name: old.name, ..read(&editor, visitor.locale.currency())? };
+        let mut zone =
+            Zone { title: editor.text(&TITLE)?, name: old.name, ..read(&editor, visitor.locale.currency())? };
         check_seen(&editor, &now)?;
         if zones.iter().any(|other| is_same_title(&shown(&other.title, &other.name), &zone.title)) {
             return Err(editor.blame(&TITLE, invalid("another zone of this service has this name")));

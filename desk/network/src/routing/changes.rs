@@ -30,7 +30,9 @@ struct Told {
 
 fn open_days(calendar: &Calendar) -> String {
     let weekdays = if calendar.weekdays.is_empty() { "Mon-Fri".to_owned() } else { days(&calendar.weekdays) };
-    let dates = |words: &str, dates: &[String]| if dates.is_empty() { String::new() } else { format!(", {words} {}", dates.join(", ")) };
+    let dates = |words: &str, dates: &[String]| {
+        if dates.is_empty() { String::new() } else { format!(", {words} {}", dates.join(", ")) }
+    };
     format!("{weekdays}{}{}", dates("not on", &calendar.holidays), dates("also on", &calendar.extra_days))
 }
 
@@ -42,7 +44,17 @@ pub fn delivery_days(data: &NetworkData, calendar: &str) -> String {
 
 /// All parts but the sites' terms.
 fn parts(names: &Names, data: &NetworkData) -> BTreeMap<Part, Told> {
-    let NetworkData { calendars, carriers, sites: _, channels, profiles, dimensional_cm3_per_kg, groups, rules, calendar } = data;
+    let NetworkData {
+        calendars,
+        carriers,
+        sites: _,
+        channels,
+        profiles,
+        dimensional_cm3_per_kg,
+        groups,
+        rules,
+        calendar,
+    } = data;
     let mut parts = BTreeMap::new();
     let mut tell = |part, label: String, words: String, untold| parts.insert(part, Told { label, words, untold });
     for rule in rules {
@@ -53,7 +65,12 @@ fn parts(names: &Names, data: &NetworkData) -> BTreeMap<Part, Told> {
     for carrier in carriers {
         let title = shown(&carrier.title, &carrier.name);
         let zone = calendar_named(data, &carrier.calendar).time_zone.into_bytes();
-        tell(Part::Carrier(carrier.name.clone()), format!("Carrier {title}"), delivery_days(data, &carrier.calendar), zone);
+        tell(
+            Part::Carrier(carrier.name.clone()),
+            format!("Carrier {title}"),
+            delivery_days(data, &carrier.calendar),
+            zone,
+        );
         for service in &carrier.services {
             let label = format!("{title} {}", shown(&service.title, &service.name));
             let zones: Vec<String> = service.zones.iter().map(|zone| shown(&zone.title, &zone.name)).collect();
@@ -62,7 +79,12 @@ fn parts(names: &Names, data: &NetworkData) -> BTreeMap<Part, Told> {
             tell(Part::Service(carrier.name.clone(), service.name.clone()), label.clone(), words, Vec::new());
             for (zone, title) in service.zones.iter().zip(&zones) {
                 let part = Part::Zone(carrier.name.clone(), service.name.clone(), zone.name.clone());
-                tell(part, format!("{label}, {title}"), format!("{}: {}", names.reach(zone), names.rates(zone)), Vec::new());
+                tell(
+                    part,
+                    format!("{label}, {title}"),
+                    format!("{}: {}", names.reach(zone), names.rates(zone)),
+                    Vec::new(),
+                );
             }
         }
     }
@@ -91,7 +113,12 @@ fn parts(names: &Names, data: &NetworkData) -> BTreeMap<Part, Told> {
         tell(Part::Profile(profile.name.clone()), label, from_file(), profile.encode_to_vec());
     }
     for one in calendars {
-        tell(Part::Calendar(one.name.clone()), format!("Calendar {}", shown("", &one.name)), open_days(one), Vec::new());
+        tell(
+            Part::Calendar(one.name.clone()),
+            format!("Calendar {}", shown("", &one.name)),
+            open_days(one),
+            Vec::new(),
+        );
     }
     tell(Part::DateZone, "Time zone of dates".to_owned(), calendar_named(data, calendar).time_zone, Vec::new());
     parts
@@ -129,7 +156,11 @@ fn site_changes(names: &Names, before: &NetworkData, after: &NetworkData) -> Vec
     let mut changes = Vec::new();
     for ((term, old, new), subjects) in alike {
         let what = format!("{}: {}", names.subjects(&subjects), names.term(&[after, before], &term));
-        changes.push(Change { what, before: names.value(&term, old.as_ref()), after: names.value(&term, new.as_ref()) });
+        changes.push(Change {
+            what,
+            before: names.value(&term, old.as_ref()),
+            after: names.value(&term, new.as_ref()),
+        });
     }
     changes
 }
@@ -147,7 +178,9 @@ pub fn changes(names: &Names, before: &NetworkData, after: &NetworkData) -> Vec<
     let is_told = |part: &&Part| match part {
         // Calendars show in the sites and carriers that use them.
         Part::Calendar(_) => false,
-        Part::RuleOrder => order(before, after) != order(after, before) || (after.rules.len() > 1 && new.keys().any(is_new_rule)),
+        Part::RuleOrder => {
+            order(before, after) != order(after, before) || (after.rules.len() > 1 && new.keys().any(is_new_rule))
+        }
         _ => true,
     };
     let all: BTreeSet<&Part> = old.keys().chain(new.keys()).filter(is_told).collect();
@@ -161,13 +194,18 @@ pub fn compare(names: &Names, one: &NetworkData, other: &NetworkData, wanted: &[
     let told = |part: &Part| match part {
         Part::Site(subject, term) => {
             let value = |data| names.value(term, subject.setting(data, &names.sites).get(term));
-            let what = format!("{}: {}", names.subjects(std::slice::from_ref(subject)), names.term(&[one, other], term));
+            let what =
+                format!("{}: {}", names.subjects(std::slice::from_ref(subject)), names.term(&[one, other], term));
             Change { what, before: value(one), after: value(other) }
         }
         // Both sides have added the service, so its rates tell the difference.
-        Part::Service(carrier, service) if old.get(part).map(|told| &told.words) == new.get(part).map(|told| &told.words) => {
+        Part::Service(carrier, service)
+            if old.get(part).map(|told| &told.words) == new.get(part).map(|told| &told.words) =>
+        {
             let zones = |parts: &BTreeMap<Part, Told>| {
-                let own = parts.iter().filter(|(part, _)| matches!(part, Part::Zone(of, name, _) if of == carrier && name == service));
+                let own = parts
+                    .iter()
+                    .filter(|(part, _)| matches!(part, Part::Zone(of, name, _) if of == carrier && name == service));
                 own.map(|(_, told)| format!("{}. {}", told.label, told.words)).collect::<Vec<_>>().join(". ")
             };
             Change { what: service_label(&[one, other], carrier, service), before: zones(&old), after: zones(&new) }

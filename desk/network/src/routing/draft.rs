@@ -69,7 +69,8 @@ from_row! { |row| Stored { revision, base: row.message("base")?, data: row.messa
 
 /// Versions up to a number, the latest first.
 pub fn versions(connection: &Connection, until: u64, limit: usize) -> Result<Vec<Version>, StoreError> {
-    connection.all("SELECT * FROM routing_version WHERE number <= ?1 ORDER BY number DESC LIMIT ?2", params![until, limit])
+    connection
+        .all("SELECT * FROM routing_version WHERE number <= ?1 ORDER BY number DESC LIMIT ?2", params![until, limit])
 }
 
 fn stored(connection: &Connection) -> Result<Stored, StoreError> {
@@ -113,7 +114,9 @@ async fn note(desk: &Desk, answer: GetNetworkDataResponse) -> Result<(NetworkDat
 
 /// Notices versions that were set elsewhere.
 pub async fn follow(desk: &Desk) -> Result<Pace, Cause> {
-    let call = |channel| async move { NetworkDataServiceClient::new(channel).get_network_data(GetNetworkDataRequest {}).await };
+    let call = |channel| async move {
+        NetworkDataServiceClient::new(channel).get_network_data(GetNetworkDataRequest {}).await
+    };
     note(desk, desk.coordinator.call(call).await.map_err(|status| refusal(&status))?).await?;
     Ok(Pace::Idle)
 }
@@ -147,7 +150,8 @@ impl Draft {
         };
         // The draft is read first, so that its base is never newer than the data in force.
         let (Stored { revision, base, data }, mut sites, categories) = desk.readers.read(read).await?;
-        let answer = ask!(client, coordinator, NetworkDataServiceClient::get_network_data, GetNetworkDataRequest {}).await?;
+        let answer =
+            ask!(client, coordinator, NetworkDataServiceClient::get_network_data, GetNetworkDataRequest {}).await?;
         let (in_force, version) = note(desk, answer).await?;
         sites.sort_by_cached_key(|site| visitor.locale.site(&site.node).to_lowercase());
         let names = Names {
@@ -165,7 +169,13 @@ impl Draft {
         Ok(Self { names, data, in_force, version, changes, conflicts, base, revision })
     }
 
-    async fn write(&self, visitor: &Visitor, base: &NetworkData, data: NetworkData, action: &'static str) -> Result<(), Reject> {
+    async fn write(
+        &self,
+        visitor: &Visitor,
+        base: &NetworkData,
+        data: NetworkData,
+        action: &'static str,
+    ) -> Result<(), Reject> {
         let told = changes(&self.names, &self.data, &data);
         let data = if changes(&self.names, base, &data).is_empty() { base.clone() } else { data };
         let (revision, base, by) = (self.revision, base.clone(), visitor.credentials.caller.principal().to_string());
@@ -203,7 +213,8 @@ impl Draft {
 
     /// All reasons that the draft can't be published. The desk's own checks spare the mistakes that are in force already.
     pub async fn problems(&self, visitor: &Visitor) -> Result<Vec<Finding>, Reject> {
-        let request = SetNetworkDataRequest { data: Some(self.data.clone()), validate_only: true, ..Default::default() };
+        let request =
+            SetNetworkDataRequest { data: Some(self.data.clone()), validate_only: true, ..Default::default() };
         let client = visitor.client();
         let answer = ask!(client, coordinator, NetworkDataServiceClient::set_network_data, request).await?;
         let old = review::problems(&self.names, &self.in_force);
@@ -223,8 +234,12 @@ impl Draft {
             return Err(Reject::new(Reason::InvalidValue, "the draft has problems, which are listed below"));
         }
         let (client, data) = (visitor.client(), self.data.clone());
-        let request =
-            SetNetworkDataRequest { request_id, data: Some(data.clone()), expected_version: self.version, validate_only: false };
+        let request = SetNetworkDataRequest {
+            request_id,
+            data: Some(data.clone()),
+            expected_version: self.version,
+            validate_only: false,
+        };
         let version = ask!(client, coordinator, NetworkDataServiceClient::set_network_data, request).await?.version;
         let (by, name) = (visitor.credentials.caller.principal().to_string(), visitor.name().to_owned());
         let (revision, told) = (self.revision, audited(&self.changes));
@@ -236,7 +251,14 @@ impl Draft {
             if stored(connection)?.revision == revision {
                 store(connection, revision + 1, &data, &data)?;
             }
-            Ok(audit::record_values(connection, now_ms(), &by, "routing.published", &format!("Version {version}"), &told)?)
+            Ok(audit::record_values(
+                connection,
+                now_ms(),
+                &by,
+                "routing.published",
+                &format!("Version {version}"),
+                &told,
+            )?)
         };
         visitor.desk.writer.run(work).await?;
         Ok(version)

@@ -31,7 +31,11 @@ pub fn invalid(message: impl Into<String>) -> Reject {
 }
 
 /// Reads a field's text with `read`, and marks the field if that fails.
-pub fn read<T>(entries: &Entries, field: &Field<'_>, read: impl FnOnce(&str) -> Result<T, String>) -> Result<T, Reject> {
+pub fn read<T>(
+    entries: &Entries,
+    field: &Field<'_>,
+    read: impl FnOnce(&str) -> Result<T, String>,
+) -> Result<T, Reject> {
     read(&entries.text(field)?).map_err(|message| entries.blame(field, invalid(message)))
 }
 
@@ -49,7 +53,9 @@ fn distinct<T: Ord + Clone>(mut all: Vec<T>) -> Vec<T> {
 pub fn weekdays(text: &str) -> Result<Vec<u32>, String> {
     let day = |word: &str| {
         let found = (1..).zip(WEEKDAYS).find(|(_, name)| word.len() >= 2 && name.to_lowercase().starts_with(word));
-        found.map(|(number, _): (u32, _)| number).ok_or_else(|| format!("{word:?} is no weekday: write days like Mon-Fri, Sun"))
+        found
+            .map(|(number, _): (u32, _)| number)
+            .ok_or_else(|| format!("{word:?} is no weekday: write days like Mon-Fri, Sun"))
     };
     let text = text.to_lowercase().replace('–', "-").replace(" to ", "-").replace(" - ", "-").replace(" and ", ",");
     let mut days = Vec::new();
@@ -83,7 +89,9 @@ pub fn countries(text: &str) -> Result<Vec<String>, String> {
 /// Countries as [`countries`] reads them again.
 pub fn written_countries(locale: &Locale, codes: &[String]) -> String {
     let written = |code: &String| {
-        Some(locale.country(code)).filter(|name| countries(name) == Ok(vec![code.clone()])).unwrap_or_else(|| code.clone())
+        Some(locale.country(code))
+            .filter(|name| countries(name) == Ok(vec![code.clone()]))
+            .unwrap_or_else(|| code.clone())
     };
     codes.iter().map(written).collect::<Vec<_>>().join(", ")
 }
@@ -126,11 +134,16 @@ pub fn weight(text: &str, usual: Option<f64>) -> Result<Weight, String> {
     if number.is_empty() || (!rest.is_empty() && !is_unit) {
         return Err(wrong());
     }
-    let each = unit(rest).or(usual).ok_or_else(|| format!("{text:?} has no unit: write kg or g behind it, or in its heading"))?;
+    let each = unit(rest)
+        .or(usual)
+        .ok_or_else(|| format!("{text:?} has no unit: write kg or g behind it, or in its heading"))?;
     let (whole, decimals) = number.split_once(['.', ',']).unwrap_or((&number, ""));
     // Grams have no thousandths, so three digits are a group.
-    let (whole, decimals) =
-        if each < 2.0 && decimals.len() == 3 { (format!("{whole}{decimals}"), "") } else { (whole.to_owned(), decimals) };
+    let (whole, decimals) = if each < 2.0 && decimals.len() == 3 {
+        (format!("{whole}{decimals}"), "")
+    } else {
+        (whole.to_owned(), decimals)
+    };
     let is_plain = whole.bytes().chain(decimals.bytes()).all(|byte| byte.is_ascii_digit());
     let value = format!("{whole}.{decimals}").parse::<f64>().ok().filter(|value| is_plain && value * each <= MAX_GRAMS);
     let step = if decimals.is_empty() { 1.0 } else { decimals.bytes().fold(each, |step, _| step / 10.0) };

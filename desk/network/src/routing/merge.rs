@@ -5,7 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_office_proto::v1::SiteProfile;
-use stockmesh_proto::coordinator::v1::{Calendar, Carrier, CarrierService, ChannelTerms, DistributionGroup, NetworkData};
+use stockmesh_proto::coordinator::v1::{
+    Calendar, Carrier, CarrierService, ChannelTerms, DistributionGroup, NetworkData,
+};
 
 use super::terms::{self, Setting, Subject, Term};
 use crate::document::{OWN_CALENDAR, remove_terms};
@@ -80,7 +82,8 @@ impl Merge<'_> {
         let mut merged = Vec::new();
         for name in names {
             let three = by_key.each_ref().map(|map| map.get(name).copied());
-            let inner = if let [base, Some(mine), Some(theirs)] = three { within(self, base, mine, theirs) } else { None };
+            let inner =
+                if let [base, Some(mine), Some(theirs)] = three { within(self, base, mine, theirs) } else { None };
             merged.extend(inner.or_else(|| self.value(|| part(name.clone()), three).cloned()));
         }
         merged
@@ -88,7 +91,8 @@ impl Merge<'_> {
 
     fn carrier(&mut self, three: Three<&Carrier>) -> Carrier {
         let name = &three[1].name;
-        let (title, calendar) = self.value(|| Part::Carrier(name.clone()), three.map(|one| (&one.title, &one.calendar)));
+        let (title, calendar) =
+            self.value(|| Part::Carrier(name.clone()), three.map(|one| (&one.title, &one.calendar)));
         let services = self.list(
             three.map(|one| &one.services),
             |one| &one.name,
@@ -181,7 +185,9 @@ pub fn merge(
             three.map(|data| &data.groups),
             |one| &one.name,
             (&Part::Group, None),
-            |merge, base, mine, theirs| Some(merge.group([base.unwrap_or(&DistributionGroup::default()), mine, theirs])),
+            |merge, base, mine, theirs| {
+                Some(merge.group([base.unwrap_or(&DistributionGroup::default()), mine, theirs]))
+            },
         ),
         channels: merge.list(
             three.map(|data| &data.channels),
@@ -192,7 +198,12 @@ pub fn merge(
                 Some(merge.channel([base.unwrap_or(&plain), mine, theirs]))
             },
         ),
-        profiles: merge.list(three.map(|data| &data.profiles), |one| &one.name, (&Part::Profile, None), |_, _, _, _| None),
+        profiles: merge.list(
+            three.map(|data| &data.profiles),
+            |one| &one.name,
+            (&Part::Profile, None),
+            |_, _, _, _| None,
+        ),
         dimensional_cm3_per_kg: merge.value(|| Part::Volume, three.map(|data| data.dimensional_cm3_per_kg)),
         calendar: merge.value(|| Part::DateZone, three.map(|data| &data.calendar)).clone(),
         calendars,

@@ -67,6 +67,13 @@ impl Capability for Routing {
     }
 
     fn destinations(&self) -> &'static [Destination] {
-        &[Destination { path: RULES, title: "Routing", icon: Icon::ROUTING, group: "Fulfilment", method: SET, rank: 27 }]
+        &[Destination {
+            path: RULES,
+            title: "Routing",
+            icon: Icon::ROUTING,
+            group: "Fulfilment",
+            method: SET,
+            rank: 27,
+        }]
     }
 }

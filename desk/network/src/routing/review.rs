@@ -43,7 +43,9 @@ fn covers_area(wide: (&[String], &[String]), narrow: (&[String], &[String])) -> 
     // Without a country, Britain's prefixes are the strictest reading.
     let country = if let [only] = narrow.0 { only.as_str() } else { "GB" };
     takes_all(wide.0, narrow.0, str::eq)
-        && takes_all(wide.1, narrow.1, |wide, narrow| wide == narrow || stockmesh_places::has_prefix(country, narrow, wide))
+        && takes_all(wide.1, narrow.1, |wide, narrow| {
+            wide == narrow || stockmesh_places::has_prefix(country, narrow, wide)
+        })
 }
 
 /// Whether every order that fits `later` fits `earlier`.
@@ -79,7 +81,9 @@ pub fn covers(earlier: &Zone, later: &Zone) -> bool {
 pub fn hidden_zone(zones: &[Zone], at: usize) -> Option<String> {
     let earlier = zones[..at].iter().find(|earlier| covers(earlier, &zones[at]))?;
     let name = shown(&earlier.title, &earlier.name);
-    Some(format!("Never used: {name} comes earlier, and covers all its addresses. Give each zone its countries or postcodes."))
+    Some(format!(
+        "Never used: {name} comes earlier, and covers all its addresses. Give each zone its countries or postcodes."
+    ))
 }
 
 pub fn is_free(service: &CarrierService) -> bool {
@@ -116,17 +120,23 @@ fn locate(names: &Names, data: &NetworkData, path: &str) -> Option<(String, Stri
             let label = service_label(&[data], &carrier.name, &service.name);
             let of = [("carrier", carrier.name.as_str()), ("service", service.name.as_str())];
             match at.get(2).and_then(|at| service.zones.get(*at)) {
-                Some(zone) => {
-                    (format!("{label}, {}", shown(&zone.title, &zone.name)), address(ZONE, &[of[0], of[1], ("zone", &zone.name)]))
-                }
+                Some(zone) => (
+                    format!("{label}, {}", shown(&zone.title, &zone.name)),
+                    address(ZONE, &[of[0], of[1], ("zone", &zone.name)]),
+                ),
                 None => (label, address(SERVICE, &of)),
             }
         }
         "sites" => of_sites(names, &Subject::of(data.sites.get(first)?).collect::<Vec<_>>()),
         "calendars" => {
             let name = &data.calendars.get(first)?.name;
-            let users: Vec<Subject> = data.sites.iter().filter(|one| one.calendar == *name).flat_map(Subject::of).collect();
-            if users.is_empty() { (format!("Calendar {}", shown("", name)), String::new()) } else { of_sites(names, &users) }
+            let users: Vec<Subject> =
+                data.sites.iter().filter(|one| one.calendar == *name).flat_map(Subject::of).collect();
+            if users.is_empty() {
+                (format!("Calendar {}", shown("", name)), String::new())
+            } else {
+                of_sites(names, &users)
+            }
         }
         "groups" => {
             let group = data.groups.get(first)?;
@@ -162,7 +172,8 @@ pub fn named(names: &Names, data: &NetworkData, problem: &NetworkDataProblem) ->
 /// Problems that the coordinator would accept: postcodes of another country, and zones that no parcel reaches.
 pub fn problems(names: &Names, data: &NetworkData) -> Vec<Finding> {
     let mut found = Vec::new();
-    let mut add = |path: &str, message: Option<String>| found.extend(message.map(|text| at_path(names, data, path, text)));
+    let mut add =
+        |path: &str, message: Option<String>| found.extend(message.map(|text| at_path(names, data, path, text)));
     let postcodes = |countries, prefixes| check_prefixes(countries, prefixes).err().map(|one| for_people(&one.message));
     for (at, rule) in data.rules.iter().enumerate() {
         let wrong = rule.conditions.as_ref().and_then(|of| postcodes(&of.countries, &of.postal_prefixes));
@@ -203,7 +214,11 @@ pub fn warnings(names: &Names, data: &NetworkData) -> Vec<Finding> {
     let idle: Vec<Subject> = idle.map(|site| Subject::Node(site.node.clone())).collect();
     if !idle.is_empty() {
         let (what, href) = of_sites(names, &idle);
-        found.push(Finding { what, href, message: "No carrier collects there, so no parcel ships from there.".to_owned() });
+        found.push(Finding {
+            what,
+            href,
+            message: "No carrier collects there, so no parcel ships from there.".to_owned(),
+        });
     }
     found
 }

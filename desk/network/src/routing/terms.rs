@@ -133,9 +133,7 @@ fn dated_capacities(setting: &Setting, before: &[DayCapacity]) -> Vec<Term> {
     let mut order: Vec<Term> = before.iter().filter_map(dated_term).filter(|term| setting.contains_key(term)).collect();
     for term in setting.keys() {
         let Term::OnDates(first, last, _) = term else { continue };
-        let is_within = |other: &Term| {
-            matches!(other, Term::OnDates(from, until, _) if from >= first && (last.is_empty() || (!until.is_empty() && until <= last)))
-        };
+        let is_within = |other: &Term| matches!(other, Term::OnDates(from, until, _) if from >= first && (last.is_empty() || (!until.is_empty() && until <= last)));
         if !order.contains(term) {
             order.insert(order.iter().rposition(is_within).map_or(0, |at| at + 1), term.clone());
         }
@@ -184,7 +182,11 @@ fn build(setting: &Setting, before: &[DayCapacity]) -> (SiteTerms, Calendar) {
         ..SiteTerms::default()
     };
     let calendar = Calendar {
-        time_zone: if let Some(Value::Text(zone)) = setting.get(&Term::TimeZone) { zone.clone() } else { String::new() },
+        time_zone: if let Some(Value::Text(zone)) = setting.get(&Term::TimeZone) {
+            zone.clone()
+        } else {
+            String::new()
+        },
         weekdays: days(&Term::Weekdays),
         holidays: dates(&Term::Holidays),
         extra_days: dates(&Term::ExtraDays),

@@ -33,7 +33,9 @@ fn with_term(data: &NetworkData, subject: Subject, term: &Term, number: i64) -> 
     let (mut data, sites) = (data.clone(), names().sites);
     ensure_carrier(&mut data, ZONE);
     terms::complete(&mut data, &sites, ZONE);
-    terms::edit(&mut data, &sites, &BTreeSet::from([subject]), |all| drop(all.insert(term.clone(), Value::Number(number))));
+    terms::edit(&mut data, &sites, &BTreeSet::from([subject]), |all| {
+        drop(all.insert(term.clone(), Value::Number(number)))
+    });
     data
 }
 
@@ -48,7 +50,10 @@ fn rule(name: &str, conditions: RuleConditions) -> RoutingRule {
 }
 
 fn with_rules(names: &str) -> NetworkData {
-    NetworkData { rules: names.split(' ').map(|name| rule(name, RuleConditions::default())).collect(), ..Default::default() }
+    NetworkData {
+        rules: names.split(' ').map(|name| rule(name, RuleConditions::default())).collect(),
+        ..Default::default()
+    }
 }
 
 fn list(words: &str) -> Vec<String> {
@@ -74,9 +79,12 @@ fn an_edit_of_all_stores_reaches_those_with_their_own_terms_and_later_ones() {
 
 #[test]
 fn a_new_exception_wins_over_older_ones_unless_they_lie_within_it() {
-    let dates = |first: &str, last: &str| Term::OnDates(format!("2027-12-{first}"), format!("2027-12-{last}"), Vec::new());
+    let dates =
+        |first: &str, last: &str| Term::OnDates(format!("2027-12-{first}"), format!("2027-12-{last}"), Vec::new());
     let mut data = NetworkData::default();
-    for (term, orders) in [(dates("24", "24"), 5), (dates("01", "31"), 80), (dates("10", "12"), 60), (Term::OnWeekday(6), 0)] {
+    for (term, orders) in
+        [(dates("24", "24"), 5), (dates("01", "31"), 80), (dates("10", "12"), 60), (Term::OnWeekday(6), 0)]
+    {
         data = with_term(&data, STORES, &term, orders);
     }
     let orders: Vec<u32> = STORES.entry(&data).unwrap().capacities.iter().map(|one| one.shipments).collect();
@@ -90,7 +98,10 @@ fn a_draft_for_all_stores_and_a_cut_off_from_the_dispatch_page_both_stay() {
         let (draft, published) = (with_term(&base, STORES, &Term::Shelf, 2), with_york_at(&base, 900));
         let (data, conflicts) = merged([&base, &draft, &published], false);
         assert_eq!(conflicts, []);
-        assert_eq!((terms_of(&data, york).unwrap().shelf_units, dispatch_of(&data, york).unwrap().ship_minute), (2, 900));
+        assert_eq!(
+            (terms_of(&data, york).unwrap().shelf_units, dispatch_of(&data, york).unwrap().ship_minute),
+            (2, 900)
+        );
         assert_eq!(dispatch_of(&data, &names().sites[1]), Some(Dispatch::default()));
     }
 }
@@ -102,10 +113,16 @@ fn one_value_that_both_changed_is_a_conflict_that_either_side_can_win() {
     let published = with_york_at(&base, 900);
     for (takes_theirs, minute) in [(false, 960), (true, 900)] {
         let (data, conflicts) = merged([&base, &draft, &published], takes_theirs);
-        let told: Vec<_> = compare(&names, &draft, &published, &conflicts).into_iter().map(|one| [one.what, one.before, one.after]).collect();
+        let told: Vec<_> = compare(&names, &draft, &published, &conflicts)
+            .into_iter()
+            .map(|one| [one.what, one.before, one.after])
+            .collect();
         assert_eq!(told, [["York: Cut-off of Post Standard", "16:00", "15:00"]]);
         let york = &names.sites[0];
-        assert_eq!((terms_of(&data, york).unwrap().shelf_units, dispatch_of(&data, york).unwrap().ship_minute), (2, minute));
+        assert_eq!(
+            (terms_of(&data, york).unwrap().shelf_units, dispatch_of(&data, york).unwrap().ship_minute),
+            (2, minute)
+        );
     }
 }
 
@@ -142,9 +159,18 @@ fn a_rule_reads_as_a_sentence() {
     let stores = RoutingTier { kinds: vec![NodeKind::Store.into()], ..Default::default() };
     irish.tiers = vec![RoutingTier { nodes: list("warrington"), ..Default::default() }, stores.clone()];
     irish.max_shipments = 2;
-    assert_eq!(names.rule(&data, &irish), "Web orders to Ireland ship from Warrington, then from any store, in at most 2 parcels.");
+    assert_eq!(
+        names.rule(&data, &irish),
+        "Web orders to Ireland ship from Warrington, then from any store, in at most 2 parcels."
+    );
     let dates = Some(DateRange { first_date: String::new(), last_date: "2027-12-23".into() });
-    let large = RuleConditions { min_value_minor: 10_000, currency_code: "GBP".into(), services: list("next-day"), dates, ..Default::default() };
+    let large = RuleConditions {
+        min_value_minor: 10_000,
+        currency_code: "GBP".into(),
+        services: list("next-day"),
+        dates,
+        ..Default::default()
+    };
     let large = RoutingRule { tiers: vec![stores, RoutingTier::default()], keep_day: true, ..rule("", large) };
     assert_eq!(
         names.rule(&data, &large),
@@ -155,9 +181,16 @@ fn a_rule_reads_as_a_sentence() {
 
 #[test]
 fn a_rule_is_hidden_only_if_an_earlier_one_fits_all_its_orders() {
-    let to = |countries, prefixes| RuleConditions { countries: list(countries), postal_prefixes: list(prefixes), ..Default::default() };
+    let to = |countries, prefixes| RuleConditions {
+        countries: list(countries),
+        postal_prefixes: list(prefixes),
+        ..Default::default()
+    };
     let from = |min_value_minor| RuleConditions { min_value_minor, currency_code: "GBP".into(), ..Default::default() };
-    let until = |date: &str| RuleConditions { dates: Some(DateRange { first_date: String::new(), last_date: date.into() }), ..Default::default() };
+    let until = |date: &str| RuleConditions {
+        dates: Some(DateRange { first_date: String::new(), last_date: date.into() }),
+        ..Default::default()
+    };
     for (earlier, later, is_hidden) in [
         (to("", ""), to("IE", ""), true),
         (to("IE", ""), to("", ""), false),
@@ -169,20 +202,31 @@ fn a_rule_is_hidden_only_if_an_earlier_one_fits_all_its_orders() {
         (until("2027-12-31"), until("2027-12-01"), true),
         (until("2027-12-31"), to("IE", ""), false),
     ] {
-        assert_eq!(review::hides(&rule("", earlier.clone()), &rule("", later.clone())), is_hidden, "{earlier:?} {later:?}");
+        assert_eq!(
+            review::hides(&rule("", earlier.clone()), &rule("", later.clone())),
+            is_hidden,
+            "{earlier:?} {later:?}"
+        );
     }
 }
 
 #[test]
 fn problems_name_their_part_and_link_to_its_form() {
     let mut data = with_york_at(&NetworkData::default(), 900);
-    data.rules.push(rule("Dublin", RuleConditions { countries: list("IE"), postal_prefixes: list("SW1A"), ..Default::default() }));
+    data.rules.push(rule(
+        "Dublin",
+        RuleConditions { countries: list("IE"), postal_prefixes: list("SW1A"), ..Default::default() },
+    ));
     let found = review::problems(&names(), &data);
-    assert_eq!((found[0].what.as_str(), found[0].href.as_str(), found.len()), ("Rule “Dublin”", "/routing/rule?rule=Dublin", 1));
+    assert_eq!(
+        (found[0].what.as_str(), found[0].href.as_str(), found.len()),
+        ("Rule “Dublin”", "/routing/rule?rule=Dublin", 1)
+    );
     let message = "there is no carrier \"royal-mail\"; known: post".to_owned();
     let problem = NetworkDataProblem { field: "sites[0].collections[0].carrier".into(), message, ..Default::default() };
     let found = review::named(&names(), &data, &problem);
-    let expected = ["York", "/routing/sites/edit?key=york", "It uses the carrier Royal mail, which is not there any more."];
+    let expected =
+        ["York", "/routing/sites/edit?key=york", "It uses the carrier Royal mail, which is not there any more."];
     assert_eq!([found.what, found.href, found.message], expected);
 }
 

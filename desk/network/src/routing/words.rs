@@ -109,7 +109,13 @@ impl Names {
     /// `from Mon 1 Nov to Fri 5 Nov`; empty without dates.
     pub fn dates(&self, first: &str, last: &str) -> String {
         match (self.locale.day(first), self.locale.day(last)) {
-            (from, until) if until.is_empty() => if from.is_empty() { from } else { format!("from {from}") },
+            (from, until) if until.is_empty() => {
+                if from.is_empty() {
+                    from
+                } else {
+                    format!("from {from}")
+                }
+            }
             (from, until) if from.is_empty() => format!("until {until}"),
             (from, _) if first == last => format!("on {from}"),
             (from, until) => format!("from {from} to {until}"),
@@ -146,7 +152,9 @@ impl Names {
             categories,
             dates,
         } = conditions;
-        let any = |list: &[String], name: &dyn Fn(&String) -> String| joined(&list.iter().map(name).collect::<Vec<_>>(), "or");
+        let any = |list: &[String], name: &dyn Fn(&String) -> String| {
+            joined(&list.iter().map(name).collect::<Vec<_>>(), "or")
+        };
         let channel = |code: &String| if code == "web" { "Web".to_owned() } else { self.locale.channel(code) };
         let money = |minor: &i64| self.locale.money(*minor, currency_code);
         let value = match (min_value_minor, max_value_minor) {
@@ -212,7 +220,8 @@ impl Names {
     pub fn reach(&self, zone: &Zone) -> String {
         let area = self.area(&zone.countries, &zone.postal_prefixes);
         let area = if area.is_empty() { "Anywhere".to_owned() } else { format!("To {area}") };
-        let distance = if zone.max_distance_km > 0 { format!(" within {} km", zone.max_distance_km) } else { String::new() };
+        let distance =
+            if zone.max_distance_km > 0 { format!(" within {} km", zone.max_distance_km) } else { String::new() };
         match zone.transit_days {
             0 => format!("{area}{distance} on the same day"),
             1 => format!("{area}{distance} on the next day"),
@@ -221,8 +230,12 @@ impl Names {
     }
 
     pub fn rates(&self, zone: &Zone) -> String {
-        let steps = zone.steps.iter().map(|step| format!("{} up to {}", self.money(step.price_minor), weight(step.up_to_grams)));
-        let further = (zone.further_kg_minor > 0).then(|| format!("{} for each further kg", self.money(zone.further_kg_minor)));
+        let steps = zone
+            .steps
+            .iter()
+            .map(|step| format!("{} up to {}", self.money(step.price_minor), weight(step.up_to_grams)));
+        let further =
+            (zone.further_kg_minor > 0).then(|| format!("{} for each further kg", self.money(zone.further_kg_minor)));
         steps.chain(further).collect::<Vec<_>>().join(", ")
     }
 

@@ -70,7 +70,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         "" => DistributionGroup::default(),
         name => draft.data.groups.iter().find(|group| group.name == name).ok_or_else(gone)?.clone(),
     };
-    let fields = [(SEEN.name, fingerprint(&group)), (TITLE.name, shown(&group.title, &group.name)), (NAME.name, group.name)];
+    let fields =
+        [(SEEN.name, fingerprint(&group)), (TITLE.name, shown(&group.title, &group.name)), (NAME.name, group.name)];
     let form = form_of(fields.into_iter().chain(group.nodes.into_iter().map(|node| (SITE, node))));
     page(&visitor, &draft, &Editor::submitted(&visitor.locale, &form), &form)
 }

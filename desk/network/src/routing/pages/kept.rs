@@ -16,10 +16,13 @@ use crate::routing::draft::Draft;
 use crate::routing::entries::{self, invalid};
 use crate::routing::{KEEP, KEPT, SET};
 
-const LIST: List = List { views: &[], filters: &[(Field::search("q", "Filter"), "")], empty: "No stock is kept for a channel" };
+const LIST: List =
+    List { views: &[], filters: &[(Field::search("q", "Filter"), "")], empty: "No stock is kept for a channel" };
 const LINE: &str = "Units that other channels leave for one channel, over all sites.";
-const CHANNEL: Field = Field::text("channel", "For the channel").max_length(32).datalist("channels").hint("Such as Wholesale");
-const AMOUNT: Field = Field::text("amount", "Keep").max_length(20).hint("Units of each item, or a share of its free stock: 50 or 20%");
+const CHANNEL: Field =
+    Field::text("channel", "For the channel").max_length(32).datalist("channels").hint("Such as Wholesale");
+const AMOUNT: Field =
+    Field::text("amount", "Keep").max_length(20).hint("Units of each item, or a share of its free stock: 50 or 20%");
 const FIRST: Field = Field::date("first", "From").optional();
 const LAST: Field = Field::date("last", "Until").optional();
 const ITEM: Field = Field::hidden("item");
@@ -37,14 +40,20 @@ fn item_cell(names: &BTreeMap<String, String>, item: &str) -> Cell {
 pub async fn list(visitor: Visitor) -> Reply {
     visitor.may(SET)?;
     let draft = Draft::load(&visitor).await?;
-    let rows: Vec<Row<'_>> =
-        draft.data.channels.iter().flat_map(|terms| terms.protected.iter().map(move |kept| (&terms.channel, kept))).collect();
+    let rows: Vec<Row<'_>> = draft
+        .data
+        .channels
+        .iter()
+        .flat_map(|terms| terms.protected.iter().map(move |kept| (&terms.channel, kept)))
+        .collect();
     let names = item_names(&visitor, rows.iter().map(|(_, kept)| kept.item.clone()).collect()).await?;
     let table = Table::<Row<'_>>::new()
         .column(Column::new("Item", "item").sort("item"), |(channel, kept)| {
             item_cell(&names, &kept.item).link(address(KEEP, &[(CHANNEL.name, channel), (ITEM.name, &kept.item)]))
         })
-        .column(Column::new("Channel", "channel").sort("channel"), |(channel, _)| Cell::text(visitor.locale.channel(channel)))
+        .column(Column::new("Channel", "channel").sort("channel"), |(channel, _)| {
+            Cell::text(visitor.locale.channel(channel))
+        })
         .column(Column::new("Kept", "kept"), |(_, kept)| Cell::text(draft.names.kept(kept)));
     let list = LIST.open(&visitor, table)?.sorted_by("item")?;
     let key = |(channel, kept): &Row<'_>| format!("{channel} {}", kept.item);
@@ -101,8 +110,13 @@ pub async fn show(visitor: Visitor) -> Reply {
 /// Units and percent, of which one is 0.
 fn amount(text: &str) -> Result<(i64, u32), String> {
     let read = match text.strip_suffix('%') {
-        Some(percent) => percent.trim().parse().ok().filter(|percent| (1..=100).contains(percent)).map(|percent| (0, percent)),
-        None => stockmesh_tables::typed::whole(text).ok().filter(|units| (1..=1_000_000_000).contains(units)).map(|units| (units, 0)),
+        Some(percent) => {
+            percent.trim().parse().ok().filter(|percent| (1..=100).contains(percent)).map(|percent| (0, percent))
+        }
+        None => stockmesh_tables::typed::whole(text)
+            .ok()
+            .filter(|units| (1..=1_000_000_000).contains(units))
+            .map(|units| (units, 0)),
     };
     read.ok_or_else(|| format!("{text:?} is neither a number of units nor a whole percentage from 1% to 100%"))
 }
@@ -127,7 +141,8 @@ fn keep(mut data: NetworkData, editor: &Editor, channels: &[(String, String)]) -
 
 pub async fn save(visitor: Visitor, form: Form) -> Reply {
     visitor.may(SET)?;
-    let (draft, editor) = (Draft::load(&visitor).await?, Editor::submitted(&visitor.locale, &form).with_lines("items", &ITEM));
+    let (draft, editor) =
+        (Draft::load(&visitor).await?, Editor::submitted(&visitor.locale, &form).with_lines("items", &ITEM));
     if editor.is_saved() {
         let channels = channels(&visitor, &draft).await?;
         match async { draft.save(&visitor, keep(draft.data.clone(), &editor, &channels)?).await }.await {

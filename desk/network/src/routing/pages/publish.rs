@@ -30,7 +30,9 @@ fn or<'a>(words: &'a str, none: &'a str) -> &'a str {
 fn change_table(visitor: &Visitor, changes: &[Change]) -> Markup {
     let table = Table::<Change>::new()
         .column("What", |one| Cell::text(&one.what))
-        .column(Column::page_only("Before").class("third full"), |one| Cell::markup(html! { span.quiet { (or(&one.before, NOT_SET)) } }))
+        .column(Column::page_only("Before").class("third full"), |one| {
+            Cell::markup(html! { span.quiet { (or(&one.before, NOT_SET)) } })
+        })
         .column(Column::page_only("After").class("third full"), |one| Cell::text(or(&one.after, "Removed")));
     html! { @if changes.is_empty() { p.empty { "Nothing that affects orders has changed." } } @else { (table.render(&visitor.locale, changes)) } }
 }
@@ -64,7 +66,8 @@ fn conflicts(draft: &Draft) -> Markup {
             button name="do" value="published" formnovalidate { "Keep all of the published" }
         } }
     };
-    let note = html! { small { "These were changed both in the draft and elsewhere. All other changes of both stay." } };
+    let note =
+        html! { small { "These were changed both in the draft and elsewhere. All other changes of both stay." } };
     card_with("Conflicts", note, post_form(DRAFT, &[(SEEN.name, &seen(draft))], choices))
 }
 
@@ -97,11 +100,15 @@ pub async fn act(visitor: Visitor, form: Form) -> Reply {
     let draft = Draft::load(&visitor).await?;
     let outcome = async {
         // A form that is sent twice finds its draft in force.
-        if form.get("do") == "publish" && form.get(SEEN.name).starts_with(&format!("{}-", fingerprint(&draft.in_force))) {
+        if form.get("do") == "publish" && form.get(SEEN.name).starts_with(&format!("{}-", fingerprint(&draft.in_force)))
+        {
             return Ok((RULES, Flash::done(format!("Version {} is published", draft.version))));
         }
         if form.get(SEEN.name) != seen(&draft) {
-            return Err(Reject::new(Reason::PolicyChanged, "something has changed since you opened the draft: look at it again"));
+            return Err(Reject::new(
+                Reason::PolicyChanged,
+                "something has changed since you opened the draft: look at it again",
+            ));
         }
         match form.get("do") {
             "publish" => {
@@ -130,7 +137,11 @@ async fn load(visitor: &Visitor, until: u64, limit: usize) -> Result<Vec<Version
 }
 
 fn changes_of(draft: &Draft, versions: &[Version], at: usize) -> Vec<Change> {
-    changes(&draft.names, versions.get(at + 1).map_or(&NetworkData::default(), |before| &before.data), &versions[at].data)
+    changes(
+        &draft.names,
+        versions.get(at + 1).map_or(&NetworkData::default(), |before| &before.data),
+        &versions[at].data,
+    )
 }
 
 fn summary(changes: &[Change]) -> String {
@@ -174,7 +185,8 @@ pub async fn history(visitor: Visitor) -> Reply {
 /// A version, and the one before it.
 async fn load_one(visitor: &Visitor, number: &str) -> Result<Vec<Version>, Reject> {
     let number = number.parse().unwrap_or(0);
-    let found = Some(load(visitor, number, 2).await?).filter(|found| found.first().is_some_and(|one| one.number == number));
+    let found =
+        Some(load(visitor, number, 2).await?).filter(|found| found.first().is_some_and(|one| one.number == number));
     found.ok_or_else(|| Reject::new(Reason::UnknownDocument, "there is no such version"))
 }
 
@@ -197,6 +209,7 @@ pub async fn restore(Path(number): Path<String>, visitor: Visitor, _: Form) -> R
     } else {
         Err(invalid("there is a draft already: publish or discard it first"))
     };
-    let done = Flash::done(format!("Version {} is the draft now", versions[0].version)).with("Publish it to put it in force again.");
+    let done = Flash::done(format!("Version {} is the draft now", versions[0].version))
+        .with("Publish it to put it in force again.");
     Ok(visitor.finish(DRAFT, outcome.map(|()| done)))
 }

@@ -26,16 +26,21 @@ const MAX_TIERS: usize = 8;
 const OLD_NAME: Field = Field::hidden("rule");
 const NAME: Field = Field::text("name", "Name").max_length(60).hint("An order's page names the rule that applied.");
 const OTHER_CHANNEL: Field = Field::text("other_channel", "Another channel").optional().max_length(32);
-const COUNTRIES: Field = Field::text("countries", "To countries").optional().max_length(4_000).hint("Such as Ireland, France");
-const POSTCODES: Field = Field::text("postcodes", "To postcodes that begin with").optional().max_length(8_000).hint("Such as BT, IV, PA20");
+const COUNTRIES: Field =
+    Field::text("countries", "To countries").optional().max_length(4_000).hint("Such as Ireland, France");
+const POSTCODES: Field =
+    Field::text("postcodes", "To postcodes that begin with").optional().max_length(8_000).hint("Such as BT, IV, PA20");
 const LEAST: Field = Field::money("least", "Order value from").optional();
 const MOST: Field = Field::money("most", "Order value up to").optional();
 const CURRENCY: Field = Field::hidden("currency");
 const FIRST: Field = Field::date("first", "Placed from").optional();
 const LAST: Field = Field::date("last", "Placed until").optional();
 const PARCELS: Field = Field::number("parcels", "Most parcels an order", 1, 1_000).optional();
-const FALLBACKS: [(&str, &str); 3] =
-    [("short", "Ship what fits; the rest is short"), ("split", "Ship it in more parcels"), ("refuse", "Refuse the order")];
+const FALLBACKS: [(&str, &str); 3] = [
+    ("short", "Ship what fits; the rest is short"),
+    ("split", "Ship it in more parcels"),
+    ("refuse", "Refuse the order"),
+];
 const FALLBACK: Field = Field::choice("fallback", "If an order needs more", &FALLBACKS);
 const AVOID_SPLIT: Field = Field::checkbox("avoid_split", "Use a later choice to save a parcel");
 const KEEP_DAY: Field = Field::checkbox("keep_day", "Use a later choice to arrive on time");
@@ -71,7 +76,8 @@ fn written(locale: &Locale, rule: &RoutingRule) -> Form {
         (AVOID_SPLIT, yes(rule.avoid_split)),
         (KEEP_DAY, yes(rule.keep_day)),
     ];
-    let mut values: Vec<(String, String)> = fields.into_iter().map(|(field, value)| (field.name.to_owned(), value)).collect();
+    let mut values: Vec<(String, String)> =
+        fields.into_iter().map(|(field, value)| (field.name.to_owned(), value)).collect();
     let mut tick = |name: &str, all: &[String]| values.extend(all.iter().map(|value| (name.to_owned(), value.clone())));
     tick("channel", &of.channels);
     tick("service", &of.services);
@@ -99,7 +105,8 @@ fn tier(form: &Form, at: usize) -> Option<RoutingTier> {
         return Some(RoutingTier::default());
     }
     let kinds = form.all(&kind).filter_map(|kind| kind.parse().ok()).collect();
-    Some(RoutingTier { nodes: all(form, &site), kinds, groups: all(form, &group) }).filter(|tier| *tier != RoutingTier::default())
+    Some(RoutingTier { nodes: all(form, &site), kinds, groups: all(form, &group) })
+        .filter(|tier| *tier != RoutingTier::default())
 }
 
 /// The rule without its name.

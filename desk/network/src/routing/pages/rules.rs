@@ -13,7 +13,8 @@ use crate::routing::review::hidden_rule;
 use crate::routing::{RULE, RULES, SET};
 
 const LINE: &str = "The first rule that fits an order says where it ships from.";
-const OTHERS: &str = "An order that fits no rule ships from the cheapest sites, then in the fewest parcels, then from the nearest.";
+const OTHERS: &str =
+    "An order that fits no rule ships from the cheapest sites, then in the fewest parcels, then from the nearest.";
 
 /// Buttons that move an entry of a list past its neighbours, or remove it. They name the neighbour, so a repeat changes nothing more.
 pub fn order_buttons(names: &[&str], at: usize, title: &str) -> Markup {

@@ -52,25 +52,37 @@ pub async fn list(visitor: Visitor) -> Reply {
     let draft = Draft::load(&visitor).await?;
     let (names, data) = (&draft.names, &draft.data);
     let table = Table::<Row<'_>>::new()
-        .column(Column::new("Site", "site").sort("site"), |(site, _)| Cell::site(&site.node).link(edit_address(&site.node)))
+        .column(Column::new("Site", "site").sort("site"), |(site, _)| {
+            Cell::site(&site.node).link(edit_address(&site.node))
+        })
         .column(Column::new("Type", "type").sort("type"), |(site, _)| {
             Cell::text(desk_base::sites::kind_words(site.kind())).note(groups_of(data, &site.node).join(", "))
         })
         .column(Column::new("Cut-offs", "cut_offs").class("full"), |(_, setting)| collections(&draft, setting))
         .column(Column::new("Orders a day", "orders_a_day"), |(_, setting)| capacity(names, setting))
-        .column(Column::new("Shelf units", "shelf_units"), |(_, setting)| Cell::text(value(names, setting, &Term::Shelf)))
-        .column(Column::new("Handling", "handling"), |(_, setting)| Cell::text(value(names, setting, &Term::PerShipment)));
+        .column(Column::new("Shelf units", "shelf_units"), |(_, setting)| {
+            Cell::text(value(names, setting, &Term::Shelf))
+        })
+        .column(Column::new("Handling", "handling"), |(_, setting)| {
+            Cell::text(value(names, setting, &Term::PerShipment))
+        });
     let list = LIST.open(&visitor, table)?.sorted_by("site")?;
     let list = list.bulk(TERMS, |(site, _)| site.node.clone(), html! { button.main { "Edit together" } });
     let shipping = open_sites(names).filter(|site| KINDS.contains(&site.kind()));
-    let rows = list.matching(shipping.map(|site| (site, Subject::Node(site.node.clone()).setting(data, &names.sites))).collect());
+    let rows = list
+        .matching(shipping.map(|site| (site, Subject::Node(site.node.clone()).setting(data, &names.sites))).collect());
     if list.is_export() {
         return list.export_rows("site-terms", &rows).await;
     }
     let kinds = KINDS.iter().filter(|kind| open_sites(names).any(|site| site.kind() == **kind));
-    let kinds = kinds.map(|kind| Subject::Kind((*kind).into())).map(|kind| (subject_key(&kind), names.subjects(&[kind])));
-    let groups = data.groups.iter().map(|one| (format!("group:{}", one.name), format!("Group {}", shown(&one.title, &one.name))));
-    let choices: Vec<_> = [("all:".to_owned(), "All sites".to_owned())].into_iter().chain(kinds).chain(groups).collect();
+    let kinds =
+        kinds.map(|kind| Subject::Kind((*kind).into())).map(|kind| (subject_key(&kind), names.subjects(&[kind])));
+    let groups = data
+        .groups
+        .iter()
+        .map(|one| (format!("group:{}", one.name), format!("Group {}", shown(&one.title, &one.name))));
+    let choices: Vec<_> =
+        [("all:".to_owned(), "All sites".to_owned())].into_iter().chain(kinds).chain(groups).collect();
     let links: Vec<(String, &str)> = choices.iter().map(|(key, label)| (edit_address(key), label.as_str())).collect();
     let actions = html! { (export_menu(&visitor)) (menu("Edit many", &links)) };
     Ok(tabbed(&visitor, &draft, LINE, actions, list.card_of_rows(&rows, html! {})?))

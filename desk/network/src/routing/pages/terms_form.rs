@@ -70,7 +70,11 @@ impl Selection {
             Term::CutOff(carrier, service) => Some((carrier.clone(), service.clone())),
             _ => None,
         });
-        let all = self.data.carriers.iter().flat_map(|one| one.services.iter().map(|service| (one.name.clone(), service.name.clone())));
+        let all = self
+            .data
+            .carriers
+            .iter()
+            .flat_map(|one| one.services.iter().map(|service| (one.name.clone(), service.name.clone())));
         all.chain(collected).collect()
     }
 
@@ -79,9 +83,12 @@ impl Selection {
     }
 
     fn terms(&self) -> Vec<Term> {
-        let mut all = vec![Term::Weekdays, Term::TimeZone, Term::Holidays, Term::ExtraDays, Term::PerDay, Term::PerHour];
+        let mut all =
+            vec![Term::Weekdays, Term::TimeZone, Term::Holidays, Term::ExtraDays, Term::PerDay, Term::PerHour];
         all.extend([Term::Opens, Term::Preparation, Term::Release, Term::PerShipment, Term::PerUnit, Term::Shelf]);
-        all.extend([Term::Pickup, Term::BringPickups].into_iter().chain((1..=7).map(Term::OnWeekday)).chain(self.dated()));
+        all.extend(
+            [Term::Pickup, Term::BringPickups].into_iter().chain((1..=7).map(Term::OnWeekday)).chain(self.dated()),
+        );
         for (carrier, service) in self.services() {
             all.extend([Term::CutOff(carrier.clone(), service.clone()), Term::CollectedOn(carrier, service)]);
         }
@@ -158,7 +165,12 @@ fn read(names: &Names, editor: &Editor, term: &Term, field: &Field<'_>) -> Resul
 }
 
 /// The changed terms with their new values.
-fn changed(names: &Names, selection: &Selection, editor: &Editor, form: &Form) -> Result<Vec<(Term, Option<Value>)>, Reject> {
+fn changed(
+    names: &Names,
+    selection: &Selection,
+    editor: &Editor,
+    form: &Form,
+) -> Result<Vec<(Term, Option<Value>)>, Reject> {
     let mut changed = Vec::new();
     for term in selection.terms() {
         let (name, label) = (name_of(&term), names.term(&[&selection.data], &term));
@@ -190,7 +202,8 @@ fn page(visitor: &Visitor, draft: &Draft, selection: &Selection, editor: &Editor
         };
         html! { (hidden(&[(&was, form.get(&was))])) (editor.field(&field)) }
     };
-    let fields = |terms: &[Term]| html! { @for term in terms { (labelled(term, &names.term(&[&selection.data], term))) } };
+    let fields =
+        |terms: &[Term]| html! { @for term in terms { (labelled(term, &names.term(&[&selection.data], term))) } };
     let collections = html! { div.body { div.fields {
         @for (carrier, service) in selection.services() {
             (fields(&[Term::CutOff(carrier.clone(), service.clone()), Term::CollectedOn(carrier, service)]))
