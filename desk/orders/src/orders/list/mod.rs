@@ -31,8 +31,8 @@ use tonic::service::RoutesBuilder;
 
 use crate::customers;
 
-pub use queries::customer_references;
-pub(crate) use queries::{channels, customer_totals, is_filling};
+pub use queries::{channels, customer_references};
+pub(crate) use queries::{customer_totals, is_filling};
 pub(crate) use refresh::{dequeue_returns, queued_returns};
 
 pub struct OrderList;
