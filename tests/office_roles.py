@@ -9,24 +9,25 @@ from collections.abc import Iterator
 from office_staff import OWNER, STAFF, Office, Session, kind_of
 
 STOCK = "network stock incoming transfers"
+ROUTED_STOCK = STOCK.replace("network", "network routing carriers")
 BOOKS = "sales sites reports payables bill-inbox receivables bank journal books vat"
 SELLING = "orders returns customers receipts gift-cards"
 # Each role's navigation after the overview, with its settings.
 NAVIGATION = {
-    "owner": f"today {SELLING} {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/sites settings/people settings/connections messages imports "
+    "owner": f"today {SELLING} {ROUTED_STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/sites settings/people settings/connections messages imports "
     "settings/retention settings/audit settings/machines settings/backups settings/margin",
     "customer-service": f"today {SELLING} {STOCK} items prices promotions settings/connections messages imports",
     "store-manager@store-1": f"today {SELLING} {STOCK} counts held-goods items prices sales sites settings/sites imports",
     "associate@store-1": f"today {SELLING} {STOCK} items prices",
     "loss-prevention": f"today returns receipts {STOCK} counts held-goods items",
-    "planner": f"today {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers sales sites settings/sites imports",
+    "planner": f"today {ROUTED_STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers sales sites settings/sites imports",
     "buyer": f"today {STOCK} held-goods items prices promotions items/channels planning purchase-orders suppliers sales imports",
     "merchandiser": f"today {STOCK} items prices promotions items/channels planning suppliers sales messages imports",
     "ar-clerk": f"today {BOOKS} imports",
     "ap-clerk": f"today purchase-orders suppliers {BOOKS} settings/connections imports",
     "controller": f"today returns receipts gift-cards {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/connections imports settings/retention settings/audit settings/margin",
     "tax": f"today {BOOKS}",
-    "operator": f"today {STOCK} items items/channels setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit "
+    "operator": f"today {ROUTED_STOCK} items items/channels setup settings/sites settings/people settings/connections messages imports settings/retention settings/audit "
     "settings/machines settings/backups",
     "auditor": f"today {SELLING} {STOCK} counts held-goods items prices promotions items/channels planning purchase-orders suppliers {BOOKS} setup settings/sites settings/people settings/connections imports "
     "settings/retention settings/audit settings/machines settings/backups",

@@ -190,6 +190,7 @@ impl Import {
             keep_lacking(&mut data, &old);
         }
         let kept = changes(file, data.clone()).into_iter().filter_map(|(kind, name, what)| match what {
+            _ if kind == "order of" => None,
             "added" => Some((kind, name, "kept")),
             "changed" => Some((kind, name, "partly kept")),
             _ => None,

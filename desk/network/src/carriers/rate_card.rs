@@ -36,6 +36,8 @@ enum Meaning {
     Note,
 }
 
+/// Facts about a zone beside its rates.
+const DETAILS: [Meaning; 4] = [Meaning::Countries, Meaning::Postcodes, Meaning::Days, Meaning::Further];
 /// Headings as letters alone, without units and currencies.
 const HEADINGS: [(Meaning, &str); 10] = [
     (Meaning::Zone, "zone|zones|zonename|destination|region|area"),
@@ -51,7 +53,7 @@ const HEADINGS: [(Meaning, &str); 10] = [
     (Meaning::Days, "days|transit|transitdays|daysintransit|transittime|deliverydays"),
     (
         Meaning::Further,
-        "extra|eachextra|perextra|further|eachfurther|additional|eachadditional|peradditional|per|perthereafter|thereafter",
+        "extra|eachextra|perextra|further|eachfurther|additional|eachadditional|peradditional|per|priceper|rateper|priceperextra|priceperadditional|perthereafter|thereafter",
     ),
     (Meaning::Note, "note|notes|comment|comments|carrier|currency|description"),
 ];
@@ -72,7 +74,7 @@ pub struct CardZone {
 
 fn meaning(text: &str, currency: Currency) -> Option<Meaning> {
     let text = text.to_lowercase();
-    let is_filler = |word: &&str| entries::unit(word).is_some() || *word == currency.code().to_lowercase();
+    let is_filler = |word: &&str| entries::is_unit(word) || word.eq_ignore_ascii_case(currency.code());
     let words: String = text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !is_filler(word)).collect();
     let found = HEADINGS.iter().find(|(_, names)| names.split('|').any(|name| name == words));
     // The price of a further pound is not that of a kilogram.
@@ -204,6 +206,10 @@ impl Card {
         &mut self.zones[at]
     }
 
+    fn is_band(&self, row: &Row<'_>) -> bool {
+        band(&self.text(row, Meaning::UpTo), Some(1.0)).is_ok()
+    }
+
     /// The weights of a row; `None` after a fault.
     fn weights(&self, row: &Row<'_>, column: &str, unit: Option<f64>) -> Option<(Option<Weight>, Weight)> {
         let (mut from, up_to) = band(&row.text(column), unit).map_err(|message| row.wrong(column, message)).ok()?;
@@ -225,8 +231,7 @@ impl Card {
         if !title.is_empty() {
             *above = title;
         }
-        let details = [Meaning::Countries, Meaning::Postcodes, Meaning::Days, Meaning::Further];
-        let (details, currency) = (details.map(|meaning| (meaning, self.column(meaning))), self.currency);
+        let (details, currency) = (DETAILS.map(|meaning| (meaning, self.column(meaning))), self.currency);
         let zone = self.zone(above);
         for (meaning, column) in details {
             if let Some((column, _)) = column {
@@ -238,6 +243,11 @@ impl Card {
 
     fn read(&mut self, row: &Row<'_>, above: &mut String) {
         let (currency, prices) = (self.currency, self.prices.clone());
+        // Cards end with footnotes, which fill only their first cell.
+        let mut columns = self.known.iter().map(|(column, ..)| column).chain(prices.iter().map(|(column, _)| column));
+        if columns.all(|column| column == "0" || !row.has(column)) && !self.is_band(row) {
+            return;
+        }
         let Some((weights, unit)) = self.column(Meaning::UpTo) else {
             let zone = self.zone_of(row, above);
             for (column, heading) in &prices {
@@ -248,7 +258,7 @@ impl Card {
             }
             return;
         };
-        let label = meaning(&row.text(&weights), currency);
+        let label = meaning(&row.text(&weights), currency).filter(|one| DETAILS.contains(one) || *one == Meaning::Note);
         let band = if label.is_none() { self.weights(row, &weights, unit) } else { None };
         let is_long = self.column(Meaning::Price).is_some();
         for (column, heading) in &prices {
@@ -307,7 +317,9 @@ pub fn read(opened: Opened, currency: Currency, service: &str) -> Result<Vec<Car
     } else if card.column(Meaning::Zone).or(card.column(Meaning::Countries)).is_some() {
         card.prices.clear();
     }
-    if card.prices.is_empty() {
+    if card.prices.len() > MAX_ZONES {
+        faults.push(Fault::file(format!("a rate card has at most {MAX_ZONES} columns of prices")));
+    } else if card.prices.is_empty() {
         faults.push(Fault::file("no weights and prices were found: name the columns like Zone, Up to (kg), Price"));
     }
     if !faults.is_empty() {

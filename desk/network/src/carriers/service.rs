@@ -26,8 +26,7 @@ use crate::routing::{CARRIERS, SERVICE, SET};
 
 const CARRIER: Field = Field::text("carrier_title", "Carrier").max_length(60).datalist("carriers").hint("Such as DPD");
 const TITLE: Field = Field::text("title", "Service").max_length(60).hint("Such as Next day");
-const DAYS: Field =
-    Field::text("days", "The carrier delivers on").optional().hint("Such as Mon-Sat. Empty: as before, or Mon-Fri.");
+const DAYS: Field = Field::text("days", "The carrier delivers on").optional().hint("Such as Mon-Sat; at first Mon-Fri");
 const HOLIDAYS: Field =
     Field::text("holidays", "But not on").optional().max_length(12_000).hint("Such as 2027-12-25, 2027-12-27");
 const HAZARDOUS: Field = Field::checkbox("hazardous", "Takes hazardous goods");
@@ -86,7 +85,7 @@ fn page(visitor: &Visitor, draft: &Draft, editor: &Editor, faults: &[Fault]) -> 
     let rates = html! {
         @let transit = if is_new { TRANSIT } else { TRANSIT.hint("For new zones whose days the file does not state.") };
         div.body { div.fields { @if is_new { (editor.field(&COUNTRIES)) } (editor.field(&transit)) } }
-        @if is_new { (zone::rate_fields(editor)) }
+        @if is_new { (zone::rate_fields(editor, visitor.locale.currency())) }
         div.body { (editor.field(&FILE)) }
     };
     let content = html! {

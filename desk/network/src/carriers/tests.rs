@@ -20,7 +20,7 @@ fn told(zones: &[Zone]) -> Vec<String> {
 }
 
 const BY_ZONE: &str = "DPD rates 2027\n\nWeight;Mainland;Highlands\nCountries;GB;GB\nPostcodes;;IV, HS\nTransit days;1;2-3\n\
-                       0-500 g;3,50;6,00\n0,51 - 2 kg;4,20;7,50\nEach additional kg;0,60;\n";
+                       0-500 g;3,50;6,00\n0,51 - 2 kg;4,20;7,50\nEach additional kg;0,60;\nPrices exclude VAT;;\n";
 
 #[test]
 fn every_shape_gives_the_same_zones_with_the_narrower_first() {
@@ -62,6 +62,7 @@ fn a_wrong_card_is_refused_with_its_row() {
         ("Weight,Price\n0-2kg,3\n1-5kg,4\n", "line 3, Price: the weights from 1 kg overlap with those up to 2 kg"),
         ("Weight,Price\n2kg,3\n2kg,4\n", "line 3, Price: 2 kg is not above 2 kg"),
         ("Weight,Price\n2kg,4\n5kg,3.50\n", "line 3, Price: the price falls: 5 kg costs less than 2 kg"),
+        ("Weight,Price\nup to 1kg,4\n2kg,3\n", "line 3, Price: the price falls"),
         ("Weight,Price\n2,4\n", "line 2, Weight: \"2\" has no unit"),
         ("Weight,Price\n2kg,4\nEach extra 500 g,1\n", "line 3, Weight"),
         ("Weight,Price\n2kg,€4\n", "line 2, Price"),

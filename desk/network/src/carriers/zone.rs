@@ -50,9 +50,9 @@ pub fn typed_rows(editor: &Editor) -> usize {
     (0..MAX_STEPS).rfind(is_typed).map_or(0, |at| at + 1)
 }
 
-pub fn rate_fields(editor: &Editor) -> Markup {
+pub fn rate_fields(editor: &Editor, currency_code: &str) -> Markup {
     html! { div.body {
-        small { "Weights such as 500 g or 2 kg, rising." }
+        small { "Rising weights, such as 500 g or 2 kg. Prices are in " (currency_code) "." }
         div.fields {
             @for at in 0..(typed_rows(editor) + SPARE).clamp(SPARE + 1, MAX_STEPS) {
                 @let names = step_names(at);
@@ -97,7 +97,7 @@ fn page(visitor: &Visitor, draft: &Draft, editor: &Editor) -> Reply {
     let more = html! { div.body { div { button name="do" value="update" { "More rows" } } } };
     let content = html! {
         @for field in [CARRIER_KEY, SERVICE_KEY, KEY, SEEN] { (editor.field(&field)) }
-        div.split.even { (card("Zone", area)) (card("Rates", html! { (rate_fields(editor)) noscript { (more) } })) }
+        div.split.even { (card("Zone", area)) (card("Rates", html! { (rate_fields(editor, visitor.locale.currency())) noscript { (more) } })) }
         (editor.savebar(SAVE_EFFECT, SAVE))
     };
     let service = service_label(&[&draft.data], editor.get(&CARRIER_KEY), editor.get(&SERVICE_KEY));

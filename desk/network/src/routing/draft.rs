@@ -34,7 +34,7 @@ CREATE TABLE routing_version (
     author TEXT NOT NULL,
     time_ms INTEGER NOT NULL,
     data BLOB NOT NULL
-);
+) STRICT;
 CREATE INDEX routing_version_by_version ON routing_version (version);
 -- At most one row. `base` is the data that the draft began with; equal to `data`: there is no draft.
 CREATE TABLE routing_draft (
@@ -42,7 +42,7 @@ CREATE TABLE routing_draft (
     revision INTEGER NOT NULL,
     base BLOB NOT NULL,
     data BLOB NOT NULL
-);
+) STRICT;
 "];
 /// Changes of a publication that the audit log repeats.
 const AUDITED: usize = 50;

@@ -110,6 +110,10 @@ pub fn prefixes(text: &str, countries: &[String]) -> Result<Vec<String>, String>
     Ok(prefixes)
 }
 
+pub fn is_unit(word: &str) -> bool {
+    UNITS.iter().any(|(name, _)| word.eq_ignore_ascii_case(name))
+}
+
 /// Grams of the unit of weight that a text names.
 pub fn unit(text: &str) -> Option<f64> {
     let text = text.to_lowercase();
@@ -129,9 +133,8 @@ pub fn weight(text: &str, usual: Option<f64>) -> Result<Weight, String> {
     let text = text.trim();
     let wrong = || format!("{text:?} is no weight like 2 kg or 500 g");
     let (number, rest) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let is_unit = UNITS.iter().any(|(name, _)| rest.trim_end_matches('.').eq_ignore_ascii_case(name));
     let number: String = number.split_whitespace().collect();
-    if number.is_empty() || (!rest.is_empty() && !is_unit) {
+    if number.is_empty() || (!rest.is_empty() && !is_unit(rest.trim_end_matches('.'))) {
         return Err(wrong());
     }
     let each = unit(rest)

@@ -13,7 +13,7 @@ use stockmesh_types::Reject;
 use super::terms::{KINDS, Subject};
 use super::words::{Names, service_label};
 use super::{CARRIERS, GROUP, KEPT, RULE, SERVICE, TERMS, ZONE};
-use crate::document::{shown, terms_of};
+use crate::document::{service_name, shown, terms_of};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
@@ -159,12 +159,29 @@ fn at_path(names: &Names, data: &NetworkData, path: &str, message: String) -> Fi
     Finding { what, href, message }
 }
 
+/// The coordinator's reason that no site can meet a rule, with names in place of codes.
+fn unmet(names: &Names, data: &NetworkData, message: &str) -> Option<String> {
+    let (_, reason) = message.strip_prefix("no site can meet the rule ")?.rsplit_once(": ")?;
+    let (mut words, mut before) = (Vec::new(), "");
+    for word in reason.split(' ') {
+        words.push(match before {
+            "channel" => names.locale.channel(word),
+            "service" => service_name(data, "", word),
+            "to" => names.locale.country(word),
+            _ => word.to_owned(),
+        });
+        before = word;
+    }
+    Some(format!("No site can meet it: {}.", words.join(" ")))
+}
+
 /// A problem that the coordinator has found.
 pub fn named(names: &Names, data: &NetworkData, problem: &NetworkDataProblem) -> Finding {
     let missing = problem.message.strip_prefix("there is no ").and_then(|rest| rest.split_once(" \""));
     let message = match missing.and_then(|(kind, rest)| Some((kind, rest.split_once("\"; ")?.0))) {
         Some((kind, name)) => format!("It uses the {kind} {}, which is not there any more.", shown("", name)),
-        None => names.locale.with_site_names(&for_people(&problem.message)),
+        None => unmet(names, data, &problem.message)
+            .unwrap_or_else(|| names.locale.with_site_names(&for_people(&problem.message))),
     };
     at_path(names, data, &problem.field, message)
 }

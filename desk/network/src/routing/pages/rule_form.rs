@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use kit::web::locale::Locale;
+use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Icon, Reply, card, card_with};
 use maud::{Markup, html};
@@ -131,7 +132,7 @@ fn read(editor: &Editor, form: &Form, known_channels: &[(String, String)]) -> Re
         services: all(form, "service"),
         min_value_minor: least,
         max_value_minor: most,
-        currency_code: if least + most > 0 { currency.to_owned() } else { String::new() },
+        currency_code: if least.max(most) > 0 { currency.to_owned() } else { String::new() },
         categories: all(form, "category"),
         dates: entries::range(editor, &FIRST, &LAST)?,
     };
@@ -204,7 +205,8 @@ fn page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: &Form, channels
             button name="do" value="update" { "Add a choice" } }
     };
     let parcels = html! { div.body { div.fields { @for field in [PARCELS, FALLBACK, AVOID_SPLIT, KEEP_DAY] { (editor.field(&field)) } } } };
-    let sentence = read(editor, form, channels).map_or_else(|reject| words_of(&reject), |rule| names.rule(data, &rule));
+    let sentence =
+        read(editor, form, channels).map_or_else(|reject| for_people(&reject.message), |rule| names.rule(data, &rule));
     let content = html! {
         @for field in [OLD_NAME, SEEN, CURRENCY] { (editor.field(&field)) }
         div.plate role="status" { p { b { (sentence) } } }
@@ -220,10 +222,6 @@ fn page(visitor: &Visitor, draft: &Draft, editor: &Editor, form: &Form, channels
     };
     let title = if editor.get(&OLD_NAME).is_empty() { "New rule" } else { editor.get(&OLD_NAME) };
     Ok(visitor.page(Head::new(title), editor.form(RULE, content)))
-}
-
-fn words_of(reject: &Reject) -> String {
-    kit::web::problem::for_people(&reject.message)
 }
 
 /// Tiers count as the form's lines, so that the page follows the typing.

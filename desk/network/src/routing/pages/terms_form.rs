@@ -17,15 +17,15 @@ use crate::routing::draft::Draft;
 use crate::routing::entries::{self, invalid};
 use crate::routing::review::subject_key;
 use crate::routing::terms::{self, KINDS, Setting, Subject, Term, Value};
-use crate::routing::words::{Names, weekday};
+use crate::routing::words::{Names, days, service_label};
 use crate::routing::{SERVICE, SET, SITES, TERMS};
 
 /// Stands in a field whose value is not the same at all sites.
 const DIFFERS: &str = "differs";
 const MAX_COUNT: i64 = 1_000_000;
-const NEW_FIRST: Field = Field::date("new_first", "Other capacity from").optional();
+const NEW_FIRST: Field = Field::date("new_first", "From").optional();
 const NEW_LAST: Field = Field::date("new_last", "Until").optional();
-const NEW_ORDERS: Field = Field::number("new_orders", "Orders a day then", 0, MAX_COUNT).optional();
+const NEW_ORDERS: Field = Field::number("new_orders", "Orders", 0, MAX_COUNT).optional();
 
 /// The sites of a form, and the data as saving would begin with it.
 struct Selection {
@@ -204,22 +204,29 @@ fn page(visitor: &Visitor, draft: &Draft, selection: &Selection, editor: &Editor
     };
     let fields =
         |terms: &[Term]| html! { @for term in terms { (labelled(term, &names.term(&[&selection.data], term))) } };
-    let collections = html! { div.body { div.fields {
-        @for (carrier, service) in selection.services() {
-            (fields(&[Term::CutOff(carrier.clone(), service.clone()), Term::CollectedOn(carrier, service)]))
-        }
-        (fields(&[Term::Pickup, Term::BringPickups]))
-    } } };
+    let collections = html! {
+        @for (carrier, service) in selection.services() { div.body { fieldset {
+            legend { (service_label(&[&selection.data], &carrier, &service)) }
+            div.fields {
+                (labelled(&Term::CutOff(carrier.clone(), service.clone()), "Cut-off"))
+                (labelled(&Term::CollectedOn(carrier, service), "Collects on"))
+            }
+        } } }
+        div.body { div.fields { (fields(&[Term::Pickup, Term::BringPickups])) } }
+    };
     let capacity = html! {
         div.body { div.fields { (fields(&[Term::PerDay, Term::Shelf])) } }
         div.body { fieldset {
             legend { "Orders on single weekdays" }
-            div.fields.four { @for day in 1..=7 { (labelled(&Term::OnWeekday(day), weekday(day))) } }
+            div.fields.four { @for day in 1..=7 { (labelled(&Term::OnWeekday(day), &days(&[day]))) } }
         } }
         div.body {
             @let dated = Vec::from_iter(selection.dated());
             @if !dated.is_empty() { div.fields { (fields(&dated)) } }
-            div.fields.three { @for field in [NEW_FIRST, NEW_LAST, NEW_ORDERS] { (editor.field(&field)) } }
+            fieldset {
+                legend { "Orders a day on certain dates" }
+                div.fields.three { @for field in [NEW_FIRST, NEW_LAST, NEW_ORDERS] { (editor.field(&field)) } }
+            }
         }
     };
     let plain = |title: &str, terms: &[Term]| card(title, html! { div.body { div.fields { (fields(terms)) } } });
@@ -229,7 +236,7 @@ fn page(visitor: &Visitor, draft: &Draft, selection: &Selection, editor: &Editor
             div.stack { (card("Capacity and shelf", capacity)) (card_with("Collections", more(SERVICE, "Add a service"), collections)) }
             div.stack {
                 (plain("Days", &[Term::Weekdays, Term::TimeZone, Term::Holidays, Term::ExtraDays]))
-                (plain("Handling", &[Term::PerShipment, Term::PerUnit]))
+                (plain(&format!("Handling, in {}", names.locale.currency()), &[Term::PerShipment, Term::PerUnit]))
                 (plain("Pace", &[Term::PerHour, Term::Opens, Term::Preparation, Term::Release]))
             }
         }
