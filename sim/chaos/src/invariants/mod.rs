@@ -7,6 +7,7 @@ mod bills_paid_once;
 mod books_balance;
 mod call_backs_kept;
 mod cash_in_drawers;
+mod changes_followed;
 pub(super) mod closed_periods_stand;
 mod deposits_paid;
 mod desk_orders;
@@ -68,6 +69,7 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
     units_leave_once::at_rest(world)?;
     order_lines_add_up::at_rest(world)?;
     call_backs_kept::at_rest(world)?;
+    changes_followed::at_rest(world)?;
     acknowledged_kept::at_rest(world)?;
     closed_periods_stand::at_rest(world)?;
     books_balance::at_rest(world)?;

@@ -1,4 +1,4 @@
-//! At rest no order waits while stock is free, unless rules or a hold keep the order from that stock. There is one more exception. If a node declined
+//! At rest no order waits while stock is free, unless rules, a closure or a hold keep the order from that stock. There is one more exception. If a node declined
 //! an order for lack of capacity or time, stock may be kept for that order until the node's next day.
 
 use std::collections::BTreeSet;
@@ -35,13 +35,16 @@ fn spare(cell: &Cell, fetched: &[(String, StockKey, i64)]) -> i64 {
 pub(super) fn at_rest(world: &World) -> Checked {
     let state = &world.committed;
     let (data, _) = state.network_data();
-    let profile = data.profiles.first();
-    if profile.is_some_and(|profile| profile.max_shipments > 0 && profile.fallback() == SplitFallback::Short) {
+    let of_profiles = data.profiles.iter().map(|profile| (profile.max_shipments, profile.fallback()));
+    let mut limits = of_profiles.chain(data.rules.iter().map(|rule| (rule.max_shipments, rule.fallback())));
+    if limits.any(|(most, fallback)| most > 0 && fallback == SplitFallback::Short) {
         // The rest of an order waits for the nodes that ship the rest of it.
         return Ok(());
     }
     let safety_stock = data.channels.iter().map(|channel| channel.safety_stock).max().unwrap_or(0);
     let kept = kept_for_tomorrow(world);
+    let nodes = state.list_nodes(0, usize::MAX).items.into_iter();
+    let closing: BTreeSet<String> = nodes.filter(|node| !node.closures.is_empty()).map(|node| node.node).collect();
     let mut waiting = Vec::new();
     for status in state.list_orders(0, usize::MAX, None).items {
         let order = status.order.unwrap_or_default();
@@ -62,7 +65,11 @@ pub(super) fn at_rest(world: &World) -> Checked {
             let id = cell.id.clone().unwrap_or_default();
             let there = if pickup_node.is_empty() { spare(cell, &fetched) } else { cell.free };
             let is_there = pickup_node.is_empty() || *pickup_node == id.node;
-            id.stock_key.as_ref() == Some(stock_key) && is_there && !cell.fenced && there > safety_stock
+            id.stock_key.as_ref() == Some(stock_key)
+                && is_there
+                && !cell.fenced
+                && !closing.contains(&id.node)
+                && there > safety_stock
         };
         if let Some(cell) = cells.iter().find(serves) {
             let what = format!("{order_id} waits for {units} units of {stock_key:?}, and {cell:?} has free ones");

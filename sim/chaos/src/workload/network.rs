@@ -22,7 +22,7 @@ use super::{
 
 /// Draws a request, by the state of the replica `at`.
 pub(super) fn draw(world: &mut World, at: u64) -> Option<(&'static str, Ask)> {
-    let dice = world.random.random_range(0..132);
+    let dice = world.random.random_range(0..140);
     if dice < 36 {
         return order(world);
     }
@@ -46,9 +46,10 @@ pub(super) fn draw(world: &mut World, at: u64) -> Option<(&'static str, Ask)> {
         97..98 => cancel_authorisation(world, at),
         98..99 => resolve(world, at),
         99..100 => Some(update_item(world)),
-        100..108 => amendments::amend(world, at),
+        100..108 | 132..138 => amendments::amend(world, at),
         108..110 => terms::network_data(world, at),
         110..112 => terms::bid_prices(world),
+        138..140 => Some(terms::closure(world)),
         112 => Some(raise_feature_level(world)),
         113..116 => plans::plan(world),
         116..122 => holds::change(world, at),

@@ -1,14 +1,14 @@
-//! Network data and bid prices: sites' working days, carrier collections, the value of scarce units. The workload changes them often and
+//! Network data, closures and bid prices: sites' working days, carrier collections, routing rules, the value of scarce units. The workload changes them often and
 //! occasionally withdraws them all.
 
 use rand::RngExt;
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::coordinator::v1::{
-    BidPrice, Calendar, Carrier, CarrierService, ChannelTerms, Collection, NetworkData, OffsetChange, SiteTerms,
-    SourcingProfile, SplitFallback, WeightStep, Zone,
+    BidPrice, Calendar, Carrier, CarrierService, ChannelTerms, Collection, NetworkData, NodeChange, NodeClosure,
+    NodeClosures, OffsetChange, RoutingRule, RoutingTier, SiteTerms, SourcingProfile, SplitFallback, WeightStep, Zone,
 };
 use stockmesh_proto::raft::v1::command::Kind;
-use stockmesh_proto::raft::v1::{SetBidPrices, SetNetworkData};
+use stockmesh_proto::raft::v1::{SetBidPrices, SetNetworkData, UpdateNodes};
 
 use super::super::world::World;
 use super::network::{day, some_site, state, wire_key};
@@ -83,13 +83,37 @@ fn some_data(world: &mut World) -> Option<NetworkData> {
         credit_check: random.random_range(0..2) == 0,
         ..ChannelTerms::default()
     };
+    let tier = |kind: NodeKind| RoutingTier { kinds: vec![kind.into()], ..RoutingTier::default() };
+    let mut tiers = vec![tier(NodeKind::DistributionCenter), tier(NodeKind::Store)];
+    tiers.rotate_left(random.random_range(0..2));
+    let rule = RoutingRule {
+        name: "All orders".into(),
+        tiers,
+        max_shipments: random.random_range(0..3),
+        fallback: fallback.into(),
+        avoid_split: random.random_range(0..2) == 0,
+        keep_day: random.random_range(0..2) == 0,
+        ..RoutingRule::default()
+    };
     Some(NetworkData {
+        rules: if random.random_range(0..3) == 0 { Vec::new() } else { vec![rule] },
         calendars: vec![calendar],
         carriers: vec![Carrier { name: "post".into(), services, ..Carrier::default() }],
         sites,
         channels: vec![channel],
         profiles: vec![profile],
         ..NetworkData::default()
+    })
+}
+
+/// Pauses a site for some seconds, now or soon, or opens it again.
+pub(super) fn closure(world: &mut World) -> Kind {
+    let from_time_ms = world.true_ms() + 1_000 * world.random.random_range(0..3);
+    let until_time_ms = from_time_ms + 1_000 * world.random.random_range(1..20);
+    let closure = NodeClosure { from_time_ms, until_time_ms, pause: world.chance(700) };
+    let closures = Some(NodeClosures { closures: world.chance(800).then_some(closure).into_iter().collect() });
+    Kind::UpdateNodes(UpdateNodes {
+        changes: vec![NodeChange { node: some_site(world), closures, ..NodeChange::default() }],
     })
 }
 

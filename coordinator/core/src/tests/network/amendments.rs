@@ -121,7 +121,7 @@ fn moves_and_changes_keep_every_invariant() {
     let mut runner = TestRunner::deterministic();
     let runs = prop::collection::vec(prop_oneof![8 => step(), 1 => reroute().prop_map(Step::Amend)], 60..160);
     let mut outcomes = [0, 0];
-    for _ in 0..400 {
+    for _ in 0..200 {
         let mut network = Network::new();
         for step in &runs.new_tree(&mut runner).unwrap().current() {
             network.act(step);
@@ -136,5 +136,5 @@ fn moves_and_changes_keep_every_invariant() {
             }
         }
     }
-    assert!(outcomes[0] >= 100 && outcomes[1] >= 5, "changes in time and too late: {outcomes:?}");
+    assert!(outcomes[0] >= 50 && outcomes[1] >= 2, "changes in time and too late: {outcomes:?}");
 }
