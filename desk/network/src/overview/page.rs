@@ -150,9 +150,14 @@ fn map_card(locale: &Locale, sites: &[Site], recent: &[Fulfilment], now_ms: i64)
             Some(_) => "quiet",
         };
         let position = (f64::from(latitude_e7) / 1e7, f64::from(longitude_e7) / 1e7);
+        // `Leeds warehouse` needs less room as `Leeds`.
+        let name = site
+            .name
+            .strip_suffix(&format!(" {}", kind_words(site.profile.kind()).to_lowercase()))
+            .unwrap_or(&site.name);
         markers.push(Marker {
             id: site.id(),
-            name: &site.name,
+            name,
             position,
             class,
             weight: site.to_ship.max(site.load.planned.into()),
