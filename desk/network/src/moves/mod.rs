@@ -101,6 +101,14 @@ impl Move {
     }
 }
 
+/// The coordinator's reason against a move, as people read it.
+pub(crate) fn refusal(locale: &Locale, reject: &Reject) -> String {
+    // A site's id may begin the sentence, and is not found once it has a capital.
+    let (first, rest) = reject.message.split_once(' ').unwrap_or((reject.message.as_str(), ""));
+    let message = format!("{} {rest}", locale.site(first));
+    locale.with_site_names(&Flash::refused("", &Reject::new(reject.reason, message)).rest)
+}
+
 /// The page on which an order is moved. It offers the sites `to` first; they may be empty.
 pub(crate) fn page_address(order_id: &str, from: &str, to: &str) -> String {
     address(&format!("{}/ship-from", order_address(order_id)), &[("from", from), ("to", to)])

@@ -8,7 +8,6 @@ use axum::extract::Path;
 use desk_orders::orders::order_address;
 use desk_orders::orders::pages::GET;
 use futures::future::join_all;
-use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ask, is_down, soon};
 use kit::web::{
@@ -23,7 +22,7 @@ use stockmesh_proto::coordinator::v1::{Availability, GetAvailabilityRequest, Get
 use stockmesh_types::{Reason, Reject};
 
 use super::way::{self, Way, site_names};
-use super::{MOVE, Move, Quote, is_pickup, movable_sites, open_units, page_address, texts as say};
+use super::{MOVE, Move, Quote, is_pickup, movable_sites, open_units, page_address, refusal, texts as say};
 
 /// Sites that are offered unasked. Each costs a call.
 const OFFERED: usize = 8;
@@ -107,13 +106,13 @@ async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -
             Ok(quote) => quotes.push(quote),
             Err(reject) if is_down(&reject) => return Err(reject),
             Err(_) if one.to.is_empty() => {}
-            Err(reject) => refusals.push((one, locale.with_site_names(&Flash::refused("", &reject).rest))),
+            Err(reject) => refusals.push((one, refusal(locale, &reject))),
         }
     }
     quotes.sort_by_cached_key(|Quote { new, .. }| {
         (new.key() != asked, new.0.len(), new.sum(|parcel| parcel.distance_km))
     });
-    let now = quotes.first().filter(|quote| !quote.old.0.is_empty());
+    let now = quotes.iter().max_by_key(|quote| quote.old.0.len()).filter(|quote| !quote.old.0.is_empty());
     let mut rows: Vec<(Way, Cell)> = Vec::new();
     rows.extend(now.map(|quote| (quote.old.clone(), Cell::markup(badge(Tone::Neutral, say::NOW)))));
     for quote in &quotes {
@@ -121,7 +120,10 @@ async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -
         let button = html! { button.main[to == asked] { (say::ship_from(&quote.new.sites(locale))) } };
         let form = post_form(&page_address(id, "", ""), &[("from", from), (TO.name, &to)], button);
         let extra = quote.extra_minor().filter(|minor| *minor != 0).map(|minor| say::extra(locale, minor));
-        rows.push((quote.new.clone(), Cell::markup(form).note(extra.unwrap_or_default())));
+        // A site that ships a part already is priced for the rest.
+        let is_part = now.is_some_and(|now| now.old.0.len() > quote.old.0.len());
+        let notes = is_part.then(|| say::only_part(&quote.old.sites(locale))).into_iter().chain(extra);
+        rows.push((quote.new.clone(), Cell::markup(form).note(notes.collect::<Vec<_>>().join(" "))));
     }
     let table =
         way::table(locale, &data, &rows).column(Column::page_only("").class("full"), |(_, action)| action.clone());

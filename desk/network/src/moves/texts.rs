@@ -37,6 +37,8 @@ kit::texts! {
     leaves(day: &str) = "leaves {day}";
     ship_from(sites: &str) = "Ship from {sites}";
     not_from(sites: &str) = "Not from {sites}";
+    arrives_on(day: &str) = "It arrives on {day}.";
+    only_part(sites: &str) = "Moves only the part at {sites}.";
     moved(sites: &str) = "Moved to {sites}";
     moving(sites: &str) = "Moving to {sites}";
     once_given_back(old: &str) = "It ships from there as soon as {old} has given the work back.";

@@ -18,7 +18,9 @@ const STEP: f64 = 6.0;
 /// Degrees of latitude that the map shows at least, so that a country can be recognised.
 const LEAST_SPAN: f64 = 9.6;
 /// Size of the map against the extent of its sites.
-const MARGIN: f64 = 1.35;
+const MARGIN: f64 = 1.2;
+/// Degrees beyond its sites by which the map grows for destinations.
+const REACH: f64 = 3.0;
 const MAX_LABELS: usize = 14;
 /// Beyond so many sites the markers are small, and a label may cover some.
 const CROWD: usize = 40;
@@ -57,13 +59,16 @@ struct Frame {
 }
 
 impl Frame {
-    fn around(markers: &[Marker<'_>]) -> Self {
+    fn around(markers: &[Marker<'_>], destinations: &[Position]) -> Self {
         let extent = |of: fn(Position) -> f64| {
             let (low, high) = markers
                 .iter()
                 .map(|one| of(one.position))
                 .fold((f64::MAX, f64::MIN), |(low, high), at| (low.min(at), high.max(at)));
-            (low.midpoint(high), (high - low) * MARGIN)
+            let near = destinations.iter().map(|at| of(*at)).filter(|at| (low - REACH..=high + REACH).contains(at));
+            let (low, high) = near.fold((low, high), |(low, high), at| (low.min(at), high.max(at)));
+            // Whole degrees keep the map still while orders come.
+            (low.floor().midpoint(high.ceil()), (high.ceil() - low.floor()) * MARGIN)
         };
         let ((latitude, tall), (longitude, wide)) = (extent(|at| at.0), extent(|at| at.1));
         let narrowing = latitude.to_radians().cos().max(0.2);
@@ -155,7 +160,7 @@ fn labels(frame: &Frame, dots: &[Dot<'_>]) -> Vec<(String, Area)> {
 
 /// Draws at least one marker, the most important first, and parcels as arcs from a marker's id to a destination.
 pub(super) fn draw(label: &str, markers: &[Marker<'_>], parcels: &[(&str, Position)]) -> Markup {
-    let frame = Frame::around(markers);
+    let frame = Frame::around(markers, &parcels.iter().map(|(_, to)| *to).collect::<Vec<_>>());
     let most = markers.iter().map(|one| one.weight).max().unwrap_or(0).max(1) as f64;
     let least = if markers.len() > CROWD { 3.0 } else { 5.0 };
     let dots: Vec<Dot<'_>> = markers
@@ -217,7 +222,7 @@ mod tests {
                 weight: 0,
             };
             let markers: Vec<Marker<'_>> = positions.iter().map(marker).collect();
-            let frame = Frame::around(&markers);
+            let frame = Frame::around(&markers, &[]);
             let dots: Vec<Dot<'_>> =
                 markers.iter().map(|marker| Dot { marker, at: frame.point(marker.position), radius: 5.0 }).collect();
             assert!(dots.iter().all(|dot| frame.has(dot.at)));

@@ -8,6 +8,7 @@ use desk_orders::orders::pages::GET;
 use futures::future::join_all;
 use kit::store::Connection;
 use kit::web::locale::Locale;
+use kit::web::page::sentence;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, Field, Head, List, Reply, Table, Tone, badge, card_with, meter, notice};
 use maud::{Markup, html};
@@ -96,7 +97,7 @@ fn table(visitor: &Visitor, now_ms: i64) -> Table<'_, Site> {
     let orders = |site: &Site, view: &str| address("/orders", &[("view", view), ("site", site.id())]);
     Table::<Site>::new()
         .column(Column::new(say::SITE, "site").sort("site"), move |site| {
-            Cell::text(&site.name).link(orders(site, "")).note(kind_words(site.profile.kind()))
+            Cell::text(site.short_name()).link(orders(site, "")).note(kind_words(site.profile.kind()))
         })
         .column(Column::new(say::TO_SHIP, "to_ship").sort("to_ship"), move |site| {
             Cell::number(site.to_ship).link(orders(site, "to-ship"))
@@ -104,9 +105,9 @@ fn table(visitor: &Visitor, now_ms: i64) -> Table<'_, Site> {
         .column(Column::new(say::CAPACITY, "capacity").sort("capacity"), |site| capacity_cell(locale, site))
         .column(Column::new(say::CUT_OFF, "cut_off").sort("cut_off"), move |site| {
             match site.load.next_cut_off_time_ms {
-                0 => Cell::markup(html! { (DASH) }),
+                time_ms if time_ms == 0 || (site.load.closed && site.load.due == 0) => Cell::markup(html! { (DASH) }),
                 time_ms => Cell::time(time_ms)
-                    .shown(locale.until(time_ms, now_ms))
+                    .shown(html! { (sentence(&say::cut_off(locale, time_ms, now_ms))) })
                     .note(say::due(&locale.number(site.load.due.into()))),
             }
         })
@@ -150,11 +151,7 @@ fn map_card(locale: &Locale, sites: &[Site], recent: &[Fulfilment], now_ms: i64)
             Some(_) => "quiet",
         };
         let position = (f64::from(latitude_e7) / 1e7, f64::from(longitude_e7) / 1e7);
-        // `Leeds warehouse` needs less room as `Leeds`.
-        let name = site
-            .name
-            .strip_suffix(&format!(" {}", kind_words(site.profile.kind()).to_lowercase()))
-            .unwrap_or(&site.name);
+        let name = site.short_name();
         markers.push(Marker {
             id: site.id(),
             name,

@@ -1,10 +1,11 @@
 //! Moves a site's late and endangered orders to other sites: the proposal, its review, and the result for each order.
 //!
-//! Each order is previewed alone, so two may count on the same unit. The coordinator then refuses the second move, and the result says so.
+//! The coordinator previews each order alone, so two may count on the same unit. It then refuses the second move, and the result says so.
 //! Must not know: customers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use desk_orders::orders::list::fulfilments::HOUR_MS;
 use desk_orders::orders::order_address;
 use desk_orders::orders::pages::GET;
 use futures::stream::{self, StreamExt};
@@ -17,16 +18,16 @@ use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, badge, car
 use maud::{Markup, html};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_office_proto::v1::OrderListView;
-use stockmesh_proto::coordinator::v1::ListDueShipmentsRequest;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
+use stockmesh_proto::coordinator::v1::{ListDueShipmentsRequest, NodeWorkload};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
 use super::risk::Cause;
-use super::sites::{self, Site};
+use super::sites::{self, Site, collection_day};
 use super::{ADDRESS, RELIEF, texts as say};
 use crate::moves::way::{cost_cell, site_names};
-use crate::moves::{MOVE, Move, Quote, texts as words};
+use crate::moves::{MOVE, Move, Quote, refusal, texts as words};
 
 /// Orders of one review.
 const MAX_ORDERS: usize = 100;
@@ -48,8 +49,8 @@ struct Candidate {
 struct Preview {
     order: Candidate,
     quote: Result<Quote, Reject>,
-    /// The move is worth making, and so is ticked.
-    helps: bool,
+    /// Words for the reason against the move; `None`: it is worth making, and so is ticked.
+    objection: Option<&'static str>,
 }
 
 pub(super) fn page_address(node: &str) -> String {
@@ -89,49 +90,88 @@ async fn endangered(visitor: &Visitor, site: &Site, limit: usize) -> Result<Vec<
     Ok(orders
         .map(|one| Candidate {
             order_id: one.order_id,
-            ship_by: Some(visitor.locale.date(one.cut_off_time_ms)),
+            ship_by: Some(collection_day(&visitor.locale, &site.profile, one.cut_off_time_ms).to_string()),
             is_late: false,
         })
         .collect())
 }
 
-/// Whether a move gets an order out in time; or, where that is past, to its customer no later. Sites in `troubled` would only take over the risk.
-fn helps(order: &Candidate, quote: &Quote, troubled: &BTreeSet<&str>) -> bool {
-    let is_in_time = match &order.ship_by {
-        Some(day) => !quote.new.leaves().is_empty() && quote.new.leaves() <= day.as_str(),
-        None => {
-            quote.old.arrives().is_empty()
-                || (!quote.new.arrives().is_empty() && quote.new.arrives() <= quote.old.arrives())
+/// Whether a move gets an order out in time; or, where that is past, to its customer no later.
+fn is_in_time(order: &Candidate, Quote { new, old, .. }: &Quote) -> bool {
+    match &order.ship_by {
+        Some(day) => !new.leaves().is_empty() && new.leaves() <= day.as_str(),
+        None => old.arrives().is_empty() || (!new.arrives().is_empty() && new.arrives() <= old.arrives()),
+    }
+}
+
+/// Parcels that a site can still take for a day. Of later days only its usual capacity is known.
+fn room(load: &NodeWorkload, day: &str, now_ms: i64) -> i64 {
+    let (is_today, capacity) = (day == load.date, load.capacity.map_or(i64::MAX, i64::from));
+    let by_pace =
+        i64::from(load.shipments_per_hour) * (load.next_cut_off_time_ms - now_ms) / HOUR_MS - i64::from(load.due);
+    match (is_today, load.shipments_per_hour) {
+        (false, _) => capacity.max(1),
+        (true, 0) => capacity - i64::from(load.planned),
+        // The coordinator has found room for one, if only with a later collection.
+        (true, _) => (capacity - i64::from(load.planned)).min(by_pace.max(1)),
+    }
+}
+
+/// Judges the moves of `from`'s orders together. `targets` has the sites without trouble of their own.
+fn judged(
+    answers: Vec<(Candidate, Result<Quote, Reject>)>,
+    from: &str,
+    targets: &BTreeMap<&str, &NodeWorkload>,
+    now_ms: i64,
+) -> Vec<Preview> {
+    let mut taken = BTreeMap::<(String, String), i64>::new();
+    let mut objection = |order: &Candidate, quote: &Quote| {
+        if !quote.old.0.is_empty() && !quote.old.nodes().contains(from) {
+            return Some(say::MOVING);
         }
+        if !is_in_time(order, quote) || quote.new.nodes().iter().any(|node| !targets.contains_key(node)) {
+            return Some(say::NO_HELP);
+        }
+        let slots = || quote.new.0.iter().map(|parcel| (parcel.node.clone(), parcel.ship_date.clone()));
+        if slots().any(|slot| taken.get(&slot).copied().unwrap_or(0) >= room(targets[slot.0.as_str()], &slot.1, now_ms))
+        {
+            return Some(say::FULL);
+        }
+        slots().for_each(|slot| *taken.entry(slot).or_default() += 1);
+        None
     };
-    is_in_time && quote.new.nodes().is_disjoint(troubled)
+    let judge = |(order, quote): (Candidate, Result<Quote, Reject>)| Preview {
+        objection: quote.as_ref().map_or(Some(say::STAYS), |quote| objection(&order, quote)),
+        order,
+        quote,
+    };
+    answers.into_iter().map(judge).collect()
 }
 
 async fn previews(client: &ServiceClient, all: &[Site], from: &str, to: &str, orders: Vec<Candidate>) -> Vec<Preview> {
-    let troubled: BTreeSet<&str> =
-        all.iter().filter(|site| site.risk.is_some() || site.is_offline).map(Site::id).collect();
-    let preview = async |order: Candidate| {
-        let quote =
-            Move { order_id: order.order_id.clone(), from: from.to_owned(), to: to.to_owned() }.preview(client).await;
-        Preview { helps: quote.as_ref().is_ok_and(|quote| helps(&order, quote, &troubled)), order, quote }
-    };
-    let calls: Vec<_> = orders.into_iter().map(|order| preview(order)).collect();
-    stream::iter(calls).buffered(AT_ONCE).collect().await
+    let one = |order: &Candidate| Move { order_id: order.order_id.clone(), from: from.to_owned(), to: to.to_owned() };
+    let moves: Vec<Move> = orders.iter().map(one).collect();
+    let calls: Vec<_> = moves.iter().map(|one| one.preview(client)).collect();
+    let quotes: Vec<_> = stream::iter(calls).buffered(AT_ONCE).collect().await;
+    let targets = all.iter().filter(|site| site.risk.is_none() && !site.is_offline).map(|site| (site.id(), &site.load));
+    judged(orders.into_iter().zip(quotes).collect(), from, &targets.collect(), now_ms())
 }
 
-/// The moves that help, in a sentence. `total`: the orders concerned, of which the first were tried.
-fn summary(locale: &Locale, previews: &[Preview], total: usize) -> String {
+/// The moves that help, and those under way from `from`, in words. `total`: the orders concerned, of which the first were tried.
+fn summary(locale: &Locale, from: &str, previews: &[Preview], total: usize) -> String {
+    let moving = previews.iter().filter(|one| one.objection == Some(say::MOVING)).count();
     let quotes: Vec<&Quote> =
-        previews.iter().filter(|one| one.helps).filter_map(|one| one.quote.as_ref().ok()).collect();
+        previews.iter().filter(|one| one.objection.is_none()).filter_map(|one| one.quote.as_ref().ok()).collect();
     let sites = site_names(locale, quotes.iter().flat_map(|quote| quote.new.nodes()).collect::<BTreeSet<_>>());
-    let extra: Option<i64> = quotes.iter().map(|quote| quote.extra_minor()).sum();
+    let extra =
+        quotes.iter().map(|quote| quote.extra_minor()).sum::<Option<i64>>().map(|minor| words::extra(locale, minor));
     let is_dated = previews.iter().all(|one| one.order.ship_by.is_some());
-    say::proposal(
-        &sites,
-        (quotes.len(), previews.len(), total),
-        is_dated,
-        extra.map(|minor| words::extra(locale, minor)),
-    )
+    let proposal = say::proposal(&sites, (quotes.len(), previews.len(), total), is_dated, extra);
+    match (moving, quotes.len()) {
+        (0, _) => proposal,
+        (_, 0) => say::moving(moving, from),
+        _ => format!("{proposal} {}", say::moving(moving, from)),
+    }
 }
 
 /// The move that answers a site's risk; empty if the coordinator does not say.
@@ -145,11 +185,13 @@ pub(super) async fn proposal(visitor: &Visitor, all: &[Site], site: &Site) -> St
         return String::new();
     }
     let total = site.risk.and_then(|risk| usize::try_from(risk.orders).ok()).filter(|_| previews.len() == PROPOSED);
-    summary(&visitor.locale, &previews, total.unwrap_or(previews.len()))
-}
-
-fn refusal(locale: &Locale, reject: &Reject) -> String {
-    locale.with_site_names(&Flash::refused("", reject).rest)
+    let summary = summary(&visitor.locale, &site.name, &previews, total.unwrap_or(previews.len()));
+    let waits = |one: &Preview| one.objection.is_none() && one.quote.as_ref().is_ok_and(|quote| quote.waits);
+    if site.is_offline && previews.iter().any(waits) {
+        format!("{summary} {}", say::needs_link(site.short_name()))
+    } else {
+        summary
+    }
 }
 
 fn review(locale: &Locale, previews: &[Preview]) -> Markup {
@@ -157,8 +199,8 @@ fn review(locale: &Locale, previews: &[Preview]) -> Markup {
         move |one: &Preview| one.quote.as_ref().map_or_else(|_| Cell::default(), |quote| cell(locale, quote))
     };
     let table = Table::<Preview>::new()
-        .column(say::ORDER, |Preview { order, quote, helps }| match quote {
-            Ok(_) => Cell::tick("key", &order.order_id, *helps, &order.order_id),
+        .column(say::ORDER, |Preview { order, quote, objection }| match quote {
+            Ok(_) => Cell::tick("key", &order.order_id, objection.is_none(), &order.order_id),
             Err(_) => Cell::text(&order.order_id),
         })
         .column(say::STATUS, |one| {
@@ -167,11 +209,7 @@ fn review(locale: &Locale, previews: &[Preview]) -> Markup {
         .column(Column::from(words::SHIP_FROM).class("full"), |one| match &one.quote {
             Ok(quote) => {
                 let target = hidden(&[("order", &one.order.order_id), ("to", &quote.new.key())]);
-                Cell::markup(html! { (quote.new.sites(locale)) (target) }).note(if one.helps {
-                    ""
-                } else {
-                    say::NO_HELP
-                })
+                Cell::markup(html! { (quote.new.sites(locale)) (target) }).note(one.objection.unwrap_or_default())
             }
             Err(reject) => Cell::text(say::STAYS).note(refusal(locale, reject)),
         })
@@ -235,7 +273,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         @if site.is_some_and(|site| site.is_offline) { (notice(Tone::Care, say::offline_move(&from.name))) }
         (post_form(RELIEF, &[("site", &from.id)], card(say::LATE_OR_AT_RISK, orders)))
     };
-    Ok(visitor.page(head.line(summary(locale, &previews, previews.len())).actions(chooser), content))
+    Ok(visitor.page(head.line(summary(locale, &from.name, &previews, previews.len())).actions(chooser), content))
 }
 
 /// The ticked moves, each with its request id. That follows from the order's row, so a form that is sent again with other ticks mixes up no answers.
@@ -270,6 +308,9 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
         .column(Column::from(say::RESULT).class("full"), |(one, answer)| match answer {
             Ok(quote) => {
                 let Flash { text, rest, .. } = one.outcome(locale, quote);
+                let day = quote.new.arrives();
+                let rest =
+                    if day.is_empty() { rest } else { format!("{rest} {}", words::arrives_on(&locale.day(day))) };
                 Cell::markup(badge(if quote.waits { Tone::Info } else { Tone::Fine }, &text)).note(rest)
             }
             Err(reject) if is_down(reject) => Cell::markup(badge(Tone::Care, say::NO_ANSWER)).note(say::SEE_ORDER),
@@ -296,24 +337,31 @@ mod tests {
         Way(vec![SourcingCost { node, shipment_minor, ship_date, delivery_date, ..SourcingCost::default() }])
     }
 
-    /// The move of an order that must leave Leeds today, where it costs 4.00. Hull is at risk too.
-    fn preview(new: Way) -> Preview {
-        let order = Candidate { order_id: String::new(), ship_by: Some(TODAY.to_owned()), is_late: false };
-        let quote = Quote { new, old: way("leeds", 400, TOMORROW), waits: true };
-        Preview { helps: helps(&order, &quote, &["hull"].into()), order, quote: Ok(quote) }
+    /// The proposal for orders that must leave Leeds today, where each costs 4.00. Bath has room for one, and Hull is at risk too.
+    fn said(ways: Vec<Way>, present: &str, total: usize) -> String {
+        let answer = |new: Way| {
+            let order = Candidate { order_id: String::new(), ship_by: Some(TODAY.to_owned()), is_late: false };
+            (order, Ok(Quote { new, old: way(present, 400, TOMORROW), waits: true }))
+        };
+        let york = NodeWorkload { date: TODAY.to_owned(), ..NodeWorkload::default() };
+        let bath = NodeWorkload { capacity: Some(12), planned: 11, ..york.clone() };
+        let previews =
+            judged(ways.into_iter().map(answer).collect(), "leeds", &[("york", &york), ("bath", &bath)].into(), 0);
+        summary(&Locale::default(), "Leeds", &previews, total)
     }
 
     #[test]
-    fn a_proposal_counts_only_moves_that_leave_in_time_from_a_site_without_trouble() {
-        let said = |ways: Vec<Way>, total| {
-            summary(&Locale::default(), &ways.into_iter().map(preview).collect::<Vec<_>>(), total)
-        };
+    fn a_proposal_counts_only_moves_that_leave_in_time_from_a_site_with_room_and_without_trouble() {
         let (dearer, cheaper) = (way("york", 550, TODAY), way("bath", 370, TODAY));
         let extra = words::extra(&Locale::default(), 120);
-        let mixed = vec![dearer.clone(), cheaper, way("york", 100, TOMORROW), way("hull", 100, TODAY)];
-        assert_eq!(said(mixed, 4), format!("bath and york can ship 2 of them in time, for {extra} in all."));
-        assert_eq!(said(vec![dearer, way("york", 0, TODAY)], 30), "york can ship 2 of the first 2 in time.");
-        assert_eq!(said(vec![way("york", 100, TOMORROW)], 1), "No other site can ship it in time.");
+        let mixed = vec![dearer.clone(), cheaper.clone(), cheaper, way("york", 100, TOMORROW), way("hull", 100, TODAY)];
+        assert_eq!(said(mixed, "leeds", 5), format!("bath and york can ship 2 of them in time, for {extra} in all."));
+        assert_eq!(
+            said(vec![dearer.clone(), way("york", 0, TODAY)], "leeds", 30),
+            "york can ship 2 of the first 2 in time."
+        );
+        assert_eq!(said(vec![way("york", 100, TOMORROW)], "leeds", 1), "No other site can ship it in time.");
+        assert_eq!(said(vec![dearer], "york", 1), "1 will move once Leeds has given the work back.");
     }
 
     #[test]

@@ -6,7 +6,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+use desk_base::sites::kind_words;
 use desk_orders::orders::list::fulfilments::{self, HOUR_MS, SiteRecord};
+use jiff::Timestamp;
 use kit::store::{Connection, StoreError, from_row, params};
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
@@ -44,6 +46,11 @@ pub(super) struct Site {
 impl Site {
     pub fn id(&self) -> &str {
         &self.profile.node
+    }
+
+    /// Its name where its kind is shown or does not matter: `Leeds` for `Leeds warehouse`.
+    pub fn short_name(&self) -> &str {
+        self.name.strip_suffix(&format!(" {}", kind_words(self.profile.kind()).to_lowercase())).unwrap_or(&self.name)
     }
 
     pub fn closure(&self, now_ms: i64) -> Option<&NodeClosure> {
@@ -107,6 +114,14 @@ pub(super) fn day_of(locale: &Locale, time_ms: i64) -> BusinessDate {
     BusinessDate::parse(&locale.date(time_ms)).unwrap_or_else(|_| LogTime(time_ms).date())
 }
 
+/// The site's day of a collection. One at midnight ends its day.
+pub(super) fn collection_day(locale: &Locale, site: &SiteProfile, cut_off_ms: i64) -> BusinessDate {
+    let zone = site.details.as_ref().map_or("", |details| details.time_zone.as_str());
+    let there = Timestamp::from_millisecond(cut_off_ms - 1).and_then(|time| time.in_tz(zone)).ok();
+    let day = there.and_then(|time| BusinessDate::parse(&time.date().to_string()).ok());
+    day.unwrap_or_else(|| day_of(locale, cut_off_ms - 1))
+}
+
 pub(super) async fn load(visitor: &Visitor, now_ms: i64) -> Result<Network, Reject> {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let today = day_of(locale, now_ms).days();
@@ -129,7 +144,7 @@ pub(super) async fn load(visitor: &Visitor, now_ms: i64) -> Result<Network, Reje
             SiteStatus::Offline | SiteStatus::Recovering | SiteStatus::Retired => true,
         };
         // After the day's last collection, today's orders are late too.
-        let is_over = day_of(locale, load.next_cut_off_time_ms).days() > today;
+        let is_over = collection_day(locale, &profile, load.next_cut_off_time_ms).days() > today;
         let (first_open_day, late) = if is_over { (today + 1, late + due_today) } else { (today, late) };
         let risk = assess(&Work { load: &load, record, to_ship, is_offline }, now_ms).filter(|_| is_current);
         Site {
@@ -147,7 +162,7 @@ pub(super) async fn load(visitor: &Visitor, now_ms: i64) -> Result<Network, Reje
     let mut sites: Vec<Site> = profiles?.into_iter().map(site).filter(|site| !site.has_ended(now_ms)).collect();
     sites.sort_by_cached_key(|site| {
         let risk = site.risk.map(|risk| (risk.is_urgent, risk.orders));
-        let is_missed = site.is_offline && !site.load.closed;
+        let is_missed = site.profile.status() == SiteStatus::Offline && !site.load.closed;
         (
             Reverse((risk, site.late > 0, is_missed, !site.load.closed, site.load.planned, site.to_ship)),
             site.name.to_lowercase(),
@@ -168,4 +183,21 @@ pub(super) async fn count_at_risk(visitor: &Visitor) -> Result<i64, Reject> {
         load(visitor, now_ms()).await?;
     }
     Ok(last().1)
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_office_proto::v1::SiteDetails;
+
+    use super::*;
+
+    #[test]
+    fn a_collection_belongs_to_the_sites_own_day_and_midnight_ends_it() {
+        let day = |time_zone: &str, hour: i64| {
+            let details = Some(SiteDetails { time_zone: time_zone.to_owned(), ..SiteDetails::default() });
+            collection_day(&Locale::default(), &SiteProfile { details, ..SiteProfile::default() }, hour * HOUR_MS)
+                .days()
+        };
+        assert_eq!([day("", 48), day("", 49), day("America/Los_Angeles", 49)], [1, 2, 1]);
+    }
 }

@@ -61,6 +61,8 @@ pub const BEST_SITE: &str = "The best other site";
 pub const LEAVES: &str = "Leaves";
 pub const STAYS: &str = "Can't move";
 pub const NO_HELP: &str = "Not in time, or that site has trouble too";
+pub const FULL: &str = "With the orders above, that site is full";
+pub const MOVING: &str = "Moving there already";
 pub const MOVE_TICKED: &str = "Move the ticked orders";
 pub const TICK_ORDERS: &str = "tick the orders to move";
 pub const NO_WORKLOADS: &str = "the sites' work is not known at the moment";
@@ -87,6 +89,8 @@ kit::texts! {
     nothing_to_move(site: &str) = "{site} has no order that is late or at risk and could ship from elsewhere.";
     only_first(orders: usize) = "These are the first {orders}: the others follow once these have moved.";
     offline_move(site: &str) = "{site} is offline, and may be shipping all the same. Orders that it has already move only when it is back, or when two people accept on Today that they may ship twice.";
+    moving(orders: usize, site: &str) = "{orders} will move once {site} has given the work back.";
+    needs_link(site: &str) = "{site} must give the work back first.";
     moved(moved: usize, all: usize) = "{moved} of {all} moved.";
 }
 
@@ -111,10 +115,14 @@ pub fn closure(locale: &Locale, closure: &NodeClosure, now_ms: i64) -> String {
     }
 }
 
+pub fn cut_off(locale: &Locale, time_ms: i64, now_ms: i64) -> String {
+    let is_tonight = locale.clock_24(time_ms) == "00:00" && locale.date(time_ms - 1) == locale.date(now_ms);
+    if is_tonight { "midnight".to_owned() } else { locale.until_text(time_ms, now_ms) }
+}
+
 /// A risk's headline and its reason.
 pub fn warning(locale: &Locale, site: &str, load: &NodeWorkload, risk: Risk, now_ms: i64) -> (String, String) {
-    let (orders, cut_off) =
-        (count(risk.orders, "order", "orders"), locale.until_text(load.next_cut_off_time_ms, now_ms));
+    let (orders, cut_off) = (count(risk.orders, "order", "orders"), cut_off(locale, load.next_cut_off_time_ms, now_ms));
     let misses = |verb: &str| format!("{site} {verb} miss its {cut_off} collection for {orders}.");
     match risk.cause {
         Cause::Closed => (format!("{site} takes no orders, but still has {} to ship.", risk.orders), String::new()),

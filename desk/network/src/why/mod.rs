@@ -82,6 +82,10 @@ fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, may_move: boo
         return html! {};
     }
     let has_moved = !present.is_empty() && present != chosen.nodes();
+    let allocations = status.lines.iter().flat_map(|line| &line.allocations);
+    let asked =
+        allocations.filter(|one| one.cancel_requested > one.cancelled && one.quantity > one.cancelled + one.shipped);
+    let asked = site_names(locale, asked.map(|one| one.node.as_str()).collect::<BTreeSet<_>>());
     let may_move = may_move && !movable_sites(status).is_empty();
     let mut rows = vec![(chosen.clone(), Cell::markup(badge(Tone::Fine, say::CHOSEN)))];
     if !runner_up.0.is_empty() {
@@ -110,6 +114,7 @@ fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, may_move: boo
                 @if has_moved { b { (say::since_then(&site_names(locale, present.iter().copied()), !chosen.0.is_empty())) } }
             } }
         }
+        @if !asked.is_empty() { div.body { p { (say::asked_back(&asked)) } } }
         @if !chosen.0.is_empty() { (table.render(locale, &rows)) }
         @if !others.is_empty() { footer { small { (others) } } }
     };

@@ -20,6 +20,7 @@ pub const NEXT_BEST: &str = "Next best";
 
 kit::texts! {
     why(sites: &str, has_moved: bool) = "Why {sites}{}", if has_moved { " at first" } else { "" };
+    asked_back(sites: &str) = "A move, change or cancellation waits for {sites} to give the work back.";
     passed_over(reasons: &str) = "Passed over then: {reasons}.";
     since_then(sites: &str, had_site: bool) = "{} ships from {sites}.", if had_site { "The order has moved since: it" } else { "It" };
     ship_from(parcels: usize) = "Ship from {}", if parcels == 1 { "there" } else { "these" };
