@@ -7,7 +7,6 @@
 """
 
 import argparse
-import json
 import re
 import shutil
 import tempfile
@@ -43,13 +42,6 @@ def back_up_under_load(shop: Shop, file: Path) -> tuple[list[str], int]:
     expect(len(orders) > len(before), "nothing was traded during the backup")
     expect(file.stat().st_mode & 0o777 == 0o600, f"the backup's mode is {file.stat().st_mode:o}")
     return before, sold + len(before)
-
-
-def held_at(shop: Shop) -> list[str]:
-    """The sites from which the held order is promised."""
-    order = json.loads(shop.service("coordinator-1", "order", "get", HELD_ORDER, "--output", "json"))
-    allocations = [allocation for line in order["lines"] for allocation in line["allocations"]]
-    return sorted(allocation["node"] for allocation in allocations if allocation["quantity"] > allocation["cancelled"])
 
 
 def restore(shop: Shop, file: Path) -> None:
@@ -109,7 +101,7 @@ def upgrade(shop: Shop) -> None:
 def restore_under_load(program: Path, work: Path) -> Shop:
     loaded = work / "loaded.backup"
     with sample(program, work / "shop") as shop:
-        sites = held_at(shop)
+        sites = shop.sites_of(HELD_ORDER)
         orders, sold = back_up_under_load(shop, loaded)
     shutil.rmtree(shop.folder)
     restore(shop, loaded)
@@ -118,8 +110,8 @@ def restore_under_load(program: Path, work: Path) -> Shop:
         for order_id in orders:
             office.require_order(order_id)
         expect(shop.level()["sold_total"] >= sold, f"{sold} units were sold, and the site has {shop.level()}")
-        eventually("the held order", lambda: not held_at(shop))
-        expect(held_at(shop) == sites, f"the held order moved from {sites} to {held_at(shop)}")
+        eventually("the held order", lambda: not shop.sites_of(HELD_ORDER))
+        expect(shop.sites_of(HELD_ORDER) == sites, f"the held order moved from {sites} to {shop.sites_of(HELD_ORDER)}")
         office.order("RESTORED-1")
         shop.run("status", "--check")
     print("ok: a backup under load has all that was acknowledged", flush=True)

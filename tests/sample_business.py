@@ -15,6 +15,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
@@ -30,6 +31,7 @@ HELD_ORDER = "WEB-1025"
 # A restored site cancels held work, which is then promised there again. The order's history tells both.
 PROMISED_AGAIN = re.compile(r"waits for stock$|comes from Leeds warehouse now$")
 PAGES_OF_A_KIND = 3
+STEP = "Sample, step "
 
 
 def expect(holds: object, saw: str) -> None:
@@ -89,6 +91,12 @@ class Shop:
         levels = json.loads(self.service(f"node-{self.store}", "stock", "--item", self.item, "--output", "json"))["levels"]
         return dict(next(level for level in levels if level["stock_key"] == self.item))
 
+    def sites_of(self, order_id: str) -> list[str]:
+        """The sites from which an order is promised."""
+        order = json.loads(self.service("coordinator-1", "order", "get", order_id, "--output", "json"))
+        allocations = [allocation for line in order["lines"] for allocation in line["allocations"]]
+        return sorted(allocation["node"] for allocation in allocations if allocation["quantity"] > allocation["cancelled"])
+
     @contextmanager
     def up(self, *arguments: str) -> Iterator[str]:
         """Runs the business, and yields what it printed until it was open."""
@@ -96,8 +104,15 @@ class Shop:
         with log.open("w") as output:
             command = [str(self.program), "up", *arguments, "--data", str(self.folder)]
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+
+        def is_stalled(steps: int) -> object:
+            now = log.read_text()
+            return process.poll() is None and "Ctrl-C" not in now and now.count(STEP) == steps and f"said {now}"
+
         try:
-            eventually("the start", lambda: process.poll() is None and "Ctrl-C" not in log.read_text() and f"said {log.read_text()}")
+            # The time limit is for each step of a sample.
+            while process.poll() is None and "Ctrl-C" not in (said := log.read_text()):
+                eventually("the start", partial(is_stalled, said.count(STEP)))
             expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
             yield log.read_text()
             expect(process.poll() is None, f"the launcher ended: {log.read_text()}")

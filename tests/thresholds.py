@@ -241,7 +241,7 @@ class Staff:
         refunds = partial(self.owner.call, "RefundService/GetRefunds", {"order_id": order_id})
 
         def unshipped() -> bool:
-            for site in ("warehouse", "york", "bath"):
+            for site in self.shop.sites_of(order_id):
                 self.shop.service(f"node-{site}", "ship", "--order", order_id, succeeds=None)
             return bool(sum(line["shipped"] for line in refunds()["lines"]) < len(lines))
 

@@ -26,7 +26,7 @@ from decimal import Decimal
 from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
 
-from callers import Json
+from callers import Certified, Json, request_id
 from office_staff import Session
 from sample_business import eventually, expect
 from warehouse_site import SITE, Site, warehouse
@@ -114,6 +114,11 @@ class Day:
             self.goods[held["bin"]][held["stock_key"]["item"]] += held["quantity"]
         trolleys = [{"name": f"T{number:02}", "totes": TOTES, "tote_litres": 80, "tote_kg": 25} for number in range(1, TROLLEYS + 1)]
         site.read("FulfillmentService/SetEquipment", trolleys=trolleys)
+        # Beyond the sample's capacity, orders would be planned for later days.
+        planner = Certified(site.shop, "network-planner", "planner")
+        network = planner.call("coordinator-1", "NetworkDataService/GetNetworkData", {})["data"]
+        next(terms for terms in network["sites"] if SITE in terms["nodes"])["shipments_per_day"] = 0
+        planner.call("coordinator-1", "NetworkDataService/SetNetworkData", {"request_id": request_id(), "data": network})
 
     def holdings(self) -> list[Json]:
         return [held for held in self.site.listed("StockService/ListHoldings", "holdings") if held["condition"] == "sellable"]

@@ -68,7 +68,7 @@ class Site:
     def order(self, order_id: str, lines: list[tuple[str, int, int]], address: Json = LEEDS) -> None:
         """Lines are item, units and pence a unit."""
         priced = [{"line": n, "stock_key": {"item": item}, "quantity": units, "price": {"sales_minor": units * each}} for n, (item, units, each) in enumerate(lines, 1)]
-        place = {"country_code": address["country_code"], "postal_code": address["postal_code"], "latitude_e7": 538_000_000, "longitude_e7": -15_500_000}
+        place = {"country_code": address["country_code"], "postal_code": address["postal_code"]}
         order = {"order_id": order_id, "channel": "web", "currency_code": "GBP", "payment_terms": "prepaid", "ship_to": place, "lines": priced}
         customer = {"name": f"Buyer {order_id}", "address": address}
         self.web_shop.call("orders", {"order": order | {"shortage_policy": "backorder"}, "customer": customer, "compute_taxes": address["country_code"] == "GB"})

@@ -1,5 +1,6 @@
 //! Runs `stockmesh up` in real processes, from an empty folder.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Stdio;
@@ -20,7 +21,10 @@ use stockmesh_office_proto::v1::{
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
-use stockmesh_proto::coordinator::v1::{GetNetworkDataRequest, ListNodesRequest, Node, NodeCosts, RegisterNodeRequest};
+use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
+use stockmesh_proto::coordinator::v1::{
+    GetNetworkDataRequest, ListNodesRequest, ListOrdersRequest, Node, NodeCosts, RegisterNodeRequest,
+};
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_service::Dialer;
 use stockmesh_service::request::new_request_id;
@@ -276,11 +280,29 @@ async fn a_business_begins_in_an_empty_folder_gets_a_site_and_survives_its_servi
     tokio::time::timeout(Duration::from_secs(300), Box::pin(scenario(dir.path()))).await.expect("it hangs");
 }
 
+/// The orders show each rule that they can meet, leave from every site but the paused one, and some are split.
+async fn require_chain(dir: &Path) {
+    let folder = Folder::new(dir).unwrap();
+    let address = local(Business::load(&folder).unwrap().unwrap().machine.replica_ports[0]);
+    let channel = Dialer::new(security(&folder, OPERATOR).unwrap()).channel(&address).unwrap();
+    let orders = OrderServiceClient::new(channel).list_orders(ListOrdersRequest::default()).await.unwrap().into_inner();
+    let decisions: Vec<_> = orders.orders.into_iter().filter_map(|order| order.sourcing).collect();
+    let sites: BTreeSet<_> = decisions.iter().flat_map(|one| &one.chosen).map(|cost| cost.node.as_str()).collect();
+    assert_eq!(sites, BTreeSet::from(["bath", "daventry", "glasgow", "london", "truro", "warehouse", "york"]));
+    let rules: BTreeSet<_> = decisions.iter().map(|one| one.rule.as_str()).filter(|rule| !rule.is_empty()).collect();
+    assert_eq!(rules.len(), 5, "{rules:?}");
+    assert!(decisions.iter().filter(|one| one.chosen.len() > 1).count() >= 3);
+}
+
 #[tokio::test]
-async fn an_interrupted_sample_begins_again_and_a_finished_one_is_kept() {
+async fn an_interrupted_sample_goes_on_and_a_finished_one_is_kept() {
     let dir = tempfile::tempdir().unwrap();
+    tokio::time::timeout(Duration::from_secs(900), Box::pin(interrupted_sample(dir.path()))).await.expect("it hangs");
+}
+
+async fn interrupted_sample(dir: &Path) {
     let sample = || {
-        let mut child = stockmesh("up", dir.path()).arg("--sample").stdout(Stdio::piped()).spawn().unwrap();
+        let mut child = stockmesh("up", dir).arg("--sample").stdout(Stdio::piped()).spawn().unwrap();
         Up { lines: BufReader::new(child.stdout.take().unwrap()).lines(), child }
     };
     let stop = async |mut up: Up| {
@@ -291,17 +313,30 @@ async fn an_interrupted_sample_begins_again_and_a_finished_one_is_kept() {
     up.says("Items and prices").await;
     stop(up).await;
 
+    let checkpoint = std::fs::read(dir.join("sample.partial")).unwrap();
+
     let mut up = sample();
-    up.says("begins again").await;
-    let url = up.says("The sample shop is open: ").await;
-    let password = up.says("password ").await;
-    let file = dir.path().join("sample.json");
-    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
-    assert!(std::fs::read_to_string(&file).unwrap().contains(&password));
-    assert!(!dir.path().join("owner-link").exists());
+    up.says("goes on").await;
+    assert!(!up.says("Sample, step ").await.starts_with(['1', '2']));
+    up.says("The sample shop is open: ").await;
     stop(up).await;
 
-    let mut up = Up::start(dir.path());
+    // Any step may be the one that is interrupted just before its end.
+    let mut checkpoint: serde_json::Value = serde_json::from_slice(&checkpoint).unwrap();
+    checkpoint["steps_done"] = 0.into();
+    std::fs::write(dir.join("sample.partial"), checkpoint.to_string()).unwrap();
+    let mut up = sample();
+    up.says("Sample, step 1 ").await;
+    let url = up.says("The sample shop is open: ").await;
+    let password = up.says("password ").await;
+    let file = dir.join("sample.json");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(std::fs::read_to_string(&file).unwrap().contains(&password));
+    assert!(!dir.join("owner-link").exists());
+    require_chain(dir).await;
+    stop(up).await;
+
+    let mut up = Up::start(dir);
     assert_eq!(up.says("The sample shop is open: ").await, url);
     assert_eq!(up.says("password ").await, password);
     stop(up).await;

@@ -10,7 +10,6 @@ use stockmesh_proto::finance::v1::{
     ApproveCustomerTermsRequest, ProposeCustomerTermsRequest, ReceiveInvoiceRequest, ReleaseInvoiceRequest,
     SetCustomerDetailsRequest,
 };
-use stockmesh_service::request::new_request_id;
 
 use super::{CURRENCY, Shop};
 
@@ -46,11 +45,20 @@ pub(super) async fn enter(shop: &Shop) -> anyhow::Result<()> {
             taxes: vec![tax],
             ..Default::default()
         });
-        let request = ReceiveInvoiceRequest { request_id: new_request_id(), invoice, ..Default::default() };
+        let request = ReceiveInvoiceRequest {
+            request_id: shop.request_id(&format!("bill {number}")),
+            invoice,
+            ..Default::default()
+        };
         call!(shop.sam.finance, PayableServiceClient, receive_invoice, request)?;
         // A bill without a purchase order waits for a second person.
         let (invoice_id, reason) = (format!("BILL-{number}"), "As agreed".into());
-        let request = ReleaseInvoiceRequest { request_id: new_request_id(), invoice_id, reason, ..Default::default() };
+        let request = ReleaseInvoiceRequest {
+            request_id: shop.request_id(&format!("release of bill {number}")),
+            invoice_id,
+            reason,
+            ..Default::default()
+        };
         call!(shop.owner.finance, PayableServiceClient, release_invoice, request)?;
     }
     let details = Some(CustomerDetails {
@@ -62,10 +70,15 @@ pub(super) async fn enter(shop: &Shop) -> anyhow::Result<()> {
         ..Default::default()
     });
     let customer = TRADE_CUSTOMER.into();
-    let request = SetCustomerDetailsRequest { request_id: new_request_id(), customer, details, ..Default::default() };
+    let request = SetCustomerDetailsRequest {
+        request_id: shop.request_id("trade customer"),
+        customer,
+        details,
+        ..Default::default()
+    };
     call!(shop.sam.finance, BillingServiceClient, set_customer_details, request)?;
     let request = ProposeCustomerTermsRequest {
-        request_id: new_request_id(),
+        request_id: shop.request_id("credit"),
         entity: shop.entity.clone(),
         customer: TRADE_CUSTOMER.into(),
         currency_code: CURRENCY.into(),
@@ -76,7 +89,7 @@ pub(super) async fn enter(shop: &Shop) -> anyhow::Result<()> {
     };
     call!(shop.sam.finance, ReceivableServiceClient, propose_customer_terms, request)?;
     let request = ApproveCustomerTermsRequest {
-        request_id: new_request_id(),
+        request_id: shop.request_id("approval of credit"),
         entity: request.entity,
         customer: request.customer,
         currency_code: request.currency_code,

@@ -90,6 +90,8 @@ pub(super) enum Supply {
     Plenty,
     Usual,
     Low,
+    /// The warehouses have sold out.
+    OnlyInStores,
     Out,
 }
 
@@ -142,7 +144,8 @@ pub(super) fn items() -> Vec<Item> {
                 let supply = match number % 29 {
                     _ if UNTOUCHED.contains(&sku.as_str()) => Supply::Plenty,
                     8 => Supply::Out,
-                    13 | 22 => Supply::Low,
+                    13 => Supply::Low,
+                    22 => Supply::OnlyInStores,
                     _ => Supply::Usual,
                 };
                 // Demand falls with the style's rank, the colour's rank, and the distance from the middle size.

@@ -2,42 +2,50 @@
 //!
 //! Must not know: stock and orders.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use anyhow::Context as _;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use stockmesh_office_proto::v1::sales_service_client::SalesServiceClient;
 use stockmesh_office_proto::v1::{ImportSalesRequest, SalesFileOptions};
-use stockmesh_service::request::new_request_id;
 use stockmesh_types::BusinessDate;
 
 use super::catalog::Item;
-use super::company::{STORES, WAREHOUSE};
+use super::company::{Branch, DAVENTRY, GLASGOW, LONDON, NORWICH, SITES, STORES, TRURO, WAREHOUSE};
 use super::{CURRENCY, SEED, Shop};
 
-/// Fourteen months, in files that an unoptimised desk reads within a call's time.
-const FILES: i64 = 4;
-const DAYS_PER_FILE: i64 = 107;
+/// Fourteen months, in files that an unoptimised desk reads within a call's time on a busy machine.
+const FILES: i64 = 14;
+const DAYS_PER_FILE: i64 = 31;
 /// Trade by month, in percent.
 const MONTHS: [i64; 12] = [90, 72, 84, 92, 98, 104, 102, 90, 100, 106, 135, 160];
 /// Trade by weekday from Monday, in percent.
 const ONLINE: [i64; 7] = [115, 102, 98, 97, 88, 82, 118];
 const IN_STORE: [i64; 7] = [68, 74, 82, 92, 114, 170, 100];
 /// Site, channel, orders on an average day, weekdays, and growth in percent a year.
-const OUTLETS: [(&str, &str, i64, [i64; 7], i64); 4] = [
-    (WAREHOUSE, "web", 12, ONLINE, 24),
-    (WAREHOUSE, "marketplace", 3, ONLINE, 40),
-    (STORES[0], "store", 9, IN_STORE, 8),
-    (STORES[1], "store", 7, IN_STORE, 3),
+const OUTLETS: [(&str, &str, i64, [i64; 7], i64); 9] = [
+    (WAREHOUSE, "web", 7, ONLINE, 24),
+    (WAREHOUSE, "marketplace", 2, ONLINE, 40),
+    (DAVENTRY, "web", 4, ONLINE, 30),
+    (STORES[0], "store", 5, IN_STORE, 8),
+    (STORES[1], "store", 4, IN_STORE, 3),
+    (GLASGOW, "store", 2, IN_STORE, 12),
+    (LONDON, "store", 3, IN_STORE, 15),
+    (NORWICH, "store", 2, IN_STORE, 0),
+    (TRURO, "store", 2, IN_STORE, 5),
 ];
 
-/// Running sums of the items' demand in a month. A style sells a quarter as well half a year from its peak.
-fn demand(items: &[Item], month: i64) -> Vec<u64> {
+/// Running sums of the items' demand at a site in a month. A style sells a quarter as well half a year from its peak.
+fn demand(items: &[Item], site: &Branch, month: i64) -> Vec<u64> {
     let mut sum = 0;
     let add = |item: &Item| {
         let apart = month.abs_diff(item.style.peak);
-        sum += item.demand as u64 * (8 - apart.min(12 - apart));
+        if site.carries(item) {
+            sum += item.demand as u64 * (8 - apart.min(12 - apart));
+        }
         sum
     };
     items.iter().map(add).collect()
@@ -50,11 +58,11 @@ fn decimal(pence: i64) -> String {
 /// The sales of `days`, which count from `today`, as CSV.
 fn file(items: &[Item], today: BusinessDate, days: Range<i64>) -> anyhow::Result<String> {
     let mut csv = String::from("date,site,channel,item,units,net,cost,order\n");
+    let mut demands = BTreeMap::new();
     for offset in days {
         let date = BusinessDate::from_days(today.days() + offset);
         let (_, month, day) = date.civil();
         let mut random = StdRng::seed_from_u64(SEED ^ date.days().unsigned_abs());
-        let sums = demand(items, month);
         // 1970-01-01 was a Thursday.
         let weekday = usize::try_from((date.days() + 3) % 7)?;
         let is_black_friday_week = month == 11 && day >= 23;
@@ -64,6 +72,8 @@ fn file(items: &[Item], today: BusinessDate, days: Range<i64>) -> anyhow::Result
             if channel == "store" && (month, day) == (12, 25) {
                 continue;
             }
+            let branch = SITES.iter().find(|branch| branch.id == site).context("an outlet is no site")?;
+            let sums = demands.entry((site, month)).or_insert_with(|| demand(items, branch, month));
             let percents = [season, weekdays[weekday], 100 + growth * offset / 365, random.random_range(80..=120)];
             let orders = (usual * percents.iter().product::<i64>() + 50_000_000) / 100_000_000;
             for order in 0..orders {
@@ -85,18 +95,18 @@ fn file(items: &[Item], today: BusinessDate, days: Range<i64>) -> anyhow::Result
 }
 
 pub(super) async fn import(shop: &Shop) -> anyhow::Result<()> {
-    for part in -FILES..0 {
+    let import = async |part: i64| {
         let days = part * DAYS_PER_FILE..(part + 1) * DAYS_PER_FILE;
         let request = ImportSalesRequest {
-            request_id: new_request_id(),
+            request_id: shop.request_id(&format!("sales {part}")),
             name: format!("sales-from-{}.csv", shop.in_days(days.start)),
             file: file(&shop.items, shop.today, days)?.into_bytes(),
             options: Some(SalesFileOptions { currency_code: CURRENCY.into(), ..Default::default() }),
             ..Default::default()
         };
-        call!(shop.owner.desk, SalesServiceClient, import_sales, request)?;
-    }
-    Ok(())
+        call!(shop.owner.desk, SalesServiceClient, import_sales, request).map(drop)
+    };
+    shop.progress.each("months", 1, -FILES..0, import).await
 }
 
 #[cfg(test)]

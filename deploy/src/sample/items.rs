@@ -12,12 +12,12 @@ use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClie
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
 use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceStep};
 use stockmesh_service::Cluster;
-use stockmesh_service::request::new_request_id;
-use stockmesh_types::BusinessDate;
+use stockmesh_types::{BusinessDate, Reason};
 
 use super::catalog::{BUNDLES, CATEGORIES, Item, OWN_BRAND};
 use super::company::SITES;
-use super::{CURRENCY, Shop, eventually, pictures};
+use super::progress::unless_done;
+use super::{CURRENCY, Shop, pictures};
 
 /// An empty `sku` edits the product, or all its variants.
 fn edit(sku: &str, field: &str, value: &str) -> FieldEdit {
@@ -78,9 +78,9 @@ async fn describe(shop: &Shop, items: &[Item]) -> anyhow::Result<ProductEdit> {
 }
 
 /// Submits a change, which then waits for approval. Returns its id.
-async fn submit(desk: &Cluster, reason: &str, products: Vec<ProductEdit>) -> anyhow::Result<String> {
+async fn submit(shop: &Shop, desk: &Cluster, reason: &str, products: Vec<ProductEdit>) -> anyhow::Result<String> {
     let request = SubmitProductChangeRequest {
-        request_id: new_request_id(),
+        request_id: shop.request_id(reason),
         reason: reason.into(),
         products,
         ..Default::default()
@@ -91,17 +91,19 @@ async fn submit(desk: &Cluster, reason: &str, products: Vec<ProductEdit>) -> any
 
 /// Submits and approves a change, and waits for its effect.
 async fn apply(shop: &Shop, reason: &str, products: Vec<ProductEdit>) -> anyhow::Result<()> {
-    let change_id = submit(&shop.owner.desk, reason, products).await?;
+    let change_id = submit(shop, &shop.owner.desk, reason, products).await?;
     let request = DecideProductChangeRequest { change_id: change_id.clone(), approve: true };
-    call!(shop.sam.desk, ProductServiceClient, decide_product_change, request)?;
+    unless_done(call!(shop.sam.desk, ProductServiceClient, decide_product_change, request), Reason::StepTaken)?;
     let request = GetProductChangeRequest { change_id, ..Default::default() };
-    let outcomes = eventually(async || {
-        let answer = call!(shop.owner.desk, ProductServiceClient, get_product_change, request)?;
-        let state = answer.change.unwrap_or_default().state();
-        anyhow::ensure!(state == ProductChangeState::Done, "the change {reason:?} is still {state:?}");
-        Ok(answer.outcomes)
-    })
-    .await?;
+    let outcomes = shop
+        .progress
+        .eventually(async || {
+            let answer = call!(shop.owner.desk, ProductServiceClient, get_product_change, request)?;
+            let state = answer.change.unwrap_or_default().state();
+            anyhow::ensure!(state == ProductChangeState::Done, "the change {reason:?} is still {state:?}");
+            Ok(answer.outcomes)
+        })
+        .await?;
     for outcome in outcomes {
         anyhow::ensure!(outcome.problem.is_empty(), "{} is refused: {}", outcome.product_id, outcome.problem);
     }
@@ -120,9 +122,10 @@ pub(super) async fn publish(shop: &Shop) -> anyhow::Result<()> {
         products.push(describe(shop, items).await?);
     }
     apply(shop, "The opening range", products).await?;
-    for site in SITES {
+    for site in SITES.map(|site| site.id) {
         let items = shop.items.iter().map(|item| item.sku.clone()).collect();
-        let request = RangeItemsRequest { request_id: new_request_id(), node: site.into(), items };
+        let request =
+            RangeItemsRequest { request_id: shop.request_id(&format!("range of {site}")), node: site.into(), items };
         call!(shop.sam.coordinator, NetworkServiceClient, range_items, request)?;
     }
     let bundles = BUNDLES.map(|(sku, name, _, parts)| {
@@ -148,12 +151,12 @@ pub(super) async fn set_prices(shop: &Shop) -> anyhow::Result<()> {
     let mut prices: Vec<_> = shop.items.iter().map(|item| price(&item.sku, item.style.price)).collect();
     prices.extend(BUNDLES.map(|(sku, _, each_minor, _)| price(sku, each_minor)));
     let reason = "The opening prices".into();
-    let request = ChangePricesRequest { request_id: new_request_id(), reason, prices, ..Default::default() };
+    let request = ChangePricesRequest { request_id: shop.request_id("prices"), reason, prices, ..Default::default() };
     call!(shop.desk, PriceServiceClient, change_prices, request).map(drop)
 }
 
 /// Leaves a change for the first owner to approve.
 pub(super) async fn request_change(shop: &Shop) -> anyhow::Result<()> {
     let edits = vec![edit("", "name", "Recycled rain jacket"), edit("", "weight_grams", "470")];
-    submit(&shop.sam.desk, "The maker has changed the fabric", vec![product("RAIN", edits)]).await.map(drop)
+    submit(shop, &shop.sam.desk, "The maker has changed the fabric", vec![product("RAIN", edits)]).await.map(drop)
 }

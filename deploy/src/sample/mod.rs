@@ -1,26 +1,39 @@
-//! The sample shop of `stockmesh up --sample`: a clothing retailer in the UK, entered through the services' public methods.
+//! The sample of `stockmesh up --sample`: a chain of clothes shops in the UK, entered through the services' public methods.
 //!
-//! Its data depends only on [`SEED`] and the date. An interrupted set-up begins again from an empty folder, so no step has to be repeatable.
-//! To add to the shop, write a module with a step, and call it in [`fill`].
+//! Its data depends only on [`SEED`] and the date. To add to it, write a module, and call it in one of the [`STEPS`]. The next start repeats an
+//! interrupted step, so each call must be repeatable: give it a [`Shop::request_id`], or accept its refusal with [`progress::unless_done`].
 //!
 //! Must not know: the services' stores.
 
-/// Calls a method, and names it if it is refused.
+/// Calls a method until it is answered, and names it if it is refused.
 macro_rules! call {
     ($cluster:expr, $client:ident, $method:ident, $request:expr) => {
-        stockmesh_service::ask!($cluster, $client, $method, $request).map_err(|status| {
-            anyhow::anyhow!("{}: {}", stringify!($method), stockmesh_service::status::explain(&status))
-        })
+        loop {
+            use stockmesh_service::status::known_reason;
+            use $crate::sample::progress::{BACKOFF, Refusal};
+            match stockmesh_service::ask!($cluster, $client, $method, $request) {
+                Err(status) if known_reason(&status) == Some(stockmesh_types::Reason::Overloaded) => {}
+                answer => {
+                    break answer
+                        .map_err(|status| anyhow::Error::from(Refusal { method: stringify!($method), status }));
+                }
+            }
+            tokio::time::sleep(BACKOFF.1).await;
+        }
     };
 }
 
 mod books;
 mod catalog;
+mod checkpoint;
 mod company;
 mod history;
 mod items;
+mod orders;
 mod pictures;
+mod progress;
 mod promotions;
+mod routing;
 mod sign_in;
 mod stock;
 mod suppliers;
@@ -29,17 +42,20 @@ mod warehouse;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::Context as _;
+use futures::future::LocalBoxFuture;
 use stockmesh_proto::common::v1::{Money, StockKey};
 use stockmesh_service::{Cluster, Dialer};
 use stockmesh_types::{BusinessDate, PrincipalKind};
 
-pub use company::deliveries;
+pub use routing::deliveries;
 
 use self::catalog::Item;
+use self::checkpoint::Checkpoint;
+use self::progress::Progress;
 use self::sign_in::SignIn;
 use crate::business::{Business, Placement, Site};
 use crate::certificates::{Certificates, paths, principal};
@@ -51,8 +67,6 @@ use crate::tell;
 const SEED: u64 = 1_066;
 const CURRENCY: &str = "GBP";
 const TIME_ZONE: &str = "Europe/London";
-/// Marker file: the folder holds a sample that nobody could sign in to yet.
-const UNFINISHED: &str = "sample.partial";
 /// Entries of the folder that a set-up makes.
 const GENERATED: [&str; 12] = [
     folder::RESTORE_LOG,
@@ -70,8 +84,53 @@ const GENERATED: [&str; 12] = [
 ];
 /// Two owners, so that each can approve the other's requests. The set-up has certificates in their names while it runs.
 const OWNERS: [&str; 2] = ["owner", "sam"];
-/// Longest wait for one call or condition. An unoptimised build on a busy machine needs much of it.
-const PATIENCE: Duration = Duration::from_secs(90);
+/// Deadline of calls and pings, beyond the delay of any busy machine.
+const NO_DEADLINE: Duration = Duration::from_secs(24 * 3_600);
+
+type Step = fn(&Shop) -> LocalBoxFuture<'_, anyhow::Result<()>>;
+
+/// The set-up, with the titles that it prints.
+const STEPS: [(&str, Step); 9] = [
+    ("Company and sites", |shop| Box::pin(company::found(shop))),
+    ("People, carriers and rules", |shop| {
+        Box::pin(async {
+            company::set_terms(shop).await?;
+            routing::publish(shop).await?;
+            routing::pause_store(shop).await?;
+            sign_in::add_people(shop).await
+        })
+    }),
+    ("Items and prices", |shop| {
+        Box::pin(async {
+            items::publish(shop).await?;
+            items::set_prices(shop).await?;
+            items::request_change(shop).await
+        })
+    }),
+    ("Fourteen months of sales", |shop| Box::pin(history::import(shop))),
+    ("Stock", |shop| {
+        Box::pin(async {
+            stock::receive(shop).await?;
+            warehouse::equip(shop, &orders::in_demand(shop).sku).await?;
+            stock::replenish(shop).await
+        })
+    }),
+    ("Suppliers and bills", |shop| {
+        Box::pin(async {
+            suppliers::onboard(shop).await?;
+            suppliers::order(shop).await?;
+            books::enter(shop).await
+        })
+    }),
+    ("Today's orders", |shop| Box::pin(orders::place_all(shop))),
+    ("Parcels, returns and till sales", |shop| {
+        Box::pin(async {
+            trade::ship_and_take_back(shop).await?;
+            trade::sell_at_tills(shop).await
+        })
+    }),
+    ("Promotions", |shop| Box::pin(promotions::start(shop))),
+];
 
 /// The services, called in one name.
 struct Clients {
@@ -83,8 +142,8 @@ struct Clients {
 
 impl Clients {
     fn new(folder: &Folder, business: &Business, certificate: &str) -> anyhow::Result<Self> {
-        let dialer = Dialer::new(security(folder, certificate)?);
-        let client = |addresses| Cluster::new(dialer.clone(), addresses, PATIENCE);
+        let dialer = Dialer::new(security(folder, certificate)?).with_keepalive(NO_DEADLINE, NO_DEADLINE);
+        let client = |addresses| Cluster::new(dialer.clone(), addresses, NO_DEADLINE);
         let node = |site: &Site| match site.placement {
             Placement::Here { port, .. } => Some((site.id.clone(), client(vec![local(port)]))),
             Placement::Elsewhere { .. } => None,
@@ -100,6 +159,9 @@ impl Clients {
 
 /// The shop's services and items, for the steps of the set-up.
 struct Shop {
+    launcher: Arc<Launcher>,
+    checkpoint: Checkpoint,
+    progress: Progress,
     /// The desk, called as a system: its changes of prices need no approval, and it may pay for orders.
     desk: Cluster,
     owner: Clients,
@@ -110,7 +172,7 @@ struct Shop {
 }
 
 impl Shop {
-    fn connect(launcher: &Launcher) -> anyhow::Result<Self> {
+    fn connect(launcher: &Arc<Launcher>, checkpoint: Checkpoint) -> anyhow::Result<Self> {
         let (folder, business) = (launcher.folder(), launcher.snapshot().business);
         let authority = Certificates::open(&folder.certificates(), "Stockmesh services")?;
         let [owner, sam] = OWNERS.map(|name| {
@@ -118,13 +180,20 @@ impl Shop {
             Clients::new(folder, &business, name)
         });
         Ok(Self {
-            desk: launcher.client(vec![local(business.machine.desk_port)]).with_deadline(PATIENCE),
+            desk: launcher.client(vec![local(business.machine.desk_port)]).with_deadline(NO_DEADLINE),
             owner: owner?,
             sam: sam?,
             entity: business.legal_entity,
-            today: BusinessDate::parse(&jiff::Timestamp::now().in_tz(TIME_ZONE)?.date().to_string())?,
+            today: checkpoint.today()?,
+            launcher: Arc::clone(launcher),
+            checkpoint,
+            progress: Progress::default(),
             items: catalog::items(),
         })
+    }
+
+    fn request_id(&self, name: &str) -> String {
+        self.checkpoint.request_id(name)
     }
 
     fn in_days(&self, days: i64) -> String {
@@ -140,23 +209,16 @@ fn pence(minor: i64) -> Money {
     Money { currency_code: CURRENCY.into(), minor }
 }
 
-/// Repeats an attempt that fails until one service has heard from another.
-async fn eventually<T>(attempt: impl AsyncFn() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
-        match attempt().await {
-            Err(_) if Instant::now() < deadline => tokio::time::sleep(Duration::from_millis(200)).await,
-            outcome => return outcome,
-        }
-    }
-}
-
-/// Prepares a folder before the launcher opens it. With `is_wanted`, an empty folder is marked for the sample, and an unfinished sample is removed.
+/// Prepares a folder before the launcher opens it. With `is_wanted`, an empty folder is marked for the sample, and an unfinished sample that can't go on is removed.
 pub(crate) fn prepare(folder: &Folder, is_wanted: bool) -> anyhow::Result<()> {
-    let (root, marker) = (folder.root(), folder.root().join(UNFINISHED));
+    let (root, marker) = (folder.root(), checkpoint::file(folder));
     let _lock = folder.lock()?;
     if marker.exists() {
-        anyhow::ensure!(is_wanted, "{} holds an unfinished sample: add --sample to begin it again", root.display());
+        anyhow::ensure!(is_wanted, "{} holds an unfinished sample: add --sample to finish it", root.display());
+        if Checkpoint::load(folder)?.is_some() {
+            tell("The sample was not finished, so it goes on.");
+            return Ok(());
+        }
         tell("The sample was not finished, so it begins again.");
         for path in GENERATED.map(|name| root.join(name)) {
             match if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) } {
@@ -181,11 +243,16 @@ pub(crate) fn prepare(folder: &Folder, is_wanted: bool) -> anyhow::Result<()> {
 /// Sets the sample up if the folder is marked for it, and prints how to sign in. Returns whether the business is a sample.
 pub(crate) async fn open(launcher: &Arc<Launcher>) -> anyhow::Result<bool> {
     let folder = launcher.folder();
-    let marker = folder.root().join(UNFINISHED);
+    let marker = checkpoint::file(folder);
     let is_new = marker.exists();
     let mut sign_in = if is_new {
         let failure = || format!("the sample can't be set up (logs: {})", folder.root().join("logs").display());
-        Box::pin(fill(launcher)).await.with_context(failure)?
+        let filled = Box::pin(fill(launcher)).await;
+        if filled.is_err() {
+            // Only a refusal or a fault ends a step, and a repeat would meet it again.
+            let _ = fs::File::create(&marker);
+        }
+        filled.with_context(failure)?
     } else if let Some(text) = folder::read(&folder.root().join(sign_in::FILE))? {
         serde_json::from_str(&text).with_context(|| format!("{} is damaged: delete it", sign_in::FILE))?
     } else {
@@ -204,33 +271,29 @@ pub(crate) async fn open(launcher: &Arc<Launcher>) -> anyhow::Result<bool> {
 
 async fn fill(launcher: &Arc<Launcher>) -> anyhow::Result<SignIn> {
     let folder = launcher.folder();
-    fs::remove_file(folder.owner_link())?;
-    tell("Setting up the sample: company and sites ...");
-    company::found(launcher).await?;
-    let shop = Shop::connect(launcher)?;
-    company::set_terms(&shop).await?;
-    let sign_in = sign_in::add_people(&shop).await?;
-    tell("Items and prices ...");
-    items::publish(&shop).await?;
-    items::set_prices(&shop).await?;
-    items::request_change(&shop).await?;
-    tell("Fourteen months of sales ...");
-    history::import(&shop).await?;
-    tell("Stock and today's orders ...");
-    stock::receive(&shop).await?;
-    warehouse::equip(&shop, &trade::in_demand(&shop).sku).await?;
-    stock::replenish(&shop).await?;
-    suppliers::onboard(&shop).await?;
-    suppliers::order(&shop).await?;
-    books::enter(&shop).await?;
-    trade::take_orders(&shop).await?;
-    trade::sell_at_tills(&shop).await?;
-    promotions::start(&shop).await?;
+    if folder.owner_link().exists() {
+        fs::remove_file(folder.owner_link())?;
+    }
+    let mut checkpoint = Checkpoint::load(folder)?.unwrap_or_else(Checkpoint::new);
+    for (number, (title, step)) in (1..).zip(STEPS).skip(checkpoint.steps_done) {
+        checkpoint.save(folder)?;
+        tell(format!("Sample, step {number} of {}: {title} ...", STEPS.len()));
+        // Each step connects anew, because the first adds the sites.
+        let shop = Shop::connect(launcher, checkpoint)?;
+        tokio::select! {
+            done = step(&shop) => done?,
+            never = shop.progress.report() => match never {},
+        }
+        checkpoint = shop.checkpoint;
+        checkpoint.steps_done = number;
+    }
+    let shop = Shop::connect(launcher, checkpoint)?;
+    let badges = sign_in::give_badges(&shop).await?;
     for (certificate, key) in OWNERS.map(|name| paths(&folder.certificates(), name)) {
         fs::remove_file(key)?;
         fs::remove_file(certificate)?;
     }
-    Ok(sign_in)
+    Ok(shop.checkpoint.sign_in.with(badges))
 }
 
 #[cfg(test)]
@@ -252,7 +315,10 @@ mod tests {
             folder::write(file, "").unwrap();
         }
         assert!(prepare(&folder, false).unwrap_err().to_string().contains("unfinished sample"));
+        Checkpoint::new().save(&folder).unwrap();
+        prepare(&folder, true).unwrap();
         assert!(folder.state().exists());
+        fs::File::create(checkpoint::file(&folder)).unwrap();
         prepare(&folder, true).unwrap();
         assert!(!folder.state().exists() && !folder.data("desk").exists() && own_settings.exists());
     }

@@ -3,7 +3,6 @@
 use stockmesh_office_proto::v1::promotion_service_client::PromotionServiceClient;
 use stockmesh_office_proto::v1::{PromotionPlan, SavePromotionRequest};
 use stockmesh_proto::desk::v1::{GoodsSelector, Promotion, PromotionKind};
-use stockmesh_service::request::new_request_id;
 
 use super::{CURRENCY, Shop};
 
@@ -24,7 +23,7 @@ pub(super) async fn start(shop: &Shop) -> anyhow::Result<()> {
     for (rule, code) in [(welcome, "WELCOME10"), (sale, "")] {
         let plan = Some(PromotionPlan { rule: Some(rule), budget_minor: 200_000, ..Default::default() });
         let request = SavePromotionRequest {
-            request_id: new_request_id(),
+            request_id: shop.request_id(&format!("promotion {code}")),
             plan,
             expected_version: 0,
             start: true,

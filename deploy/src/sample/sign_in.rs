@@ -6,8 +6,10 @@ use kit::keys::hex;
 use serde::{Deserialize, Serialize};
 use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;
 use stockmesh_proto::desk::v1::{CreateAccountRequest, GiveBadgeRequest};
+use stockmesh_types::Reason;
 
 use super::company::SITES;
+use super::progress::unless_done;
 use super::{OWNERS, Shop};
 use crate::business::{Business, Placement};
 use crate::tell;
@@ -38,7 +40,7 @@ struct Floor {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Badge {
+pub(super) struct Badge {
     name: String,
     role: String,
     code: String,
@@ -46,6 +48,16 @@ struct Badge {
 }
 
 impl SignIn {
+    /// The owners, with new passwords.
+    pub fn new() -> Self {
+        let person = |name: &str| Person { name: name.into(), password: hex(&rand::random::<[u8; 10]>()) };
+        Self { people: OWNERS.map(person).into(), ..Self::default() }
+    }
+
+    pub fn with(self, badges: Vec<Badge>) -> Self {
+        Self { badges, ..self }
+    }
+
     /// Takes the addresses from the business, because they can change between starts.
     pub fn locate(&mut self, business: &Business) {
         let url = |port| format!("{}/", business.machine.url(port));
@@ -72,26 +84,30 @@ impl SignIn {
     }
 }
 
-pub(super) async fn add_people(shop: &Shop) -> anyhow::Result<SignIn> {
-    let mut sign_in = SignIn::default();
-    for name in OWNERS {
-        let password = hex(&rand::random::<[u8; 10]>());
-        let request = CreateAccountRequest {
-            name: name.into(),
-            roles: vec!["owner".into()],
-            password: password.clone(),
-            ..Default::default()
-        };
-        call!(shop.desk, AccountServiceClient, create_account, request)?;
-        sign_in.people.push(Person { name: name.into(), password });
+pub(super) async fn add_people(shop: &Shop) -> anyhow::Result<()> {
+    let owners = shop.checkpoint.sign_in.people.iter().map(|Person { name, password }| CreateAccountRequest {
+        name: name.clone(),
+        roles: vec!["owner".into()],
+        password: password.clone(),
+        ..Default::default()
+    });
+    let staff = STAFF.map(|(name, role, _)| {
+        let roles = SITES.map(|site| format!("{role}@{}", site.id)).into();
+        CreateAccountRequest { name: name.into(), roles, without_password: true, ..Default::default() }
+    });
+    for request in owners.chain(staff) {
+        unless_done(call!(shop.desk, AccountServiceClient, create_account, request), Reason::AccountExists)?;
     }
+    Ok(())
+}
+
+/// A repeat replaces the badges, so they come last.
+pub(super) async fn give_badges(shop: &Shop) -> anyhow::Result<Vec<Badge>> {
+    let mut badges = Vec::new();
     for (name, role, pin) in STAFF {
-        let roles = SITES.map(|site| format!("{role}@{site}")).into();
-        let request = CreateAccountRequest { name: name.into(), roles, without_password: true, ..Default::default() };
-        call!(shop.desk, AccountServiceClient, create_account, request)?;
         let request = GiveBadgeRequest { name: name.into(), pin: pin.into(), code: String::new() };
         let code = call!(shop.desk, AccountServiceClient, give_badge, request)?.code;
-        sign_in.badges.push(Badge { name: name.into(), role: role.into(), code, pin: pin.into() });
+        badges.push(Badge { name: name.into(), role: role.into(), code, pin: pin.into() });
     }
-    Ok(sign_in)
+    Ok(badges)
 }

@@ -12,11 +12,12 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_proto::feed::v1::BankDetails;
-use stockmesh_service::request::new_request_id;
+use stockmesh_types::Reason;
 
 use super::catalog::{Item, OWN_BRAND, Supply};
 use super::company::WAREHOUSE;
-use super::{CURRENCY, Shop, eventually};
+use super::progress::unless_done;
+use super::{CURRENCY, Shop};
 
 const MILLS: &str = "example-mills";
 const GARMENTS: &str = "sample-garments";
@@ -68,10 +69,18 @@ pub(super) async fn onboard(shop: &Shop) -> anyhow::Result<()> {
             minimum_order_minor: if items.is_empty() { 0 } else { 25_000 },
             ..Default::default()
         });
-        let request = CreateSupplierRequest { request_id: new_request_id(), supplier, accept_similar: false };
+        let request = CreateSupplierRequest {
+            request_id: shop.request_id(&format!("supplier {id}")),
+            supplier,
+            accept_similar: false,
+        };
         let change_id = call!(shop.sam.desk, SupplierServiceClient, create_supplier, request)?.change_id;
-        let request = DecideSupplierChangeRequest { change_id, approve: true };
-        call!(shop.owner.desk, SupplierServiceClient, decide_supplier_change, request)?;
+        // A repeat names no change once it is approved.
+        if !change_id.is_empty() {
+            let request = DecideSupplierChangeRequest { change_id, approve: true };
+            let decided = call!(shop.owner.desk, SupplierServiceClient, decide_supplier_change, request);
+            unless_done(decided, Reason::SupplierChangeDecided)?;
+        }
         let request = SetSupplierItemsRequest { supplier_id: id.into(), items, remove: Vec::new() };
         call!(shop.sam.desk, SupplierServiceClient, set_supplier_items, request)?;
         add_account(shop, id, name, number).await?;
@@ -88,10 +97,15 @@ async fn add_account(shop: &Shop, id: &str, holder: &str, number: u32) -> anyhow
         account_number: format!("{number:08}"),
         ..Default::default()
     });
-    let request = RequestBankAccountRequest { request_id: new_request_id(), supplier_id: id.into(), account };
+    let request = RequestBankAccountRequest {
+        request_id: shop.request_id(&format!("account of {id}")),
+        supplier_id: id.into(),
+        account,
+    };
     call!(shop.sam.desk, BankAccountServiceClient, request_bank_account, request)?;
     let request = ApproveBankAccountRequest { change_id: request.request_id };
-    call!(shop.owner.desk, BankAccountServiceClient, approve_bank_account, request)?;
+    let approved = call!(shop.owner.desk, BankAccountServiceClient, approve_bank_account, request);
+    unless_done(approved, Reason::SupplierChangeDecided)?;
     let request = VerifyBankAccountRequest { change_id: request.change_id, note: "By phone".into() };
     call!(shop.owner.desk, BankAccountServiceClient, verify_bank_account, request).map(drop)
 }
@@ -110,12 +124,17 @@ pub(super) async fn order(shop: &Shop) -> anyhow::Result<()> {
                 .collect(),
             ..Default::default()
         });
-        let request = SavePurchaseRequest { request_id: new_request_id(), draft, submit: true, ..Default::default() };
+        let request = SavePurchaseRequest {
+            request_id: shop.request_id(&format!("purchase from {id}")),
+            draft,
+            submit: true,
+            ..Default::default()
+        };
         let order = call!(shop.sam.desk, PurchaseServiceClient, save_purchase, request)?.purchase.unwrap_or_default();
         if order.state() == PurchaseState::Waiting {
             let (purchase_order_id, version) = (order.purchase_order_id.clone(), order.version);
             let request = DecidePurchaseRequest {
-                request_id: new_request_id(),
+                request_id: shop.request_id(&format!("approval of purchase from {id}")),
                 purchase_order_id,
                 version,
                 approve: true,
@@ -124,13 +143,14 @@ pub(super) async fn order(shop: &Shop) -> anyhow::Result<()> {
             call!(shop.owner.desk, PurchaseServiceClient, decide_purchase, request)?;
         }
         let request = GetPurchaseRequest { purchase_order_id: order.purchase_order_id };
-        eventually(async || {
-            let order =
-                call!(shop.sam.desk, PurchaseServiceClient, get_purchase, request)?.purchase.unwrap_or_default();
-            anyhow::ensure!(order.is_placed, "the order to {id} does not reach the coordinator");
-            Ok(())
-        })
-        .await?;
+        shop.progress
+            .eventually(async || {
+                let order =
+                    call!(shop.sam.desk, PurchaseServiceClient, get_purchase, request)?.purchase.unwrap_or_default();
+                anyhow::ensure!(order.is_placed, "the order to {id} does not reach the coordinator");
+                Ok(())
+            })
+            .await?;
     }
     Ok(())
 }

@@ -2,17 +2,13 @@
 //!
 //! Must not know: orders.
 
-use futures::future::try_join_all;
 use stockmesh_proto::feed::v1::Bin;
 use stockmesh_proto::node::v1::fulfillment_service_client::FulfillmentServiceClient;
 use stockmesh_proto::node::v1::stock_service_client::StockServiceClient;
-use stockmesh_proto::node::v1::{
-    ListHoldingsRequest, PutAwayStockRequest, SetBinsRequest, SetEquipmentRequest, ShippingBox, Trolley,
-};
-use stockmesh_service::request::new_request_id;
+use stockmesh_proto::node::v1::{PutAwayStockRequest, SetBinsRequest, SetEquipmentRequest, ShippingBox, Trolley};
 
-use super::company::WAREHOUSE;
-use super::{Shop, stock_key};
+use super::company::{SITES, WAREHOUSE};
+use super::{Shop, stock, stock_key};
 
 const BINS_IN_AISLE: usize = 40;
 const RESERVE_BINS: usize = 6;
@@ -41,39 +37,35 @@ fn reserve_bin(place: usize) -> Bin {
 pub(super) async fn equip(shop: &Shop, low: &str) -> anyhow::Result<()> {
     let node = &shop.sam.nodes[WAREHOUSE];
     let bins: Vec<Bin> = (0..shop.items.len()).map(pick_bin).chain((0..RESERVE_BINS).map(reserve_bin)).collect();
-    for set in bins.chunks(BINS_IN_AISLE) {
+    for (aisle, set) in bins.chunks(BINS_IN_AISLE).enumerate() {
         let request = SetBinsRequest {
             node: WAREHOUSE.into(),
-            request_id: new_request_id(),
+            request_id: shop.request_id(&format!("aisle {aisle}")),
             set: set.to_vec(),
             removed: Vec::new(),
         };
         call!(node, StockServiceClient, set_bins, request)?;
     }
 
-    let request = ListHoldingsRequest { node: WAREHOUSE.into(), page_size: 1_000, ..Default::default() };
-    let holdings = call!(node, StockServiceClient, list_holdings, request)?.holdings;
+    let stock = stock::opening(shop, &SITES[0]);
     let mut moves = Vec::new();
     for (place, item) in shop.items.iter().enumerate() {
         let key = Some(stock_key(&item.sku));
-        let units = holdings.iter().find(|holding| holding.stock_key == key).map_or(0, |holding| holding.quantity);
+        let units = stock.iter().find(|(held, _)| held.sku == item.sku).map_or(0, |(_, units)| *units);
         let at_hand = units.min(if item.sku == low { LOW_UNITS } else { BIN_UNITS });
         let shares = [(pick_bin(place), at_hand), (reserve_bin(place), units - at_hand)];
         moves.extend(shares.into_iter().filter(|(_, units)| *units > 0).map(|(bin, quantity)| PutAwayStockRequest {
             node: WAREHOUSE.into(),
-            request_id: new_request_id(),
+            request_id: shop.request_id(&format!("{} to {}", item.sku, bin.bin)),
             stock_key: key.clone(),
             quantity,
             to_bin: bin.bin,
             ..Default::default()
         }));
     }
-    for some in moves.chunks(AT_ONCE) {
-        try_join_all(
-            some.iter().cloned().map(|request| async move { call!(node, StockServiceClient, put_away_stock, request) }),
-        )
-        .await?;
-    }
+    let put_away =
+        async |request: PutAwayStockRequest| call!(node, StockServiceClient, put_away_stock, request).map(drop);
+    shop.progress.each("bins filled", AT_ONCE, moves, put_away).await?;
 
     let trolley = |name: &str| Trolley { name: name.into(), totes: 8, tote_litres: 35, tote_kg: 15 };
     let size = |(name, [length_mm, width_mm, height_mm], weight_grams): (&str, [u32; 3], u32)| ShippingBox {

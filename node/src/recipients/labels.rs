@@ -21,8 +21,8 @@ use super::{Recipients, RecipientsError};
 
 /// How long a person at a packing table waits for a carrier at most.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Call deadline, above that waiting time.
-pub(super) const DEADLINE: Duration = Duration::from_secs(15);
+/// Call deadline, as long as a desk works on a request. Late labels get all of it, or those of a slow desk or carrier would never arrive.
+pub(super) const DEADLINE: Duration = Duration::from_secs(30);
 /// Polling interval for outstanding labels.
 const PERIOD: Duration = Duration::from_secs(1);
 /// Most parcels in one poll.
@@ -72,11 +72,7 @@ impl Recipients {
             let mut client = SiteServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
             client.request_label(request.clone()).await
         };
-        match tokio::time::timeout(PATIENCE, desk.call(ask)).await {
-            Ok(Ok(answer)) => Ok(Some(answer)),
-            Ok(Err(status)) => no_label(&status),
-            Err(_) => Ok(None),
-        }
+        desk.call(ask).await.map_or_else(|status| no_label(&status), |answer| Ok(Some(answer)))
     }
 
     /// The label of a parcel, for packing or for a reprint.
@@ -95,7 +91,8 @@ impl Recipients {
         // A reprint knows neither the box nor what the scale said.
         let wanted = awaited.filter(|awaited| awaited.order_id == wanted.order_id).unwrap_or(wanted);
         let tracking = kept.as_ref().map(|label| label.tracking.clone()).unwrap_or_default();
-        let answer = match self.ask_for_label(node, &wanted, tracking).await {
+        let asked = tokio::time::timeout(PATIENCE, self.ask_for_label(node, &wanted, tracking)).await;
+        let answer = match asked.unwrap_or(Ok(None)) {
             Ok(answer) => answer,
             Err(reject) => {
                 self.with(move |file| file.give_label_up(&wanted.shipment_id)).await.map_err(failed)?;
@@ -225,9 +222,68 @@ pub async fn follow_labels(recipients: Recipients, node: NodeId, mut stopping: w
 
 #[cfg(test)]
 mod tests {
+    use stockmesh_proto::desk::v1::site_service_server::{SiteService, SiteServiceServer};
+    use stockmesh_proto::desk::v1::{self as desk, FetchRecipientsResponse, OrderRecipient};
     use stockmesh_service::status::to_status;
+    use stockmesh_service::{Cluster, Dialer, Security};
+    use stockmesh_types::OrderId;
+    use tonic::transport::Server;
+    use tonic::transport::server::TcpIncoming;
+    use tonic::{Request, Response};
 
     use super::*;
+
+    type Reply<T> = Result<Response<T>, Status>;
+
+    /// Takes longer for each label than a packer waits.
+    struct SlowDesk;
+
+    impl SiteService for SlowDesk {
+        async fn request_label(&self, _: Request<RequestLabelRequest>) -> Reply<RequestLabelResponse> {
+            tokio::time::sleep(PATIENCE + Duration::from_millis(200)).await;
+            let label = Some(ParcelLabel { tracking: "T-1".into(), ..ParcelLabel::default() });
+            Ok(Response::new(RequestLabelResponse { label, ..RequestLabelResponse::default() }))
+        }
+
+        async fn fetch_recipients(&self, _: Request<desk::FetchRecipientsRequest>) -> Reply<FetchRecipientsResponse> {
+            Err(Status::unimplemented(""))
+        }
+
+        async fn fetch_badges(&self, _: Request<desk::FetchBadgesRequest>) -> Reply<desk::FetchBadgesResponse> {
+            Err(Status::unimplemented(""))
+        }
+
+        async fn report_matters(&self, _: Request<desk::ReportMattersRequest>) -> Reply<desk::ReportMattersResponse> {
+            Err(Status::unimplemented(""))
+        }
+
+        async fn fetch_manifests(
+            &self,
+            _: Request<desk::FetchManifestsRequest>,
+        ) -> Reply<desk::FetchManifestsResponse> {
+            Err(Status::unimplemented(""))
+        }
+    }
+
+    #[tokio::test]
+    async fn a_label_that_is_too_slow_for_the_packer_still_follows() {
+        let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let addresses = vec![incoming.local_addr().unwrap().to_string()];
+        tokio::spawn(Server::builder().serve_with_incoming(SiteServiceServer::new(SlowDesk), incoming));
+        let (dir, desk) =
+            (tempfile::tempdir().unwrap(), Cluster::new(Dialer::new(Security::InsecureDev), addresses, PATIENCE));
+        let recipients = Recipients::open(&dir.path().join("r")).unwrap().with_desk(&desk);
+        let recipient = OrderRecipient { order_id: "o-1".into(), name: "J. Example".into(), ..Default::default() };
+        recipients.file.want(&[OrderId::new("o-1").unwrap()]).unwrap();
+        recipients
+            .file
+            .take(&[], &FetchRecipientsResponse { recipients: vec![recipient], ..Default::default() }, 0)
+            .unwrap();
+
+        let wanted = Wanted { order_id: "o-1".into(), shipment_id: "s-1".into(), ..Wanted::default() };
+        recipients.ask_again(&NodeId::new("leeds").unwrap(), wanted).await.unwrap();
+        assert_eq!(recipients.file.label("s-1").unwrap().map(|label| label.tracking).as_deref(), Some("T-1"));
+    }
 
     #[test]
     fn only_a_carriers_refusal_stops_a_parcel() {
