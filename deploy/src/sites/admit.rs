@@ -112,7 +112,7 @@ mod tests {
         companies::set(&mut business, irish.clone()).unwrap();
         let ran = Node { node: "hull".into(), epoch: 1, ..Node::default() };
         let registered = BTreeMap::from([("hull".into(), RegisteredSite { node: ran, name: "Kingston".into() })]);
-        let (store, depot, ireland) = (NodeKind::Store, NodeKind::ThirdPartyLogistics, "FELL-IRELAND-LTD");
+        let (store, depot, ireland) = (NodeKind::Store, NodeKind::ThirdPartyLogistics, "MAIN-FELL-IRELAND-LTD");
         for (node, name, kind, country, postal_code, entity, refused) in [
             ("truro", "Truro", store, "GB", "TR1 2HE", "", ""),
             ("truro", "Truro", store, "GB", "TR1 2HE", "MAIN", ""),

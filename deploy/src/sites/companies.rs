@@ -46,11 +46,13 @@ pub(super) fn check_owner(business: &Business, site: &Site) -> Result<(), Reject
     Err(invalid("legal_entity", message))
 }
 
+/// Begins with the first company's id. Finance's pages and forms offer the lowest id first, which must stay that one.
 fn new_id(business: &Business, name: &str) -> String {
     let upper = name.to_ascii_uppercase();
     let words = upper.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let stem: String = words.collect::<Vec<_>>().join("-").chars().take(MAX_ID).collect();
-    let stem = Some(stem.trim_end_matches('-')).filter(|stem| !stem.is_empty()).unwrap_or("COMPANY");
+    let stem: String =
+        format!("{}-{}", business.legal_entity, words.collect::<Vec<_>>().join("-")).chars().take(MAX_ID).collect();
+    let stem = stem.trim_end_matches('-');
     let is_free = |id: &String| {
         let mut ids = [&business.legal_entity].into_iter().chain(business.entities.iter().map(|entity| &entity.id));
         ids.all(|known| !known.eq_ignore_ascii_case(id))
