@@ -5,22 +5,26 @@ use stockmesh_proto::common::v1::{
     ChargeKind, DeliveryTerms, ItemAttributes, LinePrice, Order, OrderCharge, PaymentTerms, Principal, PrincipalKind,
     RefundLimit, RefundPeople, ScanCode,
 };
-use stockmesh_proto::coordinator::v1::{Item, ReturnAuthorisation, ReturnAuthorisationLine};
+use stockmesh_proto::coordinator::v1::{
+    ChannelTerms, Item, NetworkData, NodeChange, NodeClosure, NodeClosures, ProtectedUnits, ReturnAuthorisation,
+    ReturnAuthorisationLine, RoutingRule, RoutingTier,
+};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    AllocationDeclined, BoughtHere, CounterRefundPaid, DeclineReason, ReceiptDecision, ReceiptDifferenceResolved,
-    RefundRequested, ReturnReceived, ShipmentDispatched, ShipmentLine,
+    AllocationDeclined, BoughtHere, CancellationAnswered, CounterRefundPaid, DeclineReason, ItemPacked,
+    ReceiptDecision, ReceiptDifferenceResolved, RefundRequested, ReturnReceived, ShipmentDispatched, ShipmentLine,
 };
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{
-    AmendOrder, AuthoriseReturn, CancelOrder, CancelReturnAuthorisation, CountDisbursement, DecideRefund,
-    FindLateSupply, RaiseFeatureLevel, RequestRefund, SetNetworkData, TaxChange, UpdateItems,
+    AmendOrder, ApplySchedule, AuthoriseReturn, CancelOrder, CancelReturnAuthorisation, CountDisbursement,
+    DecideRefund, FindLateSupply, RaiseFeatureLevel, RequestRefund, SetNetworkData, TaxChange, UpdateItems,
+    UpdateNodes,
 };
 
 use super::super::network_data::data;
 use super::super::supply::{create, line, purchase, receipt};
 use super::super::tax_changes::{british, to_germany};
-use super::super::world::{World, item, key, order};
+use super::super::world::{START_MS, World, item, key, order};
 
 /// The log up to a level, and an index at which most work is in progress.
 pub(super) fn log_of(level: u32) -> (World, u64) {
@@ -85,6 +89,10 @@ fn act(world: &mut World) -> u64 {
         barcodes(world, &name);
         refusals(world, &name);
         limits(world, &name);
+    }
+    if level >= 7 {
+        changes(world, &name);
+        routing(world, &name);
     }
     // 3: one command cancels a part of it, the others follow.
     world.place(&order(&name("many"), Backorder, &[("A", 1); 300])).unwrap();
@@ -176,6 +184,50 @@ fn suppliers_and_taxes(world: &mut World, name: &impl Fn(&str) -> String) {
     let taxes = stale.taxes.clone().map(|change| TaxChange { difference: "in doubt".into(), ..change });
     world.amend(&AmendOrder { taxes, ..stale.clone() }).unwrap();
     world.amend(&stale).unwrap_err();
+}
+
+/// Level 7: a new destination waits for the node, and takes effect with its answer. Packed units are noted.
+fn changes(world: &mut World, name: &impl Fn(&str) -> String) {
+    for what in ["changed", "changing", "packed"] {
+        let placed = world.place(&british(&name(what), "A")).unwrap();
+        let (allocation, node) = (placed.lines[0].allocations[0].id, &placed.lines[0].allocations[0].node);
+        if what == "packed" {
+            world.fact(node, Fact::ItemPacked(ItemPacked { allocation, packed_total: 1 })).unwrap();
+        }
+        assert_eq!(world.amend(&to_germany(world, &name(what))).is_ok(), what != "packed");
+        if what == "changed" {
+            let answer = CancellationAnswered { allocation, requested_total: 10, cancelled_total: 10, lost_total: 0 };
+            world.fact(node, Fact::CancellationAnswered(answer)).unwrap();
+        }
+    }
+}
+
+/// Level 7: rules, kept units, a pause that ends, and a move to a chosen node.
+fn routing(world: &mut World, name: &impl Fn(&str) -> String) {
+    world.grant("n1", "A", 50);
+    let tier = |node: &str| RoutingTier { nodes: vec![node.into()], ..RoutingTier::default() };
+    let rule = RoutingRule { name: name("rule"), tiers: vec![tier("n1"), tier("n0")], ..RoutingRule::default() };
+    let protected = vec![ProtectedUnits { item: "A".into(), percent: 20, ..ProtectedUnits::default() }];
+    let mut data = NetworkData { rules: vec![rule], ..data() };
+    data.sites.truncate(2);
+    data.sites[1].shelf_units = 2;
+    data.channels = vec![ChannelTerms { channel: "wholesale".into(), protected, ..ChannelTerms::default() }];
+    world.write(Kind::SetNetworkData(SetNetworkData { data: Some(data), expected_version: 0 })).unwrap();
+    let site_of = |world: &mut World, what: &str| {
+        let placed = world.place(&order(&name(what), Backorder, &[("A", 2)])).unwrap();
+        placed.lines[0].allocations[0].node.clone()
+    };
+    assert_eq!(site_of(world, "routed"), "n1");
+    let to_nodes = vec!["n0".to_owned()];
+    world.amend(&AmendOrder { order_id: name("routed"), moves: true, to_nodes, ..AmendOrder::default() }).unwrap();
+    let pause = NodeClosure { from_time_ms: START_MS, until_time_ms: world.now() + 86_400_000, pause: true };
+    let closures = Some(NodeClosures { closures: vec![pause] });
+    let changes = vec![NodeChange { node: "n1".into(), closures, ..NodeChange::default() }];
+    world.write(Kind::UpdateNodes(UpdateNodes { changes })).unwrap();
+    assert_eq!(site_of(world, "diverted"), "n0");
+    world.passed_ms += 2 * 86_400_000;
+    world.run(Kind::ApplySchedule(ApplySchedule::default())).unwrap();
+    assert_eq!(site_of(world, "resumed"), "n1");
 }
 
 /// Level 6: refused units are still owed.
