@@ -102,6 +102,10 @@ def roles(office: Office) -> None:
             if path in others and "/stock" in shown:
                 status, page = others.pop(path)
                 office.checks.that(status == 200 and "J. Example" not in page, f"{role} reads {path} without customers")
+        for path in ("/routing", "/carriers"):
+            if path in others and "/stock" in shown:
+                status, page = others.pop(path)
+                office.checks.that(status == 200 and not can_send(content(page)), f"{role} reads {path} without a form")
         report(office, f"{role} is refused the other {len(others)} pages", [f"{status} {path}" for path, (status, _) in others.items() if status != 403])
         if role == "auditor":
             # A test basket changes nothing, and neither does a download, or the look-up that keeps a gift card out of the address.

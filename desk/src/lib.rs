@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   kit ──▶ base ──▶ catalog ──┬─▶ orders ─┬─┬─▶ books ───┬─▶ this package
-//!                              └─▶ supply ─┘ └─▶ connect ─┘
+//!                              └─▶ supply ─┘ ├─▶ connect ─┤
+//!                                            └─▶ network ─┘
 //! ```
 //!
 //! Each part of the business is a package, with a folder for each subject. This package has what joins them: Today, the overview, alerts, set-up,

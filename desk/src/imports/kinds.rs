@@ -250,7 +250,7 @@ pub static KINDS: [Kind; 14] = [
         effect: "Adds new sites, and changes those whose code or name is known. Empty cells change nothing. A site can be closed, but not removed.",
         unit: "site",
         list: Some((desk_network::sites::ADDRESS, desk_network::sites::SHOW)),
-        sample: "Site,Type,Street,Town,Postcode,Country,Company,Group,Opening hours,Dispatch days,Cut-off,Shipments a day\r\n\
+        sample: "Site,Type,Street,Town,Postcode,Country,Company,Group,Opening hours,Dispatch days,Cut-off,Orders a day\r\n\
                  Example warehouse,Warehouse,\"Unit 4, Example Park\",Daventry,NN11 0ZZ,GB,,Warehouses,Daily 6-22,Mon-Sat,18:00,no limit\r\n\
                  Example store,Store,12 Sample Arcade,Truro,TR1 0ZZ,GB,,South,Mon-Sat 9-17:30; Sun 10-16,Mon-Fri,14:00,40\r\n",
     },

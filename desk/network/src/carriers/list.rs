@@ -13,10 +13,10 @@ use crate::document::shown;
 use crate::routing::changes::delivery_days;
 use crate::routing::draft::Draft;
 use crate::routing::entries::invalid;
-use crate::routing::pages::{SAVE, banner, order_buttons, reorder, saved};
+use crate::routing::pages::{SAVE, banner, form_link, order_buttons, reorder, saved};
 use crate::routing::review::hidden_zone;
 use crate::routing::words::service_label;
-use crate::routing::{CARRIERS, SERVICE, SET, ZONE};
+use crate::routing::{CARRIERS, READ, SERVICE, SET, ZONE};
 
 const LINE: &str = "Prices and days in transit. A parcel takes the first zone of a service that has its address.";
 const VOLUME: Field = Field::number("volume", "Cubic centimetres billed as one kg", 1, 1_000_000)
@@ -33,17 +33,17 @@ fn service_card(draft: &Draft, carrier: &Carrier, service: &CarrierService) -> M
         ul.rows.roomy { @for (at, zone) in service.zones.iter().enumerate() { li {
             @let name = shown(&zone.title, &zone.name);
             div.what {
-                a href=(href(ZONE, &zone.name)) { b { (name) } } " " (draft.names.reach(zone))
+                (form_link(draft, &href(ZONE, &zone.name), &name)) " " (draft.names.reach(zone))
                 small { (draft.names.rates(zone)) }
                 @if let Some(warning) = hidden_zone(&service.zones, at) { p.care { (Icon::WARNING) " " (warning) } }
             }
-            @if names.len() > 1 { (post_form(ZONES, &[keys[0], keys[1], ("zone", &zone.name)], order_buttons(&names, at, &name))) }
+            @if draft.may_edit && names.len() > 1 { (post_form(ZONES, &[keys[0], keys[1], ("zone", &zone.name)], order_buttons(&names, at, &name))) }
         } } }
-        footer {
+        @if draft.may_edit { footer {
             a.button href=(href(SERVICE, "")) { "Edit, or import rates" }
             a.button href=(href(ZONE, "")) { "Add a zone" }
             div.last { (post_form(CARRIERS, &keys, html! { button.bare aria-label={ "Remove " (title) } { "Remove" } })) }
-        }
+        } }
     };
     card_with(&title, note, content)
 }
@@ -55,14 +55,14 @@ fn page(visitor: &Visitor, draft: &Draft, editor: &Editor) -> Reply {
         @for carrier in &draft.data.carriers { @for service in &carrier.services { (service_card(draft, carrier, service)) } }
         @if draft.data.carriers.is_empty() {
             div.card { div.body { p.quiet { "There are no carriers yet, so orders get no delivery day and no postage." } } }
-        } @else { div.narrow { (editor.form(CARRIERS, card("Volumetric weight", volume))) } }
+        } @else if draft.may_edit { div.narrow { (editor.form(CARRIERS, card("Volumetric weight", volume))) } }
     };
-    let add = html! { a.button.main href=(SERVICE) { "Add a service" } };
+    let add = html! { @if draft.may_edit { a.button.main href=(SERVICE) { "Add a service" } } };
     Ok(visitor.page(Head::new("Carriers").line(LINE).actions(add), content))
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let draft = Draft::load(&visitor).await?;
     let volume = Some(draft.data.dimensional_cm3_per_kg).filter(|volume| *volume > 0).map(|volume| volume.to_string());
     page(&visitor, &draft, &Editor::new(&visitor.locale).with(&VOLUME, volume.unwrap_or_default()))

@@ -24,6 +24,7 @@ use super::{ORDERS, SHOW, relief, texts as say};
 use crate::moves::MOVE;
 use crate::moves::texts::DASH;
 use crate::moves::way::cost_cell;
+use crate::routing::RULES;
 
 const ADD_SITES: &str = "stockmesh.office.v1.SiteDirectoryService/SetSiteDetails";
 /// Warnings above the map. The list of sites has the others.
@@ -213,5 +214,6 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         @if is_current && !has_terms { (notice(Tone::Info, say::NO_COLLECTIONS)) }
         div.split.mapped { (map) (sites) }
     };
-    Ok(visitor.page(Head::new(say::NETWORK).line(line).actions(period.picker(&visitor)), content))
+    let actions = html! { (period.picker(&visitor)) a.button href=(RULES) { (say::RULES) } };
+    Ok(visitor.page(Head::new(say::NETWORK).line(line).actions(actions), content))
 }

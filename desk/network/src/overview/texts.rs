@@ -8,6 +8,7 @@ use super::risk::{Cause, Risk};
 
 pub const NETWORK: &str = "Network";
 pub const NEED_ATTENTION: &str = "at risk";
+pub const RULES: &str = "Routing rules";
 pub const FIGURES: &str = "Figures";
 pub const PERIOD: &str = "Period";
 pub const NO_PERIOD: &str = "the period is today, 7d or 30d";

@@ -29,7 +29,7 @@ struct Told {
 }
 
 fn open_days(calendar: &Calendar) -> String {
-    let weekdays = if calendar.weekdays.is_empty() { "Mon-Fri".to_owned() } else { days(&calendar.weekdays) };
+    let weekdays = days(if calendar.weekdays.is_empty() { &[1, 2, 3, 4, 5] } else { &calendar.weekdays });
     let dates = |words: &str, dates: &[String]| {
         if dates.is_empty() { String::new() } else { format!(", {words} {}", dates.join(", ")) }
     };

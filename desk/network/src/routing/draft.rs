@@ -138,6 +138,8 @@ pub struct Draft {
     pub changes: Vec<Change>,
     /// While there are any, the draft stays on its old base.
     pub conflicts: Vec<Part>,
+    /// Otherwise `data` is the data in force.
+    pub may_edit: bool,
     base: NetworkData,
     revision: u64,
 }
@@ -160,13 +162,14 @@ impl Draft {
             sites,
             categories: categories.into_iter().map(|one| (one.category_id, one.path)).collect(),
         };
-        let (merged, conflicts) = match base == data {
+        let may_edit = client.may(super::SET);
+        let (merged, conflicts) = match base == data || !may_edit {
             true => (in_force.clone(), Vec::new()),
             false => merge([&base, &data, &in_force], &names.sites, &names.time_zone, &|_| false),
         };
         let (base, data) = if conflicts.is_empty() { (in_force.clone(), merged) } else { (base, data) };
         let changes = changes(&names, &base, &data);
-        Ok(Self { names, data, in_force, version, changes, conflicts, base, revision })
+        Ok(Self { names, data, in_force, version, changes, conflicts, may_edit, base, revision })
     }
 
     async fn write(

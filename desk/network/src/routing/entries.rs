@@ -11,7 +11,7 @@ use stockmesh_tables::typed;
 use stockmesh_types::{Reason, Reject};
 
 use super::review::check_prefixes;
-use super::words::WEEKDAYS;
+use crate::sites::week::read_days;
 
 const UNITS: [(&str, f64); 9] = [
     ("kg", 1_000.0),
@@ -49,23 +49,9 @@ fn distinct<T: Ord + Clone>(mut all: Vec<T>) -> Vec<T> {
     all
 }
 
-/// `Mon-Fri, Sun`.
+/// `Mon-Fri, Sun`; an empty text has no days.
 pub fn weekdays(text: &str) -> Result<Vec<u32>, String> {
-    let day = |word: &str| {
-        let found = (1..).zip(WEEKDAYS).find(|(_, name)| word.len() >= 2 && name.to_lowercase().starts_with(word));
-        found
-            .map(|(number, _): (u32, _)| number)
-            .ok_or_else(|| format!("{word:?} is no weekday: write days like Mon-Fri, Sun"))
-    };
-    let text = text.to_lowercase().replace('–', "-").replace(" to ", "-").replace(" - ", "-").replace(" and ", ",");
-    let mut days = Vec::new();
-    for run in items(&text).flat_map(str::split_whitespace) {
-        let (first, last) = run.split_once('-').unwrap_or((run, run));
-        let (first, last) = (day(first)?, day(last)?);
-        days.extend((first..=if last < first { last + 7 } else { last }).map(|day| (day - 1) % 7 + 1));
-    }
-    days.sort_unstable();
-    Ok(distinct(days))
+    if text.is_empty() { Ok(Vec::new()) } else { read_days(text).map_err(|reject| reject.message) }
 }
 
 pub fn dates(text: &str) -> Result<Vec<String>, String> {

@@ -28,9 +28,11 @@ use kit::{Capability, Desk};
 
 pub struct Routing;
 
-/// Anyone who may call this method may use the pages.
+/// Anyone who may call this method may read the data in force, and its history.
+pub(crate) const READ: &str = "stockmesh.coordinator.v1.NetworkDataService/GetNetworkData";
+/// Anyone who may call this method may see and edit the draft.
 pub(crate) const SET: &str = "stockmesh.coordinator.v1.NetworkDataService/SetNetworkData";
-const RULES: &str = "/routing";
+pub(crate) const RULES: &str = "/routing";
 const RULE: &str = "/routing/rule";
 const SITES: &str = "/routing/sites";
 pub(crate) const TERMS: &str = "/routing/sites/edit";

@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use desk_base::sites::rules::clock;
+use desk_base::sites::texts::WEEKDAYS;
 use kit::web::locale::Locale;
 use stockmesh_office_proto::v1::SiteProfile;
 use stockmesh_proto::common::v1::NodeKind;
@@ -14,8 +16,8 @@ use stockmesh_service::text::sentence;
 
 use super::terms::{KINDS, Subject, Term, Value};
 use crate::document::{carrier_name, group_name, service_name};
+pub use crate::sites::week::written_days as days;
 
-pub const WEEKDAYS: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 /// Entries of a long list that are named.
 const NAMED: usize = 6;
 
@@ -51,22 +53,8 @@ pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-pub fn clock(minute: i64) -> String {
-    format!("{:02}:{:02}", minute / 60, minute % 60)
-}
-
 pub fn weekday(day: u32) -> &'static str {
     (1..).zip(WEEKDAYS).find(|(number, _)| *number == day).map_or("Unknown", |(_, name)| name)
-}
-
-/// `Mon-Fri, Sun`.
-pub fn days(days: &[u32]) -> String {
-    let short = |day: &u32| &weekday(*day)[..3];
-    let run = |run: &[u32]| match run {
-        [first, _, .., last] => format!("{}-{}", short(first), short(last)),
-        _ => run.iter().map(short).collect::<Vec<_>>().join(", "),
-    };
-    days.chunk_by(|day, next| day + 1 == *next).map(run).collect::<Vec<_>>().join(", ")
 }
 
 pub fn weight(grams: i64) -> String {
@@ -279,7 +267,9 @@ impl Names {
     pub fn value(&self, term: &Term, value: Option<&Value>) -> String {
         match (term, value) {
             (_, None) => String::new(),
-            (Term::CutOff(..) | Term::Opens | Term::Pickup, Some(Value::Number(minute))) => clock(*minute),
+            (Term::CutOff(..) | Term::Opens | Term::Pickup, Some(Value::Number(minute))) => {
+                clock(u32::try_from(*minute).unwrap_or(0))
+            }
             (Term::PerShipment | Term::PerUnit, Some(Value::Number(minor))) => self.money(*minor),
             (Term::BringPickups, _) => "Yes".to_owned(),
             (_, Some(Value::Number(number))) => number.to_string(),

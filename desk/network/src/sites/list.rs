@@ -62,7 +62,7 @@ fn table<'a>(visitor: &'a Visitor, business: &'a BusinessProfile) -> Table<'a, L
         .column(Column::new(say::KIND, "type").sort("type"), |row| Cell::text(kind_words(row.site.kind())))
         .column(Column::new(say::TERMS[0], "group").sort("group"), |row| Cell::text(&row.terms[0]))
         .column(Column::new(say::ADDRESS, "address").class("full"), |row| Cell::text(rules::written_address(&row.site)))
-        .column(Column::new(say::TERMS[3], "shipments_a_day"), move |row| capacity_cell(&visitor.locale, &row.terms[3]))
+        .column(Column::new(say::TERMS[3], "orders_a_day"), move |row| capacity_cell(&visitor.locale, &row.terms[3]))
         .column(Column::new(say::STATUS, "status").sort("status"), move |row| status_cell(visitor, &row.site))
         .column(Column::export_only("street"), move |row| Cell::text(address(row).lines.join("\n")))
         .column(Column::export_only("town"), move |row| Cell::text(address(row).city))

@@ -13,7 +13,7 @@ mod show;
 mod tests;
 mod texts;
 pub mod update;
-mod week;
+pub(crate) mod week;
 
 use std::sync::Arc;
 

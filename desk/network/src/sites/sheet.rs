@@ -40,8 +40,8 @@ pub const FIELDS: &[Field] = &[
     Field::text("dispatch_days", "despatch days|shipping days|collection days"),
     Field::text("cut_off", "cut-off time|order cut-off|last collection"),
     Field::number(
-        "shipments_a_day",
-        "capacity|capacity a day|capacity per day|daily capacity|orders a day|orders per day",
+        "orders_a_day",
+        "capacity|capacity a day|capacity per day|daily capacity|shipments a day|orders per day",
     ),
 ];
 
@@ -116,11 +116,11 @@ pub fn read(row: &Row<'_>) -> SiteRow {
         region: row.text("region"),
         country_code: row.country("country").map(|country| country.code().to_owned()).unwrap_or_default(),
     };
-    let shipments_per_day = if week::is_none(&row.text("shipments_a_day")) {
+    let shipments_per_day = if week::is_none(&row.text("orders_a_day")) {
         Some(0)
     } else {
-        let number = row.whole("shipments_a_day");
-        number.and_then(|number| cell(row, "shipments_a_day", |_| week::checked_capacity(number)))
+        let number = row.whole("orders_a_day");
+        number.and_then(|number| cell(row, "orders_a_day", |_| week::checked_capacity(number)))
     };
     let update = SiteUpdate {
         week: hours(row),

@@ -46,7 +46,7 @@ pub const ADDED: &str = "Site added";
 
 pub const OPERATION: &str = "Dispatch";
 /// Labels of a site's terms.
-pub const TERMS: [&str; 4] = ["Group", "Dispatch days", "Cut-off", "Shipments a day"];
+pub const TERMS: [&str; 4] = ["Group", "Dispatch days", "Cut-off", "Orders a day"];
 pub const ORDER_BY: &str = "Order by";
 pub const COLLECTS_ON: &str = "Collects on";
 pub const EVERY_DISPATCH_DAY: &str = "Every dispatch day";
@@ -60,7 +60,7 @@ pub const NO_LIMIT: &str = "no limit";
 pub const GROUP_HINT: &str = "Routing rules can name a group. A new name makes one; “none” takes a site out.";
 pub const DAYS_HINT: &str = "Like Mon-Fri, or Mon, Wed, Fri.";
 pub const CUT_OFF_HINT: &str = "Of the last collection, like 14:00, or “none”.";
-pub const CAPACITY_HINT: &str = "A number, or “no limit”. Further shipments go to another site or day.";
+pub const CAPACITY_HINT: &str = "A number, or “no limit”. Further orders go to another site or day.";
 pub const WEEK_HINT: &str = "Like Mon-Fri 9-17:30; Sat 9-13. Days that are left out are closed.";
 pub const NO_DAYS: &str = "write the days like Mon-Fri, or Mon, Wed, Fri";
 pub const NO_WEEK: &str = "write days and hours like Mon-Fri 9-17:30; Sat 9-13";

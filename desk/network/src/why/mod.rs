@@ -17,6 +17,7 @@ use stockmesh_service::clock::now_ms;
 
 use crate::moves::way::{self, Way, site_names};
 use crate::moves::{MOVE, is_pickup, movable_sites, page_address};
+use crate::routing::words::joined;
 use texts as say;
 
 pub struct Why;
@@ -65,7 +66,7 @@ fn reasons(locale: &Locale, passed_over: &[PassedOverNode]) -> Vec<String> {
             None => groups.push((reason, vec![name])),
         }
     }
-    groups.into_iter().map(|(reason, names)| format!("{} {reason}", say::all_of(&names))).collect()
+    groups.into_iter().map(|(reason, names)| format!("{} {reason}", joined(&names, "and"))).collect()
 }
 
 /// Sites that ship the order or have shipped it. A site that was asked to give all its work back is none of them.

@@ -34,14 +34,6 @@ pub fn by_rule(rule: &str, version: u64) -> String {
     }
 }
 
-/// `Leeds, York and Bath`.
-pub fn all_of(names: &[String]) -> String {
-    match names {
-        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
-        _ => names.concat(),
-    }
-}
-
 /// A reason that reads well after one site's name, and after several.
 pub fn fence(fence: Fence, units: i64) -> String {
     let words = match fence {

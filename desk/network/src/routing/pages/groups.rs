@@ -7,12 +7,14 @@ use kit::web::{Editor, Field, Head, Icon, Reply, post_form, row};
 use maud::html;
 use stockmesh_proto::coordinator::v1::DistributionGroup;
 
-use super::{SAVE, SAVE_EFFECT, SEEN, check_seen, form_of, gone, refused, saved, site_options, tabbed, ticks};
+use super::{
+    SAVE, SAVE_EFFECT, SEEN, check_seen, form_link, form_of, gone, refused, saved, site_options, tabbed, ticks,
+};
 use crate::document::{is_group_used, is_same_title, new_name, shown};
 use crate::routing::draft::{Draft, fingerprint};
 use crate::routing::entries::invalid;
 use crate::routing::words::some_of;
-use crate::routing::{GROUP, GROUPS, SET};
+use crate::routing::{GROUP, GROUPS, READ, SET};
 
 const LINE: &str = "Sites that rules rank together, such as a region.";
 /// Empty for a new group.
@@ -21,7 +23,7 @@ const TITLE: Field = Field::text("title", "Name").max_length(60);
 const SITE: &str = "site";
 
 pub async fn list(visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let draft = Draft::load(&visitor).await?;
     let content = html! { div.card {
         @if draft.data.groups.is_empty() { div.body { p.quiet { "There are no groups yet." } } } @else { ul.rows.roomy.alone {
@@ -29,9 +31,9 @@ pub async fn list(visitor: Visitor) -> Reply {
                 @let title = shown(&group.title, &group.name);
                 @let remove = html! { button.bare.square aria-label={ "Remove " (title) } { (Icon::CROSS) } };
                 (row(
-                    html! { a href=(address(GROUP, &[(NAME.name, &group.name)])) { b { (title) } } },
+                    form_link(&draft, &address(GROUP, &[(NAME.name, &group.name)]), &title),
                     some_of(group.nodes.iter().map(|node| draft.names.site(node)).collect()),
-                    post_form(GROUPS, &[(NAME.name, &group.name)], remove),
+                    html! { @if draft.may_edit { (post_form(GROUPS, &[(NAME.name, &group.name)], remove)) } },
                 ))
             }
         } }

@@ -14,7 +14,7 @@ use stockmesh_types::Reject;
 use super::{SAVE, SAVE_EFFECT, channel_code, channels, saved, tabbed};
 use crate::routing::draft::Draft;
 use crate::routing::entries::{self, invalid};
-use crate::routing::{KEEP, KEPT, SET};
+use crate::routing::{KEEP, KEPT, READ, SET};
 
 const LIST: List =
     List { views: &[], filters: &[(Field::search("q", "Filter"), "")], empty: "No stock is kept for a channel" };
@@ -38,7 +38,7 @@ fn item_cell(names: &BTreeMap<String, String>, item: &str) -> Cell {
 }
 
 pub async fn list(visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let draft = Draft::load(&visitor).await?;
     let rows: Vec<Row<'_>> = draft
         .data
@@ -49,7 +49,9 @@ pub async fn list(visitor: Visitor) -> Reply {
     let names = item_names(&visitor, rows.iter().map(|(_, kept)| kept.item.clone()).collect()).await?;
     let table = Table::<Row<'_>>::new()
         .column(Column::new("Item", "item").sort("item"), |(channel, kept)| {
-            item_cell(&names, &kept.item).link(address(KEEP, &[(CHANNEL.name, channel), (ITEM.name, &kept.item)]))
+            let (cell, keys) =
+                (item_cell(&names, &kept.item), [(CHANNEL.name, channel.as_str()), (ITEM.name, &kept.item)]);
+            if draft.may_edit { cell.link(address(KEEP, &keys)) } else { cell }
         })
         .column(Column::new("Channel", "channel").sort("channel"), |(channel, _)| {
             Cell::text(visitor.locale.channel(channel))
@@ -57,7 +59,8 @@ pub async fn list(visitor: Visitor) -> Reply {
         .column(Column::new("Kept", "kept"), |(_, kept)| Cell::text(draft.names.kept(kept)));
     let list = LIST.open(&visitor, table)?.sorted_by("item")?;
     let key = |(channel, kept): &Row<'_>| format!("{channel} {}", kept.item);
-    let list = list.bulk("/routing/kept/remove", key, html! { button { "Stop keeping" } });
+    let list =
+        if draft.may_edit { list.bulk("/routing/kept/remove", key, html! { button { "Stop keeping" } }) } else { list };
     let rows = list.matching(rows);
     if list.is_export() {
         return list.export_rows("kept-stock", &rows).await;

@@ -29,7 +29,7 @@ pub use self::rules::{order_buttons, reorder};
 use super::draft::Draft;
 use super::entries::invalid;
 use super::words::{Names, counted};
-use super::{DRAFT, GROUP, GROUPS, HISTORY, KEEP, KEPT, RULE, RULES, SITES, TERMS};
+use super::{CARRIERS, DRAFT, GROUP, GROUPS, HISTORY, KEEP, KEPT, RULE, RULES, SITES, TERMS};
 use crate::document::{is_same_title, new_name};
 
 /// Fingerprint of the part that a form was opened with.
@@ -76,8 +76,17 @@ fn tabbed(visitor: &Visitor, draft: &Draft, line: &str, actions: Markup, content
     let links = TABS.map(|(path, title)| (path.to_owned(), title));
     let current = TABS.iter().position(|(path, _)| *path == visitor.path).unwrap_or(0);
     let title = if current == 0 { "Routing" } else { TABS[current].1 };
-    let head = Head::new(title).line(line).actions(actions);
+    let head = Head::new(title).line(line).actions(if draft.may_edit {
+        actions
+    } else {
+        html! { a.button href=(CARRIERS) { "Carriers" } }
+    });
     visitor.page(head, html! { (tabs("Routing", &links, current)) (banner(draft)) (content) })
+}
+
+/// A part's name, which leads those who may edit it to its form.
+pub fn form_link(draft: &Draft, href: &str, name: &str) -> Markup {
+    html! { @if draft.may_edit { a href=(href) { b { (name) } } } @else { b { (name) } } }
 }
 
 pub fn saved() -> Flash {

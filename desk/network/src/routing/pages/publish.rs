@@ -16,7 +16,7 @@ use crate::routing::draft::{Draft, Version, fingerprint, versions};
 use crate::routing::entries::invalid;
 use crate::routing::review::{Finding, warnings};
 use crate::routing::words::counted;
-use crate::routing::{DRAFT, HISTORY, RULES, SET};
+use crate::routing::{DRAFT, HISTORY, READ, RULES, SET};
 
 const PAGE: usize = 20;
 /// Changes that the history names for a version.
@@ -161,7 +161,7 @@ fn author(visitor: &Visitor, version: &Version) -> Markup {
 }
 
 pub async fn history(visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let draft = Draft::load(&visitor).await?;
     let versions = load(&visitor, visitor.query.number("until").unwrap_or(u64::MAX), PAGE + 1).await?;
     let content = html! { div.card {
@@ -191,13 +191,13 @@ async fn load_one(visitor: &Visitor, number: &str) -> Result<Vec<Version>, Rejec
 }
 
 pub async fn version(Path(number): Path<String>, visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let (draft, versions) = (Draft::load(&visitor).await?, load_one(&visitor, &number).await?);
     let (version, is_current) = (&versions[0], is_in_force(&draft, &versions[0]));
     let head = Head::new(format!("Version {}", version.version))
         .badges(html! { @if is_current { (badge(Tone::Fine, "In force")) } })
         .line(author(&visitor, version))
-        .actions(html! { @if !is_current { (post_form(&visitor.path, &[], html! { button.main { "Go back to this version" } })) } });
+        .actions(html! { @if !is_current && draft.may_edit { (post_form(&visitor.path, &[], html! { button.main { "Go back to this version" } })) } });
     Ok(visitor.page(head, card("Changes", change_table(&visitor, &changes_of(&draft, &versions, 0)))))
 }
 

@@ -7,10 +7,10 @@ use kit::web::{Icon, Reply, post_form};
 use maud::{Markup, html};
 use stockmesh_types::Reject;
 
-use super::{gone, saved, tabbed};
+use super::{form_link, gone, saved, tabbed};
 use crate::routing::draft::Draft;
 use crate::routing::review::hidden_rule;
-use crate::routing::{RULE, RULES, SET};
+use crate::routing::{READ, RULE, RULES, SET};
 
 const LINE: &str = "The first rule that fits an order says where it ships from.";
 const OTHERS: &str =
@@ -39,7 +39,7 @@ pub fn reorder<T>(list: &mut Vec<T>, key: fn(&T) -> &String, name: &str, form: &
 }
 
 pub async fn list(visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let draft = Draft::load(&visitor).await?;
     let rules = &draft.data.rules;
     let names: Vec<&str> = rules.iter().map(|rule| rule.name.as_str()).collect();
@@ -48,11 +48,11 @@ pub async fn list(visitor: Visitor) -> Reply {
             @for (at, rule) in rules.iter().enumerate() { li {
                 span.mark { (at + 1) }
                 div.what {
-                    a href=(address(RULE, &[("rule", &rule.name)])) { b { (rule.name) } }
+                    (form_link(&draft, &address(RULE, &[("rule", &rule.name)]), &rule.name))
                     p { (draft.names.rule(&draft.data, rule)) }
                     @if let Some(warning) = hidden_rule(rules, at) { p.care { (Icon::WARNING) " " (warning) } }
                 }
-                (post_form(RULES, &[("rule", &rule.name)], order_buttons(&names, at, &rule.name)))
+                @if draft.may_edit { (post_form(RULES, &[("rule", &rule.name)], order_buttons(&names, at, &rule.name))) }
             } }
         } }
         div.body { p.quiet { @if rules.is_empty() { "There are no rules yet. " } (OTHERS) } }

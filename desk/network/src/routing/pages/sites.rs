@@ -13,7 +13,7 @@ use crate::routing::draft::Draft;
 use crate::routing::review::subject_key;
 use crate::routing::terms::{KINDS, Setting, Subject, Term};
 use crate::routing::words::{self, Names, service_label};
-use crate::routing::{SET, TERMS};
+use crate::routing::{READ, TERMS};
 
 const LIST: List = List { views: &[], filters: &[(Field::search("q", "Filter"), "")], empty: "No sites yet" };
 const LINE: &str = "Working days, collections, capacity and costs of each site.";
@@ -48,12 +48,12 @@ fn capacity(names: &Names, setting: &Setting) -> Cell {
 }
 
 pub async fn list(visitor: Visitor) -> Reply {
-    visitor.may(SET)?;
+    visitor.may(READ)?;
     let draft = Draft::load(&visitor).await?;
     let (names, data) = (&draft.names, &draft.data);
     let table = Table::<Row<'_>>::new()
         .column(Column::new("Site", "site").sort("site"), |(site, _)| {
-            Cell::site(&site.node).link(edit_address(&site.node))
+            if draft.may_edit { Cell::site(&site.node).link(edit_address(&site.node)) } else { Cell::site(&site.node) }
         })
         .column(Column::new("Type", "type").sort("type"), |(site, _)| {
             Cell::text(desk_base::sites::kind_words(site.kind())).note(groups_of(data, &site.node).join(", "))
@@ -67,7 +67,8 @@ pub async fn list(visitor: Visitor) -> Reply {
             Cell::text(value(names, setting, &Term::PerShipment))
         });
     let list = LIST.open(&visitor, table)?.sorted_by("site")?;
-    let list = list.bulk(TERMS, |(site, _)| site.node.clone(), html! { button.main { "Edit together" } });
+    let together = html! { button.main { "Edit together" } };
+    let list = if draft.may_edit { list.bulk(TERMS, |(site, _)| site.node.clone(), together) } else { list };
     let shipping = open_sites(names).filter(|site| KINDS.contains(&site.kind()));
     let rows = list
         .matching(shipping.map(|site| (site, Subject::Node(site.node.clone()).setting(data, &names.sites))).collect());
