@@ -14,7 +14,7 @@ use stockmesh_proto::coordinator::v1::{RoutingRule, SplitFallback};
 use stockmesh_types::Quantity;
 
 use super::rules::Rank;
-use super::sourcing::{Answer, Cost, Problem, Shipper, Take, fewer_units, solve, solve_within};
+use super::sourcing::{Answer, Cost, Problem, Shipper, Take, fewer_units, solve, solve_by_sets, solve_within};
 
 /// Maximum nodes that are all compared. With more, only the cheapest for each need are compared, and the answer states its gap to a bound over all
 /// nodes.
@@ -23,6 +23,9 @@ const WEIGHED: usize = 64;
 /// Nodes compared in a larger problem: the cheapest that have all units of a need, and the cheapest that have any.
 const HAVING_ALL: usize = 6;
 const HAVING_ANY: usize = 10;
+
+/// Units up to which the search over units proves its answer within a limit of parcels. Larger orders make it give up.
+const FEW_UNITS: Quantity = 12;
 
 /// Tie-breaks for each parcel, beside one for each kilometre. A dozen parcels stay below one minor unit.
 const PARCEL: Cost = 60_000;
@@ -71,7 +74,11 @@ pub(super) fn choose(
     let refused = within.is_none() && fallback == SplitFallback::Refuse;
     let found = within.or_else(|| {
         if fallback == SplitFallback::Short {
-            let shipping: Vec<usize> = (0..sites.len()).filter(|node| sites[*node].ships).collect();
+            let all: Vec<usize> = (0..sites.len()).collect();
+            if let Some(most_units) = weighted.by_sets(&all, most) {
+                return Some(most_units);
+            }
+            let shipping: Vec<usize> = all.into_iter().filter(|node| sites[*node].ships).collect();
             weighted.problem = fewer_units(&weighted.problem, &shipping, most, |node| sites[node].rank.tier);
         }
         weighted.best(usize::MAX)
@@ -114,7 +121,10 @@ impl<'a> Weighted<'a> {
         }
         let found = self.growing(&nodes, |rank| rank.tier.into()).find_map(|some| self.within(&some, most));
         // The search for fewest parcels may have found a way that the search for the cheapest gave up on.
-        found.or_else(|| Some(self.fewest_parcels(&nodes)).filter(|fewest| self.parcels(&fewest.takes) <= most))
+        found.or_else(|| {
+            let is_sure = self.by_sets(&nodes, most).is_some_and(|way| !self.is_whole(&way));
+            (!is_sure).then(|| self.fewest_parcels(&nodes)).filter(|fewest| self.parcels(&fewest.takes) <= most)
+        })
     }
 
     /// The nodes up to each value of a key, from the lowest value on.
@@ -149,10 +159,35 @@ impl<'a> Weighted<'a> {
         Answer { cost: self.problem.cost(&takes), takes, lower_bound: 0 }
     }
 
+    /// The way from some nodes that ships most units in `most` further parcels, and is the best of those. `None`: the limit is too high.
+    fn by_sets(&self, nodes: &[usize], most: usize) -> Option<Answer> {
+        let (keep_day, avoid_split) = self.rule.map_or((false, false), |rule| (rule.keep_day, rule.avoid_split));
+        let rank = |set: &[usize]| {
+            let ranks = || set.iter().map(|node| self.sites[nodes[*node]].rank);
+            let arrival = ranks().map(|rank| rank.arrival).max().filter(|_| keep_day);
+            (arrival, avoid_split.then_some(set.len()), ranks().map(|rank| rank.tier).max())
+        };
+        let shipping: Vec<usize> = (0..nodes.len()).filter(|node| self.sites[nodes[*node]].ships).collect();
+        let answer = solve_by_sets(&self.problem.only(nodes), &shipping, most, rank)?;
+        Some(Answer { takes: named(answer.takes, nodes), ..answer })
+    }
+
+    fn units(&self) -> Quantity {
+        self.problem.needs.iter().map(|need| need.take).sum()
+    }
+
+    fn is_whole(&self, answer: &Answer) -> bool {
+        answer.takes.iter().map(|take| take.units).sum::<Quantity>() == self.units()
+    }
+
     /// The best way from some nodes in at most `most` further parcels.
     fn within(&self, nodes: &[usize], most: usize) -> Option<Answer> {
         if !self.covers(nodes) {
             return None;
+        }
+        let is_limited = most < usize::MAX && self.units() > FEW_UNITS;
+        if let Some(answer) = is_limited.then(|| self.by_sets(nodes, most)).flatten() {
+            return self.is_whole(&answer).then_some(answer);
         }
         let (mut nodes, mut floor) = (nodes.to_vec(), Cost::MAX);
         let mut problem = self.problem.only(&nodes);

@@ -79,6 +79,8 @@ struct Queue {
     next: u32,
     /// The last scan ended early, or promised something.
     unfinished: bool,
+    /// The changes after which a whole scan found no line that could use the free units.
+    spent: Option<Stirred>,
 }
 
 /// Broken promises of a stock key for which nothing was free.
@@ -162,8 +164,12 @@ impl Waited {
         let (record, queue) = (&state.keys[key], self.queues.get(&key));
         let is_true = |queue: &&Queue| queue.stirred == record.stirred && queue.waiting <= record.waiting_total;
         let version = state.offer_version();
-        let queue = queue.filter(|queue| self.version == version && is_true(queue));
-        queue.map_or(0, |queue| queue.groups.iter().map(|group| group.in_vain).sum())
+        let Some(queue) = queue.filter(|_| self.version == version) else { return 0 };
+        // Groups know nothing of limits that bind single orders, such as that of their parcels.
+        if queue.spent == Some(record.stirred) && queue.came_back(state, key).next().is_none() {
+            return record.waiting_total - state.supply.fetched.of_key(key).units;
+        }
+        if is_true(&queue) { queue.groups.iter().map(|group| group.in_vain).sum() } else { 0 }
     }
 
     /// The next step goes on with this stock key.
@@ -176,7 +182,9 @@ impl Waited {
         let queue = self.queues.entry(key).or_default();
         if queue.until_ms <= now_ms {
             let rest_ms = patience(0, state.keys[key].waiting.len());
-            *queue = Queue { until_ms: now_ms.saturating_add(RARELY.saturating_mul(rest_ms)), ..Queue::default() };
+            let until_ms = now_ms.saturating_add(RARELY.saturating_mul(rest_ms));
+            let spent = queue.spent.filter(|_| queue.came_back(state, key).next().is_none());
+            *queue = Queue { until_ms, spent, ..Queue::default() };
         }
         queue.take_in(state, key);
         let (stirred, in_flight) = (state.keys[key].stirred, overlay.total(key) > 0);
@@ -199,17 +207,21 @@ impl Waited {
 }
 
 impl Queue {
+    /// Known lines that began to wait again since the last scan.
+    fn came_back<'a>(&self, state: &'a State, key: u32) -> impl Iterator<Item = u32> + use<'a> {
+        let (seen, next) = (self.seen, self.next);
+        let of_key = state.keys.came_back().iter_from(&(key, 0)).take_while(move |((of, _), _)| *of == key);
+        of_key.filter(move |((_, line), index)| *index > seen && *line < next).map(|((_, line), _)| *line)
+    }
+
     /// Assigns lines that began to wait since the last scan to their groups.
     fn take_in(&mut self, state: &State, key: u32) {
-        let came_back = state.keys.came_back().iter_from(&(key, 0)).take_while(|((of, _), _)| *of == key);
-        for ((_, line), index) in came_back {
-            if *index > self.seen && *line < self.next {
-                // Its order may go another way since.
-                self.groups.iter_mut().for_each(|group| _ = group.lines.remove(line));
-                self.add(state, *line);
-                self.single.insert(*line);
-                self.unfinished = true;
-            }
+        for line in self.came_back(state, key) {
+            // Its order may go another way since.
+            self.groups.iter_mut().for_each(|group| _ = group.lines.remove(&line));
+            self.add(state, line);
+            self.single.insert(line);
+            (self.unfinished, self.spent) = (true, None);
         }
         (self.seen, self.waiting) = (state.applied_index(), state.keys[key].waiting_total);
         for (line, ()) in state.keys[key].waiting.iter_from(&self.next).take(TAKEN_IN) {
@@ -310,7 +322,13 @@ impl Look<'_> {
     /// The next line that may use something.
     pub fn next(&mut self) -> Option<u32> {
         loop {
-            let (line, group) = self.heads.pop_first()?;
+            let Some((line, group)) = self.heads.pop_first() else {
+                let queue = &mut *self.queue;
+                if !queue.unfinished {
+                    queue.spent = queue.single.is_empty().then_some(queue.stirred);
+                }
+                return None;
+            };
             let Queue { groups, single, .. } = &mut *self.queue;
             let behind = match group {
                 None => single.range(line + 1..).next(),

@@ -6,6 +6,7 @@
 //!   tariff    parcel prices by weight steps
 //!   exact     branch and bound over sets of nodes, then over units: proven, for ordinary orders
 //!   few       the same from a limited number of nodes
+//!   sets      from very few nodes, by comparing every set of them: for large orders, and those that lack units
 //!   refine    improves an answer that is not proven optimal
 //!   bounded   local search over sets of nodes with a fixed effort: its gap to a lower bound is reported
 //! ```
@@ -22,6 +23,7 @@ mod polish;
 mod prices;
 mod problem;
 mod refine;
+mod sets;
 #[cfg(test)]
 mod steps_tests;
 mod tariff;
@@ -31,6 +33,7 @@ mod tests;
 pub use few::{fewer_units, solve_within};
 pub(crate) use problem::started_kg;
 pub use problem::{Answer, Cost, MICRO, Need, Problem, Shipper, Take};
+pub use sets::solve_by_sets;
 pub use tariff::{Rate, Tariff};
 
 /// Maximum needs for the exact search.

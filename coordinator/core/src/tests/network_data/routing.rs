@@ -144,6 +144,30 @@ fn an_order_gets_no_more_parcels_than_its_rule_allows_while_they_are_open() {
 }
 
 #[test]
+fn an_order_that_has_all_its_parcels_keeps_no_stock_from_new_orders() {
+    let mut world = World::with(1, 4);
+    set(&mut world, chain(vec![RoutingRule { max_shipments: 1, ..rule("One", &[]) }]));
+    world.grant("n0", "A", 5);
+    world.grant("n1", "A", 3);
+    place_now(&mut world, &web("large", &[("A", 9)]));
+    let overlay = Overlay::new();
+    assert_eq!(decide::backorders(&world.state, &overlay, 256, world.now()), None);
+    let quote = decide::quote(&world.state, &overlay, &order("new", ShortagePolicy::AllOrNothing, &[("A", 3)]));
+    assert_eq!(quote.unwrap().units[0].node, "n1");
+}
+
+#[test]
+fn an_order_that_lacks_units_gets_the_most_that_its_parcels_can_bring() {
+    let mut world = World::with(3, 4);
+    set(&mut world, chain(vec![RoutingRule { max_shipments: 2, ..rule("Two", &[]) }]));
+    for (node, item, units) in [("n0", "A", 6), ("n0", "B", 6), ("n1", "A", 10), ("n2", "B", 10), ("n3", "C", 1)] {
+        world.grant(node, item, units);
+    }
+    place_now(&mut world, &web("o", &[("A", 10), ("B", 10), ("C", 1)]));
+    assert_eq!(sites(&world, "o"), from(&[("n1", 10), ("n2", 10)]));
+}
+
+#[test]
 fn an_order_leaves_its_carts_site_for_that_of_its_rule() {
     let dear = RuleConditions { min_value_minor: 100, currency_code: "GBP".into(), ..RuleConditions::default() };
     let mut world = world(chain(vec![RoutingRule { conditions: Some(dear), ..rule("Dear", &[&["n2"]]) }]));
