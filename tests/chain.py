@@ -206,6 +206,19 @@ def why_and_move(office: ChainOwner) -> None:
     office.inspect("moved")
 
 
+def move_from_partner(office: ChainOwner) -> None:
+    order, site = whole_orders(office)[0]
+    office.checks.that(site == "felixstowe", "the 3PL has the order that was moved")
+    open_order(office, order)
+    office.press("Ship from…")
+    office.press("Ship from Daventry")
+    office.says("a move from the 3PL needs its word", "Ask Felixstowe first")
+    office.checks.that(sites_of(office, order) == {site}, "and nothing has moved without it")
+    office.inspect("of a partner")
+    office.press("Felixstowe has confirmed")
+    office.wait("then Daventry has the order again", lambda: sites_of(office, order) == {"daventry"})
+
+
 def new_address(office: ChainOwner) -> None:
     order, _ = whole_orders(office)[1]
     is_released = not any(one["awaits_release"] for line in status_of(office, order)["lines"] for one in line["allocations"])
@@ -230,6 +243,7 @@ STEPS: tuple[Callable[[ChainOwner], None], ...] = (
     first_day.tax,
     pages.irish_company,
     pages.sites,
+    pages.irish_tax,
     pages.goods,
     pages.closure,
     pages.bad_rate_card,
@@ -244,6 +258,7 @@ STEPS: tuple[Callable[[ChainOwner], None], ...] = (
     outside_check,
     network,
     why_and_move,
+    move_from_partner,
     new_address,
 )
 

@@ -99,13 +99,20 @@ def sites(office: ChainOwner) -> None:
     office.inspect()
 
 
+def irish_tax(office: ChainOwner) -> None:
+    office.go_to("/setup")
+    office.next_step("Tax rates", "Choose tax rates")
+    office.press("Use these rates")
+    office.sees("Ireland has its rate", "Ireland standard .*23% VAT", "tbody tr")
+
+
 def goods(office: ChainOwner) -> None:
     items, stock = office.world.items, office.world.stock
     british, irish = ([code for code, site in SITES.items() if site.country == country] for country in ("GB", "IE"))
-    heading = ("SKU", "Name", "Price incl. VAT", "Cost", "Weight (g)", *(f"Stock {SITES[code].name}" for code in british))
+    heading = ("SKU", "Name", "Price excl. VAT", "Cost", "Weight (g)", *(f"Stock {SITES[code].name}" for code in british))
     rows = [(sku, one.name, pounds(one.pence), pounds(one.pence // 2), one.grams, *(stock[code][sku] for code in british)) for sku, one in items.items()]
     office.go_to("/setup")
-    office.press("Import spreadsheet")
+    office.follow("/items/import")
     office.preview("items.csv", [heading, *rows])
     office.checks.that("Import finished" in accept(office.browser), f"{len(items)} items are imported, with their stock in the UK")
 
@@ -113,7 +120,7 @@ def goods(office: ChainOwner) -> None:
     office.go_to("/imports")
     office.preview("irish-stock.csv", [("Site", "SKU", "On hand", "Unit cost"), *counts])
     office.fill({"currency": "EUR"})
-    office.press("Update preview")
+    office.browser.click("main button[value=preview]:not(.unseen)")
     office.browser.click("main button[value=import]")
     wait_for(office.browser, "Imported|imported")
 
@@ -179,8 +186,8 @@ def rules(office: ChainOwner) -> None:
         office.fill({"name": name, "parcels": str(chain.MOST_PARCELS)})
         office.tick_label("Any warehouse", "tier0.kind")
         office.tick_label(f"Group {BRITISH_STORES}", "tier1.group")
-        office.press("Add a choice")
-        office.tick_label("Any 3PL", "tier2.kind")
+        office.wait("the form offers a third choice", lambda: bool(office.browser.all("main [name='tier2.kind']")))
+        office.tick_label("Any logistics partner", "tier2.kind")
         if name == "Next day":
             office.tick("service", NEXT_DAY)
             office.tick("keep_day")
