@@ -101,7 +101,7 @@ def cancelled(store: Store) -> None:
         store.shop.run("coordinator", "order", "cancel", order)
         store.equal(partial(store.total, order, "cancelled"), 3, "the order is cancelled")
         store.wifi.there = True
-        store.sees(alex, f"{order}: cancelled Put back 2 × In F-01", "the picker is told unasked to put both back")
+        store.sees(alex, f"{order}: cancelled or moved Put back 2 × In F-01", "the picker is told unasked to put both back")
         if not is_offline:
             store.page(alex, "put-back")
         alex.tap("Done, put back")

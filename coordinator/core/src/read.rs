@@ -286,6 +286,7 @@ impl State {
             cancel_requested: allocation.requested,
             awaits_release: !allocation.released && allocation.open() > 0,
             packed: self.is_packed(index),
+            rerouted: allocation.breakable(),
         });
         allocations.collect()
     }

@@ -148,7 +148,7 @@ pub(super) async fn move_order(asking: &Asking, args: MoveArgs) -> Result<(), Cl
         from_node: from,
         delivery,
         to_nodes: to,
-        validate_only: false,
+        ..MoveOrderRequest::default()
     };
     let response = call!(asking, AmendmentServiceClient, move_order, request)?;
     let status = response.status.unwrap_or_default();

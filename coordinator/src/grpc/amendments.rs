@@ -21,8 +21,9 @@ service!(Amendments);
 
 /// The command of a move. The leader decides where the units go.
 fn moving(request: &MoveOrderRequest) -> AmendOrder {
-    let MoveOrderRequest { request_id: _, order_id, from_node, delivery, to_nodes, validate_only: _ } = request.clone();
-    AmendOrder { order_id, delivery, moves: true, from_node, to_nodes, ..AmendOrder::default() }
+    let MoveOrderRequest { request_id: _, order_id, from_node, delivery, to_nodes, validate_only: _, backordered } =
+        request.clone();
+    AmendOrder { order_id, delivery, moves: true, from_node, to_nodes, backordered, ..AmendOrder::default() }
 }
 
 impl Amendments {

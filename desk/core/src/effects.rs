@@ -76,8 +76,8 @@ impl Cancelling {
 
 /// Units of an allocation that are not shipped, not cancelled, and not yet subject to a cancel request.
 fn live(allocation: &Allocation) -> i64 {
-    let Allocation { quantity, shipped, cancelled, cancel_requested, .. } = allocation;
-    let asked = (cancel_requested - cancelled).max(0);
+    let Allocation { quantity, shipped, cancelled, cancel_requested, rerouted, .. } = allocation;
+    let asked = (cancel_requested - cancelled - rerouted).max(0);
     (quantity - shipped - cancelled - asked).max(0)
 }
 

@@ -17,7 +17,7 @@ use super::texts as say;
 const HEAD_BYTES: usize = 256 << 10;
 const MAX_ITEM_ROWS: usize = 200_000;
 const NAME: &str = "title|name|product name|item name|product|style name|description";
-const SITE_HEADINGS: &str = "site|site name|store name|branch name|location name|site type|store type|opening hours|dispatch days|cut-off|capacity|shipments a day";
+const SITE_HEADINGS: &str = "site|site name|store name|branch name|location name|site type|store type|opening hours|dispatch days|cut-off|capacity|orders a day";
 const NO_SITE_HEADINGS: &str = "sku|item|barcode|quantity|on hand|minimum|customer|customer no|amount|date";
 const RATES: &[Field] = &[Field::text("currency", "").required(), Field::number("rate", "").required()];
 

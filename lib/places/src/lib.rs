@@ -11,7 +11,7 @@ mod town;
 
 use stockmesh_types::Country;
 
-pub use postal_code::{check_postal_code, check_postal_prefix, has_postal_codes, has_prefix};
+pub use postal_code::{check_postal_code, check_postal_country, check_postal_prefix, has_postal_codes, has_prefix};
 use table::{Bytes, Record, TOWNS};
 
 /// The estimated position of an address.

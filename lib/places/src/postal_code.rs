@@ -197,14 +197,26 @@ pub fn check_postal_code(country_code: &str, postal_code: &str) -> Result<(), Re
     if postal_code.trim().is_empty() || format.has(signs) || is_special {
         return Ok(());
     }
-    // Digits alone fit too many countries to name one.
-    let has_letters = signs.iter().any(u8::is_ascii_alphabetic);
-    let hint = match FORMATS.iter().find(|other| has_letters && other.has(signs)) {
+    let hint = match lookalike(signs) {
         Some(other) => format!("; it looks like one of {}", other.name),
         None if format.lacks_zero(signs) => "; a spreadsheet may have dropped a leading 0".to_owned(),
         None => String::new(),
     };
     Err(refusal(format, postal_code, "is not a postcode", &hint).field("postal_code"))
+}
+
+/// The country whose codes look like this one. Digits alone fit too many countries to name one.
+fn lookalike(signs: &[u8]) -> Option<&'static Format> {
+    FORMATS.iter().find(|other| signs.iter().any(u8::is_ascii_alphabetic) && other.has(signs))
+}
+
+/// Like [`check_postal_code`], but refuses only a code of another country: a customer may know just a part of theirs.
+///
+/// # Errors
+/// [`Reason::InvalidPlace`].
+pub fn check_postal_country(country_code: &str, postal_code: &str) -> Result<(), Reject> {
+    let is_of_a_country = lookalike(Code::read(canonical(country_code), postal_code).signs()).is_some();
+    if is_of_a_country { check_postal_code(country_code, postal_code) } else { Ok(()) }
 }
 
 /// Checks that some postal code of the country can begin with a prefix. Any prefix passes in a country outside the table.

@@ -1,5 +1,6 @@
 //! `AllocateBackorders`: allocates stock to backorders. Allocations that are still valid are committed; the other units stay in the queue.
 
+use stockmesh_proto::coordinator::v1::SourcingCost;
 use stockmesh_proto::raft::v1::{AllocateBackorders, BackorderPromise, Promise};
 use stockmesh_types::{Reason, Reject};
 
@@ -27,18 +28,28 @@ impl Tx<'_> {
                 left_out += 1;
                 continue;
             };
-            let waiting = self.state.orders.line(line).waiting - promise.quantity;
-            self.set_waiting(line, waiting);
-            let index = self.state.orders.line(line).order;
-            let order = State::order_body(&self.state.orders[index]);
-            self.plan_shipments(index, shipment.as_slice());
-            let (node, quantity) = (promise.node_index, promise.quantity);
-            let delivery = Delivery::of(&order);
-            self.open_allocation(&NewAllocation { line, node, quantity, order: (&order).into(), delivery: &delivery })?;
-            self.claim_met(self.state.orders.line(line).key, node, quantity);
-            promised += quantity;
+            self.promise_waiting(line, promise.node_index, promise.quantity, shipment.as_slice())?;
+            promised += promise.quantity;
         }
         Ok(Answer::BackordersAllocated { promised, left_out })
+    }
+
+    /// Carries out a checked promise for waiting units of a line. `shipments`: their days, unless those are planned.
+    pub(super) fn promise_waiting(
+        &mut self,
+        line: u32,
+        node: u32,
+        quantity: i64,
+        shipments: &[SourcingCost],
+    ) -> Result<(), Stop> {
+        self.set_waiting(line, self.state.orders.line(line).waiting - quantity);
+        let index = self.state.orders.line(line).order;
+        let order = State::order_body(&self.state.orders[index]);
+        self.plan_shipments(index, shipments);
+        let delivery = Delivery::of(&order);
+        self.open_allocation(&NewAllocation { line, node, quantity, order: (&order).into(), delivery: &delivery })?;
+        self.claim_met(self.state.orders.line(line).key, node, quantity);
+        Ok(())
     }
 
     /// Returns the line of a promise if enough units wait, the cell has the rights, and the node did not decline the line.

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use stockmesh_proto::common::v1::{self as wire, Place};
-use stockmesh_proto::coordinator::v1::{SourcingCost, SplitFallback};
-use stockmesh_proto::raft::v1::{AllocateBackorders, BackorderPromise, Promise};
+use stockmesh_proto::coordinator::v1::{SourcingCost, SourcingSummary, SplitFallback};
+use stockmesh_proto::raft::v1::{AddedPromise, AllocateBackorders, BackorderPromise, Promise};
+use stockmesh_types::{Reason, Reject};
 
 use super::Overlay;
 use super::candidates::{Candidates, Offer, Wanted};
@@ -130,6 +131,49 @@ pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) 
         }
     }
     (!promises.is_empty()).then_some(AllocateBackorders { promises })
+}
+
+/// Promises for an order's waiting units at nodes that people chose, whatever its routing rule says. Shelves and other channels keep their units.
+pub(super) fn chosen_for_waiting(
+    state: &State,
+    overlay: &Overlay,
+    index: u32,
+    targets: &[u32],
+    now_ms: i64,
+) -> Result<(Vec<AddedPromise>, SourcingSummary), Reject> {
+    let Order { body, ship_to, ships } = order_of(state, index);
+    let lines = state.orders.lines_of(&state.orders[index]).filter(|(_, line)| line.waiting > 0);
+    let mut lines: Vec<LineRecord> = lines.map(|(_, line)| *line).collect();
+    let mut by_key: BTreeMap<u32, i64> = BTreeMap::new();
+    lines.iter().for_each(|line| *by_key.entry(line.key).or_default() += line.waiting);
+    let need = |(key, quantity): (u32, i64)| {
+        let weight_grams = state.items[state.keys[key].item].weight_grams;
+        Wanted { key: Some(key), weight_grams, quantity, at_most: quantity }
+    };
+    let mut wanted: Vec<Wanted> = by_key.into_iter().map(need).collect();
+    if wanted.is_empty() {
+        let message = format!("nothing of order {} waits for stock", body.order_id);
+        return Err(Reject::new(Reason::NothingToCancel, message).field("backordered"));
+    }
+    let rules = Rules::of(state, &body, now_ms).unwrap_or_default().map(Rules::by_choice);
+    rules.iter().for_each(|rules| rules.adjust(state, overlay, &mut wanted));
+    let (may, rules) = (|node: u32| targets.contains(&node), rules.as_ref());
+    let offer = Offer { overlay, wanted: &wanted, ship_to: &ship_to, may, ships: &ships, less: |_: u32| 0, rules };
+    let (candidates, answer) = state.source(&offer);
+    let mut promises = Vec::new();
+    for take in &answer.takes {
+        let (node_index, mut left) = (candidates.nodes[take.node].0, take.units);
+        for line in lines.iter_mut().filter(|line| Some(line.key) == wanted[take.need].key) {
+            let quantity = left.min(line.waiting);
+            (left, line.waiting) = (left - quantity, line.waiting - quantity);
+            promises.extend((quantity > 0).then_some(AddedPromise { line: line.line, node_index, quantity }));
+        }
+    }
+    if promises.is_empty() {
+        let message = "none of the waiting units is free for orders there";
+        return Err(Reject::new(Reason::InsufficientRights, message).field("to_nodes"));
+    }
+    Ok((promises, state.summary(rules, &candidates, &answer.takes, &answer, 0)))
 }
 
 /// A recovering node cancels the work of held orders. They are in no hurry, so they wait for it, and don't move to whichever node opens first.

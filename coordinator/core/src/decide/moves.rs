@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::coordinator::v1::{Fence, MoveOrderResponse, SourcingSummary};
-use stockmesh_proto::raft::v1::{AmendOrder, Reroute, Substitute};
+use stockmesh_proto::raft::v1::{AddedPromise, AmendOrder, Reroute, Substitute};
 use stockmesh_types::{Quantity, Reason, Reject};
 
 use super::Overlay;
+use super::backorders::chosen_for_waiting;
 use super::candidates::{Offer, Wanted};
 use super::distance::kilometres;
 use super::rules::Rules;
@@ -52,7 +53,17 @@ impl<'a> Moving<'a> {
         asked: &'a AmendOrder,
         now_ms: i64,
     ) -> Result<Self, Reject> {
-        let allocations = state.reroutable(index, asked)?;
+        Ok(Self::with(state, overlay, index, asked, now_ms, state.reroutable(index, asked)?))
+    }
+
+    fn with(
+        state: &'a State,
+        overlay: &'a Overlay,
+        index: u32,
+        asked: &'a AmendOrder,
+        now_ms: i64,
+        allocations: Vec<u32>,
+    ) -> Self {
         let (mut freed, mut wanted, mut needs) = (state.clone(), Vec::<Wanted>::new(), Vec::new());
         let mut by_key = BTreeMap::new();
         for allocation in &allocations {
@@ -81,7 +92,15 @@ impl<'a> Moving<'a> {
         // The order frees as many units as it takes: queues and other channels lose nothing.
         wanted.iter_mut().for_each(|of| of.at_most = of.quantity);
         let is_change = state.is_change(index, asked);
-        Ok(Self { state, freed, overlay, index, asked, order, is_change, allocations, wanted, needs, now_ms })
+        Self { state, freed, overlay, index, asked, order, is_change, allocations, wanted, needs, now_ms }
+    }
+
+    /// Lets the nodes that have the units be open: a closure stops new orders, and not those that a node has.
+    fn despite_closures(mut self) -> Self {
+        for allocation in &self.allocations {
+            self.freed.network.schedule.set_closures(self.state.orders.allocation(*allocation).node, Vec::new());
+        }
+        self
     }
 
     /// Whether the order has no promised units to reroute.
@@ -91,7 +110,7 @@ impl<'a> Moving<'a> {
 
     /// The decision to log.
     pub fn reroute(&self) -> Result<Reroute, Reject> {
-        let Way { placed, mut sourcing } = self.way()?;
+        let (Way { placed, mut sourcing }, promises) = self.choose()?;
         let mut units = Vec::new();
         for (allocation, placed) in self.allocations.iter().zip(placed) {
             let allocation = Some(self.state.orders.allocation(*allocation).id.into());
@@ -101,17 +120,32 @@ impl<'a> Moving<'a> {
                 quantity,
             }));
         }
-        if units.len() > MAX_CELLS {
-            let message = format!("it needs {} cells at once, and a command touches at most {MAX_CELLS}", units.len());
+        let cells = units.len() + promises.len();
+        if cells > MAX_CELLS {
+            let message = format!("it needs {cells} cells at once, and a command touches at most {MAX_CELLS}");
             return Err(Reject::new(Reason::TooManyCells, message).field("order_id"));
         }
         sourcing.chosen.retain(|part| !part.ship_date.is_empty());
-        Ok(Reroute { units, shipments: sourcing.chosen })
+        Ok(Reroute { units, shipments: sourcing.chosen, promises })
     }
 
     /// Costs and dates after the move and without it.
     pub fn preview(&self) -> Result<MoveOrderResponse, Reject> {
-        let mut sourcing = self.way()?.sourcing;
+        let (Way { mut placed, mut sourcing }, _) = self.choose()?;
+        // Units that join a parcel are priced with it: alone, they would pay its postage again.
+        let lines = self.state.orders.lines_of(&self.state.orders[self.index]);
+        let joined =
+            lines.flat_map(|(_, line)| self.state.orders.indexed_allocations_of(line)).filter(|(index, of)| {
+                let is_target = placed.iter().any(|placed| placed.contains_key(&of.node));
+                is_target && of.unasked() > 0 && !self.allocations.contains(index)
+            });
+        let all = self.allocations.iter().copied().chain(joined.map(|(index, _)| index)).collect();
+        let whole = Self::with(self.state, self.overlay, self.index, self.asked, self.now_ms, all);
+        let present = whole.present();
+        if present.len() > placed.len() {
+            placed.extend_from_slice(&present[placed.len()..]);
+            sourcing = whole.priced(&placed);
+        }
         // Units that join a planned parcel leave with it.
         for part in sourcing.chosen.iter_mut().filter(|_| !self.is_change) {
             let node = self.state.nodes.find(&part.node);
@@ -126,8 +160,18 @@ impl<'a> Moving<'a> {
         }
         let records = self.allocations.iter().map(|allocation| self.state.orders.allocation(*allocation));
         let requested = records.filter(|record| record.released).map(|record| record.unasked()).sum();
-        let replaced = Some(self.priced(&self.present()));
+        let replaced = Some(whole.despite_closures().priced(&present));
         Ok(MoveOrderResponse { status: None, requested, sourcing: Some(sourcing), replaced })
+    }
+
+    fn choose(&self) -> Result<(Way, Vec<AddedPromise>), Reject> {
+        if !self.asked.backordered {
+            return Ok((self.way()?, Vec::new()));
+        }
+        let targets = self.state.targets(self.asked)?;
+        let (promises, sourcing) = chosen_for_waiting(self.state, self.overlay, self.index, &targets, self.now_ms)
+            .map_err(|short| self.refusal(&targets, short))?;
+        Ok((Way { placed: Vec::new(), sourcing }, promises))
     }
 
     fn way(&self) -> Result<Way, Reject> {
@@ -158,24 +202,32 @@ impl<'a> Moving<'a> {
             // Only the street is new: nodes and dates stay.
             return Ok(Way { placed: present, sourcing: SourcingSummary::default() });
         }
-        let stays = || {
+        let stays = |of: &Self| {
             let mut nodes = present.iter().flat_map(|placed| placed.keys());
-            let can = is_sound && nodes.all(|node| self.obstacle(*node).is_none());
-            can.then(|| Way { sourcing: self.priced(&present), placed: present.clone() })
+            let can = is_sound && nodes.all(|node| of.obstacle(*node).is_none());
+            can.then(|| Way { sourcing: of.priced(&present), placed: present.clone() })
         };
-        // People's choice of a node outlasts a change, if that node can follow it.
-        if let Some(way) = self.state.holds.reroutes.was_moved(self.index).then(stays).flatten() {
+        // People's choice of a node outlasts a change, if that node can follow it and they overrode the same rule.
+        let rule = |order| Rules::of(self.state, order, self.now_ms).ok().flatten().and_then(|rules| rules.rule());
+        if self.state.holds.reroutes.was_moved(self.index)
+            && rule(&before) == rule(&self.order)
+            && let Some(way) = stays(self)
+        {
             return Ok(way);
         }
-        let by_rules = self.source(false, &|node| has_units(node) || !declined(node));
-        // Stock that the rules keep back from new orders does not cost an order the units that it has.
-        let is_allowed = || {
-            let rules = self.rules(false);
-            let mut nodes = present.iter().flat_map(|placed| placed.keys());
-            rules
-                .is_none_or(|rules| nodes.all(|node| rules.bars(&self.freed, *node, self.distance_km(*node)).is_none()))
-        };
-        by_rules.or_else(|refusal| is_allowed().then(stays).flatten().ok_or(refusal))
+        self.source(false, &|node| has_units(node) || !declined(node)).or_else(|refusal| {
+            // Neither a closure nor stock that the rules keep back from new orders costs an order the units that it has.
+            let all = self.allocations.clone();
+            let open =
+                Self::with(self.state, self.overlay, self.index, self.asked, self.now_ms, all).despite_closures();
+            let is_barred = |rules: Rules<'_>| {
+                let mut nodes = present.iter().flat_map(|placed| placed.keys());
+                nodes.any(|node| rules.bars(&open.freed, *node, self.distance_km(*node)).is_some())
+            };
+            let is_allowed =
+                self.state.holds.reroutes.was_moved(self.index) || !open.rules(false).is_some_and(is_barred);
+            is_allowed.then(|| stays(&open)).flatten().ok_or(refusal)
+        })
     }
 
     /// Where the units ship from if nothing changes.

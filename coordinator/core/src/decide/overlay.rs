@@ -166,6 +166,17 @@ impl Overlay {
                         queued: false,
                     }));
                 }
+                for AddedPromise { line, node_index, quantity } in amend.reroute.iter().flat_map(|of| &of.promises) {
+                    let order = state.orders.by_id(&amend.order_id);
+                    let line = order.and_then(|order| state.orders.line_index(&state.orders[order], *line));
+                    let key = line.map(|line| state.orders.line(line).key);
+                    taken.extend(key.map(|key| ProposedUnits {
+                        key,
+                        node: *node_index,
+                        units: *quantity,
+                        queued: false,
+                    }));
+                }
                 for AddedPromise { line, node_index, quantity } in &amend.promises {
                     let line = amend.add.iter().find(|of| of.line == *line);
                     let key = line.and_then(|line| line.stock_key.as_ref()).and_then(|key| state.wire_key_index(key));

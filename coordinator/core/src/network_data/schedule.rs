@@ -42,7 +42,7 @@ impl Schedule {
         self.closures.get(&node).map_or(&[], |closures| closures)
     }
 
-    pub(super) fn set_closures(&mut self, node: u32, closures: Vec<NodeClosure>) {
+    pub(crate) fn set_closures(&mut self, node: u32, closures: Vec<NodeClosure>) {
         if closures.is_empty() {
             self.closures.remove(&node);
         } else {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use stockmesh_proto::common::v1::CancelReason;
 use stockmesh_proto::convert::allocation_id;
 use stockmesh_proto::coordinator::v1::SourcingCost;
-use stockmesh_proto::raft::v1::{AmendOrder, Reroute, Substitute};
+use stockmesh_proto::raft::v1::{AddedPromise, AmendOrder, Reroute, Substitute};
 use stockmesh_types::{Quantity, Reason, Reject};
 
 use crate::State;
@@ -29,6 +29,9 @@ pub(crate) fn wanted_units(allocation: &AllocationRecord) -> Quantity {
 impl State {
     /// Allocations whose units a move or a change gives new nodes or dates. A change concerns all of them.
     pub(crate) fn reroutable(&self, order: u32, asked: &AmendOrder) -> Result<Vec<u32>, Reject> {
+        if asked.backordered {
+            return Ok(Vec::new());
+        }
         let from =
             (!asked.from_node.is_empty()).then(|| self.nodes.known(&asked.from_node, "from_node")).transpose()?;
         let (to, is_change) = (self.targets(asked)?, self.is_change(order, asked));
@@ -90,6 +93,18 @@ impl State {
                     return Err(rights_changed());
                 }
             }
+        }
+        let mut promised: BTreeMap<u32, Quantity> = BTreeMap::new();
+        for AddedPromise { line, node_index, quantity } in &reroute.promises {
+            let index = self.orders.line_index(&self.orders[order], *line).ok_or_else(rights_changed)?;
+            let (record, promised) = (self.orders.line(index), promised.entry(index).or_default());
+            let taken = taken.entry((record.key, *node_index)).or_default();
+            let free = self.keys.cell(record.key, *node_index).map_or(0, |cell| cell.free());
+            let most = (record.waiting - *promised).min(free - *taken);
+            if !(1..=most).contains(quantity) || self.recovery.is_fenced(*node_index) {
+                return Err(rights_changed());
+            }
+            (*promised, *taken) = (*promised + quantity, *taken + quantity);
         }
         Ok(moved)
     }

@@ -186,9 +186,13 @@ pub fn amendment(request: &AmendOrderRequest) -> Result<(), Reject> {
 /// # Errors
 /// The field that is missing or wrong, with its path.
 pub fn move_order(request: &MoveOrderRequest) -> Result<(), Reject> {
-    let MoveOrderRequest { request_id, order_id, from_node, delivery, to_nodes, validate_only } = request;
+    let MoveOrderRequest { request_id, order_id, from_node, delivery, to_nodes, validate_only, backordered } = request;
     if !validate_only {
         RequestId::new(request_id).map_err(|reject| reject.field("request_id"))?;
+    }
+    if *backordered && (to_nodes.is_empty() || !from_node.is_empty() || delivery.is_some()) {
+        let message = "backordered units need to_nodes, and take neither from_node nor delivery";
+        return Err(Reject::new(Reason::InvalidValue, message).field("backordered"));
     }
     if to_nodes.len() > super::MAX_CELLS {
         let message = format!("{} nodes, and a move names at most {}", to_nodes.len(), super::MAX_CELLS);

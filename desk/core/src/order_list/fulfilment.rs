@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
 use super::by_time;
@@ -49,6 +50,11 @@ impl Fulfilment {
     }
 }
 
+fn coarse(place: &Place) -> Option<(i32, i32)> {
+    let tenths = |e7: i32| e7.saturating_add(E7_PER_TENTH / 2).div_euclid(E7_PER_TENTH);
+    crate::places::coordinates_e7(place).map(|(north, east)| (tenths(north), tenths(east)))
+}
+
 /// Builds an order's journey; `None`: the customer picks it up, or no site has a part of it.
 #[must_use]
 pub fn fulfilment(facts: &[Told]) -> Option<Fulfilment> {
@@ -62,9 +68,10 @@ pub fn fulfilment(facts: &[Told]) -> Option<Fulfilment> {
                 if placed.delivery.as_ref().is_some_and(|terms| !terms.pickup_node.is_empty()) {
                     return None;
                 }
-                let tenths = |e7: i32| e7.saturating_add(E7_PER_TENTH / 2).div_euclid(E7_PER_TENTH);
-                let place = placed.ship_to.as_ref().and_then(crate::places::coordinates_e7);
-                order.destination = place.map(|(north, east)| (tenths(north), tenths(east)));
+                order.destination = placed.ship_to.as_ref().and_then(coarse);
+            }
+            Some(Fact::OrderDeliveryChanged(changed)) if !changed.too_late => {
+                order.destination = changed.ship_to.as_ref().map_or(order.destination, coarse);
             }
             Some(Fact::OrderPromised(promised)) => {
                 latest = Some(promised);

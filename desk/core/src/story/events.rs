@@ -94,7 +94,7 @@ impl Teller<'_> {
             let later = known.filter(|known| !known.delivery_date.is_empty() && !part_now.delivery_date.is_empty());
             if let Some(known) = later.filter(|known| known.delivery_date != part_now.delivery_date) {
                 let (from, to) = (day(&known.delivery_date), day(&part_now.delivery_date));
-                said.push(format!("from {} on {to} instead of {from}", part_now.node));
+                said.push(format!("the parcel from {} arrives on {to} instead of {from}", part_now.node));
             }
         }
         for waits in &now.waits {
@@ -215,7 +215,7 @@ fn first_promise(promised: &OrderPromised) -> String {
     };
     let parts: Vec<_> = promised.parts.iter().map(of).collect();
     match (parts.len(), promised.waits.is_empty()) {
-        (0, _) => "Nothing is in stock: it waits".to_owned(),
+        (0, _) => "No site can ship it yet: it waits".to_owned(),
         (_, true) => format!("Promised from {}", parts.join(", ")),
         (_, false) => format!("Promised from {}; the rest waits for stock", parts.join(", ")),
     }

@@ -34,7 +34,7 @@ pub(super) fn summary(story: &OrderStory, words: &Words<'_>) -> String {
     if !waiting.is_empty() {
         let goods = Goods::of(words, &waiting);
         let are = if goods.is_plural() { "are" } else { "is" };
-        said.push(format!("{goods} {are} out of stock, and will follow."));
+        said.push(format!("{goods} {are} on backorder, and will follow."));
     }
     if !story.holds.is_empty() && story.state == "held" {
         said.push("We are looking at your order before it leaves.".to_owned());

@@ -124,14 +124,24 @@ impl Locale {
     }
 
     /// Replaces the ids of sites, and accounts, in a sentence of another service. An id that is a plain word, such as `outlet`, counts only
-    /// after "site", "at", "from", "to" or "of".
+    /// where a name would stand: after a word such as "from", before one such as "has", or behind another site and "and".
     #[must_use]
     pub fn with_site_names(&self, text: &str) -> String {
-        let (mut words, mut before) = (Vec::new(), "");
-        for word in text.split(' ') {
+        let (mut words, mut before, mut is_list) = (Vec::new(), "", false);
+        let mut rest = text.split(' ').peekable();
+        while let Some(word) = rest.next() {
             let (id, end) = punctuated(word);
+            let verbs = ["has", "have", "had", "is", "gets", "did", "looked", "by", "and", "to"];
+            let is_subject = rest.peek().is_some_and(|next| verbs.contains(next))
+                && !["the", "The", "a", "an", "this"].contains(&before);
             let is_id = ["site", "Site", "at", "from", "to", "of", "left"].contains(&before)
+                || is_subject
+                || is_list
                 || !id.bytes().all(|byte| byte.is_ascii_alphabetic());
+            // A sentence has given its first word a capital.
+            let lower = id.to_lowercase();
+            let id = if before.is_empty() && is_subject && self.sites.get(&lower).is_ok() { &lower } else { id };
+            is_list = if word == "and" { is_list } else { is_id && self.sites.get(id).is_ok() };
             words.push(if ACCOUNT_ROOTS.iter().any(|root| id.starts_with(*root)) {
                 self.account(id) + end
             } else if is_id {
@@ -170,6 +180,9 @@ mod tests {
             ("store-1 has 3 units, dc-9 none.", "Leeds has 3 units, dc-9 none."),
             ("the outlet of site outlet: ask at store-1.", "the outlet of site York: ask at Leeds."),
             ("Promised from outlet", "Promised from York"),
+            ("Outlet has nothing, but the outlet is open.", "York has nothing, but the outlet is open."),
+            ("from store-1 by Fri 8 Jan, outlet by Sat 9 Jan", "from Leeds by Fri 8 Jan, York by Sat 9 Jan"),
+            ("It ships from store-1 and outlet.", "It ships from Leeds and York."),
             ("Assets:Inventory:Store-1: less Expenses:It", "Inventory, Leeds: less IT"),
             ("Expenses:CostOfGoodsSold and Income:Sales:Web", "Cost of goods sold and Sales, Web shop"),
             ("the note \"store-1\" is too short", "the note \"store-1\" is too short"),

@@ -117,7 +117,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let draft = Draft::load(&visitor).await?;
     let data = &draft.data;
     let fields = if visitor.query.get(SERVICE_KEY.name).is_empty() {
-        vec![(CUT_OFF, "16:00".to_owned()), (DROP_STAND_IN, yes(true))]
+        vec![(CUT_OFF, "16:00".to_owned()), (TRANSIT, "2".to_owned()), (DROP_STAND_IN, yes(true))]
     } else {
         let (carrier, service) = find(data, &visitor.query)?;
         let (service, carrier) = (&data.carriers[carrier].services[service], &data.carriers[carrier]);

@@ -3,6 +3,7 @@
 //! The coordinator decides every move, and nothing is stored here. Must not know: the sites' workloads.
 
 mod page;
+pub(crate) mod partners;
 pub(crate) mod texts;
 pub(crate) mod way;
 
@@ -24,6 +25,8 @@ use stockmesh_types::Reject;
 use way::{Way, site_names};
 
 pub(crate) const MOVE: &str = "stockmesh.coordinator.v1.AmendmentService/MoveOrder";
+/// Stands in [`Move::from`] for the units that no site has. No site's id has a blank.
+pub(crate) const WAITING: &str = "no site";
 
 pub struct Moves;
 
@@ -41,7 +44,7 @@ impl Capability for Moves {
 #[derive(Clone, Debug)]
 pub(crate) struct Move {
     pub order_id: String,
-    /// Site that gives its part away; empty: all of them.
+    /// Site that gives its part away, or [`WAITING`]; empty: all sites.
     pub from: String,
     /// Sites that take it, separated by commas; empty: the best by the rules.
     pub to: String,
@@ -78,6 +81,9 @@ impl Move {
     /// The move in words, after it was carried out.
     pub fn outcome(&self, locale: &Locale, quote: &Quote) -> Flash {
         let sites = site_names(locale, self.to.split(','));
+        if self.from == WAITING {
+            return Flash::done(texts::ships_from(&sites));
+        }
         if !quote.waits {
             return Flash::done(texts::moved(&sites));
         }
@@ -89,7 +95,8 @@ impl Move {
         let message = MoveOrderRequest {
             request_id,
             order_id: self.order_id.clone(),
-            from_node: self.from.clone(),
+            from_node: if self.from == WAITING { String::new() } else { self.from.clone() },
+            backordered: self.from == WAITING,
             to_nodes: self.to.split(',').filter(|node| !node.is_empty()).map(str::to_owned).collect(),
             validate_only,
             ..MoveOrderRequest::default()
@@ -103,10 +110,7 @@ impl Move {
 
 /// The coordinator's reason against a move, as people read it.
 pub(crate) fn refusal(locale: &Locale, reject: &Reject) -> String {
-    // A site's id may begin the sentence, and is not found once it has a capital.
-    let (first, rest) = reject.message.split_once(' ').unwrap_or((reject.message.as_str(), ""));
-    let message = format!("{} {rest}", locale.site(first));
-    locale.with_site_names(&Flash::refused("", &Reject::new(reject.reason, message)).rest)
+    locale.with_site_names(&Flash::refused("", reject).rest)
 }
 
 /// The page on which an order is moved. It offers the sites `to` first; they may be empty.
@@ -128,4 +132,9 @@ pub(crate) fn is_pickup(status: &OrderStatus) -> bool {
 pub(crate) fn movable_sites(status: &OrderStatus) -> BTreeSet<&str> {
     let allocations = status.lines.iter().flat_map(|line| &line.allocations).filter(|_| !is_pickup(status));
     allocations.filter(|one| open_units(one) > 0).map(|one| one.node.as_str()).collect()
+}
+
+/// Whether units wait that staff could give to a site.
+pub(crate) fn has_waiting(status: &OrderStatus) -> bool {
+    !is_pickup(status) && status.lines.iter().any(|line| line.backordered > 0)
 }

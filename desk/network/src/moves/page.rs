@@ -22,7 +22,10 @@ use stockmesh_proto::coordinator::v1::{Availability, GetAvailabilityRequest, Get
 use stockmesh_types::{Reason, Reject};
 
 use super::way::{self, Way, site_names};
-use super::{MOVE, Move, Quote, is_pickup, movable_sites, open_units, page_address, refusal, texts as say};
+use super::{
+    MOVE, Move, Quote, WAITING, has_waiting, is_pickup, movable_sites, open_units, page_address, partners, refusal,
+    texts as say,
+};
 
 /// Sites that are offered unasked. Each costs a call.
 const OFFERED: usize = 8;
@@ -37,12 +40,16 @@ fn needs<'a>(status: &'a OrderStatus, from: &str) -> Needs<'a> {
     let mut needs = Needs::new();
     for line in &status.lines {
         let key = line.stock_key.clone().unwrap_or_default();
-        for one in line.allocations.iter().filter(|one| open_units(one) > 0 && (from.is_empty() || one.node == from)) {
+        let promised = line.allocations.iter().map(|one| (one.node.as_str(), open_units(one)));
+        let is_meant = |node: &str| node == from || (from.is_empty() && node != WAITING);
+        for (node, units) in
+            promised.chain([(WAITING, line.backordered)]).filter(|(node, units)| *units > 0 && is_meant(node))
+        {
             let at = needs.iter().position(|(known, _)| *known == key).unwrap_or_else(|| {
                 needs.push((key.clone(), BTreeMap::new()));
                 needs.len() - 1
             });
-            *needs[at].1.entry(&one.node).or_default() += open_units(one);
+            *needs[at].1.entry(node).or_default() += units;
         }
     }
     needs
@@ -74,7 +81,10 @@ async fn nearest(visitor: &Visitor, status: &OrderStatus, from: &str) -> Result<
     let stock_keys = needs.iter().take(MAX_KEYS).map(|(key, _)| key.clone()).collect();
     let message = GetAvailabilityRequest { stock_keys, ..GetAvailabilityRequest::default() };
     let stock = soon(ask!(client, coordinator, AvailabilityServiceClient::get_availability, message)).await?;
-    let stocked = stocked(&needs, &stock.availability);
+    // Any unit helps an order that waits.
+    let any = stock.availability.iter().flat_map(|one| &one.nodes).filter(|at| at.available > 0);
+    let stocked =
+        if from == WAITING { any.map(|at| at.node.as_str()).collect() } else { stocked(&needs, &stock.availability) };
     let has_it_all = |node: &str| needs.iter().all(|(_, at)| at.keys().all(|site| *site == node));
     let mut sites = soon(desk_base::sites::nodes(&visitor.desk)).await?;
     sites.retain(|site| stocked.contains(site.node.as_str()) && !has_it_all(&site.node));
@@ -91,7 +101,7 @@ async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -
     let mut targets = nearest(visitor, status, from).await?;
     // The rules may know a split where no site has everything.
     for more in [asked, ""] {
-        if !targets.iter().any(|target| target == more) {
+        if !targets.iter().any(|target| target == more) && (from != WAITING || !more.is_empty()) {
             targets.push(more.to_owned());
         }
     }
@@ -122,7 +132,9 @@ async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -
         let extra = quote.extra_minor().filter(|minor| *minor != 0).map(|minor| say::extra(locale, minor));
         // A site that ships a part already is priced for the rest.
         let is_part = now.is_some_and(|now| now.old.0.len() > quote.old.0.len());
-        let notes = is_part.then(|| say::only_part(&quote.old.sites(locale))).into_iter().chain(extra);
+        let waiting = status.lines.iter().map(|line| line.backordered).sum();
+        let share = (from == WAITING).then(|| say::of_waiting(quote.new.sum(|parcel| parcel.units), waiting));
+        let notes = is_part.then(|| say::only_part(&quote.old.sites(locale))).into_iter().chain(extra).chain(share);
         rows.push((quote.new.clone(), Cell::markup(form).note(notes.collect::<Vec<_>>().join(" "))));
     }
     let table =
@@ -145,30 +157,43 @@ async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -
     Ok(card_with(say::SITES_WITH_GOODS, html! { small { (say::NEAREST_FIRST) } }, content))
 }
 
+async fn status_of(visitor: &Visitor, id: &str) -> Result<OrderStatus, Reject> {
+    let (client, message) = (visitor.client(), GetOrderRequest { order_id: id.to_owned() });
+    Ok(soon(ask!(client, coordinator, OrderServiceClient::get_order, message)).await?.status.unwrap_or_default())
+}
+
 pub(super) async fn show(visitor: Visitor, Path(id): Path<String>) -> Reply {
     visitor.may(GET)?;
     visitor.may(MOVE)?;
-    let (client, locale, message) = (visitor.client(), &visitor.locale, GetOrderRequest { order_id: id.clone() });
-    let status =
-        soon(ask!(client, coordinator, OrderServiceClient::get_order, message)).await?.status.unwrap_or_default();
+    let (locale, status) = (&visitor.locale, status_of(&visitor, &id).await?);
     let sites = movable_sites(&status);
     let head = Head::new(say::title(&id)).actions(html! { a.button href=(order_address(&id)) { (say::BACK) } });
-    if sites.is_empty() {
+    if sites.is_empty() && !has_waiting(&status) {
         return Ok(
             visitor.page(head, notice(Tone::Info, if is_pickup(&status) { say::PICKUP } else { say::NOTHING_OPEN }))
         );
     }
     // A single site is named, so that a move which somebody else made meanwhile is not moved again unseen.
-    let parts: Vec<&str> = (sites.len() > 1).then_some("").into_iter().chain(sites.iter().copied()).collect();
+    let parts: Vec<&str> = (sites.len() > 1)
+        .then_some("")
+        .into_iter()
+        .chain(sites.iter().copied())
+        .chain(has_waiting(&status).then_some(WAITING))
+        .collect();
     let current = parts.iter().position(|part| *part == visitor.query.get("from")).unwrap_or(0);
-    let label =
-        |part: &&str| if part.is_empty() { say::WHOLE_ORDER.to_owned() } else { say::part_at(&locale.site(part)) };
+    let label = |part: &&str| match *part {
+        "" => say::WHOLE_ORDER.to_owned(),
+        WAITING => say::WAITING_UNITS.to_owned(),
+        site => say::part_at(&locale.site(site)),
+    };
     let labels: Vec<String> = parts.iter().map(label).collect();
     let links: Vec<(String, &str)> =
         parts.iter().zip(&labels).map(|(part, label)| (page_address(&id, part, ""), label.as_str())).collect();
     let offers = offers(&visitor, &status, &id, parts[current]).await?;
     let content = html! { @if parts.len() > 1 { (tabs(say::PART, &links, current)) } (offers) };
-    Ok(visitor.page(head.line(say::ships_now_from(&site_names(locale, sites))), content))
+    let line =
+        if sites.is_empty() { say::NO_SITE_YET.to_owned() } else { say::ships_now_from(&site_names(locale, sites)) };
+    Ok(visitor.page(head.line(line), content))
 }
 
 pub(super) async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
@@ -177,6 +202,12 @@ pub(super) async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form)
     let one = Move { order_id: id.clone(), from: form.get("from").to_owned(), to: form.get(TO.name).to_owned() };
     if one.to.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NO_TARGET).into());
+    }
+    let status = status_of(&visitor, &id).await?;
+    let leaving = movable_sites(&status).into_iter().filter(|site| one.from.is_empty() || *site == one.from);
+    let leaving = leaving.filter(|site| one.to.split(',').all(|target| target != *site));
+    if let Some(question) = partners::question(&visitor, &form, leaving, &order_address(&id)) {
+        return Ok(question);
     }
     Ok(match one.carry_out(&visitor.client(), form.request()?).await {
         Ok(quote) => visitor.finish(&order_address(&id), Ok(one.outcome(&visitor.locale, &quote))),

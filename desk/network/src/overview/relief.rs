@@ -13,13 +13,12 @@ use kit::store::{Connection, StoreError, params};
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
-use kit::web::service_client::{ServiceClient, ask, is_down, soon};
+use kit::web::service_client::{ServiceClient, is_down, soon};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, badge, card, hidden, notice, post_form};
 use maud::{Markup, html};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_office_proto::v1::OrderListView;
-use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
-use stockmesh_proto::coordinator::v1::{ListDueShipmentsRequest, NodeWorkload};
+use stockmesh_proto::coordinator::v1::NodeWorkload;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 
@@ -27,7 +26,7 @@ use super::risk::Cause;
 use super::sites::{self, Site, collection_day};
 use super::{ADDRESS, RELIEF, texts as say};
 use crate::moves::way::{cost_cell, site_names};
-use crate::moves::{MOVE, Move, Quote, refusal, texts as words};
+use crate::moves::{MOVE, Move, Quote, partners, refusal, texts as words};
 
 /// Orders of one review.
 const MAX_ORDERS: usize = 100;
@@ -80,10 +79,10 @@ async fn endangered(visitor: &Visitor, site: &Site, limit: usize) -> Result<Vec<
         let ids = visitor.desk.readers.read(read).await?;
         return Ok(ids.into_iter().map(|order_id| Candidate { order_id, ship_by: None, is_late: false }).collect());
     }
-    let until_time_ms = if risk.cause == Cause::Closed { 0 } else { site.load.next_cut_off_time_ms };
-    let message = ListDueShipmentsRequest { node, until_time_ms, limit: 1_000 };
-    let mut due = soon(ask!(client, coordinator, NetworkServiceClient::list_due_shipments, message)).await?.shipments;
-    due.retain(|shipment| !shipment.on_hold);
+    let is_shut = matches!(risk.cause, Cause::Closed | Cause::Closing);
+    let mut due =
+        sites::due_shipments(&client, &node, if is_shut { 0 } else { site.load.next_cut_off_time_ms }).await?;
+    due.retain(|shipment| risk.cause != Cause::Closing || sites::is_stranded(&site.profile, shipment));
     let is_slow = matches!(risk.cause, Cause::Slow { .. });
     let in_time = if is_slow { due.len().saturating_sub(usize::try_from(risk.orders).unwrap_or(0)) } else { 0 };
     let orders = due.into_iter().skip(in_time).take(limit);
@@ -214,7 +213,17 @@ fn review(locale: &Locale, previews: &[Preview]) -> Markup {
             Err(reject) => Cell::text(say::STAYS).note(refusal(locale, reject)),
         })
         .column(say::LEAVES, quoted(|_, quote| Cell::day(quote.new.leaves())))
-        .column(words::ARRIVES, quoted(|_, quote| Cell::day(quote.new.arrives())))
+        .column(
+            words::ARRIVES,
+            quoted(|locale, Quote { new, old, .. }| {
+                let is_later = !old.arrives().is_empty() && new.arrives() > old.arrives();
+                Cell::day(new.arrives()).note(if is_later {
+                    say::instead_of(&locale.day(old.arrives()))
+                } else {
+                    String::new()
+                })
+            }),
+        )
         .column(
             words::COST,
             quoted(|locale, quote| {
@@ -299,6 +308,9 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
     if moves.is_empty() {
         return Ok(visitor.finish(&page_address(&from.id), Err(Reject::new(Reason::MissingField, say::TICK_ORDERS))));
     }
+    if let Some(question) = partners::question(&visitor, &form, [from.id.as_str()], ADDRESS) {
+        return Ok(question);
+    }
     let calls: Vec<_> = moves.iter().map(|(request, one)| one.carry_out(client, request.clone())).collect();
     let answers: Vec<_> = stream::iter(calls).buffered(AT_ONCE).collect().await;
     let moved = answers.iter().flatten().count();
@@ -360,7 +372,10 @@ mod tests {
             said(vec![dearer.clone(), way("york", 0, TODAY)], "leeds", 30),
             "york can ship 2 of the first 2 in time."
         );
-        assert_eq!(said(vec![way("york", 100, TOMORROW)], "leeds", 1), "No other site can ship it in time.");
+        assert_eq!(
+            said(vec![way("york", 100, TOMORROW)], "leeds", 1),
+            "The rules offer no other site that ships it in time."
+        );
         assert_eq!(said(vec![dearer], "york", 1), "1 will move once Leeds has given the work back.");
     }
 

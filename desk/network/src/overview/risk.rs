@@ -14,6 +14,8 @@ const LEAST_PACE: i64 = 5;
 pub(super) enum Cause {
     /// It is paused or closed, and still has work.
     Closed,
+    /// It has parcels planned for days on which it will be closed.
+    Closing,
     Offline,
     /// It has more than its pace allows: the stated one, or else that of its busiest hour.
     Slow {
@@ -37,11 +39,13 @@ pub(super) struct Work<'a> {
     pub record: SiteRecord,
     /// Open orders that no hold stops.
     pub to_ship: i64,
+    /// Those of them that are to leave during a closure that lies ahead.
+    pub stranded: i64,
     pub is_offline: bool,
 }
 
 pub(super) fn assess(work: &Work<'_>, now_ms: i64) -> Option<Risk> {
-    let Work { load, record, to_ship, is_offline } = *work;
+    let Work { load, record, to_ship, stranded, is_offline } = *work;
     let (has_cut_off, left_ms) = (load.next_cut_off_time_ms > 0, (load.next_cut_off_time_ms - now_ms).max(0));
     let due = i64::from(load.due);
     let is_stated = load.shipments_per_hour > 0;
@@ -53,12 +57,14 @@ pub(super) fn assess(work: &Work<'_>, now_ms: i64) -> Option<Risk> {
         (Cause::Offline, if has_cut_off { due } else { to_ship })
     } else if (is_stated || per_hour >= LEAST_PACE) && beyond > 0 {
         (Cause::Slow { per_hour, is_stated }, beyond)
+    } else if stranded > 0 {
+        (Cause::Closing, stranded)
     } else if left_ms <= HOUR_MS && record.active_until_ms <= now_ms - HOUR_MS {
         (Cause::Idle, due)
     } else {
         return None;
     };
-    let is_urgent = has_cut_off && due > 0 && left_ms <= URGENT_MS && cause != Cause::Idle;
+    let is_urgent = has_cut_off && due > 0 && left_ms <= URGENT_MS && ![Cause::Idle, Cause::Closing].contains(&cause);
     (orders > 0).then_some(Risk { cause, orders, is_urgent })
 }
 
@@ -72,6 +78,7 @@ mod tests {
         load: NodeWorkload,
         record: SiteRecord,
         to_ship: i64,
+        stranded: i64,
         is_offline: bool,
     }
 
@@ -79,10 +86,10 @@ mod tests {
     fn risk(minutes: i64, change: impl FnOnce(&mut Site)) -> Option<(Cause, i64, bool)> {
         let load = NodeWorkload { due: 30, next_cut_off_time_ms: NOW_MS + minutes * 60_000, ..NodeWorkload::default() };
         let record = SiteRecord { active_until_ms: NOW_MS, ..SiteRecord::default() };
-        let mut site = Site { load, record, to_ship: 50, is_offline: false };
+        let mut site = Site { load, record, to_ship: 50, stranded: 0, is_offline: false };
         change(&mut site);
-        let Site { load, record, to_ship, is_offline } = site;
-        assess(&Work { load: &load, record, to_ship, is_offline }, NOW_MS)
+        let Site { load, record, to_ship, stranded, is_offline } = site;
+        assess(&Work { load: &load, record, to_ship, stranded, is_offline }, NOW_MS)
             .map(|risk| (risk.cause, risk.orders, risk.is_urgent))
     }
 
@@ -109,6 +116,7 @@ mod tests {
         );
         assert_eq!(risk(30, |site| site.load.closed = true), Some((Cause::Closed, 50, true)));
         assert_eq!(risk(30, |site| (site.load.closed, site.to_ship) = (true, 0)), None);
+        assert_eq!(risk(30, |site| site.stranded = 3), Some((Cause::Closing, 3, false)));
         let idle = |site: &mut Site| site.record.active_until_ms = NOW_MS - HOUR_MS;
         assert_eq!([risk(60, idle), risk(61, idle)], [Some((Cause::Idle, 30, false)), None]);
     }

@@ -6,8 +6,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use desk_base::sites::kind_words;
+use desk_base::sites::{closure_at, kind_words};
 use desk_orders::orders::list::fulfilments::{self, HOUR_MS, SiteRecord};
+use futures::future::join_all;
 use jiff::Timestamp;
 use kit::store::{Connection, StoreError, from_row, params};
 use kit::web::locale::Locale;
@@ -15,7 +16,9 @@ use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, is_down, soon};
 use stockmesh_office_proto::v1::{OrderListView, SiteProfile, SiteStatus};
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
-use stockmesh_proto::coordinator::v1::{ListWorkloadsRequest, NodeClosure, NodeWorkload};
+use stockmesh_proto::coordinator::v1::{
+    DueShipment, ListDueShipmentsRequest, ListWorkloadsRequest, NodeClosure, NodeWorkload,
+};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, LogTime, Reject};
 
@@ -54,9 +57,7 @@ impl Site {
     }
 
     pub fn closure(&self, now_ms: i64) -> Option<&NodeClosure> {
-        let is_on =
-            |one: &&NodeClosure| one.from_time_ms <= now_ms && (one.until_time_ms == 0 || now_ms < one.until_time_ms);
-        self.profile.closures.iter().find(is_on)
+        closure_at(&self.profile.closures, now_ms)
     }
 
     /// Retired or closed for good, with nothing left to do.
@@ -109,6 +110,22 @@ async fn workloads(client: &ServiceClient) -> Result<BTreeMap<String, NodeWorklo
     }
 }
 
+/// A site's first 1,000 shipments that no hold stops, up to a collection; 0: all.
+pub(super) async fn due_shipments(
+    client: &ServiceClient,
+    node: &str,
+    until_time_ms: i64,
+) -> Result<Vec<DueShipment>, Reject> {
+    let message = ListDueShipmentsRequest { node: node.to_owned(), until_time_ms, limit: 1_000 };
+    let due = soon(ask!(client, coordinator, NetworkServiceClient::list_due_shipments, message)).await?.shipments;
+    Ok(due.into_iter().filter(|shipment| !shipment.on_hold).collect())
+}
+
+/// Whether a shipment's collection falls on a day on which its site is closed.
+pub(super) fn is_stranded(site: &SiteProfile, shipment: &DueShipment) -> bool {
+    closure_at(&site.closures, shipment.cut_off_time_ms - 1).is_some_and(|closure| !closure.pause)
+}
+
 /// The local day of a moment.
 pub(super) fn day_of(locale: &Locale, time_ms: i64) -> BusinessDate {
     BusinessDate::parse(&locale.date(time_ms)).unwrap_or_else(|_| LogTime(time_ms).date())
@@ -132,7 +149,19 @@ pub(super) async fn load(visitor: &Visitor, now_ms: i64) -> Result<Network, Reje
         tokio::join!(desk_base::sites::list(&visitor.desk), soon(workloads(&client)), visitor.desk.readers.read(read));
     let ((orders, records), is_current) = (stored?, loads.is_ok());
     let mut loads = loads.or_else(|reject| if is_down(&reject) { Ok(BTreeMap::new()) } else { Err(reject) })?;
+    let profiles = profiles?;
+    let is_closing = |site: &&SiteProfile| {
+        let later = loads.get(&site.node).is_some_and(|load| !load.closed && load.open > 0);
+        later && site.closures.iter().any(|closure| closure.from_time_ms > now_ms)
+    };
+    let closing: Vec<&SiteProfile> = profiles.iter().filter(is_closing).collect();
+    let calls: Vec<_> = closing.iter().map(|site| due_shipments(&client, &site.node, 0)).collect();
+    let count = |(site, due): (&&SiteProfile, Result<Vec<DueShipment>, Reject>)| {
+        (site.node.clone(), due.unwrap_or_default().iter().map(|one| i64::from(is_stranded(site, one))).sum())
+    };
+    let stranded: BTreeMap<String, i64> = closing.iter().zip(join_all(calls).await).map(count).collect();
     let site = |profile: SiteProfile| {
+        let stranded = stranded.get(&profile.node).copied().unwrap_or(0);
         let load = loads.remove(&profile.node).unwrap_or_default();
         let record = records.get(&profile.node).copied().unwrap_or_default();
         let Orders { to_ship, held, late, due_today } = orders.get(&profile.node).copied().unwrap_or_default();
@@ -146,7 +175,7 @@ pub(super) async fn load(visitor: &Visitor, now_ms: i64) -> Result<Network, Reje
         // After the day's last collection, today's orders are late too.
         let is_over = collection_day(locale, &profile, load.next_cut_off_time_ms).days() > today;
         let (first_open_day, late) = if is_over { (today + 1, late + due_today) } else { (today, late) };
-        let risk = assess(&Work { load: &load, record, to_ship, is_offline }, now_ms).filter(|_| is_current);
+        let risk = assess(&Work { load: &load, record, to_ship, stranded, is_offline }, now_ms).filter(|_| is_current);
         Site {
             name: locale.site(&profile.node),
             profile,
@@ -159,7 +188,7 @@ pub(super) async fn load(visitor: &Visitor, now_ms: i64) -> Result<Network, Reje
             risk,
         }
     };
-    let mut sites: Vec<Site> = profiles?.into_iter().map(site).filter(|site| !site.has_ended(now_ms)).collect();
+    let mut sites: Vec<Site> = profiles.into_iter().map(site).filter(|site| !site.has_ended(now_ms)).collect();
     sites.sort_by_cached_key(|site| {
         let risk = site.risk.map(|risk| (risk.is_urgent, risk.orders));
         let is_missed = site.profile.status() == SiteStatus::Offline && !site.load.closed;

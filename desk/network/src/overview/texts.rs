@@ -79,6 +79,7 @@ kit::texts! {
     known_for(orders: &str) = "known for {orders}";
     versus(before: &str) = "vs {before}";
     as_before(before: &str) = "same as {before}";
+    instead_of(day: &str) = "instead of {day}";
     due(parcels: &str) = "{parcels} due";
     at_risk(orders: &str) = "{orders} at risk";
     late(orders: &str) = "{orders} late";
@@ -104,7 +105,7 @@ pub fn line(time: &str, (shown, parcels): (&str, i64), sites: usize, in_trouble:
         1 => ", and one site needs you".to_owned(),
         several => format!(", and {several} sites need you"),
     };
-    format!("Today at {time}. {parcels} to ship from {sites}{trouble}.")
+    format!("Today at {time}. Across {sites}, {parcels} to ship{trouble}.")
 }
 
 pub fn closure(locale: &Locale, closure: &NodeClosure, now_ms: i64) -> String {
@@ -127,6 +128,7 @@ pub fn warning(locale: &Locale, site: &str, load: &NodeWorkload, risk: Risk, now
     let misses = |verb: &str| format!("{site} {verb} miss its {cut_off} collection for {orders}.");
     match risk.cause {
         Cause::Closed => (format!("{site} takes no orders, but still has {} to ship.", risk.orders), String::new()),
+        Cause::Closing => (format!("{site} will be closed when {orders} should leave."), String::new()),
         Cause::Offline if load.next_cut_off_time_ms == 0 => {
             (format!("{site} is offline with {orders} to ship."), String::new())
         }
@@ -154,7 +156,7 @@ pub fn proposal(
     };
     let share = if helped == total { them.clone() } else { format!("{helped} of {them}") };
     match (helped, extra) {
-        (0, _) => format!("No other site can ship {them} {when}."),
+        (0, _) => format!("The rules offer no other site that ships {them} {when}."),
         (_, None) => format!("{sites} can ship {share} {when}."),
         (1, Some(extra)) => format!("{sites} can ship {share} {when}, for {extra}."),
         (_, Some(extra)) => format!("{sites} can ship {share} {when}, for {extra} in all."),

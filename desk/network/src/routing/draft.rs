@@ -121,6 +121,29 @@ pub async fn follow(desk: &Desk) -> Result<Pace, Cause> {
     Ok(Pace::Idle)
 }
 
+async fn names(visitor: &Visitor) -> Result<Names, Reject> {
+    let read =
+        |connection: &Connection| Ok((sites::profiles(connection)?, desk_catalog::items::categories(connection)?));
+    let (mut sites, categories) = visitor.desk.readers.read(read).await?;
+    sites.sort_by_cached_key(|site| visitor.locale.site(&site.node).to_lowercase());
+    Ok(Names {
+        locale: visitor.locale.clone(),
+        time_zone: visitor.desk.config.pages.as_ref().map_or("UTC", |pages| &pages.time_zone).to_owned(),
+        sites,
+        categories: categories.into_iter().map(|one| (one.category_id, one.path)).collect(),
+    })
+}
+
+/// The sentence of a rule in one of the coordinator's versions; `None`: the desk has not seen that version.
+pub async fn rule_then(visitor: &Visitor, name: &str, version: u64) -> Result<Option<String>, Reject> {
+    let sql = "SELECT * FROM routing_version WHERE version = ?1 ORDER BY number DESC LIMIT 1";
+    let read = move |connection: &Connection| Ok(connection.optional(sql, params![version])?);
+    let found: Option<Version> = visitor.desk.readers.read(read).await?;
+    let names = names(visitor).await?;
+    Ok(found
+        .and_then(|Version { data, .. }| Some(names.rule(&data, data.rules.iter().find(|rule| rule.name == name)?))))
+}
+
 /// Tells a form whether its content has changed since it was shown.
 pub fn fingerprint(message: &impl Message) -> String {
     let mut hasher = DefaultHasher::new();
@@ -147,21 +170,12 @@ pub struct Draft {
 impl Draft {
     pub async fn load(visitor: &Visitor) -> Result<Self, Reject> {
         let (desk, client) = (&visitor.desk, visitor.client());
-        let read = |connection: &Connection| {
-            Ok((stored(connection)?, sites::profiles(connection)?, desk_catalog::items::categories(connection)?))
-        };
         // The draft is read first, so that its base is never newer than the data in force.
-        let (Stored { revision, base, data }, mut sites, categories) = desk.readers.read(read).await?;
+        let Stored { revision, base, data } = desk.readers.read(|connection| Ok(stored(connection)?)).await?;
         let answer =
             ask!(client, coordinator, NetworkDataServiceClient::get_network_data, GetNetworkDataRequest {}).await?;
         let (in_force, version) = note(desk, answer).await?;
-        sites.sort_by_cached_key(|site| visitor.locale.site(&site.node).to_lowercase());
-        let names = Names {
-            locale: visitor.locale.clone(),
-            time_zone: desk.config.pages.as_ref().map_or("UTC", |pages| &pages.time_zone).to_owned(),
-            sites,
-            categories: categories.into_iter().map(|one| (one.category_id, one.path)).collect(),
-        };
+        let names = names(visitor).await?;
         let may_edit = client.may(super::SET);
         let (merged, conflicts) = match base == data || !may_edit {
             true => (in_force.clone(), Vec::new()),

@@ -179,7 +179,9 @@ fn unmet(names: &Names, data: &NetworkData, message: &str) -> Option<String> {
 pub fn named(names: &Names, data: &NetworkData, problem: &NetworkDataProblem) -> Finding {
     let missing = problem.message.strip_prefix("there is no ").and_then(|rest| rest.split_once(" \""));
     let message = match missing.and_then(|(kind, rest)| Some((kind, rest.split_once("\"; ")?.0))) {
-        Some((kind, name)) => format!("It uses the {kind} {}, which is not there any more.", shown("", name)),
+        Some((kind, name)) => {
+            format!("It uses the {kind} {}, which the draft has removed. Open it, and take that out.", shown("", name))
+        }
         None => unmet(names, data, &problem.message)
             .unwrap_or_else(|| names.locale.with_site_names(&for_people(&problem.message))),
     };

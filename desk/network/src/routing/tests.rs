@@ -225,8 +225,11 @@ fn problems_name_their_part_and_link_to_its_form() {
     let message = "there is no carrier \"royal-mail\"; known: post".to_owned();
     let problem = NetworkDataProblem { field: "sites[0].collections[0].carrier".into(), message, ..Default::default() };
     let found = review::named(&names(), &data, &problem);
-    let expected =
-        ["York", "/routing/sites/edit?key=york", "It uses the carrier Royal mail, which is not there any more."];
+    let expected = [
+        "York",
+        "/routing/sites/edit?key=york",
+        "It uses the carrier Royal mail, which the draft has removed. Open it, and take that out.",
+    ];
     assert_eq!([found.what, found.href, found.message], expected);
 }
 

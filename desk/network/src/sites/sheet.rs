@@ -26,7 +26,7 @@ pub const FIELDS: &[Field] = &[
     Field::text("postcode", "postal code|post code|zip|zip code|eircode"),
     Field::text("country", "country code"),
     Field::text("company", "legal entity|entity"),
-    Field::text("group", "site group|store group|distribution group"),
+    Field::text("group", "site group|store group|distribution group").or_else("area|district|cluster"),
     Field::text("status", ""),
     Field::text("time_zone", "timezone"),
     Field::text("opening_hours", "hours|opening times|trading hours"),
@@ -112,7 +112,7 @@ pub fn read(row: &Row<'_>) -> SiteRow {
     let address = PostalAddress {
         lines: street.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect(),
         city: row.text("town"),
-        postal_code: row.text("postcode"),
+        postal_code: row.text("postcode").to_uppercase(),
         region: row.text("region"),
         country_code: row.country("country").map(|country| country.code().to_owned()).unwrap_or_default(),
     };

@@ -12,12 +12,13 @@ use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Filling, Slot, Tone, badge, card_with, more};
 use maud::{Markup, html};
-use stockmesh_proto::coordinator::v1::{NetworkData, OrderStatus, PassedOverNode};
+use stockmesh_proto::coordinator::v1::{Allocation, NetworkData, OrderStatus, PassedOverNode, PlannedShipment};
 use stockmesh_service::clock::now_ms;
 
 use crate::moves::way::{self, Way, site_names};
-use crate::moves::{MOVE, is_pickup, movable_sites, page_address};
-use crate::routing::words::joined;
+use crate::moves::{MOVE, has_waiting, is_pickup, movable_sites, page_address};
+use crate::routing::draft::rule_then;
+use crate::routing::words::{joined, service_label};
 use texts as say;
 
 pub struct Why;
@@ -36,7 +37,11 @@ impl Capability for Why {
             let client = visitor.client();
             let data = if *is_fresh { way::network_data(&client).await } else { NetworkData::default() };
             let may_move = *is_fresh && client.may(MOVE) && visitor.desk.sites.all().len() > 1;
-            Ok(card(&visitor.locale, &data, status, may_move))
+            let rule = match &status.sourcing {
+                Some(of) if !of.rule.is_empty() => rule_then(visitor, &of.rule, of.network_version).await?,
+                _ => None,
+            };
+            Ok(card(&visitor.locale, &data, status, rule.as_deref(), may_move))
         }))
     }
 }
@@ -69,25 +74,27 @@ fn reasons(locale: &Locale, passed_over: &[PassedOverNode]) -> Vec<String> {
     groups.into_iter().map(|(reason, names)| format!("{} {reason}", joined(&names, "and"))).collect()
 }
 
-/// Sites that ship the order or have shipped it. A site that was asked to give all its work back is none of them.
+/// Sites that ship the order or have shipped it. A site that is giving all its work to another is none of them.
 fn present_sites(status: &OrderStatus) -> BTreeSet<&str> {
     let allocations = status.lines.iter().flat_map(|line| &line.allocations);
-    let kept = allocations.filter(|one| one.shipped > 0 || one.quantity > one.cancelled.max(one.cancel_requested));
+    let is_changing = |one: &Allocation| status.pending_change.is_some() && one.rerouted > 0;
+    let kept = allocations
+        .filter(|one| one.shipped > 0 || is_changing(one) || one.quantity > one.cancelled.max(one.cancel_requested));
     kept.map(|one| one.node.as_str()).collect()
 }
 
-fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, may_move: bool) -> Markup {
+fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, rule: Option<&str>, may_move: bool) -> Markup {
     let (Some(order), decision) = (&status.order, status.sourcing.clone().unwrap_or_default()) else { return html! {} };
     let (chosen, runner_up, present) = (Way(decision.chosen), Way(decision.runner_up), present_sites(status));
     if chosen.0.is_empty() && present.is_empty() && decision.passed_over.is_empty() {
         return html! {};
     }
-    let has_moved = !present.is_empty() && present != chosen.nodes();
     let allocations = status.lines.iter().flat_map(|line| &line.allocations);
+    let has_moved = !present.is_empty() && present != chosen.nodes();
     let asked =
         allocations.filter(|one| one.cancel_requested > one.cancelled && one.quantity > one.cancelled + one.shipped);
     let asked = site_names(locale, asked.map(|one| one.node.as_str()).collect::<BTreeSet<_>>());
-    let may_move = may_move && !movable_sites(status).is_empty();
+    let may_move = may_move && (has_waiting(status) || !movable_sites(status).is_empty());
     let mut rows = vec![(chosen.clone(), Cell::markup(badge(Tone::Fine, say::CHOSEN)))];
     if !runner_up.0.is_empty() {
         let (drawback, href) = (drawback(&chosen, &runner_up), page_address(&order.order_id, "", &runner_up.key()));
@@ -108,7 +115,15 @@ fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, may_move: boo
         small { (say::DECIDED) " " (locale.since(status.committed_time_ms, now_ms())) (say::by_rule(&decision.rule, decision.network_version)) }
         @if may_move { (more(&page_address(&order.order_id, "", ""), say::SHIP_FROM)) }
     };
+    let is_chosen = |plan: &&PlannedShipment| {
+        chosen.0.iter().any(|of| (&of.carrier, &of.service) == (&plan.carrier, &plan.service))
+    };
+    let plans = status.shipments.iter().filter(|plan| !plan.service.is_empty() && !is_chosen(plan));
+    let services =
+        Vec::from_iter(plans.map(|plan| service_label(&[data], &plan.carrier, &plan.service)).collect::<BTreeSet<_>>());
     let content = html! {
+        @if let Some(rule) = rule { div.body { p.quiet { (rule) } } }
+        @if !services.is_empty() { div.body { p { b { (say::goes_by(&joined(&services, "and"))) } } } }
         @if has_moved || chosen.0.is_empty() {
             div.body { p {
                 @if chosen.0.is_empty() { (if decision.short_units > 0 { say::NO_SITE_THEN } else { say::NOT_RECORDED }) " " }
@@ -126,7 +141,7 @@ fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, may_move: boo
 #[cfg(test)]
 mod tests {
     use stockmesh_proto::common::v1::Order;
-    use stockmesh_proto::coordinator::v1::{Allocation, Fence, OrderLineStatus, SourcingCost, SourcingSummary};
+    use stockmesh_proto::coordinator::v1::{Fence, OrderLineStatus, SourcingCost, SourcingSummary};
 
     use super::*;
 
@@ -148,7 +163,7 @@ mod tests {
         let allocations = vec![Allocation { node: node.to_owned(), quantity: 1, ..Allocation::default() }];
         let lines = vec![OrderLineStatus { allocations, ..OrderLineStatus::default() }];
         let status = OrderStatus { order: Some(Order::default()), sourcing, lines, ..OrderStatus::default() };
-        card(&Locale::default(), &NetworkData::default(), &status, true).into_string()
+        card(&Locale::default(), &NetworkData::default(), &status, None, true).into_string()
     }
 
     fn decision() -> SourcingSummary {
@@ -175,7 +190,7 @@ mod tests {
     #[test]
     fn the_card_names_the_rule_the_runner_up_and_each_reason_and_shows_no_rating_as_money() {
         let card = shown(Some(decision()), "daventry");
-        let reasons = "hull and ely had none · leeds kept the last 2 for the shelf";
+        let reasons = "hull and ely had none · leeds kept 2 for the shelf";
         for words in [
             "Why daventry<",
             "“Warehouses &lt;first&gt;”, version 12",

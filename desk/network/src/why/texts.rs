@@ -21,6 +21,7 @@ pub const NEXT_BEST: &str = "Next best";
 kit::texts! {
     why(sites: &str, has_moved: bool) = "Why {sites}{}", if has_moved { " at first" } else { "" };
     asked_back(sites: &str) = "A move, change or cancellation waits for {sites} to give the work back.";
+    goes_by(services: &str) = "It now goes by {services}.";
     passed_over(reasons: &str) = "Passed over then: {reasons}.";
     since_then(sites: &str, had_site: bool) = "{} ships from {sites}.", if had_site { "The order has moved since: it" } else { "It" };
     ship_from(parcels: usize) = "Ship from {}", if parcels == 1 { "there" } else { "these" };
@@ -37,7 +38,7 @@ pub fn by_rule(rule: &str, version: u64) -> String {
 /// A reason that reads well after one site's name, and after several.
 pub fn fence(fence: Fence, units: i64) -> String {
     let words = match fence {
-        Fence::Shelf => return format!("kept the last {units} for the shelf"),
+        Fence::Shelf => return format!("kept {units} for the shelf"),
         Fence::SafetyStock => return format!("kept the last {units} as safety stock"),
         Fence::Partial => return format!("had only {units} of the units"),
         Fence::Unspecified => "could not be used",

@@ -100,7 +100,7 @@ async fn a_label_for_an_earlier_address_is_replaced_once() {
     let ask = || answer(&desk.writer, &desk.gateway, question.clone(), addressed_ms + MINUTE);
     let new = ask().await.unwrap().label.unwrap();
     assert_ne!(new.tracking, old.tracking);
-    assert_eq!((ask().await.unwrap().label, desk.bought()), (Some(new), 2));
+    assert_eq!((ask().await.unwrap().label, desk.bought()), (Some(new), 1), "the old one is refunded");
 }
 
 #[tokio::test]

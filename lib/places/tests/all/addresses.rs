@@ -3,7 +3,7 @@
 //! Must not know: the table's format.
 
 use stockmesh_places::LocatedBy::{Country, PostalCode, Town};
-use stockmesh_places::{check_postal_code, check_postal_prefix, has_prefix, locate, towns};
+use stockmesh_places::{check_postal_code, check_postal_country, check_postal_prefix, has_prefix, locate, towns};
 
 #[test]
 fn an_address_is_located_by_its_finest_known_part() {
@@ -88,6 +88,7 @@ fn a_code_of_another_shape_is_refused_with_the_cause() {
     for (checked, cause) in [
         (check_postal_code("IE", "BT1 1AA"), "looks like one of the United Kingdom"),
         (check_postal_code("GB", "D02 X285"), "looks like one of Ireland"),
+        (check_postal_country("IE", "pl1 2pa"), "looks like one of the United Kingdom"),
         (check_postal_code("GB", "10115"), "\"10115\" is not a postcode of the United Kingdom"),
         (check_postal_code("DE", "1067"), "dropped a leading 0"),
         (check_postal_code("DE", "ü"), "look like 10115"),
@@ -102,6 +103,7 @@ fn a_code_of_another_shape_is_refused_with_the_cause() {
     for (country, code) in [("GB", ""), ("GB", "ls1"), ("GB", "BFPO 105"), ("IE", "V94"), ("JP", "anything")] {
         assert_eq!(check_postal_code(country, code), Ok(()));
     }
+    assert_eq!(check_postal_country("DE", "1067"), Ok(()));
     for (country, prefix) in [("GB", "B"), ("GB", "SW1A 2"), ("IE", "D"), ("PL", "00-9"), ("LV", "LV-1"), ("US", "9")] {
         assert_eq!(check_postal_prefix(country, prefix), Ok(()));
     }

@@ -32,6 +32,9 @@ pub struct Job {
     pub site: String,
     /// The handheld's last step that the job reflects.
     pub taken: u64,
+    /// Carrier and service that the order was promised with, for a packer who labels the parcel.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub goes_by: String,
     /// When a carrier collects it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cut_off_ms: Option<i64>,
@@ -268,6 +271,7 @@ pub fn plain(t: &Texts, job: &Job) -> Markup {
                     label { (t.warehouse.wh_weight) " " input name="grams" inputmode="numeric" required; }
                 }
                 @if job.kind.names_carrier {
+                    p { b { (job.goes_by) } }
                     label { (t.carrier) " " input name="carrier"; }
                     label { (t.tracking) " " input name="tracking" autocomplete="off"; }
                 }

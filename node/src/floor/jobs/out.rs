@@ -216,7 +216,14 @@ pub fn pack(
     let cut_off = work.iter().map(|(_, allocation)| allocation.handling.cut_off_ms()).min();
     // The desk buys no labels for transfers.
     let names_carrier = !desk_has_carrier || order.as_str().starts_with("transfer/");
+    let plan = work
+        .iter()
+        .find_map(|(_, work)| work.handling.plan.as_ref())
+        .filter(|plan| names_carrier && !plan.carrier.is_empty());
+    // A node knows only their codes, which read well in a label's capitals.
+    let goes_by = plan.map(|plan| format!("{} · {}", plan.carrier, plan.service).replace('-', " ").to_uppercase());
     Ok(Job {
+        goes_by: goes_by.unwrap_or_default(),
         orders: vec![order.to_string()],
         url: format!("/pack?order={order}"),
         title: t.order(order.as_str()),

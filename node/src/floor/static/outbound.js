@@ -47,8 +47,9 @@ export async function work(job, main, foot) {
   const marks = new Marks(job);
   const parcel = new Parcel(marks);
   const orders = job.orders ?? [];
-  /** The handheld remembers the last carrier. @type {{ carrier: string, tracking: string } | null} */
-  const carriage = job.names_carrier ? { carrier: await store.get('carrier') ?? '', tracking: '' } : null;
+  const carrierKey = `carrier${job.goes_by ?? ''}`;
+  /** The handheld remembers the last carrier of each service. @type {{ carrier: string, tracking: string } | null} */
+  const carriage = job.names_carrier ? { carrier: await store.get(carrierKey) ?? '', tracking: '' } : null;
   /** @type {import('./team.js').PutBack[]} */
   let putBack = [];
   /** @type {Set<number>} Tasks that were confirmed here, and may still be in the next news. */
@@ -233,7 +234,7 @@ export async function work(job, main, foot) {
     if (!marks.parcel().length) return undefined;
     if (carriage?.tracking && !carriage.carrier) return wrong(t('needs_carrier'));
     if (parcel.lacksWeight) return wrong(t('wh_weigh'));
-    if (carriage) await store.put('carrier', carriage.carrier);
+    if (carriage) await store.put(carrierKey, carriage.carrier);
     draw();
     const isPart = marks.total() + unpicked() > 0;
     const said = await marks.ship({ ...carriage, ...parcel.fields(), part: isPart ? 'yes' : '' });
@@ -370,7 +371,8 @@ export async function work(job, main, foot) {
     const [all, n, { tote }] = [marks.left(), marks.count('good'), parcel.packing];
     const lines = job.lines.filter((one) => all.has(one.id) || marks.pending(marks.since).some((each) => each.line === one.id));
     return [
-      plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote), parcel.box && ` → ${parcel.box}`), ...(line ? described(line) : [])), line && field(line),
+      plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote), parcel.box && ` → ${parcel.box}`),
+        job.goes_by && el('p', { class: 'tote' }, el('b', {}, job.goes_by)), ...(line ? described(line) : [])), line && field(line),
       parcel.controls((name) => asOwner(() => parcel.choose(name)), (text, isEntered) => asOwner(() => weighed(text, isEntered))),
       el('ol', { class: 'lines' }, ...lines.map((one) => row(one, all.get(one.id) ?? 0))), carrierFields(),
       el('p', {}, line && t('scan_each'), ' ', el('a', { href: `/parcel?order=${encodeURIComponent(job.finish.order)}` }, t('out_papers'))),

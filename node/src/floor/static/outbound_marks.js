@@ -11,7 +11,7 @@ import { ask, keep } from './send.js';
  * @typedef {{ boxes: [string, number][], proposed: string, weighs: boolean, tote: string, unpicked: number }} Packing
  * @typedef {{ url: string, title: string, taken: number, lines: Line[], orders?: string[], picked?: number, cut_off_ms?: number, next: string,
  *   then: string, finish: Record<string, string>, walk: boolean, names_carrier: boolean, from_bins?: boolean, trolley?: string, batch?: number,
- *   packing?: Packing }} Job
+ *   packing?: Packing, goes_by?: string }} Job
  * @typedef {'good' | 'swap' | 'bad' | 'gone' | 'empty' | 'repick' | 'spoilt'} Kind `swap`: damaged, and replaced from the shelf. `empty`: missing, and in
  *   another bin. `repick`: missing in a tote. `spoilt`: damaged in a tote.
  * @typedef {Record<string, string | number>} Step

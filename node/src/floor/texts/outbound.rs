@@ -59,8 +59,8 @@ area! {
         out_count_follows: "A count is requested. Until then, no new order gets this item from here.", "Eine Zählung ist angefordert. Bis dahin erhält kein neuer Auftrag diesen Artikel von hier.";
         out_changed: "Cancelled, on hold, or done by someone else: {goods}", "Storniert, angehalten oder von anderen erledigt: {goods}";
         out_scan_anew: "The order changed. Scan this parcel again.", "Der Auftrag wurde geändert. Das Paket neu scannen.";
-        out_cancelled: "{order}: cancelled", "{order}: storniert";
-        out_cancelled_part: "{order}: partly cancelled", "{order}: teilweise storniert";
+        out_cancelled: "{order}: cancelled or moved", "{order}: storniert oder verlegt";
+        out_cancelled_part: "{order}: changed", "{order}: geändert";
         out_not_needed: "{order} can’t take these", "{order} kann diese nicht aufnehmen";
         out_put_back: "Put back", "Zurücklegen";
         out_put_back_first: "Put the goods back first.", "Zuerst die Ware zurücklegen.";

@@ -44,7 +44,8 @@ pub(super) fn amend(world: &mut World, at: u64) -> Option<Kind> {
         19..22 => {
             let to_nodes = (0..world.random.random_range(1..3)).map(|_| some_site(world)).collect();
             let from_node = if world.chance(300) { some_site(world) } else { String::new() };
-            AmendOrder { moves: true, from_node, to_nodes, ..unchanged }
+            let backordered = from_node.is_empty() && status.lines.iter().any(|line| line.backordered > 0);
+            AmendOrder { moves: true, from_node, to_nodes, backordered, ..unchanged }
         }
         22 => {
             let service = (*one_of(&mut world.random, &terms::SERVICES)?).to_owned();

@@ -1,10 +1,12 @@
 //! Tests moves to chosen nodes, and changes of destination and delivery after an order's work was released.
 
-use stockmesh_proto::coordinator::v1::MoveOrderResponse;
+use stockmesh_proto::coordinator::v1::{
+    MoveOrderResponse, NodeChange, NodeClosure, NodeClosures, RoutingRule, RoutingTier, RuleConditions,
+};
 use stockmesh_proto::feed::v1::{
     AllocationOpened, CancellationAnswered, ItemPacked, OrderDeliveryChanged, ShortfallReported,
 };
-use stockmesh_proto::raft::v1::{AmendOrder, CancelOrder, HoldOrder, LiftHold};
+use stockmesh_proto::raft::v1::{AmendOrder, CancelOrder, HoldOrder, LiftHold, UpdateNodes};
 use stockmesh_types::ExceptionCode;
 
 use super::super::tax_changes::{british, to_germany};
@@ -81,6 +83,77 @@ fn gives_back(world: &mut World, node: &str) {
 
 fn preview(world: &World, asked: &AmendOrder) -> Result<MoveOrderResponse, Reject> {
     decide::preview_move(&world.state, world.state.orders.by_id("o").unwrap(), asked, world.now())
+}
+
+#[test]
+fn people_ship_waiting_units_from_a_site_that_the_rules_leave_out() {
+    let mut data = data();
+    data.sites[1].shelf_units = 1;
+    let mut world = stocked(data, [(1, 0), (3, 0), (0, 0)]);
+    world
+        .place(&wire::Order { channel: "site-0".into(), ..order("o", ShortagePolicy::Backorder, &[("A", 4)]) })
+        .unwrap();
+    let waiting = |node: &str| AmendOrder { backordered: true, ..moving_to(&[node]) };
+    assert_eq!(world.amend(&waiting("n2")).unwrap_err().reason, Reason::InsufficientRights);
+    assert_eq!(preview(&world, &waiting("n1")).unwrap().sourcing.unwrap().chosen[0].units, 2);
+    world.amend(&waiting("n1")).unwrap();
+    check(&mut world);
+    assert_eq!((planned(&world), world.order("o").lines[0].backordered), (vec!["n0".into(), "n1".into()], 1));
+    assert_eq!((told(&world, "n1")[0].quantity, world.cell("A", "n1").free), (2, 1));
+}
+
+#[test]
+fn a_paused_site_follows_a_new_address_if_no_other_has_the_goods() {
+    let mut world = stocked(data(), [(1, 0), (0, 0), (0, 0)]);
+    world.place(&order("o", ShortagePolicy::Backorder, &[("A", 1)])).unwrap();
+    let pause = NodeClosure { from_time_ms: START_MS, until_time_ms: START_MS + DAY_MS, pause: true };
+    let closures = Some(NodeClosures { closures: vec![pause] });
+    let changes = vec![NodeChange { node: "n0".into(), closures, ..NodeChange::default() }];
+    world.write(Kind::UpdateNodes(UpdateNodes { changes })).unwrap();
+    world.amend(&readdressed("IP2 1AA")).unwrap();
+    gives_back(&mut world, "n0");
+    world.settle();
+    assert_eq!(told(&world, "n0")[1].ship_to, readdressed("IP2 1AA").ship_to);
+}
+
+#[test]
+fn a_chosen_site_outlasts_a_new_address_only_under_the_same_rule() {
+    let conditions = Some(RuleConditions { postal_prefixes: vec!["BT".into()], ..RuleConditions::default() });
+    let tiers = vec![RoutingTier { nodes: vec!["n2".into()], ..RoutingTier::default() }];
+    let rules = vec![RoutingRule { name: "Ulster".into(), conditions, tiers, ..RoutingRule::default() }];
+    let mut world = stocked(NetworkData { rules, ..data() }, [(1, 0); 3]);
+    world.place(&order("o", ShortagePolicy::Backorder, &[("A", 1)])).unwrap();
+    let steps =
+        [(moving_to(&["n1"]), "n0", "n1"), (readdressed("IP2 1AA"), "n1", "n1"), (readdressed("BT1 1AA"), "n1", "n2")];
+    for (asked, old, new) in steps {
+        world.amend(&asked).unwrap();
+        gives_back(&mut world, old);
+        world.settle();
+        assert_eq!(planned(&world), [new]);
+    }
+}
+
+#[test]
+fn an_order_that_waits_for_its_site_can_be_cancelled() {
+    let mut world = stocked(data(), [(2, 0), (0, 0), (0, 0)]);
+    world.place(&order("o", ShortagePolicy::Backorder, &[("A", 2)])).unwrap();
+    let rerouted = |world: &World| world.order("o").lines[0].allocations[0].rerouted;
+    world.amend(&faster()).unwrap();
+    assert_eq!(rerouted(&world), 2);
+    world.write(Kind::CancelOrder(CancelOrder { order_id: "o".into(), lines: Vec::new() })).unwrap();
+    assert_eq!(rerouted(&world), 0);
+    gives_back(&mut world, "n0");
+    assert_eq!((world.order("o").lines[0].cancelled, world.cell("A", "n0").free), (2, 2));
+}
+
+#[test]
+fn units_that_join_a_parcel_are_priced_with_it() {
+    let mut world = stocked(data(), [(1, 0), (0, 1), (0, 0)]);
+    world.place(&order("o", ShortagePolicy::Backorder, &[("A", 1), ("B", 1)])).unwrap();
+    world.grant("n1", "A", 1);
+    let MoveOrderResponse { sourcing, replaced, .. } = preview(&world, &moving_to(&["n1"])).unwrap();
+    let postage = [replaced, sourcing].map(|way| way.unwrap().chosen.iter().map(|of| of.shipment_minor).sum::<i64>());
+    assert_eq!(postage, [600, 300]);
 }
 
 #[test]

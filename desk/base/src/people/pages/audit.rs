@@ -35,6 +35,7 @@ const LIST: List = List {
 /// The actor as people know them.
 pub fn actor(entry: &AuditEntry) -> String {
     match Principal::parse(&entry.by) {
+        Some(Principal { kind: PrincipalKind::System, id }) if id == "launcher" => "The server".to_owned(),
         Some(Principal { kind: PrincipalKind::User | PrincipalKind::System, id }) => id,
         Some(Principal { kind: PrincipalKind::Desk, .. }) => "Stockmesh".to_owned(),
         _ => entry.by.clone(),

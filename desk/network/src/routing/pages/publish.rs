@@ -90,7 +90,10 @@ pub async fn show(visitor: Visitor) -> Reply {
         (findings("Warnings", badge(Tone::Care, "Check"), &warnings(&draft.names, &draft.data)))
         (card("Changes", change_table(&visitor, &draft.changes)))
     };
-    let line = format!("{}. Once published, they apply to new orders.", counted(draft.changes.len(), "change"));
+    let line = format!(
+        "{}. Once published, they apply to new orders, and at once to backorders.",
+        counted(draft.changes.len(), "change")
+    );
     let head = Head::new("Draft").line(line).actions(post_form(DRAFT, &[(SEEN.name, &seen(&draft))], buttons));
     Ok(visitor.page(head, content))
 }
@@ -156,7 +159,11 @@ fn is_in_force(draft: &Draft, version: &Version) -> bool {
 
 fn author(visitor: &Visitor, version: &Version) -> Markup {
     // The coordinator publishes by itself when a time zone's rules change.
-    let name = if version.author.starts_with("coordinator/") { "Stockmesh" } else { &version.author };
+    let name = match version.author.as_str() {
+        "system/launcher" => "The server",
+        name if name.starts_with("coordinator/") => "Stockmesh",
+        name => name.strip_prefix("system/").unwrap_or(name),
+    };
     html! { @if !name.is_empty() { (name) ", " } (visitor.locale.time(version.time_ms)) }
 }
 

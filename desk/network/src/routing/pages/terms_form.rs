@@ -142,7 +142,7 @@ fn hint(term: &Term) -> &'static str {
         Term::PerDay | Term::PerHour => "Empty: no limit",
         Term::OnDates(..) => "Empty removes this exception",
         Term::Release => "Empty: at once",
-        Term::Shelf => "Of each item. Orders take only the units above.",
+        Term::Shelf => "Of each item. A store also keeps one unit in four for its till.",
         Term::Pickup => "Empty: no pickups",
         _ => "",
     }

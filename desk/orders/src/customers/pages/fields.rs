@@ -36,12 +36,14 @@ impl AddressFields {
         html! { (editor.field(street)) div.fields { @for field in rest { (editor.field(field)) } } }
     }
 
-    /// Proposes the country of the business's sites.
+    /// Proposes the country that has most of the business's sites.
     pub async fn with_usual_country(&self, desk: &Desk, editor: Editor) -> Result<Editor, Reject> {
         let sites = desk.readers.read(|connection| Ok(desk_base::sites::profiles(connection)?)).await?;
-        let country = sites
-            .into_iter()
-            .find_map(|site| Some(site.details?.address?.country_code).filter(|code| !code.is_empty()));
+        let mut all: Vec<String> =
+            sites.into_iter().filter_map(|site| Some(site.details?.address?.country_code)).collect();
+        all.retain(|code| !code.is_empty());
+        all.sort_unstable();
+        let country = all.chunk_by(String::eq).max_by_key(|same| same.len()).map(|same| same[0].clone());
         Ok(editor.with(&self.0[4], country.unwrap_or_default()))
     }
 
@@ -55,6 +57,8 @@ impl AddressFields {
         if let Some(field) = [street, city, country].into_iter().find(|field| editor.get(field).is_empty()) {
             return Err(Reject::new(Reason::MissingField, say::INCOMPLETE_ADDRESS).field(field.name));
         }
+        stockmesh_places::check_postal_country(editor.get(country), editor.get(postal_code))
+            .map_err(|reject| reject.field(postal_code.name))?;
         let lines = editor.text(street)?;
         let address = Some(PostalAddress {
             lines: lines.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect(),

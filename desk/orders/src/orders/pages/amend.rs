@@ -187,7 +187,7 @@ impl Change {
                 effects.insert(0, say::adds(line, locale));
                 effects.push(order_texts::MARKDOWN.to_owned());
             }
-            Self::Send(address) => effects.insert(0, say::goes_to(address)),
+            Self::Send(address) => effects.insert(0, say::goes_to(address, locale)),
             Self::Deliver(_) => {}
         }
         effects.extend(standing.site_at_work().filter(|_| !is_new).map(|site| say::gives_back(&locale.site(site))));

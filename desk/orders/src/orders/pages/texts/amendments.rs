@@ -35,7 +35,7 @@ kit::texts! {
     adds(line: &OrderLine, locale: &Locale) = "The order gets {} × {}.", line.quantity, locale.sku(line.stock_key.as_ref().map_or("", |key| &key.item));
     at_work(site: &str) = "{site} has the work already, as it was ordered: cancel what has not shipped, and order it again";
     packed(site: &str) = "{site} has packed the order: cancel it, and order it again";
-    gives_back(site: &str) = "{site} has the order, and gets the change. If the parcel leaves first, the order stays as it is, and you are told.";
+    gives_back(site: &str) = "{site} has the order, and picks it again with the change. If the parcel leaves first, the order stays as it is, and you are told.";
 }
 
 /// A change that waits for sites.
@@ -45,9 +45,10 @@ pub fn pending(change: &PendingChange) -> String {
     format!("The new {what} waits for {sites} to confirm. A parcel that leaves first goes as it was ordered.")
 }
 
-pub fn goes_to(address: &PostalAddress) -> String {
+pub fn goes_to(address: &PostalAddress, locale: &Locale) -> String {
     let PostalAddress { lines, city, postal_code, region, country_code } = address;
-    let parts = lines.iter().chain([city, region, postal_code, country_code]).filter(|part| !part.is_empty());
+    let country = locale.country(country_code);
+    let parts = lines.iter().chain([city, region, postal_code, &country]).filter(|part| !part.is_empty());
     format!("The order goes to {}.", parts.map(String::as_str).collect::<Vec<_>>().join(", "))
 }
 
