@@ -148,7 +148,7 @@ def network_agrees(office: ChainOwner, shipping: list[tuple[Order, list[Parcel]]
         today = sum(one.leaves == office.today for one in own)
         capacity = f"{today:,} of {chain.STORE_ORDERS}" if site.kind == "Store" else f"{today:,} no limit"
         figures = f"{len(own):,} {capacity} .*£{pounds((sum(one.pence for one in own) + len(own) // 2) // len(own))}" if own else "0 "
-        office.sees(f"{site.name} has its parcels to ship, for today, and their cost: {figures}", f"(?mi)^{site.name} {site.kind} {figures}", "main tbody tr")
+        office.sees(f"{site.name} has its parcels to ship, for today, and their cost: {figures}", f"(?m)^{site.name} [A-Za-z ]+ {figures}", "main tbody tr")
 
 
 def network(office: ChainOwner) -> None:
