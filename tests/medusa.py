@@ -39,7 +39,7 @@ from office_import import PRICE_MINOR, SKU, import_sheet, write_sheet
 from office_staff import Session
 from ports import reserved_port
 
-MEDUSA = "2.21.2"
+MEDUSA = "2.23.1"
 HERE = Path(__file__).resolve().parent
 PLUGIN = HERE.parent / "desk/shops/medusa"
 # One item for each rush, so that none sees the units of another.

@@ -78,7 +78,6 @@ struct UpArgs {
 }
 
 /// Runs the command line.
-#[must_use]
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let cli = match program::parse::<Cli>(args) {
         Ok(cli) => cli,

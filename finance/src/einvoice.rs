@@ -213,7 +213,7 @@ pub fn cross_industry_invoice(
     if buyer.party.vat_id.is_empty() && categories.keys().any(|one| matches!(one.code, "AE" | "K")) {
         return Err(NotElectronic::BuyerWithoutVatId);
     }
-    let mut xml = Xml(Writer::new_with_indent(Vec::new(), b' ', 2));
+    let mut xml = Xml(Writer::new_with_indent(Vec::new(), ' ', 2));
     xml.0.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let root = "rsm:CrossIndustryInvoice";
     let mut start = BytesStart::new(root);

@@ -17,7 +17,7 @@ pub(crate) type Shared<T> = triomphe::Arc<T>;
 pub(crate) const RELEASED: usize = 32;
 
 /// Values of some orders that are prefetched together. They seldom need an allocation.
-pub(crate) type Few<T> = SmallVec<[T; 64]>;
+pub(crate) type Few<T> = SmallVec<T, 64>;
 
 /// Reads from each value, only to load it into the processor's cache. All addresses are found first, so that the reads overlap.
 pub(crate) fn touch<'a, T: 'a, R>(values: impl Iterator<Item = &'a T>, read: impl Fn(&T) -> R) -> Few<&'a T> {
@@ -155,8 +155,8 @@ type Pairs<K, V> = Shared<Vec<(K, V)>>;
 #[derive(Debug)]
 pub(crate) struct CowMap<K, V, const N: usize> {
     /// Most maps have one chunk, such as the cells of a stock key. Storing it inline saves two cache misses per look-up.
-    firsts: SmallVec<[K; 1]>,
-    chunks: SmallVec<[Pairs<K, V>; 1]>,
+    firsts: SmallVec<K, 1>,
+    chunks: SmallVec<Pairs<K, V>, 1>,
     len: usize,
 }
 

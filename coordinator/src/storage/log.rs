@@ -413,8 +413,7 @@ fn encode_bounds(generation: u64, before: (u64, u64)) -> Vec<u8> {
 }
 
 fn decode_bounds(bytes: &[u8]) -> Result<(u64, (u64, u64)), StorageFault> {
-    let numbers: Vec<u64> =
-        bytes.chunks_exact(8).filter_map(|chunk| Some(u64::from_be_bytes(chunk.try_into().ok()?))).collect();
+    let numbers: Vec<u64> = bytes.as_chunks::<8>().0.iter().map(|chunk| u64::from_be_bytes(*chunk)).collect();
     match numbers[..] {
         [generation, index, term] if bytes.len() == 24 => Ok((generation, (index, term))),
         _ => Err(StorageFault::Corrupt("the log's bounds are not three numbers".to_owned())),

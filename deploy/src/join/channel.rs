@@ -18,7 +18,6 @@ use stockmesh_types::PrincipalKind;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -135,7 +134,7 @@ pub(super) async fn accept(mut tcp: TcpStream, folder: &Folder) -> anyhow::Resul
     tcp.set_nodelay(true)?;
     send(&mut tcp, &authority(folder)?).await?;
     let (cert, key) = paths(&folder.certificates(), LAUNCHER);
-    let config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ServerConfig::builder_with_provider(stockmesh_service::tls::provider())
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(vec![CertificateDer::from_pem_file(cert)?], PrivateKeyDer::from_pem_file(key)?)?;
@@ -159,7 +158,7 @@ impl Link {
             anyhow::ensure!(is_trusted(&ca_pem), "it belongs to another business, or the code is mistyped");
             let mut roots = RootCertStore::empty();
             roots.add(CertificateDer::from_pem_slice(ca_pem.as_bytes())?)?;
-            let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+            let config = ClientConfig::builder_with_provider(stockmesh_service::tls::provider())
                 .with_safe_default_protocol_versions()?
                 .with_root_certificates(roots)
                 .with_no_client_auth();

@@ -17,7 +17,7 @@ use kit::web::{
     Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, badge, card, card_with, download, export_menu, hidden,
     link_row, post_form, row, steps,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use ring::digest::{Context, SHA256};
 use stockmesh_office_proto::v1::FileImport;
 use stockmesh_service::clock::now_ms;
@@ -96,7 +96,7 @@ pub async fn latest(visitor: &Visitor) -> Result<Vec<FileImport>, Reject> {
     visitor.desk.readers.read(|connection| Ok(history::list(connection, None, LATEST)?)).await
 }
 
-fn upload_cards(visitor: &Visitor, editor: &Editor, mut drafts: Vec<Draft>) -> Markup {
+fn upload_cards(visitor: &Visitor, editor: &Editor, mut drafts: Vec<Draft>) -> Html {
     let client = visitor.client();
     let kinds: Vec<&Kind> = KINDS.iter().filter(|kind| kind.is_open_to(&client)).collect();
     if kinds.is_empty() {

@@ -8,7 +8,7 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::{
     Cell, Column, Editor, Field, Head, Reply, Table, Tone, badge, card, card_with, download, more, notice, steps,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::clock::now_ms;
 use stockmesh_tables::Qualifier;
 use stockmesh_types::{Currency, Reason, Reject};
@@ -61,7 +61,7 @@ fn chosen<'a>(column: &'a FileColumn, form: Option<&'a Form>) -> &'a str {
     form.and_then(|form| form.all(&select_name(column)).last()).unwrap_or(&column.field)
 }
 
-fn columns_card(visitor: &Visitor, kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Markup {
+fn columns_card(visitor: &Visitor, kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Html {
     let fields: Vec<(String, String)> = match kind.reader {
         Reader::Products => products::roles(&visitor.client()),
         _ => kind.fields().iter().map(|field| (field.name().to_owned(), say::field(field.name()))).collect(),
@@ -86,12 +86,12 @@ fn columns_card(visitor: &Visitor, kind: &Kind, columns: &[FileColumn], form: Op
     card(say::COLUMNS, table)
 }
 
-pub fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item = &'a str>) -> Markup {
+pub fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item = &'a str>) -> Html {
     let lines: Vec<String> = lines.map(|line| worded(visitor, line)).collect();
     html! { @if !lines.is_empty() { (card(title, html! { ul.rows { @for line in &lines { li { (line) } } } })) } }
 }
 
-fn rows_card(visitor: &Visitor, draft: &Draft) -> Markup {
+fn rows_card(visitor: &Visitor, draft: &Draft) -> Html {
     let (outcome, is_booked) = (&draft.outcome, draft.stage == Stage::Booked);
     let is_sites = draft.plan.kind.is_some_and(|kind| kind.reader == Reader::Sites);
     let label = |state: State| match state {

@@ -4,7 +4,7 @@ use kit::keys::hex;
 use kit::store::{Connection, columns, params};
 use kit::web::request::Visitor;
 use kit::web::{Cell, Table, card, facts};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::{Deserialize, Serialize};
 use stockmesh_formats::banks::Statement;
 use stockmesh_tables::Choices;
@@ -67,7 +67,7 @@ pub fn previews(statements: &[Statement]) -> Vec<Preview> {
     statements.iter().take(MAX_LINES).map(preview).collect()
 }
 
-pub fn preview_card(visitor: &Visitor, preview: &Preview) -> Markup {
+pub fn preview_card(visitor: &Visitor, preview: &Preview) -> Html {
     let money = |minor| visitor.locale.money(minor, &preview.currency);
     let (opening, closing) =
         preview.balances.map(|(opening, closing)| (money(opening), money(closing))).unwrap_or_default();

@@ -24,7 +24,7 @@ use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
 use kit::web::{Head, Icon, Period, Reply, card, period_picker, site_menu};
 use kit::{Capability, Desk};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{OrderListView, SalesBy};
 use stockmesh_types::{Reason, Reject};
 
@@ -60,7 +60,7 @@ async fn in_time<T>(answer: impl Future<Output = Result<T, Reject>>) -> Result<T
 }
 
 /// A card, or in its place one that says that it is missing.
-fn or_missing(visitor: &Visitor, title: &str, found: Result<Markup, Reject>) -> Markup {
+fn or_missing(visitor: &Visitor, title: &str, found: Result<Html, Reject>) -> Html {
     found.unwrap_or_else(|reject| {
         tracing::debug!(title, reason = reject.message.as_str(), "a card of the overview is missing");
         let again = visitor.query.address_with(ADDRESS, &[]);
@@ -72,8 +72,8 @@ fn or_missing(visitor: &Visitor, title: &str, found: Result<Markup, Reject>) -> 
 async fn if_allowed(
     visitor: &Visitor,
     (method, title): (&str, &str),
-    load: impl Future<Output = Result<Markup, Reject>>,
-) -> Markup {
+    load: impl Future<Output = Result<Html, Reject>>,
+) -> Html {
     if visitor.client().may(method) {
         or_missing(visitor, title, load.await)
     } else {
@@ -88,7 +88,7 @@ fn own_sites(client: &ServiceClient) -> Option<Vec<String>> {
 }
 
 /// Today's sales, whatever the period of the page.
-async fn sold_today(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Reject> {
+async fn sold_today(visitor: &Visitor, summary: &SalesSummary) -> Result<Html, Reject> {
     let (mut scope, day) = (summary.scope.clone(), desk_base::sales::today(&visitor.desk));
     scope.period = Period { first: day, last: day };
     let found = scope.list(visitor, SalesBy::Day, 1).await?;

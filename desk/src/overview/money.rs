@@ -9,7 +9,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{card_with, due_meter, link_row, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
 use stockmesh_proto::finance::v1::{DueAmount, DueTotals, GetAmountsDueRequest};
 use stockmesh_types::Reject;
@@ -22,7 +22,7 @@ pub const GET_DUE: &str = "stockmesh.finance.v1.ReportService/GetAmountsDue";
 const SIDES: [(&str, &str, &str); 2] =
     [(say::RECEIVABLES, "/receivables/invoices", "invoice"), (say::PAYABLES, "/payables/bills", "bill")];
 
-fn half(locale: &Locale, (label, list, document): (&str, &str, &str), due: &DueTotals, names_entity: bool) -> Markup {
+fn half(locale: &Locale, (label, list, document): (&str, &str, &str), due: &DueTotals, names_entity: bool) -> Html {
     let currency = if due.currency_code.is_empty() { locale.currency() } else { due.currency_code.as_str() };
     let entity = if names_entity { due.entity.as_str() } else { other_entity(&due.entity) };
     let href = |view: &str| address(list, &[("view", view), ("entity", entity), ("currency", &due.currency_code)]);
@@ -46,7 +46,7 @@ fn half(locale: &Locale, (label, list, document): (&str, &str, &str), due: &DueT
     }
 }
 
-pub async fn owed(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+pub async fn owed(visitor: &Visitor, site: &str) -> Result<Html, Reject> {
     let client = visitor.client();
     let request = GetAmountsDueRequest { entity: String::new(), as_of_date: today(&visitor.desk).to_string() };
     let answer = in_time(ask!(client, finance, ReportServiceClient::get_amounts_due, request)).await?;
@@ -77,7 +77,7 @@ pub async fn owed(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
     })
 }
 
-pub async fn stock_value(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+pub async fn stock_value(visitor: &Visitor, site: &str) -> Result<Html, Reject> {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let values = in_time(stock_values(&client, site)).await?;
     let mut totals = BTreeMap::<(&str, &str), i64>::new();

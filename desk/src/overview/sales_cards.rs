@@ -6,14 +6,14 @@ use desk_books::reports::{SalesScope, SalesSummary, product_names};
 use kit::web::locale::percent;
 use kit::web::request::Visitor;
 use kit::web::{card_with, link_row, meter, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::SalesBy;
 use stockmesh_types::Reject;
 
 use super::{ROWS, or_missing, texts as say};
 
 /// The summary and the three cards. Without a scope they are empty.
-pub async fn load(visitor: &Visitor, scope: Option<SalesScope>) -> (Option<SalesSummary>, [Markup; 3]) {
+pub async fn load(visitor: &Visitor, scope: Option<SalesScope>) -> (Option<SalesSummary>, [Html; 3]) {
     let Some(scope) = scope else { return (None, [html! {}, html! {}, html! {}]) };
     let summary = match SalesSummary::load(visitor, scope).await {
         Ok(summary) => summary,
@@ -28,7 +28,7 @@ pub async fn load(visitor: &Visitor, scope: Option<SalesScope>) -> (Option<Sales
     (Some(summary), cards)
 }
 
-async fn margin(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Reject> {
+async fn margin(visitor: &Visitor, summary: &SalesSummary) -> Result<Html, Reject> {
     let (scope, locale) = (&summary.scope, &visitor.locale);
     let answer = scope.list(visitor, SalesBy::Channel, ROWS).await?;
     let money = |minor: i64| locale.money(minor, summary.currency(locale));
@@ -57,7 +57,7 @@ async fn margin(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Rej
     Ok(card_with(say::MARGIN, more(&all, &say::gross_profit(&money(summary.now.margin_minor))), content))
 }
 
-async fn best_sellers(visitor: &Visitor, summary: &SalesSummary) -> Result<Markup, Reject> {
+async fn best_sellers(visitor: &Visitor, summary: &SalesSummary) -> Result<Html, Reject> {
     let (scope, locale) = (&summary.scope, &visitor.locale);
     let mut rows = scope.list(visitor, SalesBy::Product, ROWS).await?.rows;
     rows.retain(|row| row.key != NONE && Combined::of(row).units > 0);

@@ -9,7 +9,7 @@ use kit::approvals::Listing;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Tone, badge, card_with, link_row, more, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     IncomingStock, ItemStock, ListIncomingStockRequest, ListOrdersRequest, ListStockLevelsRequest, ListedOrder,
     OrderListView, StockSort, StockStatus, StockView,
@@ -23,16 +23,16 @@ pub const LIST_ORDERS: &str = "stockmesh.office.v1.OrderListService/ListOrders";
 pub const LIST_INCOMING: &str = "stockmesh.office.v1.StockLevelService/ListIncomingStock";
 const PAGE_SIZE: i32 = ROWS as i32;
 
-fn rows(rows: &[Markup], empty: &str) -> Markup {
+fn rows(rows: &[Html], empty: &str) -> Html {
     html! { @if rows.is_empty() { p.empty { (empty) } } @else { ul.rows.fill { @for row in rows { (row) } } } }
 }
 
-fn incomplete(is_incomplete: bool) -> Markup {
+fn incomplete(is_incomplete: bool) -> Html {
     html! { @if is_incomplete { " " (badge(Tone::Care, say::INCOMPLETE)) } }
 }
 
 /// `list` is the link for a visitor who may not open orders.
-fn order_row(visitor: &Visitor, order: &ListedOrder, is_late: bool, list: &str) -> Markup {
+fn order_row(visitor: &Visitor, order: &ListedOrder, is_late: bool, list: &str) -> Html {
     let (locale, due) = (&visitor.locale, order.due.clone().unwrap_or_default());
     let href =
         if visitor.client().may(GET_ORDER) { format!("/orders/{}", encoded(&order.order_id)) } else { list.to_owned() };
@@ -56,7 +56,7 @@ async fn has_undated(client: &ServiceClient, site: &str) -> Result<bool, Reject>
 }
 
 /// The late orders, or those to ship.
-pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &str) -> Result<Markup, Reject> {
+pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &str) -> Result<Html, Reject> {
     let (client, is_late) = (visitor.client(), view == OrderListView::Late);
     let (node, sort) = (site.to_owned(), "due".to_owned());
     let request = ListOrdersRequest { view: view.into(), node, sort, page_size: PAGE_SIZE, ..Default::default() };
@@ -71,7 +71,7 @@ pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &
     let list = address("/orders", &[("view", name), ("site", site)]);
     let amounts: Vec<String> =
         total.totals.iter().map(|sum| visitor.locale.money(sum.minor, &sum.currency_code)).collect();
-    let shown: Vec<Markup> = found.orders.iter().map(|order| order_row(visitor, order, is_late, &list)).collect();
+    let shown: Vec<Html> = found.orders.iter().map(|order| order_row(visitor, order, is_late, &list)).collect();
     let link = if total.orders > 0 { say::in_total(&amounts) } else { say::VIEW_ALL.to_owned() };
     let content = html! {
         (rows(&shown, empty))
@@ -82,7 +82,7 @@ pub async fn orders(visitor: &Visitor, site: &str, view: OrderListView, title: &
     Ok(card_with(title, html! { (incomplete(found.incomplete)) (more(&list, &link)) }, content))
 }
 
-pub async fn low_stock(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+pub async fn low_stock(visitor: &Visitor, site: &str) -> Result<Html, Reject> {
     let (node, view, sort) = (site.to_owned(), StockView::LowOrOut.into(), StockSort::Cover.into());
     let request = ListStockLevelsRequest { node, view, sort, page_size: PAGE_SIZE, ..Default::default() };
     let found = stock::list_levels(&visitor.desk, request).await?;
@@ -101,7 +101,7 @@ pub async fn low_stock(visitor: &Visitor, site: &str) -> Result<Markup, Reject> 
             end,
         )
     };
-    let shown: Vec<Markup> = found.items.into_iter().map(item_row).collect();
+    let shown: Vec<Html> = found.items.into_iter().map(item_row).collect();
     let (counts, gaps) = (found.counts.unwrap_or_default(), found.gaps.unwrap_or_default());
     let link = match counts.low + counts.out_of_stock {
         0 => say::VIEW_ALL.to_owned(),
@@ -112,7 +112,7 @@ pub async fn low_stock(visitor: &Visitor, site: &str) -> Result<Markup, Reject> 
     Ok(card_with(say::LOW_STOCK, header, rows(&shown, say::NONE_LOW)))
 }
 
-pub async fn incoming(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+pub async fn incoming(visitor: &Visitor, site: &str) -> Result<Html, Reject> {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let request = ListIncomingStockRequest { node: site.to_owned(), page_size: PAGE_SIZE, ..Default::default() };
     let found = stock::list_incoming(&client, request).await?;
@@ -131,13 +131,13 @@ pub async fn incoming(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
         let note = say::arriving(line.quantity, &origin, &locale.site(&line.node));
         link_row(&href, item_name(Some(&line.name), &line.item), note, end)
     };
-    let shown: Vec<Markup> = found.lines.iter().map(line_row).collect();
+    let shown: Vec<Html> = found.lines.iter().map(line_row).collect();
     let header = html! { (incomplete(found.as_of_time_ms == 0)) (more(&address("/incoming", &[("site", site)]), say::VIEW_ALL)) };
     Ok(card_with(say::INCOMING, header, rows(&shown, say::NONE_INCOMING)))
 }
 
 /// The approvals that the visitor can give, the oldest first. There is no card while none waits.
-pub async fn approvals(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+pub async fn approvals(visitor: &Visitor, site: &str) -> Result<Html, Reject> {
     let client = visitor.client();
     let Listing { mut approvals, missing_kinds } = in_time(today::pending_approvals(&client)).await?;
     approvals.retain(|one| one.has_role && !one.is_own && (site.is_empty() || one.node.is_empty() || one.node == site));

@@ -9,7 +9,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, hidden, link_row, notice, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ApprovalRules, ApprovalStyle, BusinessProfile, UpdateBusinessRequest};
 use stockmesh_types::{Reason, Reject};
 
@@ -103,7 +103,7 @@ fn read(editor: &Editor, currency: &str) -> Result<ApprovalRules, Reject> {
 }
 
 /// The thresholds that have forms of their own.
-async fn elsewhere(visitor: &Visitor, currency: &str) -> Result<Markup, Reject> {
+async fn elsewhere(visitor: &Visitor, currency: &str) -> Result<Html, Reject> {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let margin = visitor.desk.readers.read(|connection| Ok(promotions::minimum_margin_percent(connection)?));
     let (margin, purchases, tables) =

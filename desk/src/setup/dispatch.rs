@@ -9,7 +9,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, Head, Reply, Tone, card, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
@@ -79,7 +79,7 @@ fn days(names: &[String; 9]) -> impl Iterator<Item = (u32, Field<'_>)> {
     (1..).zip(names[2..].iter().zip(WEEKDAYS).map(|(name, label)| Field::checkbox(name, label)))
 }
 
-fn site_card(visitor: &Visitor, editor: &Editor, site: &SiteProfile) -> Markup {
+fn site_card(visitor: &Visitor, editor: &Editor, site: &SiteProfile) -> Html {
     let (names, name) = (names(site), visitor.locale.site(&site.node));
     card(
         &name,

@@ -11,7 +11,7 @@ use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, Tone, action, card, hidden, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::usual_rates::{self, COUNTRIES};
 use stockmesh_office_proto::v1::{
     BusinessCompany, BusinessMail, BusinessProfile, BusinessProvider, UpdateBusinessRequest,
@@ -122,7 +122,7 @@ pub fn routes(router: Router<Arc<Desk>>) -> Router<Arc<Desk>> {
 }
 
 /// A field, or its value if an operator's file sets it, trade has fixed it, or the visitor may only read.
-fn input(editor: &Editor, field: &Field<'_>, business: &BusinessProfile, has_traded: bool, may: bool) -> Markup {
+fn input(editor: &Editor, field: &Field<'_>, business: &BusinessProfile, has_traded: bool, may: bool) -> Html {
     let stored = editor.get(field);
     let is_fixed = has_traded && !stored.is_empty() && [CURRENCY.name, ZONE.name].contains(&field.name);
     let is_secret = matches!(

@@ -4,7 +4,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{Currency, Reject};
 
 use super::pages::{self, VERSION, read_only};
@@ -32,7 +32,7 @@ fn currency(visitor: &Visitor) -> Result<String, Reject> {
     Ok(Currency::entered(if chosen.is_empty() { visitor.locale.currency() } else { &chosen })?.code().to_owned())
 }
 
-fn role_card(visitor: &Visitor, tables: &Tables, editor: &Editor, role: &str, currency: &str) -> Markup {
+fn role_card(visitor: &Visitor, tables: &Tables, editor: &Editor, role: &str, currency: &str) -> Html {
     let (names, may) = (names(role), visitor.client().may(SET_RATES));
     let files = [&tables.per_order_file, &tables.per_order_file, &tables.daily_file];
     let cells = fields(&names).into_iter().zip(limits(tables, role, currency)).zip(files);

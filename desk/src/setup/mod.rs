@@ -68,7 +68,7 @@ impl Capability for Setup {
         let is_set =
             method == "stockmesh.coordinator.v1.BusinessSettingsService/SetBusinessSettings" && client.may(method);
         let request: stockmesh_proto::coordinator::v1::SetBusinessSettingsRequest =
-            prost::Message::decode(Some(request).filter(|_| is_set)?).ok()?;
+            prost::Message::decode(is_set.then_some(request)?).ok()?;
         let sets_limits =
             request.settings.is_some_and(|set| set.refund_limits.is_some() || set.daily_refund_limits.is_some());
         sets_limits.then(|| Box::pin(async { client.check_threshold() }) as kit::Screening<'a>)

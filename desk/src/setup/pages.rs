@@ -10,7 +10,7 @@ use kit::web::flash::Flash;
 use kit::web::page::bare;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Icon, Reply, Tone, card, meter, notice, post_form};
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use ring::digest::{SHA256, digest};
 use stockmesh_office_proto::v1::{BusinessProfile, GetSetupResponse, SetupStep};
 use stockmesh_types::{Reason, Reject};
@@ -47,7 +47,7 @@ fn next(steps: &[SetupStep]) -> Option<&SetupStep> {
     steps.iter().find(|step| !step.done && !step.skippable)
 }
 
-fn checklist_card(visitor: &Visitor, steps: &[SetupStep]) -> Markup {
+fn checklist_card(visitor: &Visitor, steps: &[SetupStep]) -> Html {
     let (done, next) = (steps.iter().filter(|step| step.done).count(), next(steps));
     html! {
         nav.card aria-label=(say::STEPS) {
@@ -65,7 +65,7 @@ fn checklist_card(visitor: &Visitor, steps: &[SetupStep]) -> Markup {
     }
 }
 
-async fn problems(visitor: &Visitor) -> Result<Markup, Reject> {
+async fn problems(visitor: &Visitor) -> Result<Html, Reject> {
     let findings = visitor.desk.get::<watch::Findings>();
     let (notices, may_dismiss) = (findings.notices(), visitor.client().may(CHANGE));
     let notices = visitor.desk.readers.read(move |connection| Ok(notices.open(connection)?)).await?;
@@ -115,7 +115,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 }
 
 /// A notice for the overview while a needed step is open.
-pub async fn pointer(visitor: &Visitor) -> Result<Markup, Reject> {
+pub async fn pointer(visitor: &Visitor) -> Result<Html, Reject> {
     let client = visitor.client();
     if !client.may(CHANGE) || launcher::service(&visitor.desk).is_none() {
         return Ok(html! {});
@@ -129,14 +129,14 @@ pub async fn pointer(visitor: &Visitor) -> Result<Markup, Reject> {
 }
 
 /// The page that waits until `next` has an answer other than this page.
-pub fn waiting_page(next: &str, progress: Markup) -> Response {
+pub fn waiting_page(next: &str, progress: Html) -> Response {
     let main = html! {
         div.door.card { div.body {
             h1 { (say::APPLYING) } p { (say::APPLYING_HELP) }
             div.stack id="progress" role="status" { (progress) }
             a.button id="next" href=(next) { (say::CHECK_AGAIN) }
         } }
-        script { (PreEscaped(SCRIPT)) }
+        script { (Html::from_already_escaped_const(SCRIPT)) }
     };
     let hash = BASE64_STANDARD.encode(digest(&SHA256, SCRIPT.as_bytes()));
     let policy = format!(
@@ -165,7 +165,7 @@ pub async fn wait(visitor: Visitor) -> Reply {
 }
 
 /// A value that can't be changed here, in place of its field.
-pub fn read_only(label: &str, value: &str, why: &str) -> Markup {
+pub fn read_only(label: &str, value: &str, why: &str) -> Html {
     html! { div.field { span { (label) } b { @if value.is_empty() { (say::NOT_SET) } @else { (value) } } @if !why.is_empty() { small { (why) } } } }
 }
 

@@ -8,7 +8,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, is_down, refusal};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, meter, notice, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
 use stockmesh_office_proto::v1::{
     AddBusinessSiteRequest, AddBusinessSitesRequest, AddBusinessSitesResponse, BusinessProfile, BusinessSite,
@@ -162,7 +162,7 @@ fn written_address(site: &BusinessSite) -> String {
 }
 
 /// The sites with links to their floors, if there are any.
-pub fn floors(visitor: &Visitor, business: &BusinessProfile) -> Markup {
+pub fn floors(visitor: &Visitor, business: &BusinessProfile) -> Html {
     let floor = |site: &BusinessSite| {
         let name = visitor.desk.sites.get(&site.node).map_or_else(|_| site.name.clone(), |known| known.name);
         let link = html! {

@@ -7,7 +7,7 @@ use desk_books::reports::tax_rate;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, card, export_menu, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::usual_rates::{self, AS_OF, COUNTRIES, SOURCE};
 use stockmesh_proto::common::v1::TaxRegime;
 use stockmesh_proto::coordinator::v1::TaxRateRow;
@@ -47,7 +47,7 @@ fn table(visitor: &Visitor, may_edit: bool) -> Table<'_, TaxRateRow> {
 }
 
 /// The card for a country that the business is in, and that has no rate.
-fn offer(visitor: &Visitor, code: &str) -> Markup {
+fn offer(visitor: &Visitor, code: &str) -> Html {
     let usual = usual_rates::country(code).map(|country| country.rates());
     let buttons = html! {
         button name="do" value="untaxed" { (say::CHARGE_NONE) } " "
@@ -65,7 +65,7 @@ fn offer(visitor: &Visitor, code: &str) -> Markup {
     )
 }
 
-fn shipping_card(visitor: &Visitor, tables: &Tables) -> Markup {
+fn shipping_card(visitor: &Visitor, tables: &Tables) -> Html {
     let open = COUNTRIES.iter().filter(|country| !tables.has_rates(country.code));
     let options: Vec<(&str, &str)> =
         open.map(|country| (country.code, country.name)).chain([(EU, say::ALL_EU)]).collect();

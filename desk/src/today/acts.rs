@@ -7,7 +7,7 @@ use kit::web::flash::{Flash, Undo};
 use kit::web::request::Form;
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{Tone, hidden};
-use maud::Markup;
+use maud::Html;
 use stockmesh_desk_core::cases::{Cause, Subject, check_lines_seen, nth_request};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
@@ -64,7 +64,7 @@ fn read(text: &str) -> Option<Subject> {
 }
 
 /// Hidden fields that request the proposed resolution, and keep the filter of `query`.
-pub fn way_fields(open: &Open, query: &Form) -> Markup {
+pub fn way_fields(open: &Open, query: &Form) -> Html {
     let reason = if let Cause::Held(reason) = open.case.cause { reason } else { HoldReason::Unspecified.into() };
     let (site, whose) = (("site", query.get("site")), ("whose", query.get("whose")));
     hidden(&[("way", open.way.word()), ("node", &open.case.node), ("reason", &reason.to_string()), site, whose])

@@ -7,7 +7,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::{Document, Exception};
 use stockmesh_office_proto::v1::ListHeldGoodsRequest;
 use stockmesh_proto::desk::v1::{MatterKind, SiteMatter};
@@ -55,7 +55,7 @@ fn may_resolve(visitor: &Visitor, exception: &Exception) -> bool {
 }
 
 /// Buttons to the pages that deal with the exception's goods.
-fn related(visitor: &Visitor, exception: &Exception) -> Markup {
+fn related(visitor: &Visitor, exception: &Exception) -> Html {
     let (node, item) = (exception.node.as_str(), exception.subject.topic.item());
     let is_held = exception.is(ExceptionCode::LotExpired) || exception.is(ExceptionCode::DamagedInTransit);
     let is_doubted = exception.is(ExceptionCode::ShortPick) || exception.is(ExceptionCode::UnitsUnidentified);
@@ -69,7 +69,7 @@ fn related(visitor: &Visitor, exception: &Exception) -> Markup {
     }
 }
 
-pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, here: &str) -> Result<Markup, Reject> {
+pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, here: &str) -> Result<Html, Reject> {
     let (client, node) = (visitor.client(), &exception.node);
     let subject = Subject::Exception(&exception.subject.node_exception).to_string();
     let sent = statuses::load(visitor, node, subject.clone()).await?;
@@ -78,7 +78,7 @@ pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, her
     let site = node.clone();
     let site_problem =
         visitor.desk.readers.read(move |connection| Ok(decisions::site_problem(connection, &site)?)).await?;
-    let form = |fields: Markup| editor.form(here, card(say::ACTIONS, html! { div.body { (fields) } }));
+    let form = |fields: Html| editor.form(here, card(say::ACTIONS, html! { div.body { (fields) } }));
     let way = html! {
         @if let Some(matter) = &matter {
             @let approval = approval(&client, node, matter);

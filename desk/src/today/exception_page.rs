@@ -4,7 +4,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::soon;
 use kit::web::{Editor, Field, Head, Reply, Tone, card, facts, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::{Document, Exception, Subject};
 use stockmesh_types::{ExceptionCode, Reason, Reject};
 
@@ -25,7 +25,7 @@ pub fn address_of(subject: &Subject) -> String {
 }
 
 /// References in a row, as links where the visitor may open their pages.
-pub fn links(visitor: &Visitor, references: &[Reference]) -> Markup {
+pub fn links(visitor: &Visitor, references: &[Reference]) -> Html {
     let client = visitor.client();
     html! { @for (at, reference) in references.iter().enumerate() {
         @if at > 0 { ", " }
@@ -42,7 +42,7 @@ async fn find(visitor: &Visitor) -> Result<Option<Exception>, Reject> {
 }
 
 /// The forms that the visitor may send, and the progress of earlier decisions.
-async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Result<Markup, Reject> {
+async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Result<Html, Reject> {
     let (client, subject, here) = (visitor.client(), &exception.subject, address_of(&exception.subject));
     if !subject.node_exception.is_empty() {
         return at_site::ways(visitor, exception, editor, &here).await;
@@ -64,7 +64,7 @@ async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor) -> Resu
     }
     let late = late::ways(visitor, exception, editor, &here).await?;
     // A new date is better than just closing: orders wait for the delivery's day.
-    if !late.0.is_empty() || !acts::may_close(&client, &exception.node, &exception.owner) {
+    if !kit::web::is_blank(&late) || !acts::may_close(&client, &exception.node, &exception.owner) {
         return Ok(late);
     }
     let fields =

@@ -15,7 +15,7 @@ use kit::web::problem::is_generated;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::soon;
 use kit::web::{Cell, Table, card_with, facts, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::{Case, Cause};
 use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
 use stockmesh_proto::finance::v1::CheckCreditRequest;
@@ -38,7 +38,7 @@ fn amount_minor(line: &OrderLine) -> i64 {
 }
 
 /// The customer's credit with a legal entity, and a warning if they can't be invoiced.
-async fn account(visitor: &Visitor, entity: &str, customer: &str, currency: &str) -> Markup {
+async fn account(visitor: &Visitor, entity: &str, customer: &str, currency: &str) -> Html {
     let client = visitor.client();
     let (entity, currency_code) = (entity.to_owned(), currency.to_owned());
     let message = CheckCreditRequest { entity, customer: customer.to_owned(), currency_code, amount_minor: 0 };
@@ -50,7 +50,7 @@ async fn account(visitor: &Visitor, entity: &str, customer: &str, currency: &str
 }
 
 /// `entity` is the legal entity that gives credit; `None`: no account is shown.
-async fn order_card(visitor: &Visitor, order: &Order, entity: Option<&str>) -> Result<Markup, Reject> {
+async fn order_card(visitor: &Visitor, order: &Order, entity: Option<&str>) -> Result<Html, Reject> {
     let (locale, currency) = (&visitor.locale, order.currency_code.as_str());
     let customer = order.customer.as_ref().map_or("", |customer| customer.id.as_str());
     let items: Vec<String> = order.lines.iter().map(|line| sku(line).to_owned()).collect();
@@ -81,7 +81,7 @@ async fn order_card(visitor: &Visitor, order: &Order, entity: Option<&str>) -> R
 }
 
 /// A card for each of a case's oldest orders; empty for other cases, and while the coordinator is down.
-pub async fn cards(visitor: &Visitor, case: &Case) -> Result<Markup, Reject> {
+pub async fn cards(visitor: &Visitor, case: &Case) -> Result<Html, Reject> {
     let is_credit = case.cause == Cause::Held(HoldReason::Credit.into());
     if !is_credit && case.cause != Cause::Held(HoldReason::Price.into()) {
         return Ok(html! {});

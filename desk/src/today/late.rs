@@ -6,7 +6,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, card, hidden, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::{Case, Document, Exception, Subject};
 use stockmesh_desk_core::purchases::amendment::postponement;
 use stockmesh_office_proto::v1::{AmendPurchaseRequest, ClosePurchaseRequest, Purchase};
@@ -42,7 +42,7 @@ fn buyer(client: &ServiceClient) -> Result<Actor, Reject> {
 }
 
 /// Empty: it is no late delivery, or the visitor may not change it.
-pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, here: &str) -> Result<Markup, Reject> {
+pub async fn ways(visitor: &Visitor, exception: &Exception, editor: &Editor, here: &str) -> Result<Html, Reject> {
     let (client, node) = (visitor.client(), &exception.node);
     let date_form = |revision: u64| {
         let fields = html! { div.body {

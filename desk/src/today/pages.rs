@@ -11,7 +11,7 @@ use kit::web::locale::{Locale, length};
 use kit::web::request::{Form, Visitor, address};
 use kit::web::stale_cache::Cached;
 use kit::web::{Cell, ExportFormat, Head, Reply, Table, Tone, badge, card, export_menu, notice, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::{Cause, Subject, Topic};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ExceptionCode, Reject};
@@ -77,7 +77,7 @@ pub fn has_exception_pages(open: &Open) -> bool {
     matches!(open.case.cause, Cause::Raised(_)) && !open.case.is(ExceptionCode::NodeUnreachable)
 }
 
-fn case_row(visitor: &Visitor, names: &Names, open: &Open, is_main: bool, now: i64) -> Markup {
+fn case_row(visitor: &Visitor, names: &Names, open: &Open, is_main: bool, now: i64) -> Html {
     let (case, locale, query) = (&open.case, &visitor.locale, &visitor.query);
     let say::Proposal { what, why, button } = say::proposal(locale, open);
     let href =
@@ -110,7 +110,7 @@ fn case_row(visitor: &Visitor, names: &Names, open: &Open, is_main: bool, now: i
 }
 
 /// The card of the cases in `open`, below a tab for each site that has one of `listed`.
-fn cases(visitor: &Visitor, names: &Names, listed: &[&Open], open: &[&Open], now: i64) -> Markup {
+fn cases(visitor: &Visitor, names: &Names, listed: &[&Open], open: &[&Open], now: i64) -> Html {
     let mut sites: BTreeMap<&str, usize> = BTreeMap::from([("", listed.len())]);
     for one in listed.iter().filter(|one| !one.case.node.is_empty()) {
         *sites.entry(&one.case.node).or_default() += 1;
@@ -133,7 +133,7 @@ fn cases(visitor: &Visitor, names: &Names, listed: &[&Open], open: &[&Open], now
     } }
 }
 
-fn sidebar(visitor: &Visitor, board: &Board, now: i64) -> Markup {
+fn sidebar(visitor: &Visitor, board: &Board, now: i64) -> Html {
     let Board { nodes, silent, approvals, short, more_wait, to_ship, to_ship_by_site, names, .. } = board;
     let locale = &visitor.locale;
     html! {

@@ -149,7 +149,7 @@ impl Cell {
                 layer.takers.push(Taker { issue, from, to, at: layer.taken, posted_minor });
             }
             let origin = of_pool.map_or_else(|| layer.origin(), |pool| pool.origin());
-            let origin = Some(origin).filter(|_| traced);
+            let origin = traced.then_some(origin);
             issue.parts.push(IssuePart { quantity: units, value_minor, settled: layer.settled, origin });
             if issue.expense == Expense::InTransit && layer.settled && !traced {
                 moved.push((layer.number, Moved { issue: id.clone(), from: at, to: at + units }));

@@ -158,7 +158,7 @@ impl Business {
         let (soon, end) = (self.later(placed), self.rng.random_range(0..6));
         let ended = self.later(soon);
         let (is_shipped, is_cancelled) = (end < 4, end == 4);
-        let after_dispatch = Some(self.later(ended)).filter(|_| is_shipped);
+        let after_dispatch = is_shipped.then_some(self.later(ended));
         let paid = [Some(placed), Some(soon), after_dispatch, None][self.rng.random_range(0..4)];
         let paid = paid.filter(|_| terms == PaymentTerms::Prepaid);
         let moved = |k: u64, what: PaymentMove| PaymentMoved {

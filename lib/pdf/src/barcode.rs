@@ -90,7 +90,7 @@ fn ean(first: usize, digits: &[usize]) -> Vec<u8> {
 
 /// Code 128 in set C, half as wide as set B.
 fn digit_pairs(digits: &[usize]) -> Vec<u8> {
-    let mut values: Vec<usize> = digits.chunks_exact(2).map(|pair| pair[0] * 10 + pair[1]).collect();
+    let mut values: Vec<usize> = digits.as_chunks::<2>().0.iter().map(|pair| pair[0] * 10 + pair[1]).collect();
     if !digits.len().is_multiple_of(2) {
         values.extend([TO_TEXT, usize::from(b'0' - 0x20) + digits[digits.len() - 1]]);
     }

@@ -237,7 +237,7 @@ fn in_days(days: i64) -> Timestamp {
 /// Backdates the start of validity to allow for clock skew: to a day ago, or to a day before `end`.
 fn dated(end: Timestamp) -> CertificateParams {
     let moment = |moment: Timestamp| {
-        let civil = moment.to_zoned(TimeZone::UTC).datetime();
+        let civil = moment.to_zoned_datetime(TimeZone::UTC).datetime();
         // Month, day and parts of a day are small and positive.
         let (month, day) = (civil.month().unsigned_abs(), civil.day().unsigned_abs());
         let seconds = moment.as_second().rem_euclid(86_400).unsigned_abs();

@@ -68,3 +68,6 @@ pub const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;
 /// Largest HTTP/2 frame that servers and clients accept. Each frame costs its sender a write and its receiver two reads. A log entry with a few
 /// hundred orders exceeds 100 KiB, which is seven frames of the usual 16 KiB.
 const MAX_FRAME_BYTES: u32 = 256 * 1024;
+
+// Linked only for the features that it selects.
+use stockmesh_features as _;

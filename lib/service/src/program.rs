@@ -71,7 +71,6 @@ impl Failure {
     }
 
     /// Prints the message in the form of `--output`, and gives the exit code.
-    #[must_use]
     pub fn report(&self, format: OutputFormat) -> ExitCode {
         match self {
             Self::Status(status) => print_error_as(format, status),
@@ -94,7 +93,6 @@ pub fn parse<C: clap::Parser>(args: impl IntoIterator<Item = OsString>) -> Resul
 }
 
 /// Returns the exit code of a finished program, and prints its failure, if any.
-#[must_use]
 pub fn exit(done: Result<(), Failure>, format: OutputFormat) -> ExitCode {
     done.map_or_else(|failure| failure.report(format), |()| ExitCode::SUCCESS)
 }

@@ -72,7 +72,7 @@ impl<'a> Columns<'a> {
         while !text.is_char_boundary(to) {
             to -= 1;
         }
-        let tried = [b',', b';', b'\t', b'|'].map(|separator| {
+        let tried = (*b",;\t|").map(|separator| {
             let grid = Grid::split(text[..to].to_owned(), separator, 0, 1).unwrap_or_default();
             let row = self.heading_row(&grid);
             // Without a heading, the likeliest row shows best why there is none.

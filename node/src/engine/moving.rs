@@ -76,7 +76,9 @@ pub(crate) fn moving(archive: &dyn Archive, epoch: u64, block: u64, item: Option
     let item = item.map(|item| short(item.as_str()));
     let wanted = |of: u16| item.is_none_or(|item| of == item || of == ANY_ITEM);
     let mut entries: Vec<u64> = note
-        .chunks_exact(3)
+        .as_chunks::<3>()
+        .0
+        .iter()
         .filter(|part| wanted(u16::from_be_bytes([part[1], part[2]])))
         .map(|part| block * BLOCK + u64::from(part[0]))
         .collect();

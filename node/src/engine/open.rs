@@ -26,7 +26,7 @@ use crate::store::{Batch, Mark, Store, StoreError};
 /// Entries at the end of the feed that are checked against the state.
 const CHECKED_ENTRIES: u64 = 1_000;
 /// First bytes of the keys that are looked up on demand instead of loaded: allocations (except open ones), documents, requests, feed entries.
-const LEFT_IN_STORE: [u8; 6] = [b'a', b'd', b'e', b'f', b'r', b'z'];
+const LEFT_IN_STORE: [u8; 6] = *b"adefrz";
 
 /// Why a store can't be opened.
 #[derive(Debug, thiserror::Error)]

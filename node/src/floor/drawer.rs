@@ -7,7 +7,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::feed::v1::DrawerCounted;
 use stockmesh_proto::node::v1::{Drawer, SignDrawerCountRequest};
@@ -116,7 +116,7 @@ async fn one(
 }
 
 /// The drawer that the handheld uses, where there are several.
-fn uses(floor: &Floor, person: &Person, headers: &HeaderMap, drawer: &Drawer) -> Markup {
+fn uses(floor: &Floor, person: &Person, headers: &HeaderMap, drawer: &Drawer) -> Html {
     let t = person.texts;
     let several = floor.drawers(&person.node).len() > 1;
     html! {
@@ -131,7 +131,7 @@ fn uses(floor: &Floor, person: &Person, headers: &HeaderMap, drawer: &Drawer) ->
 }
 
 /// A closed drawer: its last count, and its float for the next day.
-fn opens(t: &Texts, drawer: &Drawer, at: &str, uses: &Markup) -> (Markup, Markup) {
+fn opens(t: &Texts, drawer: &Drawer, at: &str, uses: &Html) -> (Html, Html) {
     let main = html! {
         @match &drawer.counted {
             Some(count) => (outcome(t, count)),
@@ -151,7 +151,7 @@ fn opens(t: &Texts, drawer: &Drawer, at: &str, uses: &Markup) -> (Markup, Markup
     (main, html! { button.main form="open" { (t.open_it) } })
 }
 
-fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool) -> (Markup, Markup) {
+fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool) -> (Html, Html) {
     let (title, safe, purchase) =
         if out { (t.pay_out, t.to_safe, t.bought) } else { (t.pay_in, t.from_safe, t.bought_back) };
     let main = html! {
@@ -176,13 +176,7 @@ fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool) -> (Markup, Markup) {
 }
 
 /// The form of a blind count.
-fn counts(
-    t: &Texts,
-    drawer: &Drawer,
-    at: &str,
-    currency: Currency,
-    (unsent, now_ms): (usize, i64),
-) -> (Markup, Markup) {
+fn counts(t: &Texts, drawer: &Drawer, at: &str, currency: Currency, (unsent, now_ms): (usize, i64)) -> (Html, Html) {
     let places = currency.exponent();
     let main = html! {
         h1 { (t.count_pieces) }
@@ -206,7 +200,7 @@ fn counts(
     (main, foot)
 }
 
-fn outcome(t: &Texts, count: &DrawerCounted) -> Markup {
+fn outcome(t: &Texts, count: &DrawerCounted) -> Html {
     let minor = count.difference_minor();
     let (head, amount) = match minor {
         0 => (t.it_fits, count.counted_minor),
@@ -229,7 +223,7 @@ pub(super) fn breakdown(t: &Texts, count: &DrawerCounted) -> Vec<(&'static str, 
     parts.into_iter().filter(|(_, minor)| *minor != 0).chain([(t.should_be, count.expected_minor())]).collect()
 }
 
-fn sums(t: &Texts, count: &DrawerCounted) -> Markup {
+fn sums(t: &Texts, count: &DrawerCounted) -> Html {
     let amount = |minor| t.money(minor, &count.currency_code);
     let [by, second] = [&count.counted_by, &count.signed_by].map(|person| principal_text(person.as_ref()));
     html! {
@@ -242,7 +236,7 @@ fn sums(t: &Texts, count: &DrawerCounted) -> Markup {
 }
 
 /// A count that waits for a second person.
-fn differs(floor: &Floor, person: &Person, drawer: &Drawer, at: &str) -> (Markup, Markup) {
+fn differs(floor: &Floor, person: &Person, drawer: &Drawer, at: &str) -> (Html, Html) {
     let t = person.texts;
     let count = drawer.counted.clone().unwrap_or_default();
     let by = principal_text(count.counted_by.as_ref());

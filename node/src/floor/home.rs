@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::counter::APPROVES;
 use super::drawer::SIGNS;
@@ -116,7 +116,7 @@ fn entries(floor: &Floor, person: &Person, waiting: &Waiting) -> Vec<Entry> {
     theirs.map(|(_, entry)| entry).collect()
 }
 
-fn list(entries: &[Entry]) -> Markup {
+fn list(entries: &[Entry]) -> Html {
     html! {
         ul.work {
             @for (n, Entry { href, name, small, count }) in entries.iter().enumerate() {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use stockmesh_pricing::bundle::availability;
 use stockmesh_proto::desk::v1::SiteItem;
@@ -48,7 +48,7 @@ impl Appearance {
 
     /// The picture beside the options, as `appearance` in `parts.js` draws them.
     #[must_use]
-    pub fn markup(&self) -> Markup {
+    pub fn markup(&self) -> Html {
         html! {
             @if !self.picture.is_empty() || !self.options.is_empty() {
                 div.looks {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::node::v1::Trolley;
 use stockmesh_types::{OrderId, Reject};
 
@@ -58,7 +58,7 @@ pub async fn job(
 }
 
 /// A list of links to jobs, each with its figure.
-pub fn links(rows: &[(String, String, String, String)]) -> Markup {
+pub fn links(rows: &[(String, String, String, String)]) -> Html {
     html! {
         ul.work {
             @for (href, name, small, count) in rows {
@@ -69,7 +69,7 @@ pub fn links(rows: &[(String, String, String, String)]) -> Markup {
 }
 
 /// Goods as a row of a list. With `most`, their quantity is a field of the surrounding form.
-pub fn goods_row(line: &Line, most: Option<i64>) -> Markup {
+pub fn goods_row(line: &Line, most: Option<i64>) -> Html {
     html! {
         li.goods-row {
             span {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::web::forms::{cookie, pairs};
 use stockmesh_types::OrderId;
 
@@ -35,7 +35,7 @@ pub(super) async fn choose_station(State(floor): State<Arc<Floor>>, _: Person, f
     super::page::remember(&floor, (STATION, name), "/pack")
 }
 
-fn stations(floor: &Floor, person: &Person, chosen: &str) -> Markup {
+fn stations(floor: &Floor, person: &Person, chosen: &str) -> Html {
     let (t, all) = (&person.texts.warehouse, &floor.settings.stations);
     html! {
         @if !all.is_empty() {
@@ -63,7 +63,7 @@ async fn parcel_page(floor: &Floor, person: &Person, headers: &HeaderMap, order:
 }
 
 /// Orders and goods that keep a trolley from being free, though they can't be packed.
-fn leftovers(floor: &Floor, person: &Person, waiting: &Waiting, load: &Load) -> Markup {
+fn leftovers(floor: &Floor, person: &Person, waiting: &Waiting, load: &Load) -> Html {
     let (t, here) = (person.texts, |stage| waiting.at(stage).filter(|order| order.trolley == load.batch.trolley));
     let rows = |path, stage| order_rows(floor, person, path, waiting.now_ms, here(stage));
     let (unpicked, held) = (rows("/pick", Stage::Pick), rows("/pack", Stage::Held));

@@ -3,7 +3,7 @@
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::Reject;
@@ -36,7 +36,7 @@ struct Known<'a> {
     forget: bool,
 }
 
-fn document(title: &str, known: &Known<'_>, body: &Markup) -> Markup {
+fn document(title: &str, known: &Known<'_>, body: &Html) -> Html {
     let Known { texts, ticket, linked, taken, zone, forget } = known;
     html! {
         (DOCTYPE)
@@ -58,14 +58,14 @@ fn document(title: &str, known: &Known<'_>, body: &Markup) -> Markup {
     }
 }
 
-fn answer(markup: Markup) -> Response {
-    let PreEscaped(text) = markup;
+fn answer(markup: Html) -> Response {
+    let text = markup.into_string();
     ([("content-type", "text/html; charset=utf-8")], text).into_response()
 }
 
 /// A page for somebody who signed in.
 #[must_use]
-pub fn page(floor: &Floor, person: &Person, head: Head<'_>, main: &Markup, foot: &Markup) -> Response {
+pub fn page(floor: &Floor, person: &Person, head: Head<'_>, main: &Html, foot: &Html) -> Response {
     let Head { title, home, taken, keep } = head;
     let (t, linked) = (person.texts, floor.is_linked(&person.node));
     let known = Known {
@@ -94,7 +94,7 @@ pub fn bare(
     texts: &'static Texts,
     title: &str,
     said: Option<&str>,
-    (main, foot): (&Markup, &Markup),
+    (main, foot): (&Html, &Html),
     forget: bool,
 ) -> Response {
     let body = html! {
@@ -107,7 +107,7 @@ pub fn bare(
 
 /// The largest text on a page, sized to fit a phone.
 #[must_use]
-pub fn huge(text: &str) -> Markup {
+pub fn huge(text: &str) -> Html {
     let letters = text.chars().count();
     html! { span.huge.long[letters > 6].longer[letters > 10] { (text) } }
 }
@@ -139,7 +139,7 @@ pub fn redirect(path: &str) -> Response {
 
 /// Hidden fields that make a form a step, so that a repeat takes effect once.
 #[must_use]
-pub fn step(what: &str, then: &str) -> Markup {
+pub fn step(what: &str, then: &str) -> Html {
     html! {
         input type="hidden" name="do" value=(what);
         input type="hidden" name="request" value=(new_request_id());
@@ -149,8 +149,8 @@ pub fn step(what: &str, then: &str) -> Markup {
 
 /// JSON for embedding in a page, escaped so that it can't close the enclosing element.
 #[must_use]
-pub fn json(value: &impl serde::Serialize) -> PreEscaped<String> {
-    PreEscaped(serde_json::to_string(value).unwrap_or_default().replace('<', "\\u003c"))
+pub fn json(value: &impl serde::Serialize) -> Html {
+    Html::from_already_escaped(serde_json::to_string(value).unwrap_or_default().replace('<', "\\u003c"))
 }
 
 #[cfg(test)]
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn text_of_people_stays_text() {
-        let PreEscaped(text) = json(&["</script><script>alert(1)</script>"]);
+        let text = json(&["</script><script>alert(1)</script>"]).into_string();
         assert!(!text.contains('<'));
         assert_eq!(serde_json::from_str::<Vec<String>>(&text).unwrap(), ["</script><script>alert(1)</script>"]);
     }

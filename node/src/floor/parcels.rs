@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::node::v1::{CreateLabelRequest, DocumentFormat, PrintPackingSlipRequest};
 use stockmesh_service::web::forms::encoded;
@@ -107,7 +107,7 @@ pub async fn parcel(State(floor): State<Arc<Floor>>, person: Person, headers: He
     let next = trolley.as_ref().map_or_else(|| "/pack".to_owned(), |trolley| format!("/pack?{trolley}"));
     let (here, out) = (format!("{}&{}", address("/parcel", &order, ""), trolley.unwrap_or_default()), &t.outbound);
     let prints = floor.printer_at(&super::packing::station(&headers)).is_some();
-    let paper = |what: &str, prints: bool, shipment: &str, print: &str, open: &str| -> Markup {
+    let paper = |what: &str, prints: bool, shipment: &str, print: &str, open: &str| -> Html {
         html! {
             form.papers method="post" action="/do" {
                 (step(what, &here))

@@ -15,7 +15,7 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{AppendHeaders, IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 use stockmesh_service::clock::now_ms;
@@ -325,7 +325,7 @@ pub async fn second(floor: &Floor, person: &Person, form: &Form) -> Result<Perso
 
 /// Fields for badge and PIN of a second person.
 #[must_use]
-pub fn second_fields(t: &Texts) -> Markup {
+pub fn second_fields(t: &Texts) -> Html {
     html! {
         label for="badge" { (t.second_badge) }
         input id="badge" name="badge" autocomplete="off" autocapitalize="none" data-takes="codes" required;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::common::v1::{StockKey, Tender};
 use stockmesh_proto::feed::v1::{TenderKind, TenderPart};
@@ -171,7 +171,7 @@ fn asker(refund: &Refund) -> String {
     if people.cashier.is_empty() { asked_by } else { people.cashier }
 }
 
-fn list(goods: &[(String, i64)]) -> Markup {
+fn list(goods: &[(String, i64)]) -> Html {
     html! { @if !goods.is_empty() { ul.lines { @for (name, units) in goods { li { span { (name) } " " b { (units) } } } } } }
 }
 
@@ -244,7 +244,7 @@ async fn one(floor: &Floor, person: &Person, id: &str, wrong: Option<&Reject>) -
     answer
 }
 
-fn done(t: &Texts, id: &str) -> Markup {
+fn done(t: &Texts, id: &str) -> Html {
     let printed = format!("refund={}", encoded(id));
     html! {
         button type="button" data-print=(printed) { (t.print_receipt) }
@@ -253,7 +253,7 @@ fn done(t: &Texts, id: &str) -> Markup {
 }
 
 /// A waiting refund, with a form for the second person. If the signed-in person is not the requester and may approve it, no badge is needed.
-fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum) -> (Markup, Markup) {
+fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum) -> (Html, Html) {
     let t = person.texts;
     let first = found.first().map(|one| asker(&one.refund)).unwrap_or_default();
     let is_own = same_person(&first, person.name()) && !floor.api.decides_alone(&person.credentials);
@@ -348,7 +348,7 @@ fn tender_name(t: &Texts, part: &TenderPart) -> &'static str {
 }
 
 /// `credit`: the numbers of new store credit.
-fn receipt(floor: &Floor, person: &Person, sum: &Sum, credit: &[String]) -> Markup {
+fn receipt(floor: &Floor, person: &Person, sum: &Sum, credit: &[String]) -> Html {
     let t = person.texts;
     let grouped =
         |number: &String| number.as_bytes().chunks(4).map(String::from_utf8_lossy).collect::<Vec<_>>().join(" ");

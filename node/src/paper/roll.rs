@@ -2,7 +2,7 @@
 //!
 //! Must not know: the content of documents.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_pdf::{Font, Page, Style, barcode, document_of_size, encoded};
 use stockmesh_service::text::blanked;
 
@@ -119,12 +119,12 @@ pub fn to_escpos(rows: &[Row]) -> Vec<u8> {
                 let data = format!("{{B{}", code.replace('{', "{{"));
                 // 80 dots high, modules of 2 dots, no caption, Code 128.
                 bytes.extend(b"\n\x1dh\x50\x1dw\x02\x1dH\x00\x1dkI");
-                bytes.extend(u8::try_from(data.len()).into_iter().chain(data.bytes()).chain([b'\n']));
+                bytes.extend(u8::try_from(data.len()).into_iter().chain(data.bytes()).chain(*b"\n"));
             }
             _ => {
                 bytes.extend([0x1b, b'!', row.mode()]);
                 for line in row.lines() {
-                    bytes.extend(encoded(&line).chain([b'\n']));
+                    bytes.extend(encoded(&line).chain(*b"\n"));
                 }
             }
         }
@@ -135,7 +135,7 @@ pub fn to_escpos(rows: &[Row]) -> Vec<u8> {
 
 /// Renders for a page.
 #[must_use]
-pub fn to_html(rows: &[Row]) -> Markup {
+pub fn to_html(rows: &[Row]) -> Html {
     html! {
         div.roll { @for row in rows { @match row {
             Row::Title(text) => p.title { (text) },

@@ -22,7 +22,6 @@ pub const LOW_WATER_BYTES: u64 = 64 * 1024 * 1024;
 pub type Gauge = Box<dyn Fn() -> Result<u64, StoreError> + Send + Sync>;
 
 /// Free space on the disk that holds `dir`, for users other than root.
-#[must_use]
 pub fn disk(dir: PathBuf) -> Gauge {
     Box::new(move || {
         let found = statvfs(&dir).map_err(|error| StoreError::file(&dir)(error.into()))?;

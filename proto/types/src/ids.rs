@@ -152,23 +152,33 @@ macro_rules! text_id {
 
 text_id!(
     /// A node.
-    NodeId, NODE, "node"
+    NodeId,
+    NODE,
+    "node"
 );
 text_id!(
     /// An item (SKU).
-    ItemId, BUSINESS, "item"
+    ItemId,
+    BUSINESS,
+    "item"
 );
 text_id!(
     /// An order; also the form of a node's business ids (receipt, shipment, till document, return).
-    OrderId, BUSINESS, "id"
+    OrderId,
+    BUSINESS,
+    "id"
 );
 text_id!(
     /// An opaque reference to a person or organisation.
-    PartyId, BUSINESS, "party reference"
+    PartyId,
+    BUSINESS,
+    "party reference"
 );
 text_id!(
     /// A legal entity.
-    LegalEntity, ENTITY, "legal entity"
+    LegalEntity,
+    ENTITY,
+    "legal entity"
 );
 
 macro_rules! number_id {
@@ -187,15 +197,18 @@ macro_rules! number_id {
 
 number_id!(
     /// A coordinator group. 1 for a retailer with a single group.
-    Group, u32
+    Group,
+    u32
 );
 number_id!(
     /// One life of a coordinator group, from 1; a restore from backup begins the next.
-    Incarnation, u32
+    Incarnation,
+    u32
 );
 number_id!(
     /// One life of a node's store, from 1; a restore or replacement begins the next.
-    Epoch, u64
+    Epoch,
+    u64
 );
 
 /// An order line's claim on one node. Never recurs: it contains the incarnation and the index of its log entry.

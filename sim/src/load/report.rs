@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use serde_json::{Value, json};
 use stockmesh_service::output::{OutputFormat, Table, print};
 
@@ -120,7 +120,7 @@ fn rate_of(measured: &Measured, seconds: f64, kind: Kind) -> (f64, f64) {
 }
 
 /// Shows the lag of a whole network's nodes and books.
-fn behind(seen: &Seen, marks: &[Mark]) -> Markup {
+fn behind(seen: &Seen, marks: &[Mark]) -> Html {
     let line = |part: fn(&Sample) -> u64| {
         seen.samples.iter().map(|sample| (sample.at, part(sample) as f64)).collect::<Vec<_>>()
     };
@@ -305,7 +305,7 @@ impl Report {
                     meta charset="utf-8";
                     meta name="viewport" content="width=device-width, initial-scale=1";
                     title { "Stockmesh load: " (self.scenario.name) }
-                    style { (PreEscaped(STYLE)) }
+                    style { (Html::from_already_escaped_const(STYLE)) }
                 }
                 body {
                     h1 { "Load: " (self.scenario.name) " "
@@ -326,7 +326,7 @@ impl Report {
         page.into_string()
     }
 
-    fn run(&self, run: &Run) -> Markup {
+    fn run(&self, run: &Run) -> Html {
         let seconds = self.scenario.seconds();
         let orders = run.measured.of(Kind::Place);
         let (offered, done) = rate_of(&run.measured, seconds, Kind::Place);
@@ -399,7 +399,7 @@ impl Report {
         }
     }
 
-    fn knee_section(&self) -> Markup {
+    fn knee_section(&self) -> Html {
         let row = |probe: &Probe| (format!("{:.0}/s", probe.rate), probe.run.measured.of(Kind::Place).ms(0.99));
         let mut probes: Vec<&Probe> = self.probes.iter().collect();
         probes.sort_by(|a, b| a.rate.total_cmp(&b.rate));

@@ -57,47 +57,58 @@ macro_rules! typed {
 
 typed!(
     /// Orders.
-    orders, OrderServiceClient
+    orders,
+    OrderServiceClient
 );
 typed!(
     /// Carts.
-    reservations, ReservationServiceClient
+    reservations,
+    ReservationServiceClient
 );
 typed!(
     /// Items.
-    catalog, CatalogServiceClient
+    catalog,
+    CatalogServiceClient
 );
 typed!(
     /// Nodes of the network.
-    network, NetworkServiceClient
+    network,
+    NetworkServiceClient
 );
 typed!(
     /// Rights.
-    availability, AvailabilityServiceClient
+    availability,
+    AvailabilityServiceClient
 );
 typed!(
     /// The group.
-    cluster, ClusterServiceClient
+    cluster,
+    ClusterServiceClient
 );
 typed!(
     /// A node's stock and work.
-    node, NodeServiceClient
+    node,
+    NodeServiceClient
 );
 typed!(
     /// The books.
-    ledger, LedgerServiceClient
+    ledger,
+    LedgerServiceClient
 );
 typed!(
     /// Stories of orders.
-    stories, OrderStoryServiceClient
+    stories,
+    OrderStoryServiceClient
 );
 typed!(
     /// Stock as the desk knows it.
-    desk_stock, StockLevelServiceClient
+    desk_stock,
+    StockLevelServiceClient
 );
 typed!(
     /// Customers.
-    customers, CustomerServiceClient
+    customers,
+    CustomerServiceClient
 );
 
 impl Clients {

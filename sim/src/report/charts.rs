@@ -1,6 +1,6 @@
 //! Charts as inline SVG: no script, no font, no file from elsewhere. Colours come from the page's CSS variables.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const WIDTH: f64 = 720.0;
 const HEIGHT: f64 = 220.0;
@@ -42,7 +42,7 @@ fn y(value: f64, top: f64) -> f64 {
     HEIGHT - BOTTOM - value / top * (HEIGHT - BOTTOM - TOP)
 }
 
-fn frame(title: &str, top: f64, span: f64, unit: &str, marks: &[Mark], body: &Markup) -> Markup {
+fn frame(title: &str, top: f64, span: f64, unit: &str, marks: &[Mark], body: &Html) -> Html {
     html! {
         figure {
             figcaption { (title) }
@@ -75,7 +75,7 @@ fn frame(title: &str, top: f64, span: f64, unit: &str, marks: &[Mark], body: &Ma
 
 /// Bars of equal width over time, each covering `seconds_each`.
 #[must_use]
-pub fn bars_over_time(title: &str, values: &[u64], seconds_each: f64, marks: &[Mark]) -> Markup {
+pub fn bars_over_time(title: &str, values: &[u64], seconds_each: f64, marks: &[Mark]) -> Html {
     let span = values.len().max(1) as f64 * seconds_each;
     let top = ceiling(values.iter().copied().max().unwrap_or(1) as f64);
     let width = ((WIDTH - LEFT - 10.0) / values.len().max(1) as f64).max(0.6) * 0.86;
@@ -91,7 +91,7 @@ pub fn bars_over_time(title: &str, values: &[u64], seconds_each: f64, marks: &[M
 
 /// A line over time: points of (seconds, value).
 #[must_use]
-pub fn line_over_time(title: &str, points: &[(f64, f64)], marks: &[Mark]) -> Markup {
+pub fn line_over_time(title: &str, points: &[(f64, f64)], marks: &[Mark]) -> Html {
     let span = points.last().map_or(1.0, |(at, _)| at.max(1.0));
     let top = ceiling(points.iter().map(|(_, value)| *value).fold(1.0, f64::max));
     let path: Vec<String> =
@@ -102,7 +102,7 @@ pub fn line_over_time(title: &str, points: &[(f64, f64)], marks: &[Mark]) -> Mar
 
 /// Horizontal bars with names.
 #[must_use]
-pub fn named_bars(title: &str, unit: &str, rows: &[(String, f64)]) -> Markup {
+pub fn named_bars(title: &str, unit: &str, rows: &[(String, f64)]) -> Html {
     let top = rows.iter().map(|(_, value)| *value).fold(1.0, f64::max);
     let (row, left) = (24.0, 150.0);
     let height = row * rows.len() as f64 + 8.0;

@@ -1,6 +1,6 @@
 //! The report as one self-contained, printable page, with light and dark themes.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::checks::Verdict;
 use crate::demo::DemoResult;
@@ -22,7 +22,7 @@ figure { margin: 1rem 0 } figcaption { font-weight: 600; margin-bottom: .3rem } 
 .grid { stroke: var(--rule); stroke-width: 1 } .axis { fill: var(--soft); font: 11px system-ui, sans-serif } .bar { fill: var(--accent) } .line { fill: none; stroke: var(--accent); stroke-width: 2 } .mark { stroke: var(--mark); stroke-width: 1.5; stroke-dasharray: 4 3 } .number { fill: var(--mark); font: 600 10px system-ui, sans-serif } .legend { color: var(--soft); font-size: .85rem; margin: .3rem 0 } .legend span { margin-right: .8rem }
 ";
 
-pub(crate) fn card(label: &str, value: &str, more: &str) -> Markup {
+pub(crate) fn card(label: &str, value: &str, more: &str) -> Html {
     html! { div.card { span.soft { (label) } b { (value) } span.soft { (more) } } }
 }
 
@@ -38,7 +38,7 @@ pub fn page(result: &DemoResult, figures: &Figures) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { "Stockmesh demo: " (result.stream.name) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 h1 { "Stockmesh demo " @if passed { span.verdict { "all checks passed" } } @else { span class="verdict failed" { (failed) " checks failed" } } }
@@ -56,7 +56,7 @@ pub fn page(result: &DemoResult, figures: &Figures) -> String {
     page.into_string()
 }
 
-fn cards(result: &DemoResult, figures: &Figures) -> Markup {
+fn cards(result: &DemoResult, figures: &Figures) -> Html {
     let orders = &figures.orders;
     let p = |wanted: f64| {
         figures.latency_us.iter().find(|(percent, _)| (percent - wanted).abs() < 1e-9).map_or(0, |(_, us)| *us)
@@ -80,7 +80,7 @@ fn marks(result: &DemoResult) -> Vec<Mark> {
     result.acks.marks.iter().map(of).collect()
 }
 
-fn over_time(result: &DemoResult, figures: &Figures) -> Markup {
+fn over_time(result: &DemoResult, figures: &Figures) -> Html {
     let last = figures.per_second.len() as f64;
     let orders_marks: Vec<Mark> = marks(result).into_iter().filter(|mark| mark.at < last).collect();
     let waiting: Vec<(f64, f64)> = result
@@ -102,7 +102,7 @@ fn over_time(result: &DemoResult, figures: &Figures) -> Markup {
 }
 
 /// Checks at the end, with their findings.
-pub(crate) fn checks(verdicts: &[Verdict]) -> Markup {
+pub(crate) fn checks(verdicts: &[Verdict]) -> Html {
     html! {
         h2 { "Checks" }
         div.scroll { table {
@@ -120,7 +120,7 @@ pub(crate) fn checks(verdicts: &[Verdict]) -> Markup {
     }
 }
 
-fn orders(result: &DemoResult, figures: &Figures) -> Markup {
+fn orders(result: &DemoResult, figures: &Figures) -> Html {
     let (orders, acks) = (&figures.orders, &result.acks);
     let rows = [
         ("units ordered", orders.units, String::new()),
@@ -158,7 +158,7 @@ fn orders(result: &DemoResult, figures: &Figures) -> Markup {
     }
 }
 
-fn units(figures: &Figures) -> Markup {
+fn units(figures: &Figures) -> Html {
     let units = &figures.units;
     let rows = [
         ("received", units.received),
@@ -182,7 +182,7 @@ fn units(figures: &Figures) -> Markup {
     }
 }
 
-fn balance(result: &DemoResult, figures: &Figures) -> Markup {
+fn balance(result: &DemoResult, figures: &Figures) -> Html {
     html! {
         h2 { "Trial balance (" (result.stream.currency_code) ")" }
         div.scroll { table {
@@ -198,7 +198,7 @@ fn balance(result: &DemoResult, figures: &Figures) -> Markup {
     }
 }
 
-fn stated(result: &DemoResult) -> Markup {
+fn stated(result: &DemoResult) -> Html {
     let left_out = &result.stream.left_out;
     html! {
         h2 { "Assumptions" }

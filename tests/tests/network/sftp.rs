@@ -14,7 +14,9 @@ use russh::keys::ssh_key::LineEnding;
 use russh::keys::{Algorithm, HashAlg, PrivateKey, PublicKey};
 use russh::server::{Auth, ChannelOpenHandle, Config, Msg, Session, VerifiedPublicKey, run_stream};
 use russh::{Channel, ChannelId};
-use russh_sftp::protocol::{Attrs, Data, File, FileAttributes, Handle, Name, OpenFlags, Status, StatusCode};
+use russh_sftp::protocol::{
+    Attrs, Data, File, FileAttributes, Handle, Name, OpenFlags, SftpHandle, Status, StatusCode,
+};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
@@ -48,7 +50,8 @@ impl Server {
         let host_key = own.public_key().fingerprint(HashAlg::Sha256).to_string();
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let config = Config { keys: vec![own], auth_rejection_time: Duration::ZERO, ..Config::default() };
+        let mut config = Config::default();
+        (config.keys, config.auth_rejection_time) = (vec![own], Duration::ZERO);
         let (config, asked) = (Arc::new(config), Arc::new(AtomicU32::new(0)));
         let of = Account {
             folder: folder.to_owned(),
@@ -145,8 +148,8 @@ impl russh::server::Handler for Account {
 struct Folder {
     root: PathBuf,
     drawn: u32,
-    files: HashMap<String, std::fs::File>,
-    folders: HashMap<String, Vec<File>>,
+    files: HashMap<SftpHandle, std::fs::File>,
+    folders: HashMap<SftpHandle, Vec<File>>,
 }
 
 fn code(error: &std::io::Error) -> StatusCode {
@@ -171,9 +174,9 @@ impl Folder {
         self.root.join(path.trim_start_matches('/'))
     }
 
-    fn draw(&mut self) -> String {
+    fn draw(&mut self) -> SftpHandle {
         self.drawn += 1;
-        self.drawn.to_string()
+        self.drawn.to_string().into()
     }
 }
 
@@ -191,12 +194,12 @@ impl russh_sftp::server::Handler for Folder {
         Ok(Handle { id, handle })
     }
 
-    async fn close(&mut self, id: u32, handle: String) -> Result<Status, StatusCode> {
+    async fn close(&mut self, id: u32, handle: SftpHandle) -> Result<Status, StatusCode> {
         let is_known = self.files.remove(&handle).is_some() || self.folders.remove(&handle).is_some();
         if is_known { done(id, Ok(())) } else { Err(StatusCode::Failure) }
     }
 
-    async fn read(&mut self, id: u32, handle: String, offset: u64, len: u32) -> Result<Data, StatusCode> {
+    async fn read(&mut self, id: u32, handle: SftpHandle, offset: u64, len: u32) -> Result<Data, StatusCode> {
         let file = self.files.get(&handle).ok_or(StatusCode::Failure)?;
         let mut data = vec![0; len as usize];
         let count = file.read_at(&mut data, offset).map_err(|error| code(&error))?;
@@ -204,7 +207,7 @@ impl russh_sftp::server::Handler for Folder {
         if data.is_empty() { Err(StatusCode::Eof) } else { Ok(Data { id, data }) }
     }
 
-    async fn write(&mut self, id: u32, handle: String, offset: u64, data: Vec<u8>) -> Result<Status, StatusCode> {
+    async fn write(&mut self, id: u32, handle: SftpHandle, offset: u64, data: Vec<u8>) -> Result<Status, StatusCode> {
         let file = self.files.get(&handle).ok_or(StatusCode::Failure)?;
         done(id, file.write_all_at(&data, offset))
     }
@@ -225,7 +228,7 @@ impl russh_sftp::server::Handler for Folder {
         Ok(Handle { id, handle })
     }
 
-    async fn readdir(&mut self, id: u32, handle: String) -> Result<Name, StatusCode> {
+    async fn readdir(&mut self, id: u32, handle: SftpHandle) -> Result<Name, StatusCode> {
         let left = self.folders.get_mut(&handle).ok_or(StatusCode::Failure)?;
         let files: Vec<File> = left.drain(..left.len().min(SOME)).collect();
         if files.is_empty() { Err(StatusCode::Eof) } else { Ok(Name { id, files }) }

@@ -132,12 +132,12 @@ impl Tx<'_> {
         order: &OrderParts<'_>,
         promises: &[Promise],
         reservation: Option<u64>,
-    ) -> Result<SmallVec<[Line; 4]>, Reject> {
+    ) -> Result<SmallVec<Line, 4>, Reject> {
         if order.lines.is_empty() || order.lines.len() > MAX_LINES {
             let message = format!("{} lines, and an order holds 1 to {MAX_LINES}", order.lines.len());
             return Err(Reject::new(Reason::TooManyLines, message).field("order.lines"));
         }
-        let mut lines = SmallVec::<[Line; 4]>::with_capacity(order.lines.len());
+        let mut lines = SmallVec::<Line, 4>::with_capacity(order.lines.len());
         for (n, line) in order.lines.iter().enumerate() {
             let at = |reject: Reject| reject.within(&format!("order.lines[{n}]"));
             let key = self.line_key(line).map_err(at)?;
@@ -150,7 +150,7 @@ impl Tx<'_> {
             return Err(Reject::new(Reason::DuplicateLine, message).field("order.lines"));
         }
         self.check_keys(&lines)?;
-        let mut taken = SmallVec::<[_; 4]>::with_capacity(promises.len());
+        let mut taken = SmallVec::<_, 4>::with_capacity(promises.len());
         for promise in promises {
             let Promise { line, node_index, quantity } = *promise;
             let known = lines.binary_search_by_key(&line, |line| line.number).ok();

@@ -22,7 +22,7 @@ const ALLOCATION_OPENED: u32 = 101;
 const ORDER_PLACED: u32 = 121;
 
 /// An order's delivery details, encoded once for all of its allocations.
-pub(crate) struct Delivery(SmallVec<[u8; 128]>);
+pub(crate) struct Delivery(SmallVec<u8, 128>);
 
 impl Delivery {
     /// The delivery of an order that represents a transfer.
@@ -58,7 +58,7 @@ impl Delivery {
         if !order.channel.is_empty() {
             put_message(9, order.channel.as_bytes(), scratch);
         }
-        let delivery = Self(SmallVec::from_slice(scratch));
+        let delivery = Self(SmallVec::from(&scratch[..]));
         scratch.clear();
         delivery
     }

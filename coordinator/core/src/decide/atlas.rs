@@ -329,7 +329,7 @@ impl View<'_> {
         self.region.search(&floats, least, |block| {
             looked_at += block.len();
             let bound = |node: &u32| (self.nodes[*node as usize].below(self.to, &floats), *node);
-            let mut bounds: SmallVec<[(f64, u32); BLOCK]> = block.iter().map(bound).collect();
+            let mut bounds: SmallVec<(f64, u32), BLOCK> = block.iter().map(bound).collect();
             // The lowest bound goes first. That node usually wins, and then no other node's stock is read.
             if let Some(lowest) = (0..bounds.len()).min_by(|a, b| bounds[*a].0.total_cmp(&bounds[*b].0)) {
                 bounds.swap(0, lowest);

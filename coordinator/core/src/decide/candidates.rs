@@ -14,7 +14,7 @@ use crate::State;
 use crate::records::Cell;
 
 /// About one value for each line of an order. A usual order needs no allocation.
-pub(super) type PerLine<T> = SmallVec<[T; 4]>;
+pub(super) type PerLine<T> = SmallVec<T, 4>;
 
 /// Units of one stock key that an order wants.
 #[derive(Clone, Copy, Debug)]

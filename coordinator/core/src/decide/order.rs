@@ -317,7 +317,7 @@ fn left_by_queue(state: &State, overlay: &Overlay, key: u32) -> Quantity {
 
 /// Deals the units of each stock key out to the lines that want it, in the order of the lines.
 pub(super) fn promises(order: &Order, need_of_line: &[usize], candidates: &Candidates, takes: &[Take]) -> Vec<Promise> {
-    let mut left = PerLine::from_slice(takes);
+    let mut left = PerLine::from(takes);
     let mut promises = Vec::with_capacity(takes.len());
     // Takes come by need, so that those of one need stand together.
     for (line, need) in order.lines.iter().zip(need_of_line) {

@@ -93,7 +93,7 @@ impl Overlay {
     /// Notes the units that a command takes, under the number of its proposal (several commands may share one). Call it
     /// when the command is decided; call [`Overlay::remove`] when the proposal is applied or given up.
     pub fn add(&mut self, proposal: u64, state: &State, kind: &command::Kind) {
-        let mut taken = SmallVec::<[ProposedUnits; 4]>::new();
+        let mut taken = SmallVec::<ProposedUnits, 4>::new();
         match kind {
             command::Kind::CommitOrder(commit) => {
                 let Some(order) = commit.order.as_ref() else { return };

@@ -12,7 +12,7 @@ pub(super) struct Taken {
     /// Of these, units for orders that wait already.
     pub queued: Quantity,
     /// By node, sorted.
-    pub nodes: SmallVec<[(u32, Quantity); 2]>,
+    pub nodes: SmallVec<(u32, Quantity), 2>,
 }
 
 #[derive(Clone, Debug, Default)]

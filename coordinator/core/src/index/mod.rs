@@ -67,13 +67,12 @@ fn hash_of(text: &str) -> u64 {
         let folded = (wide as u64) ^ ((wide >> 64) as u64);
         folded
     };
-    let mut words = text.as_bytes().chunks_exact(8);
+    let (words, rest) = text.as_bytes().as_chunks::<8>();
     let mut hash = (text.len() as u64).wrapping_mul(ODD);
-    for word in &mut words {
-        // Chunks of exactly 8 bytes.
-        hash = fold(hash ^ word.try_into().map_or(0, u64::from_le_bytes)).wrapping_add(ODD);
+    for word in words {
+        hash = fold(hash ^ u64::from_le_bytes(*word)).wrapping_add(ODD);
     }
-    let last = words.remainder().iter().fold(0, |word, byte| (word << 8) | u64::from(*byte));
+    let last = rest.iter().fold(0, |word, byte| (word << 8) | u64::from(*byte));
     match fold(fold(hash ^ last).wrapping_add(ODD)) {
         EMPTY => 0,
         hash => hash,

@@ -80,7 +80,7 @@ fn is_at_risk(status: &BackupStatus) -> bool {
 }
 
 /// The warning on the Overview, for people who can end it.
-pub async fn warning(visitor: &kit::web::request::Visitor) -> Result<maud::Markup, Reject> {
+pub async fn warning(visitor: &kit::web::request::Visitor) -> Result<maud::Html, Reject> {
     let status = if visitor.client().may(BACK_UP) { status(&visitor.desk).await? } else { None };
     Ok(match status.as_ref().map(|status| (problem(status), is_at_risk(status))) {
         Some((Some(problem), _)) => {

@@ -9,7 +9,7 @@ use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Head, Reply, Tone, card, facts, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::BackupStatus;
 
 use super::{ADDRESS, BACK_UP, SHOW, back_up, checks, is_at_risk, problem, status, storage};
@@ -26,7 +26,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
         .with_state(Arc::clone(desk))
 }
 
-pub fn at_risk(visitor: &Visitor) -> Markup {
+pub fn at_risk(visitor: &Visitor) -> Html {
     notice(
         Tone::Care,
         html! {
@@ -37,7 +37,7 @@ pub fn at_risk(visitor: &Visitor) -> Markup {
     )
 }
 
-fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Markup {
+fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Html {
     let Some(saved) = &status.storage else { return html! {} };
     let time = |time_ms: i64| {
         if time_ms > 0 {

@@ -6,7 +6,7 @@ use kit::store::{Connection, Stop};
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Tone, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{DecisionStatus, ListDecisionStatusesRequest};
 use stockmesh_proto::desk::v1::{Decision, DecisionState};
 use stockmesh_proto::feed::v1::site_decision::About;
@@ -87,7 +87,7 @@ fn summary(locale: &Locale, status: &DecisionStatus) -> String {
 }
 
 /// A notice for each of the latest decisions, refusals first.
-pub fn notices(visitor: &Visitor, statuses: &[DecisionStatus]) -> Markup {
+pub fn notices(visitor: &Visitor, statuses: &[DecisionStatus]) -> Html {
     let tone = |status: &DecisionStatus| match status.decision.as_ref().map(Decision::state) {
         Some(DecisionState::Done) => Tone::Fine,
         Some(DecisionState::Refused | DecisionState::Unanswered) => Tone::Stop,

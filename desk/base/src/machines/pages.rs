@@ -12,7 +12,7 @@ use kit::web::request::{Form, Visitor};
 use kit::web::{
     Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, badge, card, export_menu, notice, post_form, row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     BusinessMachine, BusinessSite, IssueJoinCodeRequest, IssueJoinCodeResponse, JoinCode, JoinPurpose,
     ListMachinesResponse, MachineState,
@@ -140,7 +140,7 @@ fn purpose(locale: &Locale, code: &JoinCode) -> String {
     say::purpose(code.purpose(), &locale.site(&code.node))
 }
 
-fn open_codes(visitor: &Visitor, codes: &[JoinCode]) -> Markup {
+fn open_codes(visitor: &Visitor, codes: &[JoinCode]) -> Html {
     let (locale, may_withdraw) = (&visitor.locale, visitor.client().may_at(WITHDRAW, ""));
     html! {
         ul.rows {
@@ -203,7 +203,7 @@ async fn withdraw(visitor: Visitor, form: Form) -> Reply {
     Ok(visitor.finish(ADDRESS, outcome.map(|()| Flash::done(say::WITHDRAWN))))
 }
 
-fn back() -> Markup {
+fn back() -> Html {
     html! { a.button href=(ADDRESS) { (say::BACK) } }
 }
 

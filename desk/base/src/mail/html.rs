@@ -1,6 +1,6 @@
 //! The HTML part of a message: mail clients support few styles, and only inline. User text is escaped by maud.
 
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use stockmesh_desk_core::messages::{Block, Letter, Span};
 
 const BODY: &str = "margin:0;padding:24px;background:#eceff1;color:#12202b;font:16px/1.5 Arial,sans-serif";
@@ -15,7 +15,7 @@ enum Look {
     Page,
 }
 
-fn line(spans: &[Span], look: Look) -> Markup {
+fn line(spans: &[Span], look: Look) -> Html {
     let style = (look == Look::Mail).then_some(CODE);
     html! {
         @for span in spans {
@@ -27,7 +27,7 @@ fn line(spans: &[Span], look: Look) -> Markup {
     }
 }
 
-fn blocks(letter: &Letter, look: Look) -> Markup {
+fn blocks(letter: &Letter, look: Look) -> Html {
     let button = (look == Look::Mail).then_some(BUTTON);
     html! {
         @for block in &letter.blocks {
@@ -61,7 +61,7 @@ pub fn part(letter: &Letter) -> String {
 }
 
 /// The letter's HTML for a preview in a desk page.
-pub fn preview(letter: &Letter) -> Markup {
+pub fn preview(letter: &Letter) -> Html {
     blocks(letter, Look::Page)
 }
 

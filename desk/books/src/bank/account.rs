@@ -3,7 +3,7 @@
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ask, soon};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, action, amounts, card, notice, post_form, tabs};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::BankRule;
 use stockmesh_proto::finance::v1::bank_service_client::BankServiceClient;
 use stockmesh_proto::finance::v1::{BankAccountBalance, GetBankAccountRequest, GetBankAccountResponse};
@@ -58,12 +58,12 @@ impl Key {
 }
 
 /// A form that is sent to the page as it is shown.
-pub fn form(visitor: &Visitor, fields: &[(&str, &str)], content: Markup) -> Markup {
+pub fn form(visitor: &Visitor, fields: &[(&str, &str)], content: Html) -> Html {
     let kept = ["view", "skip"].map(|name| (name, visitor.query.get(name)));
     post_form(&Key::named_by(&visitor.query).link(&kept), fields, content)
 }
 
-fn balances(visitor: &Visitor, account: &BankAccountBalance) -> Markup {
+fn balances(visitor: &Visitor, account: &BankAccountBalance) -> Html {
     let money = |minor| visitor.locale.money(minor, &account.currency_code);
     let between = [
         (say::OPEN_LINES, account.open_minor),
@@ -90,7 +90,7 @@ fn balances(visitor: &Visitor, account: &BankAccountBalance) -> Markup {
     }
 }
 
-fn differences(visitor: &Visitor, account: &BankAccountBalance) -> Markup {
+fn differences(visitor: &Visitor, account: &BankAccountBalance) -> Html {
     let (client, locale, minor) = (visitor.client(), &visitor.locale, account.opening_difference_minor);
     let is_alone = visitor.desk.config.get::<kit::approvals::Settings>().one_person;
     let may_book = client.may(BOOK_OPENING) && (is_alone || client.is_second_to_named(&account.first_received_by));
@@ -110,7 +110,7 @@ fn differences(visitor: &Visitor, account: &BankAccountBalance) -> Markup {
     }
 }
 
-fn rules(visitor: &Visitor, rules: &[BankRule]) -> Markup {
+fn rules(visitor: &Visitor, rules: &[BankRule]) -> Html {
     let table = Table::<BankRule>::new()
         .column(say::RULE_TEXT, |rule| Cell::text(&rule.text))
         .column(say::DIRECTION, |rule| Cell::text(say::WAYS[usize::from(rule.incoming)].1))
@@ -127,7 +127,7 @@ fn rules(visitor: &Visitor, rules: &[BankRule]) -> Markup {
     html! { div.card { @if rules.is_empty() { p.empty { (say::NO_RULES) } } @else { (table.render(&visitor.locale, rules)) } } }
 }
 
-fn withdrawal(visitor: &Visitor, account: &BankAccountBalance) -> Markup {
+fn withdrawal(visitor: &Visitor, account: &BankAccountBalance) -> Html {
     let content = html! {
         p { (say::withdraw_note(&full_day(&visitor.locale, &account.to_date))) }
         (Editor::new(&visitor.locale).field(&REASON))

@@ -4,7 +4,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ask;
 use kit::web::{Editor, Field, action, card, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::CurrencyExchanged;
 use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
 use stockmesh_proto::finance::v1::{BankAccountLine, ExchangeCurrencyRequest};
@@ -20,7 +20,7 @@ pub const DO: &str = "exchange";
 const METHOD: &str = "stockmesh.finance.v1.CurrencyService/ExchangeCurrency";
 const AMOUNT: Field = Field::money("foreign", say::FOREIGN_AMOUNT);
 
-pub fn form(visitor: &Visitor, address: &str) -> Markup {
+pub fn form(visitor: &Visitor, address: &str) -> Html {
     let editor = Editor::new(&visitor.locale);
     let fields = html! {
         p { (say::EXCHANGE_NOTE) }

@@ -2,7 +2,7 @@
 
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Table, Tone, badge};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::BankPartKind;
 use stockmesh_proto::finance::v1::BankAccountLine;
 
@@ -32,7 +32,7 @@ fn may_accept(visitor: &Visitor, line: &BankAccountLine) -> bool {
     client.may(MATCH) && (!line.needs_second_person || client.is_second_to_named(&line.received_by))
 }
 
-fn proposal(visitor: &Visitor, key: &Key, line: &BankAccountLine, (at, has_focus): (usize, bool)) -> Markup {
+fn proposal(visitor: &Visitor, key: &Key, line: &BankAccountLine, (at, has_focus): (usize, bool)) -> Html {
     let content = html! {
         div.match {
             div {
@@ -59,9 +59,9 @@ fn to_account(
     visitor: &Visitor,
     key: &Key,
     line: &BankAccountLine,
-    options: &Markup,
+    options: &Html,
     (at, has_focus): (usize, bool),
-) -> Markup {
+) -> Html {
     let (label, rule) = (|what| say::of_line(what, text(line)), parts::rule_text(text(line)));
     let content = html! {
         div.match {
@@ -80,7 +80,7 @@ fn to_account(
     form(visitor, &[("do", "post"), ("match", &whole), ("at", &at.to_string())], content)
 }
 
-pub fn open(visitor: &Visitor, key: &Key, lines: &[BankAccountLine], chart: &Chart) -> Markup {
+pub fn open(visitor: &Visitor, key: &Key, lines: &[BankAccountLine], chart: &Chart) -> Html {
     if lines.is_empty() {
         return html! { div.card { p.empty { (say::ALL_MATCHED) } } };
     }
@@ -113,7 +113,7 @@ pub fn open(visitor: &Visitor, key: &Key, lines: &[BankAccountLine], chart: &Cha
     }
 }
 
-pub fn matched(visitor: &Visitor, key: &Key, lines: &[BankAccountLine]) -> Markup {
+pub fn matched(visitor: &Visitor, key: &Key, lines: &[BankAccountLine]) -> Html {
     let table = table(visitor, key).column(Column::page_only(say::MATCH).class("full wide"), |line| {
         let content = html! {
             div.match {

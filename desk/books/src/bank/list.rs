@@ -4,7 +4,7 @@ use kit::web::page::redirect;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ask, soon};
 use kit::web::{Cell, Head, Reply, Table, Tone, badge, card_with, link_row, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::bank_service_client::BankServiceClient;
 use stockmesh_proto::finance::v1::{BankAccountBalance, ListBankAccountsRequest};
 use stockmesh_types::Reject;
@@ -20,7 +20,7 @@ pub async fn load(visitor: &Visitor) -> Result<Vec<BankAccountBalance>, Reject> 
     Ok(soon(ask!(client, finance, BankServiceClient::list_bank_accounts, ListBankAccountsRequest {})).await?.accounts)
 }
 
-pub fn status(account: &BankAccountBalance) -> Markup {
+pub fn status(account: &BankAccountBalance) -> Html {
     match account {
         _ if account.first_statement_id.is_empty() => badge(Tone::Neutral, say::NO_STATEMENT),
         BankAccountBalance { open_lines: count @ 1.., .. } => badge(Tone::Care, &say::to_match(*count)),
@@ -32,7 +32,7 @@ pub fn status(account: &BankAccountBalance) -> Markup {
 }
 
 /// `bank` may be empty.
-pub fn import_button(visitor: &Visitor, bank: &str) -> Markup {
+pub fn import_button(visitor: &Visitor, bank: &str) -> Html {
     html! { @if visitor.client().may(IMPORT) { a.button href=(address("/imports", &[("kind", "statements"), ("bank", bank)])) { (say::IMPORT) } } }
 }
 
@@ -69,7 +69,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 ///
 /// # Errors
 /// Finance does not answer.
-pub async fn cash_card(visitor: &Visitor) -> Result<Markup, Reject> {
+pub async fn cash_card(visitor: &Visitor) -> Result<Html, Reject> {
     let (locale, accounts) = (&visitor.locale, load(visitor).await?);
     let row = |one: &BankAccountBalance| {
         let has_statement = !one.to_date.is_empty();

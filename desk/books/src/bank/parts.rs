@@ -2,7 +2,7 @@
 
 use kit::web::problem::is_generated;
 use kit::web::request::Visitor;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::{Deserialize, Serialize};
 use stockmesh_proto::feed::v1::{BankLinePart, BankPartKind as Kind};
 use stockmesh_proto::finance::v1::{BankAccountLine, BankItem};
@@ -149,7 +149,7 @@ pub fn detail(visitor: &Visitor, item: &BankItem) -> String {
 }
 
 /// A match in a few rows: the days of one site's card takings share one.
-pub fn summary(visitor: &Visitor, items: &[BankItem], currency: &str) -> Markup {
+pub fn summary(visitor: &Visitor, items: &[BankItem], currency: &str) -> Html {
     let mut rows: Vec<Vec<&BankItem>> = Vec::new();
     for (item, part) in items.iter().map(|item| (item, Part::of(item))) {
         let is_of_site =
@@ -189,7 +189,7 @@ pub fn accounts(visitor: &Visitor, chart: &Chart) -> Vec<(String, String)> {
 }
 
 /// The options of a choice of accounts.
-pub fn account_options(accounts: &[(String, String)], chosen: &str) -> Markup {
+pub fn account_options(accounts: &[(String, String)], chosen: &str) -> Html {
     html! {
         option value="" { (say::CHOOSE) }
         @for (root, label) in say::GROUPS {

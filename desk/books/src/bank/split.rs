@@ -3,7 +3,7 @@
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, Entries, Field, Head, Reply, Table, card, card_with};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::BankPartKind as Kind;
 use stockmesh_proto::finance::v1::{BankAccountLine, BankItem};
 use stockmesh_types::{BusinessDate, Reason, Reject};
@@ -198,7 +198,7 @@ impl<'a> Sheet<'a> {
     }
 
     /// The items that are no parts yet, the likeliest first.
-    fn items_card(&self, editor: &Editor) -> Markup {
+    fn items_card(&self, editor: &Editor) -> Html {
         let (visitor, left_minor, wanted) = (self.visitor, self.left_minor(editor), editor.get(&SEARCH).to_lowercase());
         let taken: Vec<Part> = editor.lines().iter().map(subject).collect();
         let days = |date: &str| BusinessDate::parse(date).map_or(0, BusinessDate::days);
@@ -235,7 +235,7 @@ impl<'a> Sheet<'a> {
         card(say::OPEN_ITEMS, content)
     }
 
-    async fn rest_card(&self, editor: &Editor) -> Markup {
+    async fn rest_card(&self, editor: &Editor) -> Html {
         let (chart, banks) = tokio::join!(Chart::load(self.visitor), list::load(self.visitor));
         let (key, chosen) = (&self.key, editor.get(&ACCOUNT));
         let mut banks = banks.unwrap_or_default();

@@ -6,7 +6,7 @@ use kit::web::locale::Locale;
 use kit::web::page::sentence;
 use kit::web::request::address;
 use kit::web::{Tone, notice};
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use stockmesh_bills::{Amount, Date, Kind, Party};
 use stockmesh_office_proto::v1::{BillDocument, BillDocumentState as State, Supplier};
 use stockmesh_types::BusinessDate;
@@ -22,17 +22,17 @@ const MAX_OF_A_KIND: usize = 3;
 pub struct Flag {
     /// A person must acknowledge [`Tone::Stop`] to enter the bill.
     pub tone: Tone,
-    text: Markup,
+    text: Html,
 }
 
-impl Render for Flag {
-    fn render(&self) -> Markup {
-        notice(self.tone, &self.text)
+impl ToHtml for Flag {
+    fn append_html_to(&self, output: &mut maud::Output) {
+        output.push(notice(self.tone, &self.text));
     }
 }
 
-pub fn flag(tone: Tone, text: impl Render) -> Flag {
-    Flag { tone, text: text.render() }
+pub fn flag(tone: Tone, text: impl ToHtml) -> Flag {
+    Flag { tone, text: text.to_html() }
 }
 
 /// A document, with the supplier that its form names.

@@ -14,7 +14,7 @@ use kit::web::{
     Batch, Cell, Column, Editor, Field, Head, List, Reply, Selection, Table, Tone, badge, card_with, export_menu,
     link_row, more,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::bill_inbox_service_server::BillInboxService;
 use stockmesh_office_proto::v1::{
     BillDocument, BillDocumentState as State, ListBillDocumentsRequest, ListBillDocumentsResponse, Purchase,
@@ -50,7 +50,7 @@ struct Row {
     supplier: String,
 }
 
-pub fn status(document: &BillDocument) -> Markup {
+pub fn status(document: &BillDocument) -> Html {
     match document.state() {
         State::Waiting | State::Unspecified => badge(Tone::Care, say::TO_REVIEW),
         State::Entered => badge(Tone::Fine, say::ENTERED),
@@ -58,7 +58,7 @@ pub fn status(document: &BillDocument) -> Markup {
     }
 }
 
-pub fn bill_status(bill: &Bill) -> Markup {
+pub fn bill_status(bill: &Bill) -> Html {
     let (tone, text) = bill.status();
     badge(tone, text)
 }
@@ -131,7 +131,7 @@ pub async fn upload(visitor: Visitor, upload: Upload) -> Reply {
 }
 
 /// The bills of a purchase order, and its documents that wait. Empty for visitors who may not read the books.
-pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Markup, Reject> {
+pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Html, Reject> {
     let (client, id) = (visitor.client(), &order.purchase_order_id);
     if !order.is_placed || !client.may(READ) || visitor.desk.config.finance.is_empty() {
         return Ok(html! {});

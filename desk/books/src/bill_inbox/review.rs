@@ -8,7 +8,7 @@ use kit::store::{Connection, audit};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, Tone, action, attachment, card, link_row, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{BillDocument, BillDocumentState as State, Supplier};
 use stockmesh_proto::finance::v1::InvoiceState;
 use stockmesh_types::{Reason, Reject};
@@ -89,7 +89,7 @@ impl<'a> Review<'a> {
         self.visitor.desk.readers.read(move |connection| Ok(check.flags(connection)?)).await
     }
 
-    fn page(&self, flags: &[Flag], beside: Markup) -> Response {
+    fn page(&self, flags: &[Flag], beside: Html) -> Response {
         let (document, file) = (&self.document, self.address(FILE));
         let by = if document.uploaded_by.is_empty() { say::THE_SUPPLIER } else { &document.uploaded_by };
         let line = html! {

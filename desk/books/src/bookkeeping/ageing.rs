@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, card, export_menu, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_proto::finance::v1::{
@@ -155,7 +155,7 @@ fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static
     table
 }
 
-async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Markup, below: Markup) -> Reply {
+async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Html, below: Html) -> Reply {
     let (declared, title, tabs): (&'static List, _, _) = match side {
         Side::Suppliers => (&SUPPLIERS, say::PAYABLES, lists::PAYABLE_TABS),
         Side::Customers => (&CUSTOMERS, say::RECEIVABLES, lists::RECEIVABLE_TABS),
@@ -196,11 +196,7 @@ pub(super) async fn payables(visitor: Visitor) -> Reply {
 }
 
 /// Customers with money that pays no order. It is no debt, so the list by age lacks it.
-fn unapplied_card(
-    visitor: &Visitor,
-    names: &CustomerNames,
-    sums: Result<BTreeMap<[String; 3], i64>, Reject>,
-) -> Markup {
+fn unapplied_card(visitor: &Visitor, names: &CustomerNames, sums: Result<BTreeMap<[String; 3], i64>, Reject>) -> Html {
     let Ok(sums) = sums else { return notice(Tone::Care, say::UNAPPLIED_MISSING) };
     let rows: Vec<_> = sums.into_iter().filter(|([_, _, currency], _)| admits(visitor, &CURRENCY, currency)).collect();
     let table = Table::<([String; 3], i64)>::new()

@@ -7,7 +7,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{Cell, Editor, Head, Reply, Table, Tone, action, amounts, badge, card, facts, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::SupplierInvoiceLine;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{HoldInvoiceRequest, InvoiceBlock, InvoiceState, ListPaymentsRequest};
@@ -37,7 +37,7 @@ pub(super) fn link(id: &str) -> String {
 }
 
 /// The differences between a bill and the goods received.
-pub(super) fn blocks(visitor: &Visitor, bill: &Bill) -> Markup {
+pub(super) fn blocks(visitor: &Visitor, bill: &Bill) -> Html {
     Table::<InvoiceBlock>::new()
         .column(say::DIFFERENCE, |block| {
             Cell::text(finding(&visitor.locale, &block.detail, &bill.document.currency_code))
@@ -46,7 +46,7 @@ pub(super) fn blocks(visitor: &Visitor, bill: &Bill) -> Markup {
         .render(&visitor.locale, &bill.record.blocks)
 }
 
-fn decision(visitor: &Visitor, bill: &Bill) -> Markup {
+fn decision(visitor: &Visitor, bill: &Bill) -> Html {
     let pending = Pending {
         id: &bill.document.invoice_id,
         title: bill.status().1.to_owned(),
@@ -71,7 +71,7 @@ fn decision(visitor: &Visitor, bill: &Bill) -> Markup {
     )
 }
 
-async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
+async fn payments(visitor: &Visitor, bill: &Bill) -> Html {
     let (client, id) = (visitor.client(), &bill.document.invoice_id);
     let message =
         ListPaymentsRequest { supplier: bill.document.supplier.clone(), newest_first: true, ..Default::default() };
@@ -95,7 +95,7 @@ async fn payments(visitor: &Visitor, bill: &Bill) -> Markup {
 }
 
 /// A bill's credit notes, or the bill that a credit note corrects.
-async fn related(visitor: &Visitor, bill: &Bill) -> Result<Markup, stockmesh_types::Reject> {
+async fn related(visitor: &Visitor, bill: &Bill) -> Result<Html, stockmesh_types::Reject> {
     let (client, mut rows) = (visitor.client(), Vec::new());
     for id in bill.record.credit_note_ids.iter().chain([&bill.document.corrects_invoice_id]).filter(|id| !id.is_empty())
     {
@@ -110,7 +110,7 @@ async fn related(visitor: &Visitor, bill: &Bill) -> Result<Markup, stockmesh_typ
     Ok(html! { @if !rows.is_empty() { (card(title, table.render(&visitor.locale, &rows))) } })
 }
 
-fn hold_card(visitor: &Visitor, Bill { document, record }: &Bill) -> Markup {
+fn hold_card(visitor: &Visitor, Bill { document, record }: &Bill) -> Html {
     let (may, form) = (visitor.client().may(HOLD), |content| post_form(&link(&document.invoice_id), &[], content));
     html! {
         @if !record.hold_reason.is_empty() && record.state() == InvoiceState::Payable {
@@ -135,7 +135,7 @@ pub(super) async fn hold(visitor: Visitor, form: Form) -> Reply {
     Ok(visitor.finish(&link(id), answer.map(|_| Flash::done(done)).map_err(plain)))
 }
 
-fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Markup {
+fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Html {
     let (locale, Bill { document, record }) = (&visitor.locale, bill);
     let money = |minor| locale.money(minor, &document.currency_code);
     let (ours, theirs): (Vec<_>, Vec<_>) = document.taxes.iter().partition(|tax| tax.payer != 0);

@@ -4,7 +4,7 @@ use desk_supply::purchases;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Table, Tone, badge, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{Purchase, PurchaseLine};
 use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
@@ -84,7 +84,7 @@ impl OrderMatch {
         receipts.map(|one| one.quantity).sum()
     }
 
-    fn verdict(&self, locale: &Locale, line: &SupplierInvoiceLine, currency: &str) -> Markup {
+    fn verdict(&self, locale: &Locale, line: &SupplierInvoiceLine, currency: &str) -> Html {
         let missing = line.quantity - self.unbilled_units(line);
         let price = match self.cost_minor(line).map(|cost| line.net_minor.saturating_sub(cost)) {
             None => badge(Tone::Care, say::NOT_ORDERED),
@@ -97,7 +97,7 @@ impl OrderMatch {
     }
 
     /// Empty without an order.
-    pub(super) fn card(&self, locale: &Locale, lines: &[SupplierInvoiceLine], currency: &str) -> Markup {
+    pub(super) fn card(&self, locale: &Locale, lines: &[SupplierInvoiceLine], currency: &str) -> Html {
         let goods: Vec<SupplierInvoiceLine> = lines.iter().filter(|line| line.stock_key.is_some()).cloned().collect();
         let table = Table::<SupplierInvoiceLine>::new()
             .column(say::ITEM, |line| Cell::sku(item(line)))

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field, Hit};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::{GetTrialBalanceRequest, ListChartRequest};
@@ -101,7 +101,7 @@ impl Chart {
     }
 
     /// The suggestions of [`ENTITY`] and [`BANK`].
-    pub fn datalists(&self) -> Markup {
+    pub fn datalists(&self) -> Html {
         html! {
             @for (id, values) in [("entities", &self.entities), ("banks", &self.banks)] {
                 datalist id=(id) { @for value in values { option value=(value) {} } }

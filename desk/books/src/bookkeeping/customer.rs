@@ -10,7 +10,7 @@ use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{
     Change, Editor, Head, KeyFigure, Reply, Table, Tone, card_with, facts, figures, more, notice, post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::{CustomerDetails, CustomerTerms};
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
@@ -77,7 +77,7 @@ impl Account {
     }
 
     /// The line below a form's title, which leads back.
-    pub fn line(&self) -> Markup {
+    pub fn line(&self) -> Html {
         html! { a href=(self.page(ADDRESS)) { (say::account(&self.name, other_entity(&self.entity), &self.currency)) } }
     }
 
@@ -156,11 +156,11 @@ fn terms(locale: &Locale, balance: &CustomerBalance) -> String {
 }
 
 /// The forms carry the figures that they show, so finance refuses a decision on terms that were replaced meanwhile.
-fn proposal(visitor: &Visitor, account: &Account, balance: &CustomerBalance, proposed: CustomerTerms) -> Markup {
+fn proposal(visitor: &Visitor, account: &Account, balance: &CustomerBalance, proposed: CustomerTerms) -> Html {
     let (client, locale, by) = (visitor.client(), &visitor.locale, &balance.terms_proposed_by);
     let is_own = !client.is_second_to_named(by);
     let (days, limit) = (proposed.payment_days.to_string(), proposed.credit_limit_minor.to_string());
-    let form = |does: &str, content: Markup| {
+    let form = |does: &str, content: Html| {
         post_form(&account.page(ADDRESS), &[("do", does), ("seen_days", &days), ("seen_limit", &limit)], content)
     };
     let new_terms = say::terms(proposed.payment_days, &locale.money(proposed.credit_limit_minor, &account.currency));
@@ -182,7 +182,7 @@ fn proposal(visitor: &Visitor, account: &Account, balance: &CustomerBalance, pro
     }) }
 }
 
-fn side(visitor: &Visitor, account: &Account, balance: &CustomerBalance, details: Option<&CustomerDetails>) -> Markup {
+fn side(visitor: &Visitor, account: &Account, balance: &CustomerBalance, details: Option<&CustomerDetails>) -> Html {
     let money = |minor| visitor.locale.money(minor, &account.currency);
     let edit = |method: &str, path: &str, text: &str| html! { @if visitor.client().may(method) { (more(&account.page(path), text)) } };
     let terms = facts(&[

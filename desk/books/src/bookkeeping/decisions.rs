@@ -4,7 +4,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{Change, Editor, Field, Reply, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::suspense_service_client::SuspenseServiceClient;
@@ -70,7 +70,7 @@ pub(super) struct Pending<'a> {
     pub amount: String,
     pub by: &'a str,
     pub reason: &'a str,
-    pub details: Markup,
+    pub details: Html,
 }
 
 /// Whether the visitor counts as the second person for a document that `by` has prepared.
@@ -80,9 +80,9 @@ pub(super) fn is_second(visitor: &Visitor, kind: &Decision, by: &str) -> bool {
             && visitor.desk.config.get::<kit::approvals::Settings>().one_person)
 }
 
-pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has_focus: bool) -> Markup {
+pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has_focus: bool) -> Html {
     let (client, Pending { id, title, amount, by, reason, details }) = (visitor.client(), pending);
-    let form = |does: &str, needs_reason: bool, button: Markup| {
+    let form = |does: &str, needs_reason: bool, button: Html| {
         let content = html! { div.row { @if needs_reason { (Editor::new(&visitor.locale).field(&REASON)) } (button) } };
         post_form(ADDRESS, &[("kind", kind.name), ("id", id), ("do", does)], content)
     };
@@ -105,7 +105,7 @@ pub(super) fn card(visitor: &Visitor, kind: &Decision, pending: Pending<'_>, has
 }
 
 /// The cards of a list page. The document that the address names by `id` comes first, and has the focus.
-pub(super) fn cards(visitor: &Visitor, kind: &Decision, mut documents: Vec<Pending<'_>>) -> Markup {
+pub(super) fn cards(visitor: &Visitor, kind: &Decision, mut documents: Vec<Pending<'_>>) -> Html {
     let named = visitor.query.get("id");
     documents.sort_by_key(|pending| pending.id != named);
     html! { @for pending in documents { @let has_focus = pending.id == named; (card(visitor, kind, pending, has_focus)) } }

@@ -5,7 +5,7 @@ use kit::web::problem::is_generated;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, export_menu};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::{JournalLine, JournalPrepared, VoucherLine, VoucherRecorded};
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
 use stockmesh_proto::finance::v1::voucher_service_client::VoucherServiceClient;
@@ -89,7 +89,7 @@ pub(super) fn voucher_minor(voucher: &VoucherRecorded) -> i64 {
     voucher.lines.iter().map(|line| line.amount_minor).sum()
 }
 
-fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, Voucher)]) -> Markup {
+fn cards(visitor: &Visitor, journals: &[Journal], vouchers: &[(VoucherRecorded, Voucher)]) -> Html {
     let locale = &visitor.locale;
     let side = |minor: i64, currency: &str| if minor > 0 { Cell::money(minor, currency) } else { Cell::default() };
     let journals = journals.iter().map(|journal| {

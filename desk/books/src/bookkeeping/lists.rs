@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, Field, Tone, notice, tabs};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::finance::today;
@@ -44,7 +44,7 @@ pub(super) const JOURNAL_TABS: Tabs = &[
 ];
 
 /// The tabs of a list, and a warning if it is incomplete.
-pub(super) fn top(visitor: &Visitor, pages: Tabs, is_cut: bool) -> Markup {
+pub(super) fn top(visitor: &Visitor, pages: Tabs, is_cut: bool) -> Html {
     let links: Vec<(String, &str)> = pages.iter().map(|(path, label)| ((*path).to_owned(), *label)).collect();
     let current = pages.iter().position(|(path, _)| *path == visitor.path).unwrap_or(0);
     html! { (tabs(say::SECTIONS, &links, current)) @if is_cut { (notice(Tone::Care, say::CUT)) } }

@@ -9,7 +9,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{Cell, Column, Editor, Entries, Field, Head, Hit, Reply, Table, Tone, card, link_row, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::{line_of, total_minor};
 use stockmesh_office_proto::v1::{PurchaseLine, Supplier, SupplierState};
 use stockmesh_proto::common::v1::StockKey;
@@ -41,7 +41,7 @@ const MAX_SUGGESTED: usize = 2_000;
 /// Begins the picker's key for a line of the purchase order, which its number follows.
 const OF_ORDER: char = '#';
 
-pub(super) fn button(visitor: &Visitor) -> Markup {
+pub(super) fn button(visitor: &Visitor) -> Html {
     html! { @if visitor.client().may(METHOD) { a.button.main href=(ADDRESS) { (say::ENTER_BILL) } } }
 }
 
@@ -180,7 +180,7 @@ impl<'a> BillForm<'a> {
     }
 
     /// The outcome of a dry run, and the three-way match of the lines.
-    pub async fn preview(&self, outcome: &Result<Bill, Reject>) -> Markup {
+    pub async fn preview(&self, outcome: &Result<Bill, Reject>) -> Html {
         let (Self { visitor, editor, .. }, currency) = (self, self.currency());
         let lines: Vec<_> = editor.lines().iter().filter_map(|line| read_line(editor, line, currency).ok()).collect();
         let order = OrderMatch::load(visitor, self.order()).await.unwrap_or_default();
@@ -205,7 +205,7 @@ impl<'a> BillForm<'a> {
     }
 
     /// The fields, for [`Editor::form`].
-    pub async fn cards(&self) -> Result<Markup, Reject> {
+    pub async fn cards(&self) -> Result<Html, Reject> {
         let (Self { visitor, editor, chart, .. }, locale) = (self, &self.visitor.locale);
         let is_bill = !editor.is_ticked(&CREDIT) && editor.lines().iter().all(|line| line.get(&KEY) != DEPOSIT.0);
         let mut others = if is_bill {
@@ -260,11 +260,11 @@ impl<'a> BillForm<'a> {
         })
     }
 
-    pub fn savebar(&self) -> Markup {
+    pub fn savebar(&self) -> Html {
         self.editor.savebar(if self.corrects() { say::CREDIT_NOTE_NOTE } else { say::BILL_NOTE }, self.title())
     }
 
-    async fn page(&self, top: Markup) -> Reply {
+    async fn page(&self, top: Html) -> Reply {
         let (cards, order) = (self.cards().await?, self.order());
         let head = Head::new(self.title()).line(html! { @if !order.is_empty() { (say::PURCHASE_ORDER) " " (order) } });
         Ok(self.visitor.page(head, html! { (top) (self.editor.form(ADDRESS, html! { (cards) (self.savebar()) })) }))
@@ -272,7 +272,7 @@ impl<'a> BillForm<'a> {
 }
 
 /// The card that starts a bill from a purchase order.
-fn orders(visitor: &Visitor, receipts: &[GrniItem], names: &SupplierNames) -> Markup {
+fn orders(visitor: &Visitor, receipts: &[GrniItem], names: &SupplierNames) -> Html {
     let named = receipts.iter().filter(|receipt| !receipt.purchase_order.is_empty());
     let orders: BTreeSet<(&String, &String)> =
         named.map(|receipt| (&receipt.purchase_order, &receipt.supplier)).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, export_menu};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::{SupplierPaymentLine, SupplierPaymentPrepared};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{
@@ -72,7 +72,7 @@ pub(super) async fn pending(client: &ServiceClient) -> Result<Vec<Payment>, Reje
     Ok(single.take(MAX_PENDING as usize).map(Payment::from).collect())
 }
 
-async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Markup, Reject> {
+async fn cards(visitor: &Visitor, payments: &[Payment]) -> Result<Html, Reject> {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let pages = if payments.is_empty() { 0 } else { OPEN_PAGES };
     let message = ListInvoicesRequest { state: InvoiceState::Payable.into(), ..Default::default() };

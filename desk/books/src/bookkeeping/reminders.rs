@@ -5,7 +5,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ask;
 use kit::web::{Reply, Tone, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_proto::finance::v1::{CustomerBalance, RecordDunningNoticeRequest};
 use stockmesh_types::{Reason, Reject};
@@ -23,7 +23,7 @@ pub(super) fn is_due(balance: &CustomerBalance) -> bool {
 }
 
 /// The notice on a customer's page; empty if no reminder is due.
-pub(super) fn offer(visitor: &Visitor, account: &Account, balance: &CustomerBalance) -> Markup {
+pub(super) fn offer(visitor: &Visitor, account: &Account, balance: &CustomerBalance) -> Html {
     let button = html! { @if visitor.client().may(RECORD) { (post_form(&account.page(ADDRESS), &[], html! { button { (say::SEND_REMINDER) } })) } };
     html! { @if is_due(balance) { (notice(Tone::Care, html! { (say::reminder_due(balance.dunning_level)) " " (button) })) } }
 }

@@ -6,7 +6,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, card, export_menu, facts};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::{SuspenseAction, SuspenseResolutionProposed};
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::suspense_service_client::SuspenseServiceClient;
@@ -92,7 +92,7 @@ pub(super) async fn pending(client: &ServiceClient) -> Result<Vec<Settlement>, R
         .collect())
 }
 
-fn cards(visitor: &Visitor, settlements: &[Settlement], items: &[SuspenseItem]) -> Markup {
+fn cards(visitor: &Visitor, settlements: &[Settlement], items: &[SuspenseItem]) -> Html {
     let locale = &visitor.locale;
     let documents = settlements.iter().map(|(document, record)| Pending {
         id: &document.resolution_id,

@@ -11,7 +11,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, Head, Reply, Tone, action, badge, card, card_with, more, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::{CloseItem, CloseOutcome};
 use stockmesh_proto::finance::v1::{CloseFaults, PeriodState};
 use stockmesh_types::Reject;
@@ -52,11 +52,11 @@ pub struct MonthView<'a> {
 
 impl MonthView<'_> {
     /// A form about this month, with further hidden fields.
-    pub fn form(&self, fields: &[(&str, &str)], content: Markup) -> Markup {
+    pub fn form(&self, fields: &[(&str, &str)], content: Html) -> Html {
         post_form("/books/act", &[&self.query.fields()[..], fields].concat(), content)
     }
 
-    fn reason_action(&self, does: &str, label: &str) -> Markup {
+    fn reason_action(&self, does: &str, label: &str) -> Html {
         let refused = self.refused.filter(|(form, _)| form.get("do") == does);
         let reason = Editor::retry(self.locale, refused).field(&REASON);
         action(label, refused.is_some(), self.form(&[("do", does)], html! { (reason) button { (label) } }))
@@ -66,9 +66,9 @@ impl MonthView<'_> {
         self.month.close.items.iter().filter(|item| item.outcome() == outcome).collect()
     }
 
-    fn checklist(&self) -> Markup {
+    fn checklist(&self) -> Html {
         let href = |check: &str| self.query.address("/books", ("check", check));
-        let step = |check: &str, note: String, status: Markup| {
+        let step = |check: &str, note: String, status: Html| {
             html! { li { a href=(href(check)) aria-current=[(check == self.month.check).then_some("true")] {
                 span.what { b { (say::item(check)) } " " small { (note) } } " " span { (status) }
             } } }
@@ -96,7 +96,7 @@ impl MonthView<'_> {
         card(say::CHECKS, content)
     }
 
-    fn closing(&self) -> Markup {
+    fn closing(&self) -> Html {
         let (close, may) = (&self.month.close, self.client.may(CLOSE));
         let step = |label: &str, note: &str, does: &str, is_offered: bool| {
             let button = self.form(&[("do", does)], html! { button { (label) } });
@@ -126,7 +126,7 @@ impl MonthView<'_> {
     }
 
     /// The details of a check, of which the first are its faults, and the form that waives it.
-    fn check(&self, item: &CloseItem) -> Markup {
+    fn check(&self, item: &CloseItem) -> Html {
         let faults = self.month.faults.iter().find(|fault| fault.item == item.item).map_or(0, |fault| fault.count);
         let details = html! {
             ul.rows { @for (n, detail) in (0..).zip(&item.details) {
@@ -145,7 +145,7 @@ impl MonthView<'_> {
         card_with(say::item(&item.item), more(&href, text), content)
     }
 
-    fn chooser(&self) -> Markup {
+    fn chooser(&self) -> Html {
         let options: Vec<(&str, &str)> =
             self.month.entities.iter().map(|entity| (&**entity, entity_name(entity))).collect();
         let entity =

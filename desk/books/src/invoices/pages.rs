@@ -10,7 +10,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::service_client::{ask, refusal, soon};
 use kit::web::{Cell, Hit, MAX_HITS, Reply, Search, Table, Tone, attachment, card, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::GetItemRequest;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
@@ -102,7 +102,7 @@ async fn item_name(desk: &Desk, item: &str) -> Result<Option<String>, Reject> {
 }
 
 /// A card with an order's invoices and credit notes, each linked to its PDF. An order that is not on account has any only on request.
-pub(crate) async fn of_order(visitor: &Visitor, order: &OrderInvoicesSlot) -> Markup {
+pub(crate) async fn of_order(visitor: &Visitor, order: &OrderInvoicesSlot) -> Html {
     let (client, OrderInvoicesSlot { order_id, customer, is_on_account }) = (visitor.client(), order);
     if !client.may(LIST) || visitor.desk.config.finance.is_empty() {
         return html! {};

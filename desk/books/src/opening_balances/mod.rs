@@ -15,7 +15,7 @@ use axum::routing::{get, post};
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field, Head, Reply, card, link_row, tabs};
 use kit::{Capability, Desk};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::Reject;
 
 use self::booked::Booked;
@@ -48,7 +48,7 @@ impl Capability for OpeningBalances {
 }
 
 /// The card of Set-up that leads here; empty for people who keep no books.
-pub fn pointer(visitor: &Visitor) -> Markup {
+pub fn pointer(visitor: &Visitor) -> Html {
     let rows = html! {
         ul.rows {
             (link_row("/bank", say::BANK, say::BANK_NOTE, ""))
@@ -69,11 +69,11 @@ async fn new_form(visitor: &Visitor, chart: &Chart) -> Result<(Editor, Booked), 
     Ok((Editor::new(&visitor.locale).with(&DATE, date).with(&ENTITY, entity).with(&CURRENCY, currency), booked))
 }
 
-fn books_fields(editor: &Editor, chart: &Chart) -> Markup {
+fn books_fields(editor: &Editor, chart: &Chart) -> Html {
     html! { div.fields.three { @for field in [DATE, chart.entity_field(), CURRENCY] { (editor.field(&field)) } } (chart.datalists()) }
 }
 
-fn page(visitor: &Visitor, path: &str, content: Markup) -> Reply {
+fn page(visitor: &Visitor, path: &str, content: Html) -> Reply {
     let current = TABS.iter().position(|(known, _)| *known == path).unwrap_or(0);
     let links = TABS.map(|(path, label)| (path.to_owned(), label));
     Ok(visitor.page(

@@ -8,7 +8,7 @@ use desk_base::sales::report::NONE;
 use kit::web::locale::Locale;
 use kit::web::menu;
 use kit::web::request::Visitor;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::sales::Books;
 
 use super::texts as say;
@@ -52,7 +52,7 @@ impl BooksChoice {
     }
 
     /// The menu that switches to other books; empty if there are none.
-    pub fn menu(&self, visitor: &Visitor) -> Markup {
+    pub fn menu(&self, visitor: &Visitor) -> Html {
         let names: Vec<String> = self.all.iter().map(say::books).collect();
         let href = |one: &Books| {
             visitor.query.address_with(&visitor.path, &[("entity", one.entity.as_str()), ("currency", &one.currency)])

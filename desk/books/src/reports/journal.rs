@@ -12,7 +12,7 @@ use kit::web::{
     Batch, Cell, Column, Field, Head, List, Period, Reply, Selection, Table, Tone, export_menu, menu, notice,
     period_picker,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::sales::Books;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::{GetTrialBalanceRequest, JournalEntry, ListJournalEntriesRequest, Posting};
@@ -239,7 +239,7 @@ async fn options(visitor: &Visitor) -> Result<[(&'static str, &'static str, Opti
     ])
 }
 
-fn actions(visitor: &Visitor) -> Markup {
+fn actions(visitor: &Visitor) -> Html {
     let client = visitor.client();
     let tasks = TASKS.into_iter().filter(|(_, _, method)| client.may(method));
     let tasks: Vec<(String, &str)> = tasks.map(|(href, label, _)| (href.to_owned(), label)).collect();

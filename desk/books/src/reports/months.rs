@@ -6,7 +6,7 @@ use desk_base::sales::today;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ask, soon};
 use kit::web::{Icon, Period, hidden};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::sales::days_after;
 use stockmesh_proto::finance::v1::ListFiscalCalendarsRequest;
 use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
@@ -83,7 +83,7 @@ impl Span {
     }
 
     /// The menu that chooses other months.
-    pub fn picker(self, visitor: &Visitor, period: Period, year: YearStart) -> Markup {
+    pub fn picker(self, visitor: &Visitor, period: Period, year: YearStart) -> Html {
         let (today, query, is_range) = (today(&visitor.desk), &visitor.query, self != Self::Month);
         let presets = [Self::Month, Self::Quarter, Self::Year]
             .map(|span| [span.current(today, year), span.previous(today, year)]);

@@ -8,7 +8,7 @@ use desk_base::sales::{Combined, today};
 use kit::web::locale::{Locale, percent};
 use kit::web::request::Visitor;
 use kit::web::{ChartUnit, DayChart, KeyFigure, Period, Tone, figures, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::sales::days_after;
 use stockmesh_office_proto::v1::{ListSalesResponse, SalesBy, SalesProgress};
 use stockmesh_service::clock::now_ms;
@@ -114,7 +114,7 @@ impl SalesSummary {
         if self.scope.books.currency.is_empty() { locale.currency() } else { &self.scope.books.currency }
     }
 
-    pub fn books_menu(&self, visitor: &Visitor) -> Markup {
+    pub fn books_menu(&self, visitor: &Visitor) -> Html {
         self.choice.menu(visitor)
     }
 
@@ -126,7 +126,7 @@ impl SalesSummary {
     }
 
     /// The period and the age of the figures, for the line below a title.
-    pub fn line(&self, visitor: &Visitor) -> Markup {
+    pub fn line(&self, visitor: &Visitor) -> Html {
         let (locale, period, updated_ms) = (&visitor.locale, self.scope.period, self.progress.updated_time_ms);
         html! {
             (say::sales_period(&locale.period(period), period.last == today(&visitor.desk), self.last_year.is_some()))
@@ -136,7 +136,7 @@ impl SalesSummary {
     }
 
     /// Says so if the figures are incomplete.
-    pub fn notices(&self) -> Markup {
+    pub fn notices(&self) -> Html {
         let SalesProgress { is_complete, entries_read, entries_total, trouble, .. } = &self.progress;
         html! {
             @if !trouble.is_empty() { (notice(Tone::Care, say::SALES_BEHIND)) }
@@ -160,7 +160,7 @@ impl SalesSummary {
     }
 
     /// Each figure opens the list by day, where the chart shows it. `is_on_list`: the card stands above that list.
-    pub fn card(&self, visitor: &Visitor, is_on_list: bool) -> Markup {
+    pub fn card(&self, visitor: &Visitor, is_on_list: bool) -> Html {
         let locale = &visitor.locale;
         let (currency, show) = (self.currency(locale), if is_on_list { visitor.query.get("show") } else { "" });
         let (charted, _, name, basis) = MEASURES.into_iter().find(|one| one.1 == show).unwrap_or(MEASURES[0]);

@@ -6,7 +6,7 @@ use desk_base::sales::today;
 use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Cell, Column, ExportFormat, Field, Head, List, Reply, Table, export_menu, site_menu};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::sales::Books;
 use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
 use stockmesh_proto::finance::v1::{
@@ -54,7 +54,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     by_item(&visitor, head.line(say::stock_at(&total, &visitor.locale.site(site))), &choice, &account).await
 }
 
-fn first_step() -> Markup {
+fn first_step() -> Html {
     html! { a.button href=(journal::ADDRESS) { (say::ALL_ENTRIES) } }
 }
 

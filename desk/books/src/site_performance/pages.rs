@@ -15,7 +15,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Cell, Column, Editor, ExportFormat, Field, Head, Reply, Table, Tone, badge, export_menu, trend};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::ListStockLevelsRequest;
 use stockmesh_proto::finance::v1::GetMetricsRequest;
 use stockmesh_proto::finance::v1::metric_service_client::MetricServiceClient;
@@ -96,7 +96,7 @@ fn headline(locale: &Locale, figures: &Figures) -> String {
     }
 }
 
-fn table(locale: &Locale, weeks: u32, rows: &[Row], reads_books: bool) -> Markup {
+fn table(locale: &Locale, weeks: u32, rows: &[Row], reads_books: bool) -> Html {
     let last = |row: &Row, values: &[String]| {
         Row::last(values).map_or(say::NOT_KNOWN.to_owned(), |value| row.shown(locale, value))
     };
@@ -156,7 +156,7 @@ async fn export(locale: &Locale, format: ExportFormat, figures: &Figures) -> Rep
 }
 
 /// The site's items that are low or out of stock, as the page Stock counts them.
-async fn shortages(visitor: &Visitor, site: &str) -> Result<Markup, Reject> {
+async fn shortages(visitor: &Visitor, site: &str) -> Result<Html, Reject> {
     if !visitor.client().may_at(stock::LIST_LEVELS, site) {
         return Ok(html! {});
     }

@@ -4,7 +4,7 @@ use desk_base::sales::today;
 use kit::web::request::Visitor;
 use kit::web::service_client::{ask, soon};
 use kit::web::{Cell, Column, Head, Reply, Table, Tone, badge, card_with, link_row, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
 use stockmesh_proto::finance::v1::{ListVatReturnsRequest, VatReturn, VatReturnState};
 use stockmesh_types::Reject;
@@ -26,7 +26,7 @@ async fn load(visitor: &Visitor) -> Result<Vec<VatReturn>, Reject> {
     Ok(returns)
 }
 
-pub fn status(visitor: &Visitor, head: &VatReturn) -> Markup {
+pub fn status(visitor: &Visitor, head: &VatReturn) -> Html {
     let is_late = !head.due_date.is_empty() && head.due_date < today(&visitor.desk).to_string();
     let (tone, text) = match (head.state(), head.open_minor) {
         (VatReturnState::Unspecified | VatReturnState::Running, _) => (Tone::Neutral, say::RUNNING),
@@ -71,7 +71,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 ///
 /// # Errors
 /// Finance does not answer.
-pub async fn due_card(visitor: &Visitor) -> Result<Markup, Reject> {
+pub async fn due_card(visitor: &Visitor) -> Result<Html, Reject> {
     let (locale, returns) = (&visitor.locale, load(visitor).await?);
     let open = returns.iter().filter(|one| one.state() != VatReturnState::Filed || one.open_minor != 0);
     let mut open: Vec<&VatReturn> = open.take(MAX_DUE).collect();

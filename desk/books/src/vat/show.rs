@@ -8,7 +8,7 @@ use kit::web::{
     Cell, Column, Editor, ExportFormat, Field, Head, Reply, Table, Tone, amounts, card, export_menu, facts, notice,
     post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::feed::v1::{VatRow, VatScheme, VatSection};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
@@ -90,7 +90,7 @@ fn rows<'a>(locale: &'a Locale, head: &'a VatReturn) -> Table<'a, VatRow> {
         .column(Column::new(say::VAT, "vat"), move |row| money(row, row.tax_minor))
 }
 
-fn filing(visitor: &Visitor, head: &VatReturn, answer: &GetVatReturnResponse) -> Markup {
+fn filing(visitor: &Visitor, head: &VatReturn, answer: &GetVatReturnResponse) -> Html {
     let (locale, may) = (&visitor.locale, visitor.client().may(FILE));
     let money = |minor: i64| locale.money(minor.abs(), &head.currency_code);
     let label = match head.owed_minor {

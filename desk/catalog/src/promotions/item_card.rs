@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use kit::store::Connection;
 use kit::web::request::Visitor;
 use kit::web::{card, link_row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::desk::v1::PromotionKind;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
@@ -15,7 +15,7 @@ use super::{READ, Run, categories_of, compile, link, runs};
 const MAX_ROWS: usize = 5;
 
 /// Empty if there are none, or if the visitor may not see promotions.
-pub async fn item_card(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
+pub async fn item_card(visitor: &Visitor, item: &str) -> Result<Html, Reject> {
     if !visitor.client().may(READ) {
         return Ok(html! {});
     }

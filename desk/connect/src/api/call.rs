@@ -148,7 +148,6 @@ fn answered(ready: &Ready, headers: &HeaderMap, answer: &MessageType) -> Respons
 }
 
 /// Resolves an HTTP method and a path to a gRPC method.
-#[expect(clippy::result_large_err, reason = "the refusal is the answer")]
 fn ready(parts: &Parts) -> Result<Ready, Response> {
     let (verb, path) = (parts.method.as_str(), parts.uri.path());
     let wrong_verb = |verbs: &[&str]| {

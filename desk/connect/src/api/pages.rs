@@ -6,7 +6,7 @@ use desk_base::contract::CONTRACT;
 use kit::web::locale::Locale;
 use kit::web::page::bare;
 use kit::web::{Cell, Column, Reply, Table, card, facts};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::api::shop::ties;
 use stockmesh_desk_core::api::{ADDRESSES, Contract, Described, MessageDescriptor, Method, document as openapi};
 use stockmesh_service::access::{Access, access_of};
@@ -25,7 +25,7 @@ fn about(method: &Method) -> &'static str {
 }
 
 /// A card of methods, each with the text of its link, its name and its description.
-fn methods(title: &str, rows: &[(String, &str, String)]) -> Markup {
+fn methods(title: &str, rows: &[(String, &str, String)]) -> Html {
     let table = Table::<(String, &str, String)>::new()
         .column(Column::page_only("Method").class("third"), |(text, name, _)| {
             Cell::text(text).link(format!("/api/{name}"))
@@ -82,7 +82,7 @@ pub async fn method(Path((service, method)): Path<(String, String)>) -> Reply {
     Ok(bare(&name, main))
 }
 
-fn fields(message: &MessageDescriptor, is_request: bool) -> Markup {
+fn fields(message: &MessageDescriptor, is_request: bool) -> Html {
     let (mut rows, mut path) = (CONTRACT.describe(message), Vec::<String>::new());
     for row in &mut rows {
         path.truncate(row.depth);

@@ -12,7 +12,7 @@ use kit::web::{
     self, Batch, Cell, Column, Editor, Field, Head, List, Reply, Selection, Table, Tone, badge, export_menu, notice,
     post_form, row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     ChannelKind, ChannelProblem, ChannelStatus, ResendProductsRequest, SetProductFeedRequest,
 };
@@ -86,7 +86,7 @@ fn note(channel: &ChannelStatus) -> String {
 }
 
 /// The button that sends a shop one product, or all (empty); nothing if the visitor may not.
-fn resend_button(visitor: &Visitor, channel: &ChannelStatus, product_id: &str) -> Markup {
+fn resend_button(visitor: &Visitor, channel: &ChannelStatus, product_id: &str) -> Html {
     let label = if product_id.is_empty() { "Send all again" } else { "Send again" };
     html! {
         @if channel.kind() == ChannelKind::Shop && !channel.off && visitor.client().may(RESEND) {
@@ -95,7 +95,7 @@ fn resend_button(visitor: &Visitor, channel: &ChannelStatus, product_id: &str) -
     }
 }
 
-fn channels_table(visitor: &Visitor, channels: &[ChannelStatus]) -> Markup {
+fn channels_table(visitor: &Visitor, channels: &[ChannelStatus]) -> Html {
     let count = |count: u64| if count == 0 { Cell::text("") } else { Cell::number(count) };
     let action = |channel: &ChannelStatus| match channel.id.split_once(' ').filter(|_| !channel.url.is_empty()) {
         Some((code, currency)) => html! {
@@ -171,7 +171,7 @@ async fn show(visitor: Visitor) -> Reply {
 }
 
 /// The state of a product in each channel; nothing if it is a draft, or the visitor may not see channels.
-pub async fn card(visitor: &Visitor, product_id: &str) -> Result<Markup, Reject> {
+pub async fn card(visitor: &Visitor, product_id: &str) -> Result<Html, Reject> {
     if !visitor.client().may(SHOW) {
         return Ok(html! {});
     }

@@ -16,7 +16,7 @@ use kit::web::{
     Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, action, badge, card, export_menu, facts, hidden,
     notice, post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ConnectionHealth as Health, ConnectionKind as Kind, ConnectionStatus};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
@@ -129,7 +129,7 @@ async fn find(visitor: &Visitor) -> Result<ConnectionStatus, Reject> {
     all.into_iter().find(is_named).ok_or_else(|| Reject::new(Reason::InvalidValue, say::UNKNOWN))
 }
 
-fn work_entry(visitor: &Visitor, here: &str, work: &Work) -> Markup {
+fn work_entry(visitor: &Visitor, here: &str, work: &Work) -> Html {
     let client = visitor.client();
     let actions: Vec<Action> = work.actions.iter().copied().filter(|one| client.may(one.method())).collect();
     let buttons = html! {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use rusqlite::config::DbConfig;
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::ValueRef;
 use rusqlite::{CachedStatement, OpenFlags};
 
 use super::connection::Visit;
@@ -103,7 +103,7 @@ pub(super) fn bind<'a>(
             Value::Text(text) => ValueRef::Text(text.as_bytes()),
             Value::Blob(bytes) => ValueRef::Blob(bytes),
         };
-        statement.raw_bind_parameter(number, ToSqlOutput::Borrowed(value))?;
+        statement.raw_bind_parameter(number, value)?;
     }
     Ok(statement)
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Size of the drawing, in its own units: the page stretches it.
 const SIZE: (f64, f64) = (360.0, 56.0);
@@ -31,7 +31,7 @@ fn points(places: &[(f64, f64)]) -> String {
 }
 
 /// A small chart for a table's cell, from zero. `label` says in words what it shows.
-pub fn trend(mine: &[Option<f64>], others: &[Option<f64>], label: &str) -> Markup {
+pub fn trend(mine: &[Option<f64>], others: &[Option<f64>], label: &str) -> Html {
     let known = || mine.iter().chain(others).flatten().copied();
     let bounds = (known().fold(0.0, f64::min), known().fold(0.0, f64::max));
     let (mine, others) = (places(mine, bounds), places(others, bounds));

@@ -2,7 +2,7 @@
 //!
 //! Layout needs no function: `div.split`, `div.stack`, `div.body` and `ul.rows` are in `office.css`. Must not know: any capability.
 
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use stockmesh_service::request::new_request_id;
 
 use super::request::Visitor;
@@ -36,49 +36,55 @@ impl Tone {
 }
 
 /// A status in a word or two.
-pub fn badge(tone: Tone, text: &str) -> Markup {
+pub fn badge(tone: Tone, text: &str) -> Html {
     html! { span.badge.(tone.style().0) { (text) } }
 }
 
 /// A message across the page. Screen readers announce it.
-pub fn notice(tone: Tone, content: impl Render) -> Markup {
+pub fn notice(tone: Tone, content: impl ToHtml) -> Html {
     let (class, icon) = tone.style();
     html! { div.notice.(class) role=(if tone == Tone::Stop { "alert" } else { "status" }) { (icon) div { (content) } } }
 }
 
+/// Whether markup shows nothing. `Html` lends no view of its text, so this copies it: ask only of small parts.
+#[must_use]
+pub fn is_blank(markup: &Html) -> bool {
+    markup.clone().into_string().is_empty()
+}
+
 /// A titled card. Tables and `ul.rows` reach its edges; other content belongs in a `div.body`.
-pub fn card(title: &str, content: Markup) -> Markup {
+pub fn card(title: &str, content: Html) -> Html {
     card_with(title, html! {}, content)
 }
 
 /// A card with more in its header, such as a note, a badge or [`more`].
-pub fn card_with(title: &str, header: Markup, content: Markup) -> Markup {
+pub fn card_with(title: &str, header: Html, content: Html) -> Html {
     html! { section.card { header { h2 { (title) } (header) } (content) } }
 }
 
 /// The link at the end of a card's header.
-pub fn more(href: &str, text: &str) -> Markup {
+pub fn more(href: &str, text: &str) -> Html {
     html! { " " a.more.last href=(href) { (text) } }
 }
 
 /// An entry of `ul.rows`: a name, a note below it, and a figure, badge or button at its end.
-pub fn row(name: impl Render, note: impl Render, end: impl Render) -> Markup {
+pub fn row(name: impl ToHtml, note: impl ToHtml, end: impl ToHtml) -> Html {
     html! { li { div.what { (name) " " small { (note) } } " " (end) } }
 }
 
 /// Like [`row`], and a link as a whole. In `ul.rows.bars`, `end` closes with a [`meter`](super::meter).
-pub fn link_row(href: &str, name: impl Render, note: impl Render, end: impl Render) -> Markup {
+pub fn link_row(href: &str, name: impl ToHtml, note: impl ToHtml, end: impl ToHtml) -> Html {
     html! { li { a.plain href=(href) { span.what { (name) " " small { (note) } } " " (end) } } }
 }
 
 /// Labels with their values, for a card. Empty values are left out.
-pub fn facts(facts: &[(&str, &dyn Render)]) -> Markup {
-    let shown = facts.iter().map(|(label, value)| (label, value.render())).filter(|(_, value)| !value.0.is_empty());
+pub fn facts(facts: &[(&str, &dyn ToHtml)]) -> Html {
+    let shown = facts.iter().map(|(label, value)| (label, value.to_html())).filter(|(_, value)| !is_blank(value));
     html! { div.body { dl.facts { @for (label, value) in shown { div { dt { (label) } dd { (value) } } } } } }
 }
 
 /// Amounts that add up, for a card: the last is the total.
-pub fn amounts(lines: &[(&str, String)]) -> Markup {
+pub fn amounts(lines: &[(&str, String)]) -> Html {
     html! {
         div.body { dl.facts {
             @for (at, (label, amount)) in lines.iter().enumerate() {
@@ -89,7 +95,7 @@ pub fn amounts(lines: &[(&str, String)]) -> Markup {
 }
 
 /// A button that opens a menu of links, each with its address and text. Without links there is no button.
-pub fn menu(label: &str, links: &[(String, &str)]) -> Markup {
+pub fn menu(label: &str, links: &[(String, &str)]) -> Html {
     html! {
         @if !links.is_empty() {
             details.menu { summary.button { (label) (Icon::DOWN) } div { @for (href, text) in links { a href=(href) { (text) } } } }
@@ -98,7 +104,7 @@ pub fn menu(label: &str, links: &[(String, &str)]) -> Markup {
 }
 
 /// The menu that sets the address's parameter `site` to one of `ids`, or to all of them.
-pub fn site_menu(visitor: &Visitor, ids: &[String]) -> Markup {
+pub fn site_menu(visitor: &Visitor, ids: &[String]) -> Html {
     let name = |id: &str| if id.is_empty() { texts::ALL_SITES.to_owned() } else { visitor.locale.site(id) };
     let ids: Vec<&str> = [""].into_iter().chain(ids.iter().map(String::as_str)).collect();
     let names: Vec<String> = ids.iter().copied().map(name).collect();
@@ -108,7 +114,7 @@ pub fn site_menu(visitor: &Visitor, ids: &[String]) -> Markup {
 }
 
 /// Tabs below a page's head, which lead to its sibling pages. `current` is a position among the links.
-pub fn tabs(label: &str, links: &[(String, &str)], current: usize) -> Markup {
+pub fn tabs(label: &str, links: &[(String, &str)], current: usize) -> Html {
     html! {
         nav.tabs aria-label=(label) {
             @for (at, (href, text)) in links.iter().enumerate() { a href=(href) aria-current=[(at == current).then_some("true")] { (text) } }
@@ -117,7 +123,7 @@ pub fn tabs(label: &str, links: &[(String, &str)], current: usize) -> Markup {
 }
 
 /// The steps of a task, for the header of a card. Those before `current` are done.
-pub fn steps(names: &[&str], current: usize) -> Markup {
+pub fn steps(names: &[&str], current: usize) -> Html {
     html! {
         ol.steps.last {
             @for (at, name) in names.iter().enumerate() {
@@ -131,7 +137,7 @@ pub fn steps(names: &[&str], current: usize) -> Markup {
 }
 
 /// Events for a card, each with a note on person and time.
-pub fn history(events: impl IntoIterator<Item = (Markup, Markup)>) -> Markup {
+pub fn history(events: impl IntoIterator<Item = (Html, Html)>) -> Html {
     html! { div.body { ol.history { @for (event, note) in events { li { (event) " " small { (note) } } } } } }
 }
 
@@ -140,35 +146,35 @@ pub struct Change<'a> {
     /// Kind and size of the change.
     pub title: &'a str,
     /// The requester, and the time of the request.
-    pub by: Markup,
+    pub by: Html,
     /// A table whose cells show old values in `del` and new ones in `ins`.
-    pub differences: Markup,
+    pub differences: Html,
     /// The requester's words; may be empty.
     pub reason: &'a str,
     /// Buttons that decide, or the reason that there are none.
-    pub actions: Markup,
+    pub actions: Html,
 }
 
-impl Render for Change<'_> {
-    fn render(&self) -> Markup {
+impl ToHtml for Change<'_> {
+    fn append_html_to(&self, output: &mut maud::Output) {
         let Self { title, by, differences, reason, actions } = self;
-        html! {
+        output.push(html! {
             section.card.change {
                 header { (Icon::CLOCK) h2 { (title) } small.last { (by) } }
                 (differences)
                 footer { small { @if !reason.is_empty() { (texts::quoted(reason)) } } (actions) }
             }
-        }
+        });
     }
 }
 
 /// Hidden fields of a form.
-pub fn hidden(fields: &[(&str, &str)]) -> Markup {
+pub fn hidden(fields: &[(&str, &str)]) -> Html {
     html! { @for (name, value) in fields { input type="hidden" name=(name) value=(value); } }
 }
 
 /// A POST form of hidden fields around buttons. It gets a new request id, unless `fields` has a `request`.
-pub fn post_form(action: &str, fields: &[(&str, &str)], content: Markup) -> Markup {
+pub fn post_form(action: &str, fields: &[(&str, &str)], content: Html) -> Html {
     html! {
         form method="post" action=(action) {
             @if fields.iter().all(|(name, _)| *name != "request") { (hidden(&[("request", &new_request_id())])) }
@@ -179,6 +185,6 @@ pub fn post_form(action: &str, fields: &[(&str, &str)], content: Markup) -> Mark
 }
 
 /// One of a card's actions, which opens to its form. Only one is open at a time.
-pub fn action(title: &str, is_open: bool, form: Markup) -> Markup {
+pub fn action(title: &str, is_open: bool, form: Html) -> Html {
     html! { details.action name="action" open[is_open] { summary { (title) (Icon::DOWN) } (form) } }
 }

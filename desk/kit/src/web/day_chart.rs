@@ -2,7 +2,7 @@
 //!
 //! Lines stretch with the card, and labels are placed in percent, so that text keeps its size. Must not know: the figure's meaning.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{BusinessDate, Currency};
 
 use super::locale::{Locale, percent};
@@ -129,12 +129,12 @@ impl DayChart<'_> {
     }
 
     /// The legend and the plot.
-    pub fn render(&self, locale: &Locale) -> Markup {
+    pub fn render(&self, locale: &Locale) -> Html {
         self.plot(locale, None)
     }
 
     /// Takes the values as weeks, and continues them with a forecast.
-    pub fn render_weeks(&self, locale: &Locale, forecast: &[Expected]) -> Markup {
+    pub fn render_weeks(&self, locale: &Locale, forecast: &[Expected]) -> Html {
         self.plot(locale, Some(forecast))
     }
 
@@ -147,7 +147,7 @@ impl DayChart<'_> {
         texts::week_of(&locale.short_day(self.day(7 * at)), &value)
     }
 
-    fn plot(&self, locale: &Locale, weekly: Option<&[Expected]>) -> Markup {
+    fn plot(&self, locale: &Locale, weekly: Option<&[Expected]>) -> Html {
         let (past, forecast) = (self.values.len(), weekly.unwrap_or_default());
         let (days, step) = (past + forecast.len(), if weekly.is_some() { 7 } else { 1 });
         let ahead = || (past..days).zip(forecast);

@@ -9,7 +9,7 @@ use std::ops::Deref;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject, RequestId};
 
@@ -115,7 +115,7 @@ impl Entries {
     }
 
     /// The field with its label, hint and error.
-    pub fn field(&self, field: &Field<'_>) -> Markup {
+    pub fn field(&self, field: &Field<'_>) -> Html {
         let (id, error) = (self.id(field.name), self.error(field));
         let note = format!("{id}-note");
         let input = self.input(field, None, (error.is_some() || !field.hint.is_empty()).then(|| note.clone()));
@@ -141,13 +141,13 @@ impl Entries {
 
     /// The refusal of one of a line's inputs, once they are rendered. For lines outside [`Editor::lines_table`], which shows it by itself.
     #[must_use]
-    pub fn line_error(&self) -> Markup {
+    pub fn line_error(&self) -> Html {
         let is_marked = self.shared.marked.get().is_some_and(|id| id.starts_with(&self.id("")));
         let reject = self.shared.reject.get().filter(|_| is_marked);
         html! { @if let Some(reject) = reject { p.body { (self.error_text(&self.id("error"), reject)) } } }
     }
 
-    fn input(&self, field: &Field<'_>, aria_label: Option<String>, described_by: Option<String>) -> Markup {
+    fn input(&self, field: &Field<'_>, aria_label: Option<String>, described_by: Option<String>) -> Html {
         let (id, name) = (&self.id(field.name), &self.name(field.name));
         let (value, is_invalid) = (self.raw(field.name), self.error(field).is_some());
         let has_focus = self.is_new && !field.is_optional;
@@ -181,7 +181,7 @@ impl Entries {
         self.shared.locale.with_site_names(&for_people(&reject.message))
     }
 
-    fn error_text(&self, id: &str, reject: &Reject) -> Markup {
+    fn error_text(&self, id: &str, reject: &Reject) -> Html {
         html! { span.error id=(id) { (Icon::ALERT) (self.message(reject)) } }
     }
 }
@@ -315,7 +315,7 @@ impl Editor {
     }
 
     /// The lines with their Remove buttons, for a card. The first column names the line; inputs come from [`Entries::cell`].
-    pub fn lines_table(&self, table: Table<'_, Entries>) -> Markup {
+    pub fn lines_table(&self, table: Table<'_, Entries>) -> Html {
         let Some((_, key)) = self.line_names.filter(|_| !self.lines.is_empty()) else { return html! {} };
         let mut grid = table.grid(&self.lines);
         grid.columns.push(Column::page_only("").class("thin remove"));
@@ -336,12 +336,12 @@ impl Editor {
     }
 
     /// The search box that adds lines, with the hits for [`Self::search_text`]. Hits that are lines already are left out.
-    pub fn picker(&self, label: &str, hits: &[Hit]) -> Markup {
+    pub fn picker(&self, label: &str, hits: &[Hit]) -> Html {
         self.picker_with(label, html! {}, hits)
     }
 
     /// Like [`Self::picker`], with more choices above the hits.
-    pub fn picker_with(&self, label: &str, choices: Markup, hits: &[Hit]) -> Markup {
+    pub fn picker_with(&self, label: &str, choices: Html, hits: &[Hit]) -> Html {
         let new: Vec<&Hit> = hits.iter().filter(|hit| self.lines.iter().all(|line| line.key != hit.key)).collect();
         // The box is ready for the next search once its last hit is added.
         let text = if new.is_empty() && !self.raw(ADD).is_empty() { "" } else { self.search_text() };
@@ -370,23 +370,23 @@ impl Editor {
     }
 
     /// The bar at the lower edge: the consequence, and the button that saves.
-    pub fn savebar(&self, consequence: &str, button: &str) -> Markup {
+    pub fn savebar(&self, consequence: &str, button: &str) -> Html {
         html! { div.savebar { p { (consequence) } button.main name="do" value="save" { (button) } } }
     }
 
     /// A GET form in one line, which chooses the content of a page.
-    pub fn chooser(&self, action: &str, fields: &[Field<'_>]) -> Markup {
+    pub fn chooser(&self, action: &str, fields: &[Field<'_>]) -> Html {
         html! { form.row.chooser action=(action) { @for field in fields { (self.field(field)) } button { (texts::SHOW) } } }
     }
 
     /// The POST form around its content, with the request id and the refusal's notice.
-    pub fn form(&self, action: &str, content: Markup) -> Markup {
+    pub fn form(&self, action: &str, content: Html) -> Html {
         let reject = self.shared.reject.get();
         // A request without an answer may have been carried out: the same id finds out.
         let sent = RequestId::new(self.raw("request")).ok().filter(|_| reject.is_none_or(is_down));
         let request = sent.map_or_else(new_request_id, |id| id.to_string());
         // Users' text is escaped, so only an input can match.
-        let has_file = content.0.contains("<input type=\"file\"");
+        let has_file = content.clone().into_string().contains("<input type=\"file\"");
         let has_lines = self.line_names.is_some();
         html! {
             @if let Some(reject) = reject {

@@ -3,7 +3,7 @@
 //! Must not know: the source of the rows.
 
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rust_xlsxwriter::{ExcelDateTime, Format, Workbook, Worksheet, XlsxError};
 use stockmesh_service::text::csv_field;
 use stockmesh_types::{Reason, Reject};
@@ -45,7 +45,7 @@ impl ExportFormat {
 }
 
 /// The menu that exports all rows of the current address.
-pub fn export_menu(visitor: &Visitor) -> Markup {
+pub fn export_menu(visitor: &Visitor) -> Html {
     let link = |format: &str| visitor.query.address_with(&visitor.path, &[("export", format)]);
     html! {
         details.menu {

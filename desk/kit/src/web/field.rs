@@ -2,7 +2,7 @@
 //!
 //! Must not know: the form around a field.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::locale::Locale;
@@ -269,7 +269,7 @@ impl<'a> Field<'a> {
     }
 
     /// The input alone.
-    pub(super) fn input(&self, input: &Input<'_>, locale: &Locale) -> Markup {
+    pub(super) fn input(&self, input: &Input<'_>, locale: &Locale) -> Html {
         let Input { id, name, value, aria_label, described_by, is_invalid, has_focus } = input;
         let (invalid, required) = (is_invalid.then_some("true"), !self.is_optional);
         let (kind, mode) = match self.kind {

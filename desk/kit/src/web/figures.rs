@@ -2,7 +2,7 @@
 //!
 //! Must not know: how a figure is computed.
 
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 use super::locale::percent;
 use super::texts;
@@ -12,7 +12,7 @@ use super::texts;
 pub struct KeyFigure {
     label: String,
     value: String,
-    note: Markup,
+    note: Html,
     href: Option<String>,
     is_current: bool,
 }
@@ -24,8 +24,8 @@ impl KeyFigure {
     }
 
     /// Adds its period or basis below.
-    pub fn note(self, note: impl Render) -> Self {
-        Self { note: note.render(), ..self }
+    pub fn note(self, note: impl ToHtml) -> Self {
+        Self { note: note.to_html(), ..self }
     }
 
     /// Links to the list that adds up to it.
@@ -66,7 +66,7 @@ impl KeyFigure {
 }
 
 /// Figures side by side, for a card.
-pub fn figures(figures: impl IntoIterator<Item = KeyFigure>) -> Markup {
+pub fn figures(figures: impl IntoIterator<Item = KeyFigure>) -> Html {
     html! {
         ul.figures {
             @for figure in figures {
@@ -86,12 +86,12 @@ fn width(part: i64, whole: i64) -> f64 {
 }
 
 /// A bar that is filled to a share. It is decoration: the number stands beside it.
-pub fn meter(part: i64, whole: i64) -> Markup {
+pub fn meter(part: i64, whole: i64) -> Html {
     html! { svg.meter aria-hidden="true" { rect width=(format!("{:.1}%", width(part, whole))) height="100%" {} } }
 }
 
 /// A thick bar of an amount that is late, due soon and due later, with its legend. Each part has a label, a size, and the amount as it is shown.
-pub fn due_meter(parts: [(&str, i64, Markup); 3]) -> Markup {
+pub fn due_meter(parts: [(&str, i64, Html); 3]) -> Html {
     const FILLS: [&str; 3] = ["stop", "solid", "soft"];
     let before = |at: usize| parts[..at].iter().fold(0_i64, |sum, part| sum.saturating_add(part.1.max(0)));
     let share = |size: i64| format!("{:.1}%", width(size, before(parts.len())));
@@ -118,9 +118,10 @@ mod tests {
             (figure().against(524_452, 473_530, "£473,530"), "fine\">+10.8%</b> vs £473,530"),
             (figure().points_against(524_000, 531_000), "stop\">−0.7 pts</b> vs 53.1%"),
         ] {
-            assert!(figure.note.0.ends_with(note), "{}", figure.note.0);
+            let shown = figure.note.into_string();
+            assert!(shown.ends_with(note), "{shown}");
         }
-        assert_eq!(figure().against(5, 0, "0").note.0, "vs 0");
+        assert_eq!(figure().against(5, 0, "0").note.into_string(), "vs 0");
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::{Deserialize, Serialize};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::Reject;
@@ -106,7 +106,7 @@ impl Flash {
 
     /// The banner at the top of a page.
     #[must_use]
-    pub fn strip(&self) -> Markup {
+    pub fn strip(&self) -> Html {
         let Self { tone, text, rest, undo } = self;
         let content = html! {
             b { (text) @if !rest.is_empty() && !text.ends_with(['.', ':']) { "." } } " " (rest)

@@ -1,14 +1,14 @@
 //! Line icons on a grid of 20 by 20. They are decoration: a word or a label always stands beside them.
 
-use maud::{Markup, Render, html};
+use maud::{ToHtml, html};
 
 /// An icon, as the data of an SVG path.
 #[derive(Clone, Copy, Debug)]
 pub struct Icon(&'static str);
 
-impl Render for Icon {
-    fn render(&self) -> Markup {
-        html! { svg.icon viewBox="0 0 20 20" aria-hidden="true" { path d=(self.0) {} } }
+impl ToHtml for Icon {
+    fn append_html_to(&self, output: &mut maud::Output) {
+        output.push(html! { svg.icon viewBox="0 0 20 20" aria-hidden="true" { path d=(self.0) {} } });
     }
 }
 

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::clock;
 use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
 
@@ -233,7 +233,10 @@ impl Locale {
 
     fn at(&self, time_ms: i64, form: &str) -> String {
         let moment = Timestamp::from_millisecond(time_ms);
-        moment.map_or_else(|_| String::new(), |moment| moment.to_zoned(self.zone.clone()).strftime(form).to_string())
+        moment.map_or_else(
+            |_| String::new(),
+            |moment| moment.to_zoned_datetime(self.zone.clone()).strftime(form).to_string(),
+        )
     }
 
     fn clock_form(&self) -> &'static str {
@@ -259,7 +262,7 @@ impl Locale {
     /// The first moment of a local day, milliseconds since 1970-01-01T00:00:00Z.
     #[must_use]
     pub fn first_moment(&self, day: BusinessDate) -> i64 {
-        let start = day.to_string().parse::<Date>().and_then(|date| date.to_zoned(self.zone.clone()));
+        let start = day.to_string().parse::<Date>().and_then(|date| date.to_zoned_datetime(self.zone.clone()));
         start.map_or(day.days() * 86_400_000, |start| start.timestamp().as_millisecond())
     }
 
@@ -311,33 +314,34 @@ impl Locale {
         read.map_or_else(|_| period.to_owned(), |day| day.strftime("%B %Y").to_string())
     }
 
-    fn marked(&self, time_ms: i64, text: &str) -> Markup {
+    fn marked(&self, time_ms: i64, text: &str) -> Html {
         html! { time datetime=(self.exact(time_ms)) { (text) } }
     }
 
     /// A moment with its day.
     #[must_use]
-    pub fn time(&self, time_ms: i64) -> Markup {
+    pub fn time(&self, time_ms: i64) -> Html {
         let form = format!("%a {} {}", self.day_form(), self.clock_form());
         self.marked(time_ms, &self.at(time_ms, &form))
     }
 
     /// Days from a moment to now, by the calendar of the zone; below 0: it is yet to come.
     fn days_since(&self, time_ms: i64, now_ms: i64) -> i32 {
-        let day = |time_ms| Timestamp::from_millisecond(time_ms).map(|at| at.to_zoned(self.zone.clone()).date());
+        let day =
+            |time_ms| Timestamp::from_millisecond(time_ms).map(|at| at.to_zoned_datetime(self.zone.clone()).date());
         let (Ok(then), Ok(now)) = (day(time_ms), day(now_ms)) else { return i32::MAX };
         then.until(now).map_or(i32::MAX, |span| span.get_days())
     }
 
     /// A moment for a narrow column, relative to now.
     #[must_use]
-    pub fn brief(&self, time_ms: i64, now_ms: i64) -> Markup {
+    pub fn brief(&self, time_ms: i64, now_ms: i64) -> Html {
         self.marked(time_ms, &self.near(time_ms, now_ms, "Today"))
     }
 
     /// A moment for use in a sentence: `since today 10:46`.
     #[must_use]
-    pub fn since(&self, time_ms: i64, now_ms: i64) -> Markup {
+    pub fn since(&self, time_ms: i64, now_ms: i64) -> Html {
         self.marked(time_ms, &self.near(time_ms, now_ms, "today"))
     }
 
@@ -361,7 +365,7 @@ impl Locale {
 
     /// Like `until_text`, as markup.
     #[must_use]
-    pub fn until(&self, time_ms: i64, now_ms: i64) -> Markup {
+    pub fn until(&self, time_ms: i64, now_ms: i64) -> Html {
         self.marked(time_ms, &self.until_text(time_ms, now_ms))
     }
 }
@@ -441,7 +445,7 @@ mod tests {
         let (british, american) = (locale("en-GB"), locale("en-US"));
         // 2026-12-11T17:00Z, a Friday; the summer's is an hour ahead.
         let friday = 1_797_008_400_000;
-        let text = |markup: Markup| markup.into_string();
+        let text = |markup: Html| markup.into_string();
         assert_eq!(british.clock(friday), "17:00");
         assert_eq!(american.clock(friday), "5:00 pm");
         assert!(text(american.time(friday)).contains(">Fri Dec 11 5:00 pm<"));

@@ -51,8 +51,8 @@ use tokio::sync::watch;
 
 pub use self::chart::trend;
 pub use self::components::{
-    Change, Tone, action, amounts, badge, card, card_with, facts, hidden, history, link_row, menu, more, notice,
-    post_form, row, site_menu, steps, tabs,
+    Change, Tone, action, amounts, badge, card, card_with, facts, hidden, history, is_blank, link_row, menu, more,
+    notice, post_form, row, site_menu, steps, tabs,
 };
 pub use self::day_chart::{ChartUnit, DayChart, Expected};
 pub use self::editor::{Editor, Entries};

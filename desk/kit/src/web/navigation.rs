@@ -2,7 +2,7 @@
 //!
 //! Must not know: any capability.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::page::Destination;
 use super::request::Visitor;
@@ -20,7 +20,7 @@ fn waiting(visitor: &Visitor, destinations: &[&Destination]) -> Waiting {
     Waiting { count: all().map(|one| one.count).sum(), late: all().map(|one| one.late).sum(), label: texts::WAITING }
 }
 
-pub(super) fn entries(visitor: &Visitor) -> Markup {
+pub(super) fn entries(visitor: &Visitor) -> Html {
     let (settings, daily): (Vec<&Destination>, Vec<_>) = visitor.destinations().partition(|one| one.group == SETTINGS);
     let (current, counts) = (visitor.destination(), visitor.counts());
     let first_group = daily.iter().map(|one| one.group).find(|group| !group.is_empty());
@@ -61,7 +61,7 @@ pub(super) async fn settings(visitor: Visitor) -> Reply {
         (link_row(one.path, html! { (one.icon) " " b { (one.title) } }, purpose(one.path).unwrap_or_default(), waiting))
     } };
     let content = html! { div.card.narrow {
-        @if rows.0.is_empty() { p.empty { (texts::NO_SETTINGS) } } @else { ul.rows.roomy.alone { (rows) } }
+        @if super::is_blank(&rows) { p.empty { (texts::NO_SETTINGS) } } @else { ul.rows.roomy.alone { (rows) } }
     } };
     Ok(visitor.page(Head::new(SETTINGS), content))
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use maud::{DOCTYPE, Markup, PreEscaped, Render, html};
+use maud::{DOCTYPE, Html, ToHtml, html};
 use ring::digest::{SHA256, digest};
 use stockmesh_service::access::judge;
 pub use stockmesh_service::text::sentence;
@@ -58,9 +58,9 @@ pub(crate) fn navigation(capabilities: Capabilities) -> Arc<[&'static Destinatio
 #[must_use]
 pub struct Head {
     title: String,
-    badges: Markup,
-    line: Markup,
-    actions: Markup,
+    badges: Html,
+    line: Html,
+    actions: Html,
 }
 
 impl Head {
@@ -70,17 +70,17 @@ impl Head {
     }
 
     /// Badges after the title.
-    pub fn badges(self, badges: Markup) -> Self {
+    pub fn badges(self, badges: Html) -> Self {
         Self { badges, ..self }
     }
 
     /// The line below the title, which says how things stand.
-    pub fn line(self, line: impl Render) -> Self {
-        Self { line: line.render(), ..self }
+    pub fn line(self, line: impl ToHtml) -> Self {
+        Self { line: line.to_html(), ..self }
     }
 
     /// Buttons and menus at the right.
-    pub fn actions(self, actions: Markup) -> Self {
+    pub fn actions(self, actions: Html) -> Self {
         Self { actions, ..self }
     }
 }
@@ -88,7 +88,7 @@ impl Head {
 impl Visitor {
     /// A page in the shell, with the outcome of the form that led here.
     #[must_use]
-    pub fn page(&self, head: Head, content: Markup) -> Response {
+    pub fn page(&self, head: Head, content: Html) -> Response {
         let Head { title, badges, line, actions } = head;
         let parent = self.destination().and_then(|destination| match destination.path == self.path {
             true => (destination.group == SETTINGS).then_some((SETTINGS_PATH, SETTINGS)),
@@ -103,9 +103,9 @@ impl Visitor {
                         }
                         h1 { (title) } " " (badges)
                     }
-                    @if !line.0.is_empty() { p { (line) } }
+                    @if !super::is_blank(&line) { p { (line) } }
                 }
-                @if !actions.0.is_empty() { div.row { (actions) } }
+                @if !super::is_blank(&actions) { div.row { (actions) } }
             }
             @if let Some(flash) = &self.flash { (flash.strip()) }
             (content)
@@ -131,7 +131,7 @@ impl Visitor {
             .max_by_key(|destination| destination.path.len())
     }
 
-    fn shell(&self, title: &str, main: &Markup) -> Response {
+    fn shell(&self, title: &str, main: &Html) -> Response {
         let groups: Vec<&str> = searches(self, "").iter().map(|search| search.group).collect();
         let initials: String = self.name().chars().take(2).flat_map(char::to_uppercase).collect();
         let body = html! {
@@ -171,8 +171,8 @@ impl Visitor {
     }
 }
 
-fn document(place: &str, title: &str, class: Option<&str>, body: &Markup) -> Response {
-    let PreEscaped(text) = html! {
+fn document(place: &str, title: &str, class: Option<&str>, body: &Html) -> Response {
+    let page = html! {
         (DOCTYPE)
         html lang="en-GB" {
             head {
@@ -184,12 +184,12 @@ fn document(place: &str, title: &str, class: Option<&str>, body: &Markup) -> Res
             body class=[class] { (body) }
         }
     };
-    ([("content-type", "text/html; charset=utf-8")], text).into_response()
+    ([("content-type", "text/html; charset=utf-8")], page.into_string()).into_response()
 }
 
 /// A page for a visitor who is not signed in.
 #[must_use]
-pub fn bare(title: &str, main: Markup) -> Response {
+pub fn bare(title: &str, main: Html) -> Response {
     let body = html! { header.top { div.brand { a href="/" { (texts::PRODUCT) } } } main { (main) } };
     document(texts::PRODUCT, title, Some("single"), &body)
 }
@@ -197,7 +197,7 @@ pub fn bare(title: &str, main: Markup) -> Response {
 /// A page for the public, under a shop's name. Its URL is a secret, which the usual referrer policy, `same-origin`, keeps from other sites. A
 /// stricter policy would strip the origin from its forms, and they would be refused.
 #[must_use]
-pub fn public(shop: &str, title: &str, main: Markup) -> Response {
+pub fn public(shop: &str, title: &str, main: Html) -> Response {
     let body = html! { header.top { b { (shop) } } main { div.sheet { (main) } } };
     ([("x-robots-tag", "noindex, nofollow")], document(shop, title, Some("single"), &body)).into_response()
 }

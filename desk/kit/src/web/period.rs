@@ -2,7 +2,7 @@
 //!
 //! Must not know: the figures of those days.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
 
@@ -97,7 +97,7 @@ fn name<'a>(query: &'a Form, default: &'a str) -> &'a str {
 }
 
 /// The buttons that choose a period, for the actions of a [`Head`](super::Head). An empty `default` goes with [`Period::chosen`].
-pub fn period_picker(visitor: &Visitor, default: &str) -> Markup {
+pub fn period_picker(visitor: &Visitor, default: &str) -> Html {
     let query = &visitor.query;
     let current = (!has_dates(query)).then(|| name(query, default));
     let link = |name: &str| query.address_with(&visitor.path, &[("period", name), (FROM.name, ""), (TO.name, "")]);

@@ -6,7 +6,7 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::web::problem::{PROBLEM, details, passes, status_of};
 use stockmesh_types::{Reason, Reject};
 
@@ -85,7 +85,7 @@ pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
 }
 
 /// The heading of a refusal's page, which is the first sentence, and the content below.
-fn refusal_parts(message: &str) -> (String, Markup) {
+fn refusal_parts(message: &str) -> (String, Html) {
     let (first, rest) = message.split_once(". ").unwrap_or((message, ""));
     let content = html! { @if !rest.is_empty() { p { (rest) } } p { a href="/" { (texts::HOME) } } };
     (first.trim_end_matches('.').to_owned(), content)

@@ -160,7 +160,6 @@ impl Visitor {
     ///
     /// # Errors
     /// The answer.
-    #[expect(clippy::result_large_err, reason = "pages return the answer as it is")]
     pub fn may(&self, method: &str) -> Result<(), Response> {
         judge(method, &self.credentials).map(|_| ()).map_err(|reject| refuse(self.wants, &reject))
     }

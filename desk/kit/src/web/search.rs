@@ -2,7 +2,7 @@
 //!
 //! Must not know: any capability.
 
-use axum::response::{Html, IntoResponse};
+use axum::response::IntoResponse;
 use futures::future::{BoxFuture, join_all};
 use maud::html;
 use stockmesh_types::Reject;
@@ -76,7 +76,7 @@ pub(super) async fn suggest(visitor: Visitor) -> Reply {
         p { (group) }
         ul.rows { @for hit in hits.iter().take(IN_GROUP) { (link_row(&hit.href, &hit.title, &hit.note, "")) } }
     } } };
-    Ok(Html(list.into_string()).into_response())
+    Ok(axum::response::Html(list.into_string()).into_response())
 }
 
 pub(super) async fn show(visitor: Visitor) -> Reply {

@@ -5,7 +5,7 @@
 use std::any::Any;
 
 use futures::future::BoxFuture;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::Reject;
 
 use super::request::Visitor;
@@ -14,10 +14,10 @@ use super::request::Visitor;
 pub type Slot = dyn Any + Send + Sync;
 
 /// One capability's content for a slot.
-pub type Filling<'a> = BoxFuture<'a, Result<Markup, Reject>>;
+pub type Filling<'a> = BoxFuture<'a, Result<Html, Reject>>;
 
 /// The content of all capabilities for a slot, in their order.
-pub async fn fill_slot(visitor: &Visitor, slot: &Slot) -> Result<Markup, Reject> {
+pub async fn fill_slot(visitor: &Visitor, slot: &Slot) -> Result<Html, Reject> {
     let mut parts = Vec::new();
     for capability in visitor.desk.config.capabilities {
         if let Some(filling) = capability.fill(visitor, slot) {

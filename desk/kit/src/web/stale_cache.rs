@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
@@ -60,7 +60,7 @@ impl<T> StaleCache<T> {
 impl<T> Cached<T> {
     /// The banner that shows the age of stale content.
     #[must_use]
-    pub fn strip(&self, locale: &Locale, who: &str) -> Markup {
+    pub fn strip(&self, locale: &Locale, who: &str) -> Html {
         html! {
             @if let Some(as_of_ms) = self.as_of_ms {
                 @let age = texts::as_of(&locale.clock(as_of_ms), &length(now_ms() - as_of_ms));

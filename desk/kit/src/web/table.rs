@@ -2,7 +2,7 @@
 //!
 //! Must not know: the source of the rows.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::locale::Locale;
 use super::texts;
@@ -26,7 +26,7 @@ pub(super) enum Value {
 #[must_use]
 pub struct Cell {
     pub(super) value: Value,
-    shown: Option<Markup>,
+    shown: Option<Html>,
     href: Option<String>,
     pub(super) note: String,
     /// The note is an item's id.
@@ -74,7 +74,7 @@ impl Cell {
     }
 
     /// Markup without a value for files.
-    pub fn markup(markup: Markup) -> Self {
+    pub fn markup(markup: Html) -> Self {
         Self::default().shown(markup)
     }
 
@@ -86,7 +86,7 @@ impl Cell {
     }
 
     /// Shows this markup on pages in place of the value.
-    pub fn shown(self, markup: Markup) -> Self {
+    pub fn shown(self, markup: Html) -> Self {
         Self { shown: Some(markup), ..self }
     }
 
@@ -131,7 +131,7 @@ impl Cell {
         }
     }
 
-    fn render(&self, locale: &Locale) -> Markup {
+    fn render(&self, locale: &Locale) -> Html {
         let content = self.shown.clone().unwrap_or_else(|| match &self.value {
             Value::Empty => html! {},
             Value::Text(text) => html! { (text) },
@@ -235,12 +235,12 @@ impl<'a, R> Table<'a, R> {
     }
 
     /// The HTML table, for a card.
-    pub fn render(&self, locale: &Locale, rows: &[R]) -> Markup {
+    pub fn render(&self, locale: &Locale, rows: &[R]) -> Html {
         self.render_with_totals(locale, rows, &[])
     }
 
     /// The HTML table, with rows of totals at its foot.
-    pub fn render_with_totals(&self, locale: &Locale, rows: &[R], totals: &[R]) -> Markup {
+    pub fn render_with_totals(&self, locale: &Locale, rows: &[R], totals: &[R]) -> Html {
         Grid { totals: self.cells(totals, |column| column.label.is_some()), ..self.grid(rows) }.render(locale)
     }
 
@@ -262,11 +262,11 @@ pub(super) struct Grid<'a> {
     pub rows: Vec<Vec<Cell>>,
     pub totals: Vec<Vec<Cell>>,
     /// By column: the link that sorts by it, and the value of `aria-sort`.
-    pub sort_links: Vec<Option<(Markup, Option<&'static str>)>>,
+    pub sort_links: Vec<Option<(Html, Option<&'static str>)>>,
     /// The link that ticks all rows, and each row's tick box.
-    pub ticks: Option<(Markup, Vec<Markup>)>,
+    pub ticks: Option<(Html, Vec<Html>)>,
     /// Index of a refused row, with the reason.
-    pub error: Option<(usize, Markup)>,
+    pub error: Option<(usize, Html)>,
 }
 
 impl Grid<'_> {
@@ -284,7 +284,7 @@ impl Grid<'_> {
         }
     }
 
-    pub fn render(&self, locale: &Locale) -> Markup {
+    pub fn render(&self, locale: &Locale) -> Html {
         let is_number = |cell: &Cell| matches!(cell.value, Value::Decimal(_) | Value::Money(..));
         let class = |(at, column): (usize, &Column<'_>)| {
             let has_numbers = self.rows.iter().any(|row| is_number(&row[at]));
@@ -298,7 +298,7 @@ impl Grid<'_> {
                     @let label = self.columns[at].label.filter(|label| !label.is_empty());
                     @let content = cell.render(locale);
                     // Screen readers can't name a row by an empty heading.
-                    @if at == 0 && !content.0.is_empty() { th scope="row" class=(classes[at]) { (content) } }
+                    @if at == 0 && !super::is_blank(&content) { th scope="row" class=(classes[at]) { (content) } }
                     @else { td class=(classes[at]) data-label=[label] { (content) } }
                 }
             }

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
-use maud::{Markup, Render, html};
+use maud::{ToHtml, html};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
@@ -39,13 +39,13 @@ pub struct Waiting {
     pub label: &'static str,
 }
 
-impl Render for Waiting {
-    fn render(&self) -> Markup {
+impl ToHtml for Waiting {
+    fn append_html_to(&self, output: &mut maud::Output) {
         let shown = |count: i64| if count > MAX_WAITING { format!("{MAX_WAITING}+") } else { count.to_string() };
-        html! {
+        output.push(html! {
             @if self.late > 0 { " " span.count.stop { (shown(self.late)) " " (texts::LATE) } }
             @else if self.count > 0 { " " span.count { (shown(self.count)) span.unseen { " " (self.label) } } }
-        }
+        });
     }
 }
 
@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn only_late_work_is_red_and_no_work_shows_nothing() {
-        let shown = |count, late| Waiting { count, late, ..THREE }.render().into_string();
+        let shown = |count, late| Waiting { count, late, ..THREE }.to_html().into_string();
         assert_eq!(shown(0, 0), "");
         assert!(shown(1_000, 0).contains("\"count\">999+<"), "{}", shown(1_000, 0));
         assert!(shown(9, 2).contains("\"count stop\">2 late<"), "{}", shown(9, 2));

@@ -4,7 +4,7 @@
 
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Icon, Reply, card, card_with, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::{Carrier, CarrierService};
 
 use super::service::remove;
@@ -23,7 +23,7 @@ const VOLUME: Field = Field::number("volume", "Cubic centimetres billed as one k
     .optional()
     .hint("Usually 5000. Empty: only the actual weight counts.");
 
-fn service_card(draft: &Draft, carrier: &Carrier, service: &CarrierService) -> Markup {
+fn service_card(draft: &Draft, carrier: &Carrier, service: &CarrierService) -> Html {
     let keys = [(CARRIER_KEY.name, carrier.name.as_str()), (SERVICE_KEY.name, service.name.as_str())];
     let href = |path, zone| address_of(path, &carrier.name, &service.name, zone);
     let title = service_label(&[&draft.data], &carrier.name, &service.name);

@@ -5,7 +5,7 @@
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::{WeightStep, Zone};
 use stockmesh_types::Reject;
 
@@ -50,7 +50,7 @@ pub fn typed_rows(editor: &Editor) -> usize {
     (0..MAX_STEPS).rfind(is_typed).map_or(0, |at| at + 1)
 }
 
-pub fn rate_fields(editor: &Editor, currency_code: &str) -> Markup {
+pub fn rate_fields(editor: &Editor, currency_code: &str) -> Html {
     html! { div.body {
         small { "Rising weights, such as 500 g or 2 kg. Prices are in " (currency_code) "." }
         div.fields {

@@ -13,7 +13,7 @@ use kit::web::service_client::{ask, is_down, soon};
 use kit::web::{
     Cell, Column, Editor, Field, Head, Reply, Tone, badge, card_with, hidden, notice, post_form, row, tabs,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::places::coordinates_e7;
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
@@ -96,7 +96,7 @@ async fn nearest(visitor: &Visitor, status: &OrderStatus, from: &str) -> Result<
     Ok(sites.into_iter().take(OFFERED).map(|site| site.node).collect())
 }
 
-async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -> Result<Markup, Reject> {
+async fn offers(visitor: &Visitor, status: &OrderStatus, id: &str, from: &str) -> Result<Html, Reject> {
     let (client, locale, asked) = (visitor.client(), &visitor.locale, visitor.query.get(TO.name));
     let mut targets = nearest(visitor, status, from).await?;
     // The rules may know a split where no site has everything.

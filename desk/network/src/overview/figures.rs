@@ -8,7 +8,7 @@ use desk_orders::orders::list::fulfilments::Sums;
 use kit::web::locale::{Locale, percent};
 use kit::web::request::{Visitor, address};
 use kit::web::{Field, KeyFigure};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use super::sites::day_of;
@@ -49,7 +49,7 @@ impl Period {
         [0, self.days.max(7)].map(|shift| begin(shift + self.days - 1)..begin(shift - 1))
     }
 
-    pub fn picker(self, visitor: &Visitor) -> Markup {
+    pub fn picker(self, visitor: &Visitor) -> Html {
         html! { nav.segments aria-label=(say::PERIOD) { @for Period { name, label, .. } in PERIODS {
             a href=(visitor.query.address_with(&visitor.path, &[(PERIOD.name, name)])) aria-current=[(name == self.name).then_some("true")] { (label) }
         } } }

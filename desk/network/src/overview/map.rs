@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Latitude and longitude in degrees.
 pub(super) type Position = (f64, f64);
@@ -159,7 +159,7 @@ fn labels(frame: &Frame, dots: &[Dot<'_>]) -> Vec<(String, Area)> {
 }
 
 /// Draws at least one marker, the most important first, and parcels as arcs from a marker's id to a destination.
-pub(super) fn draw(label: &str, markers: &[Marker<'_>], parcels: &[(&str, Position)]) -> Markup {
+pub(super) fn draw(label: &str, markers: &[Marker<'_>], parcels: &[(&str, Position)]) -> Html {
     let frame = Frame::around(markers, &parcels.iter().map(|(_, to)| *to).collect::<Vec<_>>());
     let most = markers.iter().map(|one| one.weight).max().unwrap_or(0).max(1) as f64;
     let least = if markers.len() > CROWD { 3.0 } else { 5.0 };

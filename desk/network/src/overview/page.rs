@@ -11,7 +11,7 @@ use kit::web::locale::Locale;
 use kit::web::page::sentence;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, Field, Head, List, Reply, Table, Tone, badge, card_with, meter, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::order_list::fulfilment::Fulfilment;
 use stockmesh_desk_core::places::coordinates_e7;
 use stockmesh_office_proto::v1::SiteStatus;
@@ -122,7 +122,7 @@ fn table(visitor: &Visitor, now_ms: i64) -> Table<'_, Site> {
         .column(Column::new(say::STATUS, "status"), move |site| status_cell(visitor, site, now_ms))
 }
 
-async fn warnings(visitor: &Visitor, sites: &[Site], now_ms: i64) -> Markup {
+async fn warnings(visitor: &Visitor, sites: &[Site], now_ms: i64) -> Html {
     let at_risk: Vec<_> = sites.iter().filter_map(|site| Some((site, site.risk?))).collect();
     let (shown, may_move) = (&at_risk[..at_risk.len().min(MAX_WARNINGS)], may_move(visitor));
     let calls: Vec<_> =
@@ -141,7 +141,7 @@ async fn warnings(visitor: &Visitor, sites: &[Site], now_ms: i64) -> Markup {
     }
 }
 
-fn map_card(locale: &Locale, sites: &[Site], recent: &[Fulfilment], now_ms: i64) -> Markup {
+fn map_card(locale: &Locale, sites: &[Site], recent: &[Fulfilment], now_ms: i64) -> Html {
     let mut markers = Vec::new();
     for site in sites {
         let Some((latitude_e7, longitude_e7)) = site.profile.place.as_ref().and_then(coordinates_e7) else { continue };

@@ -15,7 +15,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, is_down, soon};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, badge, card, hidden, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_office_proto::v1::OrderListView;
 use stockmesh_proto::coordinator::v1::NodeWorkload;
@@ -193,7 +193,7 @@ pub(super) async fn proposal(visitor: &Visitor, all: &[Site], site: &Site) -> St
     }
 }
 
-fn review(locale: &Locale, previews: &[Preview]) -> Markup {
+fn review(locale: &Locale, previews: &[Preview]) -> Html {
     let quoted = |cell: fn(&Locale, &Quote) -> Cell| {
         move |one: &Preview| one.quote.as_ref().map_or_else(|_| Cell::default(), |quote| cell(locale, quote))
     };

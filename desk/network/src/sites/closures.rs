@@ -33,7 +33,7 @@ pub fn date_at(time_ms: i64, zone: &TimeZone) -> Date {
 /// From the beginning of `first` to the end of `last`.
 fn span(first: Date, last: Option<Date>, today: Date, zone: &TimeZone) -> Result<(i64, i64), Reject> {
     let invalid = |field: &str, message: &str| Reject::new(Reason::InvalidValue, message).field(field);
-    let midnight = |day: Date| Some(day.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond());
+    let midnight = |day: Date| Some(day.to_zoned_datetime(zone.clone()).ok()?.timestamp().as_millisecond());
     let from_ms = midnight(first.max(today)).ok_or_else(|| invalid("first", say::TOO_FAR))?;
     match last {
         None => Ok((from_ms, NEVER)),

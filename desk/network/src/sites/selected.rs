@@ -8,7 +8,7 @@ use desk_base::sites::{SET_HOURS, directory, rules};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, card, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{OpeningWeek, SiteProfile, SiteUpdate};
 use stockmesh_types::{Reason, Reject};
 
@@ -49,7 +49,7 @@ pub fn subject(sites: &[SiteProfile]) -> String {
 }
 
 /// The names of several sites, for a page's line.
-pub fn names(sites: &[SiteProfile]) -> Markup {
+pub fn names(sites: &[SiteProfile]) -> Html {
     let named = sites.iter().take(NAMED).map(rules::name).collect::<Vec<_>>().join(", ");
     html! { @if sites.len() > 1 { (named) @if sites.len() > NAMED { (say::and_more(sites.len() - NAMED)) } } }
 }

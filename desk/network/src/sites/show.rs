@@ -12,7 +12,7 @@ use kit::store::audit::{self, Filter};
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::soon;
 use kit::web::{Cell, Head, Reply, Table, Tone, badge, card, card_with, facts, history, more, notice, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
 use stockmesh_places::LocatedBy;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
@@ -31,7 +31,7 @@ const LIST_STOCK: &str = "stockmesh.office.v1.StockLevelService/ListStockLevels"
 /// Entries of the audit log that the page shows, and those that it looks through for them.
 const HISTORY: (usize, usize) = (10, 200);
 
-fn hours(site: &SiteProfile) -> Markup {
+fn hours(site: &SiteProfile) -> Html {
     html! {
         @if site.hours.is_empty() { p.empty { (say::HOURS_NOT_SET) } } @else {
             ul.rows {
@@ -45,7 +45,7 @@ fn hours(site: &SiteProfile) -> Markup {
 }
 
 /// Terms and carriers. `None`: the coordinator does not answer.
-fn operation(visitor: &Visitor, site: &SiteProfile, data: Option<&NetworkData>) -> Markup {
+fn operation(visitor: &Visitor, site: &SiteProfile, data: Option<&NetworkData>) -> Html {
     let Some(data) = data else { return html! { p.empty { (say::TERMS_NOT_KNOWN) } } };
     let collections = terms_of(data, site).map_or(&[][..], |terms| &terms.collections);
     let days = |one: &Collection| Some(week::written_days(&one.weekdays)).filter(|days| !days.is_empty());
@@ -64,7 +64,7 @@ fn operation(visitor: &Visitor, site: &SiteProfile, data: Option<&NetworkData>) 
 }
 
 /// The closure in force with its consequences, and those that lie ahead.
-fn closures(visitor: &Visitor, site: &SiteProfile) -> Markup {
+fn closures(visitor: &Visitor, site: &SiteProfile) -> Html {
     let (client, now_ms, node) = (visitor.client(), now_ms(), site.node.as_str());
     let button = |verb: &str, from_ms: i64, label: &str| {
         let fields = [(SITES.name, node), ("do", verb), ("from_ms", &from_ms.to_string())];
@@ -86,7 +86,7 @@ fn closures(visitor: &Visitor, site: &SiteProfile) -> Markup {
     }
 }
 
-fn place_card(visitor: &Visitor, site: &SiteProfile) -> Markup {
+fn place_card(visitor: &Visitor, site: &SiteProfile) -> Html {
     let Some(here) = &site.place else { return html! {} };
     let found =
         place::located(&place::address_of(site)).filter(|(found, _)| written_point(found) == written_point(here));
@@ -107,7 +107,7 @@ fn place_card(visitor: &Visitor, site: &SiteProfile) -> Markup {
     )
 }
 
-async fn history_card(visitor: &Visitor, node: &str) -> Result<Markup, Reject> {
+async fn history_card(visitor: &Visitor, node: &str) -> Result<Html, Reject> {
     let filter = Filter { subject: node.to_owned(), ..Filter::default() };
     let mut entries =
         visitor.desk.readers.read(move |connection| Ok(audit::find(connection, &filter, HISTORY.1)?)).await?;

@@ -46,7 +46,7 @@ fn closures_begin_at_the_sites_midnight_merge_and_go_before_pauses() {
     let zone = TimeZone::get("Europe/Dublin").unwrap();
     // The clocks go forward on 28 March.
     let day = |day: i8| date(2027, 3, day);
-    let now_ms = day(10).at(15, 0, 0, 0).to_zoned(zone.clone()).unwrap().timestamp().as_millisecond();
+    let now_ms = day(10).at(15, 0, 0, 0).to_zoned_datetime(zone.clone()).unwrap().timestamp().as_millisecond();
     let close = |first: i8, last: Option<i8>| Change::Close { first: Some(day(first)), last: last.map(day) };
     let after = |changes: &[Change]| {
         changes.iter().try_fold(Vec::new(), |closures, change| changed(&closures, *change, &zone, now_ms))

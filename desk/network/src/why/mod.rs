@@ -11,7 +11,7 @@ use kit::Capability;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Filling, Slot, Tone, badge, card_with, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::{Allocation, NetworkData, OrderStatus, PassedOverNode, PlannedShipment};
 use stockmesh_service::clock::now_ms;
 
@@ -83,7 +83,7 @@ fn present_sites(status: &OrderStatus) -> BTreeSet<&str> {
     kept.map(|one| one.node.as_str()).collect()
 }
 
-fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, rule: Option<&str>, may_move: bool) -> Markup {
+fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, rule: Option<&str>, may_move: bool) -> Html {
     let (Some(order), decision) = (&status.order, status.sourcing.clone().unwrap_or_default()) else { return html! {} };
     let (chosen, runner_up, present) = (Way(decision.chosen), Way(decision.runner_up), present_sites(status));
     if chosen.0.is_empty() && present.is_empty() && decision.passed_over.is_empty() {

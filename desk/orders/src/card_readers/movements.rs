@@ -168,7 +168,7 @@ async fn settle(desk: Arc<Desk>, job: Job) -> Result<Next, Cause> {
             Settled::Done => ("done", String::new()),
             Settled::Refused { why } => ("failed", why),
         };
-        captured = captured.or(Some(row).filter(|_| row.is_capture() && state == "done"));
+        captured = captured.or((row.is_capture() && state == "done").then_some(row));
         let id = row.id.clone();
         let store = move |connection: &Connection| {
             Ok(connection.update("reader_movement", &["id"], columns! { id, state, why })?)

@@ -11,7 +11,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Editor, Field, Reply, Table, card, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::{Exchange, ExchangeGoodsRequest, ExchangeTime};
@@ -35,7 +35,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
 }
 
 /// The exchange form; empty if nothing has shipped, or the visitor may not exchange. `name` describes a line.
-pub fn form(forms: &Forms<'_>, standing: &Standing, name: impl Fn(u32) -> String) -> Markup {
+pub fn form(forms: &Forms<'_>, standing: &Standing, name: impl Fn(u32) -> String) -> Html {
     let has_shipped = |line: &u32| standing.kept(*line).max(standing.due_for_returns(*line).0) > 0;
     let lines = standing.status.lines.iter().map(|line| line.line).filter(has_shipped);
     let lines: Vec<(String, String)> = lines.map(|line| (line.to_string(), name(line))).collect();
@@ -46,7 +46,7 @@ pub fn form(forms: &Forms<'_>, standing: &Standing, name: impl Fn(u32) -> String
 }
 
 /// The card of an order's exchanges; empty if there are none.
-pub fn list(order_id: &str, exchanges: &[Exchange], locale: &Locale) -> Markup {
+pub fn list(order_id: &str, exchanges: &[Exchange], locale: &Locale) -> Html {
     let link = |order: &str| html! { span { a href=(order_address(order)) { (order) } } };
     let replaces = |exchange: &Exchange| {
         Cell::markup(html! {

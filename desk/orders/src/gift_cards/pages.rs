@@ -9,7 +9,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::texts::count;
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Selection, Table, card, export_menu, facts, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::gift_cards::{LOAD_VOIDED, LOADED, SPEND_VOIDED};
 use stockmesh_proto::till::receipt_number;
 use stockmesh_types::Reject;
@@ -82,7 +82,7 @@ fn cards_table() -> Table<'static, ListedCard> {
 }
 
 /// The balances of all cards, imported ones too.
-async fn outstanding(visitor: &Visitor) -> Result<Markup, Reject> {
+async fn outstanding(visitor: &Visitor) -> Result<Html, Reject> {
     let sql = "SELECT currency, count(*) AS cards, sum(balance_minor) AS minor FROM gift_card WHERE balance_minor > 0 GROUP BY currency ORDER BY currency";
     let sum = |row: &Row<'_>| Ok((row.get::<String>("currency")?, row.get::<i64>("cards")?, row.get::<i64>("minor")?));
     let sums = visitor.desk.readers.read(move |connection| Ok(connection.all_with(sql, params![], sum)?)).await?;

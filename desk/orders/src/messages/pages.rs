@@ -16,7 +16,7 @@ use kit::web::service_client::ServiceClient;
 use kit::web::{
     Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, action, badge, card, notice, post_form, row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{Principal, Reject};
 
 use super::grpc::{kind_of, preview, repeat, replace_link, set_text, switch};
@@ -43,7 +43,7 @@ fn address(text: &Text) -> String {
     format!("/messages/{}", text.kind.word())
 }
 
-fn status(text: &Text) -> Markup {
+fn status(text: &Text) -> Html {
     if text.is_on { badge(Tone::Fine, say::ON) } else { badge(Tone::Care, say::OFF) }
 }
 
@@ -91,7 +91,7 @@ async fn resend(visitor: Visitor, form: Form) -> Reply {
 
 /// The action that revokes the link to the customer's order page; `None`: there is no link, or the person lacks permission.
 #[must_use]
-pub fn link_form(order_id: &str, client: &ServiceClient) -> Option<Markup> {
+pub fn link_form(order_id: &str, client: &ServiceClient) -> Option<Html> {
     let has_link = Mail::of(&client.desk).is_some_and(|mail| mail.settings.url.is_some());
     let content = html! { p { (say::LINK_ENDS) } button { (say::NEW_LINK) } };
     let form = post_form(&format!("/orders/{}/link", encoded(order_id)), &[], content);

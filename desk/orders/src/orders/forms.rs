@@ -6,7 +6,7 @@ use axum::response::Response;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, encoded};
 use kit::web::{Editor, Field, Head, Tone, action, card, hidden, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::Reject;
 
 use super::texts as say;
@@ -44,7 +44,7 @@ pub struct Preview {
 
 impl Preview {
     /// The effects, and the button that posts `fields`.
-    pub fn form(&self, address: &str, fields: &[(String, String)], is_main: bool) -> Markup {
+    pub fn form(&self, address: &str, fields: &[(String, String)], is_main: bool) -> Html {
         let fields: Vec<(&str, &str)> = fields.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
         let content = html! {
             div.stack {
@@ -81,7 +81,7 @@ impl<'a> Forms<'a> {
     }
 
     /// An action that needs input. `kind` is the value of the route's selector; each field has its initial value.
-    pub fn form(&self, route: &Route, kind: &str, title: &str, fields: &[(Field<'_>, &str)]) -> Markup {
+    pub fn form(&self, route: &Route, kind: &str, title: &str, fields: &[(Field<'_>, &str)]) -> Html {
         let locale = &self.visitor.locale;
         let editor = match self.refused {
             None => fields.iter().fold(Editor::new(locale), |editor, (field, value)| editor.with(field, *value)),
@@ -103,7 +103,7 @@ impl<'a> Forms<'a> {
     }
 
     /// An action that can't be taken now, with the reason.
-    pub fn unavailable(&self, title: &str, reason: &str) -> Markup {
+    pub fn unavailable(&self, title: &str, reason: &str) -> Html {
         html! { @if self.refused.is_none() { (action(title, false, html! { p { (reason) "." } })) } }
     }
 
@@ -118,9 +118,9 @@ impl<'a> Forms<'a> {
     }
 
     /// Shows a refused form again with its entries. If `forms` does not render it, the order's page shows the refusal.
-    pub fn refuse(&self, form: &Form, reject: Reject, forms: impl FnOnce(&Forms<'_>) -> Markup) -> Response {
+    pub fn refuse(&self, form: &Form, reject: Reject, forms: impl FnOnce(&Forms<'_>) -> Html) -> Response {
         let again = forms(&Forms { visitor: self.visitor, order_id: self.order_id, refused: Some((form, &reject)) });
-        if again.0.is_empty() {
+        if kit::web::is_blank(&again) {
             return self.finish(Err(reject));
         }
         let content = html! { (Flash::refused(say::NOT_DONE, &reject).strip()) (card(say::ACTIONS, again)) };
@@ -132,7 +132,7 @@ impl<'a> Forms<'a> {
         self.visitor.finish(&order_address(self.order_id), outcome)
     }
 
-    fn page(&self, title: String, content: Markup) -> Response {
+    fn page(&self, title: String, content: Html) -> Response {
         let back = html! { a href=(order_address(self.order_id)) { (say::back(self.order_id)) } };
         self.visitor.page(Head::new(title).line(back), html! { div.stack.narrow { (content) } })
     }

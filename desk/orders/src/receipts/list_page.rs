@@ -7,7 +7,7 @@ use kit::web::{
     Cell, Column, Field, Head, Hit, List, MAX_HITS, Period, Reply, Selection, Table, Tone, badge, card_with,
     export_menu, more, notice, period_picker, tabs,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::TillReceipt;
 use stockmesh_types::{BusinessDate, Reject};
 
@@ -25,7 +25,7 @@ const PAGE: List = List {
 /// Receipts on a customer's page.
 const OF_CUSTOMER: usize = 10;
 
-pub fn status(receipt: &TillReceipt) -> Markup {
+pub fn status(receipt: &TillReceipt) -> Html {
     html! { @if receipt.voided { (badge(Tone::Neutral, say::VOIDED)) } @else if receipt.refund.is_some() { (badge(Tone::Info, say::REFUND)) } }
 }
 
@@ -79,7 +79,7 @@ pub fn table(is_whole: bool) -> Table<'static, NamedReceipt> {
 }
 
 /// The tabs between receipts and drawer counts.
-pub fn siblings(visitor: &Visitor, current: usize) -> Markup {
+pub fn siblings(visitor: &Visitor, current: usize) -> Html {
     let links = [(ADDRESS.to_owned(), say::RECEIPTS), (DRAWERS.to_owned(), say::DRAWER_COUNTS)];
     html! { @if visitor.client().may(LIST_COUNTS) { (tabs(say::RECEIPTS, &links, current)) } }
 }
@@ -138,7 +138,7 @@ pub async fn hits(visitor: &Visitor, text: &str) -> Result<Vec<Hit>, Reject> {
 }
 
 /// A customer's latest purchases at tills; empty if there are none.
-pub async fn customer_card(visitor: &Visitor, customer: &str) -> Result<Markup, Reject> {
+pub async fn customer_card(visitor: &Visitor, customer: &str) -> Result<Html, Reject> {
     if !visitor.client().may(LIST) {
         return Ok(html! {});
     }

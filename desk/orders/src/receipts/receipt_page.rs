@@ -7,7 +7,7 @@ use kit::web::locale::Locale;
 use kit::web::page::sentence;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Cell, Head, Reply, Table, amounts, card, facts};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::TillReceipt;
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::{CounterRefundPaid, SoldAtCounter, TenderPart};
@@ -47,7 +47,7 @@ impl Goods<'_> {
         if self.visitor.client().may(LIST_LEVELS) { cell.link(address("/stock/item", &[("item", item)])) } else { cell }
     }
 
-    fn card(&self, title: &str, lines: &[Line], sums: Markup) -> Markup {
+    fn card(&self, title: &str, lines: &[Line], sums: Html) -> Html {
         let mut table =
             Table::<Line>::new().column("Item", |line| line.0.clone()).column("Quantity", |line| line.1.clone());
         if title != say::REFUND {
@@ -56,7 +56,7 @@ impl Goods<'_> {
         card(title, html! { (table.render(&self.visitor.locale, lines)) (sums) })
     }
 
-    fn sale(&self, sale: &SoldAtCounter) -> Markup {
+    fn sale(&self, sale: &SoldAtCounter) -> Html {
         let (locale, currency) = (&self.visitor.locale, sale.currency_code.as_str());
         let (mut lines, mut taxes) = (Vec::new(), BTreeMap::<u32, i64>::new());
         for line in &sale.lines {
@@ -94,7 +94,7 @@ impl Goods<'_> {
         html! { (self.card("Items", &lines, money(locale, &sums, currency))) (tenders(locale, "Paid", (&sale.tenders(), &sale.sale_id), currency)) }
     }
 
-    fn refund(&self, refund: &CounterRefundPaid) -> Markup {
+    fn refund(&self, refund: &CounterRefundPaid) -> Html {
         let (locale, currency) = (&self.visitor.locale, refund.currency_code.as_str());
         let lines: Vec<Line> = refund
             .units
@@ -108,11 +108,11 @@ impl Goods<'_> {
     }
 }
 
-fn money(locale: &Locale, sums: &[(String, i64)], currency: &str) -> Markup {
+fn money(locale: &Locale, sums: &[(String, i64)], currency: &str) -> Html {
     amounts(&sums.iter().map(|(label, minor)| (label.as_str(), locale.money(*minor, currency))).collect::<Vec<_>>())
 }
 
-fn tenders(locale: &Locale, title: &str, (parts, sale_id): (&[TenderPart], &str), currency: &str) -> Markup {
+fn tenders(locale: &Locale, title: &str, (parts, sale_id): (&[TenderPart], &str), currency: &str) -> Html {
     let change = |part: &TenderPart| match part.change_minor() {
         0 => String::new(),
         minor => {
@@ -124,7 +124,7 @@ fn tenders(locale: &Locale, title: &str, (parts, sale_id): (&[TenderPart], &str)
     } } })) } }
 }
 
-fn details(visitor: &Visitor, NamedReceipt { receipt, customer }: &NamedReceipt) -> Markup {
+fn details(visitor: &Visitor, NamedReceipt { receipt, customer }: &NamedReceipt) -> Html {
     let customer =
         html! { @if !customer.is_empty() { a href={ "/customers/" (encoded(&receipt.customer_id)) } { (customer) } } };
     let till = receipt.id.split_once('.').map(|(drawer, _)| say::till(drawer)).unwrap_or_default();

@@ -9,7 +9,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, card_with, facts, hidden, more, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{RetentionPeriods, RetentionPolicy, RetentionPreview, SetRetentionRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
@@ -40,7 +40,7 @@ fn typed(periods: RetentionPeriods) -> [String; 3] {
         .map(|length| if length == 0 { String::new() } else { length.to_string() })
 }
 
-fn period_facts(periods: RetentionPeriods, time_label: &str, time: &Markup) -> Markup {
+fn period_facts(periods: RetentionPeriods, time_label: &str, time: &Html) -> Html {
     facts(&[
         (say::CUSTOMERS, &say::period(periods.customer_months, "month")),
         (say::RECIPIENTS, &say::period(periods.invoice_years, "year")),
@@ -50,7 +50,7 @@ fn period_facts(periods: RetentionPeriods, time_label: &str, time: &Markup) -> M
     ])
 }
 
-fn pending_card(visitor: &Visitor, policy: &RetentionPolicy) -> Markup {
+fn pending_card(visitor: &Visitor, policy: &RetentionPolicy) -> Html {
     let Some(pending) = policy.pending else { return html! {} };
     let ([customers, invoices, notes], version) =
         (typed(policy.periods.unwrap_or_default()), policy.version.to_string());
@@ -70,7 +70,7 @@ fn pending_card(visitor: &Visitor, policy: &RetentionPolicy) -> Markup {
     )
 }
 
-fn preview_card(locale: &Locale, preview: RetentionPreview) -> Markup {
+fn preview_card(locale: &Locale, preview: RetentionPreview) -> Html {
     let number = |count: u64| locale.number(i64::try_from(count).unwrap_or(i64::MAX));
     let customers =
         if preview.is_upper_bound { say::up_to(&number(preview.customers)) } else { number(preview.customers) };

@@ -167,12 +167,13 @@ pub fn set(
 /// The time before which data has outlived a period. Nothing outlives a period of 0.
 pub fn cutoff_ms(months: u32, now_ms: i64) -> i64 {
     let now = Timestamp::from_millisecond(now_ms).ok().filter(|_| months > 0);
-    let then = now.and_then(|now| now.to_zoned(TimeZone::UTC).checked_sub(Span::new().try_months(months).ok()?).ok());
+    let then =
+        now.and_then(|now| now.to_zoned_datetime(TimeZone::UTC).checked_sub(Span::new().try_months(months).ok()?).ok());
     then.map_or(i64::MIN, |then| then.timestamp().as_millisecond())
 }
 
 /// The day before which invoices have outlived a period. Tax law counts from the end of an invoice's year.
 pub fn invoice_cutoff(years: u32, now_ms: i64) -> Option<String> {
     let now = Timestamp::from_millisecond(now_ms).ok().filter(|_| years > 0)?;
-    Some(format!("{:04}-01-01", i64::from(now.to_zoned(TimeZone::UTC).year()) - i64::from(years)))
+    Some(format!("{:04}-01-01", i64::from(now.to_zoned_datetime(TimeZone::UTC).year()) - i64::from(years)))
 }

@@ -5,7 +5,7 @@ use kit::web::{
     Batch, Cell, Column, Field, Head, Hit, List, MAX_HITS, Reply, Search, Selection, Table, Tone, Waiting, badge,
     card_with, export_menu, link_row, more, notice,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetReturnCountsResponse, ListReturnsRequest, ListedReturn, ListedReturnState, ReturnSource,
 };
@@ -42,7 +42,7 @@ const STATES: [(&str, ListedReturnState); 6] = [
     ("cancelled", ListedReturnState::Cancelled),
 ];
 
-pub(super) fn status(one: &ListedReturn) -> Markup {
+pub(super) fn status(one: &ListedReturn) -> Html {
     let (tone, text) = say::state(one.state());
     badge(tone, text)
 }
@@ -134,7 +134,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
 }
 
 /// The latest returns of an order; empty if it has none.
-pub async fn order_card(visitor: &Visitor, order_id: &str) -> Result<Markup, Reject> {
+pub async fn order_card(visitor: &Visitor, order_id: &str) -> Result<Html, Reject> {
     let client = visitor.client();
     if !client.may(LIST) {
         return Ok(html! {});

@@ -7,7 +7,7 @@ use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address, encoded};
 use kit::web::{Cell, Head, Reply, Table, Tone, action, badge, card, card_with, facts, post_form, steps};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ListedReturn, ListedReturnLine, ListedReturnState};
 use stockmesh_proto::common::v1::ReturnReason;
 use stockmesh_types::{Reason, Reject};
@@ -42,7 +42,7 @@ fn to_refund(one: &ListedReturn) -> BTreeMap<u32, (i64, &str)> {
     due
 }
 
-fn next_step(visitor: &Visitor, one: &ListedReturn, names: &Names) -> Markup {
+fn next_step(visitor: &Visitor, one: &ListedReturn, names: &Names) -> Html {
     let client = visitor.client();
     let step = match one.state() {
         ListedReturnState::Expected => Some(0),
@@ -80,7 +80,7 @@ fn next_step(visitor: &Visitor, one: &ListedReturn, names: &Names) -> Markup {
     card_with(say::NEXT, steps(&say::STEPS, step), content)
 }
 
-fn goods(visitor: &Visitor, one: &ListedReturn, names: &Names, reasons: &[ReturnReason]) -> Markup {
+fn goods(visitor: &Visitor, one: &ListedReturn, names: &Names, reasons: &[ReturnReason]) -> Html {
     let sees_stock = visitor.client().may(STOCK);
     let table = Table::<ListedReturnLine>::new()
         .column(ITEM, |line| {
@@ -106,7 +106,7 @@ fn goods(visitor: &Visitor, one: &ListedReturn, names: &Names, reasons: &[Return
     card(say::ITEMS, table.render(&visitor.locale, &one.lines))
 }
 
-fn details(visitor: &Visitor, one: &ListedReturn) -> Markup {
+fn details(visitor: &Visitor, one: &ListedReturn) -> Html {
     let (client, locale) = (visitor.client(), &visitor.locale);
     let link = |may: bool, href: String, text: &str| html! { @if may { a href=(href) { (text) } } @else { (text) } };
     let order = if one.sale_id.is_empty() {
@@ -134,7 +134,7 @@ fn details(visitor: &Visitor, one: &ListedReturn) -> Markup {
 }
 
 /// The card of an expected return's label.
-async fn label_card(visitor: &Visitor, one: &ListedReturn) -> Markup {
+async fn label_card(visitor: &Visitor, one: &ListedReturn) -> Html {
     let (desk, id) = (&visitor.desk, one.authorisation_id.as_str());
     let is_expected = one.state() == ListedReturnState::Expected && !id.is_empty();
     let may_buy =

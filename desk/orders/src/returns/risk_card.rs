@@ -2,7 +2,7 @@
 
 use kit::web::request::Visitor;
 use kit::web::{badge, card_with, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{GetReturnRiskRequest, ProposedReturnLine, ReturnRisk, ReturnRiskLevel};
 
 use super::{RISK, methods, texts as say};
@@ -23,7 +23,7 @@ fn needs_second_person(visitor: &Visitor, level: ReturnRiskLevel) -> bool {
     level == ReturnRiskLevel::High && !visitor.client().decides_alone()
 }
 
-async fn render(visitor: &Visitor, request: GetReturnRiskRequest) -> Markup {
+async fn render(visitor: &Visitor, request: GetReturnRiskRequest) -> Html {
     let Some(risk) = load(visitor, request).await else { return html! {} };
     let (tone, score) = say::score(&risk);
     let content = html! {
@@ -40,12 +40,12 @@ async fn render(visitor: &Visitor, request: GetReturnRiskRequest) -> Markup {
 }
 
 /// A customer's score with its reasons; empty for a visitor who may not see it.
-pub async fn risk_card(visitor: &Visitor, customer_id: &str) -> Markup {
+pub async fn risk_card(visitor: &Visitor, customer_id: &str) -> Html {
     render(visitor, GetReturnRiskRequest { customer_id: customer_id.to_owned(), ..Default::default() }).await
 }
 
 /// Like [`risk_card`], for an order's customer with a proposed return.
-pub async fn order_risk_card(visitor: &Visitor, order_id: &str, lines: Vec<ProposedReturnLine>) -> Markup {
+pub async fn order_risk_card(visitor: &Visitor, order_id: &str, lines: Vec<ProposedReturnLine>) -> Html {
     render(visitor, of_order(order_id, lines)).await
 }
 

@@ -36,7 +36,7 @@ pub fn hear(connection: &Connection, parcel: &Parcel, told: &Tracked, look_ms: i
     let is_over = told.delivery.is_over() || look_ms - parcel.created_ms > FORGOTTEN_MS;
     let told = told.clone().keeping_return(parcel.delivery);
     let Tracked { updated_ms, delivery, expected_date, url, scans } = &told;
-    let look_ms = Some(look_ms).filter(|_| !is_over && parcel.state == State::Labelled);
+    let look_ms = (!is_over && parcel.state == State::Labelled).then_some(look_ms);
     if *updated_ms < parcel.updated_ms {
         // An older word came late.
         let look_ms = parcel.look_ms.and(look_ms);

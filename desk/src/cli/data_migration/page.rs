@@ -34,7 +34,7 @@ pub fn html(rehearsed: &Rehearsed) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
-            head { meta charset="utf-8"; title { "Moving in: " (rehearsed.settings.name) } style { (maud::PreEscaped(STYLE)) } }
+            head { meta charset="utf-8"; title { "Moving in: " (rehearsed.settings.name) } style { (maud::Html::from_already_escaped_const(STYLE)) } }
             body {
                 h1 { "Moving in: " (rehearsed.settings.name) }
                 @for line in words(rehearsed) { p { (line) } }

@@ -9,7 +9,7 @@ use kit::web::upload::Upload;
 use kit::web::{
     Editor, Field, Head, KeyFigure, Reply, Tone, badge, card, card_with, figures, hidden, link_row, notice, row, steps,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ProductImport, ProductImportPreview, ProductImportStep as Step};
 
 use super::{IMPORT, KIND, SHOW, tables, texts as say};
@@ -26,7 +26,7 @@ pub fn address_of(import_id: &str) -> String {
 }
 
 /// The figures of a preview.
-pub fn summary(visitor: &Visitor, preview: &ProductImportPreview) -> Markup {
+pub fn summary(visitor: &Visitor, preview: &ProductImportPreview) -> Html {
     let locale = &visitor.locale;
     let figure = |label: &str, count: u64| KeyFigure::new(label, common::number(locale, count));
     let counts = figures([
@@ -93,7 +93,7 @@ async fn upload_page(visitor: &Visitor, editor: &Editor) -> Reply {
     Ok(visitor.page(Head::new(say::TITLE).line(say::LINE), content))
 }
 
-fn progress_row(visitor: &Visitor, import: &ProductImport, step: Step, label: &str, done: u64, all: u64) -> Markup {
+fn progress_row(visitor: &Visitor, import: &ProductImport, step: Step, label: &str, done: u64, all: u64) -> Html {
     let (tone, word) = match import.step() {
         Step::Stopped => (Tone::Stop, say::LEFT_OUT),
         _ if done == all => (Tone::Fine, common::DONE),

@@ -232,11 +232,12 @@ fn told(lines: &[&str]) -> String {
     if let Some(mark) = mark {
         let field = |part: &str| Some((part.get(..2)?.parse::<u32>().ok()?, part[2..].trim_end().to_owned()));
         let fields: Vec<(u32, String)> = text[3..].split(mark).filter_map(field).collect();
-        let of = |wanted: &[std::ops::RangeInclusive<u32>]| {
-            let found = fields.iter().filter(|(number, _)| wanted.iter().any(|range| range.contains(number)));
+        let of = |is_wanted: fn(u32) -> bool| {
+            let found = fields.iter().filter(|(number, _)| is_wanted(*number));
             found.flat_map(|(_, text)| [if is_named(text) { " " } else { "" }, text.as_str()]).collect::<String>()
         };
-        text = format!("{} {} {}", of(&[20..=29, 60..=63]), of(&[32..=33]), of(&[0..=0]));
+        let purpose = of(|field| matches!(field, 20..=29 | 60..=63));
+        text = format!("{purpose} {} {}", of(|field| matches!(field, 32 | 33)), of(|field| field == 0));
     }
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

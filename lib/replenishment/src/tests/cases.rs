@@ -116,7 +116,10 @@ fn suppliers_are_compared_in_one_currency_and_paid_in_their_own() {
 
 #[test]
 fn the_order_before_a_closure_covers_it() {
-    let calendar = Calendar { weekdays: 0b1_1111, closed: vec![date("2026-12-24")..=date("2027-01-01")] };
+    let calendar = Calendar {
+        weekdays: 0b1_1111,
+        closed: Vec::from_iter(std::iter::once(date("2026-12-24")..=date("2027-01-01"))),
+    };
     assert_eq!(calendar.after(date("2026-12-18"), 5), date("2027-01-05"));
     assert_eq!(calendar.working_days(date("2026-12-18"), date("2027-01-05")), 5);
     let item = Item { offers: vec![Offer { calendar, ..offer("acme", 5) }], ..item([site("dc", 3.0, 21)]) };

@@ -56,7 +56,7 @@ prop_compose! {
         Offer {
             prices: prices(pack, &[(1, price), (break_units, price * 8 / 10)]),
             lead_time: LeadTime::learn(0, &deliveries),
-            calendar: Calendar { weekdays, closed: vec![TODAY + closed..=TODAY + closed + 9] },
+            calendar: Calendar { weekdays, closed: Vec::from_iter(std::iter::once(TODAY + closed..=TODAY + closed + 9)) },
             order_weekdays,
             ..offer("acme", 0)
         }

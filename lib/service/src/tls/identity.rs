@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use stockmesh_types::Principal;
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::crypto::CryptoProvider;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
@@ -79,7 +79,7 @@ impl Certificates {
         for authority in &authorities {
             roots.add(authority.clone()).map_err(|error| malformed(CA, "CA certificate", &error))?;
         }
-        let (roots, provider) = (Arc::new(roots), Arc::new(ring::default_provider()));
+        let (roots, provider) = (Arc::new(roots), super::provider());
         let (time, unfit) = (Arc::new(clock.clone()), |error: rustls::Error| match error {
             rustls::Error::InconsistentKeys(_) => TlsError::Unmatched,
             error => malformed(KEY, "key of the certificate", &error),

@@ -10,9 +10,11 @@ mod validity;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use serde::Deserialize;
 use stockmesh_types::Principal;
+use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 
 use crate::clock::Clock;
 use crate::metrics::Figure;
@@ -22,6 +24,13 @@ pub(crate) use identity::Certificates;
 pub use identity::Identity;
 pub(crate) use renewal::follow;
 pub use validity::Validity;
+
+/// The cryptography of every TLS connection.
+#[must_use]
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but keys and certificates are made with it too")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
 
 /// Paths of certificate and key, from flags, the environment, or the `[tls]` table of a config file.
 #[derive(clap::Args, Clone, Debug, Default, Deserialize, PartialEq, Eq)]

@@ -71,11 +71,17 @@ macro_rules! issued_id {
 
 issued_id!(
     /// An exception.
-    ExceptionId, "x", "exception", UnknownException
+    ExceptionId,
+    "x",
+    "exception",
+    UnknownException
 );
 issued_id!(
     /// A count.
-    CountId, "c", "count", UnknownCount
+    CountId,
+    "c",
+    "count",
+    UnknownCount
 );
 
 /// A key of a site.

@@ -37,7 +37,7 @@ impl Exception {
     pub fn unidentified(&self) -> Option<(StockKey, Quantity)> {
         let raised = self.raised.as_ref()?;
         let asks = raised.code() == common::ExceptionCode::UnitsUnidentified;
-        Some((key_of(&raised.stock_key)?, raised.quantity)).filter(|_| asks)
+        asks.then_some((key_of(&raised.stock_key)?, raised.quantity))
     }
 }
 

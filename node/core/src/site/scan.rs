@@ -93,7 +93,7 @@ fn split_address(text: &str) -> Result<Option<Elements>, Reject> {
     let (path, query) = address.split_once('?').unwrap_or((address, ""));
     let parts: Vec<&str> = path.split('/').skip(1).collect();
     let Some(item) = parts.iter().position(|part| *part == "01") else { return Ok(None) };
-    let of_path = parts[item..].chunks_exact(2).map(|pair| (pair[0], pair[1]));
+    let of_path = parts[item..].as_chunks::<2>().0.iter().map(|pair| (pair[0], pair[1]));
     let is_ai =
         |(name, _): &(&str, &str)| (2..=4).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_digit());
     let mut elements = Elements::new();

@@ -13,7 +13,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::site_counter_service_client::SiteCounterServiceClient;
@@ -123,7 +123,7 @@ async fn add_json(State(floor): State<Arc<Floor>>, person: Person, form: Form) -
     answer(&person, add_customer(&floor, &person, &form).await.map(|added| listed(vec![added])))
 }
 
-fn hidden(name: &str, value: &str) -> Markup {
+fn hidden(name: &str, value: &str) -> Html {
     html! { input type="hidden" name=(name) value=(value); }
 }
 
@@ -133,8 +133,8 @@ fn form_page(
     person: &Person,
     title: &str,
     refusal: Option<&Reject>,
-    main: &Markup,
-    foot: &Markup,
+    main: &Html,
+    foot: &Html,
 ) -> Response {
     let main =
         html! { @if let Some(reject) = refusal { p.said.stop role="alert" { (person.texts.refusal(reject)) } } (main) };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::Uri;
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_node_core::site::scan;
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::desk::v1::{
@@ -143,7 +143,7 @@ impl Draft {
         if does == "place" { Err(Reject::new(Reason::InvalidValue, t.receipts.total_changed)) } else { Ok(None) }
     }
 
-    fn goods(&self, t: &Texts) -> Markup {
+    fn goods(&self, t: &Texts) -> Html {
         let backordered = self.quote.as_ref().map(|quote| quote.backordered.as_slice()).unwrap_or_default();
         html! {
             ul.lines.pieces { @for (n, line) in self.order.lines.iter().enumerate() {
@@ -162,7 +162,7 @@ impl Draft {
         }
     }
 
-    fn choose_customer(&self, t: &Texts, form: &Form) -> Markup {
+    fn choose_customer(&self, t: &Texts, form: &Form) -> Html {
         let r = &t.receipts;
         html! {
             label for="q" { (r.find_customer) }
@@ -176,7 +176,7 @@ impl Draft {
         }
     }
 
-    fn delivery(&self, t: &Texts, form: &Form) -> Markup {
+    fn delivery(&self, t: &Texts, form: &Form) -> Html {
         let (r, is_delivery) = (&t.receipts, self.order.deliver_to.is_some());
         html! {
             div.field.spread {
@@ -200,7 +200,7 @@ impl Draft {
     }
 }
 
-fn field(name: &str, label: &str, value: &str) -> Markup {
+fn field(name: &str, label: &str, value: &str) -> Html {
     html! { label for=(name) { (label) } input id=(name) name=(name) value=(value) autocomplete="off" maxlength="200"; }
 }
 

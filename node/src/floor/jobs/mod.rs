@@ -7,7 +7,7 @@ pub mod out;
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use stockmesh_node_core::Item;
 use stockmesh_types::gtin::{is_gtin, lookup_code};
@@ -238,7 +238,7 @@ pub fn line_of(view: &View<'_>, key: &StockKey, id: String) -> Line {
 
 /// A job for browsers without script: each line with a field for its quantity.
 #[must_use]
-pub fn plain(t: &Texts, job: &Job) -> Markup {
+pub fn plain(t: &Texts, job: &Job) -> Html {
     let walk = |line: &Line, part: &Part| {
         html! {
             li {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::Uri;
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use rusqlite::params;
 use serde_json::{Value, json};
 use stockmesh_service::clock::now_ms;
@@ -27,7 +27,7 @@ const PAGE: u32 = 30;
 
 /// The place where `receipt.js` draws the buttons that print and mail a receipt.
 #[must_use]
-pub fn actions(id: &str) -> Markup {
+pub fn actions(id: &str) -> Html {
     html! { div data-receipt=(id) {} }
 }
 

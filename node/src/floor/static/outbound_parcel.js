@@ -13,7 +13,7 @@ const OFF_GRAMS = 150;
 /** Grams of `1250`, `1.25`, `1,25 kg` or `2.5 lb`; 0: it is no weight. @param {string} text */
 function gramsOf(text) {
   const [, whole, fraction, unit] = /^(\d{1,5})(?:[.,](\d{1,3}))?\s*(g|kg|oz|lbs?)?$/.exec(text.trim().toLowerCase()) ?? [];
-  const each = GRAMS[/** @type {keyof GRAMS} */ (unit ?? (fraction ? 'kg' : 'g'))];
+  const each = GRAMS[/** @type {keyof typeof GRAMS} */ (unit ?? (fraction ? 'kg' : 'g'))];
   return whole ? Math.round(Number(`${whole}.${fraction ?? 0}`) * each) : 0;
 }
 

@@ -1,7 +1,7 @@
 //! Goods that are here but not for sale, each with the decisions that the person may make.
 
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_node_core::command::EMPTY_BIN;
 use stockmesh_node_core::site::ExceptionId;
 use stockmesh_node_core::{Document, DocumentKind};
@@ -152,7 +152,7 @@ pub async fn count(floor: &Floor, person: &Person) -> usize {
     rows.unwrap_or(0) + floor.items(person).findings().await.iter().filter(|one| is_shown(one)).count()
 }
 
-fn draw(visit: &Visit, row: &Row) -> Markup {
+fn draw(visit: &Visit, row: &Row) -> Html {
     let Row { goods, quantity, why, method, step, choices, .. } = row;
     let needs_manager = *step == "held-return" && !visit.may(RESTOCKS_RETURNS);
     html! {
@@ -179,7 +179,7 @@ fn is_shown(finding: &Finding) -> bool {
     matches!(finding.report.about, Some(About::Delivery(_))) || finding.answer.state() == FindingState::Rejected
 }
 
-fn draw_finding(view: &View<'_>, t: &Texts, senders: &Senders, finding: &Finding) -> Markup {
+fn draw_finding(view: &View<'_>, t: &Texts, senders: &Senders, finding: &Finding) -> Html {
     let name =
         |sku: &str| ItemId::new(sku).map(|id| line_of(view, &StockKey::of(id), String::new()).name).unwrap_or_default();
     let is_rejected = finding.answer.state() == FindingState::Rejected;

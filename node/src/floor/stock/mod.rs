@@ -17,7 +17,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
 use axum::routing::{MethodRouter, get};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::convert;
 use stockmesh_service::web::forms::encoded;
@@ -65,7 +65,7 @@ impl Visit {
         self.floor.describe(&self.person, shown).await;
     }
 
-    pub fn page(&self, title: &str, main: &Markup, foot: &Markup) -> Response {
+    pub fn page(&self, title: &str, main: &Html, foot: &Html) -> Response {
         page(&self.floor, &self.person, Head { title, ..Head::default() }, main, foot)
     }
 }
@@ -113,12 +113,12 @@ fn item_address(item: &str) -> String {
 }
 
 /// The hidden fields of a step's form.
-pub(super) fn fields(what: &str, then: &str, values: &[(&str, &str)]) -> Markup {
+pub(super) fn fields(what: &str, then: &str, values: &[(&str, &str)]) -> Html {
     html! { (step(what, then)) @for (name, value) in values { input type="hidden" name=(name) value=(value); } }
 }
 
 /// The button that starts a count of some items, or of a bin.
-fn count_button(visit: &Visit, label: &str, scope: (&str, &str)) -> Markup {
+fn count_button(visit: &Visit, label: &str, scope: (&str, &str)) -> Html {
     html! {
         @if visit.may("CountService/RequestCount") {
             form method="post" action="/do" { (fields("count-new", "/count", &[scope])) button { (label) } }

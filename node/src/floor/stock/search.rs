@@ -1,7 +1,7 @@
 //! Finds items by the words of their names, also to attach an unknown barcode to one.
 
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{ItemId, Reject, StockKey};
 
@@ -31,7 +31,7 @@ async fn found(visit: &Visit) -> Result<Vec<Line>, Reject> {
 }
 
 /// The search field with its results. `kept` are parameters that a new search keeps.
-fn results(visit: &Visit, title: &str, kept: &[&str], found: &[Line], address: impl Fn(&str) -> String) -> Markup {
+fn results(visit: &Visit, title: &str, kept: &[&str], found: &[Line], address: impl Fn(&str) -> String) -> Html {
     let (t, query) = (visit.t, visit.query("q"));
     html! {
         form.plate action=(visit.uri.path()) {

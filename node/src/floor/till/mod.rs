@@ -26,7 +26,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::{Value, json};
 use stockmesh_service::clock::now_ms;
@@ -117,7 +117,7 @@ impl Terms {
         })
     }
 
-    fn page(&self, floor: &Floor, person: &Person, without_script: &Markup) -> Response {
+    fn page(&self, floor: &Floor, person: &Person, without_script: &Html) -> Response {
         let keep = self.returnable.is_none();
         let (title, script) =
             if keep { (person.texts.sell, "./till.js") } else { (person.texts.take_back, "./till-return.js") };

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use serde_json::{Value, json};
 use stockmesh_node_core::documents::SoldLine;
@@ -169,7 +169,7 @@ async fn returnable(
     Ok(Some((Returnable { proof: "order", title, step, lines, unpaid, ..found }, currency)))
 }
 
-fn plain(t: &Texts, found: &Returnable) -> Markup {
+fn plain(t: &Texts, found: &Returnable) -> Html {
     html! {
         h1 { (found.title) }
         form method="post" action="/do" {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rusqlite::{Connection, OptionalExtension, params};
 use stockmesh_proto::desk::v1::{CardReader, ListCardReadersRequest};
 use stockmesh_service::web::forms::encoded;
@@ -156,7 +156,7 @@ async fn change(floor: &Floor, person: &Person, form: &Form) -> Result<(), Rejec
     }
 }
 
-fn form(does: &str, drawer: &str, content: Markup) -> Markup {
+fn form(does: &str, drawer: &str, content: Html) -> Html {
     html! {
         form method="post" action="/tills" {
             input type="hidden" name="does" value=(does);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{DAY_MS, Reject};
 
 use super::{LEADS, batch_rows, trolley_address};
@@ -43,7 +43,7 @@ fn due(waiting: &Waiting, hourly: Units) -> BTreeMap<i64, Due> {
     all
 }
 
-fn cut_offs(visit: &Visit, waiting: &Waiting, all: &BTreeMap<i64, Due>) -> Markup {
+fn cut_offs(visit: &Visit, waiting: &Waiting, all: &BTreeMap<i64, Due>) -> Html {
     let (t, w) = (visit.t, &visit.t.warehouse);
     let time = |ms| visit.floor.clock(&visit.person.node).time(ms, waiting.now_ms, t);
     html! {
@@ -67,7 +67,7 @@ fn cut_offs(visit: &Visit, waiting: &Waiting, all: &BTreeMap<i64, Due>) -> Marku
     }
 }
 
-fn people(visit: &Visit, waiting: &Waiting, rates: &BTreeMap<String, Rate>) -> Markup {
+fn people(visit: &Visit, waiting: &Waiting, rates: &BTreeMap<String, Rate>) -> Html {
     let (t, w) = (visit.t, &visit.t.warehouse);
     let mut work: BTreeMap<String, String> =
         rates.keys().map(|name| (name.clone(), w.between_jobs.to_owned())).collect();

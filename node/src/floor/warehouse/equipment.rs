@@ -1,7 +1,7 @@
 //! The page on which a lead sets trolleys and boxes up, and their barcode labels.
 
 use axum::response::{IntoResponse, Response};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_pdf::labels::{self, Kind, Label, PAPERS};
 use stockmesh_types::{Reason, Reject};
 
@@ -10,7 +10,7 @@ use crate::floor::stock::{Visit, fields};
 use crate::floor::texts::filled;
 use crate::warehouse::equipment::{self, tote_name};
 
-fn number(form: &str, name: &str, label: &str, is_required: bool) -> Markup {
+fn number(form: &str, name: &str, label: &str, is_required: bool) -> Html {
     html! {
         label for={ (form) "-" (name) } { (label) }
         input id={ (form) "-" (name) } name=(name) type="number" min=(u8::from(is_required)) inputmode="numeric" required[is_required];
@@ -31,7 +31,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
             }
         }
     };
-    let adding = |what: &str, example: &str, numbers: Markup, add: &str| {
+    let adding = |what: &str, example: &str, numbers: Html, add: &str| {
         html! {
             form method="post" action="/do" {
                 (fields("equipment", "/equipment", &[("what", what)]))

@@ -5,7 +5,7 @@ use kit::store::{Connection, Stop, audit};
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, action, card, facts, history, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::accounts::AccountRole;
 use stockmesh_office_proto::v1::AuditEntry;
 use stockmesh_proto::desk::v1::Account;
@@ -65,10 +65,10 @@ async fn load(visitor: &Visitor) -> Result<AccountView, Reject> {
 }
 
 /// The actions that suit an account's state.
-fn actions(visitor: &Visitor, view: &AccountView) -> Markup {
+fn actions(visitor: &Visitor, view: &AccountView) -> Html {
     let (account, editor) = (&view.account, Editor::new(&visitor.locale));
     let target = account_address(&account.name);
-    let form = |verb: &str, title: &str, content: Markup| {
+    let form = |verb: &str, title: &str, content: Html| {
         action(title, false, post_form(&target, &[("do", verb)], html! { (content) button { (title) } }))
     };
     let plain = |verb: &str, title: &str, effect: &str| form(verb, title, html! { p { (effect) } });
@@ -93,7 +93,7 @@ fn actions(visitor: &Visitor, view: &AccountView) -> Markup {
     }
 }
 
-fn roles_form(locale: &Locale, account: &Account, editor: &Editor) -> Markup {
+fn roles_form(locale: &Locale, account: &Account, editor: &Editor) -> Html {
     let effect = if account.system { say::AT_ONCE } else { say::SIGNS_OUT };
     let content = html! {
         (roles::fields(locale, editor, account.system))
@@ -140,7 +140,7 @@ async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
             }
             div.stack {
                 (card(say::DETAILS, details))
-                @if !offered.0.is_empty() { (card(say::ACTIONS, offered)) }
+                @if !kit::web::is_blank(&offered) { (card(say::ACTIONS, offered)) }
                 (card(say::HISTORY, events))
             }
         }

@@ -7,7 +7,7 @@ use kit::store::audit;
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{AuditEntry, FieldChange, ListAuditEntriesRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, PrincipalKind, Reject};
@@ -52,7 +52,7 @@ fn with_names(locale: &Locale, value: &str) -> String {
 }
 
 /// The values that an action changed, before and after.
-pub fn changes(locale: &Locale, entry: &AuditEntry) -> Markup {
+pub fn changes(locale: &Locale, entry: &AuditEntry) -> Html {
     html! {
         @for FieldChange { field, before, after } in &entry.changes {
             div {
@@ -101,7 +101,7 @@ fn table(locale: &Locale) -> Table<'_, AuditEntry> {
 /// The beginning of a day in the time zone of the pages.
 fn midnight(desk: &Desk, day: Option<Date>) -> Option<i64> {
     let zone = desk.config.pages.as_ref().and_then(|pages| TimeZone::get(&pages.time_zone).ok());
-    Some(day?.to_zoned(zone.unwrap_or(TimeZone::UTC)).ok()?.timestamp().as_millisecond())
+    Some(day?.to_zoned_datetime(zone.unwrap_or(TimeZone::UTC)).ok()?.timestamp().as_millisecond())
 }
 
 async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<AuditEntry>, Reject> {

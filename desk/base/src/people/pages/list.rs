@@ -4,7 +4,7 @@ use kit::store::{Connection, Row};
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, Tone, badge, export_menu};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::desk::v1::Account;
 use stockmesh_types::Reject;
 
@@ -35,7 +35,7 @@ fn status(account: &Account) -> Option<(Tone, &'static str)> {
     }
 }
 
-pub fn status_badge(account: &Account) -> Markup {
+pub fn status_badge(account: &Account) -> Html {
     html! { @if let Some((tone, text)) = status(account) { (badge(tone, text)) } }
 }
 

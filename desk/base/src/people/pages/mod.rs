@@ -20,7 +20,7 @@ use kit::web::locale::Locale;
 use kit::web::page::Destination;
 use kit::web::request::address;
 use kit::web::{Editor, Field, Icon};
-use maud::Markup;
+use maud::Html;
 
 use super::accounts::SET_PASSWORD;
 use super::texts as say;
@@ -69,6 +69,6 @@ fn account_address(name: &str) -> String {
 }
 
 /// A password or PIN in a form that keeps no entries.
-fn secret_field(name: &str, label: &str, autocomplete: &str, hint: &str) -> Markup {
+fn secret_field(name: &str, label: &str, autocomplete: &str, hint: &str) -> Html {
     Editor::new(&Locale::default()).field(&Field::password(name, label).autocomplete(autocomplete).hint(hint))
 }

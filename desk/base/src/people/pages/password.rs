@@ -12,7 +12,7 @@ use kit::web::page::bare;
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Head, Reply, Tone, card, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{Reason, Reject};
 
 use super::sign_in::session_cookie;
@@ -21,7 +21,7 @@ use crate::people::accounts::{self, SET_PASSWORD, is_owner, link_holder};
 use crate::people::{sessions, tables};
 
 /// The fields of a new password. The name lets a password manager file it.
-fn new_password_fields(name: &str) -> Markup {
+fn new_password_fields(name: &str) -> Html {
     html! {
         input type="text" hidden autocomplete="username" value=(name);
         (secret_field("password", say::NEW_PASSWORD, "new-password", say::PASSWORD_HINT))

@@ -7,7 +7,7 @@ use kit::fleet::Stash;
 use kit::web::flash::Flash;
 use kit::web::request::{Visitor, address};
 use kit::web::{Reply, Tone, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::{Deserialize, Serialize};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::Reject;
@@ -59,7 +59,7 @@ pub async fn finish(visitor: &Visitor, name: &str, done: &str, secret: Option<Se
 }
 
 /// Shows and forgets the secret that the visitor's address names.
-pub async fn take(visitor: &Visitor) -> Result<Markup, Reject> {
+pub async fn take(visitor: &Visitor) -> Result<Html, Reject> {
     let id = visitor.query.get(REVEAL);
     let secret = if id.is_empty() { None } else { WAITING.take(&visitor.desk, &key_of(visitor, id)).await? };
     let Some(Secret { label, note, value }) = secret else { return Ok(html! {}) };

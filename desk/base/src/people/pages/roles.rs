@@ -2,7 +2,7 @@
 
 use kit::web::locale::Locale;
 use kit::web::{Editor, Field, SiteDirectory, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::accounts::AccountRole;
 use stockmesh_types::{Reason, Reject};
 
@@ -83,7 +83,7 @@ pub fn read(editor: &Editor) -> Result<Vec<String>, Reject> {
     Ok(roles)
 }
 
-fn site_choices(locale: &Locale, editor: &Editor, word: &str, heading: &str) -> Markup {
+fn site_choices(locale: &Locale, editor: &Editor, word: &str, heading: &str) -> Html {
     html! {
         details open[!ticked_sites(editor, word).is_empty()] {
             summary { (heading) }
@@ -96,7 +96,7 @@ fn site_choices(locale: &Locale, editor: &Editor, word: &str, heading: &str) -> 
 }
 
 /// The fields, for a card. A role that doesn't suit this kind of account appears only while it is ticked, so that saving keeps it.
-pub fn fields(locale: &Locale, editor: &Editor, is_system: bool) -> Markup {
+pub fn fields(locale: &Locale, editor: &Editor, is_system: bool) -> Html {
     let suits = |word: &str| match word {
         "owner" => !is_system,
         "shop" | "order-router" | "point-of-sale" => is_system,
@@ -117,7 +117,7 @@ pub fn fields(locale: &Locale, editor: &Editor, is_system: bool) -> Markup {
 }
 
 /// Roles with their sentences, for a card that can't change them.
-pub fn list(locale: &Locale, held: &[String]) -> Markup {
+pub fn list(locale: &Locale, held: &[String]) -> Html {
     html! {
         ul.rows { @for (title, about) in held.iter().map(|word| say::role(locale, word)) { (row(html! { b { (title) } }, about, "")) } }
     }
@@ -138,7 +138,7 @@ mod tests {
         for roles in [&mixed[..], &["owner"], &["shop@web"], &["loss-prevention"]] {
             assert_eq!(read(&filled(roles)).unwrap(), roles);
         }
-        let shown = |roles: &[&str]| fields(&Locale::default(), &filled(roles), false).0;
+        let shown = |roles: &[&str]| fields(&Locale::default(), &filled(roles), false).into_string();
         assert!(shown(&mixed).contains("Order router"), "a person's role of a system is shown");
         assert!(shown(&mixed).contains("name=\"store-manager@store-2\" value=\"yes\" checked"));
         assert!(!shown(&["buyer"]).contains("Order router"));

@@ -17,7 +17,7 @@ use kit::web::flash::Flash;
 use kit::web::page::{bare, redirect, sentence};
 use kit::web::request::{Form, Visitor, encoded};
 use kit::web::{Head, Reply, Tone, card, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde::{Deserialize, Serialize};
 use stockmesh_service::clock::now_ms;
@@ -57,7 +57,7 @@ fn draw() -> Result<String, Reject> {
     random::<24>().map(|bytes| hex(&bytes)).map_err(|error| Reject::new(Reason::Overloaded, error.to_string()))
 }
 
-fn qr_code(text: &str) -> Markup {
+fn qr_code(text: &str) -> Html {
     let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Medium) else { return html! {} };
     let (side, mut path) = (code.size(), String::new());
     for (x, y) in (0..side * side).map(|at| (at % side, at / side)).filter(|(x, y)| code.get_module(*x, *y)) {
@@ -158,7 +158,7 @@ async fn submit_code(State(desk): State<Arc<Desk>>, form: Form) -> Reply {
 }
 
 /// The card on a person's own page.
-pub async fn own_card(visitor: &Visitor) -> Result<Markup, Reject> {
+pub async fn own_card(visitor: &Visitor) -> Result<Html, Reject> {
     let name = visitor.name().to_owned();
     let factor = visitor.desk.readers.read(move |connection| Ok(second_factor::find(connection, &name)?)).await?;
     let content = match factor {

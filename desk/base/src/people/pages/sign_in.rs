@@ -12,7 +12,7 @@ use kit::web::page::{bare, redirect, sentence};
 use kit::web::problem::nothing_there;
 use kit::web::request::{Form, From, SESSION, cookie, encoded, query, token};
 use kit::web::{Tone, hidden, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{Reason, Reject};
 
 use crate::people::provider::{Begun, DONE, FLOW_S, Provider};
@@ -40,7 +40,7 @@ struct Shown<'a> {
     then: &'a str,
 }
 
-fn form(provider: Option<&Provider>, Shown { wrong, name, then }: &Shown<'_>) -> Markup {
+fn form(provider: Option<&Provider>, Shown { wrong, name, then }: &Shown<'_>) -> Html {
     // One button is filled: that of most people.
     let by_password = provider.is_none();
     html! {

@@ -40,7 +40,7 @@ pub(in crate::bookkeeping) fn screen<'a>(
     request: &[u8],
 ) -> Option<kit::Screening<'a>> {
     let is_post = method == "stockmesh.finance.v1.PaymentRunService/PostPaymentRun" && client.may(method);
-    let PostPaymentRunRequest { run_id, .. } = prost::Message::decode(Some(request).filter(|_| is_post)?).ok()?;
+    let PostPaymentRunRequest { run_id, .. } = prost::Message::decode(is_post.then_some(request)?).ok()?;
     Some(Box::pin(async move {
         let (run, payees) = load_run(client, &run_id).await?;
         if is_open(&run) { check_payable(client, &run, &payees).await } else { Ok(()) }

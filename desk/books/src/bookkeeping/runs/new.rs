@@ -7,7 +7,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, notice, tabs};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::bank_accounts::{check_addresses, display};
 use stockmesh_proto::feed::v1::{PaymentRunPrepared, SupplierPaymentLine};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
@@ -135,7 +135,7 @@ impl Proposal {
     }
 
     /// Without a submitted form, all bills are ticked that no bank line seems to have paid.
-    fn bills_table(&self, visitor: &Visitor, form: Option<&Form>) -> Markup {
+    fn bills_table(&self, visitor: &Visitor, form: Option<&Form>) -> Html {
         let (today, ticked) = (today(visitor), form.map(|form| form.all(TICK).collect::<BTreeSet<_>>()));
         Table::<Bill>::new()
             .column(say::BILL, |Bill { document, record, .. }| {
@@ -170,7 +170,7 @@ impl Proposal {
             .render(&visitor.locale, &self.bills)
     }
 
-    fn left_out_table(&self, visitor: &Visitor) -> Markup {
+    fn left_out_table(&self, visitor: &Visitor) -> Html {
         Table::<LeftOut>::new()
             .column(say::SUPPLIER, |one| match &self.payees[&one.supplier] {
                 Payee { id, name, account: None, .. } if !id.is_empty() => {

@@ -7,7 +7,7 @@ use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{
     Cell, Column, Editor, Field, Head, Reply, Table, Tone, action, attachment, badge, card, facts, notice, post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::bank_accounts::display;
 use stockmesh_office_proto::v1::PaymentFileFormat;
 use stockmesh_proto::finance::v1::payment_run_service_client::PaymentRunServiceClient;
@@ -44,7 +44,7 @@ fn line(run: &PaymentRun, one: RunPayment, payees: &Payees) -> Option<Line> {
     Some(Line { payment, name: payee.name.clone(), invoice_numbers: one.invoice_numbers, problem, is_unverified })
 }
 
-fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Markup {
+fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Html {
     let locale = &visitor.locale;
     let mut table = Table::<Line>::new()
         .column(say::SUPPLIER, |line| Cell::text(&line.name))
@@ -76,10 +76,10 @@ fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Markup
     table.render(locale, lines)
 }
 
-fn next_step(visitor: &Visitor, run: &PaymentRun, has_problems: bool) -> Markup {
+fn next_step(visitor: &Visitor, run: &PaymentRun, has_problems: bool) -> Html {
     let editor = Editor::new(&visitor.locale).with(&FORMAT, "v9");
-    let form = |does: &str, content: Markup| post_form(&link(&run.run_id), &[("do", does)], content);
-    let download = |button: Markup| form("download", html! { div.stack { (editor.field(&FORMAT)) div { (button) } } });
+    let form = |does: &str, content: Html| post_form(&link(&run.run_id), &[("do", does)], content);
+    let download = |button: Html| form("download", html! { div.stack { (editor.field(&FORMAT)) div { (button) } } });
     let total = visitor.locale.money(run.total_minor, &run.currency_code);
     let step = match run.state() {
         PaymentRunState::Rejected | PaymentRunState::Unspecified => return html! {},

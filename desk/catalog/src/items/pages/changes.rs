@@ -6,7 +6,7 @@ use kit::web::{
     Batch, Cell, Change, Column, Head, List, MAX_WAITING, Reply, Selection, Table, Tone, Waiting, badge, card,
     card_with, export_menu, facts, meter, more, post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::Owner;
 use stockmesh_office_proto::v1::{
     Category, ProductChange, ProductChangeState as State, ProductOutcome, ProductOutcomeState,
@@ -111,7 +111,7 @@ pub async fn list(visitor: Visitor) -> Reply {
 }
 
 /// The card of a change that has not begun, with the buttons that are the visitor's.
-fn open_card(visitor: &Visitor, change: &ProductChange, may_approve: bool, differences: Markup) -> Markup {
+fn open_card(visitor: &Visitor, change: &ProductChange, may_approve: bool, differences: Html) -> Html {
     let (locale, owners) = (&visitor.locale, items::owners_of(&visitor.credentials));
     let is_own = change.requester == visitor.credentials.caller.principal().to_string();
     let is_awaited = |owner: &Owner| change.awaited_owners.iter().any(|word| word == owner.word());
@@ -142,7 +142,7 @@ fn open_card(visitor: &Visitor, change: &ProductChange, may_approve: bool, diffe
 }
 
 /// The cards of a product's changes that wait for approval, or for their day.
-pub async fn of_product(visitor: &Visitor, product_id: &str, categories: &[Category]) -> Result<Markup, Reject> {
+pub async fn of_product(visitor: &Visitor, product_id: &str, categories: &[Category]) -> Result<Html, Reject> {
     if !visitor.client().may(items::SHOW_CHANGES) {
         return Ok(html! {});
     }

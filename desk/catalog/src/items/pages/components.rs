@@ -7,7 +7,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::texts::count;
 use kit::web::{Entries, Field, Tone, badge, tabs};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::{Format, Owner, Product, Status, Variant, field};
 use stockmesh_office_proto::v1::Category;
 use stockmesh_types::{Principal, Reason, Reject};
@@ -51,7 +51,7 @@ pub fn heading(owner: Owner) -> &'static str {
     }
 }
 
-pub fn status_badge(of: Status) -> Markup {
+pub fn status_badge(of: Status) -> Html {
     let (tone, text) = status(of);
     badge(tone, text)
 }
@@ -66,7 +66,7 @@ pub fn picture_address(id: &str, size: &str) -> String {
 }
 
 /// The thumbnail of the first of these pictures, or a blank in its place.
-pub fn thumb(pictures: &str) -> Markup {
+pub fn thumb(pictures: &str) -> Html {
     html! {
         @if let Some(id) = pictures.lines().next() { img.thumb src=(picture_address(id, "small")) alt="" loading="lazy"; }
         @else { span.thumb {} }
@@ -107,7 +107,7 @@ pub fn label(name: &str) -> String {
 }
 
 /// A field's value as people read it.
-pub fn value(locale: &Locale, categories: &[Category], name: &str, stored: &str) -> Markup {
+pub fn value(locale: &Locale, categories: &[Category], name: &str, stored: &str) -> Html {
     let known_status = Status::ALL.into_iter().find(|one| name == "status" && one.word() == stored);
     html! {
         @if stored.is_empty() {}
@@ -130,7 +130,7 @@ pub fn value(locale: &Locale, categories: &[Category], name: &str, stored: &str)
 }
 
 /// The input for a field of the item master, which also checks the value. `blank` names the empty choice.
-pub fn input(entries: &Entries, name: &str, blank: &str, hint: &str) -> Markup {
+pub fn input(entries: &Entries, name: &str, blank: &str, hint: &str) -> Html {
     let (label, format) = (label(name), field(name).map_or(Format::Text(200), |known| known.format));
     let words: &[&str] = if let Format::Choice(words) = format { words } else { &[] };
     let options: Vec<(&str, &str)> = [("", blank)].into_iter().chain(words.iter().map(|word| (*word, *word))).collect();
@@ -150,7 +150,7 @@ pub fn input(entries: &Entries, name: &str, blank: &str, hint: &str) -> Markup {
 }
 
 /// A choice of the tax classes that have a rate, after `first`. Without known rates, the class is typed.
-pub fn tax_input(entries: &Entries, first: &[(&str, &str)], classes: &BTreeSet<String>, hint: &str) -> Markup {
+pub fn tax_input(entries: &Entries, first: &[(&str, &str)], classes: &BTreeSet<String>, hint: &str) -> Html {
     const NAME: &str = "tax_class";
     if classes.is_empty() {
         return input(entries, NAME, "", hint);
@@ -166,7 +166,7 @@ pub fn tax_input(entries: &Entries, first: &[(&str, &str)], classes: &BTreeSet<S
 }
 
 /// The tabs between the lists of products, changes and categories.
-pub fn sections(visitor: &Visitor) -> Markup {
+pub fn sections(visitor: &Visitor) -> Html {
     let mut links = vec![(list::ADDRESS.to_owned(), "Products"), (categories::LIST_ADDRESS.to_owned(), "Categories")];
     if visitor.client().may(items::SHOW_CHANGES) {
         links.push((changes::LIST_ADDRESS.to_owned(), "Changes"));

@@ -8,7 +8,7 @@ use kit::store::{Connection, Row, StoreError, params};
 use kit::web::locale::percent;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, KeyFigure, Period, Table, card, card_with, figures};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::{Product, Status, Variant};
 use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures, SalesRow};
 use stockmesh_proto::desk::v1::Price;
@@ -143,7 +143,7 @@ async fn sales(visitor: &Visitor, variants: &[Variant]) -> Result<Option<Sales>,
     Ok(Some(Sales { currency: currency.unwrap_or_else(|| visitor.locale.currency().to_owned()), by_item }))
 }
 
-fn key_figures(visitor: &Visitor, lines: &[Line], sales: Option<&Sales>) -> Result<Markup, Reject> {
+fn key_figures(visitor: &Visitor, lines: &[Line], sales: Option<&Sales>) -> Result<Html, Reject> {
     let (locale, mut total) = (&visitor.locale, Level::default());
     lines.iter().for_each(|line| total.add(line.level));
     let stock = [("Available", total.available), ("On hand", total.on_hand), ("Incoming", total.incoming)];
@@ -164,7 +164,7 @@ fn key_figures(visitor: &Visitor, lines: &[Line], sales: Option<&Sales>) -> Resu
     Ok(html! { section.card { h2.unseen { "Stock and sales" } (figures(shown)) } })
 }
 
-fn variants_table(visitor: &Visitor, product: &Product, lines: &[Line], sales: Option<&Sales>) -> Markup {
+fn variants_table(visitor: &Visitor, product: &Product, lines: &[Line], sales: Option<&Sales>) -> Html {
     let of_item = |path: &str, line: &Line| address(path, &[("item", line.variant.item.as_str())]);
     let mut table = Table::<Line>::new()
         .column("Variant", |Line { variant, .. }| {
@@ -209,7 +209,7 @@ fn variants_table(visitor: &Visitor, product: &Product, lines: &[Line], sales: O
 }
 
 /// The cards with the figures of some or all variants of a product.
-pub async fn cards(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Result<Markup, Reject> {
+pub async fn cards(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Result<Html, Reject> {
     let Holdings { lines, by_site, parts, bundles } = holdings(visitor, variants.to_vec()).await?;
     let (locale, sales) = (&visitor.locale, sales(visitor, variants).await?);
     let mut sites: Vec<(String, Level)> = by_site.into_iter().map(|(id, level)| (locale.site(&id), level)).collect();

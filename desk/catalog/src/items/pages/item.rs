@@ -9,7 +9,7 @@ use kit::web::locale::Locale;
 use kit::web::page::redirect;
 use kit::web::request::{Visitor, address};
 use kit::web::{Head, Reply, Tone, card, history, menu, notice, period_picker};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::{Owner, Product, Status, Variant, field};
 use stockmesh_office_proto::v1::{Category, FieldDifference, ProductHistoryEntry};
 use stockmesh_service::clock::now_ms;
@@ -46,7 +46,7 @@ pub async fn find(visitor: &Visitor) -> Result<Product, Reject> {
     visitor.desk.readers.read(read).await
 }
 
-async fn waiting_prices(visitor: &Visitor, product: &Product) -> Result<Markup, Reject> {
+async fn waiting_prices(visitor: &Visitor, product: &Product) -> Result<Html, Reject> {
     if !visitor.client().may(prices::SHOW) {
         return Ok(html! {});
     }
@@ -59,7 +59,7 @@ async fn waiting_prices(visitor: &Visitor, product: &Product) -> Result<Markup, 
 }
 
 /// The fields of one owner. A variant's field is shown if all variants agree on it.
-fn fields_card(locale: &Locale, categories: &[Category], product: &Product, all: &[Variant], owner: Owner) -> Markup {
+fn fields_card(locale: &Locale, categories: &[Category], product: &Product, all: &[Variant], owner: Owner) -> Html {
     const SHOWN_ELSEWHERE: [&str; 6] = ["name", "description", "sku", "status", "parts", "barcodes"];
     let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     values.extend(product.values.iter().map(|(name, stored)| (name, BTreeSet::from([stored]))));
@@ -82,7 +82,7 @@ fn fields_card(locale: &Locale, categories: &[Category], product: &Product, all:
 }
 
 /// The differences of one field in one change.
-fn changed(locale: &Locale, categories: &[Category], same: &[&FieldDifference]) -> Markup {
+fn changed(locale: &Locale, categories: &[Category], same: &[&FieldDifference]) -> Html {
     let first = same[0];
     let shown = |stored: &str| value(locale, categories, &first.field, &stored.chars().take(2_000).collect::<String>());
     html! {
@@ -97,7 +97,7 @@ fn changed(locale: &Locale, categories: &[Category], same: &[&FieldDifference]) 
 }
 
 /// One change, from its entries. The values of drafts and publications are on the change's page.
-fn event(visitor: &Visitor, categories: &[Category], entries: &[ProductHistoryEntry]) -> (Markup, Markup) {
+fn event(visitor: &Visitor, categories: &[Category], entries: &[ProductHistoryEntry]) -> (Html, Html) {
     let (locale, entry) = (&visitor.locale, &entries[0]);
     let mut steps = BTreeSet::new();
     let mut fields: BTreeMap<&str, Vec<&FieldDifference>> = BTreeMap::new();
@@ -108,7 +108,7 @@ fn event(visitor: &Visitor, categories: &[Category], entries: &[ProductHistoryEn
             fields.entry(&one.field).or_default().push(one);
         }
     }
-    let mut lines: Vec<Markup> = steps.into_iter().map(|step| html! { (step) }).collect();
+    let mut lines: Vec<Html> = steps.into_iter().map(|step| html! { (step) }).collect();
     lines.extend(fields.values().map(|same| changed(locale, categories, same)));
     let what = html! { @for (at, line) in lines.iter().enumerate() { @if at > 0 { br; } (line) } };
     let who = html! {
@@ -122,7 +122,7 @@ fn event(visitor: &Visitor, categories: &[Category], entries: &[ProductHistoryEn
     (what, who)
 }
 
-fn actions(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Markup {
+fn actions(visitor: &Visitor, product: &Product, variants: &[Variant]) -> Html {
     let (client, id, is_published) = (visitor.client(), product.id.as_str(), product.is_published());
     let may_edit = client.may(items::SUBMIT);
     let only = if let [only] = variants { only.item.as_str() } else { "" };

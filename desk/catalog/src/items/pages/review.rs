@@ -7,7 +7,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Entries, Field, Table, Tone};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::awaited_owners;
 use stockmesh_office_proto::v1::{
     Category, FieldDifference, FieldEdit, ProductChange, ProductChangeState, ProductEdit, ProductOutcome,
@@ -28,7 +28,7 @@ pub fn edit(item: &str, field: &str, value: &str) -> FieldEdit {
     FieldEdit { item: item.to_owned(), field: field.to_owned(), value: value.to_owned() }
 }
 
-pub fn terms(entries: &Entries) -> Markup {
+pub fn terms(entries: &Entries) -> Html {
     html! { div.fields { (entries.field(&FROM)) (entries.field(&REASON)) } }
 }
 
@@ -142,7 +142,7 @@ pub fn finish(visitor: &Visitor, change: &ProductChange, done: &str) -> Response
 }
 
 /// The first `most` rows of these products' values, before and after. A newly published variant has one row for all its values.
-pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[ProductOutcome], most: usize) -> Markup {
+pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[ProductOutcome], most: usize) -> Html {
     let mut rows: Vec<(&ProductOutcome, &[FieldDifference])> = Vec::new();
     for outcome in outcomes {
         let groups = outcome
@@ -178,7 +178,7 @@ pub fn differences(locale: &Locale, categories: &[Category], outcomes: &[Product
 }
 
 /// The refused ones among these products, with their reasons.
-pub fn refusals(locale: &Locale, outcomes: &[ProductOutcome]) -> Markup {
+pub fn refusals(locale: &Locale, outcomes: &[ProductOutcome]) -> Html {
     let refused: Vec<&ProductOutcome> = outcomes.iter().filter(|outcome| !outcome.problem.is_empty()).collect();
     let table = Table::<&ProductOutcome>::new()
         .column("Not changed", |outcome| Cell::text(&outcome.product_id).note(&outcome.name))

@@ -9,7 +9,7 @@ use kit::web::request::{Visitor, address};
 use kit::web::{
     Cell, Column, Head, KeyFigure, Reply, Table, Tone, badge, card, facts, figures, history, post_form, row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::prices::counting;
 use stockmesh_pricing::{Market, Scope};
 use stockmesh_proto::desk::v1::{Price, PriceEvent, PriorPrice};
@@ -107,7 +107,7 @@ pub async fn show(visitor: Visitor) -> Reply {
 }
 
 /// The item's running reductions: for each price that is not a group's, and for each channel that its promotions set apart.
-async fn reductions(visitor: &Visitor, item: &str, in_force: Vec<Price>) -> Result<Markup, Reject> {
+async fn reductions(visitor: &Visitor, item: &str, in_force: Vec<Price>) -> Result<Html, Reject> {
     let (desk, items) = (Arc::clone(&visitor.desk), [item.to_owned()]);
     let read = move |connection: &Connection| {
         let live = promotions::live(&desk, connection)?;
@@ -151,7 +151,7 @@ async fn reductions(visitor: &Visitor, item: &str, in_force: Vec<Price>) -> Resu
     Ok(html! { @if !rows.is_empty() { (card(say::REDUCTIONS, table.render(&visitor.locale, &rows))) } })
 }
 
-fn withdraw(price: &Price) -> Markup {
+fn withdraw(price: &Price) -> Html {
     let Price { item, channel, currency_code: currency, from_date: from, until_date: until, .. } = price;
     let fields = [
         ("item", item),
@@ -167,7 +167,7 @@ fn withdraw(price: &Price) -> Markup {
 }
 
 /// The latest prices that people at counters entered in place of those of the list.
-pub async fn overrides(visitor: &Visitor) -> Result<Markup, Reject> {
+pub async fn overrides(visitor: &Visitor) -> Result<Html, Reject> {
     let read = |connection: &Connection| Ok(sites::overrides(connection, i64::MAX, OVERRIDES)?);
     let overrides = visitor.desk.readers.read(read).await?;
     let rows = html! {

@@ -17,7 +17,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Change, Editor, Reply, Table, Tone, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::desk::v1::{
     ChangePricesRequest, Price, PriceChange, PriceChangeState, PriceDifference, PriceStep,
 };
@@ -82,7 +82,7 @@ pub fn describe(locale: &Locale, price: &Price) -> String {
 }
 
 /// The first prices of a change, before and after.
-fn differences(locale: &Locale, change: &PriceChange) -> Markup {
+fn differences(locale: &Locale, change: &PriceChange) -> Html {
     let taxed = |price: &Price| say::with_tax(&amounts(locale, price), price.taxes_inside, price.tax_ppm);
     let shown = |price: &Option<Price>| price.as_ref().map_or_else(|| say::NO_PRICE.to_owned(), taxed);
     let terms = |one: &PriceDifference| one.after.clone().or_else(|| one.before.clone()).unwrap_or_default();
@@ -103,7 +103,7 @@ fn differences(locale: &Locale, change: &PriceChange) -> Markup {
 }
 
 /// Changes that wait for a second person: those of one item, or all if `item` is empty.
-async fn waiting(visitor: &Visitor, item: &str) -> Result<Markup, Reject> {
+async fn waiting(visitor: &Visitor, item: &str) -> Result<Html, Reject> {
     let mut changes = grpc::waiting(&visitor.desk, WAITING).await?;
     let has_item = |one: &PriceDifference| one.before.iter().chain(&one.after).any(|price| price.item == item);
     changes.retain(|change| item.is_empty() || change.differences.iter().any(has_item));

@@ -6,7 +6,7 @@ use kit::web::request::{Form, Visitor};
 use kit::web::{
     Cell, Column, Editor, Field, Head, KeyFigure, Reply, Table, Tone, badge, card, figures, hidden, notice,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ChangePricesByRuleRequest, ChangePricesByRuleResponse, PriceRule, PriceRuleLine};
 use stockmesh_pricing::Scope;
 use stockmesh_tables::typed;
@@ -102,7 +102,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     render(&visitor, &editor, below).await
 }
 
-async fn preview(visitor: &Visitor, editor: &Editor, answer: &ChangePricesByRuleResponse) -> Result<Markup, Reject> {
+async fn preview(visitor: &Visitor, editor: &Editor, answer: &ChangePricesByRuleResponse) -> Result<Html, Reject> {
     if answer.differing == 0 {
         return Ok(card(say::PREVIEW_TITLE, html! { p.empty { (say::NO_MATCH) } }));
     }
@@ -149,7 +149,7 @@ async fn preview(visitor: &Visitor, editor: &Editor, answer: &ChangePricesByRule
     })
 }
 
-async fn render(visitor: &Visitor, editor: &Editor, preview: Markup) -> Reply {
+async fn render(visitor: &Visitor, editor: &Editor, preview: Html) -> Reply {
     let known = visitor.desk.readers.read(|connection: &Connection| Ok(items::categories(connection)?)).await?;
     let known = known.iter().map(|category| (category.category_id.as_str(), category.path.as_str()));
     let choices: Vec<_> = known.collect();
@@ -159,7 +159,7 @@ async fn render(visitor: &Visitor, editor: &Editor, preview: Markup) -> Reply {
         (card(say::TITLE, fields(&[category, QUERY, CURRENCY, CHANNEL, GROUP, COUNTRY])))
         (card(say::RULE, html! {
             (fields(&[DIRECTION, PERCENT, AMOUNT, ENDING, FROM, UNTIL, REASON]))
-            footer { small { (say::NOTHING_YET) } button.main[preview.0.is_empty()] name="do" value="preview" formaction={ (ADDRESS) "#preview" } { (say::PREVIEW) } }
+            footer { small { (say::NOTHING_YET) } button.main[kit::web::is_blank(&preview)] name="do" value="preview" formaction={ (ADDRESS) "#preview" } { (say::PREVIEW) } }
         }))
         (preview)
     };

@@ -3,7 +3,7 @@
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, export_menu, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_types::Reject;
 
@@ -21,13 +21,13 @@ fn class_name(class: &str) -> &str {
 }
 
 /// The pointer on the list of prices.
-pub fn pointer(visitor: &Visitor) -> Markup {
+pub fn pointer(visitor: &Visitor) -> Html {
     let count = visitor.desk.get::<Count>().items();
     html! { @if count > 0 { (notice(Tone::Care, html! { (say::rates_differ(count)) " " a href=(ADDRESS) { (say::REVIEW) } })) } }
 }
 
 /// The warning on an item's prices. It is left out while the coordinator is down.
-pub async fn warning(visitor: &Visitor, item: &str) -> Markup {
+pub async fn warning(visitor: &Visitor, item: &str) -> Html {
     let found = find(&visitor.desk, Some(item.to_owned())).await.unwrap_or_default();
     html! { @for one in found {
         (notice(Tone::Care, html! { (say::rate_differs(&say::rate(one.price_ppm), &say::rate(one.class_ppm))) " " a href=(ADDRESS) { (say::REVIEW) } }))

@@ -7,7 +7,7 @@ use kit::fleet::Stash;
 use kit::web::request::Visitor;
 use kit::web::upload::{self, Upload};
 use kit::web::{Editor, Field, Head, Reply, card, download, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use prost::Message as _;
 use stockmesh_proto::desk::v1::ChangePricesRequest;
 use stockmesh_service::request::new_request_id;
@@ -45,7 +45,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     render(&visitor, &editor, html! {})
 }
 
-fn render(visitor: &Visitor, editor: &Editor, problems: Markup) -> Reply {
+fn render(visitor: &Visitor, editor: &Editor, problems: Html) -> Reply {
     let content = html! {
         section.card {
             h2.unseen { (say::FILE) }
@@ -61,7 +61,7 @@ fn render(visitor: &Visitor, editor: &Editor, problems: Markup) -> Reply {
     Ok(visitor.page(Head::new(say::IMPORT), editor.form(ADDRESS, content)))
 }
 
-fn problems(title: &str, faults: &Faults) -> Markup {
+fn problems(title: &str, faults: &Faults) -> Html {
     card(title, html! { ul.rows { @for line in faults.to_string().lines() { li { (line.trim()) } } } })
 }
 
@@ -69,7 +69,7 @@ fn problems(title: &str, faults: &Faults) -> Markup {
 pub async fn preview(visitor: Visitor, upload: Upload) -> Reply {
     visitor.may(CHANGE)?;
     let editor = Editor::submitted(&visitor.locale, &upload.form);
-    let refuse = |reject: Reject, problems: Markup| {
+    let refuse = |reject: Reject, problems: Html| {
         editor.refuse(reject);
         render(&visitor, &editor, problems)
     };

@@ -6,7 +6,7 @@ use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Tone, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::PromotionPlan;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind};
 use stockmesh_types::Reject;
@@ -174,7 +174,7 @@ fn small_print(locale: &Locale, names: &Names, plan: &PromotionPlan, rule: &Prom
     Vec::from_iter(terms.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text)).join(" ")
 }
 
-pub async fn plate(visitor: &Visitor, title: &str, plan: &PromotionPlan) -> Result<Markup, Reject> {
+pub async fn plate(visitor: &Visitor, title: &str, plan: &PromotionPlan) -> Result<Html, Reject> {
     let (locale, rule) = (&visitor.locale, &plan.rule.clone().unwrap_or_default());
     let lists = rule.targets.iter().chain(&rule.qualifiers).flat_map(|goods| [&goods.items, &goods.excluded_items]);
     let skus = lists.flat_map(|skus| skus.iter().take(MAX_NAMES)).cloned().collect();

@@ -5,7 +5,7 @@ use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Icon, Reply, Tone, badge, card, notice, post_form, tabs};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     ChangePromotionStateRequest, DecidePromotionRequest, PromotionAction as Action, PromotionRecord,
     PromotionState as State,
@@ -29,7 +29,7 @@ pub fn state_name(state: State) -> (Tone, &'static str) {
     }
 }
 
-pub fn badges(record: &PromotionRecord) -> Markup {
+pub fn badges(record: &PromotionRecord) -> Html {
     let (tone, name) = state_name(record.state());
     html! { (badge(tone, name)) @if record.waiting.is_some() && record.state() != State::Waiting { " " (badge(Tone::Care, "Change awaits approval")) } }
 }
@@ -39,7 +39,7 @@ pub async fn load(visitor: &Visitor) -> Result<PromotionRecord, Reject> {
     manage::record(&visitor.desk, visitor.query.get("id")).await
 }
 
-fn step(record: &PromotionRecord, action: Action, label: &str) -> Markup {
+fn step(record: &PromotionRecord, action: Action, label: &str) -> Html {
     let is_in_menu = action == Action::Delete;
     let is_main = matches!(action, Action::Start | Action::Resume);
     post_form(
@@ -49,7 +49,7 @@ fn step(record: &PromotionRecord, action: Action, label: &str) -> Markup {
     )
 }
 
-fn actions(record: &PromotionRecord) -> Markup {
+fn actions(record: &PromotionRecord) -> Html {
     let (id, state) = (record.promotion_id.as_str(), record.state());
     html! {
         details.menu { summary.button { "More actions" (Icon::DOWN) } div {
@@ -68,7 +68,7 @@ fn actions(record: &PromotionRecord) -> Markup {
 }
 
 /// One of a promotion's tabs.
-pub fn frame(visitor: &Visitor, record: &PromotionRecord, content: Markup) -> Response {
+pub fn frame(visitor: &Visitor, record: &PromotionRecord, content: Html) -> Response {
     let may_change = visitor.client().may(CHANGE);
     let mut pages = vec![(PAGE, "Overview"), (margins::ADDRESS, "Margins"), (test_basket::ADDRESS, "Test basket")];
     pages.retain(|(path, _)| *path != margins::ADDRESS || visitor.client().may(FIGURES));
@@ -82,7 +82,7 @@ pub fn frame(visitor: &Visitor, record: &PromotionRecord, content: Markup) -> Re
     visitor.page(head, html! { (tabs("Promotion", &links, current)) (content) })
 }
 
-fn approval(visitor: &Visitor, record: &PromotionRecord) -> Markup {
+fn approval(visitor: &Visitor, record: &PromotionRecord) -> Html {
     let (client, requester) =
         (visitor.client(), Principal::parse(&record.requester).unwrap_or_else(Principal::insecure));
     card(
@@ -105,7 +105,7 @@ fn approval(visitor: &Visitor, record: &PromotionRecord) -> Markup {
     )
 }
 
-fn ending(record: &PromotionRecord) -> Markup {
+fn ending(record: &PromotionRecord) -> Html {
     card(
         "End this promotion?",
         html! { div.body {

@@ -2,7 +2,7 @@
 
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Editor, Entries, Field, Head, Hit, Icon, MAX_HITS, Reply, Table, card, card_with};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::promotions::{invalid, stays_within, wrong_state};
 use stockmesh_office_proto::v1::{PromotionPlan, PromotionRecord, PromotionState as State, SavePromotionRequest};
 use stockmesh_pricing::promotions::Rule;
@@ -109,12 +109,12 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     page(&visitor, &base, &editor).await
 }
 
-fn fields(editor: &Editor, fields: &[Field<'_>]) -> Markup {
+fn fields(editor: &Editor, fields: &[Field<'_>]) -> Html {
     html! { @for field in fields { (editor.field(field)) } }
 }
 
 /// The style sheet shows each `data-for` only with its kinds.
-fn offer_card(editor: &Editor) -> Markup {
+fn offer_card(editor: &Editor) -> Html {
     let by_kind = [
         ("percent", PERCENT),
         ("amount", AMOUNT),
@@ -142,7 +142,7 @@ fn offer_card(editor: &Editor) -> Markup {
     )
 }
 
-async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Markup, Reject> {
+async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Html, Reject> {
     let keys = editor.lines().iter().map(|line| line.get(&GOODS).to_owned()).collect();
     let (names, text) = (Names::load(visitor, keys).await?, editor.search_text().to_lowercase());
     let items = catalog::pick_among(&visitor.desk, editor.search_text(), Among::Priced).await?;
@@ -173,7 +173,7 @@ async fn goods_card(visitor: &Visitor, editor: &Editor) -> Result<Markup, Reject
     ))
 }
 
-fn eligibility_card(editor: &Editor, Choices { channels, groups, sites, weekdays }: &Choices) -> Markup {
+fn eligibility_card(editor: &Editor, Choices { channels, groups, sites, weekdays }: &Choices) -> Html {
     let rare = [FROM_TIME, UNTIL_TIME, COUNTRIES];
     let is_open = rare.iter().any(|field| !editor.get(field).is_empty())
         || [sites, weekdays].iter().any(|ticks| !ticks.chosen(editor).is_empty());

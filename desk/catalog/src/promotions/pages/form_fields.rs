@@ -6,7 +6,7 @@ use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Editor, Field};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::promotions::{MAX_UPLIFT_PERCENT, invalid};
 use stockmesh_office_proto::v1::PromotionPlan;
 use stockmesh_proto::desk::v1::{BundleTreatment, GoodsSelector, Promotion, PromotionKind as Kind, PromotionTier};
@@ -122,7 +122,7 @@ impl Ticks {
         values.filter(|value| editor.is_ticked(&Field::hidden(&format!("{}.{value}", self.name)))).collect()
     }
 
-    pub fn render(&self, editor: &Editor, legend: &str) -> Markup {
+    pub fn render(&self, editor: &Editor, legend: &str) -> Html {
         html! { @if !self.options.is_empty() { fieldset.full {
             legend { (legend) " " small { "all, if none is ticked" } }
             div.row { @for (value, label) in &self.options { (editor.field(&Field::checkbox(&format!("{}.{value}", self.name), label))) } }

@@ -4,7 +4,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::percent;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, badge, card, card_with, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetPromotionMarginsRequest, GetPromotionMarginsResponse, PromotionMargin, SetMinimumMarginRequest,
 };
@@ -23,7 +23,7 @@ const BRIEF_ROWS: usize = 8;
 const MINIMUM: Field = Field::number("percent", "Minimum margin, %", 0, 99)
     .hint("Of the price before tax. At 0, only sales below cost need approval.");
 
-fn with_offer(row: &PromotionMargin) -> Markup {
+fn with_offer(row: &PromotionMargin) -> Html {
     match (row.margin_ppm.map(|ppm| percent(ppm, 1_000_000)), row.is_low) {
         (Some(margin), true) => badge(Tone::Care, &format!("Low · {margin}")),
         (Some(margin), false) => html! { (margin) },
@@ -42,7 +42,7 @@ fn break_even_ppm(row: &PromotionMargin) -> Option<i64> {
     i64::try_from((before - after) * 1_000_000 / after).ok()
 }
 
-fn findings(visitor: &Visitor, found: &GetPromotionMarginsResponse, most: usize) -> Markup {
+fn findings(visitor: &Visitor, found: &GetPromotionMarginsResponse, most: usize) -> Html {
     let &GetPromotionMarginsResponse { minimum_percent, checked, low, without_cost, without_price, .. } = found;
     let rows = &found.margins[..most.min(found.margins.len())];
     let table = Table::<PromotionMargin>::new()
@@ -88,7 +88,7 @@ fn findings(visitor: &Visitor, found: &GetPromotionMarginsResponse, most: usize)
 }
 
 /// The card, and whether the rule needs approval. A page still opens while costs can't be read.
-async fn checked(visitor: &Visitor, rule: Promotion, most: usize) -> (Markup, bool) {
+async fn checked(visitor: &Visitor, rule: Promotion, most: usize) -> (Html, bool) {
     if rule.kind() == PromotionKind::Delivery {
         return (
             card(
@@ -106,7 +106,7 @@ async fn checked(visitor: &Visitor, rule: Promotion, most: usize) -> (Markup, bo
     }
 }
 
-pub async fn brief(visitor: &Visitor, rule: Promotion) -> (Markup, bool) {
+pub async fn brief(visitor: &Visitor, rule: Promotion) -> (Html, bool) {
     checked(visitor, rule, BRIEF_ROWS).await
 }
 

@@ -6,7 +6,7 @@ use kit::web::{
     Cell, Column, Head, KeyFigure, List, Period, Reply, Table, card, card_with, export_menu, facts, figures, meter,
     period_picker, row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetPromotionResultsRequest, GetPromotionResultsResponse, ListShopDiscountsRequest, PromotionDay, PromotionFigures,
     PromotionRecord,
@@ -26,7 +26,7 @@ fn counted(locale: &Locale, count: i64, noun: &str) -> String {
     format!("{} {noun}{}", locale.number(count), if count == 1 { "" } else { "s" })
 }
 
-fn key_figures(locale: &Locale, sums: &PromotionFigures) -> Markup {
+fn key_figures(locale: &Locale, sums: &PromotionFigures) -> Html {
     let money = |minor| locale.money(minor, &sums.currency_code);
     let uncosted = sums.net_minor - sums.returned_minor - sums.costed_minor;
     let margin = html! { (money(sums.margin_minor)) " after returns" @if uncosted > 0 { "; " (money(uncosted)) " of sales have no known cost" } };
@@ -40,7 +40,7 @@ fn key_figures(locale: &Locale, sums: &PromotionFigures) -> Markup {
     ])
 }
 
-fn uplift(locale: &Locale, found: &GetPromotionResultsResponse) -> Markup {
+fn uplift(locale: &Locale, found: &GetPromotionResultsResponse) -> Html {
     let latest = Vec::from_iter(found.days.iter().rev().take(SHOWN_DAYS).cloned());
     let table = Table::<PromotionDay>::new()
         .column("Day", |day| Cell::day(&day.date))
@@ -61,7 +61,7 @@ fn uplift(locale: &Locale, found: &GetPromotionResultsResponse) -> Markup {
     )
 }
 
-fn budget(locale: &Locale, record: &PromotionRecord, status: &budgets::Status) -> Markup {
+fn budget(locale: &Locale, record: &PromotionRecord, status: &budgets::Status) -> Html {
     let (plan, currency) = (record.plan.clone().unwrap_or_default(), records::rule_of(record).currency_code);
     let money = |minor| locale.money(minor, &currency);
     let limit = |label: &str, whole: i64, [used, held, lent]: [i64; 3], shown: &dyn Fn(i64) -> String| {
@@ -89,7 +89,7 @@ fn budget(locale: &Locale, record: &PromotionRecord, status: &budgets::Status) -
     )
 }
 
-pub async fn cards(visitor: &Visitor, record: &PromotionRecord) -> Result<Markup, Reject> {
+pub async fn cards(visitor: &Visitor, record: &PromotionRecord) -> Result<Html, Reject> {
     let (locale, id) = (&visitor.locale, record.promotion_id.clone());
     let found = results::get(&visitor.client(), GetPromotionResultsRequest { promotion_id: id.clone() }).await?;
     let status = visitor.desk.readers.read(move |connection| Ok(budgets::status(connection, &id)?)).await?;

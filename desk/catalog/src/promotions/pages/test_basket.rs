@@ -3,7 +3,7 @@
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, Entries, Field, Reply, Table, Tone, amounts, badge, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{GetPromotionTrialRequest, GetPromotionTrialResponse, PromotionRecord};
 use stockmesh_proto::desk::v1::{OfferOutcome, QuoteLine};
 use stockmesh_types::{MAX_QUANTITY, Reject};
@@ -64,7 +64,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     page(&visitor, &detail::load(&visitor).await?, &editor.with_lines("lines", &ITEM)).await
 }
 
-async fn run(visitor: &Visitor, record: &PromotionRecord, editor: &Editor) -> Result<Markup, Reject> {
+async fn run(visitor: &Visitor, record: &PromotionRecord, editor: &Editor) -> Result<Html, Reject> {
     let currency = editor.text(&CURRENCY)?.to_uppercase();
     let line = |line: &Entries| Ok(QuoteLine { item: line.text(&ITEM)?, quantity: line.number(&QUANTITY)? });
     let request = GetPromotionTrialRequest {
@@ -84,7 +84,7 @@ async fn run(visitor: &Visitor, record: &PromotionRecord, editor: &Editor) -> Re
     Ok(verdicts(&visitor.locale, &test_basket::run(&visitor.client(), request).await?, &currency))
 }
 
-fn verdicts(locale: &Locale, tried: &GetPromotionTrialResponse, currency: &str) -> Markup {
+fn verdicts(locale: &Locale, tried: &GetPromotionTrialResponse, currency: &str) -> Html {
     let (&GetPromotionTrialResponse { goods_minor, discount_minor, total_minor, .. }, money) =
         (tried, |minor| locale.money(minor, currency));
     let applied = tried.verdicts.iter().filter(|verdict| verdict.outcome() == OfferOutcome::Applied).count();

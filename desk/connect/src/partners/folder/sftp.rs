@@ -85,9 +85,9 @@ type ShownKeys = Vec<(String, String)>;
 async fn greet(server: &Server, known: &[Fingerprint]) -> Result<Result<Handle<HostKeys>, ShownKeys>, String> {
     let (mut offered, mut shown) = (KEYS.to_vec(), Vec::new());
     for _ in KEYS {
-        let preferred = Preferred { key: offered.clone().into(), ..Preferred::DEFAULT };
-        let config = Arc::new(client::Config { preferred, nodelay: true, ..client::Config::default() });
-        match client::connect(config, (server.host.as_str(), server.port), HostKeys(known.to_vec())).await {
+        let mut config = client::Config::default();
+        (config.preferred, config.nodelay) = (Preferred { key: offered.clone().into(), ..Preferred::DEFAULT }, true);
+        match client::connect(Arc::new(config), (server.host.as_str(), server.port), HostKeys(known.to_vec())).await {
             Ok(connection) => return Ok(Ok(connection)),
             Err(Refused::Key(algorithm, key)) => {
                 offered.retain(|other| family(other) != family(&algorithm));
@@ -251,7 +251,7 @@ impl Sftp {
         let handle = self.session.opendir(&self.folder).await?.handle;
         let mut files = BTreeMap::new();
         while files.len() < MAX_FILES {
-            match self.session.readdir(handle.as_str()).await {
+            match self.session.readdir(&handle).await {
                 Ok(some) => {
                     let some = some.files.into_iter().filter(is_file);
                     files.extend(some.map(|entry| (entry.filename, mark(&entry.attrs))));
@@ -277,7 +277,7 @@ impl Sftp {
         let handle = self.session.open(path, OpenFlags::READ, FileAttributes::empty()).await?.handle;
         let mut bytes = Vec::new();
         while bytes.len() as u64 <= MAX_BYTES {
-            match self.session.read(handle.as_str(), bytes.len() as u64, CHUNK).await {
+            match self.session.read(&handle, bytes.len() as u64, CHUNK).await {
                 Ok(part) if part.data.is_empty() => break,
                 Ok(part) => bytes.extend(part.data),
                 Err(Error::Status(status)) if status.status_code == StatusCode::Eof => break,
@@ -322,7 +322,7 @@ impl Sftp {
         let handle = self.session.open(partial.as_str(), flags, FileAttributes::empty()).await?.handle;
         let mut written = 0;
         for part in text.as_bytes().chunks(CHUNK as usize) {
-            self.session.write(handle.as_str(), written, part.to_vec()).await?;
+            self.session.write(&handle, written, part.to_vec()).await?;
             written += part.len() as u64;
         }
         self.session.close(handle).await?;
@@ -359,8 +359,8 @@ mod tests {
         let key = decode_secret_key(RSA_KEY, None).unwrap();
         let host_keys = vec![key.public_key().fingerprint(HashAlg::Sha256).to_string()];
         let preferred = Preferred { key: vec![Algorithm::Rsa { hash }].into(), ..Preferred::DEFAULT };
-        let config =
-            server::Config { keys: vec![key], preferred, auth_rejection_time: Duration::ZERO, ..Default::default() };
+        let mut config = server::Config::default();
+        (config.keys, config.preferred, config.auth_rejection_time) = (vec![key], preferred, Duration::ZERO);
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         tokio::spawn(async move {
@@ -401,7 +401,8 @@ mod tests {
         let host_keys = vec![rsa.public_key().fingerprint(HashAlg::Sha256).to_string()];
         let keys = vec![russh::keys::ssh_key::private::Ed25519Keypair::from_seed(&[7; 32]).into(), rsa];
         let methods = [MethodKind::KeyboardInteractive].as_slice().into();
-        let config = server::Config { keys, methods, auth_rejection_time: Duration::ZERO, ..Default::default() };
+        let mut config = server::Config::default();
+        (config.keys, config.methods, config.auth_rejection_time) = (keys, methods, Duration::ZERO);
         let (config, listener) = (Arc::new(config), TcpListener::bind("127.0.0.1:0").await.unwrap());
         let port = listener.local_addr().unwrap().port();
         tokio::spawn(async move {

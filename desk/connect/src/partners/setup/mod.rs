@@ -19,7 +19,7 @@ use kit::config::Section;
 use kit::web::menu;
 use kit::web::request::{Visitor, address};
 use kit::{Capability, Desk};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::{Reason, Reject};
 
 use super::stored::SetupConfig;
@@ -42,7 +42,7 @@ pub fn address_of(name: &str) -> String {
 }
 
 /// The button that adds a partner.
-pub fn add_menu(visitor: &Visitor) -> Markup {
+pub fn add_menu(visitor: &Visitor) -> Html {
     let links = [("warehouse", "Warehouse (3PL)"), ("supplier", "Supplier")];
     let links = links.map(|(word, text)| (address(FORM, &[("type", word)]), text));
     html! { @if visitor.client().may(CHANGE) { (menu("Add partner", &links)) } }

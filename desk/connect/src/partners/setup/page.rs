@@ -7,23 +7,23 @@ use kit::web::flash::Flash;
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Head, Reply, Tone, action, badge, card, facts, hidden, notice, post_form};
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 use super::{CHANGE, CONNECTIONS, FORM, actions, address_of};
 use crate::partners::settings::Secret;
 use crate::partners::stored::{Account, Phase};
 use crate::partners::tables::{files, standing};
 
-fn form(account: &Account, command: &str, content: Markup) -> Markup {
+fn form(account: &Account, command: &str, content: Html) -> Html {
     post_form(&address_of(&account.name), &[("do", command), ("revision", &account.revision.to_string())], content)
 }
 
 /// A text to copy or compare. It wraps on a phone, where a line of its length would not.
-fn long_text(id: &str, label: &str, text: &str) -> Markup {
+fn long_text(id: &str, label: &str, text: &str) -> Html {
     html! { div.field { label for=(id) { (label) } textarea id=(id) rows="2" readonly { (text) } } }
 }
 
-fn fingerprints(account: &Account) -> Markup {
+fn fingerprints(account: &Account) -> Html {
     let content = html! { div.body {
         @if !account.status.host_key.is_empty() { (notice(Tone::Stop, "Somebody may be posing as your partner, or they have changed their key.")) }
         p { "Ask your partner for their server's fingerprint, by phone or another way that you trust. Confirm the one that matches. Until then, the server gets no password and no file." }
@@ -35,7 +35,7 @@ fn fingerprints(account: &Account) -> Markup {
     card("Is this their server?", content)
 }
 
-fn next_step(account: &Account) -> Markup {
+fn next_step(account: &Account) -> Html {
     let (is_draft, is_warehouse) = (account.status.phase == Phase::Draft, !account.details.site.is_empty());
     let content = html! { div.body {
         @if actions::lacks_host_key(account) {
@@ -77,8 +77,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         _ => None,
     };
     let reached = html! { @if folder.looked_ms > 0 { (visitor.locale.time(folder.looked_ms)) } };
-    let mut details: Vec<(&str, &dyn Render)> = vec![("Last reached", &reached)];
-    details.extend(described.iter().map(|(label, value)| (*label, value as &dyn Render)));
+    let mut details: Vec<(&str, &dyn ToHtml)> = vec![("Last reached", &reached)];
+    details.extend(described.iter().map(|(label, value)| (*label, value as &dyn ToHtml)));
     let entry = |command, title, effect| {
         action(title, false, form(&account, command, html! { p.quiet { (effect) } button { (title) } }))
     };

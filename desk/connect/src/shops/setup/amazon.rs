@@ -10,7 +10,7 @@ use kit::web::problem::for_people;
 use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, KnownSite, card, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{MarketplaceSettings, OfferMatch, ShopifyLocation, ShopifySettings, ShopifyShop};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_service::clock::now_ms;
@@ -60,7 +60,7 @@ const BANK: Field = Field::text("settlement_bank", "Bank account")
     .path("marketplace.settlement_bank")
     .hint("Its name in the books. Left empty: Main.");
 
-pub fn steps() -> Vec<Markup> {
+pub fn steps() -> Vec<Html> {
     vec![
         html! { "In Seller Central, open " b { "Apps and Services, Develop Apps" } ", and register as a private developer." },
         html! { "Ask for the roles " b { "Product Listing" } ", " b { "Inventory and Order Tracking" } ", " b { "Finance and Accounting" } " and " b { "Direct-to-Consumer Shipping" } ". Amazon reviews the last one. Without it, orders have no address. For FBA, add " b { "Amazon Fulfillment" } "." },
@@ -69,11 +69,11 @@ pub fn steps() -> Vec<Markup> {
     ]
 }
 
-pub fn account_fields(editor: &Editor) -> Markup {
+pub fn account_fields(editor: &Editor) -> Html {
     html! { (editor.field(&REGION)) (editor.field(&SELLER)) }
 }
 
-pub fn secret_fields(editor: &Editor, is_new: bool) -> Markup {
+pub fn secret_fields(editor: &Editor, is_new: bool) -> Html {
     let token = if is_new { REFRESH_TOKEN } else { REFRESH_TOKEN.optional().hint("Left empty: it stays.") };
     html! { (editor.field(&EXPIRY)) (editor.field(&token)) }
 }
@@ -98,7 +98,7 @@ pub fn check_secrets(secrets: &mut Secrets) -> Result<(), Reject> {
     Ok(())
 }
 
-pub fn marketplace_fields(shop: &ShopifyShop, editor: &Editor) -> Markup {
+pub fn marketplace_fields(shop: &ShopifyShop, editor: &Editor) -> Html {
     html! { div.body {
         p.quiet { "Choose every marketplace in which you sell. They share the quantity of each offer that you ship yourself, which shows the stock of all your own sites." }
         @for one in &shop.locations { (editor.field(&Field::checkbox(&field_name(one), &one.name).path("locations"))) }
@@ -114,7 +114,7 @@ pub async fn entities(desk: &Desk) -> Result<Vec<String>, Reject> {
 }
 
 /// `sends`: the field that lets a shop have products.
-pub fn cards(sends: &Field<'_>, entities: &[String], sites: &[KnownSite], editor: &Editor) -> Markup {
+pub fn cards(sends: &Field<'_>, entities: &[String], sites: &[KnownSite], editor: &Editor) -> Html {
     let mut warehouses = vec![(NONE, "I don't use FBA")];
     warehouses
         .extend(sites.iter().filter(|site| is_warehouse(site)).map(|site| (site.id.as_str(), site.name.as_str())));
@@ -302,7 +302,7 @@ pub fn warnings(connection: &Connection, account: &Account) -> Result<Vec<String
 }
 
 /// The card of Amazon's warehouses, if they are followed.
-pub async fn warehouses(visitor: &Visitor, shop: &ShopifyShop) -> Result<Markup, Reject> {
+pub async fn warehouses(visitor: &Visitor, shop: &ShopifyShop) -> Result<Html, Reject> {
     let (name, locale) = (shop.name.clone(), &visitor.locale);
     let read = move |connection: &Connection| {
         let account = stored::get(connection, &name)?.filter(|account| account.state.is_started());
@@ -322,7 +322,7 @@ pub async fn warehouses(visitor: &Visitor, shop: &ShopifyShop) -> Result<Markup,
 }
 
 /// The card of a shop's latest settlements.
-pub async fn settlements(visitor: &Visitor, shop: &ShopifyShop) -> Result<Markup, Reject> {
+pub async fn settlements(visitor: &Visitor, shop: &ShopifyShop) -> Result<Html, Reject> {
     let (name, locale) = (shop.name.clone(), &visitor.locale);
     let read = move |connection: &Connection| Ok(settlements::latest(connection, &name, SHOWN_SETTLEMENTS)?);
     let (all, sees_money) = (visitor.desk.readers.read(read).await?, visitor.client().may(LIST_PAYOUTS));

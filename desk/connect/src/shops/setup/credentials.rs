@@ -8,7 +8,7 @@ use kit::Desk;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, card, card_with, link_row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::shop_setup::{RETURNS_SCOPE, SCOPES};
 use stockmesh_types::Reject;
 
@@ -52,7 +52,7 @@ async fn choose(visitor: Visitor) -> Reply {
         .page(Head::new("Connect web shop"), html! { div.narrow { (card("Which platform runs your shop?", list)) } }))
 }
 
-fn steps(kind: Kind) -> Vec<Markup> {
+fn steps(kind: Kind) -> Vec<Html> {
     match kind {
         Kind::Shopify => vec![
             html! { "In the shop's own admin, open " b { "Settings, Apps, Develop apps" } ", and create an app in the Dev Dashboard. An agency's app does not work." },

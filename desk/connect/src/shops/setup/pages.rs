@@ -13,7 +13,7 @@ use kit::web::{
     Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, Tone, action, badge, card, card_with, export_menu,
     facts, notice, post_form, row, steps,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ShopifyProduct, ShopifyShop};
 use stockmesh_proto::desk::v1::Shop;
 use stockmesh_types::Reject;
@@ -60,11 +60,11 @@ pub fn platform(shop: &ShopifyShop) -> Kind {
     Kind::from_word(&shop.platform).unwrap_or_default()
 }
 
-pub fn progress(step: usize) -> Markup {
+pub fn progress(step: usize) -> Html {
     steps(&["Access", "Settings", "Preview"], step)
 }
 
-pub fn findings(shop: &ShopifyShop, blocking: bool) -> Markup {
+pub fn findings(shop: &ShopifyShop, blocking: bool) -> Html {
     let texts: Vec<String> =
         shop.findings.iter().filter(|one| one.blocks == blocking).map(|one| for_people(&one.text)).collect();
     html! { @if !texts.is_empty() { (notice(if blocking { Tone::Stop } else { Tone::Care }, html! { @for text in &texts { p { (text) } } })) } }
@@ -114,12 +114,12 @@ async fn load(visitor: &Visitor, selection: Selection) -> Result<Batch<ShopifyPr
     visitor.desk.readers.read(move |connection| products::list(connection, &name, selection.view, selection)).await
 }
 
-pub fn form(shop: &ShopifyShop, command: &str, content: Markup) -> Markup {
+pub fn form(shop: &ShopifyShop, command: &str, content: Html) -> Html {
     post_form(&of_shop(SHOP, &shop.name), &[("do", command), ("revision", &shop.revision.to_string())], content)
 }
 
 /// The card that leads to the start, while the saved settings are not in force.
-fn preview(shop: &ShopifyShop, may_change: bool) -> Markup {
+fn preview(shop: &ShopifyShop, may_change: bool) -> Html {
     let (settings, is_draft) = (shop.settings.clone().unwrap_or_default(), shop.state == "draft");
     let content = html! {
         div.body {
@@ -146,7 +146,7 @@ fn preview(shop: &ShopifyShop, may_change: bool) -> Markup {
     )
 }
 
-fn details(visitor: &Visitor, shop: &ShopifyShop, health: Option<&Shop>) -> Markup {
+fn details(visitor: &Visitor, shop: &ShopifyShop, health: Option<&Shop>) -> Html {
     let (locale, settings) = (&visitor.locale, shop.settings.clone().unwrap_or_default());
     let time = |time_ms| html! { @if time_ms > 0 { (locale.time(time_ms)) } @else { "None yet" } };
     let webhook = html! { @if !shop.webhook_url.is_empty() { (time(shop.webhook_time_ms)) } @else if platform(shop) != Kind::Amazon { "Polling only" } };
@@ -165,7 +165,7 @@ fn details(visitor: &Visitor, shop: &ShopifyShop, health: Option<&Shop>) -> Mark
     }
 }
 
-fn rare_actions(shop: &ShopifyShop) -> Markup {
+fn rare_actions(shop: &ShopifyShop) -> Html {
     let entry = |command, title, effect| {
         action(title, false, form(shop, command, html! { p.quiet { (effect) } button { (title) } }))
     };
@@ -180,7 +180,7 @@ fn rare_actions(shop: &ShopifyShop) -> Markup {
     }
 }
 
-fn data_requests(visitor: &Visitor, shop: &ShopifyShop) -> Markup {
+fn data_requests(visitor: &Visitor, shop: &ShopifyShop) -> Html {
     let entry = |id: &String| {
         let name = html! { @if visitor.client().may(SHOW_CUSTOMER) { a href={ "/customers/" (encoded(id)) } { "Customer " (id) } } @else { "Customer " (id) } };
         let close = html! { @if visitor.client().may(CHANGE) { (form(shop, "answered", html! { button name="customer" value=(id) { "Mark as answered" } })) } };

@@ -19,11 +19,11 @@ use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertS
 /// `ca`: accepted CAs; `None`: those of the system.
 pub(super) fn config(is_used: bool, ca: Option<&Path>, checks_name: bool) -> Result<ClientConfig, String> {
     let accepted = if is_used { accepted_cas(ca).map_err(|error| error.to_string())? } else { Vec::new() };
-    let (provider, mut roots) = (crypto::ring::default_provider(), RootCertStore::empty());
+    let (provider, mut roots) = (stockmesh_service::tls::provider(), RootCertStore::empty());
     roots.add_parsable_certificates(accepted.iter().cloned());
     let pinned = if ca.is_some() { accepted } else { Vec::new() };
     let verifier = Verifier { roots, pinned, checks_name, algorithms: provider.signature_verification_algorithms };
-    let mut config = ClientConfig::builder_with_provider(Arc::new(provider))
+    let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
         .dangerous()

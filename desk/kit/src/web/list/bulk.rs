@@ -4,7 +4,7 @@
 
 use axum::response::Response;
 use futures::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
@@ -26,14 +26,14 @@ pub(super) type KeyOf<'a, R> = Box<dyn Fn(&R) -> String + Send + Sync + 'a>;
 /// The form around a list with tick boxes.
 pub(super) struct BulkForm {
     pub action: String,
-    buttons: Markup,
+    buttons: Html,
 }
 
 impl<'a, R> ListPage<'a, R> {
     /// Gives each row a tick box, unless its `key` is empty. `buttons` post the ticked keys to `action`, as the repeated field `key`. The table is
     /// then within a form, so its cells can't have forms.
     #[must_use]
-    pub fn bulk(mut self, action: &str, key: impl Fn(&R) -> String + Send + Sync + 'a, buttons: Markup) -> Self {
+    pub fn bulk(mut self, action: &str, key: impl Fn(&R) -> String + Send + Sync + 'a, buttons: Html) -> Self {
         self.key = Some(Box::new(key));
         self.controls.bulk = Some(BulkForm { action: action.to_owned(), buttons });
         self
@@ -63,7 +63,7 @@ impl Controls<'_> {
             Some((html! { a href=(self.ticking("page")) aria-label=(texts::SELECT_PAGE) { (Icon::BOX) } }, ticks));
     }
 
-    pub(super) fn bulk_bar(&self) -> Markup {
+    pub(super) fn bulk_bar(&self) -> Html {
         let list = address("", &self.query.kept(&[]));
         html! {
             @if let Some(bulk) = &self.bulk {

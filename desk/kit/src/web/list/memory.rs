@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::Markup;
+use maud::Html;
 use stockmesh_service::page::{decode_token, encode_token};
 use stockmesh_types::Reject;
 
@@ -41,7 +41,7 @@ impl<R> ListPage<'_, R> {
     ///
     /// # Errors
     /// A page token of another list.
-    pub fn card_of_rows(&self, rows: &[R], first_step: Markup) -> Result<Markup, Reject> {
+    pub fn card_of_rows(&self, rows: &[R], first_step: Html) -> Result<Html, Reject> {
         let selection = &self.controls.selection;
         let start = decode_token::<usize>(OFFSET, &selection.page_token)?.unwrap_or(0).min(rows.len());
         let end = rows.len().min(start + selection.size);

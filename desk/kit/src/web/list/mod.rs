@@ -9,7 +9,7 @@ mod sql;
 #[cfg(test)]
 mod tests;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::Reject;
 
 use self::bulk::{BulkForm, KeyOf};
@@ -139,7 +139,7 @@ impl<'a, R> ListPage<'a, R> {
     }
 
     /// The list's card. `first_step` is the one action that a list without any rows offers.
-    pub fn card(&self, batch: &Batch<R>, first_step: Markup) -> Markup {
+    pub fn card(&self, batch: &Batch<R>, first_step: Html) -> Html {
         self.controls.card(self.grid(&batch.rows), &batch.next_page_token, &first_step)
     }
 
@@ -173,7 +173,7 @@ impl Controls<'_> {
         self.query.address_with(self.path, &[(name, value)])
     }
 
-    fn card(&self, grid: Grid<'_>, next_page_token: &str, first_step: &Markup) -> Markup {
+    fn card(&self, grid: Grid<'_>, next_page_token: &str, first_step: &Html) -> Html {
         let visible = self.filters.iter().map(|(field, _)| field).filter(|field| field.kind != Kind::Hidden);
         let (search, others): (Vec<&Field<'_>>, Vec<&Field<'_>>) =
             visible.partition(|field| field.kind == Kind::Search);
@@ -218,7 +218,7 @@ impl Controls<'_> {
         }
     }
 
-    fn tabs(&self) -> Markup {
+    fn tabs(&self) -> Html {
         html! {
             @if !self.list.views.is_empty() {
                 nav.tabs aria-label=(texts::VIEWS) {
@@ -235,7 +235,7 @@ impl Controls<'_> {
         }
     }
 
-    fn input(&self, field: &Field<'_>) -> Markup {
+    fn input(&self, field: &Field<'_>) -> Html {
         let (id, name, value) = (&format!("filter-{}", field.name), field.name, self.selection.get(field));
         let aria_label = (field.kind == Kind::Search).then(|| field.label.to_owned());
         let input = Input { id, name, value, aria_label, described_by: None, is_invalid: false, has_focus: false };
@@ -243,7 +243,7 @@ impl Controls<'_> {
     }
 
     /// A chip for each filter that is set, and the menu that sets them.
-    fn chips(&self, fields: &[&Field<'_>]) -> Markup {
+    fn chips(&self, fields: &[&Field<'_>]) -> Html {
         let names: Vec<&str> = fields.iter().map(|field| field.name).collect();
         let shown = |field: &Field<'_>| match (field.kind, self.selection.get(field)) {
             (Kind::Date, date) => self.locale.day(date),
@@ -271,7 +271,7 @@ impl Controls<'_> {
         }
     }
 
-    fn sort_link(&self, at: usize, column: &Column<'_>) -> Option<(Markup, Option<&'static str>)> {
+    fn sort_link(&self, at: usize, column: &Column<'_>) -> Option<(Html, Option<&'static str>)> {
         let name = column.name.filter(|_| column.sort_sql.is_some())?;
         let (next, state) = match self.selection.sort.filter(|sort| sort.column == at).map(|sort| sort.is_descending) {
             Some(false) => (format!("-{name}"), Some(("ascending", Icon::ASCENDING))),
@@ -285,7 +285,7 @@ impl Controls<'_> {
     }
 
     /// The bulk actions and the pager. Page tokens only lead forward, so the address keeps those of the pages before.
-    fn foot(&self, rows: usize, next_page_token: &str) -> Markup {
+    fn foot(&self, rows: usize, next_page_token: &str) -> Html {
         let current = self.selection.page_token.as_str();
         let mut trail: Vec<&str> = self.query.all("back").collect();
         trail.drain(..trail.len().saturating_sub(TRAIL));

@@ -21,7 +21,7 @@ use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Tone, notice, tabs};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{SiteProfile, SiteStatus};
 use stockmesh_types::{Reason, Reject};
 
@@ -59,7 +59,7 @@ pub(super) fn routes(desk: &Arc<Desk>) -> Router {
 }
 
 /// The notice that leads to the draft, if there is one.
-pub fn banner(draft: &Draft) -> Markup {
+pub fn banner(draft: &Draft) -> Html {
     html! {
         @if !draft.conflicts.is_empty() {
             (notice(Tone::Stop, html! { "The draft conflicts with a change that was made elsewhere. " a href=(DRAFT) { "Decide" } }))
@@ -72,7 +72,7 @@ pub fn banner(draft: &Draft) -> Markup {
 }
 
 /// A page with the tabs of Routing.
-fn tabbed(visitor: &Visitor, draft: &Draft, line: &str, actions: Markup, content: Markup) -> Response {
+fn tabbed(visitor: &Visitor, draft: &Draft, line: &str, actions: Html, content: Html) -> Response {
     let links = TABS.map(|(path, title)| (path.to_owned(), title));
     let current = TABS.iter().position(|(path, _)| *path == visitor.path).unwrap_or(0);
     let title = if current == 0 { "Routing" } else { TABS[current].1 };
@@ -85,7 +85,7 @@ fn tabbed(visitor: &Visitor, draft: &Draft, line: &str, actions: Markup, content
 }
 
 /// A part's name, which leads those who may edit it to its form.
-pub fn form_link(draft: &Draft, href: &str, name: &str) -> Markup {
+pub fn form_link(draft: &Draft, href: &str, name: &str) -> Html {
     html! { @if draft.may_edit { a href=(href) { b { (name) } } } @else { b { (name) } } }
 }
 
@@ -135,7 +135,7 @@ pub fn refused(editor: Editor, reject: Reject, now: String) -> Editor {
 }
 
 /// Checkboxes of one name, each with its value and label.
-fn ticks(form: &Form, name: &str, options: &[(String, String)]) -> Markup {
+fn ticks(form: &Form, name: &str, options: &[(String, String)]) -> Html {
     let ticked: BTreeSet<&str> = form.all(name).collect();
     html! { div.ticks { @for (value, label) in options {
         label.tick { input type="checkbox" name=(name) value=(value) checked[ticked.contains(value.as_str())]; (label) }

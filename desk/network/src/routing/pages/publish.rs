@@ -6,7 +6,7 @@ use axum::extract::Path;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Column, Head, Reply, Table, Tone, badge, card, card_with, link_row, notice, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::NetworkData;
 use stockmesh_types::{Reason, Reject};
 
@@ -27,7 +27,7 @@ fn or<'a>(words: &'a str, none: &'a str) -> &'a str {
     if words.is_empty() { none } else { words }
 }
 
-fn change_table(visitor: &Visitor, changes: &[Change]) -> Markup {
+fn change_table(visitor: &Visitor, changes: &[Change]) -> Html {
     let table = Table::<Change>::new()
         .column("What", |one| Cell::text(&one.what))
         .column(Column::page_only("Before").class("third full"), |one| {
@@ -37,7 +37,7 @@ fn change_table(visitor: &Visitor, changes: &[Change]) -> Markup {
     html! { @if changes.is_empty() { p.empty { "Nothing that affects orders has changed." } } @else { (table.render(&visitor.locale, changes)) } }
 }
 
-fn findings(title: &str, mark: Markup, found: &[Finding]) -> Markup {
+fn findings(title: &str, mark: Html, found: &[Finding]) -> Html {
     html! { @if !found.is_empty() {
         (card_with(title, mark, html! { ul.rows.roomy { @for Finding { what, href, message } in found {
             (row(html! { @if href.is_empty() { b { (what) } } @else { a href=(href) { b { (what) } } } p { (message) } }, "", ""))
@@ -50,7 +50,7 @@ fn seen(draft: &Draft) -> String {
     format!("{}-{}", fingerprint(&draft.data), draft.version)
 }
 
-fn conflicts(draft: &Draft) -> Markup {
+fn conflicts(draft: &Draft) -> Html {
     let choice = |at: usize, side: &str, label: &str, words: &str| {
         html! { label.option { input type="radio" name={ "conflict" (at) } value=(side) required; span { b { (label) } span { (or(words, NOT_SET)) } } } }
     };
@@ -157,7 +157,7 @@ fn is_in_force(draft: &Draft, version: &Version) -> bool {
     version.version == draft.version && version.data == draft.in_force
 }
 
-fn author(visitor: &Visitor, version: &Version) -> Markup {
+fn author(visitor: &Visitor, version: &Version) -> Html {
     // The coordinator publishes by itself when a time zone's rules change.
     let name = match version.author.as_str() {
         "system/launcher" => "The server",

@@ -8,7 +8,7 @@ use kit::web::locale::Locale;
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Icon, Reply, card, card_with};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::{RoutingRule, RoutingTier, RuleConditions, SplitFallback};
 use stockmesh_types::Reject;
 
@@ -160,11 +160,11 @@ fn options<'a>(known: impl Iterator<Item = &'a str>, label: impl Fn(&str) -> Str
     options
 }
 
-fn fold_out(title: &str, is_open: bool, content: Markup) -> Markup {
+fn fold_out(title: &str, is_open: bool, content: Html) -> Html {
     html! { details.fold-out open[is_open] { summary { (title) (Icon::DOWN) } (content) } }
 }
 
-fn tier_fields(draft: &Draft, form: &Form, at: usize) -> Markup {
+fn tier_fields(draft: &Draft, form: &Form, at: usize) -> Html {
     let [kind, group, site, any] = tier_names(at);
     let known_kinds: Vec<String> = open_sites(&draft.names).map(|site| site.kind.to_string()).collect();
     let kinds = known_kinds.iter().map(String::as_str).chain(form.all(&kind));

@@ -4,7 +4,7 @@
 
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Icon, Reply, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_types::Reject;
 
 use super::{form_link, gone, saved, tabbed};
@@ -17,7 +17,7 @@ const OTHERS: &str =
     "An order that fits no rule ships from the cheapest sites, then in the fewest parcels, then from the nearest.";
 
 /// Buttons that move an entry of a list past its neighbours, or remove it. They name the neighbour, so a repeat changes nothing more.
-pub fn order_buttons(names: &[&str], at: usize, title: &str) -> Markup {
+pub fn order_buttons(names: &[&str], at: usize, title: &str) -> Html {
     html! {
         button.bare.square name="before" value=[at.checked_sub(1).map(|at| names[at])] disabled[at == 0] aria-label={ "Move up: " (title) } { (Icon::ASCENDING) }
         button.bare.square name="after" value=[names.get(at + 1)] disabled[at + 1 == names.len()] aria-label={ "Move down: " (title) } { (Icon::DESCENDING) }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, card, card_with, hidden, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::{DateRange, NetworkData};
 use stockmesh_types::Reject;
 
@@ -193,7 +193,7 @@ fn changed(
 
 fn page(visitor: &Visitor, draft: &Draft, selection: &Selection, editor: &Editor, form: &Form) -> Reply {
     let names = &draft.names;
-    let labelled = |term: &Term, label: &str| -> Markup {
+    let labelled = |term: &Term, label: &str| -> Html {
         let name = name_of(term);
         let was = format!("was.{name}");
         let field = match form.get(&was) {

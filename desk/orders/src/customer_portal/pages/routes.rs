@@ -17,7 +17,7 @@ use kit::web::page::{self, redirect};
 use kit::web::request::{Form, From, encoded};
 use kit::web::service_client::is_down;
 use kit::web::{Editor, Field, card, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::accounts::Attempts;
 use stockmesh_proto::common::v1::ReturnReason;
 use stockmesh_proto::coordinator::v1::ReturnAuthorisationState;
@@ -67,17 +67,16 @@ fn open_order(connection: &Connection, desk: &Desk, token: &str) -> Result<Optio
     let Some(order_id) = order_of(connection, token, now_ms())? else { return Ok(None) };
     let customer = customer_of(connection, &order_id)?.unwrap_or_default();
     let is_known = customers::details(connection, &desk.keys, &customer)?.is_some();
-    Ok(Some(order_id).filter(|_| is_known))
+    Ok(is_known.then_some(order_id))
 }
 
 impl Portal {
-    #[expect(clippy::result_large_err, reason = "pages return the answer as it is")]
     fn mail(&self) -> Result<&Mail, Response> {
         Mail::of(&self.stories.desk).ok_or_else(|| StatusCode::NOT_FOUND.into_response())
     }
 
     /// A page under the shop's name.
-    fn page(&self, title: &str, content: Markup) -> Response {
+    fn page(&self, title: &str, content: Html) -> Response {
         let shop = Mail::of(&self.stories.desk).map(Mail::shop).unwrap_or_default();
         page::public(&shop, title, html! { h1 { (title) } (content) })
     }
@@ -122,7 +121,7 @@ fn address(token: &str) -> String {
     format!("/my/{}", encoded(token))
 }
 
-fn way_back(token: &str) -> Markup {
+fn way_back(token: &str) -> Html {
     html! { p { a href=(address(token)) { (say::BACK) } } }
 }
 
@@ -150,7 +149,7 @@ async fn pay(State(portal): State<Portal>, Path(token): Path<String>, From(from)
 }
 
 /// The form of a return.
-fn form(order: &CustomerOrder, mail: &Mail, reasons: &[ReturnReason], token: &str, editor: &Editor) -> Markup {
+fn form(order: &CustomerOrder, mail: &Mail, reasons: &[ReturnReason], token: &str, editor: &Editor) -> Html {
     let returnable = order.returnable(mail);
     let labels: Vec<String> = reasons.iter().map(|reason| say::reason(&reason.text, reason.fee_ppm)).collect();
     let options: Vec<(&str, &str)> =

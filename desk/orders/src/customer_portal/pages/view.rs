@@ -7,7 +7,7 @@ use desk_base::mail::Mail;
 use desk_base::order_facts::facts;
 use kit::store::Connection;
 use kit::web::{Tone, badge, card, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::customer_portal::returnable;
 use stockmesh_desk_core::payments::unpaid_minor;
 use stockmesh_office_proto::v1::{ReturnReview, ReturnReviewState};
@@ -98,7 +98,7 @@ impl CustomerOrder {
         known.map(|known| name(&known.description, &known.item)).unwrap_or_default()
     }
 
-    fn parcel(&self, stories: &Stories, mail: &Mail, parcel: &StoryParcel) -> Markup {
+    fn parcel(&self, stories: &Stories, mail: &Mail, parcel: &StoryParcel) -> Html {
         let day = stories.locale.day(&parcel.delivery_date);
         let (waits, is_there) = (parcel.state == "ready", matches!(parcel.state.as_str(), "fetched" | "delivered"));
         let code = self.codes.get(&parcel.node).filter(|_| waits);
@@ -122,7 +122,7 @@ impl CustomerOrder {
     }
 
     /// Parcels, and goods that are not in a parcel.
-    pub fn parcels(&self, stories: &Stories, mail: &Mail) -> Markup {
+    pub fn parcels(&self, stories: &Stories, mail: &Mail) -> Html {
         let rows = html! {
             @for parcel in &self.story.parcels { (self.parcel(stories, mail, parcel)) }
             @for line in self.story.lines.iter().filter(|line| line.waiting > 0) {
@@ -137,7 +137,7 @@ impl CustomerOrder {
     }
 
     /// Amounts that were paid and paid back, and the way to pay what is owed.
-    pub fn payment(&self, stories: &Stories, address: &str) -> Markup {
+    pub fn payment(&self, stories: &Stories, address: &str) -> Html {
         let Some(money) = &self.money else { return html! {} };
         let rows = [
             (say::CHARGED, money.charged_minor),
@@ -159,7 +159,7 @@ impl CustomerOrder {
     }
 
     /// Returns that the customer began, and the way to begin another.
-    pub fn returns_card(&self, mail: &Mail, address: &str) -> Markup {
+    pub fn returns_card(&self, mail: &Mail, address: &str) -> Html {
         let entry = |one: &ReturnAuthorisation| {
             let link = html! { a href={ (address) "/return/" (one.authorisation_id) } { (one.authorisation_id) } };
             let is_open = one.state() == ReturnAuthorisationState::Open;

@@ -4,7 +4,7 @@ use kit::web::locale::Locale;
 use kit::web::request::address;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Tone, facts, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::{ListNodesRequest, Node};
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
@@ -40,7 +40,7 @@ pub async fn check(client: &ServiceClient, message: CheckCreditRequest) -> Resul
 }
 
 /// A warning for an order on account, unless finance confirms that it has the customer's billing details.
-pub async fn billing_notice(client: &ServiceClient, customer: &str) -> Markup {
+pub async fn billing_notice(client: &ServiceClient, customer: &str) -> Html {
     let message = GetCustomerDetailsRequest { customer: customer.to_owned() };
     let text = match soon(ask!(client, finance, BillingServiceClient::get_customer_details, message)).await {
         Ok(found) if found.details.is_some() => return html! {},
@@ -53,7 +53,7 @@ pub async fn billing_notice(client: &ServiceClient, customer: &str) -> Markup {
     notice(Tone::Care, html! { (text) (link) })
 }
 
-pub fn render(balance: &CustomerBalance, locale: &Locale) -> Markup {
+pub fn render(balance: &CustomerBalance, locale: &Locale) -> Html {
     let money = |minor| locale.money(minor, &balance.currency_code);
     let unless_zero = |minor| if minor == 0 { String::new() } else { money(minor) };
     let limit = if balance.has_limit {

@@ -5,7 +5,7 @@ use axum::response::Response;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, card, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::desk::v1::{Customer, SetCustomerRequest};
 use stockmesh_types::{Reason, Reject};
 
@@ -19,7 +19,7 @@ const GROUP: Field =
     Field::text("group", say::GROUP).optional().max_length(32).hint(say::GROUP_HINT).datalist("groups");
 const DIFFERENT: Field = Field::checkbox("different", say::DIFFERENT);
 
-fn page(visitor: &Visitor, title: String, editor: &Editor, above: Markup, effect: &str) -> Response {
+fn page(visitor: &Visitor, title: String, editor: &Editor, above: Html, effect: &str) -> Response {
     let content = html! {
         div.narrow.stack { (above) (card(say::DETAILS, html! { div.body { (fields::render(editor)) } })) }
         (editor.savebar(effect, say::SAVE))
@@ -109,7 +109,7 @@ pub(super) async fn save(Path(id): Path<String>, visitor: Visitor, form: Form) -
 }
 
 /// The form for a customer's group; empty: the visitor can't set one.
-pub(super) async fn group_card(visitor: &Visitor, customer: Option<&Customer>) -> Result<Markup, Reject> {
+pub(super) async fn group_card(visitor: &Visitor, customer: Option<&Customer>) -> Result<Html, Reject> {
     let Some(customer) = customer.filter(|_| visitor.client().may(SET_GROUP)) else { return Ok(html! {}) };
     let known = visitor.desk.readers.read(|connection| Ok(groups(connection)?)).await?;
     let content = html! {

@@ -4,7 +4,7 @@ use kit::Desk;
 use kit::web::locale::Locale;
 use kit::web::problem::is_generated;
 use kit::web::{Editor, Field, Tone, facts, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::customers::check;
 use stockmesh_proto::desk::v1::{Customer, CustomerDetails, PostalAddress};
 use stockmesh_types::{Reason, Reject};
@@ -31,7 +31,7 @@ impl AddressFields {
         ])
     }
 
-    pub fn render(&self, editor: &Editor) -> Markup {
+    pub fn render(&self, editor: &Editor) -> Html {
         let [street, rest @ ..] = &self.0;
         html! { (editor.field(street)) div.fields { @for field in rest { (editor.field(field)) } } }
     }
@@ -73,7 +73,7 @@ impl AddressFields {
     }
 }
 
-pub fn render(editor: &Editor) -> Markup {
+pub fn render(editor: &Editor) -> Html {
     html! { (editor.field(&NAME)) div.fields { (editor.field(&EMAIL)) (editor.field(&PHONE)) } (HOME.render(editor)) }
 }
 
@@ -98,7 +98,7 @@ pub fn read(editor: &Editor) -> Result<CustomerDetails, Reject> {
     Ok(CustomerDetails { address: HOME.read(editor)?, ..details })
 }
 
-pub fn details(customer: &Customer, locale: &Locale) -> Markup {
+pub fn details(customer: &Customer, locale: &Locale) -> Html {
     let details = customer.details.clone().unwrap_or_default();
     facts(&[
         (say::NAME, &details.name),
@@ -115,7 +115,7 @@ pub fn details(customer: &Customer, locale: &Locale) -> Markup {
 }
 
 /// Warns of likely duplicates. `href` gives the link for a customer's id.
-pub fn duplicates_notice(duplicates: &[Customer], href: impl Fn(&str) -> String) -> Markup {
+pub fn duplicates_notice(duplicates: &[Customer], href: impl Fn(&str) -> String) -> Html {
     html! {
         @if !duplicates.is_empty() {
             (notice(Tone::Care, html! {

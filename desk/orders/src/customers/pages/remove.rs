@@ -4,7 +4,7 @@ use axum::extract::Path;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, card_with, link_row, more, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::desk::v1::{Customer, MergeCustomersRequest};
 use stockmesh_types::{Reason, Reject};
 
@@ -18,16 +18,16 @@ fn merge_address(stays: &str, goes: &str) -> String {
     address(&format!("{}/merge", customer_address(stays)), &[("with", goes)])
 }
 
-fn points(points: &[&str]) -> Markup {
+fn points(points: &[&str]) -> Html {
     html! { ul.rows { @for point in points { li { (point) } } } }
 }
 
-fn confirm(visitor: &Visitor, id: &str, fields: &[(&str, &str)], button: &str) -> Markup {
+fn confirm(visitor: &Visitor, id: &str, fields: &[(&str, &str)], button: &str) -> Html {
     let buttons = html! { div.row { button.main { (button) } a.button href=(customer_address(id)) { (say::CANCEL) } } };
     post_form(&visitor.path, fields, buttons)
 }
 
-async fn candidates(visitor: &Visitor, known: &Customer) -> Result<Markup, Reject> {
+async fn candidates(visitor: &Visitor, known: &Customer) -> Result<Html, Reject> {
     let (id, text) = (known.customer_id.as_str(), visitor.query.get(QUERY.name).trim());
     let mut found = if text.is_empty() {
         records::duplicates(&visitor.desk, id, &known.details.clone().unwrap_or_default()).await?

@@ -6,7 +6,7 @@ use axum::extract::Path;
 use futures::future::try_join_all;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Head, KeyFigure, Reply, Table, Tone, badge, card, card_with, figures, menu, more, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ListOrdersRequest, ListReturnsRequest, ListedOrder, ListedReturn};
 use stockmesh_proto::finance::v1::{CheckCreditRequest, CustomerBalance};
 use stockmesh_types::{Reason, Reject};
@@ -21,7 +21,7 @@ const RECEIVABLES: &str = "stockmesh.finance.v1.ReceivableService/ListOpenReceiv
 /// Orders, and returns, on the page.
 const ROWS: i32 = 10;
 
-fn orders_card(visitor: &Visitor, id: &str, orders: &[ListedOrder]) -> Markup {
+fn orders_card(visitor: &Visitor, id: &str, orders: &[ListedOrder]) -> Html {
     if orders.is_empty() {
         return card(say::ORDERS, html! { p.empty { (say::NO_ORDERS) } });
     }
@@ -34,7 +34,7 @@ fn orders_card(visitor: &Visitor, id: &str, orders: &[ListedOrder]) -> Markup {
     card_with(say::ORDERS, all, table.render(&visitor.locale, orders))
 }
 
-fn returns_card(visitor: &Visitor, id: &str, returns: &[ListedReturn]) -> Markup {
+fn returns_card(visitor: &Visitor, id: &str, returns: &[ListedReturn]) -> Html {
     if returns.is_empty() {
         return card(say::RETURNS, html! { p.empty { (say::NO_RETURNS) } });
     }
@@ -78,7 +78,7 @@ async fn balances(visitor: &Visitor, id: &str, currencies: &BTreeSet<&str>) -> R
     Ok(balances)
 }
 
-async fn credit_card(visitor: &Visitor, id: &str, currencies: &BTreeSet<&str>) -> Markup {
+async fn credit_card(visitor: &Visitor, id: &str, currencies: &BTreeSet<&str>) -> Html {
     let client = visitor.client();
     if !client.may(credit::CHECK) {
         return html! {};
@@ -96,7 +96,7 @@ async fn credit_card(visitor: &Visitor, id: &str, currencies: &BTreeSet<&str>) -
     card_with(say::ON_ACCOUNT, html! { @if client.may(RECEIVABLES) { (more(&href, say::INVOICES)) } }, content)
 }
 
-fn actions(visitor: &Visitor, id: &str) -> Markup {
+fn actions(visitor: &Visitor, id: &str) -> Html {
     let (client, page) = (visitor.client(), customer_address(id));
     let offered = [(MERGE, "merge", say::MERGE), (ERASE, "erase", say::ERASE)].into_iter();
     let links: Vec<(String, &str)> = offered

@@ -10,7 +10,7 @@ use kit::web::problem::for_people;
 use kit::web::request::{Visitor, address};
 use kit::web::service_client::{ask, soon};
 use kit::web::{Cell, Column, Entries, Field, Hit, Table, Tone, amounts, card, card_with, hidden, more, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::bundles;
 use stockmesh_proto::common::v1::{HoldReason, LinePrice, StockKey};
 use stockmesh_proto::coordinator::v1::BatchGetAvailabilityRequest;
@@ -79,7 +79,7 @@ pub async fn link_delivery(visitor: &Visitor, channel: &str, has_email: bool) ->
     Ok(if has_email && visitor.desk.readers.read(read).await? { say::MAILED } else { say::NOT_MAILED })
 }
 
-fn customer_card(draft: &Draft<'_>) -> Markup {
+fn customer_card(draft: &Draft<'_>) -> Html {
     let content = match &draft.known {
         Some(known) => fields::details(known, &draft.visitor.locale),
         None => html! {
@@ -92,11 +92,11 @@ fn customer_card(draft: &Draft<'_>) -> Markup {
     card_with(customer_texts::CUSTOMER, more(ADDRESS, say::CHANGE_CUSTOMER), content)
 }
 
-fn update_button(text: &str) -> Markup {
+fn update_button(text: &str) -> Html {
     html! { " " button.more.last name="do" value="update" { (text) } }
 }
 
-fn delivery_card(draft: &Draft<'_>) -> Markup {
+fn delivery_card(draft: &Draft<'_>) -> Html {
     let (editor, sites) = (&draft.editor, crate::orders::pickup_sites(draft.visitor, PLACE));
     let content = html! {
         div.body {
@@ -111,7 +111,7 @@ fn delivery_card(draft: &Draft<'_>) -> Markup {
     card_with(say::DELIVERY, update_button(say::APPLY), content)
 }
 
-fn items_card(draft: &Draft<'_>, goods: &Goods) -> Markup {
+fn items_card(draft: &Draft<'_>, goods: &Goods) -> Html {
     let (editor, currency) = (&draft.editor, draft.currency());
     let position = |line: &Entries| editor.lines().iter().position(|other| std::ptr::eq(other, line));
     let table = Table::<Entries>::new()
@@ -140,7 +140,7 @@ fn items_card(draft: &Draft<'_>, goods: &Goods) -> Markup {
     card(say::ITEMS, content)
 }
 
-fn totals(draft: &Draft<'_>, goods: &Goods, quote: &Quote) -> Markup {
+fn totals(draft: &Draft<'_>, goods: &Goods, quote: &Quote) -> Html {
     let (locale, order) = (&draft.visitor.locale, quote.entered.request.order.clone().unwrap_or_default());
     let sales = |price: Option<&LinePrice>| price.map_or(0, |price| price.sales_minor);
     let goods_minor: i64 = order.lines.iter().map(|line| sales(line.price.as_ref())).sum();
@@ -194,7 +194,7 @@ fn payment_effect(draft: &Draft<'_>, quote: &Quote) -> &'static str {
     }
 }
 
-fn terms_card(draft: &Draft<'_>, quote: Option<&Quote>, link_delivery: &str) -> Markup {
+fn terms_card(draft: &Draft<'_>, quote: Option<&Quote>, link_delivery: &str) -> Html {
     let (visitor, editor, markets) = (draft.visitor, &draft.editor, &draft.markets);
     let prepaid = if lacks_links(&visitor.desk).is_some() { say::IN_ADVANCE } else { say::BY_LINK };
     let payments = [(draft::PREPAID, prepaid), (draft::ACCOUNT, say::ON_ACCOUNT)];
@@ -220,7 +220,7 @@ fn terms_card(draft: &Draft<'_>, quote: Option<&Quote>, link_delivery: &str) -> 
 }
 
 /// The form. A refused `quote` is shown in place of the totals.
-pub async fn form(draft: &Draft<'_>, quote: &Result<Quote, Reject>) -> Result<Markup, Reject> {
+pub async fn form(draft: &Draft<'_>, quote: &Result<Quote, Reject>) -> Result<Html, Reject> {
     let (visitor, editor) = (draft.visitor, &draft.editor);
     let goods = Goods::load(draft).await?;
     let details = draft.known.as_ref().and_then(|known| known.details.clone()).unwrap_or_else(|| fields::typed(editor));

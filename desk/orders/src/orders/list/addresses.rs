@@ -72,7 +72,7 @@ pub(crate) async fn change_address(
 /// Refuses a new destination without its address, where labels would go on showing an address in another place.
 pub(super) fn screen<'a>(client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<Screening<'a>> {
     let is_amendment = method == "stockmesh.coordinator.v1.AmendmentService/AmendOrder";
-    let AmendOrderRequest { order_id, ship_to, .. } = Message::decode(Some(request).filter(|_| is_amendment)?).ok()?;
+    let AmendOrderRequest { order_id, ship_to, .. } = Message::decode(is_amendment.then_some(request)?).ok()?;
     let Place { country_code, postal_code, .. } = ship_to?;
     let address = Some(PostalAddress { country_code, postal_code, ..PostalAddress::default() });
     let (desk, new) = (Arc::clone(&client.desk), CustomerDetails { address, ..CustomerDetails::default() });

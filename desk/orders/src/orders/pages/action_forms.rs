@@ -4,7 +4,7 @@ use axum::extract::{Path, State};
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ServiceClient, is_down};
 use kit::web::{Field, Reply, action};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::check_lines_seen;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::{principal, principal_text};
@@ -83,7 +83,7 @@ pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): 
 }
 
 /// All actions that the visitor may take; empty if there are none.
-pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>, services: &amend::Services) -> Markup {
+pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>, services: &amend::Services) -> Html {
     let (forms, address) = (Forms::new(visitor, &view.story.order_id), ROUTE.address(&view.story.order_id));
     // An unpaid order waits for its money: shipping it anyway is never the suggested step.
     let is_risky = |ready: &Action| *ready == Action::Release(HoldReason::Payment) && subject.unpaid_minor() > 0;
@@ -148,7 +148,7 @@ fn options(owned: &[(String, String)]) -> Vec<(&str, &str)> {
     owned.iter().map(|(value, label)| (value.as_str(), label.as_str())).collect()
 }
 
-fn with_input(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Markup {
+fn with_input(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Html {
     let (standing, client) = (subject.standing, forms.visitor.client());
     let may = |action: Action| action.is_allowed(&client);
     let (minor, due) = (subject.unpaid_minor(), subject.money(subject.unpaid_minor()));

@@ -13,7 +13,7 @@ use kit::web::page::sentence;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::{ask, is_down, soon};
 use kit::web::{Field, Reply};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_office_proto::v1::ChangeOrderAddressRequest;
 use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, StockKey, TaxLine};
@@ -229,7 +229,7 @@ pub async fn services(visitor: &Visitor, standing: &Standing) -> Services {
 }
 
 /// The forms for an order with open units, if the visitor may amend it. `address`: the current one.
-pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress, services: &Services) -> Markup {
+pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress, services: &Services) -> Html {
     let order = standing.status.order.as_ref().filter(|_| may_amend(forms.visitor, standing));
     let Some(order) = order else { return html! {} };
     let (terms, lines) = (order.delivery.clone().unwrap_or_default(), &address.lines);

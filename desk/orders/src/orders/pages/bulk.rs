@@ -5,7 +5,7 @@ use futures::future::join_all;
 use kit::web::request::{Form, Visitor, address, pairs};
 use kit::web::service_client::ServiceClient;
 use kit::web::{Editor, Field, Head, Reply, hidden, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::cases::{check_lines_seen, nth_request};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_types::{Reason, Reject};
@@ -59,12 +59,12 @@ impl Verb {
 }
 
 /// The buttons of the actions that a person may take.
-pub fn buttons(client: &ServiceClient) -> Markup {
+pub fn buttons(client: &ServiceClient) -> Html {
     html! { @for (verb, value, label, _) in VERBS { @if verb.is_allowed(client) { button name="do" value=(value) { (label) } } } }
 }
 
 /// An order's effects, with hidden fields for the holds and lines that were shown. Later ones are not acted on unseen.
-fn effects(verb: Verb, client: &ServiceClient, order_id: &str, subject: &Subject<'_>) -> Markup {
+fn effects(verb: Verb, client: &ServiceClient, order_id: &str, subject: &Subject<'_>) -> Html {
     let status = &subject.standing.status;
     let holds = status.holds.iter().map(|hold| hold.reason());
     let (own, others): (Vec<HoldReason>, Vec<HoldReason>) =

@@ -8,7 +8,7 @@ use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, facts, history, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::AddOrderNoteRequest;
 use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order};
 use stockmesh_proto::desk::v1::{OrderStory, PaymentProblem};
@@ -42,7 +42,7 @@ struct Row {
 }
 
 /// The card of the discounts that an order was placed with; empty: it has none.
-pub async fn discounts(visitor: &Visitor, story: &OrderStory) -> Result<Markup, Reject> {
+pub async fn discounts(visitor: &Visitor, story: &OrderStory) -> Result<Html, Reject> {
     let id = story.order_id.clone();
     let rows = visitor.desk.readers.read(move |connection| Ok(discounts::of_order(connection, &id)?)).await?;
     let table = Table::<OrderDiscount>::new()
@@ -58,7 +58,7 @@ pub async fn discounts(visitor: &Visitor, story: &OrderStory) -> Result<Markup, 
 }
 
 /// The card of an order's lines and charges. `order`: the coordinator's, which has the taxes.
-pub fn lines(visitor: &Visitor, story: &OrderStory, order: Option<&Order>) -> Markup {
+pub fn lines(visitor: &Visitor, story: &OrderStory, order: Option<&Order>) -> Html {
     let sees_stock = visitor.client().may(LIST_LEVELS);
     let charge_of = |price: Option<&LinePrice>| price.map(Charge::from).unwrap_or_default();
     let mut rows = Vec::new();
@@ -96,7 +96,7 @@ pub fn lines(visitor: &Visitor, story: &OrderStory, order: Option<&Order>) -> Ma
 }
 
 /// The link at which the customer pays, to copy; empty if there is none, or the visitor may not pass it on.
-pub async fn payment_link(visitor: &Visitor, order_id: &str) -> Result<Markup, Reject> {
+pub async fn payment_link(visitor: &Visitor, order_id: &str) -> Result<Html, Reject> {
     if !visitor.client().may(MAKE_LINK) || visitor.desk.get::<Gateway>().provider().is_none() {
         return Ok(html! {});
     }
@@ -110,12 +110,12 @@ pub async fn payment_link(visitor: &Visitor, order_id: &str) -> Result<Markup, R
     })
 }
 
-fn note_form(order_id: &str, editor: &Editor) -> Markup {
+fn note_form(order_id: &str, editor: &Editor) -> Html {
     let content = html! { (editor.field(&NOTE)) div { button { (say::ADD_NOTE) } } };
     html! { div.body { (editor.form(&format!("{}/notes", order_address(order_id)), content)) } }
 }
 
-pub async fn notes(visitor: &Visitor, order_id: &str) -> Result<Markup, Reject> {
+pub async fn notes(visitor: &Visitor, order_id: &str) -> Result<Html, Reject> {
     let client = visitor.client();
     if !client.may(LIST_NOTES) {
         return Ok(html! {});
@@ -129,7 +129,7 @@ pub async fn notes(visitor: &Visitor, order_id: &str) -> Result<Markup, Reject> 
         @if !notes.is_empty() { (history(entries)) }
         @if client.may(ADD_NOTE) { (note_form(order_id, &Editor::new(&visitor.locale))) }
     };
-    Ok(html! { @if !content.0.is_empty() { (card(say::NOTES, content)) } })
+    Ok(html! { @if !kit::web::is_blank(&content) { (card(say::NOTES, content)) } })
 }
 
 pub async fn submit_note(visitor: Visitor, Path(id): Path<String>, form: Form) -> Reply {
@@ -156,7 +156,7 @@ fn task(description: &str) -> Option<&str> {
 }
 
 /// A payment exception, with the button that closes it.
-pub fn problem(visitor: &Visitor, story: &OrderStory, problem: &PaymentProblem) -> Markup {
+pub fn problem(visitor: &Visitor, story: &OrderStory, problem: &PaymentProblem) -> Html {
     let description = with_money(&visitor.locale, &problem.description, &story.currency_code);
     let Some(task) = task(&description) else {
         return notice(Tone::Care, visitor.locale.with_site_names(&kit::web::problem::for_people(&description)));
@@ -180,7 +180,7 @@ pub async fn close_problem(visitor: Visitor, Path(id): Path<String>, form: Form)
     Ok(visitor.finish(&order_address(&id), closed.await.map(|()| Flash::done(say::RECORDED))))
 }
 
-pub(super) async fn marketplace(visitor: &Visitor, story: &OrderStory) -> Result<Markup, Reject> {
+pub(super) async fn marketplace(visitor: &Visitor, story: &OrderStory) -> Result<Html, Reject> {
     let order_id = story.order_id.clone();
     let terms = visitor.desk.readers.read(move |connection| Ok(marketplace::get(connection, &order_id)?)).await?;
     let Some(terms) = terms.filter(|terms| terms.ship_by_ms > 0 || !terms.ioss_number.is_empty()) else {

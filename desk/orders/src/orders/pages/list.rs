@@ -10,7 +10,7 @@ use kit::web::{
     Batch, Cell, Column, Field, Head, Hit, List, MAX_HITS, Period, Reply, Search, Selection, Table, Tone, Waiting,
     badge, export_menu, notice, period_picker,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetOrderViewTotalsResponse, ListOrdersRequest, ListedOrder, OrderListState, OrderListView, OrderViewTotal,
 };
@@ -50,7 +50,7 @@ const VIEWS: [(&str, OrderListView); 4] = [
     ("to-ship", OrderListView::ToShip),
 ];
 
-pub fn status(state: &str) -> Markup {
+pub fn status(state: &str) -> Html {
     let tone = match state {
         "left" | "delivered" | "picked_up" => Tone::Fine,
         "waiting" | "held" => Tone::Care,
@@ -218,7 +218,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         list = list.totals(&sums(amounts));
     }
     let buttons = bulk::buttons(&client);
-    if !buttons.0.is_empty() {
+    if !kit::web::is_blank(&buttons) {
         let key = |order: &ListedOrder| if is_open(order) { order.order_id.clone() } else { String::new() };
         list = list.bulk(bulk::PATH, key, buttons);
     }

@@ -2,7 +2,7 @@
 
 use kit::web::locale::Locale;
 use kit::web::{Cell, Table, Tone, badge, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::payments::{Step, named_refund};
 use stockmesh_proto::common::v1::OrderAccount;
 use stockmesh_proto::convert::principal_text;
@@ -59,7 +59,7 @@ pub(super) fn place(leg: &Leg, locale: &Locale) -> String {
 }
 
 /// Parts of refunds, each with the payment that gets it.
-fn payouts(subject: &Subject<'_>, order_id: &str) -> Markup {
+fn payouts(subject: &Subject<'_>, order_id: &str) -> Html {
     let status = |leg: &Leg| {
         let (tone, text) = match (leg.command.step, &leg.to) {
             (Step::Done, _) if leg.command.is_settled_by_dispute() => (Tone::Neutral, say::back::BY_DISPUTE),
@@ -103,7 +103,7 @@ fn sums(account: &OrderAccount, money: Option<&OrderMoney>) -> (i64, i64, i64) {
 }
 
 /// The cards of the order's account and of its refunds.
-pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMoney>) -> Markup {
+pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMoney>) -> Html {
     let (refunds, trail, order_id) = (&subject.standing.refunds, subject.trail, story.order_id.as_str());
     let Some(account) = refunds.account else { return html! {} };
     let mut entries = Vec::new();

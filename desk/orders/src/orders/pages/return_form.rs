@@ -8,7 +8,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::is_down;
 use kit::web::{Editor, Field, Reply};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::effects::Standing;
 use stockmesh_proto::coordinator::v1::ReturnAuthorisation;
 use stockmesh_service::request::new_request_id;
@@ -47,7 +47,7 @@ fn units_field(line: u32) -> String {
 }
 
 /// The form; empty if nothing can come back, or the visitor may not authorise returns.
-pub fn form(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Markup {
+pub fn form(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Html {
     let lines = returnable(subject.standing, &view.expected_returns);
     if lines.is_empty() || !forms.visitor.client().may(AUTHORISE) {
         return html! {};

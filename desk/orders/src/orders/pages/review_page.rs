@@ -5,7 +5,7 @@ use kit::web::flash::Flash;
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Head, Reply, Tone, badge, card, facts, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::return_review::Action;
 use stockmesh_office_proto::v1::{ProposedReturnLine, ReturnReview, ReturnReviewState};
 use stockmesh_proto::common::v1::Money;
@@ -26,7 +26,7 @@ fn title(review: &ReturnReview) -> String {
 }
 
 /// Reviews that are open, and the latest one if it came to nothing.
-pub fn notices(visitor: &Visitor, all: &[ReturnReview]) -> Markup {
+pub fn notices(visitor: &Visitor, all: &[ReturnReview]) -> Html {
     let is_shown = |(at, review): &(usize, &ReturnReview)| {
         reviews::is_open(review) || (*at == 0 && review.state() != ReturnReviewState::Done)
     };
@@ -55,7 +55,7 @@ fn lines(review: &ReturnReview) -> Vec<(u32, i64, &str)> {
     }
 }
 
-fn details(visitor: &Visitor, review: &ReturnReview, story: &OrderStory, reason: impl Fn(&str) -> String) -> Markup {
+fn details(visitor: &Visitor, review: &ReturnReview, story: &OrderStory, reason: impl Fn(&str) -> String) -> Html {
     let locale = &visitor.locale;
     let money = |money: Option<&Money>| money.map(|it| locale.money(it.minor, &it.currency_code)).unwrap_or_default();
     let goods = html! {

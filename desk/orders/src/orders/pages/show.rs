@@ -9,7 +9,7 @@ use kit::web::locale::Locale;
 use kit::web::page::sentence;
 use kit::web::request::{Visitor, encoded};
 use kit::web::{Cell, Head, Reply, Table, Tone, badge, card, facts, history, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::payments::Step;
 use stockmesh_places::{LocatedBy, has_postal_codes, locate};
 use stockmesh_proto::address;
@@ -122,13 +122,13 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
                 (parcels(locale, story, &editable))
                 (sourcing)
                 @if let Some(subject) = &subject { (money::cards(subject, story, view.money.as_ref())) }
-                @if !link.0.is_empty() { (card(say::AWAITING_PAYMENT, html! { div.body { (link) } })) }
+                @if !kit::web::is_blank(&link) { (card(say::AWAITING_PAYMENT, html! { div.body { (link) } })) }
                 (invoices)
                 (returned)
                 (exchanges::list(&story.order_id, &view.exchanges, locale))
             }
             div.stack {
-                @if !actions.0.is_empty() { (card(ACTIONS, actions)) }
+                @if !kit::web::is_blank(&actions) { (card(ACTIONS, actions)) }
                 @else if is_fresh { (card(ACTIONS, html! { div.body { p.quiet { (say::NO_ACTIONS) } } })) }
                 (terms)
                 (customer(&visitor, &view))
@@ -161,7 +161,7 @@ fn estimate(view: &OrderView) -> Option<&'static str> {
     }
 }
 
-fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
+fn customer(visitor: &Visitor, view: &OrderView) -> Html {
     let CustomerDetails { name, email, phone, address: postal, .. } = &view.recipient;
     let link = |href: String, text: &str| html! { @if !text.is_empty() { a.whole href=(href) { (text) } } };
     let mut lines = postal.as_ref().map(address::lines).unwrap_or_default();
@@ -190,7 +190,7 @@ fn customer(visitor: &Visitor, view: &OrderView) -> Markup {
 }
 
 /// The order's exceptions and holds. A refund that waits for a person is only summarised, because its form has the details.
-fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) -> Markup {
+fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) -> Html {
     let holds = view
         .story
         .holds
@@ -240,7 +240,7 @@ fn goods(units: &[StoryUnits]) -> Cell {
     )
 }
 
-fn parcels(locale: &Locale, story: &OrderStory, editable: &BTreeSet<(String, String)>) -> Markup {
+fn parcels(locale: &Locale, story: &OrderStory, editable: &BTreeSet<(String, String)>) -> Html {
     let backorder = |line: &StoryLine| {
         let (item, description) = (line.item.clone(), line.description.clone());
         let units = vec![StoryUnits { item, description, quantity: line.waiting, ..StoryUnits::default() }];
@@ -279,7 +279,7 @@ fn tracking(parcel: &StoryParcel, edit: Option<String>) -> Cell {
         .note(&parcel.carrier)
 }
 
-fn parcel_status(locale: &Locale, parcel: &StoryParcel) -> Markup {
+fn parcel_status(locale: &Locale, parcel: &StoryParcel) -> Html {
     let StoryParcel { delivery, delivery_date, promised_date, ship_date, left_time_ms, delivery_time_ms, .. } = parcel;
     let since = |time_ms: i64| html! { small { (locale.time(time_ms)) } };
     let day = locale.day(ship_date);

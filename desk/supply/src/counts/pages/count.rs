@@ -11,7 +11,7 @@ use kit::web::{
     Cell, Column, Editor, ExportFormat, Field, Head, Reply, Table, Tone, action, badge, card, export_menu, facts,
     hidden, history, notice, post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{GetStockCountRequest, GetStockCountResponse, StockCount, StockCountLine};
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{CheckedCountReview, CountCancellation, CountReview, CountState};
@@ -79,7 +79,7 @@ fn hindrance(count: &StockCount) -> Option<&'static str> {
     }
 }
 
-fn sidebar(visitor: &Visitor, count: &StockCount, may_cancel: bool) -> Markup {
+fn sidebar(visitor: &Visitor, count: &StockCount, may_cancel: bool) -> Html {
     let locale = &visitor.locale;
     let details = facts(&[
         (say::SITE, &locale.site(&count.node)),

@@ -4,7 +4,7 @@ use desk_base::sales::today;
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, Field, Table, Tone, badge, card, card_with, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     DecideLargeOrderRequest, ForecastOverride, LargeOrder, OverrideForecastRequest, RemoveForecastOverrideRequest,
 };
@@ -49,7 +49,7 @@ pub async fn act(visitor: &Visitor, form: &Form) -> Result<Flash, Reject> {
     }
 }
 
-pub fn form(editor: &Editor, here: &str) -> Markup {
+pub fn form(editor: &Editor, here: &str) -> Html {
     let content = html! {
         div.body { div.fields.three { @for field in [FIRST, LAST, UNITS] { (editor.field(&field)) } } (editor.field(&REASON)) }
         footer { small { (say::OVERRIDE_EFFECT) } button name="do" value=(OVERRIDE) { (say::SAVE_OVERRIDE) } }
@@ -57,7 +57,7 @@ pub fn form(editor: &Editor, here: &str) -> Markup {
     editor.form(here, card(say::OVERRIDE_FORECAST, content))
 }
 
-pub fn overrides(visitor: &Visitor, here: &str, overrides: &[ForecastOverride]) -> Markup {
+pub fn overrides(visitor: &Visitor, here: &str, overrides: &[ForecastOverride]) -> Html {
     let (locale, today, may_change) = (&visitor.locale, today(&visitor.desk).to_string(), visitor.client().may(CHANGE));
     let result = |row: &ForecastOverride| match row.gain {
         Some(0) => badge(Tone::Neutral, say::NO_DIFFERENCE),
@@ -83,7 +83,7 @@ pub fn overrides(visitor: &Visitor, here: &str, overrides: &[ForecastOverride]) 
     html! { @if !overrides.is_empty() { (card(say::OVERRIDES, table.render(locale, overrides))) } }
 }
 
-pub fn large_orders(visitor: &Visitor, here: &str, orders: &[LargeOrder]) -> Markup {
+pub fn large_orders(visitor: &Visitor, here: &str, orders: &[LargeOrder]) -> Html {
     let may_change = visitor.client().may(CHANGE);
     let status = |order: &LargeOrder| match order.is_one_off {
         None => badge(Tone::Care, say::UNDECIDED),

@@ -8,7 +8,7 @@ use kit::web::locale::Locale;
 use kit::web::page::sentence;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Column, Field, Head, List, Reply, Table, Tone, badge, card, notice, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetPlanStatusRequest, ListProposalGroupsRequest, PlanStatus, ProposalGroup, ProposalKind, RunPlanRequest,
 };
@@ -44,7 +44,7 @@ impl<'a> Sources<'a> {
     }
 }
 
-pub fn order_by(visitor: &Visitor, date: &str) -> Markup {
+pub fn order_by(visitor: &Visitor, date: &str) -> Html {
     let is_due = date <= today(&visitor.desk).to_string().as_str();
     html! { @if is_due { (badge(Tone::Care, say::TODAY)) } @else { time datetime=(date) { (visitor.locale.day(date)) } } }
 }
@@ -90,7 +90,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     Ok(visitor.page(Head::new(say::PLANNING).line(status_line(locale, &status)).actions(actions), content))
 }
 
-fn status_line(locale: &Locale, status: &PlanStatus) -> Markup {
+fn status_line(locale: &Locale, status: &PlanStatus) -> Html {
     html! {
         @if status.plan_date.is_empty() { (say::NOT_PLANNED) }
         @else { (say::planned(status.items)) (locale.time(status.planned_time_ms)) "." }
@@ -98,7 +98,7 @@ fn status_line(locale: &Locale, status: &PlanStatus) -> Markup {
     }
 }
 
-fn first_steps(visitor: &Visitor) -> Markup {
+fn first_steps(visitor: &Visitor) -> Html {
     let steps = say::FIRST_STEPS.iter().map(|(path, name, why)| {
         let page = visitor.destinations().find(|page| page.path == *path);
         row(*name, *why, html! { @if let Some(page) = page { a.button href=(path) { (page.title) } } })

@@ -8,7 +8,7 @@ use kit::web::{
     Cell, ChartUnit, DayChart, Editor, Expected, Head, KeyFigure, Reply, Tone, badge, card, card_with, facts, figures,
     menu, more, post_form, row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{GetItemPlanRequest, GetItemPlanResponse};
 use stockmesh_types::{BusinessDate, Reject};
 
@@ -92,7 +92,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     Ok(visitor.page(head, content))
 }
 
-fn key_figures(locale: &Locale, plan: &GetItemPlanResponse) -> Markup {
+fn key_figures(locale: &Locale, plan: &GetItemPlanResponse) -> Html {
     let week = plan.forecast.first().cloned().unwrap_or_default();
     let mean = week.mean_thousandths as f64 / 1000.0;
     let error = match plan.error_percent {
@@ -112,7 +112,7 @@ fn chart<'a>(name: &'a str, basis: &'a str, first: BusinessDate, values: &'a [Op
     DayChart { name, basis, href: "", unit: ChartUnit::Count, first, values, last_year: &[] }
 }
 
-fn demand_chart(locale: &Locale, plan: &GetItemPlanResponse, today: BusinessDate) -> Markup {
+fn demand_chart(locale: &Locale, plan: &GetItemPlanResponse, today: BusinessDate) -> Html {
     // A week without stock says nothing about demand.
     let sold: Vec<_> = plan
         .history
@@ -128,13 +128,13 @@ fn demand_chart(locale: &Locale, plan: &GetItemPlanResponse, today: BusinessDate
     chart(say::DEMAND, say::DEMAND_BASIS, first, &sold).render_weeks(locale, &coming.collect::<Vec<_>>())
 }
 
-fn stock_chart(locale: &Locale, plan: &GetItemPlanResponse, today: BusinessDate) -> Markup {
+fn stock_chart(locale: &Locale, plan: &GetItemPlanResponse, today: BusinessDate) -> Html {
     let stock: Vec<_> = plan.projected_stock.iter().copied().map(Some).collect();
     let basis = if plan.warehouse.is_empty() { say::PROJECTION_WITH_STORES } else { say::PROJECTION_BASIS };
     chart(say::PROJECTED_STOCK, basis, today, &stock).render(locale)
 }
 
-async fn proposal_card(visitor: &Visitor, plan: &GetItemPlanResponse) -> Result<Markup, Reject> {
+async fn proposal_card(visitor: &Visitor, plan: &GetItemPlanResponse) -> Result<Html, Reject> {
     let locale = &visitor.locale;
     let Some(proposal) = &plan.proposal else {
         let until = &plan.dismissed_until_date;
@@ -161,7 +161,7 @@ async fn proposal_card(visitor: &Visitor, plan: &GetItemPlanResponse) -> Result<
     Ok(card_with(say::PROPOSAL, review, html! { (details) div.body { (proposals::reasons(proposal)) } }))
 }
 
-fn rule_card(visitor: &Visitor, item: &str, plan: &GetItemPlanResponse) -> Markup {
+fn rule_card(visitor: &Visitor, item: &str, plan: &GetItemPlanResponse) -> Html {
     let (locale, in_force) = (&visitor.locale, plan.rule.clone().unwrap_or_default());
     let edit = |site: &str| address(rule::ADDRESS, &[("item", item), ("site", site)]);
     card(
@@ -179,7 +179,7 @@ fn rule_card(visitor: &Visitor, item: &str, plan: &GetItemPlanResponse) -> Marku
     )
 }
 
-fn demand_card(locale: &Locale, plan: &GetItemPlanResponse) -> Markup {
+fn demand_card(locale: &Locale, plan: &GetItemPlanResponse) -> Html {
     let days_out: u32 = plan.history.iter().map(|week| week.days_out_of_stock).sum();
     card(
         say::DEMAND,

@@ -22,7 +22,7 @@ use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Field, Icon, tabs};
 use kit::{Capability, Desk};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::texts as say;
 use crate::planning::READ;
@@ -64,7 +64,7 @@ impl Capability for PlanningPages {
     }
 }
 
-fn sections(visitor: &Visitor) -> Markup {
+fn sections(visitor: &Visitor) -> Html {
     let links = [
         (groups::ADDRESS, say::PROPOSALS),
         (risks::ADDRESS, say::RISKS),

@@ -3,7 +3,7 @@
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Head, Reply, Tone, badge, menu, tabs, trend};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     AcceptProposalsRequest, DismissProposalsRequest, ListProposalsRequest, Proposal, ProposalChoice, ProposalGroup,
     ProposalKind,
@@ -124,7 +124,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
 }
 
 /// The arithmetic and the notes, as small lines.
-pub fn reasons(proposal: &Proposal) -> Markup {
+pub fn reasons(proposal: &Proposal) -> Html {
     html! {
         small { (proposal.arithmetic) }
         @if !proposal.notes.is_empty() {
@@ -133,7 +133,7 @@ pub fn reasons(proposal: &Proposal) -> Markup {
     }
 }
 
-fn weeks(proposal: &Proposal) -> Markup {
+fn weeks(proposal: &Proposal) -> Html {
     let (sold, coming) = (&proposal.weekly_demand, &proposal.weekly_forecast);
     let all = || sold.iter().chain(coming).enumerate();
     let past: Vec<_> = all().map(|(week, units)| (week < sold.len()).then_some(*units as f64)).collect();
@@ -150,7 +150,7 @@ struct Sheet<'a> {
 }
 
 impl Sheet<'_> {
-    fn table(&self, proposals: &[Proposal]) -> Markup {
+    fn table(&self, proposals: &[Proposal]) -> Html {
         let together = |a: &Proposal, b: &Proposal| (a.kind, &a.source, &a.node) == (b.kind, &b.source, &b.node);
         let mut sorted: Vec<&Proposal> = proposals.iter().collect();
         // Each group stands where its most urgent proposal does.
@@ -183,7 +183,7 @@ impl Sheet<'_> {
         }
     }
 
-    fn heading(&self, group: &[&Proposal]) -> Markup {
+    fn heading(&self, group: &[&Proposal]) -> Html {
         let (first, locale) = (group[0], &self.visitor.locale);
         let due = group.iter().map(|proposal| proposal.due_date.as_str()).max().unwrap_or_default();
         html! {
@@ -212,7 +212,7 @@ impl Sheet<'_> {
         }
     }
 
-    fn quantity(&self, proposal: &Proposal, label: &str) -> Markup {
+    fn quantity(&self, proposal: &Proposal, label: &str) -> Html {
         let name = quantity_name(proposal.proposal_id);
         let typed = self.refused.and_then(|(form, _)| form.all(&name).next());
         let is_invalid = self.refused.is_some_and(|(_, reject)| reject.field == name);
@@ -223,7 +223,7 @@ impl Sheet<'_> {
         }
     }
 
-    fn row(&self, proposal: &Proposal) -> Markup {
+    fn row(&self, proposal: &Proposal) -> Html {
         let (locale, title) = (&self.visitor.locale, item::title(&proposal.item, &proposal.name));
         let (label, may_decide) = (say::item_for(title, &locale.site(&proposal.node)), self.may_decide(proposal));
         html! {
@@ -254,7 +254,7 @@ impl Sheet<'_> {
         }
     }
 
-    fn foot(&self, next_page_token: &str) -> Markup {
+    fn foot(&self, next_page_token: &str) -> Html {
         html! {
             div.foot {
                 @if self.may_change {

@@ -5,7 +5,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetPlanSettingsRequest, PlanHoliday, PlanSettings, SetPlanSettingsRequest, SitePlanSettings,
 };
@@ -130,7 +130,7 @@ fn render(visitor: &Visitor, editor: &Editor, settings: &PlanSettings) -> Respon
     )
 }
 
-fn sites_table(visitor: &Visitor, settings: &PlanSettings, may_change: bool) -> Markup {
+fn sites_table(visitor: &Visitor, settings: &PlanSettings, may_change: bool) -> Html {
     let sites: Vec<_> = visitor.open_sites(READ).into_iter().map(|id| site_of(settings, id)).collect();
     let days = |own: u32, usual: u32| Cell::number(if own == 0 { usual } else { own });
     Table::<SitePlanSettings>::new()

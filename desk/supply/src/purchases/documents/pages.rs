@@ -7,7 +7,7 @@ use kit::store::{Connection, Stop, audit};
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Reply, Tone, action, card_with, more, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::is_open;
 use stockmesh_office_proto::v1::{Purchase, SendPurchaseRequest};
 use stockmesh_types::{Reason, Reject};
@@ -62,7 +62,7 @@ impl Sending {
         })
     }
 
-    fn status(&self, visitor: &Visitor, order: &Purchase) -> Markup {
+    fn status(&self, visitor: &Visitor, order: &Purchase) -> Html {
         match &self.last {
             None => html! { p { (say::NOT_SENT) } },
             Some(last) if !last.failure.is_empty() => notice(Tone::Stop, say::not_sent(&last.failure)),
@@ -76,7 +76,7 @@ impl Sending {
         }
     }
 
-    fn buttons(&self, order: &Purchase) -> Markup {
+    fn buttons(&self, order: &Purchase) -> Html {
         html! {
             @if !self.has_letterhead { p.quiet { (say::NO_LETTERHEAD) } }
             @if !self.has_street { p.quiet { (say::NO_STREET) } }
@@ -95,7 +95,7 @@ impl Sending {
 }
 
 /// Empty for an order that is not placed, and for visitors who may not download it. Only buyers see the supplier's link.
-pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Markup, Reject> {
+pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Html, Reject> {
     let (client, id) = (visitor.client(), order.purchase_order_id.as_str());
     if !order.is_placed || !client.may(GET) {
         return Ok(html! {});

@@ -3,7 +3,7 @@
 use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Change, Editor, Field, Reply, action, card, hidden, post_form};
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use stockmesh_desk_core::purchases::amendment::amended;
 use stockmesh_desk_core::purchases::{has_receipts, is_editable, is_open, states};
 use stockmesh_office_proto::v1::{
@@ -21,11 +21,11 @@ use crate::purchases::{self, AMEND, Actor, DECIDE, SAVE, commands};
 const PROMISED: Field = Field::date("expected_date", say::PROMISED);
 
 /// A form that acts on the version of the order that the page shows.
-pub fn form(order: &Purchase, content: Markup) -> Markup {
+pub fn form(order: &Purchase, content: Html) -> Html {
     post_form(&purchases::link(&order.purchase_order_id), &[("version", &order.version.to_string())], content)
 }
 
-pub fn head_buttons(visitor: &Visitor, order: &Purchase) -> Markup {
+pub fn head_buttons(visitor: &Visitor, order: &Purchase) -> Html {
     let id = &order.purchase_order_id;
     html! {
         @if !order.is_placed && order.closed_time_ms == 0 && visitor.client().may(purchases::documents::GET) {
@@ -41,7 +41,7 @@ pub fn head_buttons(visitor: &Visitor, order: &Purchase) -> Markup {
 }
 
 /// The pending approval and its reason. `is_second`: the visitor had no hand in it.
-pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Markup {
+pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Html {
     let Some(assessment) = order.assessment.as_ref().filter(|_| !order.approval_subject.is_empty()) else {
         return html! {};
     };
@@ -79,10 +79,10 @@ pub fn approval(visitor: &Visitor, order: &Purchase, is_second: bool) -> Markup 
             @if may_decide { (form(order, buttons)) }
         },
     };
-    change.render()
+    change.to_html()
 }
 
-pub fn actions_card(visitor: &Visitor, order: &Purchase) -> Markup {
+pub fn actions_card(visitor: &Visitor, order: &Purchase) -> Html {
     if order.closed_time_ms != 0 || !visitor.client().may(AMEND) {
         return html! {};
     }
@@ -90,7 +90,7 @@ pub fn actions_card(visitor: &Visitor, order: &Purchase) -> Markup {
     let editor = Editor::new(locale).with(&PROMISED, &order.expected_date).with(&REFERENCE, &order.supplier_reference);
     let missing = order.lines.iter().map(|line| (line.quantity - line.received).max(0)).sum();
     let claimed = order.lines.iter().map(|line| line.claimed).sum();
-    let step = |title: &str, name: &str, fields: Markup| {
+    let step = |title: &str, name: &str, fields: Html| {
         action(title, false, form(order, html! { (hidden(&[("do", name)])) (fields) button { (title) } }))
     };
     let content = html! {

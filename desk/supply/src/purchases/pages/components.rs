@@ -3,14 +3,14 @@
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::{Cell, Table, Tone, amounts, badge};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::{state_name, unit_cost};
 use stockmesh_office_proto::v1::{FieldChange, Purchase, PurchaseLine, PurchaseState};
 use stockmesh_types::{Principal, is_person};
 
 use super::texts as say;
 
-pub fn state_badge(state: PurchaseState, is_external: bool) -> Markup {
+pub fn state_badge(state: PurchaseState, is_external: bool) -> Html {
     let tone = match state {
         PurchaseState::Approved if is_external => return badge(Tone::Info, say::ORDERED),
         PurchaseState::Approved | PurchaseState::Sent | PurchaseState::Confirmed => Tone::Info,
@@ -38,7 +38,7 @@ pub fn per_unit(cost_minor: i64, quantity: i64, currency_code: &str) -> String {
     unit_cost(&PurchaseLine { cost_minor, quantity, ..Default::default() }, currency_code).to_string()
 }
 
-pub fn totals(locale: &Locale, goods_minor: i64, freight_minor: i64, currency_code: &str) -> Markup {
+pub fn totals(locale: &Locale, goods_minor: i64, freight_minor: i64, currency_code: &str) -> Html {
     let lines = [
         (say::SUBTOTAL, goods_minor),
         (say::FREIGHT, freight_minor),
@@ -51,7 +51,7 @@ pub fn or_nothing(value: &str) -> &str {
     if value.is_empty() { say::NOTHING } else { value }
 }
 
-pub fn changes_table(locale: &Locale, changes: &[FieldChange]) -> Markup {
+pub fn changes_table(locale: &Locale, changes: &[FieldChange]) -> Html {
     Table::<FieldChange>::new()
         .column(say::CHANGE, |change| Cell::text(&change.field))
         .column(say::BEFORE, |change| Cell::markup(html! { del { (or_nothing(&change.before)) } }))

@@ -4,7 +4,7 @@ use kit::web::flash::Flash;
 use kit::web::page::redirect;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Editor, Field, Head, Reply, Tone, card, facts, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::{MAX_NOTE, MAX_REFERENCE, is_editable};
 use stockmesh_office_proto::v1::{Purchase, PurchaseDraft, PurchaseState, SavePurchaseRequest, Supplier};
 use stockmesh_types::Reject;
@@ -95,7 +95,7 @@ fn read(visitor: &Visitor, editor: &Editor, sheet: &Sheet) -> Result<PurchaseDra
     })
 }
 
-fn terms_card(visitor: &Visitor, editor: &Editor, supplier: &Supplier) -> Markup {
+fn terms_card(visitor: &Visitor, editor: &Editor, supplier: &Supplier) -> Html {
     let minimum = html! { @if supplier.minimum_order_minor > 0 { (visitor.locale.money(supplier.minimum_order_minor, &supplier.currency_code)) } };
     let agreed = facts(&[
         (say::CURRENCY, &supplier.currency_code),

@@ -6,7 +6,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Change, Editor, Field, Head, Reply, card, post_form, row};
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use stockmesh_office_proto::v1::{
     ChangePurchaseLimitsRequest, DecidePurchaseLimitsRequest, GetPurchaseLimitsResponse, PurchaseLimits, PurchaseRate,
 };
@@ -104,7 +104,7 @@ fn editor_of(locale: &Locale, limits: &PurchaseLimits) -> Editor {
         .with(&RATES, rates.join("\n"))
 }
 
-fn pending(visitor: &Visitor, stored: &GetPurchaseLimitsResponse) -> Markup {
+fn pending(visitor: &Visitor, stored: &GetPurchaseLimitsResponse) -> Html {
     let (Some(before), Some(after)) = (&stored.limits, &stored.pending) else { return html! {} };
     let (client, locale) = (visitor.client(), &visitor.locale);
     let is_second = Principal::parse(&stored.requester).is_some_and(|first| client.is_second_to(&first));
@@ -119,7 +119,7 @@ fn pending(visitor: &Visitor, stored: &GetPurchaseLimitsResponse) -> Markup {
         reason: "",
         actions: html! { @if client.may(DECIDE) { (post_form(ADDRESS, &[("change", &stored.change_id)], buttons)) } },
     };
-    change.render()
+    change.to_html()
 }
 
 async fn render(visitor: &Visitor, refused: Option<Editor>) -> Reply {

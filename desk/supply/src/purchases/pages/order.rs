@@ -8,7 +8,7 @@ use kit::web::fill_slot;
 use kit::web::locale::Locale;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Head, Reply, Table, Tone, badge, card, facts, history, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::{due_date, is_open, next_due_date, total_minor};
 use stockmesh_office_proto::v1::{
     GetPurchaseResponse, Purchase, PurchaseEvent, PurchaseLine, PurchaseReceipt, Supplier,
@@ -70,7 +70,7 @@ fn head(visitor: &Visitor, order: &Purchase, supplier: &Supplier) -> Head {
         .actions(actions::head_buttons(visitor, order))
 }
 
-fn notices(visitor: &Visitor, order: &Purchase) -> Markup {
+fn notices(visitor: &Visitor, order: &Purchase) -> Html {
     html! {
         @if order.is_syncing { (notice(Tone::Info, say::SYNCING)) }
         @if !order.refusal.is_empty() {
@@ -101,7 +101,7 @@ fn date_cell(locale: &Locale, order: &Purchase, line: &PurchaseLine, today: &str
     if first.is_empty() || first == date { cell } else { cell.note(say::first_promised(&locale.day(first))) }
 }
 
-fn lines_card(visitor: &Visitor, order: &Purchase, items: &ItemFacts) -> Markup {
+fn lines_card(visitor: &Visitor, order: &Purchase, items: &ItemFacts) -> Html {
     let (locale, today, sees_stock) =
         (&visitor.locale, today(&visitor.desk).to_string(), visitor.client().may(LIST_LEVELS));
     let mut table = Table::<PurchaseLine>::new()
@@ -134,7 +134,7 @@ fn lines_card(visitor: &Visitor, order: &Purchase, items: &ItemFacts) -> Markup 
     card(say::ITEMS, html! { (table.render(locale, &order.lines)) (totals) })
 }
 
-fn details_card(visitor: &Visitor, order: &Purchase, supplier: &Supplier) -> Markup {
+fn details_card(visitor: &Visitor, order: &Purchase, supplier: &Supplier) -> Html {
     let name = html! {
         @if visitor.client().may(suppliers::READ) { a href=(suppliers::address(&supplier.supplier_id)) { (supplier.name) } } @else { (supplier.name) }
     };
@@ -170,7 +170,7 @@ fn history_card(
     order: &Purchase,
     mut events: Vec<PurchaseEvent>,
     receipts: &[PurchaseReceipt],
-) -> Markup {
+) -> Html {
     events.extend(receipts.chunk_by(|one, next| one.time_ms == next.time_ms).map(|lines| receipt_event(locale, lines)));
     if order.is_external {
         let (time_ms, actor) = (order.created_time_ms, order.created_by.clone());

@@ -7,7 +7,7 @@ use kit::store::{Connection, Stop, params};
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Column, Editor, Entries, Field, Hit, MAX_HITS, Table, Tone, card_with, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::amendment::price_at;
 use stockmesh_desk_core::purchases::line_of;
 use stockmesh_desk_core::purchases::pricing::{Price, Quotes, line_cost_minor};
@@ -228,7 +228,7 @@ impl Sheet {
         Hit { key: item.to_owned(), title, note, href: String::new() }
     }
 
-    pub fn items_card(&self, editor: &Editor) -> Markup {
+    pub fn items_card(&self, editor: &Editor) -> Html {
         let (wide, short) = ("number wide-only", "number short");
         let mut table = Table::<Entries>::new()
             .column(say::ITEM, |line| item_cell(line.get(&ITEM), self.items.name(line.get(&ITEM))));
@@ -263,7 +263,7 @@ impl Sheet {
         card_with(say::ITEMS, size, content)
     }
 
-    pub fn totals_card(&self, editor: &Editor, preview: Option<&Preview>) -> Markup {
+    pub fn totals_card(&self, editor: &Editor, preview: Option<&Preview>) -> Html {
         let goods_minor = editor.lines().iter().filter_map(|line| self.amount_minor(line)).fold(0, i64::saturating_add);
         let is_unread = |line: &Entries| !line.get(&QUANTITY).is_empty() && self.amount_minor(line).is_none();
         let is_incomplete = editor.lines().iter().any(is_unread) || self.freight_minor(editor).is_err();

@@ -11,7 +11,7 @@ use kit::web::flash::Flash;
 use kit::web::request::{Form, Visitor, encoded};
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Cell, Change, Column, Editor, Field, Reply, Table, Tone, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::{due_date, is_open};
 use stockmesh_desk_core::supplier_changes::{Impact, LineChange};
 use stockmesh_office_proto::v1::{
@@ -60,7 +60,7 @@ async fn affected(
 }
 
 /// The customer orders that the changes delay or leave short, by the coordinator's current claims.
-async fn customers(visitor: &Visitor, order: &Purchase, changes: &[LineChange]) -> Result<Markup, Reject> {
+async fn customers(visitor: &Visitor, order: &Purchase, changes: &[LineChange]) -> Result<Html, Reject> {
     let (client, mut impacts, mut claimed) = (visitor.client(), BTreeMap::new(), 0);
     for line in purchases::placed(&client, &order.purchase_order_id).await?.lines {
         if let Some(impact) =
@@ -98,12 +98,7 @@ async fn customers(visitor: &Visitor, order: &Purchase, changes: &[LineChange]) 
     })
 }
 
-fn differences(
-    visitor: &Visitor,
-    order: &Purchase,
-    changes: &[LineChange],
-    names: &BTreeMap<String, String>,
-) -> Markup {
+fn differences(visitor: &Visitor, order: &Purchase, changes: &[LineChange], names: &BTreeMap<String, String>) -> Html {
     let locale = &visitor.locale;
     let line = |change: &LineChange| change.line_in(order).cloned().unwrap_or_default();
     let cell = |before: String, after: Option<String>| {
@@ -123,7 +118,7 @@ fn differences(
 }
 
 /// The request that waits; empty if none does, or the visitor may not see it.
-pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Markup, Reject> {
+pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Html, Reject> {
     let (client, id) = (visitor.client(), order.purchase_order_id.clone());
     let waiting = visitor.desk.readers.read(move |connection| Ok(responses::waiting(connection, &id)?)).await?;
     let Some(response) = waiting.filter(|_| is_open(order) && client.may(purchases::LIST)) else { return Ok(html! {}) };

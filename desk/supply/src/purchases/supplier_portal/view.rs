@@ -16,7 +16,7 @@ use kit::web::request::Form;
 use kit::web::service_client::is_down;
 use kit::web::upload::Upload;
 use kit::web::{Editor, Field, Tone, badge, card, facts, history, notice, post_form, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchase_documents::{DocumentLine, Purpose};
 use stockmesh_desk_core::purchases::is_open;
 use stockmesh_service::clock::now_ms;
@@ -101,7 +101,7 @@ impl Portal {
     }
 
     /// A page with a form, which is sent to `path` below the link. An order that has ended has no forms.
-    pub fn form_page(&self, title: &str, path: &str, editor: &Editor, fields: Markup) -> Response {
+    pub fn form_page(&self, title: &str, path: &str, editor: &Editor, fields: Html) -> Response {
         if !is_open(&self.document.order) {
             return redirect(&self.address);
         }
@@ -109,11 +109,11 @@ impl Portal {
         self.page(title, html! { (editor.form(&format!("{}/{path}", self.address), fields)) (back) })
     }
 
-    fn page(&self, title: &str, content: Markup) -> Response {
+    fn page(&self, title: &str, content: Html) -> Response {
         page::public(&self.document.content.buyer.name, title, html! { h1 { (title) } (content) })
     }
 
-    fn lines(&self) -> Markup {
+    fn lines(&self) -> Html {
         let (order, locale) = (&self.document.content, &self.locale);
         let money = |minor| locale.money(minor, &order.currency_code);
         html! { ul.rows {
@@ -127,7 +127,7 @@ impl Portal {
         } }
     }
 
-    fn actions(&self) -> Markup {
+    fn actions(&self) -> Html {
         let (order, answer) = (&self.document.order, format!("{}/answer", self.address));
         let confirm = html! { button.main name="do" value="confirm" { (say::CONFIRM) } };
         let is_confirmed = order.confirmed_time_ms > 0

@@ -8,7 +8,7 @@ use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::{Cell, Column, Editor, Field, Selection, Table, Tone, badge, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::stock::Level;
 use stockmesh_office_proto::v1::{StockGaps, StockPosition, StockQuantities, StockStatus};
 use stockmesh_proto::common::v1::{Grade, StockKey};
@@ -168,7 +168,7 @@ pub fn status_cell((tone, text): (Tone, &str)) -> Cell {
 }
 
 /// Says why figures are incomplete.
-pub fn gaps_notice(locale: &Locale, gaps: Option<&StockGaps>) -> Markup {
+pub fn gaps_notice(locale: &Locale, gaps: Option<&StockGaps>) -> Html {
     let Some(gaps) = gaps else { return html! {} };
     let partial: Vec<String> = gaps.partial_nodes.iter().map(|node| locale.site(node)).collect();
     html! {

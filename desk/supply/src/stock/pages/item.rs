@@ -18,7 +18,7 @@ use kit::web::{
     Cell, ChartUnit, DayChart, Editor, Field, Head, KeyFigure, Period, Reply, Table, action, badge, card, card_with,
     figures, menu, more, period_picker, site_menu,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     GetStockHistoryRequest, GetStockHistoryResponse, ListIncomingStockRequest, ListStockLevelsRequest,
     SetStockMinimumsRequest, StockMinimum, StockPosition, StockQuantities,
@@ -46,7 +46,7 @@ pub fn link(item: &str) -> String {
 }
 
 /// The item of the address, with its stock at all sites, and the notice of incomplete figures.
-pub async fn find(visitor: &Visitor) -> Result<(StockRow, Markup), Reject> {
+pub async fn find(visitor: &Visitor) -> Result<(StockRow, Html), Reject> {
     let item = visitor.query.get("item").trim().to_owned();
     ItemId::check(&item).map_err(|reject| reject.field("item"))?;
     let request = ListStockLevelsRequest { item: item.clone(), by_site: true, ..Default::default() };
@@ -109,7 +109,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     }
 }
 
-fn minimums_form(visitor: &Visitor, stock: &StockRow, refused: Option<(&Form, &Reject)>) -> Markup {
+fn minimums_form(visitor: &Visitor, stock: &StockRow, refused: Option<(&Form, &Reject)>) -> Html {
     let (locale, sites) = (&visitor.locale, visitor.open_sites(SET_MINIMUMS));
     if sites.is_empty() {
         return html! {};
@@ -133,7 +133,7 @@ fn minimums_form(visitor: &Visitor, stock: &StockRow, refused: Option<(&Form, &R
     action(say::EDIT_MINIMUMS, refused.is_some(), editor.form(&visitor.query.address_with(ADDRESS, &[]), content))
 }
 
-fn sites_table(visitor: &Visitor, stock: &StockRow) -> Markup {
+fn sites_table(visitor: &Visitor, stock: &StockRow) -> Html {
     let locale = &visitor.locale;
     let row = |position: &StockPosition| {
         let name = if position.node.is_empty() { say::ALL_SITES.to_owned() } else { locale.site(&position.node) };
@@ -156,7 +156,7 @@ fn sites_table(visitor: &Visitor, stock: &StockRow) -> Markup {
 }
 
 /// Units that are not ordinary sellable stock, by site and state.
-fn states_card(visitor: &Visitor, stock: &StockRow) -> Markup {
+fn states_card(visitor: &Visitor, stock: &StockRow) -> Html {
     let mut rows: Vec<(String, String, i64)> = Vec::new();
     for position in &stock.sites {
         let StockQuantities { damaged, quarantined, return_pending, in_receiving, in_disposition, .. } =
@@ -199,7 +199,7 @@ fn closing_figures(history: &GetStockHistoryResponse, period: Period, today: Bus
     values
 }
 
-async fn history_card(visitor: &Visitor, stock: &StockRow, site: &str) -> Result<Markup, Reject> {
+async fn history_card(visitor: &Visitor, stock: &StockRow, site: &str) -> Result<Html, Reject> {
     let (locale, mut period) = (&visitor.locale, Period::of(visitor, "30d")?);
     // A line needs several days.
     let days = period.days().clamp(7, MAX_DAYS);
@@ -232,7 +232,7 @@ async fn history_card(visitor: &Visitor, stock: &StockRow, site: &str) -> Result
     Ok(card(&heading, html! { (figures(key_figures)) (chart.render(locale)) }))
 }
 
-async fn incoming_card(visitor: &Visitor, item: &str, site: &str) -> Result<Markup, Reject> {
+async fn incoming_card(visitor: &Visitor, item: &str, site: &str) -> Result<Html, Reject> {
     let request = ListIncomingStockRequest {
         item: item.to_owned(),
         node: site.to_owned(),
@@ -246,7 +246,7 @@ async fn incoming_card(visitor: &Visitor, item: &str, site: &str) -> Result<Mark
 }
 
 /// The menu of the item's other pages and forms, as far as the visitor may open them.
-fn related(visitor: &Visitor, item: &str, site: &str) -> Markup {
+fn related(visitor: &Visitor, item: &str, site: &str) -> Html {
     let client = visitor.client();
     let may = |method: &str| if site.is_empty() { client.may(method) } else { client.may_at(method, site) };
     let at = |path: &str, name: &str| address(path, &[(name, item), ("site", site)]);

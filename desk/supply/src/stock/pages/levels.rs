@@ -10,7 +10,7 @@ use kit::web::{
     Batch, Cell, Column, Field, Head, KnownSite, List, Reply, Selection, Table, Tone, card, export_menu, hidden,
     link_row, notice, site_menu,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{
     ItemStock, ListStockLevelsRequest, ListStockLevelsResponse, StockPosition, StockSort, StockView,
 };
@@ -134,14 +134,14 @@ fn forms(visitor: &Visitor, site: &str) -> Vec<(&'static str, &'static str, &'st
 }
 
 /// Items of the catalogue for a search that found no stock, so that an item that was never stocked is no dead end.
-async fn catalogue_hits(visitor: &Visitor, text: &str) -> Result<Markup, Reject> {
+async fn catalogue_hits(visitor: &Visitor, text: &str) -> Result<Html, Reject> {
     let hits = catalog::pick(&visitor.desk, text).await?;
     let rows = html! { ul.rows { @for hit in &hits { (link_row(&hit.href, &hit.title, &hit.note, "")) } } };
     Ok(html! { @if !hits.is_empty() { (card(say::IN_THE_CATALOGUE, rows)) } })
 }
 
 /// Links to the sites that are short of items, which the figures over all sites hide.
-async fn short_sites(visitor: &Visitor) -> Result<Markup, Reject> {
+async fn short_sites(visitor: &Visitor) -> Result<Html, Reject> {
     let sites = active_sites(visitor);
     let read = move |connection: &Connection| {
         let mut short = Vec::new();

@@ -5,7 +5,7 @@ use kit::store::{StoreError, params};
 use kit::web::problem::is_generated;
 use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, card_with, export_menu, more};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::stock::{PURCHASE_ORDER, TRANSFER};
 use stockmesh_office_proto::v1::{ListStockMovementsRequest, StockMovement};
 use stockmesh_proto::till::receipt_number;
@@ -127,7 +127,7 @@ async fn load(
 }
 
 /// The card with an item's latest movements. Another site's are not the visitor's to see.
-pub async fn latest(visitor: &Visitor, item: &str, site: &str, page_size: i32) -> Result<Markup, Reject> {
+pub async fn latest(visitor: &Visitor, item: &str, site: &str, page_size: i32) -> Result<Html, Reject> {
     if !site.is_empty() && !visitor.client().may_at(LIST_MOVEMENTS, site) {
         return Ok(html! {});
     }

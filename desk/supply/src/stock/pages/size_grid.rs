@@ -8,7 +8,7 @@ use kit::Desk;
 use kit::store::Connection;
 use kit::web::request::Form;
 use kit::web::{Editor, Field, Icon, hidden, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::compare_option_values;
 use stockmesh_types::Reject;
 
@@ -85,7 +85,7 @@ impl SizeGrid {
     }
 
     /// The buttons that open a grid, for the picker.
-    pub fn offers(&self) -> Markup {
+    pub fn offers(&self) -> Html {
         html! { @if !self.offered.is_empty() { ul.rows { @for product in &self.offered {
             (row(&product.product_name, say::variants(product.variants.len()), html! {
                 button name=(BUTTON.name) value=(product.variants[0].0) { (say::ENTER_BY_SIZE) span.unseen { " " (product.product_name) } }
@@ -94,7 +94,7 @@ impl SizeGrid {
     }
 
     /// The open grid. It stands above the lines, so that it keeps its place while they grow.
-    pub fn render(&self, editor: &Editor) -> Markup {
+    pub fn render(&self, editor: &Editor) -> Html {
         let Some(ProductVariants { product_name, option_names, variants }) = &self.open else { return html! {} };
         let last = option_names.len().saturating_sub(1);
         let across = option_names.iter().position(|name| name.to_lowercase().contains("size")).unwrap_or(last);

@@ -6,7 +6,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask, is_down, soon};
 use kit::web::{Cell, Column, Editor, Field, Head, Reply, Table, Tone, action, badge, card, facts, notice, post_form};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_proto::convert::principal;
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -191,7 +191,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     }
 }
 
-fn lines_table(locale: &Locale, transfer: &Transfer, items: &ItemFacts) -> Markup {
+fn lines_table(locale: &Locale, transfer: &Transfer, items: &ItemFacts) -> Html {
     let (total, source) = (total(transfer), transfer.source_node.as_str());
     let (available, elsewhere) =
         (say::available_at(&locale.site(source)), say::received_at(&locale.site(&transfer.called_back_from)));
@@ -224,7 +224,7 @@ fn lines_table(locale: &Locale, transfer: &Transfer, items: &ItemFacts) -> Marku
 }
 
 /// The decision on a requested transfer.
-fn release_card(transfer: &Transfer, may_decide: bool) -> Markup {
+fn release_card(transfer: &Transfer, may_decide: bool) -> Html {
     if !may_decide {
         return notice(Tone::Info, say::AWAITS_PLANNER);
     }
@@ -236,7 +236,7 @@ fn release_card(transfer: &Transfer, may_decide: bool) -> Markup {
     card(say::WAITING_FOR_RELEASE, html! { footer { small { (say::RELEASE_EFFECT) } (form) } })
 }
 
-fn actions_card(locale: &Locale, transfer: &Transfer, refused: Option<(&Form, &Reject)>) -> Markup {
+fn actions_card(locale: &Locale, transfer: &Transfer, refused: Option<(&Form, &Reject)>) -> Html {
     let (target, source) = (link(&transfer.transfer_id), locale.site(&transfer.source_node));
     let confirm = |verb: &str, title: &str, effect: &str| {
         action(

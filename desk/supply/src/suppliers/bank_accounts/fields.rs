@@ -1,7 +1,7 @@
 //! The fields of a bank account in a form.
 
 use kit::web::{Editor, Field};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::bank_accounts::checked;
 use stockmesh_proto::feed::v1::BankDetails;
 use stockmesh_types::Reject;
@@ -47,7 +47,7 @@ pub fn read(editor: &Editor) -> Result<BankDetails, Reject> {
     })
 }
 
-pub fn render(editor: &Editor) -> Markup {
+pub fn render(editor: &Editor) -> Html {
     let group = |fields: &[Field<'_>]| html! { div.fields.three { @for field in fields { (editor.field(field)) } } };
     html! { div.body.stack { (group(&FIELDS[..NATIONAL])) p.quiet { (say::WITHOUT_IBAN) } (group(&FIELDS[NATIONAL..])) } }
 }

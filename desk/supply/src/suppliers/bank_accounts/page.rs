@@ -7,7 +7,7 @@ use kit::web::{
     self, Cell, Change, Editor, Field, Head, Reply, Table, Tone, action, badge, card_with, facts, more, notice,
     post_form,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::bank_accounts::{display, number};
 use stockmesh_office_proto::v1::{BankAccountChange, BankAccountState as State, Supplier};
 use stockmesh_proto::feed::v1::BankDetails;
@@ -56,7 +56,7 @@ async fn load(visitor: &Visitor, supplier_id: &str) -> Result<Accounts, Reject> 
     visitor.desk.readers.read(read).await
 }
 
-fn summary(in_use: Option<&BankAccountChange>) -> Markup {
+fn summary(in_use: Option<&BankAccountChange>) -> Html {
     let Some(change) = in_use else { return html! { div.body { p.quiet { (say::NONE) } } } };
     let (account, (tone, text)) = (details(change), status(change));
     facts(&[
@@ -69,7 +69,7 @@ fn summary(in_use: Option<&BankAccountChange>) -> Markup {
 }
 
 /// Empty for people who may not see accounts.
-pub async fn card(visitor: &Visitor, supplier_id: &str) -> Result<Markup, Reject> {
+pub async fn card(visitor: &Visitor, supplier_id: &str) -> Result<Html, Reject> {
     if !visitor.client().may(READ) {
         return Ok(html! {});
     }
@@ -80,11 +80,11 @@ pub async fn card(visitor: &Visitor, supplier_id: &str) -> Result<Markup, Reject
     Ok(card_with(say::ACCOUNT, header, summary(in_use.as_ref())))
 }
 
-fn step_form(change: &BankAccountChange, does: &str, content: Markup) -> Markup {
+fn step_form(change: &BankAccountChange, does: &str, content: Html) -> Html {
     post_form(&link(&change.supplier_id), &[("change", &change.change_id), ("do", does)], content)
 }
 
-fn differences(visitor: &Visitor, before: BankDetails, after: BankDetails) -> Markup {
+fn differences(visitor: &Visitor, before: BankDetails, after: BankDetails) -> Html {
     let values = fields::values(before).into_iter().zip(fields::values(after));
     let rows = fields::FIELDS.into_iter().zip(values).map(|(field, (old, new))| [field.label.to_owned(), old, new]);
     let rows: Vec<_> = rows.filter(|[_, old, new]| !old.is_empty() || !new.is_empty()).collect();
@@ -99,7 +99,7 @@ fn differences(visitor: &Visitor, before: BankDetails, after: BankDetails) -> Ma
         .render(&visitor.locale, &rows)
 }
 
-fn pending_card(visitor: &Visitor, accounts: &Accounts, change: &BankAccountChange) -> Markup {
+fn pending_card(visitor: &Visitor, accounts: &Accounts, change: &BankAccountChange) -> Html {
     let (locale, client, account) = (&visitor.locale, visitor.client(), details(change));
     let seat = accounts.supplier.address.as_ref().map_or("", |address| address.country_code.as_str());
     let actions = html! {
@@ -121,7 +121,7 @@ fn pending_card(visitor: &Visitor, accounts: &Accounts, change: &BankAccountChan
     }
 }
 
-fn in_use_card(visitor: &Visitor, accounts: &Accounts) -> Markup {
+fn in_use_card(visitor: &Visitor, accounts: &Accounts) -> Html {
     let inputs = |field: &Field<'_>, label: &str| html! { (Editor::new(&visitor.locale).field(field)) div { button { (label) } } };
     let content = html! {
         (summary(accounts.in_use.as_ref()))

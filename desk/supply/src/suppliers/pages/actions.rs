@@ -6,7 +6,7 @@ use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{self, Cell, Change, Editor, Field, Reply, Table, Tone, action, post_form};
-use maud::{Markup, Render as _, html};
+use maud::{Html, ToHtml as _, html};
 use stockmesh_office_proto::v1::{
     FieldChange, GetSupplierResponse, MergeSuppliersRequest, Supplier, SupplierChange, SupplierState,
     UnblockSupplierRequest,
@@ -24,11 +24,11 @@ const INTO: Field = Field::text("into", "Name or ID of the supplier to keep")
     .hint("It gets this supplier's orders, bills and items. A merge can't be undone.");
 
 /// A person, and the time at which they acted.
-pub fn signature(locale: &Locale, by: &str, time_ms: i64) -> Markup {
+pub fn signature(locale: &Locale, by: &str, time_ms: i64) -> Html {
     html! { (by.strip_prefix("user/").unwrap_or(by)) ", " (locale.since(time_ms, now_ms())) }
 }
 
-pub fn change_card(visitor: &Visitor, supplier: &Supplier, change: &SupplierChange, is_alone: bool) -> Markup {
+pub fn change_card(visitor: &Visitor, supplier: &Supplier, change: &SupplierChange, is_alone: bool) -> Html {
     let client = visitor.client();
     let is_second = is_alone || Principal::parse(&change.requester).is_none_or(|first| client.is_second_to(&first));
     let form = |button| post_form(ADDRESS, &[("id", &supplier.supplier_id), ("change", &change.change_id)], button);
@@ -49,13 +49,13 @@ pub fn change_card(visitor: &Visitor, supplier: &Supplier, change: &SupplierChan
     });
     let by = signature(&visitor.locale, &change.requester, change.requested_time_ms);
     let differences = table.render(&visitor.locale, &change.changes);
-    Change { title: changes::title(change.kind()), by, differences, reason: "", actions }.render()
+    Change { title: changes::title(change.kind()), by, differences, reason: "", actions }.to_html()
 }
 
-pub fn card(locale: &Locale, supplier: &Supplier, review: &GetSupplierResponse) -> Markup {
+pub fn card(locale: &Locale, supplier: &Supplier, review: &GetSupplierResponse) -> Html {
     let likely = review.similar.iter().find(|other| other.was_approved);
     let editor = Editor::new(locale).with(&INTO, likely.map_or("", |other| &other.supplier_id));
-    let entry = |title, verb: &str, field: Markup, button: &str| {
+    let entry = |title, verb: &str, field: Html, button: &str| {
         let content = html! { (field) button name="do" value=(verb) { (button) } };
         action(title, false, post_form(ADDRESS, &[("id", &supplier.supplier_id)], content))
     };
@@ -67,7 +67,7 @@ pub fn card(locale: &Locale, supplier: &Supplier, review: &GetSupplierResponse) 
             @else { (entry("Merge into another supplier", "merge", editor.field(&INTO), "Request merge")) }
         }
     };
-    html! { @if !entries.0.is_empty() { (web::card("Actions", entries)) } }
+    html! { @if !kit::web::is_blank(&entries) { (web::card("Actions", entries)) } }
 }
 
 pub fn flash(outcome: &Outcome) -> Flash {

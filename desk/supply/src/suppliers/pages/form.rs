@@ -4,7 +4,7 @@ use kit::store::Connection;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Editor, Field, Head, Reply, card};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::suppliers::{MAX_DAYS, MAX_NAME, weekday_names};
 use stockmesh_office_proto::v1::{
     CreateSupplierRequest, Supplier, SupplierClosure, SupplierContact, SupplierState, UpdateSupplierRequest,
@@ -91,7 +91,7 @@ impl<const N: usize> Rows<N> {
         Some(format!("{}-{}-{field}", self.name, self.read(editor).get(index.parse::<usize>().ok()?)?.0))
     }
 
-    fn render(&self, editor: &Editor) -> Markup {
+    fn render(&self, editor: &Editor) -> Html {
         let filled = self.read(editor).last().map_or(0, |(at, _)| at + 1);
         let input = |field: Field<'_>, name: &str| {
             let mut field = field.optional().path(name);
@@ -108,7 +108,7 @@ fn ticked_days(editor: &Editor, name: &str) -> Vec<u32> {
     (1..=7).filter(|day| editor.is_ticked(&Field::hidden(&format!("{name}-{day}")))).collect()
 }
 
-fn day_boxes(editor: &Editor, name: &str, legend: &str) -> Markup {
+fn day_boxes(editor: &Editor, name: &str, legend: &str) -> Html {
     let ticked = ticked_days(editor, name);
     html! { fieldset { legend { (legend) } @for day in 1..=7 {
         label.tick { input type="checkbox" name={ (name) "-" (day) } value="yes" checked[ticked.contains(&day)]; (weekday_names(&[day])) }

@@ -12,7 +12,7 @@ use kit::web::texts::count;
 use kit::web::{
     Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, Tone, badge, card, export_menu, link_row,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::suppliers::prices;
 use stockmesh_office_proto::v1::{SetSupplierItemsRequest, SupplierItem, SupplierPrice};
 use stockmesh_replenishment::PriceBreak;
@@ -143,7 +143,7 @@ pub async fn bulk(visitor: Visitor, form: Form) -> Reply {
 }
 
 /// The active suppliers of a product's variants; empty if there are none.
-pub async fn card_of_items(visitor: &Visitor, items: Vec<String>) -> Result<Markup, Reject> {
+pub async fn card_of_items(visitor: &Visitor, items: Vec<String>) -> Result<Html, Reject> {
     if !visitor.client().may(READ) {
         return Ok(html! {});
     }

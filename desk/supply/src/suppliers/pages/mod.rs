@@ -24,7 +24,7 @@ use kit::web::request::{Visitor, address};
 use kit::web::{Counting, Icon, Search, Tone, badge, tabs};
 use kit::web::{Filling, Slot};
 use kit::{Capability, Desk};
-use maud::Markup;
+use maud::Html;
 use stockmesh_office_proto::v1::supplier_performance_service_server::SupplierPerformanceServiceServer;
 use stockmesh_office_proto::v1::{Supplier, SupplierState};
 use stockmesh_types::Reject;
@@ -112,12 +112,12 @@ fn status(supplier: &Supplier) -> (Tone, &'static str) {
     }
 }
 
-fn status_badge(supplier: &Supplier) -> Markup {
+fn status_badge(supplier: &Supplier) -> Html {
     let (tone, text) = status(supplier);
     badge(tone, text)
 }
 
-fn supplier_tabs(supplier: &Supplier, current: usize) -> Markup {
+fn supplier_tabs(supplier: &Supplier, current: usize) -> Html {
     let overview = suppliers::address(&supplier.supplier_id);
     tabs("Supplier", &[(overview, "Overview"), (link(items::ADDRESS, supplier), "Items and prices")], current)
 }

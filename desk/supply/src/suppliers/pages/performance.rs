@@ -13,7 +13,7 @@ use kit::web::{
     Cell, Column, Field, Head, KeyFigure, List, Period, Reply, Table, Tone, card_with, export_menu, figures, more,
     notice, period_picker,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::suppliers::performance::{BillCounts, measure};
 use stockmesh_office_proto::v1::supplier_performance_service_server::SupplierPerformanceService;
 use stockmesh_office_proto::v1::{
@@ -166,7 +166,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     ))
 }
 
-pub async fn card(visitor: &Visitor, supplier: &Supplier) -> Result<Markup, Reject> {
+pub async fn card(visitor: &Visitor, supplier: &Supplier) -> Result<Html, Reject> {
     let report = report(&visitor.desk, supplier.supplier_id.clone(), year_until(today(&visitor.desk))).await?;
     let figure = |label: &str, part, whole, unit: &str| {
         let [shown_part, shown_whole] = [part, whole].map(|number| visitor.locale.number(number));

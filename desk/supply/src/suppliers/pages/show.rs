@@ -6,7 +6,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Visitor, address};
 use kit::web::texts::count;
 use kit::web::{Head, Reply, Tone, card, card_with, facts, history, link_row, more, notice, row};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::purchases::{state_name, total_minor};
 use stockmesh_desk_core::suppliers::{address_line, has_check_digits, weekday_names};
 use stockmesh_office_proto::v1::{AuditEntry, GetSupplierResponse, Purchase, Supplier, SupplierState};
@@ -20,7 +20,7 @@ const ORDERS: usize = 5;
 const EVENTS: usize = 12;
 const LIST_BILLS: &str = "stockmesh.finance.v1.PayableService/ListInvoices";
 
-fn notices(supplier: &Supplier, review: &GetSupplierResponse) -> Markup {
+fn notices(supplier: &Supplier, review: &GetSupplierResponse) -> Html {
     html! {
         @match supplier.state() {
             SupplierState::Blocked => (notice(Tone::Stop, html! { b { "No new orders or payments." } " " (supplier.block_reason) })),
@@ -43,7 +43,7 @@ fn notices(supplier: &Supplier, review: &GetSupplierResponse) -> Markup {
     }
 }
 
-fn details(supplier: &Supplier, references: &[String]) -> Markup {
+fn details(supplier: &Supplier, references: &[String]) -> Html {
     let Supplier { supplier_id, name, vat_number, .. } = supplier;
     let others = references.iter().filter(|text| *text != supplier_id && *text != name).cloned();
     let is_unchecked = !vat_number.is_empty() && !has_check_digits(vat_number);
@@ -60,7 +60,7 @@ fn details(supplier: &Supplier, references: &[String]) -> Markup {
     card("Details", rows)
 }
 
-fn terms(locale: &Locale, supplier: &Supplier) -> Markup {
+fn terms(locale: &Locale, supplier: &Supplier) -> Html {
     let (today, minimum) = (locale.date(now_ms()), supplier.minimum_order_minor);
     let closures = html! { @for closure in supplier.closures.iter().filter(|closure| closure.last_date >= today) {
         div { (locale.day(&closure.first_date)) @if closure.last_date != closure.first_date { " to " (locale.day(&closure.last_date)) } }
@@ -78,7 +78,7 @@ fn terms(locale: &Locale, supplier: &Supplier) -> Markup {
     html! { @if !supplier.currency_code.is_empty() { (card("Terms", rows)) } }
 }
 
-fn contacts(supplier: &Supplier) -> Markup {
+fn contacts(supplier: &Supplier) -> Html {
     let rows = html! { ul.rows { @for contact in &supplier.contacts {
         @let parts = [&contact.role, &contact.email, &contact.phone].map(String::as_str);
         (row(&contact.name, parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · "), ""))
@@ -86,7 +86,7 @@ fn contacts(supplier: &Supplier) -> Markup {
     html! { @if !supplier.contacts.is_empty() { (card("Contacts", rows)) } }
 }
 
-fn orders_card(locale: &Locale, supplier: &Supplier, orders: &[Purchase]) -> Markup {
+fn orders_card(locale: &Locale, supplier: &Supplier, orders: &[Purchase]) -> Html {
     let rows = html! { ul.rows { @for order in orders {
         @let note = format!("{} · {}", state_name(order.state()), locale.site(&order.node));
         @let total = locale.money(total_minor(order), &order.currency_code);
@@ -96,7 +96,7 @@ fn orders_card(locale: &Locale, supplier: &Supplier, orders: &[Purchase]) -> Mar
     html! { @if !orders.is_empty() { (card_with("Latest orders", all, rows)) } }
 }
 
-fn event(locale: &Locale, entry: &AuditEntry) -> Option<(Markup, Markup)> {
+fn event(locale: &Locale, entry: &AuditEntry) -> Option<(Html, Html)> {
     let verb = match entry.action.as_str() {
         "supplier.create" => "Created",
         "supplier.change" => "Changed",

@@ -19,7 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
+use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use crate::outbound::{Proxy, connect};
 
@@ -125,7 +125,7 @@ fn trusted(file: Option<&Path>) -> Result<RootCertStore, TrustError> {
 /// # Errors
 /// See [`TrustError`].
 pub fn connector(ca: Option<&Path>) -> Result<TlsConnector, TrustError> {
-    let provider = Arc::new(crypto::ring::default_provider());
+    let provider = crate::tls::provider();
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     let mut config = config.with_root_certificates(trusted(ca)?).with_no_client_auth();
     config.alpn_protocols = vec![b"http/1.1".to_vec()];

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kit::store::Connection;
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Editor, Entries, Field, Head, Reply, Table, Tone, card, hidden, notice};
-use maud::{Markup, html};
+use maud::{Html, html};
 use stockmesh_desk_core::items::{Format, Owner, Product};
 use stockmesh_office_proto::v1::{Category, CategoryAttribute};
 use stockmesh_types::Reject;
@@ -40,16 +40,16 @@ struct Page<'a> {
 
 impl Page<'_> {
     /// Entries that the form carries along unseen.
-    fn carried(&self, names: &[&str]) -> Markup {
+    fn carried(&self, names: &[&str]) -> Html {
         html! { @for name in names { (hidden(&[(*name, self.sheet.typed.get(name))])) } }
     }
 
     /// A field of the item master, with the value that the form began with.
-    fn tracked(&self, name: &str, input: &Markup) -> Markup {
+    fn tracked(&self, name: &str, input: &Html) -> Html {
         html! { (input) (self.carried(&[was(name).as_str(), format!("mixed-{name}").as_str()])) }
     }
 
-    fn input(&self, name: &str) -> Markup {
+    fn input(&self, name: &str) -> Html {
         let hint = match name {
             _ if self.sheet.typed.has(&format!("mixed-{name}")) => "Differs by variant. An entry here sets it for all.",
             "packs" => "One a line, such as case=12.",
@@ -67,11 +67,11 @@ impl Page<'_> {
         self.tracked(name, &input)
     }
 
-    fn choice(&self, name: &str, options: &[(&str, &str)]) -> Markup {
+    fn choice(&self, name: &str, options: &[(&str, &str)]) -> Html {
         self.tracked(name, &self.editor.field(&Field::choice(name, &components::label(name), options)))
     }
 
-    fn attribute(&self, CategoryAttribute { name, required, choices }: &CategoryAttribute) -> Markup {
+    fn attribute(&self, CategoryAttribute { name, required, choices }: &CategoryAttribute) -> Html {
         let (key, hint) = (format!("attribute.{name}"), if *required { "Needed for publishing." } else { "" });
         // A value from before the category had its choices must not vanish unseen.
         let own =
@@ -83,7 +83,7 @@ impl Page<'_> {
         self.tracked(&key, &self.editor.field(&field.hint(hint)))
     }
 
-    fn product(&self, categories: &[Category], mut asked: Vec<CategoryAttribute>) -> Markup {
+    fn product(&self, categories: &[Category], mut asked: Vec<CategoryAttribute>) -> Html {
         for name in self.sheet.typed.fields().into_iter().filter_map(|name| name.strip_prefix("attribute.")) {
             let key = format!("attribute.{name}");
             let is_used = self.sheet.typed.has(&key) || self.sheet.typed.has(&was(&key));
@@ -106,7 +106,7 @@ impl Page<'_> {
         card("Product", content)
     }
 
-    fn pictures(&self) -> Markup {
+    fn pictures(&self) -> Html {
         let content = html! { div.body {
             (self.carried(&["pictures", "was-pictures"]))
             @if self.sheet.typed.has("pictures") { ul.pictures { @for (at, id) in self.sheet.typed.get("pictures").lines().enumerate() {
@@ -122,7 +122,7 @@ impl Page<'_> {
         card("Pictures", content)
     }
 
-    fn options(&self, may_price: bool) -> Markup {
+    fn options(&self, may_price: bool) -> Html {
         let editor = self.editor;
         let barcodes = Field::area("all_barcodes", "Barcodes, in the order of the rows", 2).max_length(10_000);
         html! { div.body id="grid" {
@@ -140,7 +140,7 @@ impl Page<'_> {
     }
 
     /// The rows. They have an editor of their own, since the form's lines are the parts of a bundle.
-    fn grid(&self, currency: Option<&str>, refusal: Option<&Reject>) -> Markup {
+    fn grid(&self, currency: Option<&str>, refusal: Option<&Reject>) -> Html {
         let (locale, options) = (&self.visitor.locale, self.sheet.options());
         let (mut grid, mut unseen) = (Editor::new(locale), Vec::new());
         for (at, row) in self.sheet.rows.iter().enumerate() {
@@ -191,7 +191,7 @@ impl Page<'_> {
     }
 
     /// The fields that the rows share, by their owners.
-    fn shared(&self) -> Markup {
+    fn shared(&self) -> Html {
         let (typed, is_single) = (&self.sheet.typed, self.sheet.rows.len() == 1);
         let packs = typed.get("packs").lines().filter_map(|entry| entry.split_once('='));
         let packs: Vec<String> =
@@ -214,7 +214,7 @@ impl Page<'_> {
         } }
     }
 
-    fn savebar(&self, approvers: &str) -> Markup {
+    fn savebar(&self, approvers: &str) -> Html {
         let has_drafts = self.sheet.has_drafts();
         let verb = if has_drafts { "Publish" } else { "Save changes" };
         let (consequence, button) = review::announcement(&self.visitor.locale, self.editor, approvers, verb);
@@ -239,7 +239,7 @@ fn likely_field(visitor: &Visitor, sheet: &Sheet) -> &'static str {
     }
 }
 
-fn near_duplicates(similar: &[Product]) -> Markup {
+fn near_duplicates(similar: &[Product]) -> Html {
     let text = html! {
         b { "Do you have this item already?" } " These products have nearly the same name:"
         @for product in similar {
@@ -278,7 +278,7 @@ pub async fn render(
         Some(preview) => preview.approvers.clone(),
         None => review::approvers_of(visitor, likely_field(visitor, sheet)).await?,
     };
-    let currency = Some(prices::usual_currency(visitor).await?).filter(|_| visitor.client().may(CHANGE_PRICES));
+    let currency = visitor.client().may(CHANGE_PRICES).then_some(prices::usual_currency(visitor).await?);
     let has_price_limit =
         visitor.desk.config.get::<prices::Settings>().limit_ppm().is_some() && !visitor.client().decides_alone();
     let is_partial = typed.has("partial");

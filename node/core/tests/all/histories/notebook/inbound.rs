@@ -145,7 +145,7 @@ impl Notebook {
         first.iter_mut().for_each(|bunch| bunch.bin.clear());
         let taken = self.take(&held.key, Condition::InReceiving, units, &named(&first), For::Site)?;
         let to = if held.damaged { Condition::Damaged } else { Condition::Sellable };
-        let to = Some(to).filter(|_| decision == ReceiptDecision::Accept);
+        let to = (decision == ReceiptDecision::Accept).then_some(to);
         self.decided(&held.receipt, held.line, &held.key, to, &taken);
         if decision == ReceiptDecision::Accept {
             let to = if held.damaged { Condition::Damaged } else { Condition::Sellable };
