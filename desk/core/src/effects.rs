@@ -116,6 +116,13 @@ impl Standing {
         allocations.find(at_work).map(|allocation| allocation.node.as_str())
     }
 
+    /// The first site that has not answered a cancellation yet.
+    #[must_use]
+    pub fn site_cancelling(&self) -> Option<&str> {
+        let mut allocations = self.status.lines.iter().flat_map(|line| &line.allocations);
+        allocations.find(|one| one.quantity - one.shipped - one.cancelled > live(one)).map(|one| one.node.as_str())
+    }
+
     /// Units of a line that may still be cancelled.
     #[must_use]
     pub fn cancellable(&self, line: &OrderLineStatus) -> i64 {

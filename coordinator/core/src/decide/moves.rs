@@ -177,7 +177,9 @@ impl<'a> Moving<'a> {
     fn way(&self) -> Result<Way, Reject> {
         let targets = self.state.targets(self.asked)?;
         if !targets.is_empty() {
-            return self.source(true, &|node| targets.contains(&node)).map_err(|short| self.refusal(&targets, short));
+            // The rule goes first, so that nodes which it proposed share the units as it proposed.
+            let source = |by_choice| self.source(by_choice, &|node| targets.contains(&node));
+            return source(false).or_else(|_| source(true)).map_err(|short| self.refusal(&targets, short));
         }
         let present = self.present();
         let has_units = |node: u32| present.iter().any(|placed| placed.contains_key(&node));

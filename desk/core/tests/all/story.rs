@@ -130,7 +130,7 @@ fn a_split_order_is_told_as_to_the_customer() {
     assert_eq!(
         texts,
         [
-            ("order.promise_changed", "From daventry on Sat 12 Dec instead of Fri 11 Dec"),
+            ("order.promise_changed", "The parcel from daventry arrives on Sat 12 Dec instead of Fri 11 Dec"),
             ("shipment.dispatched", "Mug, blue and Tea, 500 g left leeds with Example Post EX s-1"),
             ("order.promised", "Promised from leeds by Wed 9 Dec, daventry by Fri 11 Dec"),
             ("order.placed", "Ordered (web)"),
@@ -189,7 +189,7 @@ fn units_are_in_one_place_each() {
     assert_eq!((line.ordered, line.cancelled, line.waiting, line.promised, line.left), (10, 1, 3, 2, 4));
     assert_eq!((line.returned, story.returns.len()), (1, 1));
     assert_eq!(story.parcels.iter().flat_map(|parcel| &parcel.units).map(|of| of.quantity).sum::<i64>(), 6);
-    assert!(story.summary.contains("out of stock"), "{}", story.summary);
+    assert!(story.summary.contains("on backorder"), "{}", story.summary);
 }
 
 #[test]

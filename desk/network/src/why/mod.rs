@@ -95,13 +95,23 @@ fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, rule: Option<
         allocations.filter(|one| one.cancel_requested > one.cancelled && one.quantity > one.cancelled + one.shipped);
     let asked = site_names(locale, asked.map(|one| one.node.as_str()).collect::<BTreeSet<_>>());
     let may_move = may_move && (has_waiting(status) || !movable_sites(status).is_empty());
+    let is_chosen = |plan: &&PlannedShipment| {
+        chosen.0.iter().any(|of| (&of.carrier, &of.service) == (&plan.carrier, &plan.service))
+    };
+    let plans = status.shipments.iter().filter(|plan| !plan.service.is_empty() && !is_chosen(plan));
+    let services =
+        Vec::from_iter(plans.map(|plan| service_label(&[data], &plan.carrier, &plan.service)).collect::<BTreeSet<_>>());
     let mut rows = vec![(chosen.clone(), Cell::markup(badge(Tone::Fine, say::CHOSEN)))];
     if !runner_up.0.is_empty() {
         let (drawback, href) = (drawback(&chosen, &runner_up), page_address(&order.order_id, "", &runner_up.key()));
         let offer = html! { a.button href=(href) { (say::ship_from(runner_up.0.len())) } };
         rows.push((
             runner_up,
-            if may_move && !has_moved { Cell::markup(offer).note(drawback) } else { Cell::text(drawback) },
+            if may_move && !has_moved && services.is_empty() {
+                Cell::markup(offer).note(drawback)
+            } else {
+                Cell::text(drawback)
+            },
         ));
     }
     let table =
@@ -115,12 +125,6 @@ fn card(locale: &Locale, data: &NetworkData, status: &OrderStatus, rule: Option<
         small { (say::DECIDED) " " (locale.since(status.committed_time_ms, now_ms())) (say::by_rule(&decision.rule, decision.network_version)) }
         @if may_move { (more(&page_address(&order.order_id, "", ""), say::SHIP_FROM)) }
     };
-    let is_chosen = |plan: &&PlannedShipment| {
-        chosen.0.iter().any(|of| (&of.carrier, &of.service) == (&plan.carrier, &plan.service))
-    };
-    let plans = status.shipments.iter().filter(|plan| !plan.service.is_empty() && !is_chosen(plan));
-    let services =
-        Vec::from_iter(plans.map(|plan| service_label(&[data], &plan.carrier, &plan.service)).collect::<BTreeSet<_>>());
     let content = html! {
         @if let Some(rule) = rule { div.body { p.quiet { (rule) } } }
         @if !services.is_empty() { div.body { p { b { (say::goes_by(&joined(&services, "and"))) } } } }

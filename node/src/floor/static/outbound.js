@@ -372,7 +372,7 @@ export async function work(job, main, foot) {
     const lines = job.lines.filter((one) => all.has(one.id) || marks.pending(marks.since).some((each) => each.line === one.id));
     return [
       plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote), parcel.box && ` → ${parcel.box}`),
-        job.goes_by && el('p', { class: 'tote' }, el('b', {}, job.goes_by)), ...(line ? described(line) : [])), line && field(line),
+        job.goes_by && el('p', { class: 'tote' }, job.goes_by), ...(line ? described(line) : [])), line && field(line),
       parcel.controls((name) => asOwner(() => parcel.choose(name)), (text, isEntered) => asOwner(() => weighed(text, isEntered))),
       el('ol', { class: 'lines' }, ...lines.map((one) => row(one, all.get(one.id) ?? 0))), carrierFields(),
       el('p', {}, line && t('scan_each'), ' ', el('a', { href: `/parcel?order=${encodeURIComponent(job.finish.order)}` }, t('out_papers'))),

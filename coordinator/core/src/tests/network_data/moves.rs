@@ -147,6 +147,18 @@ fn an_order_that_waits_for_its_site_can_be_cancelled() {
 }
 
 #[test]
+fn a_move_to_the_sites_that_were_proposed_uses_them_all() {
+    let tiers =
+        ["n0", "n1", "n2"].map(|node| RoutingTier { nodes: vec![node.into()], ..RoutingTier::default() }).into();
+    let rules = vec![RoutingRule { name: "In turn".into(), tiers, ..RoutingRule::default() }];
+    let mut world = stocked(NetworkData { rules, ..data() }, [(1, 1), (1, 0), (1, 1)]);
+    world.place(&order("o", ShortagePolicy::Backorder, &[("A", 1), ("B", 1)])).unwrap();
+    let [proposed, chosen] =
+        [&[][..], &["n1", "n2"]].map(|to| preview(&world, &moving_to(to)).unwrap().sourcing.unwrap().chosen);
+    assert_eq!((proposed.len(), &proposed), (2, &chosen));
+}
+
+#[test]
 fn units_that_join_a_parcel_are_priced_with_it() {
     let mut world = stocked(data(), [(1, 0), (0, 1), (0, 0)]);
     world.place(&order("o", ShortagePolicy::Backorder, &[("A", 1), ("B", 1)])).unwrap();

@@ -114,6 +114,9 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
             div.stack {
                 (review_page::notices(&visitor, &view.reviews))
                 @if let Some(change) = pending { (notice(Tone::Care, locale.with_site_names(&say::amendments::pending(change)))) }
+                @if let Some(site) = subject.as_ref().and_then(|of| of.standing.site_cancelling()) {
+                    (notice(Tone::Care, say::amendments::cancelling(&locale.site(site))))
+                }
                 (warnings(&visitor, &view, subject.as_ref()))
                 @if let Some(why) = &shop_problem { (notice(Tone::Care, sentence(&with_money(locale, why, &story.currency_code)) + ".")) }
                 section.plate { h2 { (say::SAY) } p { (locale.with_site_names(summary(story, subject.as_ref()))) } }

@@ -35,6 +35,7 @@ kit::texts! {
     adds(line: &OrderLine, locale: &Locale) = "The order gets {} × {}.", line.quantity, locale.sku(line.stock_key.as_ref().map_or("", |key| &key.item));
     at_work(site: &str) = "{site} has the work already, as it was ordered: cancel what has not shipped, and order it again";
     packed(site: &str) = "{site} has packed the order: cancel it, and order it again";
+    cancelling(site: &str) = "A cancellation waits for {site} to confirm. Until then the goods are shown as leaving, and they still may.";
     gives_back(site: &str) = "{site} has the order, and picks it again with the change. If the parcel leaves first, the order stays as it is, and you are told.";
 }
 

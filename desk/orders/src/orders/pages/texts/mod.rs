@@ -331,7 +331,7 @@ pub(crate) fn release_effects(last: bool, sites: &str, unpaid: Option<String>) -
     let stock = match (last, sites.is_empty()) {
         (false, _) => "It stays on hold for another reason.".to_owned(),
         (true, true) => "It is released as soon as there is stock.".to_owned(),
-        (true, false) => format!("{sites} gets the work at once."),
+        (true, false) => format!("The work goes to {sites} at once."),
     };
     vec![stock, unpaid.unwrap_or_else(|| MONEY_STAYS.to_owned())]
 }
