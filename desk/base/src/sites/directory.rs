@@ -155,7 +155,12 @@ async fn known_node(desk: &Desk, node: &str) -> Result<NodeId, Reject> {
 
 pub async fn profile(desk: &Desk, node: &str) -> Result<SiteProfile, Reject> {
     let node = known_node(desk, node).await?;
-    let site = desk.readers.read(move |connection| tables::get(connection, node.as_str())).await?;
+    let read = move |connection: &Connection| tables::get(connection, node.as_str());
+    let site = match desk.readers.read(read.clone()).await {
+        // The directory in memory has a new site before its transaction is committed.
+        Err(reject) if reject.reason == Reason::UnknownNode => desk.writer.run(read).await,
+        found => found,
+    }?;
     Ok(with_contact(desk, site))
 }
 
