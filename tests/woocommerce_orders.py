@@ -164,9 +164,19 @@ def refunded_on_both_sides(world: World) -> None:
 
 def late_address(world: World) -> None:
     order = world.buy({"CUP": 1}).taken()
+
+    def change(street: str, postcode: str) -> None:
+        order.set(shipping=order.read()["shipping"] | {"address_1": street, "city": "York", "postcode": postcode})
+        wait("the order's page has the new address", lambda: street in world.owner.request(f"/orders/{order.number}")[1])
+
     order.tasks()
-    order.set(shipping=order.read()["shipping"] | {"address_1": "9 New Street", "city": "York", "postcode": "YO1 7HH"})
-    wait("the order's page has the new address", lambda: "9 New Street" in world.owner.request(f"/orders/{order.number}")[1])
+    change("9 New Street", "YO1 7HH")
+    wait("the site's work goes to York", lambda: [task["ship_to"]["postal_code"][:3] for task in order.tasks()], ["YO1"])
+    expect("holds before packing", order.story()["holds"], [])
+    for step in ("pick", "pack"):
+        world.network.at("dc-1", step, order.tasks()[0]["allocation"], "1")
+    wait("the packing is known", lambda: world.call("OrderService/GetOrder", order_id=order.number)["status"]["lines"][0]["allocations"][-1]["packed"])
+    change("4 Late Lane", "YO24 1AB")
     wait("holds", lambda: len(order.story()["holds"]), 1)
 
 
