@@ -1,7 +1,7 @@
 //! A unit that was sold or shipped is returned at most once. The books have every return that nodes recorded. A return of more units than were sold
 //! or shipped waits for manual review.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_finance_core::records::{SaleId, counter_key, order_key};
 use stockmesh_proto::common::v1::StockKey;
@@ -42,6 +42,30 @@ fn returned(fact: &ReturnReceived) -> Option<Sold> {
 fn sold<'a>(node: &str, sale: &'a SoldAtCounter) -> impl Iterator<Item = (Sold, i64)> + use<'a> {
     let key = counter_key(node, &sale.sale_id);
     sale.lines.iter().map(move |line| ((key.clone(), 0, item(&line.stock_key)), line.quantity))
+}
+
+/// Items of till documents of which one line came back more often than it was sold, whatever other lines of the item have left.
+fn exceeded_lines(world: &World) -> BTreeSet<Sold> {
+    let mut left: BTreeMap<(Sold, u32), i64> = BTreeMap::new();
+    for site in &world.sites {
+        for shown in &site.shown {
+            let sale = match &shown.fact {
+                Fact::SoldAtCounter(sale) => Some(sale),
+                Fact::SaleRecorded(fact) => fact.sale.as_ref(),
+                Fact::ReturnReceived(fact) if fact.order_id.is_empty() && fact.line > 0 => {
+                    returned(fact)
+                        .into_iter()
+                        .for_each(|key| *left.entry((key, fact.line)).or_default() -= fact.quantity);
+                    None
+                }
+                _ => None,
+            };
+            for ((key, units), line) in sale.into_iter().flat_map(|sale| sold(&site.name, sale)).zip(1..) {
+                *left.entry((key, line)).or_default() += units;
+            }
+        }
+    }
+    left.into_iter().filter(|(_, units)| *units < 0).map(|((key, _), _)| key).collect()
 }
 
 fn counted(world: &mut World) -> BTreeMap<Sold, Units> {
@@ -92,13 +116,13 @@ fn counted(world: &mut World) -> BTreeMap<Sold, Units> {
 
 pub(super) fn at_rest(world: &mut World) -> Checked {
     let broken = |what: String| Err(Broken { invariant: "units_back_once", what });
-    let counted = counted(world);
+    let (counted, exceeded) = (counted(world), exceeded_lines(world));
     let waits: Vec<String> = world.ledger.records().suspense.values().map(|one| one.description.clone()).collect();
     let records = world.ledger.records();
     let mut lines: BTreeMap<(SaleId, u32), (i64, bool)> = BTreeMap::new();
-    for ((sale, number, item), units) in &counted {
+    for (key @ (sale, number, item), units) in &counted {
         let is_known = records.sales.contains_key(sale);
-        if is_known && !units.excused && units.waiting > 0 && units.back <= units.left {
+        if is_known && !units.excused && units.waiting > 0 && units.back <= units.left && !exceeded.contains(key) {
             return broken(format!(
                 "a return of {item} of {sale}, line {number}, waits though its units had left: {units:?}; in suspense: {waits:?}"
             ));
