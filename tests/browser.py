@@ -169,7 +169,7 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Change address")
     browser.type("details[open] [name=street]", "9 New Street")
     browser.press("Review")
-    checks.that("gets the change" in browser.text("main"), "a new address says that its site is asked")
+    checks.that("picks it again with the change" in browser.text("main"), "a new address says that its site is asked")
     browser.press("Update order")
     checks.until("the site has followed the address", lambda: "Address changed" in browser.text("main"))
     checks.that("9 New Street" in browser.text("main"), "and the order goes there")
