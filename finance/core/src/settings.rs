@@ -174,7 +174,7 @@ pub mod practice {
     /// A transfer's surplus that is cleared from suspense counts as found.
     pub const FOUND_AT_TRANSFER_COST: u32 = 13;
     /// The practice of this release.
-    pub const PRESENT: u32 = 13;
+    pub const PRESENT: u32 = 14;
 }
 
 impl Settings {
