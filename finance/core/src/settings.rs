@@ -162,6 +162,10 @@ pub mod practice {
     pub const TAX_POINT_AT_PAYMENT: u32 = 13;
     /// Orders keep their destination, and the tax ledger has purchases without tax: VAT returns need both.
     pub const VAT_RETURNS: u32 = 13;
+    /// VAT returns have the import VAT on bills, and the values of providers' fees, of journals and of reverse-charged sales within the group.
+    pub const WHOLE_VAT_RETURNS: u32 = 14;
+    /// Where other units leave in place of a reversed receipt's, the difference in cost stays with the goods.
+    pub const REVERSALS_KEEP_COSTS: u32 = 14;
     /// Credit notes correct bills, bills clear free goods and use deposits, and a closed order's missing goods become claims.
     pub const SUPPLIER_ACCOUNTS: u32 = 13;
     /// Cards of tills' connected readers are cleared by payouts, and an order's goods may be exchanged at a till.
