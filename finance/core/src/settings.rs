@@ -177,6 +177,8 @@ pub mod practice {
     /// A site that never had a goods receipt of an item values its found units, and returns without a receipt, at the cost of its last transfer.
     /// A transfer's surplus that is cleared from suspense counts as found.
     pub const FOUND_AT_TRANSFER_COST: u32 = 13;
+    /// The books follow what an order was paid: its rises, waivers, zero-rated goods, payments ahead of dispatch, and the amount due on its invoice.
+    pub const ONE_PAID_FIGURE: u32 = 14;
     /// The practice of this release.
     pub const PRESENT: u32 = 14;
 }
