@@ -194,6 +194,9 @@ struct Base {
     source: (String, String),
 }
 
+/// The rule that records zero-rated prepayments.
+pub(crate) const PAID_AHEAD: &str = "order.paid-ahead/1";
+
 /// Largest rounding difference between the taxable amount and the net of a partial line, minor units.
 const ROUNDED_MINOR: i64 = 2;
 
@@ -275,7 +278,7 @@ impl TaxLedger {
                     self.note_supply(kind, sign, line);
                 }
             } else {
-                self.note_kind(kind, sign, line, practice);
+                self.note_kind(kind, sign, line, practice < SALES_RECONCILED || rule.name == PAID_AHEAD);
             }
         }
         for base in self.bases.iter_mut().skip(first) {
@@ -339,15 +342,15 @@ impl TaxLedger {
     }
 
     /// Notes the bases of prepayments and purchases. Earlier practices noted supplies and returns here too, and took the rest of each tax as exempt.
-    fn note_kind(&mut self, kind: TaxKind, sign: i64, line: &Line<'_>, practice: u32) {
+    fn note_kind(&mut self, kind: TaxKind, sign: i64, line: &Line<'_>, has_zero_rates: bool) {
         let price = &line.price;
         let net_minor = price.sales_minor - price.discount_minor;
         let channel = line.channel;
         let mut note = |jurisdiction: &str, rate_ppm: u32, base_minor: i64| {
             self.note(kind, (jurisdiction, rate_ppm), channel, sign * base_minor);
         };
-        // A prepayment at a rate of 0 has no entry of its own, so its base could not always be taken back.
-        let falls_due = |tax: &Tax| tax.vat && (tax.rate_ppm > 0 || practice < SALES_RECONCILED);
+        // A deposit's entry for VAT may be empty at a rate of 0, so such a base has a rule of its own.
+        let falls_due = |tax: &Tax| tax.vat && (tax.rate_ppm > 0 || has_zero_rates);
         for tax in price.taxes.iter().filter(|tax| kind != TaxKind::Prepayments || falls_due(tax)) {
             let taxable_minor = taxable_minor(tax, net_minor);
             note(&tax.jurisdiction, tax.rate_ppm, taxable_minor);

@@ -47,7 +47,7 @@ pub(in crate::post) fn bill_entry<B: Customers + Documents + Ledger + Sales>(
     lines.retain(|line| !line.price.is_zero());
     let entry = books.last_entry().filter(|entry| entry.number > entered_after && !lines.is_empty());
     let Some(entry) = entry.map(|entry| (entry.number, entry.posting_date)) else { return Ok(()) };
-    write_bill(books, &billed, (&issuer, ""), lines, entry, stamp)?;
+    write_bill(books, &billed, (&issuer, "", 0), lines, entry, stamp)?;
     if kind == BillKind::Invoice {
         let mut bills = books.order_bills(entity, sale.currency, order_id)?;
         let waiting = std::mem::take(&mut bills.unbilled);
@@ -57,17 +57,17 @@ pub(in crate::post) fn bill_entry<B: Customers + Documents + Ledger + Sales>(
         for Unbilled { kind, mut price, about, entry_number } in waiting {
             tell_vat(books, &mut price, sale, order_id)?;
             let billed = Billed { kind, about, ..billed };
-            write_bill(books, &billed, (&issuer, ""), vec![money(price)], (entry_number, entry.1), stamp)?;
+            write_bill(books, &billed, (&issuer, "", 0), vec![money(price)], (entry_number, entry.1), stamp)?;
         }
     }
     Ok(())
 }
 
-/// `node` is the site of a till sale, and else empty.
+/// `node` is the site of a till sale, and else empty. `unpaid_minor`: see [`Bill::unpaid_minor`].
 pub(super) fn write_bill<B: Customers + Documents>(
     books: &mut B,
     billed: &Billed<'_>,
-    (issuer, node): (&Issuer, &str),
+    (issuer, node, unpaid_minor): (&Issuer, &str, i64),
     lines: Vec<BillLine>,
     (entry_number, date): (u64, BusinessDate),
     stamp: &Stamp,
@@ -98,6 +98,7 @@ pub(super) fn write_bill<B: Customers + Documents>(
         issuer: issuer.clone(),
         buyer,
         is_paid_with_sale,
+        unpaid_minor,
         node: node.to_owned(),
     };
     if kind == BillKind::Invoice {

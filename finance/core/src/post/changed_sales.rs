@@ -24,7 +24,7 @@ pub(super) fn follow_changed_sales<B: Banking + Currencies + Customers + Documen
             }
         }
         let entry_number = books.head().number;
-        bill_changes(books, &key, sale, (entry_number, &stamp))?;
+        bill_changes(books, &key, sale, (entry_number, &stamp), false)?;
     }
     Ok(())
 }

@@ -211,6 +211,10 @@ fn take<B: Banking + Ledger + Nodes + Pools + Sales + Stock>(
         // Payouts may have had a part of it before.
         PaymentMove::Fee => (&FEE, untaken_minor - payments.untaken_fee_minor().max(0)),
     };
+    if tender == PaymentTender::Waived && books.settings().practice >= practice::ONE_PAID_FIGURE {
+        // Earlier practices did not count their waivers.
+        sale.money.waived_minor = (sale.money.waived_minor + in_minor).max(0);
+    }
     if !provider.is_empty() && !reference.is_empty() {
         books.put_payment_reference(&provider, &reference, &payments.order_id);
     }

@@ -10,7 +10,7 @@ use stockmesh_types::{Currency, LegalEntity, OrderId, Reason, Reject, country_co
 
 use super::charges::order_charges;
 use super::incoming::{Incoming, check_coordinator, fingerprint, is_new_document, posted_key, price, units};
-use super::unpaid::note_payment_hold;
+use super::unpaid::{note_payment_hold, note_prices, set_rise_off};
 use crate::journal::Stamp;
 use crate::outcome::Wait;
 use crate::records::{
@@ -61,22 +61,23 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
     let channel = order.channel.clone();
     let customer = order.customer.as_ref().map(|party| party.id.clone()).unwrap_or_default();
     let prices = lines.iter().map(|(_, line)| &line.price).chain(charges.iter().map(|charge| &charge.price));
-    let money = SaleMoney { placed_minor: prices.map(Price::owed_minor).sum(), ..SaleMoney::default() };
+    let money = SaleMoney { placed_minor: prices.clone().map(Price::owed_minor).sum(), ..SaleMoney::default() };
     let place = order.ship_to.as_ref().filter(|_| books.settings().practice >= practice::VAT_RETURNS);
     let destination = place.map(|place| country_code(&place.country_code).to_owned());
-    let sale = Sale {
+    let mut sale = Sale {
         entity,
         channel,
         currency,
         settlement,
         lines: Vec::new(),
         customer,
-        charges,
+        charges: charges.clone(),
         cancelled_refunded_minor: 0,
         money,
         destination: destination.unwrap_or_default(),
         invoiced: None,
     };
+    note_prices(&mut sale, prices, None, books.settings().practice);
     books.add_lines(&key, sale, lines);
     books.put_document(key.clone(), fingerprint(fact));
     books.wake(key);
@@ -125,7 +126,7 @@ fn lines_added<B: Currencies + Documents + Ledger + Sales + Suspense>(
     if !is_new_document(books, &document, fact)? {
         return Ok(());
     }
-    let Some(sale) = books.sale(&key)? else {
+    let Some(mut sale) = books.sale(&key)? else {
         return Err(Wait::partner(Stage::Whole, "ORDER_NOT_KNOWN", key, format!("waits for order {id}")).into());
     };
     let known = lines.iter().map(|(number, _)| *number).find(|number| sale.lines.contains(number));
@@ -137,6 +138,8 @@ fn lines_added<B: Currencies + Documents + Ledger + Sales + Suspense>(
         let stamp = incoming.stamp()?;
         enter_deposit(books, order, &sale.entity, sale.currency, &stamp, (&lines, &[]))?;
     }
+    let prices = lines.iter().map(|(_, line)| &line.price);
+    note_prices(&mut sale, prices, Some(incoming.body.time_ms), books.settings().practice);
     for (number, _) in &lines {
         books.wake(wakes::line(&key, *number));
     }
@@ -224,7 +227,9 @@ pub(super) fn order_line_cancelled<B: Ledger + Sales>(
             ..Line::new()
         };
         let about = format!("{} of order {id}, line {}", units(to - from), fact.line);
+        let cancelled_minor = posting.price.owed_minor();
         books.enter(&CANCEL_DEPOSIT, &sale.entity, sale.currency, &stamp, &about, &[posting])?;
+        set_rise_off(books, id.as_str(), sale, cancelled_minor, &stamp)?;
     }
     line.cancelled = fact.cancelled_total;
     books.put_sale_line(key, fact.line, line);

@@ -12,10 +12,12 @@ use stockmesh_types::{BusinessDate, LegalEntity, NodeId, OrderId, Reason, Reject
 
 use super::billing::{Billed, write_bill};
 use super::office::Offered;
+use super::unpaid::unpaid_shipped_minor;
 use crate::journal::Stamp;
 use crate::records::{
     BillKind, BillLine, ChargeState, Price, Sale, SaleId, Settlement, counter_key, order_key, spoken,
 };
+use crate::settings::practice;
 use crate::tables::{Customers, Documents, Ledger, Posted, Read, Sales, Stock};
 
 /// The key in [`Sale::invoiced`], the seller, and the goods or the charge that the customer has and keeps.
@@ -55,11 +57,13 @@ fn difference(before: &BillLine, now: &BillLine) -> Option<(BillKind, BillLine)>
 }
 
 /// Writes the documents that an invoiced sale lacks. They are about the entry and the day of supply that are given.
+/// `is_requested`: a person asks for them now.
 pub(super) fn bill_changes<B: Customers + Documents + Ledger + Sales + Stock>(
     books: &mut B,
     key: &SaleId,
     mut sale: Sale,
     (entry_number, stamp): (u64, &Stamp),
+    is_requested: bool,
 ) -> Read<(), B> {
     let Some(mut invoiced) = sale.invoiced.clone() else { return Ok(()) };
     let mut documents: BTreeMap<(bool, LegalEntity), Vec<BillLine>> = BTreeMap::new();
@@ -74,12 +78,21 @@ pub(super) fn bill_changes<B: Customers + Documents + Ledger + Sales + Stock>(
     }
     let till_sale = key.strip_prefix("sale:").and_then(|rest| rest.split_once(':'));
     let (node, order_id) = till_sale.unwrap_or(("", key.strip_prefix("order:").unwrap_or(key)));
+    // The card of an order that is due on shipment is captured after the parcel's invoice is written.
+    let is_known = sale.settlement == Settlement::Deposit || is_requested;
+    let mut unpaid_minor = 0;
+    if is_known && books.settings().practice >= practice::ONE_PAID_FIGURE {
+        unpaid_minor = unpaid_shipped_minor(&sale, &books.sale_lines(key, &sale)?);
+    }
     for ((is_credit, entity), lines) in documents {
         let Some(issuer) = books.settings().invoicing.get(&entity).cloned() else { continue };
         let kind = if is_credit { BillKind::CreditNote } else { BillKind::Invoice };
         let billed = Billed { kind, entity: &entity, sale: &sale, order_id, about: spoken(key), entered_after: 0 };
         let date = books.open_day_from(&entity, stamp.posting);
-        write_bill(books, &billed, (&issuer, node), lines, (entry_number, date), stamp)?;
+        let owed_minor: i64 = lines.iter().map(|line| line.price.owed_minor()).sum();
+        let due_minor = if is_credit { 0 } else { unpaid_minor.min(owed_minor) };
+        unpaid_minor -= due_minor;
+        write_bill(books, &billed, (&issuer, node, due_minor), lines, (entry_number, date), stamp)?;
     }
     sale.invoiced = Some(invoiced);
     books.put_sale(key.clone(), sale);
@@ -123,6 +136,6 @@ pub(super) fn invoice_requested<B: Customers + Documents + Ledger + Sales + Stoc
     let effective = if supplied_date.is_empty() { today.effective } else { BusinessDate::parse(supplied_date)? };
     sale.invoiced = Some(BTreeMap::new());
     books.put_sale(key.clone(), sale.clone());
-    bill_changes(books, &key, sale, (*entry_number, &Stamp { effective, ..today }))?;
+    bill_changes(books, &key, sale, (*entry_number, &Stamp { effective, ..today }), true)?;
     Ok(Offered::Taken)
 }

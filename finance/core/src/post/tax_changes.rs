@@ -12,6 +12,7 @@ use super::charges::{CHARGES_REVERSED, SHIPMENT_CHARGES};
 use super::estimates::{Sold, owe_principals};
 use super::incoming::{Incoming, check_coordinator, price};
 use super::orders::enter_deposit;
+use super::unpaid::note_prices;
 use crate::accounts::Role;
 use crate::journal::Stamp;
 use crate::outcome::Wait;
@@ -98,6 +99,9 @@ pub(super) fn order_tax_changed<B: Currencies + Customers + Documents + Ledger +
         }
     }
 
+    let kept = lines.iter().map(|(_, line)| line.price.part(0, line.quantity - line.cancelled, line.quantity));
+    let prices: Vec<Price> = kept.chain(charges.iter().map(|charge| charge.price.clone())).collect();
+    note_prices(&mut sale, prices.iter(), Some(incoming.body.time_ms), books.settings().practice);
     books.put_sale(key.clone(), sale.clone());
     for (number, line) in changed {
         books.put_sale_line(key.clone(), number, line);

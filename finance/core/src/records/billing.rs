@@ -251,6 +251,9 @@ pub struct Bill {
     /// It was issued on request: the customer pays with the sale.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_paid_with_sale: bool,
+    /// Part of such an invoice that the order's payments did not cover when it was written, minor units.
+    #[serde(default, skip_serializing_if = "super::is_zero")]
+    pub unpaid_minor: i64,
     /// Site of the till sale that `order_id` names; empty: it names an order.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub node: String,

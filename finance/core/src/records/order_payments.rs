@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, NodeId};
 
-use super::{PayoutKind, Price, is_zero};
+use super::{PayoutKind, Price, Tax, is_zero};
 
 /// Money of a sale beside its price, minor units.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +32,33 @@ pub struct SaleMoney {
     /// Part of a prepaid order that is neither paid nor shipped, with its VAT by rate. It is in no deposit.
     #[serde(skip_serializing_if = "Price::is_zero")]
     pub unpaid: Price,
+    /// The latest rise of a prepaid order's price, and those under the same hold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rise: Option<Rise>,
+    /// A prepaid order has zero-rated goods, whose tax point no deposit records.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_zero_rated: bool,
+    /// VAT and zero-rated amounts that were paid ahead of dispatch, beyond those of a deposit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub paid_ahead: Vec<Tax>,
+    /// Latest day on which the paid part changed. A change that is reported late is dated no earlier.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub changed_on: Option<BusinessDate>,
+    /// Waived, and not yet set off against a refund.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub waived_minor: i64,
+    /// Part of that amount which no refund can lower the price by.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub written_off_minor: i64,
+}
+
+/// Added goods or a higher tax. While a hold for payment follows them, they alone are unpaid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rise {
+    /// Minor units.
+    pub minor: i64,
+    /// Time of its latest fact, milliseconds since 1970-01-01T00:00:00Z.
+    pub time_ms: i64,
 }
 
 impl SaleMoney {

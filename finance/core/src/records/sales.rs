@@ -146,8 +146,8 @@ impl SaleLine {
 impl Sale {
     /// Whether a change of its amounts may need further entries or documents.
     pub(crate) fn is_watched(&self) -> bool {
-        let SaleMoney { at_desk, awaits_payment, unpaid, .. } = &self.money;
-        at_desk.is_some() || *awaits_payment || !unpaid.is_zero() || self.invoiced.is_some()
+        let SaleMoney { at_desk, awaits_payment, unpaid, has_zero_rated, .. } = &self.money;
+        at_desk.is_some() || *awaits_payment || *has_zero_rated || !unpaid.is_zero() || self.invoiced.is_some()
     }
 
     /// Some of its charges are not earned yet.

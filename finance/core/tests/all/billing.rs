@@ -15,7 +15,7 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
     CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, ErasedBill, ErasedCustomer, InvoiceRequested,
-    NumbersContinued, VoucherLine, VoucherRecorded,
+    NumbersContinued, PaymentMove, PaymentMoved, PaymentTender, VoucherLine, VoucherRecorded,
 };
 use stockmesh_types::{LegalEntity, Reason};
 
@@ -323,6 +323,34 @@ fn after_a_restore_numbers_go_on_behind_those_that_customers_have() {
     ledger.send("node/dc-1", shipped("S3", "O1", &[(1, "A", 2)]));
     let numbers: Vec<_> = bills(&mut ledger).iter().map(|bill| bill.number).collect();
     assert_eq!(numbers, [1, 8, 9]);
+}
+
+#[test]
+fn an_invoice_on_request_is_due_as_far_as_its_order_is_unpaid() {
+    let (mut ledger, mut desk) = (ledger(), Desk::default());
+    ledger.send("coordinator/1", order("O1", Prepaid));
+    for (n, what, total_minor) in [(1, PaymentMove::Followed, 0), (2, PaymentMove::Captured, 1_000)] {
+        let moved = PaymentMoved {
+            move_id: request_id(9_000 + n),
+            order_id: "O1".into(),
+            payment_id: "p-1".into(),
+            tender: PaymentTender::Transfer.into(),
+            r#move: what.into(),
+            currency_code: "GBP".into(),
+            total_minor,
+            ..PaymentMoved::default()
+        };
+        ledger.send("desk/main", Fact::PaymentMoved(moved));
+    }
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 4)]));
+    let details = Some(CustomerDetails { name: "Acme".into(), country_code: "GB".into(), ..Default::default() });
+    let known = CustomerDetailsSet { customer: "acme".into(), details, ..Default::default() };
+    desk.take(&mut ledger, "ann", Document::CustomerDetailsSet(known));
+    let asked = InvoiceRequested { sale_id: "O1".into(), ..Default::default() };
+    desk.take(&mut ledger, "ann", Document::InvoiceRequested(asked));
+    ledger.send("node/dc-1", shipped("S2", "O1", &[(1, "A", 6)]));
+    let due: Vec<_> = bills(&mut ledger).iter().map(|bill| (bill.owed_minor(), bill.unpaid_minor)).collect();
+    assert_eq!(due, [(1_200, 200), (1_800, 1_800)]);
 }
 
 #[test]

@@ -8,14 +8,16 @@ use common::*;
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::records::{OfficeRecord, card_balances_key};
 use stockmesh_finance_core::settings::{ProgramTerms, practice};
+use stockmesh_finance_core::taxes::TaxKind;
 use stockmesh_proto::common::v1::PaymentTerms::{self, OnAccount, OnShipment, Prepaid};
+use stockmesh_proto::common::v1::{HoldReason, OrderHold, TaxRegime, Tender};
 use stockmesh_proto::feed::v1::PaymentMove::{Captured, CardsTotalled, Followed, Refunded};
 use stockmesh_proto::feed::v1::VoucherLineKind::{GiftCardExpired, GiftCardRedeemed, GiftCardSold};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    CashMoved, CashReason, DrawerCounted, PaymentMove, PaymentMoved, PaymentTender, VoucherLine, VoucherRecorded,
-    VoucherTender,
+    CashMoved, CashReason, DrawerCounted, OrderHeld, PaymentMove, PaymentMoved, PaymentTender, VoucherLine,
+    VoucherRecorded, VoucherTender,
 };
 use stockmesh_types::Currency;
 
@@ -371,4 +373,64 @@ fn a_voucher_can_pay_an_order_that_is_not_known_as_paid_yet() {
     desk.take(&mut ledger, "ann", recorded_voucher("G2", "", vec![card_line(GiftCardRedeemed, "O1", 2_700)]));
     ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 2)]));
     assert_eq!(open(&mut ledger), [2_700, 0, -1_800]);
+}
+
+/// Base and VAT that are declared on prepayments, by rate.
+fn prepayments(ledger: &mut Ledger) -> Vec<(u32, i64, i64)> {
+    let taxes = ledger.books.records().taxes.iter().filter(|(key, _)| key.kind == TaxKind::Prepayments);
+    let rows = taxes.map(|(key, sums)| (key.rate_ppm, sums.base_minor, sums.tax_minor));
+    rows.filter(|(_, base, tax)| (*base, *tax) != (0, 0)).collect()
+}
+
+/// A mug for 12.00 with VAT, and a zero-rated book for 8.00.
+fn mug_and_book(terms: PaymentTerms) -> Fact {
+    let book = price(800, 0, 0, &[("GB", TaxRegime::Vat, 0)]);
+    ordered("O1", terms, &[("A", 1, vat_price(1_000, 0, 0)), ("A", 1, book)])
+}
+
+#[test]
+fn the_tax_point_is_the_payment_at_any_rate_and_on_any_terms() {
+    for terms in [Prepaid, OnShipment] {
+        let (mut ledger, _) = books(practice::PRESENT, "uk");
+        ledger.send("coordinator/1", mug_and_book(terms));
+        assert_eq!(prepayments(&mut ledger).len(), if terms == Prepaid { 2 } else { 0 });
+        tell(&mut ledger, followed());
+        tell(&mut ledger, told(1, PaymentTender::Waived, Captured, 1_000));
+        assert_eq!(prepayments(&mut ledger), [], "a waiver pays nothing");
+        tell(&mut ledger, told(2, PaymentTender::Card, Captured, 1_000));
+        assert_eq!(prepayments(&mut ledger), [(0, 400, 0), (200_000, 500, 100)], "{terms:?}");
+        ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1), (2, "A", 1)]));
+        assert_eq!((prepayments(&mut ledger), ledger.reasons()), (Vec::new(), Vec::new()));
+    }
+}
+
+#[test]
+fn only_added_goods_are_unpaid_and_their_cancellation_owes_nothing() {
+    let (mut ledger, _) = books(practice::PRESENT, "uk");
+    ledger.send("coordinator/1", mug_and_book(Prepaid));
+    let before = (ledger.balances(), prepayments(&mut ledger));
+    let Fact::OrderPlaced(mut added) = ordered("O1", Prepaid, &[("A", 1, vat_price(500, 0, 0))]) else {
+        unreachable!()
+    };
+    (added.adds, added.order.as_mut().unwrap().lines[0].line) = (true, 3);
+    ledger.send("coordinator/1", Fact::OrderPlaced(added));
+    let hold = Some(OrderHold { reason: HoldReason::Payment.into(), ..OrderHold::default() });
+    ledger.send("coordinator/1", Fact::OrderHeld(OrderHeld { order_id: "O1".into(), hold }));
+    assert_eq!(open(&mut ledger)[..2], [2_000, 0]);
+    ledger.send("coordinator/1", cancelled("O1", 3, 1));
+    assert_eq!((ledger.balances(), prepayments(&mut ledger)), before);
+}
+
+/// All is waived. The goods come back before their price is lowered, and a till refunds them.
+#[test]
+fn the_rest_of_a_waiver_is_written_off() {
+    let (mut ledger, _) = books(practice::PRESENT, "uk");
+    ledger.send("coordinator/1", ordered("O1", Prepaid, &[("A", 1, price(5_400, 0, 0, &[]))]));
+    tell(&mut ledger, followed());
+    tell(&mut ledger, told(1, PaymentTender::Waived, Captured, 5_400));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
+    ledger.send("node/dc-1", returned_order("T1", "O1", 1, "A", 1));
+    assert_eq!(on(&ledger.balances(), "uk", "Expenses:CreditLoss"), 0, "the refund may still be set off");
+    ledger.send("node/st-1", paid_offline("F1", "O1", 5_400, Tender::Cash));
+    assert_eq!((&open(&mut ledger)[..2], on(&ledger.balances(), "uk", "Expenses:CreditLoss")), (&[0, 0][..], 5_400));
 }
