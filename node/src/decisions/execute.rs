@@ -12,7 +12,7 @@ use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{
     CheckedCountReview, CountCancellation, CountRequest, CountReview, ExceptionResolution, HeldStock, HeldStockAction,
     HeldStockDecision, LossDecision, MoveReason, OpeningStock, OpeningStockLine, ReceiptKind, ReceiptLine,
-    ReceivingDecision, RefundDecision,
+    ReceivingDecision, RefundDecision, ReversalReason, SupplierReturn,
 };
 use stockmesh_proto::node::v1::AdjustStockRequest;
 use stockmesh_proto::node::v1::count_service_server::CountService;
@@ -24,7 +24,7 @@ use stockmesh_proto::node::v1::stock_service_server::StockService;
 use stockmesh_proto::node::v1::{
     ApproveRefundRequest, CancelCountRequest, CountDecision, MoveStockRequest, ReceiveStockRequest,
     RejectRefundRequest, RequestCountRequest, ResolveExceptionRequest, ResolveReceiptDifferenceRequest,
-    ReviewCountRequest,
+    ReverseReceiptRequest, ReversedLine, ReviewCountRequest,
 };
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::to_status;
@@ -68,6 +68,33 @@ fn count_review(node: String, request_id: String, review: CountReview) -> Review
     }
     .into();
     ReviewCountRequest { node, request_id, count_id, decision, lines, note }
+}
+
+fn supplier_return(node: String, request_id: String, goods: SupplierReturn) -> ReverseReceiptRequest {
+    let SupplierReturn {
+        purchase_order,
+        receipt_node,
+        receipt_id,
+        stock_key,
+        quantity,
+        condition,
+        units,
+        replaced,
+        reference,
+    } = goods;
+    let lines = vec![ReversedLine { stock_key, quantity, entered: None, condition, units }];
+    let reason = ReversalReason::ToSupplier.into();
+    ReverseReceiptRequest {
+        node,
+        request_id,
+        receipt_id,
+        reason,
+        lines,
+        reference,
+        replaced,
+        receipt_node,
+        purchase_order,
+    }
 }
 
 pub(crate) fn movement(
@@ -163,6 +190,10 @@ impl LocalNode {
                     ResolveReceiptDifferenceRequest { node, request_id, exception_id, quantity, decision, reference };
                 let path = "stockmesh.node.v1.InboundService/ResolveReceiptDifference";
                 api.resolve_receipt_difference(request(credentials, path, message)?).await?;
+            }
+            About::SupplierReturn(goods) => {
+                let path = "stockmesh.node.v1.InboundService/ReverseReceipt";
+                api.reverse_receipt(request(credentials, path, supplier_return(node, request_id, goods))?).await?;
             }
             About::HeldStock(decision) => {
                 let message = movement(node, request_id, decision).map_err(refused)?;

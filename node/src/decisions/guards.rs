@@ -48,6 +48,7 @@ pub(crate) fn check(view: &View<'_>, about: &About) -> Result<(), Reject> {
         | About::CountRequest(_)
         | About::CountCancellation(_)
         | About::Stock(_)
+        | About::SupplierReturn(_)
         | About::Hold(_)
         | About::Cash(_) => Ok(()),
     }

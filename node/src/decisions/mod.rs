@@ -52,7 +52,7 @@ const LATER: Duration = Duration::from_secs(1);
 /// Outcomes in one report.
 const AT_ONCE: usize = 500;
 /// Tells the desk which kinds of decisions this build knows. Raise it with each new kind.
-const DECISION_LEVEL: u32 = 3;
+const DECISION_LEVEL: u32 = 4;
 
 /// An error of the decisions file.
 #[derive(Debug, thiserror::Error)]

@@ -191,6 +191,13 @@ pub fn reverse_receipt(request: &ReverseReceiptRequest, id: RequestId) -> Result
             units: UnitGroup::of_wire(&line.units, &format!("{at}.units"))?,
         })
     };
+    let elsewhere = match request.receipt_node.as_str() {
+        node if node.is_empty() || node == request.node => None,
+        node => Some(ReceivedElsewhere {
+            node: stockmesh_types::NodeId::new(node).map_err(|reject| reject.field("receipt_node"))?,
+            purchase_order: OrderId::new(&request.purchase_order).map_err(|reject| reject.field("purchase_order"))?,
+        }),
+    };
     Ok(Command::ReverseReceipt(ReverseReceipt {
         reversal_id: movement_id(id)?,
         receipt_id: OrderId::new(&request.receipt_id).map_err(|reject| reject.field("receipt_id"))?,
@@ -198,6 +205,7 @@ pub fn reverse_receipt(request: &ReverseReceiptRequest, id: RequestId) -> Result
         lines: if request.lines.is_empty() { Vec::new() } else { lines(&request.lines, line)? },
         reference: text(&request.reference, "reference")?,
         replaced: request.replaced,
+        elsewhere,
     }))
 }
 

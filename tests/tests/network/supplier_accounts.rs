@@ -1,4 +1,4 @@
-//! One purchase order by the pages: a deposit, a new price for goods that have arrived, a bill for too many units, its credit note, and a hold.
+//! One purchase order by the pages: a deposit, a new price for goods that have arrived, a bill for too many units, its credit note, a hold, and a return.
 
 use serde_json::{Value, json};
 use stockmesh_service::request::new_request_id;
@@ -61,6 +61,7 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     let (number, mut delivery) = (id.as_str().unwrap(), receipt("dc-1", MUG, 6, 1_000));
     (delivery.inbound_id, delivery.reference, delivery.lines[0].inbound_line) =
         (format!("po/{number}"), number.to_owned(), 1);
+    let receipt_id = delivery.receipt_id.clone();
     world.clients.receive_stock(delivery).await.unwrap();
     world.settle().await;
     let of_order = format!("purchase_order={number}");
@@ -112,4 +113,21 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     ] {
         assert_eq!(clerk.balance(account).await, minor, "{account}");
     }
+
+    // Two go back from the store, whose own mugs cost less. They were billed at 13.00 with their carriage.
+    world.receive("store-1", MUG, 5, 900).await;
+    world.settle().await;
+    let page = format!("/purchase-orders/return?id={number}");
+    let goods = format!("delivery={receipt_id}+{MUG}&site=store-1&condition=sellable&do=save");
+    let send = async |quantity: i64| {
+        buyer.post(&page, &format!("request={}&{goods}&quantity={quantity}", new_request_id())).await
+    };
+    assert_shows(&send(7).await, "At most 6 of this delivery");
+    send(2).await;
+    eventually("the supplier owes for two, and four are left", || async {
+        let found = (clerk.balance("Assets:SupplierClaims").await, buyer.get(&page).await.contains("4 received"));
+        if found == (2_600, true) { Ok(()) } else { Err(format!("{found:?}")) }
+    })
+    .await;
+    assert_eq!(clerk.balance("Expenses:CostOfGoodsSold").await, 0);
 }

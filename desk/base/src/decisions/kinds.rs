@@ -17,6 +17,7 @@ pub const REQUEST_COUNT: &str = "stockmesh.node.v1.CountService/RequestCount";
 pub const REVIEW_COUNT: &str = "stockmesh.node.v1.CountService/ReviewCount";
 pub const RESOLVE_EXCEPTION: &str = "stockmesh.node.v1.ExceptionService/ResolveException";
 pub(crate) const RESOLVE_RECEIVING: &str = "stockmesh.node.v1.InboundService/ResolveReceiptDifference";
+pub const REVERSE_RECEIPT: &str = "stockmesh.node.v1.InboundService/ReverseReceipt";
 pub const ADJUST_STOCK: &str = "stockmesh.node.v1.NodeService/AdjustStock";
 pub(crate) const MOVE_STOCK: &str = "stockmesh.node.v1.StockService/MoveStock";
 
@@ -38,6 +39,8 @@ pub enum Subject<'a> {
     Stock(&'a HeldStock),
     /// The sellable units of an item.
     Item(&'a str),
+    /// The goods of a purchase order.
+    Purchase(&'a str),
 }
 
 impl fmt::Display for Subject<'_> {
@@ -47,6 +50,7 @@ impl fmt::Display for Subject<'_> {
             Self::Count(id) => write!(formatter, "count/{id}"),
             Self::NewCount(id) => write!(formatter, "new-count/{id}"),
             Self::Item(id) => write!(formatter, "item/{id}"),
+            Self::Purchase(id) => write!(formatter, "purchase/{id}"),
             Self::Exception(id) => write!(formatter, "exception/{id}"),
             Self::Stock(HeldStock { stock_key, condition, lot, bin, serial, quantity: _ }) => {
                 let key = convert::stock_key(stock_key, "stock_key").map(|key| key.to_string()).unwrap_or_default();
@@ -70,6 +74,7 @@ pub(super) fn subject<'a>(about: &'a About, decision_id: &'a str) -> Option<Subj
         About::Exception(resolution) => Subject::Exception(&resolution.exception_id),
         About::HeldStock(decision) => Subject::Stock(decision.stock.as_ref()?),
         About::Correction(correction) => Subject::Item(&correction.stock_key.as_ref()?.item),
+        About::SupplierReturn(goods) => Subject::Purchase(&goods.purchase_order),
         About::Stock(_) | About::Cash(_) | About::Hold(_) => return None,
     })
 }
@@ -84,6 +89,7 @@ pub(super) fn method(about: &About) -> Option<&'static str> {
         About::CountCancellation(_) => "stockmesh.node.v1.CountService/CancelCount",
         About::Loss(_) | About::Exception(_) => RESOLVE_EXCEPTION,
         About::Receiving(_) => RESOLVE_RECEIVING,
+        About::SupplierReturn(_) => REVERSE_RECEIPT,
         About::HeldStock(_) => MOVE_STOCK,
         About::Correction(_) => ADJUST_STOCK,
         About::Stock(_) => "stockmesh.node.v1.NodeService/ReceiveStock",
@@ -104,6 +110,7 @@ pub(super) fn level(about: &About) -> u32 {
         | About::Exception(_) => 1,
         About::Correction(_) => 2,
         About::Hold(_) => 3,
+        About::SupplierReturn(_) => 4,
     }
 }
 
@@ -137,6 +144,13 @@ pub(super) fn check(about: &About) -> Result<(), Reject> {
             }
             specified::<AdjustReason>(*reason, "reason")?;
             short_text(reference, MAX_NOTE, "reference")
+        }
+        About::SupplierReturn(goods) => {
+            given(&goods.purchase_order, "purchase_order")?;
+            convert::check_stock_key(&goods.stock_key, "stock_key")?;
+            // The node takes a quantity of 0 for all that the receipt has.
+            stockmesh_types::quantity::positive(goods.quantity, "quantity")?;
+            short_text(&goods.reference, MAX_NOTE, "reference")
         }
         About::Exception(resolution) => {
             given(&resolution.exception_id, "exception_id")?;

@@ -93,6 +93,7 @@ pub fn summary(about: &About) -> String {
             let verb = if receiving.decision() == ReceiptDecision::Accept { "Accept" } else { "Refuse" };
             format!("{verb} {} held in receiving", units(receiving.quantity))
         }
+        About::SupplierReturn(goods) => format!("Return {} to the supplier", units(goods.quantity)),
         About::HeldStock(decision) => held_stock(decision),
         About::Exception(resolution) => format!("Mark as resolved: {}", resolution.resolution),
         About::Correction(correction) => format!("Adjust from {} to {}", correction.seen, correction.quantity),

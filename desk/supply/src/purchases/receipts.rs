@@ -38,6 +38,13 @@ pub fn uses(fact: &Fact) -> bool {
 pub fn apply(connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
     let (node, time_ms) = (arrived.participant.trim_start_matches("node/"), arrived.body.time_ms);
     let business_date = BusinessDate::parse(&arrived.body.business_date).unwrap_or(LogTime(time_ms).date()).to_string();
+    // Goods that another site sends back count where they were received.
+    let node = match arrived.fact {
+        Fact::StockWrittenOff(fact) => fact.reversed.as_ref().map(|of| of.receipt_node.as_str()),
+        _ => None,
+    }
+    .filter(|node| !node.is_empty())
+    .unwrap_or(node);
     let insert = |order_id: Option<&str>, receipt_id: &str, units: &ReceiptLine, received: i64| {
         let (Some(order_id), Some(key)) = (order_id, &units.stock_key) else { return Ok(()) };
         let ReceiptLine { inbound_line: line, quantity, exception_id, .. } = units;

@@ -372,7 +372,7 @@ fn units_left<B: Stock>(books: &mut B, key: &CellKey, number: u64) -> Read<i64, 
 }
 
 /// Adds to the value of a layer's remaining units, which never falls below 0. Returns the amount added.
-fn add_to_layer<B: Trails>(books: &mut B, key: &CellKey, number: u64, amount_minor: i64) -> Read<i64, B> {
+pub(super) fn add_to_layer<B: Trails>(books: &mut B, key: &CellKey, number: u64, amount_minor: i64) -> Read<i64, B> {
     if books.settings().follows_goods() {
         follow_valuation(books, key)?;
         return books.edit_cell(key, |cell| cell.add_value(number, amount_minor));

@@ -9,23 +9,27 @@
 //!
 //! A supplier may bill goods that were sent back, and credit them later. Such a bill is matched with those goods, and becomes a claim on the
 //! supplier.
+//!
+//! Goods may go back from a site that they were transferred to. There, and wherever the receipt's own units have moved on, other units leave at
+//! another cost. That difference stays in stock as far as the goods do.
 
 use stockmesh_proto::convert::currency;
 use stockmesh_proto::feed::v1::{ReversalReason, ReversedReceipt, StockWrittenOff};
-use stockmesh_types::{Currency, Reject, share};
+use stockmesh_types::{Currency, NodeId, Reason, Reject, share};
 
 use super::incoming::units;
-use super::purchases::{kept_currency, next_units};
+use super::purchases::{add_to_layer, kept_currency, next_units, spread_over};
 use crate::accounts::{CURRENCY_EXCHANGE, Role};
 use crate::averages::follow_valuation;
 use crate::cells::Taken;
-use crate::journal::Stamp;
+use crate::journal::{Posting, Stamp};
 use crate::layers::take_units;
 use crate::outcome::{Fault, Wait};
 use crate::records::{Billed, CellKey, Expense, Issue, Node, PurchaseLine, Slice, Stage, slice_key};
 use crate::rules::{Amount, Line, Rule, cr, cr_general, dr, dr_expense, dr_general, rules};
-use crate::settings::practice::SUPPLIER_ACCOUNTS;
-use crate::tables::{Currencies, Documents, Ledger, Posted, Read, Suppliers, Trails};
+use crate::settings::practice::{REVERSALS_KEEP_COSTS, SUPPLIER_ACCOUNTS};
+use crate::tables::{Costs, Documents, Ledger, Posted, Read, Suppliers, Trails};
+use crate::trails::{CostShare, follow_costs};
 
 rules! {
     REVERSAL_RULES;
@@ -47,6 +51,13 @@ rules! {
     ];
 }
 
+/// Other units left in place of the receipt's, and the goods that stay bear the difference.
+static COST_KEPT: Rule = Rule {
+    name: "receipt.cost-kept/1",
+    title: "Cost stays in stock:",
+    lines: &[dr_expense(Amount::Cost), cr(Role::CostOfGoodsSold, Amount::Cost)],
+};
+
 /// Units that leave, and why.
 pub(super) struct Back<'a> {
     pub document: &'a str,
@@ -62,28 +73,42 @@ struct Debts {
     claimed_minor: i64,
 }
 
-pub(super) fn receipt_reversed<B: Currencies + Documents + Ledger + Suppliers + Trails>(
+pub(super) fn receipt_reversed<B: Costs + Documents + Suppliers>(
     books: &mut B,
     back: &Back<'_>,
     fact: &StockWrittenOff,
     reversed: &ReversedReceipt,
     stamp: &Stamp,
 ) -> Posted<(), B> {
-    let (node, receipt) = (back.cell.node.as_str(), reversed.receipt_id.as_str());
+    let mut received = back.cell.clone();
+    if !reversed.receipt_node.is_empty() && books.settings().practice >= REVERSALS_KEEP_COSTS {
+        received.node = NodeId::new(&reversed.receipt_node)?;
+    }
+    let (node, receipt) = (received.node.as_str(), reversed.receipt_id.as_str());
     let document = format!("receipt:{node}:{receipt}");
     if books.document(&document)?.is_none() {
         let message = format!("waits for receipt {receipt} of node {node}, which it takes back");
         return Err(Wait::partner(Stage::Whole, "RECEIPT_NOT_KNOWN", document, message).into());
     }
     let about = format!(
-        "{} of {} at {node}, receipt {receipt}, reversal {}",
+        "{} of {} at {}, receipt {receipt}, reversal {}",
         units(back.quantity),
         back.cell.stock_key,
+        back.cell.node,
         reversed.reversal_id
     );
     let mistake = reversed.reason() != ReversalReason::ToSupplier;
     let mut left = back.quantity;
-    for id in slices_to_reverse(books, back.cell, receipt, reversed.inbound_line)? {
+    let slices = slices_to_reverse(books, &received, receipt, reversed.inbound_line)?;
+    if received != *back.cell {
+        // The site that sends the goods back could not check the receipt.
+        let there = slices.iter().map(|id| Ok(books.slice(id)?.there())).sum::<Read<i64, B>>()?;
+        if there < left || books.node(&received.node)?.is_none_or(|of| of.entity != back.node.entity) {
+            let message = format!("{about}: the receipt at {node} has fewer units left, or is another legal entity's");
+            return Err(Reject::new(Reason::ExceedsReceipt, message).into());
+        }
+    }
+    for id in slices {
         let slice = books.slice(&id)?;
         let here = left.min(slice.there());
         if here > 0 {
@@ -121,7 +146,7 @@ fn slices_to_reverse<B: Suppliers + Trails>(
     Ok(named)
 }
 
-fn reverse_slice<B: Currencies + Ledger + Suppliers + Trails>(
+fn reverse_slice<B: Costs + Suppliers>(
     books: &mut B,
     back: &Back<'_>,
     (id, mut slice): (&str, Slice),
@@ -138,14 +163,14 @@ fn reverse_slice<B: Currencies + Ledger + Suppliers + Trails>(
     let kept_minor = slice.kept.as_ref().map(|kept| part(kept.cost_minor));
     let own_minor = kept_minor.unwrap_or_else(|| part(slice.cost_minor)) + part(slice.replaced_minor) + expected_minor;
     slice.reverse(quantity, mistake);
-    let layer = slice.layer;
+    let (layer, received) = (slice.layer, slice.cell.clone());
     let (whole, order_currency) = (slice.quantity, purchase.currency);
     let kept_before = kept_currency(books, &slice)?;
     let debts = unowe(books, &mut purchase, slice, quantity, mistake)?;
     let Some(kept_in) = books.read_cell(back.cell, |cell| cell.currency)? else { return Ok(()) };
     // Stock that began anew in another currency since has nothing of the receipt.
     let is_gone = kept_before != Some(kept_in);
-    let (here, out_minor) = match is_gone {
+    let (here, out_minor) = match is_gone || received != *back.cell {
         true => (0, 0),
         false => take_off(books, back.cell, (layer, whole), quantity, own_minor, mistake)?,
     };
@@ -169,9 +194,54 @@ fn reverse_slice<B: Currencies + Ledger + Suppliers + Trails>(
         let goods = lines_of(back.cell, &[(Role::Grni, worth_minor)], taken);
         books.enter(&CONVERTED_REVERSED, entity, kept_in, stamp, about, &goods)?;
     }
+    if books.settings().practice >= REVERSALS_KEEP_COSTS && !is_gone && here < quantity && others.provisional_minor == 0
+    {
+        let late_minor = books.trail(&received, layer)?.part(0, quantity - here, 0);
+        let difference_minor = others.cost_minor - share(own_minor, here, quantity, quantity) - late_minor;
+        let postings = keep_in_stock(books, back.cell, (id, &received, layer), difference_minor)?;
+        books.enter_postings(
+            COST_KEPT.name,
+            entity,
+            kept_in,
+            stamp,
+            format!("{} {about}", COST_KEPT.title),
+            postings,
+        )?;
+        follow_costs(books, stamp)?;
+    }
     let (Some(worth_minor), Some(kept_before)) = (kept_minor, kept_before) else { return Ok(()) };
     let debt_minor = debts.owed_minor + debts.claimed_minor;
     books.note_goods_debt(entity, (order_currency, kept_before), stamp.posting, (-debt_minor, -worth_minor))
+}
+
+/// Takes the difference between the units that left and the receipt's own out of cost of sales, and returns the postings. At the site that received
+/// them, the receipt's other units now stand for those that left, wherever they are. At another site, its remaining stock does.
+fn keep_in_stock<B: Trails>(
+    books: &mut B,
+    cell: &CellKey,
+    (slice_id, received, layer): (&str, &CellKey, u64),
+    difference_minor: i64,
+) -> Read<Vec<Posting>, B> {
+    let shares = if received == cell {
+        // A late cost is spread over all units that came, and those that went back take none of this one.
+        let trail = books.trail(cell, layer)?;
+        let scaled = i128::from(difference_minor) * i128::from(trail.quantity - trail.never_came);
+        let scaled = scaled.checked_div(trail.end().into()).and_then(|minor| i64::try_from(minor).ok());
+        spread_over(books, slice_id, scaled.unwrap_or(0))?
+    } else {
+        let newest =
+            books.read_cell(cell, |cell| cell.layers.iter().rev().find(|one| one.is_open()).map(|one| one.number))?;
+        let Some(newest) = newest else { return Ok(Vec::new()) };
+        let amount_minor = add_to_layer(books, cell, newest, difference_minor)?;
+        vec![CostShare { role: Role::Inventory, cell: cell.clone(), lane: String::new(), amount_minor }]
+    };
+    let mut postings = Vec::new();
+    for one in shares.iter().filter(|one| one.role != Role::CostOfGoodsSold) {
+        let (node, item, lane) = (Some(&one.cell.node), Some(one.cell.item()), one.lane.as_str());
+        Line { node, item, lane, expense: one.role, cost_minor: one.amount_minor, ..Line::new() }
+            .post(&COST_KEPT, &mut postings);
+    }
+    Ok(postings)
 }
 
 /// Cancels the debt for unbilled units: the slice's units first, then others of the same purchase line. For the remaining units, the supplier owes

@@ -21,7 +21,7 @@ use crate::layers::{arrive_units, receive_units};
 use crate::records::{CellKey, Expense, Node};
 use crate::rules::{STOCK_LOST, STOCK_WRITTEN_OFF};
 use crate::settings::practice::{DROP_SHIP_SUPPLIERS, RECEIPTS_REVERSED};
-use crate::tables::{Costs, Currencies, Documents, Ledger, Nodes, Posted, Suppliers, Suspense, Trails};
+use crate::tables::{Costs, Documents, Ledger, Nodes, Posted, Suppliers, Suspense, Trails};
 use crate::wakes;
 
 pub(super) fn node_registered<B: Nodes + Suspense>(
@@ -48,7 +48,7 @@ pub(super) fn node_registered<B: Nodes + Suspense>(
     Ok(())
 }
 
-pub(super) fn stock_written_off<B: Currencies + Documents + Ledger + Suppliers + Trails>(
+pub(super) fn stock_written_off<B: Costs + Documents + Suppliers>(
     books: &mut B,
     incoming: &Incoming<'_>,
     fact: &StockWrittenOff,

@@ -81,6 +81,39 @@ fn units_that_count_as_sold_are_replaced_by_those_that_were() {
     assert_eq!(of(&mut ledger, "Assets:Inventory:Dc-1"), 28_200);
 }
 
+/// Ten at 10.00 went to the store, which had five at 4.00. Ten at 20.00 are in the warehouse. Three of the first go back, and nothing is sold.
+#[test]
+fn goods_go_back_from_any_site_without_a_cost_of_sales() {
+    for (site, receipt_node) in [("node/st-1", "dc-1"), ("node/dc-1", "")] {
+        let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
+        ledger.send("node/st-1", opened("O1", "A", 5, 2_000));
+        ledger.send("node/dc-1", received("R1", "A", 10, 10_000));
+        desk.take(&mut ledger, "ann", received_invoice(invoiced("I-1", vec![goods("A", 10, 10_000)])));
+        ledger.send("node/dc-1", transfer_shipped("S1", "T1", "st-1", &[(1, "A", 10)]));
+        ledger.send("node/st-1", transfer_received("TR1", "T1", "dc-1", (1, "A"), [10, 0, 0], [0; 3]));
+        ledger.send("node/dc-1", opened("O2", "A", 10, 20_000));
+        let back = |id, units| {
+            let mut fact = taken_back(id, "R1", "A", units, units * 1_000, ToSupplier);
+            let Fact::StockWrittenOff(off) = &mut fact else { unreachable!() };
+            off.reversed.as_mut().unwrap().receipt_node = receipt_node.into();
+            fact
+        };
+        ledger.send(site, back("V1", 3));
+        let stock = of(&mut ledger, "Assets:Inventory:Dc-1") + of(&mut ledger, "Assets:Inventory:St-1");
+        let others = ["Assets:SupplierClaims", "Expenses:CostOfGoodsSold"].map(|account| of(&mut ledger, account));
+        assert_eq!((stock, others), (29_000, [3_000, 0]), "{site}");
+
+        let credit = invoiced("N-1", vec![goods("A", 3, 3_000)]);
+        let credit = SupplierInvoiceReceived { credit_note: true, corrects_invoice_id: "I-1".into(), ..credit };
+        desk.take(&mut ledger, "ann", received_invoice(credit));
+        if !receipt_node.is_empty() {
+            // More than the receipt has left waits in suspense.
+            ledger.send(site, back("V2", 8));
+        }
+        assert_eq!(of(&mut ledger, "Assets:SupplierClaims"), 0, "{site}");
+    }
+}
+
 /// 10 units were billed at 10.10 in all: 4 that go back are worth 4.04, and the supplier owes as much.
 #[test]
 fn a_supplier_owes_for_goods_that_go_back_after_their_bill() {

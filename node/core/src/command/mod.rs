@@ -98,7 +98,7 @@ pub use refund::RequestRefund;
 pub use refund_approval::{ApproveRefund, RejectRefund};
 pub use refund_limits::MAX_WAITING_REFUNDS;
 pub use returns::{BoughtOn, InspectReturn, Origin, ReceiveReturn};
-pub use reverse::{ReverseReceipt, ReversedLine};
+pub use reverse::{ReceivedElsewhere, ReverseReceipt, ReversedLine};
 pub use sale::{CounterSale, RecordSale, SaleLine, VoidSale};
 pub use sale_refund::AskSaleRefund;
 pub use sell::Sell;

@@ -1,7 +1,8 @@
 //! ReverseReceipt: reverses a receipt that was booked wrongly, or whose goods go back to their supplier. The reversal undoes the booking, so the
 //! units do not count as a loss of the site. Each movement names the receipt and states the cost of the units that it reverses.
 //!
-//! Only the receipt's remaining units can be reversed, and only if no order holds them.
+//! Only the receipt's remaining units can be reversed, and only if no order holds them. Goods that were transferred here go back against the receipt
+//! of another node, which only finance can check.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{MoveReason, ReversalReason, ReversedReceipt, StockWrittenOff};
 use stockmesh_proto::node::v1::ReverseReceiptResponse;
-use stockmesh_types::{OrderId, Quantity, Reason, Reject, StockKey};
+use stockmesh_types::{NodeId, OrderId, Quantity, Reason, Reject, StockKey};
 
 use super::expected::PURCHASE_PREFIX;
 use super::losses;
@@ -35,6 +36,17 @@ pub struct ReverseReceipt {
     pub reference: String,
     /// The supplier replaces the returned goods.
     pub replaced: bool,
+    /// The receipt is another node's.
+    pub elsewhere: Option<ReceivedElsewhere>,
+}
+
+/// Where transferred goods came from their supplier.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ReceivedElsewhere {
+    /// Node that booked the receipt.
+    pub node: NodeId,
+    /// The receipt's purchase order.
+    pub purchase_order: OrderId,
 }
 
 /// Goods that are taken back.
@@ -54,6 +66,10 @@ impl ReverseReceipt {
     /// The units to reverse, by receipt line, and the receipt without them.
     pub(crate) fn parts(&self, draft: &Draft<'_>) -> Result<(ReceiptDocument, Vec<TakenBack>), Reject> {
         let Self { receipt_id, lines, .. } = self;
+        if let Some(elsewhere) = &self.elsewhere {
+            let receipt = ReceiptDocument { reference: elsewhere.purchase_order.to_string(), ..Default::default() };
+            return Ok((receipt, self.transferred(draft)?));
+        }
         let mut receipt = known(draft, receipt_id)?;
         let everything = receipt.goods().into_iter().map(|stock_key| {
             let (quantity, condition, units) = (None, None, Vec::new());
@@ -72,6 +88,28 @@ impl ReverseReceipt {
         Ok((receipt, parts))
     }
 
+    /// The units to send back against another node's receipt.
+    fn transferred(&self, draft: &Draft<'_>) -> Result<Vec<TakenBack>, Reject> {
+        if self.reason != ReversalReason::ToSupplier || self.replaced {
+            let message = "only the site that received the goods corrects its receipt, or waits for replacements";
+            return Err(Reject::new(Reason::InvalidValue, message).field("receipt_node"));
+        }
+        let unnamed = || Reject::new(Reason::MissingField, "name the goods that go back, and their quantity");
+        if self.lines.is_empty() {
+            return Err(unnamed().field("lines"));
+        }
+        let part = |ReversedLine { stock_key, quantity, condition, mut units }| {
+            check_condition(condition)?;
+            let asked = quantity.ok_or_else(|| unnamed().field("quantity"))?;
+            let quantity = base_units(draft, &stock_key, asked)?;
+            UnitGroup::fill(&mut units, quantity)?;
+            let condition = condition.unwrap_or(Condition::Sellable);
+            Ok(TakenBack { stock_key, quantity, condition, units, inbound_line: 0, cost_minor: 0 })
+        };
+        let lines = self.lines.iter().cloned().enumerate();
+        lines.map(|(n, line)| part(line).map_err(|reject: Reject| reject.within(&format!("lines[{n}]")))).collect()
+    }
+
     /// Sellable units that the reversal takes, by stock key; none if it would be refused.
     #[must_use]
     pub fn sellable(&self, state: &NodeState, archive: &dyn Archive) -> BTreeMap<StockKey, Quantity> {
@@ -81,7 +119,7 @@ impl ReverseReceipt {
 
     pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
         let (receipt, parts) = self.parts(draft)?;
-        let Self { reversal_id, receipt_id, reason, reference, replaced, .. } = self;
+        let Self { reversal_id, receipt_id, reason, reference, replaced, elsewhere, .. } = self;
         for (stock_key, quantity) in by_goods(&parts, Condition::Sellable) {
             free_of_promises(draft, &stock_key, quantity)?;
         }
@@ -105,8 +143,9 @@ impl ReverseReceipt {
                 opening_stock: receipt.opening_stock,
                 inbound_id: receipt.inbound_id.clone(),
                 inbound_line: *inbound_line,
-                cost: Some(cost),
+                cost: elsewhere.is_none().then_some(cost),
                 expected_again,
+                receipt_node: elsewhere.as_ref().map(|other| other.node.to_string()).unwrap_or_default(),
             };
             draft.say(Fact::StockWrittenOff(StockWrittenOff {
                 movement_id: format!("{reversal_id}/{}", n + 1),
@@ -121,7 +160,9 @@ impl ReverseReceipt {
             }));
         }
         let left = receipt.left();
-        draft.put_document(DocumentKind::Receipt, &receipt_id, Document::Receipt(receipt));
+        if elsewhere.is_none() {
+            draft.put_document(DocumentKind::Receipt, &receipt_id, Document::Receipt(receipt));
+        }
         draft.settle();
         let levels = draft.levels(parts.iter().map(|part| &part.stock_key));
         Ok(Answer::ReceiptReversed(ReverseReceiptResponse { reversal_id: reversal_id.to_string(), levels, left }))
@@ -132,23 +173,30 @@ fn known(draft: &Draft<'_>, receipt_id: &OrderId) -> Result<ReceiptDocument, Rej
     let why = match draft.document(DocumentKind::Receipt, receipt_id) {
         Some(Document::Receipt(receipt)) if !receipt.lines.is_empty() => return Ok(receipt),
         Some(_) => {
-            "came by a transfer, or was booked before its lines were kept: call the transfer back, or correct the stock (`adjust`, `count`)"
+            "came by a transfer, or was booked before its lines were kept: call the transfer back, return the goods from their purchase order, or correct the stock (`adjust`, `count`)"
         }
         None => "is not known here: `movements` names the receipts of an item",
     };
     Err(Reject::new(Reason::UnknownReceipt, format!("receipt {receipt_id} {why}")).field("receipt_id"))
 }
 
-fn take(draft: &Draft<'_>, receipt: &mut ReceiptDocument, line: ReversedLine) -> Result<Vec<TakenBack>, Reject> {
-    let ReversedLine { stock_key, quantity, condition, mut units } = line;
+fn check_condition(condition: Option<Condition>) -> Result<(), Reject> {
     if let Some(held @ (Condition::InReceiving | Condition::ReturnPending)) = condition {
         let message = format!("units that are {} have commands of their own: see exceptions and returns", held.word());
         return Err(Reject::new(Reason::MoveNotAllowed, message).field("condition"));
     }
+    Ok(())
+}
+
+fn base_units(draft: &Draft<'_>, stock_key: &StockKey, asked: Asked) -> Result<Quantity, Reject> {
+    Ok(asked.convert(draft.ranged(&stock_key.item).map_err(|reject| reject.field("stock_key.item"))?)?.base)
+}
+
+fn take(draft: &Draft<'_>, receipt: &mut ReceiptDocument, line: ReversedLine) -> Result<Vec<TakenBack>, Reject> {
+    let ReversedLine { stock_key, quantity, condition, mut units } = line;
+    check_condition(condition)?;
     let quantity = match quantity {
-        Some(asked) => {
-            asked.convert(draft.ranged(&stock_key.item).map_err(|reject| reject.field("stock_key.item"))?)?.base
-        }
+        Some(asked) => base_units(draft, &stock_key, asked)?,
         None => receipt.left_of(&stock_key, &units),
     };
     UnitGroup::fill(&mut units, quantity)?;

@@ -21,7 +21,9 @@ impl<B: Base> Fold<B> {
     }
 
     pub(super) fn reversed(&mut self, fact: &feed::StockWrittenOff) -> Result<(), FoldError> {
-        let Some(reversed) = &fact.reversed else { return Ok(()) };
+        let Some(reversed) = fact.reversed.as_ref().filter(|reversed| reversed.receipt_node.is_empty()) else {
+            return Ok(());
+        };
         let stock_key = key(&fact.stock_key)?;
         let units = UnitGroup::of_wire(&fact.units, "units")?;
         self.change_receipt(&reversed.receipt_id, |receipt| {

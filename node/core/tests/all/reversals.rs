@@ -53,6 +53,7 @@ fn back(receipt: &str, item: &str, quantity: Option<Quantity>, units: Vec<UnitGr
         lines: vec![ReversedLine { stock_key: key(item), quantity, condition: None, units }],
         reference: "typing error".into(),
         replaced: false,
+        elsewhere: None,
     }
 }
 
@@ -157,6 +158,29 @@ fn serial_numbers_that_were_scanned_by_mistake_go_and_no_others() {
     assert_eq!(left.iter().map(|unit| unit.serial.as_str()).collect::<Vec<_>>(), ["s3"]);
     // The right number can be booked now.
     node.ask(Command::ReceiveStock(came("r-3", "S", 1, 100, serials(&["s9"])))).unwrap();
+}
+
+#[test]
+fn goods_go_back_against_the_receipt_of_another_node() {
+    let mut node = node(KEEP_ALL);
+    node.ask(Command::ReceiveStock(came("r-1", "A", 5, 500, Vec::new()))).unwrap();
+    let elsewhere = ReceivedElsewhere { node: stockmesh_types::NodeId::new("dc-9").unwrap(), purchase_order: doc("9") };
+    let from_here = |quantity| ReverseReceipt {
+        reason: ReversalReason::ToSupplier,
+        elsewhere: Some(elsewhere.clone()),
+        ..back("r-1", "A", quantity, Vec::new())
+    };
+    assert_eq!(refused(&mut node, from_here(None)).reason, Reason::MissingField);
+    assert_eq!(refused(&mut node, from_here(Some(6))).reason, Reason::InsufficientOnHand);
+    assert_eq!(
+        refused(&mut node, ReverseReceipt { replaced: true, ..from_here(Some(1)) }).reason,
+        Reason::InvalidValue
+    );
+    node.ask(Command::ReverseReceipt(from_here(Some(2)))).unwrap();
+    let reversed = reversals(&node)[0].reversed.clone().unwrap();
+    assert_eq!((&*reversed.receipt_node, &*reversed.receipt_reference, node.cell("A").on_hand), ("dc-9", "9", 3));
+    // This node's own receipt of that number still has all five.
+    assert_eq!(refused(&mut node, back("r-1", "A", Some(5), Vec::new())).reason, Reason::InsufficientOnHand);
 }
 
 #[test]

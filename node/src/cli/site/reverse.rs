@@ -79,6 +79,7 @@ impl ReverseArgs {
             lines,
             reference,
             replaced,
+            ..Default::default()
         };
         let done = ask!(client.cluster, InboundServiceClient, reverse_receipt, request)?;
         client.levels("reversal_id", &done.reversal_id, &done.levels);

@@ -32,5 +32,6 @@ pub(super) fn reverse(look: &mut Look<'_>) -> Option<Command> {
         lines: if some { lines } else { Vec::new() },
         reference: String::new(),
         replaced: look.dice(3) == 0,
+        elsewhere: None,
     }))
 }

@@ -31,6 +31,7 @@ pub fn head_buttons(visitor: &Visitor, order: &Purchase) -> Html {
         @if !order.is_placed && order.closed_time_ms == 0 && visitor.client().may(purchases::documents::GET) {
             a.button href=(purchases::documents::pdf_address(id)) { (say::PREVIEW) }
         }
+        @if has_receipts(order) { (super::supplier_return::button(visitor, id)) }
         @if visitor.client().may(SAVE) {
             (form(order, html! { button name="do" value="duplicate" { (say::DUPLICATE) } }))
             @if is_editable(order) { a.button href=(draft::link(id)) { (say::EDIT) } }

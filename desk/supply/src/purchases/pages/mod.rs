@@ -10,6 +10,7 @@ mod limits;
 mod list;
 mod order;
 mod sheet;
+mod supplier_return;
 mod texts;
 
 use std::sync::Arc;
@@ -54,6 +55,7 @@ impl Capability for PurchasePages {
             .route(ORDER_ADDRESS, get(order::show).post(actions::submit))
             .route(draft::ADDRESS, get(draft::show).post(draft::submit))
             .route(amend::ADDRESS, get(amend::show).post(amend::submit))
+            .route(supplier_return::ADDRESS, get(supplier_return::show).post(supplier_return::submit))
             .route(purchases::limits::ADDRESS, get(limits::show).post(limits::submit))
             .with_state(Arc::clone(desk))
     }

@@ -92,6 +92,7 @@ fn reversed() -> Command {
         lines,
         reference: String::new(),
         replaced: false,
+        elsewhere: None,
     })
 }
 

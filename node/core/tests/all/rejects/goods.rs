@@ -54,6 +54,7 @@ fn taken_back(receipt: &str, item: &str, quantity: i64) -> Do {
         lines: vec![line],
         reference: String::new(),
         replaced: false,
+        elsewhere: None,
     }))
 }
 

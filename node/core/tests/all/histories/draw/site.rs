@@ -222,6 +222,7 @@ pub(super) fn draw(kind: Kind, [a, b, c, d]: Dice, book: &Notebook, numbers: &mu
                 lines: if c.is_multiple_of(5) { Vec::new() } else { vec![line] },
                 reference: String::new(),
                 replaced: b.is_multiple_of(3),
+                elsewhere: None,
             })
         }
         other => panic!("{other:?} is drawn elsewhere"),
