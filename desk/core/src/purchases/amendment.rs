@@ -32,12 +32,15 @@ pub fn price_at(old: &PurchaseLine, quantity: i64, quotes: &Quotes) -> Price {
     }
 }
 
-/// Numbers of the lines whose unit price an amendment changes for units that have arrived too.
+/// Numbers of the lines whose unit price an amendment changes for units that have arrived too. A cut always does, or a bill at the old price
+/// would pass above the order.
 pub(super) fn repriced_lines(order: &Purchase, amendment: &PurchaseAmendment) -> Vec<u32> {
     let is_repriced = |line: &&PurchaseLine| {
         let at_old_price =
             |old: &PurchaseLine| Price { quantity: old.quantity, cost_minor: old.cost_minor }.times(line.quantity);
-        amendment.reprices_received && line_of(order, line.line).is_some_and(|old| at_old_price(old) != line.cost_minor)
+        line_of(order, line.line).map(at_old_price).is_some_and(|old_minor| {
+            line.cost_minor < old_minor || (amendment.reprices_received && line.cost_minor > old_minor)
+        })
     };
     amendment.lines.iter().filter(is_repriced).map(|line| line.line).collect()
 }

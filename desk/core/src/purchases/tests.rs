@@ -324,6 +324,19 @@ fn a_sent_order_that_its_site_closes_short_gets_one_revision() {
 }
 
 #[test]
+fn a_price_cut_holds_for_goods_that_have_arrived_and_a_rise_only_if_asked() {
+    for (cost_minor, reprices_received, is_repriced) in
+        [(8_000, false, true), (12_000, false, false), (12_000, true, true), (10_000, true, false)]
+    {
+        let order = approved(&[entry("LAMP", 10, Some(10_000))]);
+        let lines = vec![PurchaseLine { cost_minor, ..order.lines[0].clone() }];
+        let amendment =
+            stockmesh_office_proto::v1::PurchaseAmendment { lines, reprices_received, ..Default::default() };
+        assert_eq!(amendment::repriced_lines(&order, &amendment) == [1], is_repriced, "{cost_minor}");
+    }
+}
+
+#[test]
 fn a_delivery_date_with_a_mistyped_year_is_refused() {
     let check = |date| super::check_date(date, BusinessDate::parse("2027-01-04").unwrap());
     assert_eq!(["", "2027-01-04", "2030-01-04"].map(check), [Ok(()), Ok(()), Ok(())]);

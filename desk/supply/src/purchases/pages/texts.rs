@@ -3,9 +3,9 @@
 use kit::texts;
 
 pub const TITLE: &str = "Purchase orders";
-pub const REPRICES: &str = "New prices also hold for units that have arrived";
+pub const REPRICES: &str = "Higher prices also hold for units that have arrived";
 pub const REPRICES_HINT: &str =
-    "Bills for those units are then matched with the new prices. Units that are billed already keep theirs.";
+    "Lower prices always do. Bills for those units are matched with them; units that are billed already keep theirs.";
 pub const GROUP: &str = "Purchasing";
 pub const NEW: &str = "New purchase order";
 pub const NONE: &str = "No purchase orders yet";
