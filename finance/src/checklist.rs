@@ -4,6 +4,7 @@
 //! Sub-ledgers have no history, so they are compared with their accounts as of now. The trial balance is as of the period's end.
 
 mod bank;
+mod vat;
 
 use stockmesh_finance_core::accounts::{Role, chart_line, is_control};
 use stockmesh_finance_core::open_items::OPEN_ITEM_ACCOUNTS;
@@ -306,6 +307,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
     items
         .push(crate::tax_sales::compare(reader, name, period).map(|(faults, notes)| item("TAX_SALES", faults, notes))?);
     items.push(untaxed_item(reader, entity, period)?);
+    items.push(vat::check(reader, name, period)?);
     let mut faults = shown(reader.pending_journals(name, until)?);
     faults.extend(reader.journal_faults(name)?.into_iter().map(Fault::from));
     items.push(item(

@@ -8,7 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stockmesh_finance_core::records::Bill;
-use stockmesh_finance_core::vat::input_tax::{difference, judged};
+use stockmesh_finance_core::vat::input_tax::{at_own_rates, difference, judged, lacks_rate};
+use stockmesh_finance_core::vat::{Scheme, territory};
 use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
@@ -16,7 +17,7 @@ use stockmesh_proto::coordinator::v1::{GetBusinessSettingsRequest, GetItemReques
 use stockmesh_proto::feed::v1::SupplierInvoiceReceived;
 use stockmesh_service::status::known_reason;
 use stockmesh_service::{Cluster, Dialer, Security};
-use stockmesh_types::{Reason, country_code};
+use stockmesh_types::{Reason, Reject, country_code};
 
 /// Below the time that a page waits for finance.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -48,23 +49,22 @@ impl CoordinatorView {
         self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Why an invoice's VAT needs a second person; empty: it does not. `own_country` is that of the invoice's entity.
-    pub(crate) async fn tax_difference(&self, invoice: &SupplierInvoiceReceived, own_country: &str) -> String {
-        let has_tax = !invoice.credit_note && invoice.taxes.iter().any(|tax| tax.tax_minor != 0);
-        let Some(coordinator) = self.coordinator.as_ref().filter(|_| has_tax) else { return String::new() };
+    /// The tax rates; `None`: the coordinator has not answered since finance started.
+    async fn rates(&self) -> Option<TaxRateTable> {
         let get = |channel| async move {
             BusinessSettingsServiceClient::new(channel)
                 .get_business_settings(GetBusinessSettingsRequest::default())
                 .await
         };
-        if let Ok(answer) = coordinator.call(get).await {
+        if let Ok(answer) = self.coordinator.as_ref()?.call(get).await {
             self.last().rates = Some(answer.settings.and_then(|settings| settings.tax_rates).unwrap_or_default());
         }
-        let Some(table) = self.last().rates.clone() else { return UNCHECKED.to_owned() };
-        if judged(invoice, &table, own_country).is_empty() {
-            return String::new();
-        }
-        let mut classes = BTreeMap::new();
+        self.last().rates.clone()
+    }
+
+    /// The tax classes of an invoice's items; `None`: they are out of reach.
+    async fn classes(&self, invoice: &SupplierInvoiceReceived) -> Option<BTreeMap<String, String>> {
+        let (coordinator, mut classes) = (self.coordinator.as_ref()?, BTreeMap::new());
         // The core refuses an invoice with more lines.
         for key in invoice
             .lines
@@ -82,9 +82,42 @@ impl CoordinatorView {
                     classes.insert(key.item.clone(), attributes.tax_class);
                 }
                 Err(status) if known_reason(&status) == Some(Reason::UnknownItem) => {}
-                Err(_) => return UNCHECKED.to_owned(),
+                Err(_) => return None,
             }
         }
+        Some(classes)
+    }
+
+    /// Puts in the rates of the taxes that an invoice leaves to its buyer. An entity without VAT returns owes none.
+    pub(crate) async fn add_own_rates(
+        &self,
+        invoice: &mut SupplierInvoiceReceived,
+        own_country: &str,
+    ) -> Result<(), Reject> {
+        if Scheme::all_of(own_country).is_empty() {
+            invoice.taxes.retain(|tax| !lacks_rate(tax));
+        } else if invoice.taxes.iter().any(lacks_rate) {
+            let (Some(table), Some(classes)) = (self.rates().await, self.classes(invoice).await) else {
+                let message =
+                    "the buyer owes the VAT, and the tax rates are out of reach: try again, or enter its rate";
+                return Err(Reject::new(Reason::TaxMismatch, message).field("invoice.taxes"));
+            };
+            invoice.taxes = at_own_rates(invoice, (&table, own_country), &classes);
+        }
+        Ok(())
+    }
+
+    /// Why an invoice's VAT needs a second person; empty: it does not. `own_country` is that of the invoice's entity.
+    pub(crate) async fn tax_difference(&self, invoice: &SupplierInvoiceReceived, own_country: &str) -> String {
+        let has_tax = !invoice.credit_note && invoice.taxes.iter().any(|tax| tax.tax_minor != 0);
+        if !has_tax || self.coordinator.is_none() {
+            return String::new();
+        }
+        let Some(table) = self.rates().await else { return UNCHECKED.to_owned() };
+        if judged(invoice, &table, own_country).is_empty() {
+            return String::new();
+        }
+        let Some(classes) = self.classes(invoice).await else { return UNCHECKED.to_owned() };
         difference(invoice, (&table, own_country), &classes).unwrap_or_default()
     }
 
@@ -108,7 +141,7 @@ impl CoordinatorView {
         names
     }
 
-    /// The country of each site; `None`: the coordinator has not answered since finance started.
+    /// The [`territory`] of each site; `None`: the coordinator has not answered since finance started.
     pub(crate) async fn site_countries(&self) -> Option<BTreeMap<String, String>> {
         let Some(coordinator) = &self.coordinator else { return Some(BTreeMap::new()) };
         let (mut countries, mut request) =
@@ -118,7 +151,9 @@ impl CoordinatorView {
             let list = |channel| async move { NetworkServiceClient::new(channel).list_nodes(message.clone()).await };
             let Ok(page) = coordinator.call(list).await else { return self.last().countries.clone() };
             for node in page.nodes {
-                countries.insert(node.node, country_code(&node.place.unwrap_or_default().country_code).to_owned());
+                let place = node.place.unwrap_or_default();
+                countries
+                    .insert(node.node, territory(country_code(&place.country_code), &place.postal_code).to_owned());
             }
             if page.next_page_token.is_empty() {
                 return Some(self.last().countries.insert(countries).clone());

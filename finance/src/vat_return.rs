@@ -8,14 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use stockmesh_finance_core::accounts::VAT_DUE;
 use stockmesh_finance_core::currencies::convert;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::rates::RateTable;
 use stockmesh_finance_core::records::FiledReturn;
 use stockmesh_finance_core::taxes::TaxKind;
 use stockmesh_finance_core::vat::sorting::{Context, Line, Recipient, Sorter};
-use stockmesh_finance_core::vat::{Row, RowKey, Scheme, is_in_eu, obstacle};
+use stockmesh_finance_core::vat::{NORTHERN_IRELAND, Row, RowKey, Scheme, is_in_eu, is_trade, obstacle, territory};
 use stockmesh_proto::feed::v1::{VatReturnFiled, VatScheme, VatSection, VatSettled};
 use stockmesh_proto::finance::v1::{VatReturn, VatReturnState};
 use stockmesh_types::{BusinessDate, Currency, Reason, Reject};
@@ -186,9 +185,7 @@ impl Context for Lookups<'_> {
         if !["journal.", "bank."].iter().any(|rule| line.rule.starts_with(rule)) {
             return Ok(false);
         }
-        let accounts = self.reader.accounts_of_entry(line.entry)?;
-        let has = |roots: &[&str]| accounts.iter().any(|account| roots.iter().any(|root| account.starts_with(root)));
-        Ok(has(&["Income:", "Expenses:", "Assets:FixedAssets"]) && !has(&["Equity:", VAT_DUE]))
+        Ok(is_trade(&self.reader.accounts_of_entry(line.entry)?))
     }
 }
 
@@ -281,6 +278,20 @@ impl Return {
     #[must_use]
     pub fn has_boxes(&self) -> bool {
         self.country == "GB"
+    }
+
+    /// Whether it needs the countries of the sites. In the UK they matter only to a business that trades from Northern Ireland.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    pub fn needs_sites(&self, reader: &Reader) -> Result<bool, StoreError> {
+        let settings = reader.present_settings()?;
+        let mut own = settings.invoicing.iter().filter(|(name, _)| name.as_str() == self.entity);
+        Ok(!self.has_boxes()
+            || own.any(|(_, issuer)| {
+                issuer.party.vat_id.starts_with(NORTHERN_IRELAND)
+                    || territory(&self.country, &issuer.party.postal_code) == NORTHERN_IRELAND
+            }))
     }
 
     fn may_be_distance_sale(&self, kind: TaxKind, jurisdiction: &str) -> bool {

@@ -12,9 +12,10 @@ use stockmesh_types::{Currency, ItemId, LegalEntity, NodeId};
 use crate::accounts::Role;
 use crate::journal::Stamp;
 use crate::outcome::Fault;
-use crate::records::{Price, Tax};
+use crate::records::{Passage, Price, Tax};
 use crate::rules::{Amount, Line, Rule, cr, dr, rules};
 use crate::settings::GroupTax;
+use crate::settings::practice::WHOLE_VAT_RETURNS;
 use crate::tables::{Ledger, Read};
 
 rules! {
@@ -50,6 +51,18 @@ pub(crate) struct GroupSale<'a> {
     pub item: &'a ItemId,
     pub order_id: &'a str,
     pub currency: Currency,
+}
+
+/// Notes a change in the price of a sale whose buyer owes the tax: the seller's return has its value. The seller's entry must follow.
+pub(crate) fn note_reverse_charged<B: Ledger>(books: &mut B, passage: &Passage, buyer: &LegalEntity, price_minor: i64) {
+    let is_reversed = passage.group_tax.as_ref().is_some_and(|tax| tax.reverse_charge);
+    let country = books.settings().country_of(buyer.as_str());
+    let Some(country) = country.filter(|_| is_reversed && books.settings().practice >= WHOLE_VAT_RETURNS) else {
+        return;
+    };
+    let tax = Tax { jurisdiction: country.to_owned(), vat: true, taxable_minor: price_minor, ..Tax::default() };
+    let price = Price { sales_minor: price_minor, taxes: vec![tax], ..Price::default() };
+    books.note_taxes(&GROUP_TAX_CHARGED, &Line { price, node: Some(&passage.source_node), ..Line::new() });
 }
 
 /// Posts the tax on a change of the intra-group price from `before_minor` to `now_minor`.

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use stockmesh_types::{Currency, ItemId, LegalEntity};
 
 use crate::accounts::Role;
-use crate::group_taxes::{GroupSale, tax_in_group};
+use crate::group_taxes::{GroupSale, note_reverse_charged, tax_in_group};
 use crate::journal::Stamp;
 use crate::records::{GroupStock, IssueId, Passage, PassageId, PassageKind, PassagePart, Segment, spoken};
 use crate::rules::{Amount, Line, Rule, cr, dr, rules};
@@ -96,6 +96,7 @@ pub(crate) fn sell_in_group<B: Ledger + Trails>(
         ..Line::new()
     };
     let sold = [line(&passage.source_node, entity, more)];
+    note_reverse_charged(books, passage, entity, cost_minor + more);
     books.enter(&GROUP_SOLD, &passage.source_entity, currency, stamp, about, &sold)?;
     let bought = [line(&passage.node, &passage.source_entity, more)];
     books.enter(&GROUP_BOUGHT, entity, currency, stamp, about, &bought)?;
@@ -160,6 +161,7 @@ pub(crate) fn charge_sale<B: Ledger + Stock>(
         ..Line::new()
     };
     let about = format!("{}, order {order_id}", spoken(id));
+    note_reverse_charged(books, &passage, entity, cost_minor + carried_minor);
     books.enter(&GROUP_SHIPPED, source_entity, currency, stamp, &about, &[line(entity)])?;
     books.enter(&GROUP_RESOLD, entity, currency, stamp, &about, &[line(source_entity)])?;
     let Some(item) = item else { return Ok(()) };

@@ -9,7 +9,7 @@ use stockmesh_types::{Currency, share};
 
 use crate::abroad::exchange_cost;
 use crate::accounts::Role;
-use crate::group_taxes::{GroupSale, tax_in_group};
+use crate::group_taxes::{GroupSale, note_reverse_charged, tax_in_group};
 use crate::journal::Stamp;
 use crate::late_steps::Late;
 use crate::markups::{charge_sale, sell_in_group};
@@ -155,6 +155,7 @@ fn enter_passage<B: Ledger + Trails>(
         }
         (PassageKind::Transfer, true) => {
             let theirs = [line(source_node, entity)];
+            note_reverse_charged(books, passage, entity, cost_minor);
             books.enter(&TRANSFER_PASSED_ON, source_entity, currency, stamp, &about, &theirs)?;
             books.enter(&TRANSFER_TAKEN_OVER, entity, currency, stamp, &about, &own)?;
             let (seller, buyer, item) = ((source_entity, source_node), (entity, node), &part.stock_key.item);

@@ -10,13 +10,14 @@ use std::collections::BTreeMap;
 
 use stockmesh_types::Currency;
 
-use crate::accounts::{Role, chart_line, part, section_of};
+use crate::accounts::{BANK, PAYMENT_FEES, Role, chart_line, part, section_of};
 use crate::journal::{Entry, Posting};
 use crate::period::Period;
 use crate::records::Tax;
-use crate::rules::{Account, Amount, Line, Rule};
+use crate::rules::{Account, Amount, JOURNAL_MANUAL, Line, Rule};
 use crate::sections::Section;
 use crate::settings::practice::SALES_RECONCILED;
+use crate::vat::{is_purchase, is_trade};
 
 /// Kind of business that a tax is on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -338,6 +339,33 @@ impl TaxLedger {
             if is_revenue(&posting.account) {
                 self.note(TaxKind::UntaxedRevenue, ("", 0), &posting.channel, -posting.amount_minor);
             }
+        }
+    }
+
+    /// Notes the purchases and sales of an entry whose rule has no taxed lines: a provider's fees, and a journal's net amounts. The entry follows.
+    pub(crate) fn note_values(&mut self, rule: &str, postings: &[Posting]) {
+        let sum = |is_counted: fn(&str) -> bool| -> i64 {
+            postings.iter().filter(|posting| is_counted(&posting.account)).map(|posting| posting.amount_minor).sum()
+        };
+        if ["payout.", "payment.", "till.card-paid/", "bank.resolved/"].iter().any(|name| rule.starts_with(name)) {
+            self.note(TaxKind::Purchases, ("", 0), "", sum(|account| account.starts_with(PAYMENT_FEES)));
+        }
+        if rule != JOURNAL_MANUAL.name || !is_trade(&postings.iter().map(|one| &one.account).collect::<Vec<_>>()) {
+            return;
+        }
+        let levied_by = |kind: TaxKind| {
+            let posting = postings.iter().find(|posting| tax_of(posting).is_some_and(|(of, _)| of == kind))?;
+            posting.account.rsplit(':').next()
+        };
+        if let Some(jurisdiction) = levied_by(TaxKind::OutputAdjustments) {
+            let sales_minor = -sum(|account| account.starts_with("Income:"));
+            self.note(TaxKind::OutputAdjustments, (jurisdiction, 0), "", sales_minor);
+        }
+        if let Some(jurisdiction) = levied_by(TaxKind::InputAdjustments) {
+            self.note(TaxKind::InputAdjustments, (jurisdiction, 0), "", sum(is_purchase));
+        } else if postings.iter().any(|posting| posting.account.starts_with(BANK)) {
+            // Without VAT or money it is an accrual, or moves a cost that has counted already.
+            self.note(TaxKind::Purchases, ("", 0), "", sum(is_purchase));
         }
     }
 

@@ -87,7 +87,8 @@ impl Payables {
 }
 
 fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
-    let (open_minor, is_releasable) = (invoice.open_minor(), invoice.is_releasable(false));
+    let (open_minor, is_releasable) = (invoice.to_pay_minor(), invoice.is_releasable(false));
+    let unmatched_prepaid_minor = invoice.unmatched_prepaid_minor();
     let Invoice {
         seq: _,
         invoice_id,
@@ -115,6 +116,9 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         credit_notes,
         set_off_minor,
         deposit_minor,
+        deposit_tax: _,
+        prepaid_minor,
+        prepayments: _,
         hold,
     } = invoice;
     let hold = hold.unwrap_or_default();
@@ -166,6 +170,7 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
             credit_note: credit,
             tax_difference: String::new(),
             corrects_invoice_id: corrects,
+            prepaid_minor,
         }),
         state: state_of(state).into(),
         blocks: blocks.collect(),
@@ -185,6 +190,7 @@ fn wire_invoice(invoice: Invoice) -> SupplierInvoice {
         deposit_minor,
         is_releasable,
         is_within_threshold: false,
+        unmatched_prepaid_minor,
     }
 }
 
@@ -311,6 +317,7 @@ impl PayableService for Payables {
         let mut invoice = required(&invoice, "invoice").map_err(refused)?.clone();
         let settings = self.desk.readers.read(Reader::present_settings).await?;
         let own_country = settings.country_of(&invoice.entity).unwrap_or_default();
+        self.coordinator.add_own_rates(&mut invoice, own_country).await.map_err(refused)?;
         invoice.tax_difference = self.coordinator.tax_difference(&invoice, own_country).await;
         let key = invoice_key(&invoice.invoice_id);
         let handed = author.hands(request_id, Document::SupplierInvoiceReceived(invoice));

@@ -56,7 +56,9 @@ impl Vat {
         self.desk.readers.check_entity(&entity).await?;
         let found =
             self.desk.readers.read(move |reader| find(reader, &entity, &id, today())).await?.map_err(refused)?;
-        let sites = if found.has_boxes() { Some(BTreeMap::new()) } else { self.coordinator.site_countries().await };
+        let (needs_sites, found) =
+            self.desk.readers.read(move |reader| Ok((found.needs_sites(reader)?, found))).await?;
+        let sites = if needs_sites { self.coordinator.site_countries().await } else { Some(BTreeMap::new()) };
         let message = "the countries of the sites are out of reach: try again when the coordinator answers";
         Ok((found, sites.ok_or_else(|| refused(Reject::new(Reason::NoAnswer, message)))?))
     }

@@ -5,16 +5,20 @@ use std::ops::ControlFlow;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use stockmesh_finance::checklist::checklist;
 use stockmesh_finance::vat_return::{Detail, Figures, Return, find};
 use stockmesh_finance_core::Settings;
+use stockmesh_finance_core::period::Period;
+use stockmesh_finance_core::settings::practice::WHOLE_VAT_RETURNS;
 use stockmesh_finance_core::vat::boxes::uk_boxes;
 use stockmesh_proto::common::v1::{PaymentTerms, Place, TaxRegime, Tender};
 use stockmesh_proto::feed::v1::VatSection as S;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    BankStatementReceived, CustomerDetails, CustomerDetailsSet, PaymentMove, PaymentMoved, PaymentTender,
-    SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer, VatReturnWithdrawn,
+    BankStatementReceived, CloseOutcome, CustomerDetails, CustomerDetailsSet, PaymentMove, PaymentMoved, PaymentTender,
+    PayoutLine, PayoutLineKind, PayoutReceived, SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax,
+    TaxPayer, VatReturnWithdrawn,
 };
 use stockmesh_types::{BusinessDate, LegalEntity};
 
@@ -74,10 +78,14 @@ fn tax_on(net: i64, rate_ppm: u32) -> i64 {
 
 impl Business {
     fn new(home: Market, currency: &'static str) -> Self {
+        Self::of_practice(home, currency, Settings::default().practice)
+    }
+
+    fn of_practice(home: Market, currency: &'static str, practice: u32) -> Self {
         let (dir, mut seller) = (tempfile::tempdir().unwrap(), issuer());
         seller.party.country_code = home.country.into();
         let invoicing = [(LegalEntity::new(ENTITY).unwrap(), seller)].into();
-        let settings = Settings { invoicing, ..keeping(&[(ENTITY, currency)]) };
+        let settings = Settings { invoicing, practice, ..keeping(&[(ENTITY, currency)]) };
         let mut keeper = Keeper::new(&dir.path().join("books"), settings);
         for node in ["dc-1", "st-1"] {
             keeper.send("coordinator/1", registered(node, ENTITY), "2026-01-01");
@@ -316,8 +324,40 @@ impl Business {
         [self.owes("Liabilities:TaxPayable") + self.owes("Liabilities:OutputVat"), self.owes("Assets:InputTax")]
     }
 
-    /// Posts all facts anew, and compares.
+    /// The details of the close's check of a month's VAT, if it fails.
+    fn failure(&self, month: &str) -> Option<Vec<String>> {
+        let (entity, month) = (LegalEntity::new(ENTITY).unwrap(), Period::parse(month).unwrap());
+        let items = checklist(&self.keeper.reader(), &entity, month).unwrap().draft.items;
+        let item = items.into_iter().find(|item| item.item == "VAT_RETURNS").unwrap();
+        (item.outcome() == CloseOutcome::Fail).then_some(item.details)
+    }
+
+    /// Boxes 1, 4, 6 and 7 of the first quarter.
+    fn boxes(&self) -> [i64; 4] {
+        let boxes = uk_boxes(&self.read("VAT-2026-03").1.rows);
+        [1, 4, 6, 7].map(|number| boxes[number - 1].amount_minor)
+    }
+
+    fn journal(&mut self, id: &str, lines: &[(&str, i64)]) {
+        self.keeper.hand("ann", Document::JournalPrepared(prepared(id, "2026-01-20", lines)));
+        self.keeper.hand("bob", approved(id));
+    }
+
+    /// A bill for 50.00 of clearance with 10.00 of VAT, and 94.00 of import VAT on an account.
+    fn courier(&mut self, account: &str) {
+        let mut bill =
+            with_tax(invoiced("C-1", vec![expense("Expenses:Freight", 5_000)]), ("GB", 200_000, 1_000), false);
+        bill.lines.push(expense(account, 9_400));
+        bill.total_minor += 9_400;
+        self.keeper.hand("ann", received_invoice(bill));
+        self.keeper.hand("bob", released_invoice("C-1"));
+    }
+
+    /// Checks each month's VAT accounts, posts all facts anew, and compares.
     fn verify(self) {
+        for month in 1..=7 {
+            assert_eq!(self.failure(&format!("2026-0{month}")), None, "month {month}");
+        }
         self.keeper.end();
         let books = self.dir.path().join("books");
         let (_, said) = offline(&["verify", "--data-dir", books.to_str().unwrap()]);
@@ -325,11 +365,12 @@ impl Business {
     }
 }
 
+const UK: Market = Market { section: S::Sales, country: "GB", rates: [200_000, 50_000, 0] };
+
 fn british() -> Business {
-    let home = Market { section: S::Sales, country: "GB", rates: [200_000, 50_000, 0] };
     let export = |country| Market { section: S::Exports, country, rates: [0; 3] };
-    let mut business = Business::new(home, "GBP");
-    business.trade(&[home, home, export("US"), home, export("FR")], (S::Imports, TaxPayer::PostponedImport));
+    let mut business = Business::new(UK, "GBP");
+    business.trade(&[UK, UK, export("US"), UK, export("FR")], (S::Imports, TaxPayer::PostponedImport));
     business
 }
 
@@ -448,4 +489,87 @@ fn the_estimate_has_the_journals_that_the_return_has() {
     let (found, figures, _) = business.read(id);
     let estimate = found.estimate_minor(&business.keeper.reader(), day(TODAY)).unwrap();
     assert_eq!([figures.owed_minor(), estimate], [before + 700; 2]);
+}
+
+#[test]
+fn import_vat_deposits_fees_and_journals_are_in_their_boxes() {
+    let mut business = Business::new(UK, "GBP");
+    business.courier("Assets:InputTax");
+    assert_eq!(business.boxes(), [0, 10_400, 0, 5_000]);
+
+    let deposit =
+        SupplierInvoiceLine { deposit: true, purchase_order: "PO-1".into(), net_minor: 30_000, ..Default::default() };
+    business
+        .keeper
+        .hand("ann", received_invoice(with_tax(invoiced("D-1", vec![deposit]), ("GB", 200_000, 6_000), false)));
+    assert_eq!(business.boxes(), [0, 16_400, 0, 35_000]);
+    business.keeper.send("node/dc-1", received("R1", "A", 10, 100_000), "2026-01-11");
+    let bill = with_tax(invoiced("I-1", vec![goods("A", 10, 100_000)]), ("GB", 200_000, 20_000), false);
+    business.keeper.hand("ann", received_invoice(bill));
+    assert_eq!((business.boxes(), business.owes("Assets:SupplierDeposits")), ([0, 30_400, 0, 105_000], 0));
+
+    let fee = PayoutLine { kind: PayoutLineKind::Fee.into(), amount_minor: -700, ..Default::default() };
+    let payout = PayoutReceived {
+        payout_id: "P-1".into(),
+        provider: "Stripe".into(),
+        entity: ENTITY.into(),
+        currency_code: "GBP".into(),
+        date: "2026-01-20".into(),
+        bank: "Main".into(),
+        lines: vec![fee],
+        total_minor: -700,
+    };
+    business.keeper.hand("ann", Document::PayoutReceived(payout));
+    business.journal("bought", &[("Expenses:It", 1_000), ("Assets:InputTax:GB", 200), ("Liabilities:Loans", -1_200)]);
+    business
+        .journal("sold", &[("Income:Other", -2_000), ("Liabilities:TaxPayable:GB", -400), ("Assets:Bank:Main", 2_400)]);
+    business.journal("accrued", &[("Expenses:Rent", 9_000), ("Liabilities:Accruals", -9_000)]);
+    assert_eq!(business.boxes(), [400, 30_600, 2_000, 106_700]);
+    business.file("VAT-2026-03");
+    assert_eq!(business.not_declared(), [0, 0]);
+    business.verify();
+}
+
+#[test]
+fn a_close_fails_on_vat_that_is_in_no_return() {
+    let mut business = Business::new(UK, "GBP");
+    business.journal(
+        "opening",
+        &[("Assets:InputTax:GB", 300), ("Liabilities:TaxPayable:GB", -900), ("Equity:RetainedEarnings", 600)],
+    );
+    business.journal("netted", &[("Assets:InputTax:GB", -300), ("Liabilities:TaxPayable:GB", 300)]);
+    business.journal("paid", &[("Liabilities:TaxPayable:GB", 600), ("Assets:Bank:Main", -600)]);
+    assert_eq!(business.failure("2026-01"), None);
+    business.journal("customs", &[("Assets:InputTax:GB", 9_400), ("Assets:Bank:Main", -9_400)]);
+    assert_eq!(business.failure("2026-01").unwrap()[0], "94.00 GBP on the VAT accounts is in no return");
+    business.journal("undone", &[("Assets:InputTax:GB", -9_400), ("Assets:Bank:Main", 9_400)]);
+    business.verify();
+
+    // What an earlier release posted stays outside the return, and the close says so.
+    let mut earlier = Business::of_practice(UK, "GBP", WHOLE_VAT_RETURNS - 1);
+    earlier.courier("Assets:InputTax:GB");
+    assert_eq!((earlier.boxes()[1], earlier.failure("2026-01").is_some()), (1_000, true));
+}
+
+#[test]
+fn goods_from_northern_ireland_to_a_business_in_the_eu_are_in_box_8() {
+    let mut business = Business::new(UK, "GBP");
+    let (name, country_code, vat_id) = ("Siopa Ltd".into(), "IE".into(), "IE6388047V".into());
+    let details = Some(CustomerDetails { name, country_code, vat_id, ..Default::default() });
+    let known = CustomerDetailsSet { customer: "BusinessSales".into(), details, ..Default::default() };
+    business.keeper.hand("ann", Document::CustomerDetailsSet(known));
+    let markets = [(S::BusinessSales, "IE"), (S::Exports, "US")].map(|(section, country)| Market {
+        section,
+        country,
+        rates: [0; 3],
+    });
+    business.trade(&markets, (S::Acquisitions, TaxPayer::Acquisition));
+    let (found, _, last) = business.read("VAT-2026-03");
+    let box_8 = |territory: &str| {
+        let sites = [("dc-1".to_owned(), territory.to_owned())].into();
+        uk_boxes(&found.figures(&business.keeper.reader(), (&sites, day(TODAY)), last).unwrap().unwrap().rows)[7]
+            .amount_minor
+    };
+    let sold_minor = business.tally(0)[&(S::BusinessSales, "IE", 0)].0;
+    assert_eq!(["XI", "GB"].map(box_8), [sold_minor - sold_minor % 100, 0]);
 }

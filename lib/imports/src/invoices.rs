@@ -6,7 +6,7 @@ use stockmesh_formats::invoices::{Invoice, InvoiceLine};
 use stockmesh_formats::kept::{Kept, Supplier};
 use stockmesh_formats::payouts::id_of;
 use stockmesh_proto::common::v1::StockKey;
-use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax};
+use stockmesh_proto::feed::v1::{SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer};
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_service::program::Failure;
@@ -18,7 +18,7 @@ use super::{Books, Choices, Document, Fate, Found, ask, decimal_of, gather, part
 /// Account of charges beside the goods.
 const CHARGES: &str = "Expenses:Freight";
 /// Tax categories for which the buyer owes the tax.
-const OWED_BY_BUYER: [&str; 2] = ["AE", "K"];
+const OWED_BY_BUYER: [(&str, TaxPayer); 2] = [("AE", TaxPayer::ReverseCharge), ("K", TaxPayer::Acquisition)];
 
 /// Finds the received goods that a line bills: by purchase order line, or else by our item number.
 fn received<'a>(line: &InvoiceLine, item: Option<&str>, grni: &'a [wire::GrniItem]) -> Option<&'a wire::GrniItem> {
@@ -121,7 +121,7 @@ fn supplier(choices: &Choices, invoice: &Invoice, kept: &Kept) -> Result<Supplie
     Ok(supplier)
 }
 
-/// Converts the taxes, with notes on taxes that the buyer owes.
+/// Converts the taxes, with notes on those that the buyer owes. Finance puts in their rates.
 fn taxes(invoice: &Invoice) -> (Vec<SupplierInvoiceTax>, Vec<String>) {
     let jurisdiction = invoice.levied_by();
     // A negative amount without tax explains why another rate applies to more than the lines come to.
@@ -133,19 +133,26 @@ fn taxes(invoice: &Invoice) -> (Vec<SupplierInvoiceTax>, Vec<String>) {
             tax_minor: tax.tax_minor,
             ..SupplierInvoiceTax::default()
         });
-    let owed = invoice.taxes.iter().filter(|tax| OWED_BY_BUYER.contains(&tax.category.as_str()));
-    let note =
-        |minor| format!("the buyer owes the tax on {minor}: enter this bill in the form, and choose who pays the VAT");
-    (taxes.collect(), owed.map(|tax| note(decimal_of(tax.taxable_minor, invoice.currency.code()))).collect())
+    let (mut taxes, mut notes): (Vec<_>, _) = (taxes.collect(), Vec::new());
+    for tax in invoice.taxes.iter().filter(|tax| tax.tax_minor == 0 && tax.taxable_minor > 0) {
+        if let Some((_, payer)) = OWED_BY_BUYER.into_iter().find(|(category, _)| *category == tax.category) {
+            let (taxable_minor, payer) = (tax.taxable_minor, payer.into());
+            taxes.push(SupplierInvoiceTax { taxable_minor, payer, ..SupplierInvoiceTax::default() });
+            let net = decimal_of(taxable_minor, invoice.currency.code());
+            notes
+                .push(format!("the buyer owes the VAT on {net}: it is booked as due and reclaimed, at your own rates"));
+        }
+    }
+    (taxes, notes)
 }
 
 pub(super) async fn found(books: &Books, choices: &Choices, kept: &Kept, invoice: Invoice) -> Result<Found, Failure> {
     let (currency, total_minor) = (invoice.currency, invoice.total_minor);
     let (taxes, mut notes) = taxes(&invoice);
-    let differs = !notes.is_empty() || invoice.prepaid_minor != 0;
-    if invoice.prepaid_minor != 0 {
-        let paid = decimal_of(invoice.prepaid_minor, currency.code());
-        notes.push(format!("{paid} of it was paid before: the books will have all of it as owed"));
+    let prepaid_minor = if invoice.is_credit_note { 0 } else { invoice.prepaid_minor.min(total_minor).max(0) };
+    if prepaid_minor != 0 {
+        let paid = decimal_of(prepaid_minor, currency.code());
+        notes.push(format!("{paid} of it was paid before: payments pay only the rest"));
     }
     let due = invoice.due.unwrap_or(invoice.date);
     if invoice.due.is_none() {
@@ -160,7 +167,7 @@ pub(super) async fn found(books: &Books, choices: &Choices, kept: &Kept, invoice
         lines: invoice.lines.len(),
         fate: Fate::New,
         notes,
-        differs,
+        differs: prepaid_minor != invoice.prepaid_minor,
         document: None,
         previewed: 0,
         held: None,
@@ -239,6 +246,7 @@ pub(super) async fn found(books: &Books, choices: &Choices, kept: &Kept, invoice
         taxes,
         total_minor,
         credit_note: invoice.is_credit_note,
+        prepaid_minor,
         ..Default::default()
     }));
     Ok(found)

@@ -77,6 +77,8 @@ impl Check {
         {
             let advice = if deduction.is_discount {
                 say::large_discount(USUAL_DISCOUNT_PERCENT)
+            } else if let Some(paid) = self.extraction.prepaid() {
+                say::proposed_as_paid(&self.money(paid))
             } else {
                 say::NOT_DEDUCTED.to_owned()
             };

@@ -16,6 +16,7 @@ use stockmesh_proto::feed::v1::{SupplierInvoiceLine as BillLine, SupplierInvoice
 use stockmesh_proto::finance::v1::InvoiceState;
 use stockmesh_types::{Reject, share};
 
+use super::reader::Extraction;
 use crate::bookkeeping::{Bill, OrderMatch};
 
 /// Words of a row that charges for delivery.
@@ -168,8 +169,9 @@ pub fn differs(proposed: &SupplierInvoiceReceived, reading: &Reading) -> bool {
 pub async fn propose(
     visitor: &Visitor,
     document: &BillDocument,
-    reading: &Reading,
+    extraction: &Extraction,
 ) -> Result<SupplierInvoiceReceived, Reject> {
+    let reading = &extraction.reading;
     let mut matched = OrderMatch::load(visitor, &document.purchase_order_id).await?;
     let order = std::mem::take(&mut matched.order);
     matched.order = visitor.desk.readers.read(move |connection| with_item_numbers(connection, order)).await?;
@@ -205,9 +207,11 @@ pub async fn propose(
         taxes: vec![SupplierInvoiceTax {
             jurisdiction,
             rate_ppm: reading.tax_rate_ppm.unwrap_or(0),
+            payer: extraction.tax_payer().into(),
             ..Default::default()
         }],
         total_minor: document.total_minor.abs(),
+        prepaid_minor: extraction.prepaid().and_then(|paid| paid.minor(&document.currency_code)).unwrap_or(0),
         credit_note,
         ..Default::default()
     })

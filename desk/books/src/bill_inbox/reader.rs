@@ -1,6 +1,7 @@
 //! Reads a PDF in a child process with limited memory and time. A thread could not be stopped, and its stack overflow or failed allocation would
 //! end the desk.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read};
 use std::process::{Output, Stdio};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use stockmesh_bills::{Amount, Date, Deduction, Kind, Line, ReadError, Reading};
 use stockmesh_formats::invoices::{Invoice, InvoiceLine};
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::{Content, understand};
+use stockmesh_proto::feed::v1::TaxPayer;
 use stockmesh_types::{Reason, Reject};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
@@ -35,6 +37,39 @@ pub struct Extraction {
     pub is_electronic: bool,
     /// The total on the pages, which an embedded invoice may contradict.
     pub printed_total: Option<Amount>,
+    /// Tax categories of the embedded invoice.
+    pub tax_categories: Vec<String>,
+}
+
+impl Extraction {
+    /// The part of the total that is already paid. On printed pages the rest must be printed too: else the total may be without the deduction, or
+    /// that may be the payment of an earlier bill.
+    pub fn prepaid(&self) -> Option<Amount> {
+        let reading = &self.reading;
+        let amounts: BTreeSet<i64> =
+            reading.deductions.iter().filter(|one| !one.is_discount).map(|one| one.amount.0).collect();
+        let (total, text) = (reading.total?.0, reading.text.to_lowercase());
+        let digits = |word: &str| word.replace(|letter: char| !letter.is_ascii_digit(), "").parse::<i64>().ok();
+        let is_printed = |rest: i64| match rest {
+            0 => !["previous", "last bill", "brought forward"].iter().any(|words| text.contains(words)),
+            _ => text.lines().chain(text.split_whitespace()).any(|part| digits(part) == Some(rest)),
+        };
+        let mut candidates = [amounts.iter().sum()].into_iter().chain(amounts.iter().rev().copied());
+        let paid =
+            candidates.find(|paid| (1..=total).contains(paid) && (self.is_electronic || is_printed(total - paid)));
+        paid.filter(|_| reading.kind != Kind::CreditNote).map(Amount)
+    }
+
+    /// Who pays the VAT of a document that has none.
+    pub fn tax_payer(&self) -> TaxPayer {
+        let has = |category: &str| self.tax_categories.iter().any(|one| one == category);
+        match self.reading.tax {
+            Some(Amount(1..)) => TaxPayer::Unspecified,
+            _ if has("K") => TaxPayer::Acquisition,
+            _ if has("AE") || self.reading.text.to_lowercase().contains("reverse charge") => TaxPayer::ReverseCharge,
+            _ => TaxPayer::Unspecified,
+        }
+    }
 }
 
 /// An embedded invoice replaces the printed fields. Bank accounts stay as they are printed.
@@ -90,9 +125,11 @@ fn extract(file: Vec<u8>) -> Extraction {
     let printed_total = reading.total;
     match understand(file, &Kept::default(), None).map(|understood| understood.content) {
         Ok(Content::Invoice(invoice)) => {
-            Extraction { reading: from_invoice(&invoice, reading), error: None, is_electronic: true, printed_total }
+            let (reading, tax_categories) =
+                (from_invoice(&invoice, reading), invoice.taxes.iter().map(|tax| tax.category.clone()).collect());
+            Extraction { reading, error: None, is_electronic: true, printed_total, tax_categories }
         }
-        _ => Extraction { reading, error, is_electronic: false, printed_total },
+        _ => Extraction { reading, error, printed_total, ..Extraction::default() },
     }
 }
 
@@ -145,5 +182,23 @@ pub async fn read(file: &[u8]) -> Result<Extraction, Reject> {
     match extraction.error {
         None | Some(ReadError::NoText | ReadError::TooLong) => Ok(extraction),
         Some(error) => Err(unreadable(error.to_string())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_printed_deduction_is_prepaid_if_the_page_has_the_rest() {
+        let prepaid = |paid: i64, text: &str| {
+            let deductions = vec![Deduction { label: "Paid".into(), amount: Amount(paid), is_discount: false }];
+            let reading = Reading { total: Some(Amount(120_000)), deductions, text: text.into(), ..Reading::default() };
+            Extraction { reading, ..Extraction::default() }.prepaid().map(|amount| amount.0)
+        };
+        assert_eq!(prepaid(100_000, "Balance due\n£200.00"), Some(100_000));
+        assert_eq!(prepaid(120_000, "Paid by card"), Some(120_000));
+        assert_eq!(prepaid(100_000, "Total\n£1,200.00"), None);
+        assert_eq!(prepaid(120_000, "Previous balance\n£1,200.00"), None);
     }
 }

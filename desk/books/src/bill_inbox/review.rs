@@ -171,7 +171,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     if let Some(order) = visitor.query.all(ORDER.name).next() {
         review.document.purchase_order_id = order.trim().to_owned();
     }
-    let proposed = proposal::propose(&visitor, &review.document, &review.extraction.reading).await?;
+    let proposed = proposal::propose(&visitor, &review.document, &review.extraction).await?;
     let (order, is_credit_note) = (&review.document.purchase_order_id, proposed.credit_note);
     let differs = proposal::differs(&proposed, &review.extraction.reading);
     let form = BillForm::new(&visitor, proposed).await?;

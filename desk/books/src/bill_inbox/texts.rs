@@ -28,7 +28,7 @@ pub const INBOX_LINE: &str = "PDFs that you or your suppliers upload. Nothing is
 pub const LINES_DIFFER: &str = "The lines below differ from the document: not all its rows were recognised. Correct them before you trust the match.";
 pub const MATCH_IT: &str = "Match it";
 pub const NOT_CHECKED: &str = "Check the warnings, then tick the box.";
-pub const NOT_DEDUCTED: &str = "The total is proposed without it: make sure that this part is not paid twice.";
+pub const NOT_DEDUCTED: &str = "If it is a part of this total, enter it under Already paid.";
 pub const NOT_READ: &str = "Could not be read";
 pub const NO_BILLS: &str = "No bills yet";
 pub const NO_DOCUMENT: &str = "the inbox has no such document";
@@ -58,6 +58,7 @@ kit::texts! {
     ambiguous(name: &str, one: &str, other: &str) = "The {name} is ambiguous: it may mean {one} or {other}.";
     currency_assumed(code: &str) = "The document's currency is not clear. Check that it is {code}.";
     deduction(amount: &str, label: &str, advice: &str) = "Unusual deduction of {amount} (“{label}”). {advice}";
+    proposed_as_paid(amount: &str) = "{amount} is proposed as already paid, so payments pay only the rest.";
     discarded(reason: &str) = "Discarded: {reason}";
     due_early(agreed: &str) = "The bill asks for payment earlier than the supplier's terms, which give {agreed}.";
     large_discount(percent: i64) = "It is more than {percent} % of the total.";

@@ -12,6 +12,7 @@ use stockmesh_proto::feed::v1::SupplierInvoiceLine;
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::{HoldInvoiceRequest, InvoiceBlock, InvoiceState, ListPaymentsRequest};
 
+use super::bill_entries::INPUT_TAX;
 use super::bills::{self, Bill, status_cell};
 use super::decisions::{self, Pending, REASON};
 use super::finance::{admit, gather, plain};
@@ -164,6 +165,7 @@ fn summary(visitor: &Visitor, bill: &Bill, supplier: &str) -> Html {
         ),
         (say::ABOVE_ORDER, &unless_zero(record.difference_minor)),
         (if document.credit_note { say::SET_OFF } else { say::CREDITED }, &unless_zero(record.credited_minor.abs())),
+        (say::PREPAID, &unless_zero(document.prepaid_minor)),
         (say::DEPOSIT_DEDUCTED, &unless_zero(record.deposit_minor)),
         (say::PAID, &unless_zero((record.paid_minor - record.credited_minor - deducted_minor).abs())),
         (say::PAYMENT_AWAITS_APPROVAL, &unless_zero(record.reserved_minor)),
@@ -197,6 +199,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
             None if line.carriage => Cell::text(say::CARRIAGE),
             None if line.deposit => Cell::text(say::DEPOSIT),
             None if line.supplier_claim => Cell::text(say::GOODS_SENT_BACK),
+            None if line.account.starts_with(INPUT_TAX) => Cell::text(say::IMPORT_VAT),
             None => Cell::text(locale.account(&line.account)),
         })
         .column(say::PURCHASE_ORDER, |line| Cell::text(&line.purchase_order))
@@ -228,6 +231,9 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         });
     let content = html! {
         @if unused_minor > 0 { (notice(Tone::Info, say::deposit_unused(&locale.money(unused_minor, &document.currency_code)))) }
+        @if bill.record.unmatched_prepaid_minor > 0 {
+            (notice(Tone::Info, say::prepaid_unmatched(&locale.money(bill.record.unmatched_prepaid_minor, &document.currency_code))))
+        }
         @if bill.record.state() == InvoiceState::Blocked { (decision(&visitor, &bill)) }
         div.split { div.stack { (card(say::LINES, lines)) (related) (payments) } div.stack { (hold_card(&visitor, &bill)) (summary(&visitor, &bill, &supplier)) } }
     };

@@ -15,6 +15,8 @@ use super::finance::read_date;
 use super::pay::{typed, with_line};
 use super::texts as say;
 
+/// A line on this account is import VAT. Finance adds the country.
+pub(super) const INPUT_TAX: &str = "Assets:InputTax";
 const MILLION: i128 = 1_000_000;
 
 pub(super) const ORDER: Field = Field::text("purchase_order", say::PURCHASE_ORDER);
@@ -31,6 +33,9 @@ pub(super) const AUTHORITY: Field =
 pub(super) const PAYER: Field = Field::choice("payer", say::TAX_PAYER, say::TAX_PAYERS).hint(say::TAX_PAYER_HINT);
 pub(super) const CUSTOMS_VALUE: Field =
     Field::money("customs_value", say::CUSTOMS_VALUE).optional().hint(say::CUSTOMS_VALUE_HINT);
+pub(super) const IMPORT_VAT: Field = Field::money("import_vat", say::IMPORT_VAT).optional().hint(say::IMPORT_VAT_HINT);
+pub(super) const PREPAID: Field =
+    Field::money("prepaid", say::PREPAID).optional().hint(say::PREPAID_HINT).path("prepaid_minor");
 pub(super) const TOTAL: Field = Field::money("total", say::BILL_TOTAL).hint(say::TOTAL_HINT).path("total_minor");
 pub(super) const CREDIT: Field = Field::checkbox("credit", say::IS_CREDIT).path("credit_note");
 
@@ -182,8 +187,16 @@ pub(super) fn read_bill(
     let (usual_rate, mut rated) = (read_rate(editor, &RATE)?, Vec::new());
     for entries in editor.lines() {
         let line = read_line(editor, entries, &bill.currency_code)?;
-        rated.push((line.net_minor, read_rate(entries, &LINE_RATE)?.or(usual_rate)));
+        let rate = read_rate(entries, &LINE_RATE)?.or(usual_rate).filter(|_| !line.account.starts_with(INPUT_TAX));
+        rated.push((line.net_minor, rate));
         bill.lines.push(line);
+    }
+    let optional = |field| if editor.get(field).is_empty() { Ok(0) } else { editor.money(field, &bill.currency_code) };
+    let (net_minor, prepaid_minor) = (optional(&IMPORT_VAT)?, optional(&PREPAID)?);
+    bill.prepaid_minor = prepaid_minor;
+    if net_minor != 0 {
+        rated.push((net_minor, None));
+        bill.lines.push(SupplierInvoiceLine { account: INPUT_TAX.to_owned(), net_minor, ..Default::default() });
     }
     if bill.lines.is_empty() {
         return Err(Reject::new(Reason::MissingField, say::NO_BILL_LINES));
@@ -287,6 +300,7 @@ pub(super) fn filled(locale: &Locale, bill: SupplierInvoiceReceived) -> Editor {
         .with(&PAYER, tax.payer.to_string())
         .with(&CORRECTS, bill.corrects_invoice_id)
         .with(&AUTHORITY, tax.jurisdiction)
+        .with(&PREPAID, money(bill.prepaid_minor))
         .with(&TOTAL, money(bill.total_minor))
 }
 

@@ -20,9 +20,9 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::bill_entries::{
-    AUTHORITY, CARRIAGE, CLAIM, CLASS, CORRECTS, CREDIT, CUSTOMS_VALUE, DATE, DEPOSIT, DUE, FIRST_NET, GRADE, KEY,
-    LINE_ORDER, LINE_RATE, NET, NUMBER, ORDER, ORDER_LINE, OWNER, PAYER, POSTED, QUANTITY, RATE, SUPPLIER, TOTAL,
-    filled, is_expense, read_bill, read_line, with_bill_line,
+    AUTHORITY, CARRIAGE, CLAIM, CLASS, CORRECTS, CREDIT, CUSTOMS_VALUE, DATE, DEPOSIT, DUE, FIRST_NET, GRADE,
+    IMPORT_VAT, KEY, LINE_ORDER, LINE_RATE, NET, NUMBER, ORDER, ORDER_LINE, OWNER, PAYER, POSTED, PREPAID, QUANTITY,
+    RATE, SUPPLIER, TOTAL, filled, is_expense, read_bill, read_line, with_bill_line,
 };
 use super::bill_match::OrderMatch;
 use super::bills::Bill;
@@ -254,7 +254,7 @@ impl<'a> BillForm<'a> {
             } }))
             (card(say::LINES, lines))
             (card(say::TOTAL, html! {
-                div.body { div.fields.three { @for field in [RATE, AUTHORITY, TOTAL, PAYER, CUSTOMS_VALUE] { (editor.field(&field)) } } }
+                div.body { div.fields.three { @for field in [RATE, AUTHORITY, TOTAL, PAYER, CUSTOMS_VALUE, IMPORT_VAT, PREPAID] { (editor.field(&field)) } } }
                 footer { button name="do" value="preview" { (say::PREVIEW) } }
             }))
         })

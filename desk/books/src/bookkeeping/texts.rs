@@ -308,7 +308,7 @@ pub(super) const CARRIAGE_NOTE: &str = "Delivery or freight on this bill, added 
 pub(super) const CLAIM_NOTE: &str = "For goods that were returned to the supplier";
 pub(super) const DEPOSIT: &str = "Deposit";
 pub(super) const ENTER_DEPOSIT: &str = "Enter a deposit instead";
-pub(super) const DEPOSIT_NOTE: &str = "A deposit is paid like a bill, and then deducted from this order's bills. Enter its whole amount without VAT: that comes with the final bill.";
+pub(super) const DEPOSIT_NOTE: &str = "A deposit is paid like a bill, and then deducted from this order's bills. If you have a VAT invoice for it, enter its rate. Enter the final bill in full, with all its VAT.";
 pub(super) const GOODS_ARE_FREE: &str = "These goods are free";
 pub(super) const FREE_NOTE: &str = "Keep the units that the supplier will never bill. They stay in stock at no cost, once this is released like any bill below its order.";
 pub(super) const ENTER_CREDIT_NOTE: &str = "Enter credit note";
@@ -341,6 +341,10 @@ pub(super) const TAX_PAYERS: &[(&str, &str)] = &[
 pub(super) const CUSTOMS_VALUE: &str = "Value for import VAT";
 pub(super) const CUSTOMS_VALUE_HINT: &str =
     "Only for postponed import VAT, with freight and duty. Empty: the bill's amount.";
+pub(super) const IMPORT_VAT: &str = "Import VAT";
+pub(super) const IMPORT_VAT_HINT: &str = "Paid to customs for us, as on a courier's bill. It is part of the total.";
+pub(super) const PREPAID: &str = "Already paid";
+pub(super) const PREPAID_HINT: &str = "The part of the total that the bill shows as paid. Payments pay only the rest.";
 pub(super) const NO_OWN_RATE: &str = "Enter the rate that this purchase has in our own country.";
 pub(super) const SEND_REMINDER: &str = "Send reminder";
 pub(super) const REMINDER_SENT: &str = "The reminder is on its way";
@@ -359,6 +363,7 @@ pub(super) const INVOICE_FOLLOWS: &str = "The invoice is issued when the order s
 
 kit::texts! {
     tax_on(rate: &str, base: &str, tax: &str) = "{rate} of {base} is {tax}";
+    prepaid_unmatched(amount: &str) = "The supplier states {amount} as already paid, so no payment pays it. Under Bank, match its line with this bill.";
     receipt(number: &str) = "Receipt {number}";
     total_without_tax(net: &str) = "The supplier charges no VAT on this bill, so its total is {net}.";
     reminder_due(level: u32) = "Reminder {level} is due.";

@@ -31,6 +31,7 @@ const CODES: [&str; 18] = [
 /// Rules for [`rephrased`]. `month 2027-01` becomes the month's name.
 const PHRASES: &[(&str, &str)] = &[
     ("Equity:OpeningBalances is on no purchase order", "an opening balance needs approval"),
+    ("import VAT is on no purchase order", "import VAT needs approval: compare it with the customs declaration"),
     ("carriage is on no purchase order", "carriage needs approval: compare it with the freight of the purchase order"),
     (
         "node/{} is late: its last fact is of {}, and nothing says that no more of {} is to come",

@@ -20,7 +20,7 @@ pub fn settling(client: &ServiceClient, check: &str, entity: &str) -> (String, &
         "PAYOUTS" | "PROVIDER_CLEARING" => ("/journal/payouts", none, say::go::PAYOUTS),
         "JOURNALS" | "VOUCHERS" => ("/journal/manual", ("view", "pending"), say::go::JOURNALS),
         "STOCK" | "UNRECEIVED" => ("/reports/stock-value", none, say::go::STOCK_VALUE),
-        "UNTAXED_SALES" => ("/vat", none, say::go::VAT),
+        "UNTAXED_SALES" | "VAT_RETURNS" => ("/vat", none, say::go::VAT),
         "TAX" | "TAX_SALES" | "TRIAL_BALANCE" => ("/reports", none, say::go::REPORTS),
         "REFUNDS_PAYABLE" => ("/journal", ("account", "Liabilities:RefundsPayable"), say::go::ENTRIES),
         "GIFT_CARDS" => ("/journal", ("account", "Liabilities:GiftCards"), say::go::ENTRIES),

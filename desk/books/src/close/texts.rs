@@ -89,6 +89,7 @@ const ITEMS: &[(&str, &str)] = &[
     ("TAX", "Tax"),
     ("TAX_SALES", "Sales in the tax report"),
     ("UNTAXED_SALES", "Sales without tax"),
+    ("VAT_RETURNS", "VAT accounts agree with the returns"),
     ("JOURNALS", "Journals"),
     ("VOUCHERS", "Vouchers"),
     ("CLEARING", "Clearing accounts"),

@@ -126,6 +126,7 @@ pub fn section(section: VatSection) -> &'static str {
         VatSection::ReverseCharge => "Reverse charge, due and reclaimed",
         VatSection::Acquisitions => "Acquisitions from the EU, due and reclaimed",
         VatSection::Imports => "Postponed import VAT, due and reclaimed",
+        VatSection::ImportVatPaid => "Import VAT paid to customs",
         VatSection::Purchases => "Purchases",
         VatSection::UntaxedPurchases => "Purchases without VAT",
         VatSection::PurchasesTaxedAbroad => "Purchases taxed abroad, not reclaimed here",

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, StockKey};
 
-use super::{CellKey, Decision, IssueId, is_zero};
+use super::{CellKey, Decision, DepositTax, IssueId, is_zero};
 use crate::settings::Estimates;
 
 /// A line of a purchase order as receipts and invoices know it.
@@ -398,6 +398,15 @@ pub struct Invoice {
     /// Part of `paid_minor` that deposits have settled. For a deposit: the part that invoices have used.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub deposit_minor: i64,
+    /// For a deposit: the part of its VAT that is gone.
+    #[serde(default, skip_serializing_if = "DepositTax::is_empty")]
+    pub deposit_tax: DepositTax,
+    /// Part of the total that it states as paid before, minor units.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub prepaid_minor: i64,
+    /// Bank lines that paid that part: the number of each match, and its amount.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub prepayments: Vec<(u64, i64)>,
     /// The hold that keeps it from being paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<Decision>,

@@ -11,6 +11,7 @@ use crate::outcome::Fault;
 use crate::period::Period;
 use crate::records::{Records, Stage};
 use crate::rules::{Line, Rule};
+use crate::settings::practice::WHOLE_VAT_RETURNS;
 use crate::takings::Takings;
 
 pub(crate) trait Ledger: Consignment {
@@ -72,6 +73,9 @@ pub(crate) trait Ledger: Consignment {
             None => store.next_part(&stamp.source, rule).map_err(Fault::Records)?,
         };
         rows.entries.taxes.note_untaxed(&postings, practice);
+        if practice >= WHOLE_VAT_RETURNS {
+            rows.entries.taxes.note_values(rule, &postings);
+        }
         let entry = Entry {
             number: 0,
             entity: entity.to_string(),

@@ -8,7 +8,8 @@ use super::Row;
 const PENCE: i64 = 100;
 
 const DUE_ON_SALES: &[S] = &[S::Sales, S::ReverseCharge, S::Imports, S::OutputAdjustments];
-const RECLAIMED: &[S] = &[S::Purchases, S::ReverseCharge, S::Acquisitions, S::Imports, S::InputAdjustments];
+const RECLAIMED: &[S] =
+    &[S::Purchases, S::ReverseCharge, S::Acquisitions, S::Imports, S::ImportVatPaid, S::InputAdjustments];
 /// Services under the reverse charge count as a sale too; imports do not.
 const SALES: &[S] = &[
     S::Sales,
@@ -19,9 +20,17 @@ const SALES: &[S] = &[
     S::MarketplaceSales,
     S::UntaxedSales,
     S::ReverseCharge,
+    S::OutputAdjustments,
 ];
-const PURCHASES: &[S] =
-    &[S::Purchases, S::UntaxedPurchases, S::PurchasesTaxedAbroad, S::ReverseCharge, S::Acquisitions, S::Imports];
+const PURCHASES: &[S] = &[
+    S::Purchases,
+    S::UntaxedPurchases,
+    S::PurchasesTaxedAbroad,
+    S::ReverseCharge,
+    S::Acquisitions,
+    S::Imports,
+    S::InputAdjustments,
+];
 
 /// The boxes of a return's rows.
 #[must_use]

@@ -10,6 +10,7 @@ use stockmesh_proto::common::v1::{Place, TaxRegime};
 use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::feed::v1::{SupplierInvoiceReceived, SupplierInvoiceTax, TaxPayer};
 use stockmesh_proto::tax_rates::TaxRates;
+use stockmesh_types::money::tax_of;
 use stockmesh_types::{BusinessDate, levied_by};
 
 /// An invoice may be dated this long after its supply, at the rates of then.
@@ -93,6 +94,51 @@ pub fn difference(
     })
 }
 
+/// Whether the buyer owes a tax whose rate the invoice leaves to them.
+#[must_use]
+pub fn lacks_rate(tax: &SupplierInvoiceTax) -> bool {
+    tax.payer() != TaxPayer::Unspecified && (tax.rate_ppm, tax.tax_minor) == (0, 0)
+}
+
+/// The invoice's taxes, with the buyer's own rates where it [lacks one](lacks_rate): by the items' classes if the tax is on all lines, and else the
+/// standard rate. A rate of 0 leaves no tax.
+#[must_use]
+pub fn at_own_rates(
+    invoice: &SupplierInvoiceReceived,
+    (table, own_country): (&TaxRateTable, &str),
+    classes: &BTreeMap<String, String>,
+) -> Vec<SupplierInvoiceTax> {
+    // The core refuses such a date.
+    let Ok(day) = BusinessDate::parse(&invoice.invoice_date) else { return invoice.taxes.clone() };
+    let (rates, place) = (TaxRates::from(table), Place { country_code: own_country.to_owned(), ..Place::default() });
+    let rate_of = |class: &str| {
+        let found = rates.taxes(&place, class, day).into_iter().flatten();
+        found.filter(|tax| tax.jurisdiction == own_country).map(|tax| tax.rate_ppm).max().unwrap_or(0)
+    };
+    let mut by_class = BTreeMap::<u32, i64>::new();
+    for line in &invoice.lines {
+        let class = line.stock_key.as_ref().and_then(|key| classes.get(&key.item));
+        let base_minor = by_class.entry(rate_of(class.map_or("", String::as_str))).or_default();
+        *base_minor = base_minor.saturating_add(line.net_minor);
+    }
+    let net_minor = by_class.values().copied().fold(0, i64::saturating_add);
+    let (open, mut taxes): (Vec<_>, Vec<_>) = invoice.taxes.iter().cloned().partition(lacks_rate);
+    for tax in open {
+        let bases =
+            if tax.taxable_minor == net_minor { by_class.clone() } else { [(rate_of(""), tax.taxable_minor)].into() };
+        for (rate_ppm, taxable_minor) in bases {
+            let tax_minor = tax_of(taxable_minor, rate_ppm).unwrap_or(0);
+            taxes.extend((tax_minor != 0).then(|| SupplierInvoiceTax {
+                rate_ppm,
+                taxable_minor,
+                tax_minor,
+                ..tax.clone()
+            }));
+        }
+    }
+    taxes
+}
+
 #[cfg(test)]
 mod tests {
     use stockmesh_proto::common::v1::StockKey;
@@ -153,5 +199,22 @@ mod tests {
         ] {
             assert_eq!(judge(items, tax), expected, "{items:?} {tax:?}");
         }
+
+        let owed = |items: &[&str], country: &str| {
+            let line = |item: &&str| SupplierInvoiceLine {
+                stock_key: Some(StockKey { item: (*item).into(), ..Default::default() }),
+                net_minor: 10_000,
+                ..Default::default()
+            };
+            let payer = TaxPayer::ReverseCharge.into();
+            let taxes = vec![SupplierInvoiceTax { taxable_minor: 20_000, payer, ..Default::default() }];
+            let lines = items.iter().map(line).collect();
+            let invoice =
+                SupplierInvoiceReceived { invoice_date: "2026-05-01".into(), lines, taxes, ..Default::default() };
+            at_own_rates(&invoice, (&table, country), &classes).iter().map(|tax| tax.tax_minor).collect::<Vec<_>>()
+        };
+        assert_eq!(owed(&["MUG", "MUG"], "GB"), [4_000]);
+        assert_eq!(owed(&["MUG", "MAP"], "GB"), [2_000]);
+        assert!(owed(&["MUG", "MUG"], "US").is_empty());
     }
 }

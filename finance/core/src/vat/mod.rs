@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use stockmesh_proto::feed::v1::{VatRow, VatScheme, VatSection};
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
+use crate::accounts::VAT_DUE;
 use crate::period::Period;
 use crate::records::FiledReturn;
 
@@ -17,6 +18,16 @@ const EU: [&str; 27] = [
     "AT", "BE", "BG", "CY", "CZ", "DE", "DK", "EE", "ES", "FI", "FR", "GR", "HR", "HU", "IE", "IT", "LT", "LU", "LV",
     "MT", "NL", "PL", "PT", "RO", "SE", "SI", "SK",
 ];
+
+/// Code of Northern Ireland, whose goods stay in the EU's VAT area.
+pub const NORTHERN_IRELAND: &str = "XI";
+
+/// The country of an address, or [`NORTHERN_IRELAND`].
+#[must_use]
+pub fn territory<'a>(country: &'a str, postal_code: &str) -> &'a str {
+    let is_belfast = postal_code.trim().get(..2).is_some_and(|area| area.eq_ignore_ascii_case("BT"));
+    if country == "GB" && is_belfast { NORTHERN_IRELAND } else { country }
+}
 
 /// Whether a country is a member state of the EU.
 #[must_use]
@@ -101,6 +112,37 @@ pub fn obstacle(last: Option<&FiledReturn>, (from, to): (Period, Period), today:
     }
 }
 
+/// Rule of the entry for import VAT that a courier or an agent paid to customs, and bills.
+pub(crate) const IMPORT_VAT_PAID: &str = "invoice.import-vat-paid/1";
+
+/// Accounts whose amounts are no purchases: opening balances, wages, loans and taxes (VAT Notice 700/12, box 7).
+pub(crate) const NO_PURCHASES: [&str; 10] = [
+    "Equity:",
+    "Expenses:Salaries",
+    "Expenses:IncomeTax",
+    "Expenses:TaxAssessed",
+    "Liabilities:Payroll",
+    "Liabilities:Loans",
+    "Liabilities:IncomeTax",
+    "Liabilities:TaxPayable",
+    "Liabilities:VatDue",
+    "Assets:InputTax",
+];
+
+/// Whether money that goes to an account without a bill buys something.
+pub(crate) fn is_purchase(account: &str) -> bool {
+    let is_bought =
+        ["Expenses:", "Assets:FixedAssets", "Assets:Prepayments"].iter().any(|name| account.starts_with(name));
+    is_bought && account != "Expenses:Interest" && !NO_PURCHASES.iter().any(|name| account.starts_with(name))
+}
+
+/// Whether a manual entry with these accounts books income, an expense or a fixed asset. Payments of tax and opening balances do not.
+#[must_use]
+pub fn is_trade(accounts: &[impl AsRef<str>]) -> bool {
+    let has = |roots: &[&str]| accounts.iter().any(|name| roots.iter().any(|root| name.as_ref().starts_with(root)));
+    has(&["Income:", "Expenses:", "Assets:FixedAssets"]) && !has(&["Equity:", VAT_DUE])
+}
+
 /// A tax on a purchase that the buyer both owes and reclaims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -176,7 +218,7 @@ impl RowKey {
         match self.section() {
             S::Sales | S::OutputAdjustments | S::OssSales | S::OssCorrections => (true, false),
             S::ReverseCharge | S::Acquisitions | S::Imports => (true, true),
-            S::Purchases | S::InputAdjustments => (false, true),
+            S::Purchases | S::ImportVatPaid | S::InputAdjustments => (false, true),
             S::Unspecified
             | S::ExemptSales
             | S::BusinessSales

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::feed::v1::VatSection as S;
 
-use super::{RowKey, Scheme, SelfAccounted, is_in_eu};
+use super::{IMPORT_VAT_PAID, NORTHERN_IRELAND, RowKey, Scheme, SelfAccounted, is_in_eu};
 use crate::period::Period;
 use crate::taxes::TaxKind;
 
@@ -79,9 +79,12 @@ pub struct Sorter {
     pub country: String,
     /// Channels of marketplaces that remit tax.
     pub marketplaces: BTreeSet<String>,
-    /// Countries of the sites that are not in the entity's.
+    /// Countries of the sites that are not in the entity's. Northern Ireland counts as one.
     pub sites_abroad: BTreeMap<String, String>,
 }
+
+/// Rules of the seller's side of a sale within the group.
+const GROUP_SALES: [&str; 3] = ["group.sold/", "group.shipped/", "transfer.passed-on/"];
 
 fn row(section: S, country: &str, rate_ppm: u32) -> RowKey {
     RowKey { section: section.into(), country: country.to_owned(), rate_ppm, ..RowKey::default() }
@@ -134,6 +137,9 @@ impl Sorter {
             (K::Purchases, _) if is_own => row(S::Purchases, jurisdiction, rate_ppm),
             (K::Purchases, _) if rate_ppm == 0 => row(S::UntaxedPurchases, "", 0),
             (K::Purchases, _) => row(S::PurchasesTaxedAbroad, jurisdiction, rate_ppm),
+            (K::InputAdjustments, _) if is_own && line.rule == IMPORT_VAT_PAID => {
+                row(S::ImportVatPaid, jurisdiction, 0)
+            }
             (K::OutputAdjustments | K::InputAdjustments, _) if !is_own || !context.is_trade(line)? => return Ok(None),
             (K::OutputAdjustments, _) => row(S::OutputAdjustments, jurisdiction, 0),
             (K::InputAdjustments, _) => row(S::InputAdjustments, jurisdiction, 0),
@@ -152,15 +158,21 @@ impl Sorter {
             destination = line.jurisdiction.chars().take(2).collect();
         }
         let is_within_eu = is_in_eu(own) && is_in_eu(&destination);
+        // No site is chosen when an order is paid.
+        let site = self.sites_abroad.get(&line.node).filter(|_| line.kind != TaxKind::Prepayments);
+        let is_dispatch = is_within_eu
+            || (own == "GB" && site.is_some_and(|site| site == NORTHERN_IRELAND) && is_in_eu(&destination));
         Ok(match destination.as_str() {
             home if (home.is_empty() || home == own) && is_stated => row(S::Sales, own, 0),
             home if home.is_empty() || home == own => row(S::UntaxedSales, home, 0),
             abroad if self.marketplaces.contains(&line.channel) => row(S::MarketplaceSales, abroad, 0),
-            abroad if !is_within_eu => row(S::Exports, abroad, 0),
+            abroad if !is_dispatch => row(S::Exports, abroad, 0),
+            abroad if GROUP_SALES.iter().any(|rule| line.rule.starts_with(rule)) => row(S::BusinessSales, abroad, 0),
             abroad => match context.recipient(line)? {
                 Recipient { customer, vat_id } if !vat_id.is_empty() => {
                     RowKey { customer, vat_id, ..row(S::BusinessSales, abroad, 0) }
                 }
+                _ if !is_within_eu => row(S::Exports, abroad, 0),
                 _ if is_stated => row(S::SalesTaxedAbroad, abroad, 0),
                 _ => row(S::UntaxedSales, abroad, 0),
             },

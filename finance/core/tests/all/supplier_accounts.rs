@@ -7,8 +7,8 @@ use stockmesh_finance_core::records::{Invoice, InvoiceState, OfficeRecord, invoi
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    AgreedPrice, BankPartKind, BankStatementReceived, InboundReceiptsClosed, PurchasePricesAgreed, ReceiptDecision,
-    ReceiptDifferenceResolved, ReversalReason, SupplierInvoiceLine, SupplierInvoiceReceived,
+    AgreedPrice, BankLineUnmatched, BankPartKind, BankStatementReceived, InboundReceiptsClosed, PurchasePricesAgreed,
+    ReceiptDecision, ReceiptDifferenceResolved, ReversalReason, SupplierInvoiceLine, SupplierInvoiceReceived,
 };
 
 use crate::common::*;
@@ -24,7 +24,8 @@ enum Step {
     Bill(i64, i64, i64),
     CreditUnits(i64, usize),
     CreditPrice(i64, usize),
-    Deposit(i64),
+    /// Its net amount, and whether it has VAT.
+    Deposit(i64, bool),
     Release(usize),
     /// Pays a bill or takes a refund, of so many quarters of the open amount.
     Settle(i64, usize),
@@ -40,7 +41,7 @@ fn step() -> impl Strategy<Value = Step> {
         3 => (units(), prop_oneof![Just(0), -99..99_i64], prop_oneof![Just(0), 1..700_i64]).prop_map(|(a, b, c)| Step::Bill(a, b, c)),
         2 => (units(), which()).prop_map(|(units, at)| Step::CreditUnits(units, at)),
         1 => (1..30_i64, which()).prop_map(|(minor, at)| Step::CreditPrice(minor, at)),
-        1 => (1..5_000_i64).prop_map(Step::Deposit),
+        1 => (1..5_000_i64, any::<bool>()).prop_map(|(minor, has_tax)| Step::Deposit(minor, has_tax)),
         1 => which().prop_map(Step::Release),
         2 => (1..5_i64, which()).prop_map(|(quarters, at)| Step::Settle(quarters, at)),
     ]
@@ -75,8 +76,8 @@ impl Account {
         invoice.clone()
     }
 
-    fn enter(&mut self, lines: Vec<SupplierInvoiceLine>, corrects: &str) -> String {
-        let (id, has_tax) = (self.id(), !lines[0].deposit);
+    fn enter(&mut self, lines: Vec<SupplierInvoiceLine>, corrects: &str, has_tax: bool) -> String {
+        let (id, is_cost) = (self.id(), !lines[0].deposit);
         let net_minor: i64 = lines.iter().map(|line| line.net_minor).sum();
         let paper = SupplierInvoiceReceived {
             credit_note: !corrects.is_empty(),
@@ -86,7 +87,7 @@ impl Account {
         // A rate of 100 % has no rounding, so the tax must equal the cost.
         let paper = if has_tax { with_tax(paper, ("GB", 1_000_000, net_minor), false) } else { paper };
         self.billed_minor +=
-            i64::from(has_tax) * if corrects.is_empty() { paper.total_minor } else { -paper.total_minor };
+            i64::from(is_cost) * if corrects.is_empty() { paper.total_minor } else { -paper.total_minor };
         self.desk.take(&mut self.ledger, "ann", received_invoice(paper));
         self.documents.push(id.clone());
         id
@@ -95,7 +96,7 @@ impl Account {
     fn credit(&mut self, at: usize, units: i64, minor: i64) {
         let id = self.bills[at].0.clone();
         self.has_credited_units |= units > 0;
-        self.enter(vec![goods("A", units, minor)], &id);
+        self.enter(vec![goods("A", units, minor)], &id, true);
         self.bills[at] = (id, self.bills[at].1 - units, self.bills[at].2 - minor);
     }
 
@@ -173,7 +174,7 @@ impl Account {
                 let lines = [goods("A", units, units * (price + above)), carriage]
                     .into_iter()
                     .filter(|line| line.net_minor > 0);
-                let id = self.enter(lines.collect(), "");
+                let id = self.enter(lines.collect(), "", true);
                 self.bills.push((id, units, units * (price + above)));
             }
             Step::CreditUnits(units, at) => {
@@ -184,7 +185,7 @@ impl Account {
                 self.credit(at, 0, minor)
             }
             Step::CreditPrice(..) => {}
-            Step::Deposit(net_minor) => drop(self.enter(vec![deposit(net_minor)], "")),
+            Step::Deposit(net_minor, has_tax) => drop(self.enter(vec![deposit(net_minor)], "", has_tax)),
             Step::Release(at) => self.documents.get(at).cloned().into_iter().for_each(|id| self.release(&id)),
             Step::Settle(quarters, at) => {
                 self.documents.get(at).cloned().into_iter().for_each(|id| self.settle(&id, quarters))
@@ -216,7 +217,9 @@ impl Account {
         for id in self.documents.clone() {
             let record = self.record(&id);
             if record.lines[0].deposit && record.total_minor > record.deposit_minor {
-                self.enter(vec![deposit(record.total_minor - record.deposit_minor)], &id);
+                let tax_minor = record.taxes.first().map_or(0, |tax| tax.tax_minor) - record.deposit_tax.used_minor;
+                let net_minor = record.total_minor - record.deposit_minor - tax_minor;
+                self.enter(vec![deposit(net_minor)], &id, !record.taxes.is_empty());
             }
         }
         self.release_all();
@@ -235,6 +238,35 @@ impl Account {
 
 fn deposit(net_minor: i64) -> SupplierInvoiceLine {
     SupplierInvoiceLine { deposit: true, purchase_order: "PO-1".into(), net_minor, ..Default::default() }
+}
+
+/// A bill of 1,200.00 of which 1,000.00 is paid.
+#[test]
+fn a_prepaid_part_is_never_paid_again() {
+    for found_by in ["nothing", "deposit", "card", "undone", "rest"] {
+        let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
+        ledger.send("node/dc-1", received("R1", "A", 10, 120_000));
+        if found_by == "deposit" {
+            desk.take(&mut ledger, "ann", received_invoice(invoiced("D-1", vec![deposit(100_000)])));
+        }
+        let bill = SupplierInvoiceReceived { prepaid_minor: 100_000, ..invoiced("I-1", vec![goods("A", 10, 120_000)]) };
+        desk.take(&mut ledger, "ann", received_invoice(bill));
+        if ["card", "undone", "rest"].contains(&found_by) {
+            let minor = if found_by == "rest" { -20_000 } else { -100_000 };
+            desk.take(&mut ledger, "ann", Document::BankStatementReceived(bank_statement("S", &[(minor, "", "CARD")])));
+            desk.take(&mut ledger, "bob", matched_line("S", 1, vec![bank_part(BankPartKind::Bill, "I-1", minor)]));
+        }
+        if found_by == "undone" {
+            let undo = BankLineUnmatched { statement_id: "S".into(), line: 1 };
+            desk.take(&mut ledger, "bob", Document::BankLineUnmatched(undo));
+        }
+        assert!(desk.offer(&mut ledger, "ann", payment("P-1", &[("I-1", 20_001)])).is_err(), "{found_by}");
+        let is_paid = desk.offer(&mut ledger, "ann", payment("P-2", &[("I-1", 0)])).is_ok();
+        ledger.write();
+        let OfficeRecord::Invoice(bill) = &ledger.books.records().office[&invoice_key("I-1")] else { unreachable!() };
+        let unmatched_minor = if ["deposit", "card"].contains(&found_by) { 0 } else { 100_000 };
+        assert_eq!((is_paid, bill.open_minor()), (found_by != "rest", unmatched_minor), "{found_by}");
+    }
 }
 
 proptest! {

@@ -6,7 +6,6 @@ use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
 use stockmesh_types::{BusinessDate, NodeId, Reason, Reject};
 
 use super::bank::document_of;
-use super::invoice_taxes::NO_PURCHASES;
 use super::invoices::known_invoice;
 use super::payments::check_bank;
 use super::vat_returns::open_minor;
@@ -20,6 +19,7 @@ use crate::rules::{Amount, INVOICE_MATCHED, Line, Rule, cr, dr};
 use crate::tables::{Banking, Closes, Ledger, Nodes, Posted, Sales, Suppliers};
 use crate::takings::Takings;
 use crate::taxes::{TaxKind, tax_account};
+use crate::vat::is_purchase;
 
 pub(super) trait Reconciling: Banking + Closes + Ledger + Nodes + Sales + Suppliers {}
 impl<B: Banking + Closes + Ledger + Nodes + Sales + Suppliers> Reconciling for B {}
@@ -63,12 +63,6 @@ pub(super) fn check_account(account: &str, tax_rate_ppm: u32) -> Result<(), Reje
         return refuse("this account bears no VAT");
     }
     Ok(())
-}
-
-fn is_purchase(account: &str) -> bool {
-    let is_bought =
-        ["Expenses:", "Assets:FixedAssets", "Assets:Prepayments"].iter().any(|name| account.starts_with(name));
-    is_bought && account != "Expenses:Interest" && !NO_PURCHASES.iter().any(|name| account.starts_with(name))
 }
 
 /// Checks a part against the books. `own` is the key of the document that the line names already, with another amount.
@@ -253,6 +247,7 @@ pub(super) fn apply<B: Reconciling>(
             PartKind::Journal => {}
             PartKind::Bill => {
                 let mut invoice = known_invoice(books, id, "id")?;
+                invoice.note_bank_line(matched.seq, date, -in_minor, sign < 0);
                 invoice.settle(-in_minor);
                 books.put_invoice(invoice);
                 postings.push(posting(chart_line(Role::AccountsPayable).name, -in_minor));

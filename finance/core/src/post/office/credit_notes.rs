@@ -61,7 +61,7 @@ pub(super) fn check_credit_note<B: Costs + Suppliers>(books: &mut B, credit: &In
         if is_consigned(&line.purchase_line) {
             return refuse(Reason::InvalidValue, "credit consigned goods to cost of goods sold".to_owned(), &field);
         }
-        let used_minor = if line.deposit { bill.deposit_minor } else { 0 };
+        let used_minor = if line.deposit { bill.deposit_minor - bill.deposit_tax.used_minor } else { 0 };
         let (units, minor) = (billed.quantity - billed.credited, billed.net_minor - billed.credited_minor - used_minor);
         if line.quantity > units || line.net_minor > minor {
             let units = if line.stock_key.is_some() { format!("{units} units and ") } else { String::new() };
@@ -70,6 +70,17 @@ pub(super) fn check_credit_note<B: Costs + Suppliers>(books: &mut B, credit: &In
                 format!("only {units}{} of this line are left to credit", money(minor)),
                 &field,
             );
+        }
+        if line.deposit {
+            let due_minor = share(bill.unused_deposit().1, 0, line.net_minor, minor);
+            // Suppliers round each document by itself.
+            if due_minor.abs_diff(credit.tax_minor()) > u64::from(due_minor != 0) {
+                return refuse(
+                    Reason::TaxMismatch,
+                    format!("this part of the deposit has {} of VAT", money(due_minor)),
+                    &field,
+                );
+            }
         }
         // A supplier's paper for a lower price names the units too.
         if 2 * i128::from(line.net_minor) * i128::from(units) < i128::from(minor) * i128::from(line.quantity) {
@@ -96,6 +107,9 @@ pub(super) fn note_credit_note<B: Suppliers>(books: &mut B, mut bill: Invoice, c
             bill.lines[at].credited += sign * line.quantity;
             bill.lines[at].credited_minor += sign * line.net_minor;
         }
+    }
+    if bill.is_deposit() {
+        bill.deposit_tax.credited_minor += sign * credit.tax_minor();
     }
     bill.credit_notes.retain(|id| *id != credit.invoice_id);
     bill.credit_notes.extend((sign > 0).then(|| credit.invoice_id.clone()));

@@ -1,18 +1,22 @@
 //! Deposits on purchase orders. A deposit is paid like a bill, and stays an asset until bills of its order use it, whichever is posted first. So a
-//! payment run pays only the rest of a bill.
+//! payment run pays only the rest of a bill. The bill has the VAT of all its goods, so the deposit's VAT is taken back as it is used.
 
 use std::collections::BTreeSet;
 
+use stockmesh_types::share;
+
 use crate::accounts::{Role, chart_line};
 use crate::journal::{Posting, Stamp};
-use crate::records::Invoice;
+use crate::records::{Invoice, Price, Tax};
+use crate::rules::{INVOICE_MATCHED, Line};
 use crate::tables::{Ledger, Read, Suppliers};
 
 const DEPOSIT_USED: &str = "supplier.deposit-used/1";
 
 /// The part of a deposit that is neither used nor credited.
 fn unused_minor(deposit: &Invoice) -> i64 {
-    deposit.total_minor - deposit.deposit_minor - deposit.lines.iter().map(|line| line.credited_minor).sum::<i64>()
+    let (net_minor, tax_minor) = deposit.unused_deposit();
+    net_minor + tax_minor
 }
 
 /// Records a posted bill or deposit on its purchase orders, and deducts their unused deposits from their open bills.
@@ -56,14 +60,29 @@ fn deduct<B: Ledger + Suppliers>(
     if minor <= 0 {
         return Ok(());
     }
+    let tax_minor = share(deposit.unused_deposit().1, 0, minor, unused_minor(deposit));
+    let net_minor = minor - tax_minor;
     bill.settle(minor);
     bill.deposit_minor += minor;
     deposit.deposit_minor += minor;
-    let postings = [(Role::AccountsPayable, minor), (Role::SupplierDeposits, -minor)].map(|(role, amount_minor)| {
-        Posting { account: chart_line(role).name.to_owned(), amount_minor, ..Posting::default() }
+    deposit.deposit_tax.used_minor += tax_minor;
+    let sides = [(Role::AccountsPayable, net_minor), (Role::SupplierDeposits, -net_minor)];
+    let postings = sides.into_iter().filter(|(_, minor)| *minor != 0).map(|(role, amount_minor)| Posting {
+        account: chart_line(role).name.to_owned(),
+        amount_minor,
+        ..Posting::default()
     });
+    let mut postings: Vec<Posting> = postings.collect();
+    if let Some(tax) = deposit.taxes.first() {
+        let taxable_minor = -share(tax.taxable_minor, 0, net_minor, deposit.lines[0].net_minor);
+        let (jurisdiction, rate_ppm) = (tax.jurisdiction.clone(), tax.rate_ppm);
+        let taxes = vec![Tax { jurisdiction, vat: true, rate_ppm, taxable_minor, tax_minor: -tax_minor }];
+        let line = Line { price: Price { taxes, ..Price::default() }, ..Line::new() };
+        line.post(&INVOICE_MATCHED, &mut postings);
+        books.note_taxes(&INVOICE_MATCHED, &line);
+    }
     let about = format!("Deposit {} deducted from invoice {}", deposit.invoice_number, bill.invoice_number);
-    books.enter_postings(DEPOSIT_USED, &bill.entity, bill.currency, stamp, about, postings.into())?;
+    books.enter_postings(DEPOSIT_USED, &bill.entity, bill.currency, stamp, about, postings)?;
     books.put_invoice(bill.clone());
     books.put_invoice(deposit.clone());
     Ok(())

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, specified, stock_key};
 use stockmesh_proto::feed::v1::{
-    LandedCost, LandedCostBasis, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived,
+    LandedCost, LandedCostBasis, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived, SupplierInvoiceTax,
+    TaxPayer,
 };
 use stockmesh_types::quantity::positive;
 use stockmesh_types::{Currency, LegalEntity, NodeId, OrderId, Reason, Reject};
 
-use crate::accounts::check_manual;
+use crate::accounts::{Role, chart_line, check_manual};
 use crate::limits::INVOICE_LINES;
 use crate::records::{InvoiceLine, Landed, LandedBasis, purchase_line_key};
+use crate::taxes::{TaxKind, tax_account};
 
 /// Receipts of a landed cost, at most.
 const MAX_RECEIPTS: usize = 64;
@@ -19,14 +21,24 @@ const MAX_RECEIPTS: usize = 64;
 const MAX_UNIT_GRAMS: i64 = 10_000_000;
 pub(super) fn lines(
     fact: &SupplierInvoiceReceived,
-    entity: &LegalEntity,
+    (entity, own_country): (&LegalEntity, &str),
     currency: Currency,
 ) -> Result<Vec<InvoiceLine>, Reject> {
     let (wire, field) = (&fact.lines, "invoice.lines");
     let (credit, corrects) = (fact.credit_note, !fact.corrects_invoice_id.is_empty());
     let refuse = |message: &str| Err(Reject::new(Reason::InvalidValue, message).field(field));
-    if wire.iter().any(|line| line.deposit) && (wire.len() > 1 || !fact.taxes.is_empty()) {
-        return refuse("a deposit is a document's only line, and has no tax: the tax comes with the final bill");
+    if wire.iter().any(|line| line.deposit) {
+        let is_charged =
+            |tax: &SupplierInvoiceTax| tax.payer() == TaxPayer::Unspecified && !tax.irrecoverable && tax.tax_minor >= 0;
+        if wire.len() > 1 || fact.taxes.len() > 1 || !fact.taxes.iter().all(is_charged) {
+            return refuse(
+                "a deposit is a document's only line, with at most one VAT rate, which the supplier charges",
+            );
+        }
+    }
+    let input_tax = chart_line(Role::InputTax).name;
+    if own_country.is_empty() && wire.iter().any(|line| line.account == input_tax) {
+        return refuse("the company has no country yet, so it reclaims no import VAT");
     }
     let carriage = wire.iter().filter(|line| line.carriage).count();
     if carriage > 1 || (carriage == 1 && !credit && wire.iter().all(|line| line.stock_key.is_none())) {
@@ -46,7 +58,12 @@ pub(super) fn lines(
     wire.iter()
         .enumerate()
         .map(|(n, wire)| {
-            let line = line(wire, entity, currency, (credit, corrects))
+            let account = if wire.account == input_tax {
+                tax_account(TaxKind::Purchases, own_country)
+            } else {
+                wire.account.clone()
+            };
+            let line = line(&SupplierInvoiceLine { account, ..wire.clone() }, entity, currency, (credit, corrects))
                 .map_err(|reject| reject.within(&format!("{field}[{n}]")))?;
             if !line.purchase_line.is_empty() && !known.insert(line.purchase_line.clone()) {
                 let message = "the invoice has this purchase order line twice: add the two up";

@@ -6,30 +6,18 @@ use stockmesh_proto::feed::v1::{SupplierInvoiceTax, TaxPayer};
 use stockmesh_types::money::tax_of;
 use stockmesh_types::{Currency, Reason, Reject, share};
 
+use crate::accounts::{Role, is_posted_to};
 use crate::group_taxes::{GROUP_TAX_REVERSED, GROUP_TAX_REVERSED_LESS};
 use crate::journal::{Posting, Stamp};
 use crate::records::{Invoice, InvoiceLine, InvoiceTax, Price, Tax};
 use crate::rules::{INVOICE_MATCHED, Line};
-use crate::settings::practice::{TAXES_AS_SUPPLIERS_STATE_THEM, VAT_RETURNS};
+use crate::settings::practice::{TAXES_AS_SUPPLIERS_STATE_THEM, VAT_RETURNS, WHOLE_VAT_RETURNS};
 use crate::tables::{Ledger, Read};
-use crate::vat::SelfAccounted;
+use crate::vat::{IMPORT_VAT_PAID, NO_PURCHASES, SelfAccounted};
 
 const MAX_TAXES: usize = 8;
 /// Currencies whose minor unit is out of use, so that suppliers round the tax of each line to whole units.
 const WHOLE_UNITS_ONLY: [&str; 4] = ["COP", "HUF", "IDR", "TWD"];
-/// Accounts whose amounts are no purchases: opening balances, wages, loans and taxes (VAT Notice 700/12, box 7).
-pub(super) const NO_PURCHASES: [&str; 10] = [
-    "Equity:",
-    "Expenses:Salaries",
-    "Expenses:IncomeTax",
-    "Expenses:TaxAssessed",
-    "Liabilities:Payroll",
-    "Liabilities:Loans",
-    "Liabilities:IncomeTax",
-    "Liabilities:TaxPayable",
-    "Liabilities:VatDue",
-    "Assets:InputTax",
-];
 
 /// Largest difference between a stated tax and the computed one, minor units. Suppliers round by line or by invoice, and some to whole units of
 /// `unit` minor units.
@@ -44,6 +32,11 @@ fn tax_tolerance(tax_minor: i64, lines: usize, currency: Currency, unit: i64) ->
     }
 }
 
+/// Whether a line is VAT that the supplier paid to customs for the buyer. It bears no tax itself.
+pub(super) fn is_import_vat(line: &InvoiceLine, practice: u32) -> bool {
+    practice >= WHOLE_VAT_RETURNS && is_posted_to(&line.account, Role::InputTax)
+}
+
 /// Taxes of an invoice. Irrecoverable taxes are spread over the lines by their amounts.
 pub(super) fn taxes(
     wire: &[SupplierInvoiceTax],
@@ -55,6 +48,7 @@ pub(super) fn taxes(
         let message = format!("{} taxes: an invoice has {MAX_TAXES} at most", wire.len());
         return Err(Reject::new(Reason::TooManyLines, message).field("invoice.taxes"));
     }
+    let mut lines: Vec<_> = lines.iter_mut().filter(|line| !is_import_vat(line, practice)).collect();
     let net: i64 = lines.iter().map(|line| line.net_minor).sum();
     if net == 0 && !wire.is_empty() {
         let message = "the lines come to nothing: there is no tax on them";
@@ -105,7 +99,7 @@ pub(super) fn taxes(
         }
         if *irrecoverable {
             let mut at = 0;
-            for line in lines.iter_mut() {
+            for line in &mut lines {
                 line.tax_in_cost_minor += share(*tax_minor, at, at + line.net_minor, net);
                 at += line.net_minor;
             }
@@ -149,6 +143,25 @@ pub(super) fn post_charged<B: Ledger>(books: &mut B, invoice: &Invoice, postings
     let line = Line { price: Price { taxes, ..Price::default() }, ..Line::new() };
     line.post(&INVOICE_MATCHED, postings);
     books.note_taxes(&INVOICE_MATCHED, &line);
+}
+
+/// Posts an invoice's import VAT, whose postings are given.
+pub(super) fn post_import_vat<B: Ledger>(
+    books: &mut B,
+    invoice: &mut Invoice,
+    stamp: &Stamp,
+    postings: Vec<Posting>,
+) -> Read<(), B> {
+    if postings.is_empty() {
+        return Ok(());
+    }
+    let Invoice { invoice_id, invoice_number, supplier, entity, currency, .. } = &*invoice;
+    let about = format!("Import VAT on invoice {invoice_number} of supplier {supplier} ({invoice_id})");
+    books.enter_postings(IMPORT_VAT_PAID, entity, *currency, stamp, about, postings)?;
+    if invoice.entry_number == 0 {
+        invoice.entry_number = books.head().number;
+    }
+    Ok(())
 }
 
 /// Posts the taxes that the buyer both owes and reclaims.

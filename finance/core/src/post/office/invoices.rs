@@ -12,14 +12,14 @@ use super::credit_notes::{check_credit_note, note_credit_note};
 use super::duplicates::normalised;
 use super::handed::{Handed, Offered, check_may_post, note, reason};
 use super::invoice_lines::lines;
-use super::invoice_taxes::taxes;
+use super::invoice_taxes::{is_import_vat, taxes};
 use super::matching::match_invoice;
 use super::ordered_from::is_closed;
 use crate::accounts::{Role, is_posted_to};
 use crate::journal::Stamp;
 use crate::post::incoming::{fingerprint, plausible};
 use crate::records::{
-    Block, BlockReason, Decision, Invoice, InvoiceState, MAX_SEEN, SeenInvoice, consigned_key, invoice_key,
+    Block, BlockReason, Decision, DepositTax, Invoice, InvoiceState, MAX_SEEN, SeenInvoice, consigned_key, invoice_key,
     is_consigned, note_waiting,
 };
 use crate::settings::Settings;
@@ -83,6 +83,7 @@ pub(super) fn invoice_received<B: Costs + Closes + Documents + Suppliers>(
             Some(landed) => format!("a landed cost of {} receipts", landed.receipts.len()),
             None if line.carriage => "carriage".to_owned(),
             None if line.account.is_empty() => continue,
+            None if is_import_vat(line, books.settings().practice) => "import VAT".to_owned(),
             None => line.account.clone(),
         };
         invoice.blocks.push(Block {
@@ -278,8 +279,8 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings
         "" => BusinessDate::parse(&handed.incoming.body.business_date)?,
         text => day(text, "posting_date")?,
     };
-    let mut lines = lines(fact, &entity, currency)?;
     let own_country = settings.country_of(entity.as_str()).unwrap_or_default();
+    let mut lines = lines(fact, (&entity, own_country), currency)?;
     let taxes = taxes(&fact.taxes, &mut lines, currency, (settings.practice, own_country))?;
     let charged = taxes.iter().filter(|tax| tax.self_accounted.is_none());
     // At most 256 lines and 8 taxes of bounded amounts: the sum fits.
@@ -287,6 +288,10 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings
     if sum != fact.total_minor {
         let message = format!("the total is {} minor units, and lines and taxes are {sum}", fact.total_minor);
         return Err(within("total_minor")(Reject::new(Reason::Unbalanced, message)));
+    }
+    if !(0..=if fact.credit_note { 0 } else { sum }).contains(&fact.prepaid_minor) {
+        let message = "what is already paid is a part of a bill's total";
+        return Err(within("prepaid_minor")(Reject::new(Reason::InvalidValue, message)));
     }
     Ok(Invoice {
         seq: handed.seq(),
@@ -315,6 +320,9 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings
         credit_notes: Vec::new(),
         set_off_minor: 0,
         deposit_minor: 0,
+        deposit_tax: DepositTax::default(),
+        prepaid_minor: fact.prepaid_minor,
+        prepayments: Vec::new(),
         hold: None,
     })
 }

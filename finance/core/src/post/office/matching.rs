@@ -6,7 +6,7 @@ use stockmesh_types::{BusinessDate, Currency, Reject, share};
 use super::claims::replace_claimed;
 use super::credit_notes::{after_bill, less_credit_notes, post_credited, post_whole_receipts, set_off, waits_for_bill};
 use super::deposits::use_deposits;
-use super::invoice_taxes::{post_charged, post_self_accounted};
+use super::invoice_taxes::{is_import_vat, post_charged, post_import_vat, post_self_accounted};
 use super::landed::{Converted, check_landed, note_waiting_landed, owe_abroad, post_landed};
 use super::ordered_from::{check_supplier, is_closed};
 use crate::accounts::{Role, chart_line};
@@ -209,6 +209,7 @@ fn post_invoice<B: Costs + Suppliers>(
     stamp: &Stamp,
 ) -> Read<(), B> {
     let (mut postings, mut converted, sign) = (Vec::new(), Converted::new(), invoice.sign());
+    let mut import_vat = Vec::new();
     // Carriage is spread over the goods in stock by their amounts. Free goods count a little, so that they can bear it alone.
     let weight = |line: &InvoiceLine, goods: &Option<Cleared>| match goods {
         Some(goods) if !goods.slices.is_empty() => line.net_minor.max(1),
@@ -226,6 +227,7 @@ fn post_invoice<B: Costs + Suppliers>(
         at = to;
         match goods {
             None if line.carriage && whole > 0 => {}
+            None if is_import_vat(line, books.settings().practice) => post_expense(line, amount_minor, &mut import_vat),
             None if invoice.credit && post_credited(books, invoice, line, (&mut postings, &mut converted))? => {}
             Some(goods) => {
                 let cost_minor = line.net_minor + line.tax_in_cost_minor - goods.missing.1;
@@ -260,6 +262,7 @@ fn post_invoice<B: Costs + Suppliers>(
         books.enter_postings(rule.name, entity, *currency, stamp, about, postings)?;
         invoice.entry_number = books.head().number;
     }
+    post_import_vat(books, invoice, stamp, import_vat)?;
     post_self_accounted(books, invoice, stamp)?;
     for (currency, postings) in converted {
         let rule = &INVOICE_CONVERTED;

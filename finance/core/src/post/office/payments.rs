@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use stockmesh_proto::feed::v1::{
     SupplierPaymentApproved, SupplierPaymentLine, SupplierPaymentPrepared, SupplierPaymentRejected,
 };
-use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
+use stockmesh_types::{BusinessDate, Money, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_approve, note, open_day, reason};
 use super::invoices::known_invoice;
@@ -285,8 +285,14 @@ fn decided_alike(payment: &Payment, handed: &Handed<'_>, state: Approval) -> Res
 
 /// Amount to pay on an invoice, minor units. `asked_minor` of 0 stands for the whole open amount.
 fn to_pay(invoice: &Invoice, asked_minor: i64) -> Result<i64, Reject> {
-    let open_minor = invoice.open_minor();
+    let open_minor = invoice.to_pay_minor();
     check_not_held(invoice)?;
+    if invoice.unmatched_prepaid_minor() > 0 && (open_minor == 0 || asked_minor > open_minor) {
+        let money = |minor| Money { currency: invoice.currency, minor };
+        let (number, paid, rest) = (&invoice.invoice_number, money(invoice.prepaid_minor), money(open_minor));
+        let message = format!("{paid} of bill {number} is already paid, so {rest} is left to pay");
+        return Err(Reject::new(Reason::InvoiceNotPayable, message));
+    }
     if invoice.state == InvoiceState::Blocked || invoice.state == InvoiceState::Rejected {
         let message = format!("invoice {} is not posted: there is nothing to pay", invoice.invoice_id);
         return Err(Reject::new(Reason::InvoiceNotPayable, message));
