@@ -1,7 +1,7 @@
 //! Amounts and tenders of a till's sales and refunds, the same for facts with and without details. Nodes, finance and the desk use this code.
 
 use crate::common::v1::{LinePrice, Tender};
-use crate::feed::v1::{CounterRefundPaid, GiftCardLoad, SoldAtCounter, TenderKind, TenderPart};
+use crate::feed::v1::{CounterRefundPaid, EntryBody, GiftCardLoad, SoldAtCounter, TenderKind, TenderPart};
 
 /// Price that the customer pays for a line, tax included, minor units.
 #[must_use]
@@ -66,6 +66,14 @@ pub fn whole(tender: Tender, minor: i64) -> Vec<TenderPart> {
 pub fn money_parts(parts: &[TenderPart]) -> Vec<TenderPart> {
     let money = parts.iter().filter(|part| matches!(part.kind(), TenderKind::Cash | TenderKind::Card));
     money.map(|part| TenderPart { card_text: String::new(), ..part.clone() }).collect()
+}
+
+impl EntryBody {
+    /// When the fact happened, milliseconds since 1970-01-01T00:00:00Z.
+    #[must_use]
+    pub fn happened_ms(&self) -> i64 {
+        if self.happened_time_ms > 0 { self.happened_time_ms } else { self.time_ms }
+    }
 }
 
 impl TenderPart {

@@ -183,6 +183,9 @@ pub mod practice {
     pub const FOUND_AT_TRANSFER_COST: u32 = 13;
     /// The books follow what an order was paid: its rises, waivers, zero-rated goods, payments ahead of dispatch, and the amount due on its invoice.
     pub const ONE_PAID_FIGURE: u32 = 14;
+    /// A till's facts are posted on the day on which they happened, and late cash restates its count. Refunds without a receipt and purchases from
+    /// a drawer bear tax, and a drawer's first float is posted.
+    pub const TILLS_BY_THEIR_DAY: u32 = 14;
     /// The practice of this release.
     pub const PRESENT: u32 = 14;
 }

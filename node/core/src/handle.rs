@@ -15,6 +15,41 @@ use crate::effects::{Answer, Context, Effects};
 use crate::requests::{self, Recall};
 use crate::state::NodeState;
 
+/// Age beyond which a till's time comes from a wrong clock, or from a file of history. Such a fact counts when it is reported.
+const OLDEST_MS: i64 = 366 * 86_400_000;
+
+/// The time that a command states for itself.
+fn reported_ms(command: &Command) -> Option<i64> {
+    let terms = match command {
+        Command::Sell(sell) => return sell.sale.sold_time_ms.filter(|_| !sell.recall),
+        Command::RecordSale(record) => return record.sale.sold_time_ms,
+        Command::ExpectOrderCash(cash) => return cash.time_ms,
+        Command::ReturnAtCounter(back) => &back.terms,
+        Command::ReturnWithoutReceipt(back) => &back.terms,
+        Command::AllowAtCounter(kept) => &kept.terms,
+        Command::VoidSale(void) => &void.terms,
+        _ => return None,
+    };
+    terms.time_ms.filter(|_| terms.has_happened)
+}
+
+/// When a command moved a till's goods or money; `None`: it is no such command, or is too old.
+fn till_ms(command: &Command, happened: Option<LogTime>, now: LogTime) -> Option<i64> {
+    let is_of_till = matches!(
+        command,
+        Command::Sell(_)
+            | Command::RecordSale(_)
+            | Command::ReturnAtCounter(_)
+            | Command::ReturnWithoutReceipt(_)
+            | Command::AllowAtCounter(_)
+            | Command::VoidSale(_)
+            | Command::MoveCash(_)
+            | Command::ExpectOrderCash(_)
+    );
+    let time_ms = happened.map_or(now, |happened| happened.min(now)).0;
+    (is_of_till && time_ms >= now.0.saturating_sub(OLDEST_MS)).then_some(time_ms)
+}
+
 impl NodeState {
     /// Runs a command, applies its effects to the state, and returns them. A reject changes nothing.
     ///
@@ -55,6 +90,8 @@ impl NodeState {
             context.request.map_or_else(Vec::new, |request| self.evictions(context.now, request.id, archive));
         let mut draft = Draft::new(self, archive, time);
         corrections::judge(context, &command, &mut draft)?;
+        let happened = reported_ms(&command).map(LogTime).or(happened);
+        draft.till_ms = till_ms(&command, happened, time);
         backdate(&mut draft, &command, happened);
         let answer = command.execute(context, &mut draft)?;
         if let Some(excess) = &context.checks.excess {
@@ -63,6 +100,7 @@ impl NodeState {
         draft.settle();
         draft.clear_away();
         draft.count_cash();
+        let till_ms = draft.till_ms;
         if let Some(request) = context.request {
             if let Some(last) = forgotten.last() {
                 draft.meta.forgotten_upto_ms = draft.meta.forgotten_upto_ms.max(last.time_ms());
@@ -71,10 +109,25 @@ impl NodeState {
             let (mut changes, facts) = draft.finish();
             changes.extend(forgotten.into_iter().map(Change::ForgetRequest));
             changes.push(Change::Request(request.id, request.body, answer.encode()));
-            return Ok(self.take_over(context, time, changes, facts, answer));
+            let effects = self.take_over(context, time, changes, facts, answer);
+            return Ok(self.dated(effects, till_ms));
         }
         let (changes, facts) = draft.finish();
-        Ok(self.take_over(context, time, changes, facts, answer))
+        let effects = self.take_over(context, time, changes, facts, answer);
+        Ok(self.dated(effects, till_ms))
+    }
+
+    /// Gives a till's facts their time and local day.
+    fn dated(&self, mut effects: Effects, till_ms: Option<i64>) -> Effects {
+        let Some(time_ms) = till_ms else { return effects };
+        for entry in &mut effects.entries {
+            entry.happened_time_ms = time_ms;
+            // A fact of now keeps off a day that the feed has ended.
+            let is_late = time_ms < entry.time_ms;
+            entry.happened_date =
+                if is_late { self.date_of(LogTime(time_ms)).to_string() } else { entry.business_date.clone() };
+        }
+        effects
     }
 
     /// The answer that a command would get. Changes nothing, and remembers no request.
@@ -109,8 +162,7 @@ impl NodeState {
             request_id: context.request.map(|request| request.id.to_string()).unwrap_or_default(),
             group: self.identity().group.0,
             incarnation: self.meta().incarnation.0,
-            carried_seq: 0,
-            fact: None,
+            ..EntryBody::default()
         };
         let entries = facts.into_iter().map(|fact| EntryBody { fact: Some(fact), ..template.clone() }).collect();
         Effects { changes, entries, answer }

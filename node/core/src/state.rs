@@ -241,6 +241,12 @@ impl NodeState {
         self.days.date(time)
     }
 
+    /// The site's local days.
+    #[must_use]
+    pub fn days(&self) -> &LocalDays {
+        &self.days
+    }
+
     /// Sets the site's local days from the current configuration.
     pub fn set_days(&mut self, days: LocalDays) {
         self.days = days;

@@ -50,6 +50,13 @@ impl Client {
         }
     }
 
+    /// Offsets of the site's clock from UTC in seconds, each with its start.
+    pub(crate) async fn utc_offsets(&self) -> Result<Vec<(i64, i32)>, Failure> {
+        let status =
+            ask!(self.cluster, NodeServiceClient, get_node_status, GetNodeStatusRequest { node: self.node().await? })?;
+        Ok(status.utc_offsets.iter().map(|offset| (offset.from_time_ms, offset.seconds)).collect())
+    }
+
     /// Whether the node is connected to the coordinator now.
     pub(crate) async fn hears_coordinator(&self) -> Result<bool, Failure> {
         let status =

@@ -115,8 +115,8 @@ impl CounterVerb {
                     currency_code: sale.currency.code().to_owned(),
                     lines: sale_lines(&client, &sale).await?,
                     tender: sale.tender.wire(),
-                    sold_time_ms: 0,
                     reason,
+                    ..VoidSaleRequest::default()
                 };
                 let done = ask!(client.cluster, counter_service_client::CounterServiceClient, void_sale, request)?;
                 client.levels("void_id", &done.void_id, &done.levels);

@@ -145,7 +145,7 @@ pub(crate) struct TillFileArgs {
     /// Tender for rows that name none
     #[arg(long, value_enum, default_value_t = TenderArg::Card)]
     pub(crate) tender: TenderArg,
-    /// Time zone of the till's clock, like Europe/London [default: UTC]
+    /// Time zone of the till's clock, like Europe/London [default: the site's]
     #[arg(long, value_name = "NAME")]
     pub(crate) time_zone: Option<String>,
     /// Name of this store in the file's column `store` [default: its id]

@@ -215,7 +215,7 @@ impl Reading<'_> {
         };
         let minor: i64 = document.lines.iter().map(|line| line.paid_minor).sum();
         let refund = common::Money { currency_code: self.args.currency.code().to_owned(), minor };
-        let Line { receipt, sale: (sale_id, sale_node), cashier, .. } = &document.lines[0];
+        let Line { receipt, sale: (sale_id, sale_node), cashier, time_ms, .. } = &document.lines[0];
         ReturnAtCounterRequest {
             node: node.to_owned(),
             request_id: new_request_id(),
@@ -228,6 +228,7 @@ impl Reading<'_> {
             without_receipt: sale_id.is_empty(),
             cashier: cashier.clone(),
             has_happened: true,
+            returned_time_ms: *time_ms,
             ..ReturnAtCounterRequest::default()
         }
     }
@@ -298,12 +299,12 @@ fn outcome(document: &Document, answer: Result<(RecordOutcome, String), Failure>
 }
 
 pub(super) async fn import(args: &TillFileArgs, call: &CallFlags) -> Result<(), Failure> {
+    let client = Client::new(args.target.clone(), call)?;
     let offsets = match &args.time_zone {
-        None => Vec::new(),
+        None => client.utc_offsets().await?,
         Some(name) => time_zones::offsets(name, now_ms())
             .ok_or_else(|| Failure::Usage(format!("there is no time zone {name:?}: write it like Europe/London")))?,
     };
-    let client = Client::new(args.target.clone(), call)?;
     let reading = Reading { args, offsets };
     let (path, flags) = (&args.file, &args.table);
     let mut sheet = reading.sheet(files::opened(path)?).map_err(|faults| table_import::refused(path, &faults))?;

@@ -90,7 +90,7 @@ impl Following {
         let id = decision_id.clone();
         let begin = self.decisions.with(move |connection| file::begin(connection, &id)).await;
         begin.map_err(|error: DecisionsError| error.to_string())?;
-        let status = match self.local().execute(&credentials, &waiting.request_id, about).await {
+        let status = match self.local().execute(&credentials, &waiting.request_id, about, body.time_ms).await {
             Ok(Executed { count_ids, remark: message }) => {
                 let (decision_id, reason) = (decision_id.clone(), String::new());
                 return Ok(DecisionOutcome { decision_id, done: true, reason, message, count_ids });

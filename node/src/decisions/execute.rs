@@ -128,6 +128,7 @@ impl LocalNode {
         credentials: &Arc<Credentials>,
         request_id: &str,
         about: Option<About>,
+        made_ms: i64,
     ) -> Result<Executed, Status> {
         let Some(about) = about else {
             return Err(refused(Reject::new(
@@ -228,7 +229,7 @@ impl LocalNode {
             About::Hold(notice) => self.follow_hold(credentials, request_id, notice).await?,
             About::Cash(cash) => {
                 let cash = request(credentials, "stockmesh.node.v1.DrawerService/MoveCash", cash)?;
-                api.expect_order_cash(&cash, &node, &request_id).await.map_err(refused)?;
+                api.expect_order_cash(&cash, &node, &request_id, made_ms).await.map_err(refused)?;
             }
         }
         Ok(Executed::default())

@@ -12,6 +12,8 @@ pub struct SiteClock {
     pub zone: String,
     /// Offsets from UTC in seconds, each with the moment from which it holds.
     offsets: Vec<(i64, i32)>,
+    /// How long a business day goes on after midnight.
+    overrun_ms: i64,
 }
 
 impl SiteClock {
@@ -19,7 +21,19 @@ impl SiteClock {
     #[must_use]
     pub fn of(zone: Option<&str>, now_ms: i64) -> Self {
         let offsets = zone.and_then(|zone| time_zones::offsets(zone, now_ms)).unwrap_or_default();
-        Self { zone: zone.unwrap_or("UTC").to_owned(), offsets }
+        Self { zone: zone.unwrap_or("UTC").to_owned(), offsets, overrun_ms: 0 }
+    }
+
+    /// The clock of a site whose business days end some minutes after midnight.
+    #[must_use]
+    pub fn with_overrun(self, minutes: i64) -> Self {
+        Self { overrun_ms: minutes * 60_000, ..self }
+    }
+
+    /// The day to which the books count a moment.
+    #[must_use]
+    pub fn business_day(&self, ms: i64) -> String {
+        LogTime(self.local_ms(ms) - self.overrun_ms).date().to_string()
     }
 
     fn local_ms(&self, ms: i64) -> i64 {
@@ -68,6 +82,7 @@ mod tests {
         assert_eq!(clock.time(noon, noon, t), "17:30");
         assert_eq!(clock.time(noon + 7 * 3_600_000, noon, t), "22 Nov 00:30");
         assert_eq!(clock.day(noon + 7 * 3_600_000), "2026-11-22");
+        assert_eq!(clock.with_overrun(60).business_day(noon + 7 * 3_600_000), "2026-11-21");
         assert_eq!(SiteClock::of(None, noon).time(noon, noon, t), "12:00");
     }
 }

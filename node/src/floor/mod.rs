@@ -164,7 +164,10 @@ impl Floor {
         network: Option<Cluster>,
     ) -> anyhow::Result<Self> {
         let now = now_ms();
-        let clock = |node: &NodeSettings| (node.id.clone(), SiteClock::of(node.time_zone.as_deref(), now));
+        let clock = |node: &NodeSettings| {
+            let overrun = node.day_ends_minutes_after_midnight.map_or(0, i64::from);
+            (node.id.clone(), SiteClock::of(node.time_zone.as_deref(), now).with_overrun(overrun))
+        };
         let office_printer = settings.office_printer.as_deref().map(Printer::office).transpose()?;
         let terminal = settings.counter.as_ref().and_then(|counter| counter.card_terminal);
         let mut journals = BTreeMap::new();

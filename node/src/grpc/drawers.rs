@@ -111,6 +111,7 @@ impl NodeApi {
         request: &Request<OrderCash>,
         node: &str,
         request_id: &str,
+        time_ms: i64,
     ) -> Result<(), Reject> {
         let (hosted, _, by) = self.admit(request, node)?;
         let cash = request.get_ref();
@@ -119,7 +120,13 @@ impl NodeApi {
         let drawers = hosted.node.read(|view| Ok(view.archive.drawers())).await?;
         let drawer = drawer_for(drawers, payment_id.as_str(), amount.currency.code());
         let movement_id = OrderId::new(&stamp.id.to_string())?;
-        let command = Command::ExpectOrderCash(core::ExpectOrderCash { movement_id, payment_id, drawer, amount });
+        let command = Command::ExpectOrderCash(core::ExpectOrderCash {
+            movement_id,
+            payment_id,
+            drawer,
+            amount,
+            time_ms: Some(time_ms),
+        });
         hosted.node.command(by, Some(stamp), command).await.map(drop)
     }
 }

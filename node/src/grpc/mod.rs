@@ -564,7 +564,9 @@ impl NodeService for NodeApi {
             hosted.links.read().unwrap_or_else(PoisonError::into_inner).iter().map(link_status).collect();
         links.extend(hosted.recipients.as_ref().map(desk_status));
         let status = hosted.node.read(move |view| {
+            let offset = |&(from_time_ms, seconds): &(i64, i32)| UtcOffset { from_time_ms, seconds };
             Ok(GetNodeStatusResponse {
+                utc_offsets: view.state.days().offsets.iter().map(offset).collect(),
                 node: id.to_string(),
                 epoch: view.state.identity().epoch.0,
                 feed_seq: view.head.seq,

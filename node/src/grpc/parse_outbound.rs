@@ -139,14 +139,24 @@ pub(super) fn record_sale(request: &RecordSaleRequest, _: RequestId) -> Result<C
 }
 
 pub(super) fn void_sale(request: &VoidSaleRequest, stamp: RequestId) -> Result<Command, Reject> {
-    let VoidSaleRequest { sale_id, currency_code, lines, tender, sold_time_ms, reason: why, node: _, request_id: _ } =
-        request;
+    let VoidSaleRequest {
+        sale_id,
+        currency_code,
+        lines,
+        tender,
+        sold_time_ms,
+        reason: why,
+        voided_time_ms,
+        node: _,
+        request_id: _,
+    } = request;
     let sale = sale(id(sale_id, "sale_id")?, currency_code, (lines, false), (*tender, None), *sold_time_ms)?;
+    let time_ms = (*voided_time_ms > 0).then(|| *voided_time_ms.max(sold_time_ms));
     Ok(Command::VoidSale(core::VoidSale {
         void_id: OrderId::new(&stamp.to_string())?,
         sale,
         reason: reason(why)?,
-        terms: Default::default(),
+        terms: core::CounterTerms { time_ms, ..Default::default() },
     }))
 }
 
@@ -178,9 +188,12 @@ pub(super) fn return_at_counter(request: &ReturnAtCounterRequest, stamp: Request
         if request.refund_due {
             return wrong("has_happened", "a return that has happened names what was paid back");
         }
+    } else if request.returned_time_ms != 0 {
+        return wrong("returned_time_ms", "only a return that has happened states its time");
     }
     let terms = core::CounterTerms {
         has_happened: request.has_happened,
+        time_ms: Some(request.returned_time_ms).filter(|time_ms| *time_ms > 0),
         details: request.details.clone(),
         known_price: request.known_price.as_ref().map(|price| amount(price, "known_price")).transpose()?,
         due: if request.refund_due { Some(parse_tenders::of_refund(request)?) } else { None },

@@ -313,8 +313,8 @@ fn a_till_sells_a_bundle_at_its_list_price_and_voids_it_after_its_parts_changed(
             currency_code,
             lines,
             tender: Tender::Cash.into(),
-            sold_time_ms: 0,
             reason: "mistake".into(),
+            ..Default::default()
         };
         store.api.void_sale(Request::new(void)).await.unwrap();
         assert_eq!(store.on_hand().await, [9, 2]);

@@ -180,7 +180,17 @@ async fn results_cover_orders_and_tills_less_cancellations_voids_and_returns() {
     let SellAtCounterRequest { node, sale_id, currency_code, lines, tender, sold_time_ms, .. } =
         sell_discounted(&shop, "T-2", 1).await;
     let (request_id, reason) = (new_request_id(), "wrong item".to_owned());
-    let void = VoidSaleRequest { node, request_id, sale_id, currency_code, lines, tender, sold_time_ms, reason };
+    let void = VoidSaleRequest {
+        node,
+        request_id,
+        sale_id,
+        currency_code,
+        lines,
+        tender,
+        sold_time_ms,
+        reason,
+        voided_time_ms: 0,
+    };
     ask!(shop.world.clients.node(STORE).unwrap(), CounterServiceClient, void_sale, void).unwrap();
     let desk = Desk::of(&shop.world);
     desk.node("dc-1", &["return", "receive", MUG, "1", "--order", "KEPT", "--line", "1", "--return-id", "R-1"]).await;

@@ -97,7 +97,17 @@ async fn sell_and_void(world: &World) {
     world.clients.sell_at_counter(wrong.clone()).await.unwrap();
     let SellAtCounterRequest { node, sale_id, currency_code, lines, tender, sold_time_ms, .. } = wrong;
     let (request_id, reason) = (new_request_id(), "wrong item".to_owned());
-    let request = &VoidSaleRequest { node, request_id, sale_id, currency_code, lines, tender, sold_time_ms, reason };
+    let request = &VoidSaleRequest {
+        node,
+        request_id,
+        sale_id,
+        currency_code,
+        lines,
+        tender,
+        sold_time_ms,
+        reason,
+        voided_time_ms: 0,
+    };
     let void = |channel| async move { CounterServiceClient::new(channel).void_sale(request.clone()).await };
     world.clients.node(STORE).unwrap().call(void).await.unwrap();
 }

@@ -214,8 +214,7 @@ impl Tx<'_> {
                 request_id: self.request_id.clone(),
                 group: group.group.0,
                 incarnation: group.incarnation.0,
-                carried_seq: 0,
-                fact: None,
+                ..EntryBody::default()
             };
             self.header = header.encode_to_vec();
         }

@@ -104,7 +104,7 @@ pub fn expected_minor(count: &DrawerCounted) -> i64 {
 /// A backfill may bring a void before its sale, so either makes the row.
 pub fn apply(connection: &Connection, node: &str, body: &EntryBody, fact: &Fact) -> Result<(), StoreError> {
     let cashier = body.principal.as_ref().map(|principal| principal.id.clone()).unwrap_or_default();
-    let base = TillReceipt { node: node.to_owned(), time_ms: body.time_ms, cashier, ..TillReceipt::default() };
+    let base = TillReceipt { node: node.to_owned(), time_ms: body.happened_ms(), cashier, ..TillReceipt::default() };
     let mut receipt = match fact {
         Fact::SoldAtCounter(sale) => of_sale(sale.clone(), base),
         Fact::SaleRecorded(recorded) => of_sale(recorded.sale.clone().unwrap_or_default(), base),

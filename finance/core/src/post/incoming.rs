@@ -20,12 +20,15 @@ pub(crate) struct Incoming<'a> {
     pub body: &'a EntryBody,
     /// Day of arrival, if the fact's timestamp is later: a clock was wrong.
     pub ahead_of: Option<BusinessDate>,
+    /// The site's day on which a till's fact happened.
+    pub happened: Option<BusinessDate>,
 }
 
 impl Incoming<'_> {
-    /// Entry dates of a fact that happened on its writer's business date.
+    /// Entry dates of a fact: the day on which a till says that it happened, or else its writer's business date.
     pub(super) fn stamp(&self) -> Result<Stamp, Reject> {
         let stated = BusinessDate::parse(&self.body.business_date)?;
+        let stated = self.happened.map_or(stated, |happened| happened.min(stated));
         plausible(stated)?;
         let posting = self.not_ahead(stated);
         Ok(Stamp { source: self.source.clone(), effective: posting, posting })
@@ -33,6 +36,9 @@ impl Incoming<'_> {
 
     /// Entry dates of a fact that states its own time.
     pub(super) fn stamp_at(&self, time_ms: i64) -> Result<Stamp, Reject> {
+        if self.happened.is_some() {
+            return self.stamp();
+        }
         let effective = LogTime(time_ms).date();
         plausible(effective)?;
         Ok(Stamp { effective: self.not_ahead(effective), ..self.stamp()? })

@@ -56,7 +56,7 @@ use crate::books::Books;
 use crate::journal::Source;
 use crate::outcome::{Fault, Stop, Wait};
 use crate::records::{Records, Stage, Suspended};
-use crate::settings::practice::NOT_BEFORE_THEIR_TIME;
+use crate::settings::practice::{NOT_BEFORE_THEIR_TIME, TILLS_BY_THEIR_DAY};
 use crate::tables::{Ledger, Posted, Read, Suspense};
 pub use charges::CHARGE_RULES;
 pub use drawers::DRAWER_RULES;
@@ -96,7 +96,7 @@ impl<R: Records> Books<R> {
         if !is_known(body) {
             return Err(PostError::UnknownFact(source.clone()));
         }
-        let incoming = Incoming { source, body, ahead_of: self.ahead_of(body, arrived_time_ms) };
+        let incoming = self.incoming(source, body, arrived_time_ms);
         if !resent::was_suspended(self, &incoming)?
             && let Some(wait) = self.attempt(&incoming, Stage::Whole)?
         {
@@ -129,8 +129,8 @@ impl<R: Records> Books<R> {
             }
             let body = EntryBody::decode(waiting.body.as_slice())
                 .map_err(|error| Fault::Corrupt(format!("suspended fact {}: {error}", waiting.id)))?;
-            let ahead_of = self.ahead_of(&body, waiting.arrived_time_ms);
-            match self.attempt(&Incoming { source: &waiting.source, body: &body, ahead_of }, waiting.stage)? {
+            let incoming = self.incoming(&waiting.source, &body, waiting.arrived_time_ms);
+            match self.attempt(&incoming, waiting.stage)? {
                 None => self.release(waiting.id),
                 Some(wait) => {
                     let Suspended { id, source, body, arrived_time_ms, .. } = &waiting;
@@ -140,11 +140,13 @@ impl<R: Records> Books<R> {
         }
     }
 
-    /// Day of arrival of a fact whose timestamp is later than its arrival.
-    fn ahead_of(&self, body: &EntryBody, arrived_time_ms: i64) -> Option<BusinessDate> {
+    fn incoming<'a>(&self, source: &'a Source, body: &'a EntryBody, arrived_time_ms: i64) -> Incoming<'a> {
+        let practice = self.settings().practice;
         let ahead = arrived_time_ms > 0 && body.time_ms > arrived_time_ms.saturating_add(CLOCK_TOLERANCE_MS);
-        let told = ahead && self.settings().practice >= NOT_BEFORE_THEIR_TIME;
-        told.then(|| LogTime(arrived_time_ms).date())
+        let ahead_of = (ahead && practice >= NOT_BEFORE_THEIR_TIME).then(|| LogTime(arrived_time_ms).date());
+        let is_dated = !body.happened_date.is_empty() && practice >= TILLS_BY_THEIR_DAY;
+        let happened = is_dated.then(|| BusinessDate::parse(&body.happened_date).ok()).flatten();
+        Incoming { source, body, ahead_of, happened }
     }
 
     fn attempt(&mut self, fact: &Incoming<'_>, stage: Stage) -> Read<Option<Wait>, Self> {
@@ -269,7 +271,7 @@ impl<R: Records> Books<R> {
             return Ok(Err(reject.field("request_id")));
         }
         self.begin_fact(source, Stage::Whole);
-        let incoming = Incoming { source, body, ahead_of: None };
+        let incoming = Incoming { source, body, ahead_of: None, happened: None };
         match office::office_fact(self, &incoming, fact, Standing::New) {
             Ok(Offered::Taken) => {
                 office::settle_consigned(self, source)?;

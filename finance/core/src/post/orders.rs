@@ -172,7 +172,7 @@ pub(super) fn order_hold_lifted<B: Customers + Sales>(
         let entity = books.settings().sellers.get(&channel).cloned().unwrap_or(entity);
         order = Some(ApprovedOrder { entity, customer, currency, amount_minor });
     }
-    let Incoming { source, body, ahead_of: _ } = incoming;
+    let Incoming { source, body, .. } = incoming;
     let approval = CreditApproval {
         time_ms: body.time_ms,
         feed: source.feed.to_string(),

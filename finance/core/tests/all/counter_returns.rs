@@ -8,7 +8,7 @@ use stockmesh_finance_core::memory::MemoryRecords;
 use stockmesh_finance_core::records::OfficeRecord;
 use stockmesh_finance_core::settings::practice;
 use stockmesh_finance_core::{Books, Settings};
-use stockmesh_proto::common::v1::Tender;
+use stockmesh_proto::common::v1::{TaxRegime, Tender};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AdjustReason, CounterRefundPaid, Disposition, ReturnReceived, SaleUnits};
 
@@ -202,4 +202,28 @@ fn units_without_a_cost_take_that_of_the_last_transfer_whichever_feed_comes_firs
         let booked = accounts.map(|name| balances.get(&format!("uk {name} GBP")).copied().unwrap_or(0));
         assert_eq!(booked, [-67, 167, 0, 0], "{store_first} facts of the store came first: {balances:?}");
     }
+}
+
+/// The facts arrive on 7 January.
+#[test]
+fn a_sale_and_its_refund_are_posted_on_the_days_on_which_they_happened() {
+    let dates = |practice| {
+        let books = Books::open(MemoryRecords::default(), Settings { practice, ..Settings::default() }).unwrap();
+        let mut ledger = Ledger { books, feeds: Feeds::default() };
+        ledger.send("coordinator/1", registered("st-1", "uk"));
+        let sale = sold("S1", Tender::Cash, &[("A", 1, price(100, 0, 0, &[("GB", TaxRegime::Vat, 200_000)]))]);
+        for (fact, day) in [(sale, "2025-12-31"), (refund("F1", ("st-1", "S1"), "", (60, 0)), "2026-01-02")] {
+            let mut sent = ledger.feeds.send("node/st-1", fact);
+            sent.body.happened_date = day.into();
+            ledger.post(&sent);
+        }
+        ledger.write();
+        let records = ledger.books.records();
+        let mut days: Vec<_> = records.entries.iter().map(|entry| entry.posting_date.to_string()).collect();
+        days.dedup();
+        let taxes = records.taxes.iter().map(|(key, sums)| format!("{} {}", key.period, sums.tax_minor));
+        days.into_iter().chain(taxes).collect::<Vec<_>>()
+    };
+    assert_eq!(dates(practice::PRESENT), ["2025-12-31", "2026-01-02", "2025-12 20", "2026-01 -10"]);
+    assert_eq!(dates(practice::TILLS_BY_THEIR_DAY - 1), ["2026-01-07", "2026-01 20", "2026-01 -10"]);
 }

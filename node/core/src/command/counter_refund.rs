@@ -39,6 +39,10 @@ pub struct CounterTerms {
     pub cashier: String,
     /// A till reports a finished refund, which is booked whatever is known of its sale.
     pub has_happened: bool,
+    /// When it happened, milliseconds since 1970-01-01T00:00:00Z; `None`: now.
+    pub time_ms: Option<i64>,
+    /// Without a receipt: each line's tax rates, and its price if that is above 0. Empty: no rate is known.
+    pub prices: Vec<common::LinePrice>,
     /// The caller's limit; `None`: no limit.
     pub limit: Option<common::RefundLimit>,
     /// Tenders that pay the refund, instead of its one tender. The cards' numbers are sealed.

@@ -45,6 +45,8 @@ pub struct ExpectOrderCash {
     pub drawer: Option<OrderId>,
     /// Amount: positive came in, negative went out.
     pub amount: Money,
+    /// When the desk recorded it, milliseconds since 1970-01-01T00:00:00Z; `None`: now.
+    pub time_ms: Option<i64>,
 }
 
 /// Enters the count of a drawer.
@@ -117,7 +119,7 @@ impl MoveCash {
 impl ExpectOrderCash {
     /// The cash has moved already, so nothing is refused. A closed drawer expects it at its next count.
     pub(super) fn execute(self, draft: &mut Draft<'_>) -> Answer {
-        let Self { movement_id, payment_id, drawer, amount } = self;
+        let Self { movement_id, payment_id, drawer, amount, time_ms: _ } = self;
         let currency_code = amount.currency.code().to_owned();
         let drawer =
             drawer.filter(|id| draft.drawer(id).is_some_and(|known| known.since.currency_code == currency_code));

@@ -72,6 +72,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) reporter: Option<common::Principal>,
     /// Time at which the goods moved. It is before the command's time if a device was offline.
     pub(crate) happened_ms: i64,
+    /// Time that the facts of a till's command state.
+    pub(crate) till_ms: Option<i64>,
 }
 
 impl<'a> Draft<'a> {
@@ -96,6 +98,7 @@ impl<'a> Draft<'a> {
             unidentified: BTreeMap::new(),
             reporter: None,
             happened_ms: time.0,
+            till_ms: None,
         }
     }
 
@@ -388,6 +391,7 @@ impl<'a> Draft<'a> {
             unidentified: _,
             reporter: _,
             happened_ms: _,
+            till_ms: _,
         } = self;
         // Changes are large, so growing the list is costly. Most commands make fewer than this.
         let mut changes = Vec::with_capacity(12);

@@ -1,5 +1,7 @@
 //! Tests a till's drawer over a day: the opening float, sales, a refund, a payment for stamps, and a count that a second person signs.
 
+use std::collections::BTreeSet;
+
 use crate::common;
 
 use common::*;
@@ -7,7 +9,7 @@ use stockmesh_node_core::command::*;
 use stockmesh_node_core::documents::drawer::drawer_for;
 use stockmesh_node_core::documents::{Document, DocumentKind, DrawerDocument};
 use stockmesh_node_core::fold::{Fold, Nothing};
-use stockmesh_node_core::{Answer, Archive, Change, GrantPolicy};
+use stockmesh_node_core::{Answer, Archive, Change, GrantPolicy, LocalDays};
 use stockmesh_proto::common::v1::Tender;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashReason, Disposition};
@@ -177,6 +179,40 @@ fn cash_that_is_taken_during_a_count_belongs_to_the_next() {
     assert_eq!((sums, differences(&node)), ([(10_000, 500, 0), (10_000, 1_000, 0)], vec![]));
 }
 
+const HOUR_MS: i64 = 3_600_000;
+
+/// Reports a cash sale of 5.00 that was made at a time.
+fn report(node: &mut TestNode, id: &str, time_ms: i64) {
+    let Command::Sell(Sell { sale, .. }) = sale(id, &[("A", 1)]) else { panic!("no sale") };
+    let sale = CounterSale { sold_time_ms: Some(time_ms), ..sale };
+    node.ask(Command::RecordSale(RecordSale { sale, require_cover: false })).unwrap();
+}
+
+#[test]
+fn the_facts_of_a_till_have_the_local_day_on_which_they_happened() {
+    let mut node = store();
+    node.state.set_days(LocalDays { offsets: vec![(0, 3_600)], ends_after_midnight_ms: 0 });
+    let dates = |node: &mut TestNode| {
+        let entries = std::mem::take(&mut node.entries).into_iter();
+        entries.map(|entry| entry.happened_date).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>()
+    };
+    assert_eq!(dates(&mut node), [""], "other facts state none");
+    // 23:00 by UTC is midnight at the site.
+    for (hours_ago, date) in [(13, "2026-11-21"), (14, "2026-11-20"), (-30, "2026-11-21"), (367 * 24, "")] {
+        report(&mut node, &format!("s{hours_ago}"), NOON - hours_ago * HOUR_MS);
+        assert_eq!(dates(&mut node), [date], "{hours_ago}");
+    }
+    let terms = CounterTerms { has_happened: true, time_ms: Some(NOON - 14 * HOUR_MS), ..CounterTerms::default() };
+    let line =
+        CounterReturnLine { stock_key: key("A"), quantity: 1, disposition: None, units: Vec::new(), sale_line: 0 };
+    let (return_id, refund) = (doc("b-1"), Some((euros(500), Tender::Cash)));
+    let back = ReturnWithoutReceipt { return_id, lines: vec![line], refund, terms: terms.clone() };
+    node.ask(Command::ReturnWithoutReceipt(back)).unwrap();
+    let Command::Sell(Sell { sale, .. }) = sale("s14", &[("A", 1)]) else { panic!("no sale") };
+    node.ask(Command::VoidSale(VoidSale { void_id: doc("v-1"), sale, reason: String::new(), terms })).unwrap();
+    assert_eq!(dates(&mut node), ["2026-11-20"]);
+}
+
 #[test]
 fn the_feed_alone_says_what_is_in_a_drawer() {
     let mut node = store();
@@ -204,7 +240,7 @@ fn a_drawer_expects_the_cash_of_orders() {
     let expect = |node: &mut TestNode, payment_id: &str, minor| {
         let drawer = drawer_for((&Kept(&node.stored) as &dyn Archive).drawers(), payment_id, "EUR");
         let (movement_id, payment_id) = (doc(payment_id), doc(payment_id));
-        let command = ExpectOrderCash { movement_id, payment_id, drawer, amount: euros(minor) };
+        let command = ExpectOrderCash { movement_id, payment_id, drawer, amount: euros(minor), time_ms: None };
         node.ask(Command::ExpectOrderCash(command)).unwrap();
     };
     // Without a drawer it lies in the safe.

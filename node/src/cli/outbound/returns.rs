@@ -51,9 +51,7 @@ pub(super) async fn take_back(back: CounterReturnArgs, call: &CallFlags) -> Resu
         kept,
         reason,
         cashier,
-        has_happened: false,
-        details: None,
-        known_price: None,
+        ..ReturnAtCounterRequest::default()
     };
     let done = ask!(client.cluster, counter_service_client::CounterServiceClient, return_at_counter, request)?;
     if !done.exception_id.is_empty() {

@@ -127,7 +127,7 @@ async fn take(floor: &Floor, person: &Person, drawer: &str, form: &Form) -> Resu
         tenders: vec![part],
         ..Entry::default()
     };
-    let day = floor.clock(&person.node).day(time_ms);
+    let day = floor.clock(&person.node).business_day(time_ms);
     floor.journal(&person.node).await?.with(move |file| journal::insert(file, entry, &day)).await?;
     Ok(redirect(&next))
 }

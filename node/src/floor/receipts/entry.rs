@@ -39,7 +39,7 @@ pub(in crate::floor) struct Entry {
     /// The sale of a return, or the order of a payment.
     #[prost(string, tag = "3")]
     pub origin: String,
-    /// The customer's time, which is before `booked_ms` for a sale without Wi-Fi.
+    /// The customer's time, which is before `booked_ms` for a file or a till without Wi-Fi.
     #[prost(int64, tag = "4")]
     pub time_ms: i64,
     #[prost(int64, tag = "5")]
@@ -119,13 +119,12 @@ impl Entry {
     /// The entry of a fact, if it moves a till's money.
     pub fn of(body: &EntryBody, node: &NodeId) -> Option<Self> {
         let person = body.principal.as_ref().map(|principal| principal.id.clone()).unwrap_or_default();
-        let base = Self { time_ms: body.time_ms, booked_ms: body.time_ms, person, ..Self::default() };
+        let time_ms = body.happened_ms();
+        let base = Self { time_ms, booked_ms: body.time_ms, person, ..Self::default() };
         Some(match body.fact.as_ref()? {
             Fact::SoldAtCounter(sale) => base.sold(sale),
             Fact::SaleRecorded(recorded) => base.sold(recorded.sale.as_ref()?),
-            Fact::SaleVoided(void) => {
-                Self { kind: Kind::Void.into(), time_ms: body.time_ms, ..base.sold(void.sale.as_ref()?) }
-            }
+            Fact::SaleVoided(void) => Self { kind: Kind::Void.into(), time_ms, ..base.sold(void.sale.as_ref()?) },
             Fact::CounterRefundPaid(paid) => {
                 let line = |units: &SaleUnits| CounterSaleLine {
                     stock_key: units.stock_key.clone(),

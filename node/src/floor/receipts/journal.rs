@@ -212,9 +212,9 @@ impl Floor {
             let mut dated = Vec::with_capacity(entries.len());
             for mut entry in entries {
                 describe(&hosted.items, &mut entry).await;
-                dated.push((clock.day(entry.time_ms), entry));
+                dated.push((clock.business_day(entry.time_ms), entry));
             }
-            let gap_until = gap_ms.map(|ms| clock.day(ms));
+            let gap_until = gap_ms.map(|ms| clock.business_day(ms));
             let store = move |file: &mut Connection| {
                 let batch = file.transaction()?;
                 dated.into_iter().try_for_each(|(day, entry)| insert(&batch, entry, &day))?;

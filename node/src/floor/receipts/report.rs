@@ -198,7 +198,7 @@ pub(super) async fn of_day(floor: &Floor, person: &Person, day: &str) -> Result<
 }
 
 pub(super) async fn report(State(floor): State<Arc<Floor>>, person: Person, uri: Uri) -> Response {
-    let (r, today) = (&person.texts.receipts, floor.clock(&person.node).day(now_ms()));
+    let (r, today) = (&person.texts.receipts, floor.clock(&person.node).business_day(now_ms()));
     let day = Some(query(&uri, "day")).filter(|day| !day.is_empty()).unwrap_or_else(|| today.clone());
     let (title, rows) = match of_day(&floor, &person, &day).await {
         Ok(report) => report,

@@ -81,8 +81,8 @@ fn a_counters_day() {
             currency_code: "EUR".into(),
             lines: sale_lines(2),
             tender: wire::Tender::Cash.into(),
-            sold_time_ms: 0,
             reason: "mistake".into(),
+            ..VoidSaleRequest::default()
         };
         assert_eq!(refusal(api.void_sale(Request::new(void)).await).0, Some(Reason::SaleHasReturns));
         let finish = FinishDispositionRequest {

@@ -42,6 +42,7 @@ fn count(world: &mut World, n: usize, held_minor: i64) -> Result<(), Reject> {
             payment_id: OrderId::new(&cash.payment_id)?,
             drawer: Some(drawer.clone()),
             amount: pounds(cash.amount.map_or(0, |amount| amount.minor)),
+            time_ms: None,
         };
         workload::ask_counted(world, n, Command::ExpectOrderCash(expect))?;
     }

@@ -88,10 +88,8 @@ fn terms(look: &mut Look<'_>, due: Option<Tender>) -> CounterTerms {
         reason: "changed-mind".into(),
         fee_ppm,
         cashier: "maya".into(),
-        has_happened: false,
         limit,
-        details: None,
-        known_price: None,
+        ..CounterTerms::default()
     }
 }
 

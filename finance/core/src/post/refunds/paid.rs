@@ -90,7 +90,7 @@ pub(super) fn note_elsewhere<B: Sales>(books: &mut B, key: &SaleId, minor: i64) 
 /// Records refunds for the report of overrides: refunds for goods that customers keep, and refunds that needed a second person.
 pub(super) fn remember_people<B: Customers>(books: &mut B, incoming: &Incoming<'_>, judged: &Judged<'_>) {
     let Judged { node, refund_id, order_id, with_return, people, seller, currency, amount_minor } = *judged;
-    let Incoming { source, body, ahead_of: _ } = incoming;
+    let Incoming { source, body, .. } = incoming;
     let people = people.cloned().unwrap_or_default();
     if books.settings().practice < practice::REFUND_PEOPLE || (with_return && people.approved_by.is_none()) {
         return;
