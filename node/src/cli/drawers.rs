@@ -88,6 +88,9 @@ pub(crate) struct MovedCash {
     /// Purpose in words
     #[arg(long, default_value = "", hide_default_value = true)]
     note: String,
+    /// The purchase has a VAT receipt: reclaim its VAT, at the standard rate or that of a tax class
+    #[arg(long, value_name = "CLASS", num_args = 0..=1, require_equals = true, default_missing_value = "")]
+    vat: Option<String>,
 }
 
 values!(CashArg => feed::CashReason {
@@ -135,7 +138,7 @@ fn show(client: &Client, drawers: &[Drawer]) {
 }
 
 async fn moved(given: MovedCash, sign: i64, call: &CallFlags) -> Result<(), Failure> {
-    let MovedCash { target, once, drawer, amount, currency, reason, note } = given;
+    let MovedCash { target, once, drawer, amount, currency, reason, note, vat } = given;
     let client = Client::new(target, call)?;
     let amount = money(&amount, currency)?;
     let request = MoveCashRequest {
@@ -145,6 +148,8 @@ async fn moved(given: MovedCash, sign: i64, call: &CallFlags) -> Result<(), Fail
         amount: Some(Money { minor: sign * amount.minor, ..amount }),
         reason: reason.wire(),
         note,
+        has_vat_receipt: vat.is_some(),
+        tax_class: vat.unwrap_or_default(),
     };
     show(&client, ask!(client.cluster, Api, move_cash, request)?.drawer.as_slice());
     Ok(())
@@ -161,7 +166,7 @@ impl DrawerVerb {
                     drawer,
                     amount: Some(money(&amount, currency)?),
                     reason: feed::CashReason::Float.into(),
-                    note: String::new(),
+                    ..MoveCashRequest::default()
                 };
                 show(&client, ask!(client.cluster, Api, move_cash, request)?.drawer.as_slice());
             }

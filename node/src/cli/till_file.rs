@@ -204,7 +204,7 @@ impl Reading<'_> {
         sold.iter().map(|document| self.sale(node, document, keys)).collect()
     }
 
-    fn back(&self, node: &str, document: &Document, keys: &Keys) -> ReturnAtCounterRequest {
+    fn back(&self, node: &str, document: &Document, keys: &Keys) -> Result<ReturnAtCounterRequest, Failure> {
         let disposition = if self.args.resale { Disposition::Resale.into() } else { 0 };
         let line = |line: &Line| CounterReturnLine {
             stock_key: keys.wire(line),
@@ -216,7 +216,9 @@ impl Reading<'_> {
         let minor: i64 = document.lines.iter().map(|line| line.paid_minor).sum();
         let refund = common::Money { currency_code: self.args.currency.code().to_owned(), minor };
         let Line { receipt, sale: (sale_id, sale_node), cashier, time_ms, .. } = &document.lines[0];
-        ReturnAtCounterRequest {
+        let unproven = document.lines.iter().filter(|_| sale_id.is_empty());
+        Ok(ReturnAtCounterRequest {
+            prices: unproven.map(|line| self.price(line)).collect::<Result<_, _>>()?,
             node: node.to_owned(),
             request_id: new_request_id(),
             return_id: receipt.clone(),
@@ -230,7 +232,7 @@ impl Reading<'_> {
             has_happened: true,
             returned_time_ms: *time_ms,
             ..ReturnAtCounterRequest::default()
-        }
+        })
     }
 }
 
@@ -357,7 +359,7 @@ pub(super) async fn import(args: &TillFileArgs, call: &CallFlags) -> Result<(), 
         done.push(one.inspect_err(|_| go_on(booked))?);
     }
     for document in &back {
-        let request = reading.back(&node, document, &keys);
+        let request = reading.back(&node, document, &keys)?;
         let answer = async {
             let answer = ask!(client.cluster, CounterServiceClient, return_at_counter, request)?;
             Ok::<_, Failure>((answer.outcome(), answer.exception_id))

@@ -2,6 +2,7 @@
 //!
 //! Must not know: cash totals; the node computes them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -20,7 +21,7 @@ use super::counter::{DRAWER, drawer as chosen};
 use super::lists::{links, nothing};
 use super::page::{Head, huge, page, redirect, refused, remember, step};
 use super::people::{Person, path, second, second_fields};
-use super::receipts::till_name;
+use super::receipts::{percent, till_name};
 use super::steps::Form;
 use super::texts::{Texts, filled};
 use super::{Floor, query};
@@ -87,7 +88,7 @@ async fn one(
     let at = format!("/drawer?name={}", encoded(&drawer.drawer));
     let since = floor.clock(&person.node).time(drawer.opened_time_ms, now_ms, t);
     let (main, foot) = match (drawer.opened_time_ms > 0, does) {
-        (true, "in" | "out") => moves(t, drawer, &at, does == "out"),
+        (true, "in" | "out") => moves(t, drawer, &at, does == "out", &vat_rates(floor, person).await),
         (true, "count") => {
             let unsent = floor.handhelds(&person.node).iter().filter(|seen| seen.unsent > 0).count();
             counts(t, drawer, &at, currency, (unsent, now_ms))
@@ -151,7 +152,17 @@ fn opens(t: &Texts, drawer: &Drawer, at: &str, uses: &Html) -> (Html, Html) {
     (main, html! { button.main form="open" { (t.open_it) } })
 }
 
-fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool) -> (Html, Html) {
+/// A tax class for each rate of VAT that a purchase may bear, by that rate in parts per million.
+async fn vat_rates(floor: &Floor, person: &Person) -> BTreeMap<u32, String> {
+    let (Ok(hosted), Ok(today)) = (floor.hosted(&person.node), floor.today(&person.node).await) else {
+        return BTreeMap::new();
+    };
+    // The standard class comes last, and wins among classes of its rate.
+    let classes = hosted.prices.purchase_rates(today).into_iter().rev();
+    classes.map(|(class, taxes)| (taxes.iter().map(|tax| tax.rate_ppm).sum(), class)).collect()
+}
+
+fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool, rates: &BTreeMap<u32, String>) -> (Html, Html) {
     let (title, safe, purchase) =
         if out { (t.pay_out, t.to_safe, t.bought) } else { (t.pay_in, t.from_safe, t.bought_back) };
     let main = html! {
@@ -165,7 +176,10 @@ fn moves(t: &Texts, drawer: &Drawer, at: &str, out: bool) -> (Html, Html) {
             label for="reason" { (t.reason) }
             select id="reason" name="reason" {
                 option value="safe" { (safe) }
-                option value="purchase" { (purchase) }
+                @for (ppm, class) in rates.iter().rev() {
+                    option value={ "purchase:" (class) } { (purchase) ", " (t.n(t.till.vat_on_receipt, percent(t, *ppm))) }
+                }
+                option value="purchase" { (purchase) @if !rates.is_empty() { ", " (t.till.no_vat_on_receipt) } }
                 option value="other" { (t.other_reason) }
             }
             label for="note" { (t.purpose) }

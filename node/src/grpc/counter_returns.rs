@@ -1,23 +1,26 @@
 //! Counter returns over gRPC. The return's reason determines the restocking fee, and the caller's roles determine the refund limit. If another node
 //! sold the goods, that node is asked while the customer waits.
 //!
-//! Must not know: prices, stock.
+//! Must not know: stock.
 
 use std::time::Duration;
 
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::{AskSaleRefund, Command, RejectRefund};
-use stockmesh_proto::common::v1::RefundLimit;
+use stockmesh_proto::common::v1::{LinePrice, RefundLimit, TaxLine};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::node::v1::{
     Refund, RefundState, ReturnAtCounterRequest, ReturnAtCounterResponse, VoidSaleRequest, VoidSaleResponse,
 };
+use stockmesh_proto::till::paid_minor;
 use stockmesh_service::status::{internal, known_reason, to_status};
-use stockmesh_types::{OrderId, Reason, Reject, RequestId, Role};
+use stockmesh_types::{ItemId, LogTime, OrderId, Reason, Reject, RequestId, Role};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::{Change, NodeApi};
+use crate::prices::tax_class;
+use crate::writer::View;
 
 /// Roles whose reported returns are accepted regardless of refund limits, because the money is already paid.
 const REPORTERS: [Role; 3] = [Role::PointOfSale, Role::StoreManager, Role::LossPrevention];
@@ -41,10 +44,21 @@ impl NodeApi {
         let reason = self.return_reason(&request, ("reason", &body.reason), !body.kept).await?;
         // Goods without a receipt rest on a word, as those do that the customer keeps.
         let is_proven = !body.kept && !body.without_receipt;
+        let rates = self.rates_of_goods(&request).await?;
         let given = |command: &mut Command| {
             let terms = match command {
                 Command::ReturnAtCounter(back) => &mut back.terms,
-                Command::ReturnWithoutReceipt(back) => &mut back.terms,
+                Command::ReturnWithoutReceipt(back) => {
+                    if rates.iter().any(Option::is_some) {
+                        back.terms.prices.resize(rates.len(), LinePrice::default());
+                    }
+                    for (price, rates) in back.terms.prices.iter_mut().zip(rates) {
+                        if let Some(taxes) = rates {
+                            *price = LinePrice { sales_minor: paid_minor(price), taxes, ..LinePrice::default() };
+                        }
+                    }
+                    &mut back.terms
+                }
                 Command::AllowAtCounter(kept) => &mut kept.terms,
                 _ => return,
             };
@@ -62,6 +76,26 @@ impl NodeApi {
                 Err(refused)
             }
         }
+    }
+
+    /// The tax rates of each line without a receipt, where the site knows them. A till that states its prices has booked its sales at their rates.
+    async fn rates_of_goods(
+        &self,
+        request: &Request<ReturnAtCounterRequest>,
+    ) -> Result<Vec<Option<Vec<TaxLine>>>, Status> {
+        let body = request.get_ref();
+        if !body.without_receipt || (body.has_happened && !body.prices.is_empty()) {
+            return Ok(Vec::new());
+        }
+        let prices = self.admit(request, &body.node).map_err(|reject| to_status(&reject))?.0.prices.clone();
+        let items: Vec<_> = body.lines.iter().map(|line| line.stock_key.clone().unwrap_or_default().item).collect();
+        let told_ms = body.returned_time_ms;
+        let look = move |view: &View<'_>| {
+            let day = view.state.date_of(if (1..view.now.0).contains(&told_ms) { LogTime(told_ms) } else { view.now });
+            let rates = |item: &String| prices.rates_of(item, tax_class(view.state, &ItemId::new(item).ok()?), day);
+            Ok(items.iter().map(rates).collect())
+        };
+        self.look(request, &body.node, look).await
     }
 
     /// Voids a sale, within the caller's limit for returned goods. A till's void has happened, so it is booked even above the limit.

@@ -6,16 +6,17 @@ use prost::Message as _;
 use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::{self as core, Command};
 use stockmesh_node_core::documents::drawer::{drawer_for, drawer_name};
-use stockmesh_proto::common::v1::Money as WireMoney;
+use stockmesh_proto::common::v1::{Money as WireMoney, TaxLine};
 use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, entered_currency, required, short_text, specified};
 use stockmesh_proto::feed::v1::{CashPieces, CashReason, OrderCash};
 use stockmesh_proto::node::v1::drawer_service_server::DrawerService;
 use stockmesh_proto::node::v1::*;
-use stockmesh_service::status::internal;
+use stockmesh_service::status::{internal, to_status};
 use stockmesh_types::{Money, OrderId, Reason, Reject, RequestId};
 use tonic::{Request, Response, Status};
 
 use super::{Change, NodeApi, boxed_change_method, changes, stamp};
+use crate::writer::View;
 
 /// Longest note on a payment.
 const MAX_NOTE: usize = 200;
@@ -47,7 +48,8 @@ fn not_negative(money: Money, field: &str) -> Result<Money, Reject> {
 }
 
 fn move_cash(request: &MoveCashRequest, stamp: RequestId) -> Result<Command, Reject> {
-    let MoveCashRequest { node: _, request_id: _, drawer, amount, reason, note } = request;
+    let MoveCashRequest { node: _, request_id: _, drawer, amount, reason, note, has_vat_receipt, tax_class: _ } =
+        request;
     let (reason, mut amount) = (specified(*reason, "reason")?, money(amount, "amount")?);
     if reason == CashReason::Float {
         amount = not_negative(amount, "amount")?;
@@ -58,12 +60,16 @@ fn move_cash(request: &MoveCashRequest, stamp: RequestId) -> Result<Command, Rej
     if matches!(reason, CashReason::Purchase | CashReason::Other) && note.trim().is_empty() {
         return Err(Reject::new(Reason::MissingField, "note is missing: say what the money is for").field("note"));
     }
+    if *has_vat_receipt && reason != CashReason::Purchase {
+        return Err(Reject::new(Reason::InvalidValue, "only a purchase has VAT").field("has_vat_receipt"));
+    }
     Ok(Command::MoveCash(core::MoveCash {
         movement_id: OrderId::new(&stamp.to_string())?,
         drawer: drawer_name(drawer)?,
         amount,
         reason,
         note: note.trim().to_owned(),
+        rates: Vec::new(),
     }))
 }
 
@@ -105,6 +111,17 @@ fn sign(request: &SignDrawerCountRequest, _: RequestId) -> Result<Command, Rejec
 }
 
 impl NodeApi {
+    async fn purchase_rates(&self, request: &Request<MoveCashRequest>) -> Result<Vec<TaxLine>, Status> {
+        let (node, class) = (&request.get_ref().node, request.get_ref().tax_class.clone());
+        let prices = self.admit(request, node).map_err(|reject| to_status(&reject))?.0.prices.clone();
+        let look = move |view: &View<'_>| {
+            let unknown =
+                || Reject::new(Reason::InvalidValue, "the site knows no VAT of this class").field("tax_class");
+            prices.purchase_rates(view.state.date_of(view.now)).remove(&class).ok_or_else(unknown)
+        };
+        self.look(request, node, look).await
+    }
+
     /// Makes a drawer expect cash that the desk recorded for an order. The API has no such method: a caller could hide missing cash with it.
     pub(crate) async fn expect_order_cash(
         &self,
@@ -134,7 +151,16 @@ impl NodeApi {
 impl DrawerService for NodeApi {
     async fn move_cash(&self, mut r: Request<MoveCashRequest>) -> Result<Response<MoveCashResponse>, Status> {
         self.judge_pay_out(&mut r)?;
-        boxed_change_method!(self, r, CashMoved)
+        let rates = if r.get_ref().has_vat_receipt { self.purchase_rates(&r).await? } else { Vec::new() };
+        let with_rates = |command: &mut Command| {
+            if let Command::MoveCash(cash) = command {
+                cash.rates = rates;
+            }
+        };
+        match self.change_with(&r, with_rates).await? {
+            Answer::CashMoved(response) => Ok(Response::new(*response)),
+            other => Err(internal(&format!("an answer of another kind: {other:?}"))),
+        }
     }
 
     async fn count_drawer(&self, r: Request<CountDrawerRequest>) -> Result<Response<CountDrawerResponse>, Status> {

@@ -208,6 +208,10 @@ pub(super) fn return_at_counter(request: &ReturnAtCounterRequest, stamp: Request
             return wrong("without_receipt", "a return without a receipt names no sale, and its goods come back");
         }
         let lines = lines(&request.lines, line)?;
+        if ![0, lines.len()].contains(&request.prices.len()) {
+            return wrong("prices", "give one price for each line, or none");
+        }
+        let terms = core::CounterTerms { prices: request.prices.clone(), ..terms };
         return Ok(Command::ReturnWithoutReceipt(core::ReturnWithoutReceipt { return_id, lines, refund, terms }));
     }
     let sale_id = id(&request.sale_id, "sale_id")?;

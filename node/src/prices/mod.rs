@@ -12,6 +12,7 @@
 mod basket;
 mod fetch;
 mod file;
+mod rates;
 mod start;
 mod tax;
 pub(crate) mod till;

@@ -1,4 +1,4 @@
-//! A customer has no receipt. The store refunds its lowest recent price, and reclaims no VAT.
+//! A customer has no receipt. The store refunds its lowest recent price, and reclaims the VAT in it.
 
 use stockmesh_node_core::Command;
 use stockmesh_node_core::command::{CounterTerms, ReturnWithoutReceipt, Sell};
@@ -17,7 +17,7 @@ pub(super) const STORY: Story = Story {
     ends: ENDS,
 };
 
-const ENDS: Ending = Ending { vat: &[("ie", 360)], units: &[("st-1", -2)] };
+const ENDS: Ending = Ending { vat: &[("ie", 200)], units: &[("st-1", -2)] };
 
 fn tell(stage: &mut Stage) -> Result<(), Broken> {
     stage.at("st-1", Command::Sell(Sell::plain(till(document("till-1")?, 1, price(1_000, 0, 200), None)?)))?;
@@ -32,13 +32,14 @@ fn tell(stage: &mut Stage) -> Result<(), Broken> {
             ("ie", "Assets:Inventory:St-1", -14),
         ],
     )?;
-    let terms = CounterTerms { due: Some(Tender::Cash), ..CounterTerms::default() };
+    let terms = CounterTerms { due: Some(Tender::Cash), prices: vec![price(800, 0, 160)], ..CounterTerms::default() };
     let back = ReturnWithoutReceipt { return_id: document("r-1")?, lines: over_counter(1)?, refund: None, terms };
     stage.at("st-1", Command::ReturnWithoutReceipt(back))?;
     stage.books(
         "somebody brings a unit back, and can't say where it was bought",
         &[
-            ("ie", "Income:SalesReturns:Store", 960),
+            ("ie", "Income:SalesReturns:Store", 800),
+            ("ie", "Liabilities:TaxPayable:GB", 160),
             ("ie", "Assets:CashClearing:St-1", -960),
             ("ie", "Expenses:CostOfGoodsSold", -7),
             ("ie", "Assets:ReturnsPending:St-1", 7),

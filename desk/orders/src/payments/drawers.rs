@@ -9,7 +9,7 @@ use kit::store::{Connection, StoreError};
 use stockmesh_desk_core::payments::{Amounts, Payment, drawer_cash};
 use stockmesh_proto::feed::v1::site_decision::About;
 
-/// Sends the change of a cash payment since `before` to its site. Cash that arrives after a count offsets that count's gain at the next one.
+/// Sends the change of a cash payment since `before` to its site.
 pub(super) fn tell(connection: &Connection, before: &Amounts, payment: &Payment) -> Result<(), StoreError> {
     let Some((decision_id, cash)) = drawer_cash(before, payment) else { return Ok(()) };
     decisions::notify(connection, &payment.site, decision_id, About::Cash(cash)).map(drop)

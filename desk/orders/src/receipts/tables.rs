@@ -113,6 +113,13 @@ pub fn apply(connection: &Connection, node: &str, body: &EntryBody, fact: &Fact)
         Fact::DrawerCounted(count) => {
             let difference_minor = count.counted_minor - expected_minor(count);
             let row = columns! { node, id: count.count_id, time_ms: count.counted_time_ms, difference_minor, body: count.encode_to_vec() };
+            // A backfill may bring an earlier revision later.
+            let sql = "SELECT body FROM drawer_count WHERE node = ?1 AND id = ?2";
+            let known: Option<Vec<u8>> = connection.optional(sql, params![node, count.count_id])?;
+            let known = known.and_then(|body| DrawerCounted::decode(body.as_slice()).ok());
+            if known.is_some_and(|known| known.revision > count.revision) {
+                return Ok(());
+            }
             return connection.upsert("drawer_count", &["node", "id"], row);
         }
         _ => return Ok(()),

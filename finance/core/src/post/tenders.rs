@@ -85,7 +85,8 @@ pub(super) fn as_known(fact: &SoldAtCounter) -> Cow<'_, SoldAtCounter> {
 
 /// As [`as_known`], for a refund.
 pub(super) fn refund_as_known(fact: &CounterRefundPaid) -> CounterRefundPaid {
-    CounterRefundPaid { details: fact.details.clone().filter(|_| fact.tender() == Tender::Split), ..fact.clone() }
+    let details = fact.details.clone().filter(|_| fact.tender() == Tender::Split);
+    CounterRefundPaid { details, prices: Vec::new(), ..fact.clone() }
 }
 
 /// The checked tenders of a split sale.

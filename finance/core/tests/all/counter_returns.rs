@@ -130,7 +130,7 @@ fn the_customer_keeps_goods_of_a_till() {
     assert!(ledger.reasons().is_empty(), "{:?}", ledger.reasons());
 }
 
-/// The goods are valued at the last receipt's cost, 0.70 a unit. The refund is 0.80, and reverses no VAT. Nothing is in suspense.
+/// The goods are valued at the last receipt's cost, 0.70 a unit. The refund is 0.80 without a known tax, or 0.96 with it. Nothing is in suspense.
 #[test]
 fn goods_come_back_without_a_receipt() {
     let mut ledger = Ledger::new();
@@ -157,6 +157,19 @@ fn goods_come_back_without_a_receipt() {
     let judged =
         office.filter(|record| matches!(record, OfficeRecord::JudgedRefund(refund) if refund.order_id.is_empty()));
     assert_eq!(judged.count(), 1, "it is in the report of overrides");
+
+    let Fact::CounterRefundPaid(paid) = refund("F2", ("", ""), "T2", (96, 0)) else { unreachable!("a refund") };
+    let prices = price(80, 0, 0, &[("GB", TaxRegime::Vat, 200_000)]).into_iter().collect();
+    expect(
+        ledger.send("node/st-1", Fact::CounterRefundPaid(CounterRefundPaid { prices, ..paid })),
+        "return.unproven/2 uk 2026-01-07/2026-01-07
+         Income:SalesReturns:Store 80
+         Liabilities:TaxPayable:GB 16
+         Liabilities:RefundsPayable -96
+         refund.paid/1 uk 2026-01-07/2026-01-07
+         Liabilities:RefundsPayable 96
+         Assets:CashClearing:St-1 -96",
+    );
 }
 
 /// Recomputing the books of an earlier release leaves them unchanged.

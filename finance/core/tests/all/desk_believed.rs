@@ -256,8 +256,8 @@ fn cash_for_an_order_is_booked_once() {
         amount_minor: 3_600,
         currency_code: "GBP".into(),
         reason: CashReason::Safe.into(),
-        note: String::new(),
         payment_id: "p-3".into(),
+        ..CashMoved::default()
     };
     let balances = in_any_order(&[
         ("coordinator/1", vec![order(Prepaid)]),

@@ -3,6 +3,11 @@
 use crate::common;
 
 use common::*;
+use stockmesh_finance_core::memory::MemoryRecords;
+use stockmesh_finance_core::settings::practice;
+use stockmesh_finance_core::taxes::TaxKind;
+use stockmesh_finance_core::{Books, Settings};
+use stockmesh_proto::common::v1::TaxRegime;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashMoved, CashReason, DrawerCounted};
 
@@ -14,7 +19,7 @@ fn moved(id: &str, amount_minor: i64, reason: CashReason, note: &str) -> Fact {
         currency_code: "GBP".into(),
         reason: reason.into(),
         note: note.into(),
-        payment_id: String::new(),
+        ..CashMoved::default()
     })
 }
 
@@ -41,13 +46,13 @@ fn only_cash_that_left_the_site_or_came_to_it_is_posted() {
     }
     expect(
         ledger.send("node/st-1", moved("M3", -500, CashReason::Purchase, "stamps")),
-        "till.spent/1 uk 2026-01-07/2026-01-07
+        "till.spent/2 uk 2026-01-07/2026-01-07
          Expenses:Other 500
          Assets:CashClearing:St-1 -500",
     );
     expect(
         ledger.send("node/st-1", moved("M4", 120, CashReason::Purchase, "stamps, change")),
-        "till.spent-back/1 uk 2026-01-07/2026-01-07
+        "till.spent-back/2 uk 2026-01-07/2026-01-07
          Assets:CashClearing:St-1 120
          Expenses:Other -120",
     );
@@ -57,6 +62,7 @@ fn only_cash_that_left_the_site_or_came_to_it_is_posted() {
          Assets:CashClearing:St-1 300
          Income:Other -300",
     );
+    assert!(ledger.send("node/st-1", moved("M6", -300, CashReason::Other, "a tip"))[0].starts_with("till.spent/1"));
     assert!(ledger.reasons().is_empty(), "{:?}", ledger.reasons());
 }
 
@@ -77,6 +83,56 @@ fn the_difference_of_a_count_is_posted_once() {
          Assets:CashClearing:St-1 5
          Expenses:TillDifferences:St-1 -5",
     );
+    // A late sale of 0.05 explains that count.
+    let Fact::DrawerCounted(count) = counted("N3", 13_505) else { unreachable!("a count") };
+    let restated = DrawerCounted { sales_minor: 5_005, revision: 2, earlier_difference_minor: 5, ..count };
+    for _ in 0..2 {
+        ledger.send("node/st-1", Fact::DrawerCounted(restated.clone()));
+        assert_eq!(ledger.balances()["uk Expenses:TillDifferences:St-1 GBP"], 210);
+    }
+    assert!(ledger.reasons().is_empty(), "{:?}", ledger.reasons());
+}
+
+#[test]
+fn purchases_from_a_drawer_are_in_the_tax_ledger() {
+    let mut ledger = Ledger::new();
+    let Fact::CashMoved(bought) = moved("M1", -1_200, CashReason::Purchase, "bags") else { unreachable!("cash moved") };
+    let taxes = price(1_000, 0, 0, &[("GB", TaxRegime::Vat, 200_000)]).unwrap().taxes;
+    ledger.send("node/st-1", Fact::CashMoved(CashMoved { taxes, ..bought }));
+    ledger.send("node/st-1", moved("M2", -500, CashReason::Purchase, "stamps"));
+    ledger.send("node/st-1", moved("M3", 120, CashReason::Purchase, "stamps, change"));
+    assert_eq!(ledger.balances()["uk Expenses:Other GBP"], 1_380);
+    let taxes = ledger.books.records().taxes.iter();
+    let rows: Vec<_> = taxes.map(|(key, sums)| (key.kind, key.rate_ppm, sums.base_minor, sums.tax_minor)).collect();
+    assert_eq!(rows, [(TaxKind::Purchases, 0, 380, 0), (TaxKind::Purchases, 200_000, 1_000, 200)]);
+}
+
+#[test]
+fn a_first_float_is_posted_as_far_as_the_books_lack_it() {
+    let mut ledger = Ledger::new();
+    ledger.send("node/st-1", moved("M0", 3_000, CashReason::Other, "from the owner"));
+    // Two drawers open together, and a third one after both were counted.
+    for (id, drawers_minor, cash_minor) in [("M1", 10_000, 10_000), ("M2", 20_000, 20_000), ("M3", 10_000, 20_000)] {
+        let Fact::CashMoved(float) = moved(id, 10_000, CashReason::Float, "") else { unreachable!("cash moved") };
+        ledger.send("node/st-1", Fact::CashMoved(CashMoved { drawers_minor, ..float }));
+        assert_eq!(ledger.balances()["uk Assets:CashClearing:St-1 GBP"], cash_minor, "{id}");
+    }
+    assert_eq!(ledger.balances()["uk Equity:OpeningBalances GBP"], -17_000);
+    assert_eq!(ledger.books.records().entries[1].rule, "till.float/1");
+}
+
+#[test]
+fn earlier_books_post_neither_floats_nor_tax() {
+    let settings = Settings { practice: practice::TILLS_BY_THEIR_DAY - 1, ..Settings::default() };
+    let mut ledger =
+        Ledger { books: Books::open(MemoryRecords::default(), settings).unwrap(), feeds: Feeds::default() };
+    ledger.send("coordinator/1", registered("st-1", "uk"));
+    let Fact::CashMoved(float) = moved("M1", 10_000, CashReason::Float, "") else { unreachable!("cash moved") };
+    assert!(ledger.send("node/st-1", Fact::CashMoved(CashMoved { drawers_minor: 10_000, ..float })).is_empty());
+    assert!(
+        ledger.send("node/st-1", moved("M2", 120, CashReason::Purchase, "bags"))[0].starts_with("till.spent-back/1")
+    );
+    assert!(ledger.books.records().taxes.is_empty());
 }
 
 #[test]

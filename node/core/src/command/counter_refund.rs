@@ -179,6 +179,7 @@ pub(super) fn carry_out(
         people: refund.people.clone(),
         day_limit,
         details: counter.details.clone(),
+        prices: counter.prices.clone(),
     }));
     draft.settle();
     let (levels, exception_id) = (draft.levels(keys.iter()), counter.exception_id.clone());

@@ -115,6 +115,7 @@ impl ReturnAtCounter {
                 people,
                 day_limit,
                 details,
+                prices: Vec::new(),
             }));
         }
         let mut exception_id = String::new();

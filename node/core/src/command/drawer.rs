@@ -1,16 +1,17 @@
 //! MoveCash, ExpectOrderCash, CountDrawer, SignDrawerCount: manage a till's drawer, from the opening float to the final count.
 //!
 //! A count is blind: the expected amount is revealed only in the reply. A difference above the node's limit waits for a second person, and the drawer
-//! may be recounted meanwhile. A count is reported to finance once, when it is final.
+//! may be recounted meanwhile. A count is reported to finance when it is final, and again if late cash restates it.
 //!
 //! Must not know: sales and refunds; drawers are updated from their facts ([`crate::documents::drawer`]).
 
-use stockmesh_proto::convert::{money_text, principal_text};
+use stockmesh_proto::common::v1::{LinePrice, TaxLine};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted};
 use stockmesh_proto::node::v1::{CountDrawerResponse, Drawer, MoveCashResponse, SignDrawerCountResponse};
+use stockmesh_proto::prices::set_taxes;
 use stockmesh_types::person::{is_person, is_second_person};
-use stockmesh_types::{ExceptionCode, Money, OrderId, Reason, Reject};
+use stockmesh_types::{Money, OrderId, Reason, Reject};
 
 use crate::documents::{Document, DocumentKind, DrawerDocument};
 use crate::draft::Draft;
@@ -20,7 +21,7 @@ use crate::effects::{Answer, Context};
 const LONGEST_COUNT_MS: i64 = 3_600_000;
 
 /// Puts cash into a drawer, or takes it out.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct MoveCash {
     /// Business id of the movement.
     pub movement_id: OrderId,
@@ -32,6 +33,8 @@ pub struct MoveCash {
     pub reason: CashReason,
     /// Purpose in words.
     pub note: String,
+    /// Rates of the VAT that a purchase's receipt shows.
+    pub rates: Vec<TaxLine>,
 }
 
 /// Makes a drawer expect cash that the desk recorded for an order.
@@ -41,7 +44,7 @@ pub struct ExpectOrderCash {
     pub movement_id: OrderId,
     /// Payment at the desk.
     pub payment_id: OrderId,
-    /// Drawer; `None`: the site has none, and the cash is in its safe.
+    /// Drawer; `None`: the cash is in the site's safe.
     pub drawer: Option<OrderId>,
     /// Amount: positive came in, negative went out.
     pub amount: Money,
@@ -88,9 +91,16 @@ fn seen(draft: &Draft<'_>, drawer: &OrderId) -> Option<Drawer> {
     draft.drawer(drawer).map(|known| known.view(drawer))
 }
 
+/// An amount together with the cash that the open drawers should hold, minor units.
+fn with_open_drawers(draft: &Draft<'_>, amount: Money) -> i64 {
+    let drawers = draft.archive().drawers().into_iter().map(|(_, drawer)| drawer);
+    let open = drawers.filter(|drawer| drawer.is_open() && drawer.since.currency_code == amount.currency.code());
+    open.map(|drawer| drawer.since.expected_minor().max(0)).fold(amount.minor, i64::saturating_add)
+}
+
 impl MoveCash {
     pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
-        let Self { movement_id, drawer, amount, reason, note } = self;
+        let Self { movement_id, drawer, amount, reason, note, rates } = self;
         let known = draft.drawer(&drawer).unwrap_or_default();
         check_currency(&known, amount, "amount")?;
         match reason {
@@ -99,10 +109,19 @@ impl MoveCash {
                 return Err(Reject::new(Reason::DrawerOpen, message).field("drawer"));
             }
             CashReason::Float => {}
-            _ if !known.is_open() => return Err(closed(&drawer)),
+            // A device without Wi-Fi may report cash of a session that is counted by now.
+            _ if !known.is_open() && draft.till_ms.and_then(|ms| known.closed_at(ms)).is_none() => {
+                return Err(closed(&drawer));
+            }
             _ => {}
         }
+        let mut price =
+            LinePrice { sales_minor: amount.minor.saturating_abs(), taxes_inside: true, ..LinePrice::default() };
+        set_taxes(&mut price, &rates)?;
+        let is_first = reason == CashReason::Float && known.since.currency_code.is_empty();
         draft.say(Fact::CashMoved(CashMoved {
+            taxes: price.taxes,
+            drawers_minor: if is_first { with_open_drawers(draft, amount) } else { 0 },
             movement_id: movement_id.to_string(),
             drawer: drawer.to_string(),
             amount_minor: amount.minor,
@@ -129,8 +148,8 @@ impl ExpectOrderCash {
             amount_minor: amount.minor,
             currency_code,
             reason: CashReason::Safe.into(),
-            note: String::new(),
             payment_id: payment_id.to_string(),
+            ..CashMoved::default()
         }));
         draft.count_cash();
         Answer::CashMoved(Box::new(MoveCashResponse { drawer: drawer.and_then(|id| seen(draft, &id)) }))
@@ -149,6 +168,7 @@ impl CountDrawer {
             counted_minor: counted.minor,
             pieces,
             counted_by: Some((&context.principal).into()),
+            revision: 1,
             ..known.until(if is_plausible { begun_ms } else { now_ms })
         };
         if count.difference_minor().saturating_abs() > draft.state().rules().cash_difference_minor {
@@ -178,16 +198,10 @@ impl SignDrawerCount {
                 format!("{} counted the drawer, or is no person: somebody else signs the difference", second.id);
             return Err(Reject::new(Reason::SamePerson, message));
         }
-        let minor = count.difference_minor();
+        let count = DrawerCounted { signed_by: Some(second.into()), ..count };
         // A sale that arrived meanwhile may have explained it.
-        if minor.saturating_abs() > draft.state().rules().cash_difference_minor {
-            let (amount, till) =
-                (money_text(minor.saturating_abs(), &count.currency_code), drawer.as_str().trim_start_matches("till-"));
-            let (side, by) = (if minor < 0 { "short" } else { "over" }, principal_text(count.counted_by.as_ref()));
-            let words = format!("Till {till} was {amount} {side}, counted by {by} and signed by {}", second.id);
-            draft.except(ExceptionCode::CashDifference, None, 0, "drawer_count", &count.count_id, words);
-        }
-        draft.say(Fact::DrawerCounted(DrawerCounted { signed_by: Some(second.into()), ..count }));
+        draft.judge_count(&count);
+        draft.say(Fact::DrawerCounted(count));
         draft.count_cash();
         Ok(Answer::DrawerSigned(Box::new(SignDrawerCountResponse { drawer: seen(draft, &drawer) })))
     }

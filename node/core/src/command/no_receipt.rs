@@ -1,13 +1,16 @@
 //! ReturnWithoutReceipt: a customer brings goods back, and can't say where they were bought.
 //!
-//! The goods are valued at this node's lowest recent selling price. Without a recent sale, a second person judges the amount.
+//! The goods are valued at this node's lowest recent selling price. Without a recent sale, a second person judges the amount. The refund
+//! includes tax at each line's rates.
 //!
 //! Must not know: people's refund limits.
 
 use stockmesh_proto::common::v1 as common;
-use stockmesh_proto::convert::money_text;
+use stockmesh_proto::convert::{MAX_AMOUNT_MINOR, check_price, money_text};
 use stockmesh_proto::node::v1::ReturnAtCounterResponse;
-use stockmesh_types::{Money, OrderId, Reason, Reject, StockKey};
+use stockmesh_proto::prices::set_taxes;
+use stockmesh_proto::till::paid_minor;
+use stockmesh_types::{Money, OrderId, Reason, Reject, StockKey, share};
 
 use super::counter_goods::{CounterReturnLine, kept_lines, take_all_back};
 use super::counter_refund::{CounterTerms, give_or_wait};
@@ -59,12 +62,41 @@ impl ReturnWithoutReceipt {
             (None, Ok(lowest)) => Money { minor: lowest.minor - terms.fee_of(lowest.minor), ..*lowest },
             (None, Err(reject)) => return Err(reject.clone()),
         };
-        let counter = CounterRefund { lines: kept_lines(lines), tender: tender.into(), ..CounterRefund::default() };
+        let prices = taxed_parts(draft, &lines, &terms, amount)?;
+        let counter =
+            CounterRefund { lines: kept_lines(lines), tender: tender.into(), prices, ..CounterRefund::default() };
         let refund = terms.refund(context, counter, amount);
         // An amount without a known price always takes a second person.
         let limit = if lowest.is_ok() { terms.limit } else { Some(common::RefundLimit::default()) };
         give_or_wait(context, draft, &return_id, refund, limit.as_ref())
     }
+}
+
+/// Spreads a refund over its lines by their stated or lowest prices, and takes each line's taxes out of its part.
+pub(super) fn taxed_parts(
+    draft: &Draft<'_>,
+    lines: &[CounterReturnLine],
+    terms: &CounterTerms,
+    amount: Money,
+) -> Result<Vec<common::LinePrice>, Reject> {
+    let known = |(line, price): (&CounterReturnLine, &common::LinePrice)| {
+        let lowest = || draft.lowest_price(&line.stock_key, line.quantity).map(|lowest| lowest.minor);
+        Some(paid_minor(price)).filter(|minor| *minor > 0).or_else(lowest).map(|minor| minor.min(MAX_AMOUNT_MINOR))
+    };
+    let known: Vec<_> = lines.iter().zip(&terms.prices).map(known).collect();
+    // Goods without a price share the rest.
+    let unknown = i64::try_from(known.iter().filter(|minor| minor.is_none()).count()).unwrap_or(1);
+    let rest = (amount.minor - known.iter().flatten().sum::<i64>()) / unknown.max(1);
+    let weights: Vec<i64> = known.iter().map(|minor| minor.unwrap_or(rest).max(1)).collect();
+    let (whole, mut at) = (weights.iter().sum(), 0);
+    let part = |(n, (weight, rates)): (usize, (&i64, &common::LinePrice))| {
+        at += weight;
+        let sales_minor = share(amount.minor, at - weight, at, whole);
+        let mut price = common::LinePrice { sales_minor, taxes_inside: true, ..common::LinePrice::default() };
+        set_taxes(&mut price, &rates.taxes)?;
+        check_price(&Some(price.clone()), &format!("prices[{n}]")).map(|()| price)
+    };
+    weights.iter().zip(&terms.prices).enumerate().map(part).collect()
 }
 
 /// Takes the goods back without a refund.

@@ -14,6 +14,7 @@ use stockmesh_types::{ExceptionCode, Money, NodeId, OrderId, Quantity, Reject, S
 
 use super::counter_goods::{CounterReturnLine, take_all_back};
 use super::counter_refund::CounterTerms;
+use super::no_receipt::taxed_parts;
 use super::refund_limits::{count_for_day, raise_above_limit};
 use super::returns::{BoughtOn, Origin, tell_unknown_sale};
 use crate::documents::{
@@ -140,6 +141,10 @@ impl ReportedReturn {
     fn book(self, context: &Context, draft: &mut Draft<'_>) -> Result<ReturnAtCounterResponse, Reject> {
         let (fit, units) = (self.fit(draft), self.units());
         let Self { return_id, sale, lines, refund, terms } = self;
+        let prices = match (&sale, refund) {
+            (None, Some((amount, _))) => taxed_parts(draft, &lines, &terms, amount)?,
+            _ => Vec::new(),
+        };
         let bought_on = match &sale {
             None => BoughtOn::Unproven,
             Some((sale_id, node)) => {
@@ -217,6 +222,7 @@ impl ReportedReturn {
             people,
             day_limit,
             details: terms.details,
+            prices,
         }));
         Ok(response)
     }

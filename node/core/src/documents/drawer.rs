@@ -4,7 +4,7 @@
 //! its drawer, and the sale and refund commands need not know of drawers. Cash is totalled only after a drawer has been opened.
 //!
 //! Cash that moves during or after a count belongs to the next count. It lies in the drawer when the next float is counted, so it is taken off that
-//! float. Cash from before a count that is reported after it shows as a gain in that count, and as an equal loss in the next.
+//! float. Cash goes by the time at which it moved: if it is reported after its count, it restates that count.
 //!
 //! Must not know: limits, second persons.
 
@@ -21,6 +21,10 @@ use stockmesh_types::{LogTime, OrderId, Reason, Reject};
 const MAX_NAME: usize = 16;
 /// Most movements that a drawer remembers. Of more between the start of a count and the next opening, the oldest count twice.
 const MAX_RECENT: usize = 256;
+/// Most counts that late cash can restate. Older cash belongs to the next count.
+const MAX_CLOSED: usize = 14;
+/// Cash counts as part of a float only if it moved this long before it: the times of a device's steps vary with the network.
+const OPENING_MARGIN_MS: i64 = 60_000;
 
 /// The drawer of a till.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -37,6 +41,9 @@ pub struct DrawerDocument {
     /// The latest movements since the last count and the opening, each with its time as `counted_time_ms`.
     #[prost(message, repeated, tag = "4")]
     pub recent: Vec<DrawerCounted>,
+    /// The latest final counts, oldest first.
+    #[prost(message, repeated, tag = "5")]
+    pub closed: Vec<DrawerCounted>,
 }
 
 /// Checks the name of a drawer.
@@ -78,12 +85,17 @@ fn drawer_of(number: &str) -> Option<OrderId> {
     drawer_name(name).ok()
 }
 
-/// The drawer for the cash of an order's payment: the one that the payment's id names, else the first open one, else the first one.
+/// The drawer for the cash of an order's payment: the one that the payment's id names, else the site's only one, or its only open one.
 #[must_use]
 pub fn drawer_for(drawers: Vec<(OrderId, DrawerDocument)>, payment_id: &str, currency_code: &str) -> Option<OrderId> {
     let named = drawer_of(payment_id);
     let fitting = drawers.into_iter().filter(|(_, drawer)| drawer.since.currency_code == currency_code);
-    fitting.min_by_key(|(id, drawer)| (named.as_ref() != Some(id), !drawer.is_open(), id.clone())).map(|(id, _)| id)
+    let mut ranked: Vec<_> =
+        fitting.map(|(id, drawer)| ((named.as_ref() == Some(&id), drawer.is_open()), id)).collect();
+    ranked.sort();
+    let (rank, id) = ranked.pop()?;
+    // A guess would show a gain at one till, and a loss at another.
+    ranked.last().is_none_or(|(next, _)| *next < rank).then_some(id)
 }
 
 fn sold(sale: &SoldAtCounter, sign: i64) -> Option<(OrderId, Cash<'_>)> {
@@ -111,10 +123,11 @@ fn cash_of(fact: &Fact) -> Option<(OrderId, Cash<'_>)> {
     }
 }
 
-/// The updated drawers whose cash the facts moved.
+/// The updated drawers whose cash the facts moved. `till_ms`: the time that the facts state.
 pub(crate) fn moved<'f>(
     facts: impl Iterator<Item = &'f Fact>,
     time: LogTime,
+    till_ms: Option<i64>,
     known: impl Fn(&OrderId) -> Option<DrawerDocument>,
 ) -> BTreeMap<OrderId, DrawerDocument> {
     let mut drawers: BTreeMap<OrderId, DrawerDocument> = BTreeMap::new();
@@ -124,7 +137,7 @@ pub(crate) fn moved<'f>(
             None if matches!(cash, Cash::Moved(_)) => DrawerDocument::default(),
             None => continue,
         };
-        drawer.take(&cash, time);
+        drawer.take(&cash, time, till_ms);
         drawers.insert(id, drawer);
     }
     drawers
@@ -141,6 +154,13 @@ fn add(sums: &mut DrawerCounted, other: &DrawerCounted, sign: i64) {
         (&mut sums.orders_out_minor, other.orders_out_minor),
     ] {
         *sum = sum.saturating_add(minor.saturating_mul(sign));
+    }
+}
+
+/// Takes late cash that lay in the drawer at a session's opening off its float.
+fn lower_float(session: &mut DrawerCounted, one: &DrawerCounted) {
+    if one.counted_time_ms < session.opened_time_ms - OPENING_MARGIN_MS {
+        session.float_minor = session.float_minor.saturating_sub(one.expected_minor());
     }
 }
 
@@ -170,14 +190,31 @@ impl DrawerDocument {
         sums
     }
 
-    fn take(&mut self, cash: &Cash<'_>, time: LogTime) {
-        let (since, mut one) = (&mut self.since, DrawerCounted { counted_time_ms: time.0, ..DrawerCounted::default() });
+    /// Position of the final count that cash of a time belongs to.
+    pub(crate) fn closed_at(&self, time_ms: i64) -> Option<usize> {
+        let is_known = time_ms >= self.closed.first()?.opened_time_ms;
+        self.closed.iter().position(|count| time_ms < count.counted_time_ms).filter(|_| is_known)
+    }
+
+    /// The next revision of the final count that late cash has changed since `before`.
+    pub(crate) fn restated_since(&self, before: &Self) -> Option<DrawerCounted> {
+        let id = |count: &DrawerCounted| (count.count_id.clone(), count.counted_time_ms, count.revision);
+        let (now, then) =
+            self.closed.iter().zip(&before.closed).find(|(now, then)| now != then && id(now) == id(then))?;
+        let (revision, earlier_difference_minor) = (then.revision + 1, then.difference_minor());
+        Some(DrawerCounted { revision, earlier_difference_minor, ..now.clone() })
+    }
+
+    fn take(&mut self, cash: &Cash<'_>, time: LogTime, till_ms: Option<i64>) {
+        let closed_at = till_ms.and_then(|time_ms| self.closed_at(time_ms));
+        let counted_time_ms = till_ms.unwrap_or(time.0);
+        let (since, mut one) = (&mut self.since, DrawerCounted { counted_time_ms, ..DrawerCounted::default() });
         match *cash {
             // A drawer has one currency: other money lies elsewhere.
             Cash::Sold(_, currency, _) | Cash::Refunded(_, currency) if currency != since.currency_code => return,
             Cash::Sold(minor, _, time_ms) => {
                 one.sales_minor = minor;
-                one.counted_time_ms = if time_ms > 0 { time_ms.min(time.0) } else { time.0 };
+                one.counted_time_ms = if time_ms > 0 { time_ms.min(time.0) } else { counted_time_ms };
             }
             Cash::Refunded(minor, _) => one.refunds_minor = minor,
             Cash::Moved(moved) => {
@@ -186,7 +223,8 @@ impl DrawerDocument {
                 let minor = moved.amount_minor;
                 if moved.reason() == CashReason::Float {
                     let carried = self.recent.drain(..).map(|one| one.expected_minor()).fold(0, i64::saturating_add);
-                    (since.float_minor, since.opened_time_ms) = (minor.saturating_sub(carried), time.0.max(1));
+                    let opened_ms = counted_time_ms.max(since.counted_time_ms).max(1);
+                    (since.float_minor, since.opened_time_ms) = (minor.saturating_sub(carried), opened_ms);
                     return;
                 }
                 (one.paid_in_minor, one.paid_out_minor) = (minor.max(0), minor.saturating_neg().max(0));
@@ -194,7 +232,16 @@ impl DrawerDocument {
                     (one.orders_in_minor, one.orders_out_minor) = (one.paid_in_minor, one.paid_out_minor);
                 }
             }
+            Cash::Counted(counted) if counted.revision > 1 => {
+                let known = self.closed.iter_mut().chain(self.counted.as_mut().filter(|_| !self.waits));
+                let is_same = |known: &&mut DrawerCounted| {
+                    (&known.count_id, known.counted_time_ms) == (&counted.count_id, counted.counted_time_ms)
+                };
+                return known.filter(is_same).for_each(|known| known.clone_from(counted));
+            }
             Cash::Counted(counted) => {
+                self.closed.extend((counted.revision > 0).then(|| counted.clone()));
+                self.closed.drain(..self.closed.len().saturating_sub(MAX_CLOSED));
                 (since.float_minor, since.opened_time_ms, since.counted_time_ms) = (0, 0, counted.counted_time_ms);
                 add(since, counted, -1);
                 self.recent.retain(|one| one.counted_time_ms > counted.counted_time_ms);
@@ -202,10 +249,19 @@ impl DrawerDocument {
                 return;
             }
         }
-        add(since, &one, 1);
+        if let Some(count) = closed_at.map(|at| &mut self.closed[at]) {
+            lower_float(count, &one);
+            return add(count, &one, 1);
+        }
+        // Only cash since a known count can have been in the float.
+        let is_since = till_ms.is_some() && (1..=one.counted_time_ms).contains(&since.counted_time_ms);
         let is_earlier = |count: &&mut DrawerCounted| one.counted_time_ms < count.counted_time_ms;
-        if let Some(waiting) = self.counted.as_mut().filter(|_| self.waits).filter(is_earlier) {
-            add(waiting, &one, 1);
+        let waiting = self.counted.as_mut().filter(|_| self.waits).filter(is_earlier);
+        for session in [&mut *since].into_iter().chain(waiting) {
+            add(session, &one, 1);
+            if is_since {
+                lower_float(session, &one);
+            }
         }
         if one.counted_time_ms >= since.counted_time_ms {
             self.recent.push(one);

@@ -72,6 +72,9 @@ pub struct CounterRefund {
     /// Tenders: as asked while the refund waits, then as paid.
     #[prost(message, optional, tag = "11")]
     pub details: Option<RefundDetails>,
+    /// Without a receipt: each line's part of the amount, with its taxes.
+    #[prost(message, repeated, tag = "12")]
+    pub prices: Vec<common::LinePrice>,
 }
 
 impl CounterRefund {

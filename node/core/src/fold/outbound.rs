@@ -217,7 +217,8 @@ impl<B: Base> Fold<B> {
             Document::Drawer(drawer) => Some(*drawer),
             _ => None,
         };
-        for (id, drawer) in drawer::moved(body.fact.iter(), LogTime(body.time_ms), known) {
+        let till_ms = Some(body.happened_time_ms).filter(|time_ms| *time_ms > 0);
+        for (id, drawer) in drawer::moved(body.fact.iter(), LogTime(body.time_ms), till_ms, known) {
             self.documents.insert((DocumentKind::Drawer, id), Document::Drawer(Box::new(drawer)));
         }
     }

@@ -27,6 +27,7 @@ fn cash(drawer: &str, minor: i64, reason: CashReason) -> Command {
         amount: euros(minor),
         reason,
         note: "stamps".into(),
+        rates: Vec::new(),
     })
 }
 
@@ -225,13 +226,17 @@ fn the_feed_alone_says_what_is_in_a_drawer() {
             node.ask(count("till-1", 9_700)).unwrap();
         }
     }
+    assert_follows_feed(&node);
+}
+
+fn assert_follows_feed(node: &TestNode) {
     let mut fold = Fold::new(Nothing, 0);
     node.entries.iter().for_each(|entry| fold.hear(entry).unwrap());
     let folded = fold.into_changes().into_iter().filter_map(|change| match change {
         Change::Document(DocumentKind::Drawer, id, Document::Drawer(drawer)) => Some((id.to_string(), *drawer)),
         _ => None,
     });
-    assert_eq!(folded.collect::<Vec<_>>(), drawers(&node));
+    assert_eq!(folded.collect::<Vec<_>>(), drawers(node));
 }
 
 #[test]
@@ -249,13 +254,52 @@ fn a_drawer_expects_the_cash_of_orders() {
     for drawer in ["till-1", "till-2", "till-3"] {
         node.ask(cash(drawer, 8_000, CashReason::Float)).unwrap();
     }
+    let floats = node.facts().into_iter().filter_map(|fact| match fact {
+        Fact::CashMoved(moved) => Some(moved.drawers_minor),
+        _ => None,
+    });
+    assert_eq!(floats.collect::<Vec<_>>(), [0, 8_000, 16_000, 24_000], "a first float says what all drawers hold");
     node.ask(count("till-1", 8_000)).unwrap();
-    for (payment_id, minor) in [("p-1", 3_600), ("till-3.p-2", 1_000), ("till-3.p-2", -400), ("till-1.p-3", 50)] {
+    // Two drawers are open, so cash that names none is in the safe.
+    for (payment_id, minor) in [("p-1", 700), ("till-3.p-2", 1_000), ("till-3.p-2", -400), ("till-1.p-3", 50)] {
         expect(&mut node, payment_id, minor);
     }
+    assert_eq!(seen(node.ask(count("till-3", 8_600)).unwrap()).counted.unwrap().difference_minor(), 0);
+    expect(&mut node, "p-4", 3_600);
     node.ask(cash("till-1", 8_050, CashReason::Float)).unwrap();
-    for (drawer, minor) in [("till-1", 8_050), ("till-2", 11_600), ("till-3", 8_600)] {
+    for (drawer, minor) in [("till-1", 8_050), ("till-2", 11_600)] {
         let counted = seen(node.ask(count(drawer, minor)).unwrap()).counted.unwrap();
         assert_eq!(counted.difference_minor(), 0, "{drawer}");
     }
+}
+
+#[test]
+fn cash_that_is_reported_after_its_count_restates_that_count() {
+    let mut node = store();
+    node.ask(cash("till-1", 10_000, CashReason::Float)).unwrap();
+    node.now += 4 * HOUR_MS;
+    // The drawer holds two sales and an order's 20.00, of which the node has not heard.
+    assert!(seen(node.ask(count("till-1", 13_000)).unwrap()).waits);
+    node.principal = person("mona");
+    node.ask(Command::SignDrawerCount(SignDrawerCount { drawer: doc("till-1") })).unwrap();
+    node.now += 4 * HOUR_MS;
+    // The next float includes a third sale, made while the drawer was closed.
+    node.ask(cash("till-1", 10_500, CashReason::Float)).unwrap();
+    for hours in [1, 2, 6] {
+        report(&mut node, &format!("till-1.{hours}"), NOON + hours * HOUR_MS);
+    }
+    let (drawer, time_ms) = (Some(doc("till-1")), Some(NOON + 3 * HOUR_MS));
+    let order = ExpectOrderCash { movement_id: doc("o"), payment_id: doc("p"), drawer, amount: euros(2_000), time_ms };
+    node.ask(Command::ExpectOrderCash(order)).unwrap();
+    node.ask(count("till-1", 10_500)).unwrap();
+
+    let counts = node.facts().into_iter().filter_map(|fact| match fact {
+        Fact::DrawerCounted(one) => Some((one.revision, one.earlier_difference_minor, one.difference_minor())),
+        _ => None,
+    });
+    let restated = [(1, 0, 3_000), (2, 3_000, 2_500), (3, 2_500, 2_000), (4, 2_000, 0)];
+    assert_eq!(counts.collect::<Vec<_>>(), [&restated[..], &[(1, 0, 0)]].concat());
+    let resolved = node.facts().into_iter().filter(|fact| matches!(fact, Fact::ExceptionResolved(_))).count();
+    assert_eq!((differences(&node).len(), resolved), (3, 3), "nobody is blamed in the end");
+    assert_follows_feed(&node);
 }

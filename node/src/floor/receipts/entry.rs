@@ -48,7 +48,7 @@ pub(in crate::floor) struct Entry {
     pub person: String,
     #[prost(string, tag = "7")]
     pub currency: String,
-    /// Returned goods have a price only if the journal has their sale.
+    /// Goods that came back with a receipt have a price only if the journal has their sale.
     #[prost(message, repeated, tag = "8")]
     pub lines: Vec<CounterSaleLine>,
     /// Names of the lines' goods on that day.
@@ -126,9 +126,10 @@ impl Entry {
             Fact::SaleRecorded(recorded) => base.sold(recorded.sale.as_ref()?),
             Fact::SaleVoided(void) => Self { kind: Kind::Void.into(), time_ms, ..base.sold(void.sale.as_ref()?) },
             Fact::CounterRefundPaid(paid) => {
-                let line = |units: &SaleUnits| CounterSaleLine {
+                let line = |(n, units): (usize, &SaleUnits)| CounterSaleLine {
                     stock_key: units.stock_key.clone(),
                     quantity: units.quantity,
+                    price: paid.prices.get(n).cloned(),
                     ..CounterSaleLine::default()
                 };
                 // The principal of an approved refund is the second person.
@@ -139,7 +140,8 @@ impl Entry {
                     origin: paid.sale_id.clone(),
                     person: asker.map_or(&base.person, |asker| &asker.id).clone(),
                     currency: paid.currency_code.clone(),
-                    lines: paid.units.iter().map(line).collect(),
+                    lines: paid.units.iter().enumerate().map(line).collect(),
+                    taxes: paid.prices.iter().flat_map(|price| price.taxes.clone()).collect(),
                     sale_lines: paid.units.iter().map(|units| units.sale_line).collect(),
                     tenders: paid.tenders(),
                     fee_minor: paid.fee_minor,

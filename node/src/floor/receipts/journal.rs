@@ -74,7 +74,7 @@ pub(in crate::floor) fn decoded<M: Message + Default>(bytes: &[u8]) -> rusqlite:
         .map_err(|error| rusqlite::Error::FromSqlConversionFailure(0, rusqlite::types::Type::Blob, error.into()))
 }
 
-/// Adds an entry, unless the journal has it.
+/// Adds an entry, unless the journal has it. A count replaces its earlier revision.
 pub(in crate::floor) fn insert(connection: &Connection, mut entry: Entry, day: &str) -> rusqlite::Result<()> {
     if entry.kind() == Kind::Return && !entry.sold_elsewhere {
         let sale = select(connection, "WHERE receipt = ?1 AND kind = ?2", params![entry.origin, Kind::Sale as i32])?;
@@ -88,8 +88,9 @@ pub(in crate::floor) fn insert(connection: &Connection, mut entry: Entry, day: &
         connection.execute("UPDATE state SET series = ?1 WHERE series < ?1", [series])?;
     }
     let sql = "INSERT INTO entry (kind, id, receipt, number, origin, day, body) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) \
-               ON CONFLICT DO NOTHING";
-    let row = params![entry.kind, entry.id, entry.receipt(), entry.number(), entry.origin, day, entry.encode_to_vec()];
+               ON CONFLICT DO UPDATE SET body = ?7 WHERE ?8";
+    let (body, restates) = (entry.encode_to_vec(), entry.kind() == Kind::Count);
+    let row = params![entry.kind, entry.id, entry.receipt(), entry.number(), entry.origin, day, body, restates];
     connection.prepare_cached(sql)?.execute(row).map(drop)
 }
 

@@ -26,6 +26,12 @@ pub(super) struct Letterhead<'a> {
 #[derive(Default)]
 pub(super) struct TaxTable(BTreeMap<(u32, String, i32), (i64, i64)>);
 
+/// A rate in per cent, without the sign.
+pub(in crate::floor) fn percent(t: &Texts, ppm: u32) -> String {
+    let rate = format!("{}{}{:04}", ppm / 10_000, t.form.point, ppm % 10_000);
+    rate.trim_end_matches('0').trim_end_matches(t.form.point).to_owned()
+}
+
 fn rate_key(tax: &TaxLine) -> (u32, String, i32) {
     (tax.rate_ppm, tax.jurisdiction.clone(), tax.regime)
 }
@@ -53,8 +59,7 @@ impl TaxTable {
     pub fn rows(&self, t: &Texts, currency: &str, is_marked: bool) -> Vec<Row> {
         let mut rows = Vec::new();
         for (((ppm, place, regime), (net, tax)), letter) in self.0.iter().rev().zip('A'..) {
-            let rate = format!("{}{}{:04}", ppm / 10_000, t.form.point, ppm % 10_000);
-            let rate = rate.trim_end_matches('0').trim_end_matches(t.form.point);
+            let rate = percent(t, *ppm);
             let text = if *regime == i32::from(TaxRegime::Vat) { t.receipts.vat_on } else { t.receipts.tax_on };
             let name = filled(text, &[("rate", &rate), ("place", place), ("net", &t.money(*net, currency))]);
             let name = if is_marked && self.0.len() > 1 { format!("({letter}) {name}") } else { name };

@@ -41,7 +41,7 @@ use layout::Letterhead;
 
 pub use entry::number_of;
 pub use journal::{copy_journal, skip_series};
-pub(super) use layout::till_name;
+pub(super) use layout::{percent, till_name};
 pub use pages::actions;
 pub(super) use pages::answer;
 pub(super) use print::new_credit;

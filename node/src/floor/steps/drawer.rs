@@ -14,7 +14,8 @@ pub(super) async fn move_cash(doing: &Doing<'_>) -> Result<Done, Reject> {
     let (t, currency) = (doing.t(), doing.floor.prices(&doing.person.node).currency()?);
     let minor = t.read_money(doing.form.get("amount"), currency)?;
     let is_out = doing.form.get("out") == "yes";
-    let (reason, said) = match (doing.form.get("do"), doing.form.get("reason")) {
+    let tax_class = doing.form.get("reason").strip_prefix("purchase:");
+    let (reason, said) = match (doing.form.get("do"), tax_class.map_or(doing.form.get("reason"), |_| "purchase")) {
         ("cash-open", _) => (CashReason::Float, t.said_opened),
         (_, "safe") => (CashReason::Safe, if is_out { t.said_paid_out } else { t.said_paid_in }),
         (_, "purchase") => (CashReason::Purchase, if is_out { t.said_paid_out } else { t.said_paid_in }),
@@ -39,6 +40,8 @@ pub(super) async fn move_cash(doing: &Doing<'_>) -> Result<Done, Reject> {
         amount: Some(Money { currency_code: currency.code().to_owned(), minor: if is_out { -minor } else { minor } }),
         reason: reason.into(),
         note: doing.form.get("note").to_owned(),
+        has_vat_receipt: tax_class.is_some(),
+        tax_class: tax_class.unwrap_or_default().to_owned(),
     };
     doing.node().call(request).await?;
     Done::said(filled(said, &[("amount", &t.money(minor, currency.code()))]))

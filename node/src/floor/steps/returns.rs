@@ -1,6 +1,6 @@
 //! Steps for returns and their refunds.
 
-use stockmesh_proto::common::v1::{Money, StockKey as WireKey};
+use stockmesh_proto::common::v1::{LinePrice, Money, StockKey as WireKey};
 use stockmesh_proto::feed::v1::{Disposition, RefundDetails, RefundReason, TenderKind};
 use stockmesh_proto::node::v1::*;
 use stockmesh_proto::till::sum_minor;
@@ -83,6 +83,19 @@ fn of_items(doing: &Doing<'_>) -> Result<(Vec<CounterReturnLine>, Option<Money>)
     Ok((lines, (!typed.is_empty() && minor > 0).then_some(Money { currency_code, minor })))
 }
 
+/// The prices that the page showed for goods without a receipt. Their rates count at a counter with a price table of its own.
+async fn shown_prices(doing: &Doing<'_>, lines: &[CounterReturnLine]) -> Result<Vec<LinePrice>, Reject> {
+    let list = doing.floor.prices(&doing.person.node).list(doing.today).await;
+    let price = |line: &CounterReturnLine| {
+        let item = ItemId::new(line.stock_key.as_ref().map_or("", |key| &key.item))?;
+        let each_minor = doing.form.optional(&format!("price.{item}"))?.unwrap_or(0);
+        let taxes = list.of(&item, "").map(|price| price.taxes).unwrap_or_default();
+        Ok(LinePrice { sales_minor: each_minor.saturating_mul(line.quantity), taxes, ..LinePrice::default() })
+    };
+    let prices = lines.iter().map(price).collect::<Result<Vec<_>, Reject>>()?;
+    Ok(if prices.iter().all(|price| *price == LinePrice::default()) { Vec::new() } else { prices })
+}
+
 /// Path of the refunds page, which shows the receipt once the refunds are decided.
 fn receipt(ids: &str) -> String {
     format!("/refund?id={}", encoded(ids))
@@ -137,6 +150,7 @@ pub(super) async fn take_back(doing: &Doing<'_>) -> Result<Done, Reject> {
         refund_due,
         known_price,
         without_receipt: is_without,
+        prices: if is_without { shown_prices(doing, &lines).await? } else { Vec::new() },
         reason: doing.form.get("reason").to_owned(),
         lines,
         ..ReturnAtCounterRequest::default()

@@ -9,6 +9,8 @@ area! {
         cash_needs_manager: "Cash for these goods needs a reason and a manager",
             "Bargeld für diese Ware braucht einen Grund und die Leitung";
         pay_out_limit: "Only a manager pays out more than {amount}", "Mehr als {amount} zahlt nur die Leitung aus";
+        vat_on_receipt: "receipt with {n} % VAT", "Beleg mit {n} % MwSt.";
+        no_vat_on_receipt: "no VAT shown", "ohne MwSt.-Beleg";
         not_orderable: "{code} can’t be ordered: it is unknown, or has no price", "{code} ist nicht bestellbar: unbekannt oder ohne Preis";
         continue_exchange: "Continue the exchange", "Umtausch fortsetzen";
         offer_no_goods: "saves nothing on these items", "spart bei diesen Artikeln nichts";

@@ -34,7 +34,7 @@ fn count(world: &mut World, n: usize, held_minor: i64) -> Result<(), Reject> {
     let (drawer, currency) = (OrderId::new("till-1")?, Currency::new("GBP")?);
     let pounds = |minor| Money { currency, minor };
     let (movement_id, amount, reason) = (OrderId::new("float")?, pounds(FLOAT_MINOR), CashReason::Float);
-    let open = MoveCash { movement_id, drawer: drawer.clone(), amount, reason, note: String::new() };
+    let open = MoveCash { movement_id, drawer: drawer.clone(), amount, reason, note: String::new(), rates: Vec::new() };
     workload::ask_counted(world, n, Command::MoveCash(open))?;
     for (number, cash) in world.payments.drawer_messages(SITES[n].0).into_iter().enumerate() {
         let expect = ExpectOrderCash {
@@ -79,7 +79,8 @@ pub(super) fn at_rest(world: &mut World) -> Checked {
         for arrived in of_site {
             match &arrived.body.fact {
                 Some(Fact::DrawerCounted(count)) => difference_minor = Some(count.difference_minor()),
-                Some(Fact::CashMoved(_)) => {}
+                // The first float is no cash for an order.
+                Some(Fact::CashMoved(moved)) if moved.reason() != CashReason::Float => {}
                 _ => continue,
             }
             sources.push(arrived.source.clone());

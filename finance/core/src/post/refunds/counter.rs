@@ -1,6 +1,6 @@
 //! Till refunds whose amount differs from the price of returned goods: restocking fees, goods that the customer keeps, goods without a receipt.
 //!
-//! The tax paid on goods without a receipt is unknown, so no tax is reversed: the whole amount reduces sales.
+//! A refund without a receipt reverses the tax that its node states for each line. If it states none, the whole amount reduces sales.
 
 use stockmesh_proto::feed::v1::{CounterRefundPaid, SaleUnits};
 use stockmesh_types::quantity::positive;
@@ -10,10 +10,11 @@ use super::paid::{Judged, Paid, paid_amount, pay, remember_people};
 use crate::accounts::Role;
 use crate::journal::Stamp;
 use crate::post::credits::{OfLine, write_line};
-use crate::post::incoming::{Incoming, fingerprint, posted_key, writer};
+use crate::post::incoming::{Incoming, fingerprint, posted_key, price, writer};
 use crate::post::tenders::{refund_as_known, refund_tenders};
 use crate::records::{Price, SaleId, SaleLine};
 use crate::rules::{Amount, Line, REFUND_ALLOWANCE, REFUND_FEE, Rule, cr, dr, rules};
+use crate::settings::practice::TILLS_BY_THEIR_DAY;
 use crate::tables::{Customers, Documents, Ledger, Nodes, Posted, Sales};
 
 /// Channel of every counter sale.
@@ -21,9 +22,14 @@ const CHANNEL: &str = "store";
 
 rules! {
     COUNTER_RULES;
-    /// Refund for goods returned without a receipt.
+    /// Refund for goods returned without a receipt, whose tax is not known.
     RETURN_UNPROVEN "return.unproven/1" "Refund without a receipt:" [
         dr(Role::SalesReturns, Amount::NetSales), cr(Role::RefundsPayable, Amount::Gross),
+    ];
+    /// Refund for goods returned without a receipt, with tax at the rates of their classes.
+    RETURN_UNPROVEN_TAXED "return.unproven/2" "Refund without a receipt:" [
+        dr(Role::SalesReturns, Amount::NetSales), dr(Role::TaxPayable, Amount::Taxes),
+        cr(Role::RefundsPayable, Amount::Gross),
     ];
 }
 
@@ -46,13 +52,20 @@ pub(super) fn refund_unproven<B: Customers + Documents + Ledger + Nodes>(
         amount_minor,
         tenders: refund_tenders(books.settings(), fact)?,
     };
-    let returned = Line {
-        node: Some(&node),
-        channel: CHANNEL,
-        price: Price { sales_minor: amount_minor, ..Price::default() },
-        ..Line::new()
+    let returned = |item, price| Line { node: Some(&node), item, channel: CHANNEL, price, ..Line::new() };
+    let mut goods = Vec::new();
+    if books.settings().practice >= TILLS_BY_THEIR_DAY {
+        for (units, wire) in fact.units.iter().zip(&fact.prices) {
+            let item = posted_key(books.settings(), &units.stock_key, "units.stock_key")?.item;
+            goods.push((item, price(books.settings(), &Some(wire.clone()), "prices")?));
+        }
+    }
+    let (rule, lines) = if goods.iter().map(|(_, price)| price.owed_minor()).sum::<i64>() == amount_minor {
+        (&RETURN_UNPROVEN_TAXED, goods.iter().map(|(item, price)| returned(Some(item), price.clone())).collect())
+    } else {
+        (&RETURN_UNPROVEN, vec![returned(None, Price { sales_minor: amount_minor, ..Price::default() })])
     };
-    books.enter(&RETURN_UNPROVEN, &paid.seller, currency, stamp, &paid.about, &[returned])?;
+    books.enter(rule, &paid.seller, currency, stamp, &paid.about, &lines)?;
     pay(books, &node, &record, &paid, stamp)?;
     remember_at_till(books, incoming, fact, &paid);
     books.put_document(document, fingerprint(&refund_as_known(fact)));

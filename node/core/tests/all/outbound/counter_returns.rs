@@ -464,3 +464,24 @@ proptest::proptest! {
         proptest::prop_assert!(paid.sum::<i64>() <= day_minor);
     }
 }
+
+#[test]
+fn a_refund_without_a_receipt_includes_the_tax_of_each_line() {
+    let mut node = TestNode::warehouse();
+    node.range("A");
+    node.range("B");
+    node.receive("r-9", "A", 5);
+    node.ask(sale("c-9", &[("A", 1)])).unwrap();
+    let rate = |rate_ppm| {
+        let regime = wire::TaxRegime::Vat.into();
+        let taxes = vec![wire::TaxLine { jurisdiction: "IE".into(), regime, rate_ppm, ..Default::default() }];
+        wire::LinePrice { taxes, ..Default::default() }
+    };
+    let terms = CounterTerms { has_happened: true, prices: vec![rate(250_000), rate(0)], ..CounterTerms::default() };
+    let (lines, refund) = ([goods("A", 1), goods("B", 1)].concat(), Some((euros(800), Cash)));
+    node.ask(Command::ReturnWithoutReceipt(ReturnWithoutReceipt { return_id: doc("b-9"), lines, refund, terms }))
+        .unwrap();
+    // A was sold for 5.00, and B never.
+    let parts: Vec<_> = paid(&node).prices.iter().map(|price| (price.sales_minor, price.taxes[0].tax_minor)).collect();
+    assert_eq!(parts, [(400, 100), (300, 0)]);
+}

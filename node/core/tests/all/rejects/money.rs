@@ -240,7 +240,14 @@ pub fn cases() -> Vec<Case> {
 
 fn cash(drawer: &str, reason: CashReason) -> Command {
     let (drawer, amount) = (doc(drawer), euros(100));
-    Command::MoveCash(MoveCash { movement_id: doc("m"), drawer, amount, reason, note: String::new() })
+    Command::MoveCash(MoveCash {
+        movement_id: doc("m"),
+        drawer,
+        amount,
+        reason,
+        note: String::new(),
+        rates: Vec::new(),
+    })
 }
 
 fn opened(node: &mut TestNode) {
