@@ -222,6 +222,7 @@ def promotions(day: Day) -> None:
     till.tap("Void sale")
     day.equal(lambda: "/receipt" in till.hand.browser.here(), True, "a scanned receipt can be voided")
     till.open()
+    day.equal(lambda: "Sold" in till.text(".plate"), False, "the till no longer shows it as sold")
     till.tap("Parked (1)", "£33.00")
     day.sees("Kim Sample", "a parked sale comes back with its customer")
     # The counter retains two pairs of socks, and recalls the third from online sale.
@@ -277,6 +278,18 @@ def large_exchange(day: Day) -> None:
     till.scan("VASE", "4")
     till.tap("Confirm exchange")
     day.sees("Approval needed for £72.00", "above the limit an exchange waits for a manager")
+    till.tap("Withdraw the request", "Continue the exchange", "Confirm exchange")
+    day.sees("return was refused", "the cashier can withdraw it", "#said")
+    till.tap("Clear", "Clear")
+    till.open("/return?none=yes")
+    till.scan("GIN", "GIN", "GIN")
+    till.tap("Changed", "Mark as damaged", "Exchange")
+    till.scan("VASE", "4")
+    till.tap("Confirm exchange", "Serve the next customer")
+    till.scan("POSTCARD")
+    day.sees("To pay £2.50", "the next scan begins another sale")
+    till.tap("Clear", "Clear", "Parked", "£86.40", "Confirm exchange")
+    day.sees("Approval needed for £72.00", "the parked exchange still waits")
     till.fill(badge=day.shop.badges["morgan"][0], pin=day.shop.badges["morgan"][1])
     till.tap("Approve", "Continue the exchange", "Confirm exchange")
     day.sees("Left to pay £14.40", "and then goes on")
@@ -298,6 +311,25 @@ def manager(day: Day) -> None:
     day.hand_to("alex")
     day.sees("Glass vase", "a pinned item is everybody's first quick key", ".tiles button")
     day.expected.update(card=3360, VASE=1, BOWL=1)
+
+
+def new_phone(day: Day) -> None:
+    """A small device whose first request for a series of receipt numbers got no answer."""
+    till = day.till
+    till.hand.browser.size((360, 640))
+    till.open()
+    till.run("localStorage.removeItem('receipt')")
+    till.scan("POSTCARD")
+    till.tap("Cash")
+    till.fill(amount="20")
+    till.tap("Take cash")
+    day.checks.that(".0-" not in till.receipt(), f"it asks again, and prints no series 0: {till.receipt()}")
+    below_bar = "const top = (css) => document.querySelector(css).getBoundingClientRect(); return top('.plate').top >= top('.bar').bottom"
+    day.checks.that(bool(till.run(below_bar)), "the change is not hidden under the bar")
+    day.page("change-on-a-phone")
+    day.refuses("do=cash-count&name=till-1&line.2000=-1", "£20.00: type how many", "a negative number of notes")
+    till.hand.browser.size(TABLET)
+    day.expected.update(cash=250, POSTCARD=1)
 
 
 def without_wifi(day: Day) -> None:
@@ -351,7 +383,7 @@ def closing(day: Day) -> None:
         return {level["stock_key"]: level["on_hand"] for level in levels if level["stock_key"] in GOODS}
 
     day.equal(stock, {sku: OPENING_UNITS - expected[sku] for sku in GOODS}, "the stock is right")
-    day.equal(day.books, {name: day.opening[name] + expected[name] for name in ACCOUNTS}, "the books have cash, cards and gift cards right")
+    day.equal(day.books, {name: day.opening[name] + expected[name] for name in ACCOUNTS} | {"cash": max(day.opening["cash"], FLOAT_MINOR) + expected["cash"]}, "the books have cash, cards and gift cards right")
     till.open()
     day.equal(lambda: day.balance(GIFT_CARD), 2500 - 800, "the gift card's balance is right")
     till.open("/drawer?name=till-1&do=count")
@@ -363,5 +395,5 @@ def closing(day: Day) -> None:
     day.refuses(cash, "closed", "a cash refund after the count")
 
 
-DAY = [cash_and_split, questions, discounts, promotions, exchanges, large_exchange, manager, without_wifi, closing]
+DAY = [cash_and_split, questions, discounts, promotions, exchanges, large_exchange, manager, new_phone, without_wifi, closing]
 SHORT_DAY = [cash_and_split, without_wifi, closing]

@@ -10,8 +10,10 @@ use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 use maud::{Html, html};
+use stockmesh_node_core::command::{Command, RejectRefund};
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_proto::common::v1::{StockKey, Tender};
+use stockmesh_proto::convert::principal;
 use stockmesh_proto::feed::v1::{TenderKind, TenderPart};
 use stockmesh_proto::node::v1::{ApproveRefundRequest, Refund, RefundState, RejectRefundRequest};
 use stockmesh_proto::till::summary;
@@ -30,7 +32,7 @@ use super::texts::{Texts, filled, sentence};
 use super::till::tenders::check_drawer;
 use super::{Floor, query};
 use crate::paper::roll::Row;
-use crate::writer::View;
+use crate::writer::{By, View};
 
 /// How long a page waits for the coordinator, which decides refunds of orders.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -232,7 +234,7 @@ async fn one(floor: &Floor, person: &Person, id: &str, wrong: Option<&Reject>) -
     let foot = if is_others {
         html! { a.button.main href="/" { (t.home) } }
     } else if is_exchange && is_decided {
-        html! { a.button.main href="/sell" { (t.till.continue_exchange) } }
+        html! { a.button.main href={ "/sell?exchange=" (encoded(id)) } { (t.till.continue_exchange) } }
     } else {
         foot
     };
@@ -270,6 +272,13 @@ fn asks(floor: &Floor, person: &Person, (id, found): (&str, &[Shown]), sum: &Sum
             @if !is_second { (second_fields(t)) }
         }
         @if !is_second { a.button href={ "/refund?id=" (encoded(id)) } { (t.till.decided_elsewhere) } }
+        @if is_own {
+            @if floor.settings.counter.is_some() { a.button href="/sell" { (t.till.next_customer) } }
+            form method="post" action="/refund" {
+                input type="hidden" name="id" value=(id);
+                button name="does" value="withdraw" { (t.till.withdraw_request) }
+            }
+        }
     };
     // Enter in a field presses the first button.
     let foot = html! {
@@ -379,10 +388,28 @@ pub async fn rows(floor: &Floor, person: &Person, id: &str) -> Result<(String, V
     Ok((person.texts.receipts.refund.to_owned(), rows))
 }
 
-/// A second person decides.
+/// Ends the waiting refunds that a person asked for. That gives nobody any money, so it needs no approver.
+async fn withdraw(floor: &Floor, person: &Person, id: &str) -> Result<(), Reject> {
+    for Shown { refund, .. } in look(floor, person, &ids(id)?).await? {
+        let asker = refund.people.as_ref().and_then(|people| principal(people.asked_by.as_ref()?));
+        let Some(asker) = asker.filter(|asker| same_person(&asker.id, person.name())) else {
+            return Err(Reject::new(Reason::NotAllowed, person.texts.till.role_may_not));
+        };
+        if refund.state() == RefundState::WaitingForApproval {
+            let reject = RejectRefund { refund_id: OrderId::new(&refund.refund_id)?, note: "withdrawn".to_owned() };
+            floor.hosted(&person.node)?.node.command(By::from(asker), None, Command::RejectRefund(reject)).await?;
+        }
+    }
+    Ok(())
+}
+
+/// A second person decides, or the first one withdraws.
 pub async fn decide(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
     let id = form.get("id").to_owned();
     let decided = async {
+        if form.get("does") == "withdraw" {
+            return withdraw(&floor, &person, &id).await;
+        }
         let second = second(&floor, &person, &form).await?;
         for one in look(&floor, &person, &ids(&id)?).await? {
             if one.refund.state() != RefundState::WaitingForApproval {

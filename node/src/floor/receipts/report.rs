@@ -32,6 +32,8 @@ struct Totals<'a> {
     /// Number and amount of sales, refunds and voids, with tax and without gift cards.
     goods: BTreeMap<Kind, (u64, i64)>,
     cards_sold: i64,
+    /// Store credit that was left of exchanges.
+    credit_given: i64,
     orders: i64,
     /// Refunds whose tax only the books know.
     untaxed: i64,
@@ -59,10 +61,17 @@ impl<'a> Totals<'a> {
         if matches!(entry.kind(), Kind::Payment | Kind::OrderMoney) {
             return add(&mut self.orders, entry.total_minor());
         }
-        let (count, amount) = self.goods.entry(entry.kind()).or_default();
-        *count += 1;
-        add(amount, sign * entry.goods_minor());
-        add(&mut self.cards_sold, sign * (entry.total_minor() - entry.goods_minor()));
+        if !entry.lines.is_empty() || entry.loads.is_empty() {
+            let (count, amount) = self.goods.entry(entry.kind()).or_default();
+            *count += 1;
+            add(amount, sign * entry.goods_minor());
+        }
+        for load in &entry.loads {
+            add(
+                if load.store_credit { &mut self.credit_given } else { &mut self.cards_sold },
+                sign * load.amount_minor,
+            );
+        }
         if entry.kind() == Kind::Return && entry.lines.iter().all(|line| line.price.is_none()) {
             add(&mut self.untaxed, -entry.total_minor());
         }
@@ -83,7 +92,8 @@ impl<'a> Totals<'a> {
     }
 
     fn beside_sales(&self, t: &Texts) -> Vec<(String, i64)> {
-        named([(t.receipts.cards_sold, self.cards_sold), (t.receipts.order_payments, self.orders)])
+        let r = &t.receipts;
+        named([(r.cards_sold, self.cards_sold), (r.credit_given, self.credit_given), (r.order_payments, self.orders)])
     }
 
     fn by_tender(&self, t: &Texts) -> Vec<(String, i64)> {

@@ -82,6 +82,18 @@ fn returns_take_the_dearest_unit_first_and_end_at_the_tax_of_their_sale() {
 }
 
 #[test]
+fn a_gift_card_is_no_sale_of_the_day() {
+    let load = |amount_minor, store_credit| GiftCardLoad { card: None, amount_minor, store_credit };
+    let (tenders, gift_cards) =
+        (vec![TenderPart::new(TenderKind::Cash, 1_500)], vec![load(1_000, false), load(500, true)]);
+    let cards = sale(Vec::new(), Some(SaleDetails { tenders, gift_cards, ..SaleDetails::default() }));
+    let report = words(&report::rows(Texts::of("en"), &[cards, sale(vec![mugs(1, 600, 0, true)], None)], "GBP", true));
+    for expected in ["1 sale £6.00", "Gift cards sold £10.00 Store credit from exchanges £5.00"] {
+        assert!(report.contains(expected), "{report}");
+    }
+}
+
+#[test]
 fn a_restocking_fee_keeps_its_tax() {
     let text = receipt(&[one_back(&sale(vec![mugs(1, 1_200, 0, true)], None), &[], 1_080, 120)]);
     let expected = "Mug −£12.00 Restocking fee £1.20 Total −£10.80 Cash −£10.80 VAT 20% on −£9.00 −£1.80";

@@ -64,7 +64,7 @@ export async function work(job, main, foot) {
   const left = (/** @type {Line} */ line) => marks.left().get(line.id) ?? 0;
   const open = () => { const all = marks.left(); return job.lines.filter((line) => all.has(line.id)); };
   const current = () => open().find((line) => line.id === chosen) ?? open().at(0);
-  const progress = (/** @type {Line} */ line, rest = left(line)) => t('count_of', { n: marks.count('good', line), of: marks.count('good', line) + rest });
+  const progress = (/** @type {Line} */ line, rest = left(line)) => t('count_of', { n: marks.count('good', line), of: marks.count('good', line) + rest + (job.walk ? 0 : marks.lacking(line)) });
   const leave = (/** @type {string} */ address) => { isLeaving = true; go(address); };
 
   /** Scans, taps and news take turns, or two quick scans would each ship the parcel. */
@@ -371,7 +371,7 @@ export async function work(job, main, foot) {
     const [all, n, { tote }] = [marks.left(), marks.count('good'), parcel.packing];
     const lines = job.lines.filter((one) => all.has(one.id) || marks.pending(marks.since).some((each) => each.line === one.id));
     return [
-      plate(job.title, t('count_of', { n, of: n + marks.total() }), tote && el('p', { class: 'tote' }, el('b', {}, tote), parcel.box && ` → ${parcel.box}`),
+      plate(job.title, t('count_of', { n, of: n + marks.total() + marks.lacking() }), tote && el('p', { class: 'tote' }, el('b', {}, tote), parcel.box && ` → ${parcel.box}`),
         job.goes_by && el('p', { class: 'tote' }, job.goes_by), ...(line ? described(line) : [])), line && field(line),
       parcel.controls((name) => asOwner(() => parcel.choose(name)), (text, isEntered) => asOwner(() => weighed(text, isEntered))),
       el('ol', { class: 'lines' }, ...lines.map((one) => row(one, all.get(one.id) ?? 0))), carrierFields(),

@@ -81,6 +81,9 @@ export class Marks {
     return units(marks.filter((mark) => mark.as === kind && (!line || mark.line === line.id)));
   }
 
+  /** Units that the parcel should have had, and that were missing or damaged on this visit. @param {Line} [line] */
+  lacking(line) { return this.count('gone', line) + this.count('bad', line) + this.count('repick', line) + this.count('spoilt', line); }
+
   /** The parts that are left, and the marked units that no part wants any more. */
   balance() {
     // Cached parcels of an earlier release have no parts.

@@ -17,11 +17,17 @@ const post = (path, fields, timeout = 15000) => fetch(path, { method: 'POST', bo
 /** The series and count of the last number. Series 0: the node has given none yet. */
 const last = () => (localStorage.getItem('receipt') ?? '0-0').split('-').map(Number);
 
-/** Gets this device a series of its own. */
+/** @type {Promise<void> | undefined} */
+let drawing;
+
+/** Gets this device a series of its own, if it still lacks one. */
 export async function prepare() {
   if (last()[0]) return;
-  const { series } = await post('/receipt/series', {}, 3000);
-  if (series) localStorage.setItem('receipt', `${series}-0`);
+  drawing ??= post('/receipt/series', {}, 3000).then(({ series }) => {
+    if (series) localStorage.setItem('receipt', `${series}-0`);
+    drawing = undefined;
+  });
+  await drawing;
 }
 
 /**

@@ -151,7 +151,11 @@ async function collectCredit() {
   if ((await store.queue()).count) throw new Refusal(t('needs_wifi'));
   /** @type {{ waits: string, tenders: Payment[] }} */
   const { waits, tenders } = await need(`/till/refund.json?id=${encodeURIComponent(sent)}`);
-  if (waits) return go(`/refund?id=${encodeURIComponent(waits)}`);
+  if (waits) {
+    // The till serves the next customer meanwhile.
+    await replace(emptyBasket(), [...state.parked, basket]);
+    return go(`/refund?id=${encodeURIComponent(waits)}`);
+  }
   delete basket.tradeIn;
   if (!tenders.length) {
     await replace({ ...basket, swaps: [] });

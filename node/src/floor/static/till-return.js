@@ -12,7 +12,7 @@ import {
   FIRST, MAIN, Refusal, amount, amountInput, amountOf, askSerial, button, choices, close, described, fill, inTurn, input, labelled, need, noteDrawer, open,
   openPanel, plate, request, root, row, run, stepper, terms,
 } from './till-screen.js';
-import { load, park } from './till-state.js';
+import { load, park, save, state } from './till-state.js';
 
 /** @import { Fields, Goods, Payment, Returnable, Unit } from './till-types.js' */
 /** @typedef {{ id: string, goods: Goods, most: number, paid: number | null, unit?: number | null, each?: number, typed?: boolean, quantity: number, damaged: number, units: Unit[], bundle?: string, offers?: string[] }} Line */
@@ -132,6 +132,10 @@ async function send(all) {
   const said = await ask(all);
   if (!said.ok && !said.later) throw new Refusal(said.said);
   isDone = true;
+  // The till must not go on showing a sale that is taken back.
+  await load();
+  state.sold = null;
+  await save();
   answer('done');
   if (said.later) say('care', t('till_no_answer'), true);
   else if (!said.go) say('fine', said.said ?? '', true);
@@ -149,8 +153,9 @@ const ifComplete = (then) => async () => {
   return then();
 };
 
-const payBack = ifComplete(() => {
+const payBack = ifComplete(async () => {
   if (proof === 'order') return send(fields());
+  await prepare();
   id ||= nextId(terms.drawer);
   return chooseRefund({ id, ...refund }, (tenders, more) => send([...fields(), ['id', id], ...paymentFields(tenders), ...more]));
 });

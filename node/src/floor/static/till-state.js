@@ -1,7 +1,7 @@
 // The till's baskets on the device. Every change is stored before it is shown, so a reload loses nothing.
 
 import { say } from './parts.js';
-import { nextId } from './receipt.js';
+import { nextId, prepare } from './receipt.js';
 import { ask, flush, isReached, keep } from './send.js';
 import * as store from './store.js';
 import t from './texts.js';
@@ -72,6 +72,7 @@ export async function reprice() {
 /** Changes the basket, and prices it again. @param {(basket: Basket) => unknown} edit */
 export async function change(edit) {
   if (isLocked(state.basket)) throw new Refusal(t('till_locked'));
+  if (!state.basket.id && isReached()) await prepare();
   edit(state.basket);
   const { basket } = state;
   basket.id ||= nextId(terms.drawer);
@@ -82,11 +83,16 @@ export async function change(edit) {
   await reprice();
 }
 
-/** Gives up the basket's number, and with it the limited offers that the node holds for it. @param {Basket} next */
+/**
+ * Gives up the basket's number, and with it the limited offers that the node holds for it. An exchange whose return is sent can only be parked, and
+ * keeps the number that its return has too.
+ * @param {Basket} next
+ */
 export async function replace(next, parked = state.parked) {
-  const { id, payments, tradeIn, attempt } = state.basket;
-  if (payments.length || tradeIn?.sent || attempt) throw new Refusal(t('till_locked'));
-  Object.assign(state, { basket: { ...next, id: '', agreed: undefined }, parked });
+  const { payments, tradeIn, attempt } = state.basket;
+  if (payments.length || attempt || (tradeIn?.sent && !parked.includes(state.basket))) throw new Refusal(t('till_locked'));
+  const id = tradeIn?.sent ? '' : state.basket.id;
+  Object.assign(state, { basket: next.tradeIn?.sent ? next : { ...next, id: '', agreed: undefined }, parked });
   await keep(id ? [{ do: 'release-basket', sale: id }] : [], () => notes());
   // The next basket may want the same single-use code.
   if (id && isReached()) await flush();

@@ -147,6 +147,7 @@ async function noteUnsent() {
 }
 
 let firstItem = '';
+let shownSale = '';
 
 async function draw() {
   await noteUnsent();
@@ -157,6 +158,9 @@ async function draw() {
   const keys = tiles(terms.keys, edit.add);
   fill(side, ...(panel ? [panel] : [search, keys, tools()]));
   fill(root, head, side, basket, el('div', { class: 'reach' }, ...(panel ? [] : buttons)));
+  // On a phone, the buttons that pay are far below the change.
+  if (state.sold && shownSale !== state.sold.basket.id) scrollTo(0, 0);
+  shownSale = state.sold?.basket.id ?? '';
   // New goods appear at the top.
   const first = state.basket.lines[0]?.goods.item ?? '';
   [basket.scrollTop, keys.scrollTop, firstItem] = [first === firstItem ? scrolled[0] : 0, scrolled[1], first];
@@ -166,6 +170,7 @@ async function draw() {
 async function watch() {
   const { basket } = state;
   const wasUnsent = isUnsent;
+  if (isReached()) prepare();
   await noteUnsent();
   const isFree = () => basket === state.basket && !openPanel() && !isEmpty(basket) && !basket.attempt && !basket.payments.length && !basket.tradeIn;
   if (isFree() && Date.now() - basket.at > IDLE) inTurn(() => { basket.at = Date.now(); return isFree() && park(); });
@@ -193,7 +198,9 @@ export function start() {
     await prepare();
     const { basket } = state;
     if (basket.attempt) return pay.resumeCard();
-    if (isOrdered(basket)) await replace(emptyBasket());
+    const decided = state.parked.find(({ tradeIn }) => tradeIn?.sent && query.get('exchange')?.startsWith(tradeIn.sent));
+    if (decided) await park(decided);
+    else if (isOrdered(basket)) await replace(emptyBasket());
     // A sale's number names its drawer, and the device has changed to another one.
     else if (basket.id && terms.drawer && !basket.id.startsWith(`${terms.drawer}.`) && !basket.payments.length) await replace(basket);
     const code = query.get('scanned');

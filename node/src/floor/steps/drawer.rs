@@ -53,7 +53,12 @@ pub(super) async fn count(doing: &Doing<'_>) -> Result<Done, Reject> {
     let mut found = Vec::new();
     for (value, pieces) in doing.form.lines("line")? {
         let wrong = |_| Reject::new(Reason::InvalidValue, format!("{value:?} is no coin or note")).field("line");
-        found.push(CashPieces { value_minor: value.parse().map_err(wrong)?, pieces });
+        let (t, value_minor) = (doing.t(), value.parse().map_err(wrong)?);
+        if pieces < 0 {
+            let message = t.n(t.till.pieces_from_zero, t.money(value_minor, currency.code()));
+            return Err(Reject::new(Reason::InvalidValue, message).field("line"));
+        }
+        found.push(CashPieces { value_minor, pieces });
     }
     let sum = found.iter().fold(0_i64, |sum, one| sum.saturating_add(one.value_minor.saturating_mul(one.pieces)));
     let request = CountDrawerRequest {

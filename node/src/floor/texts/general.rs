@@ -334,9 +334,9 @@ area! {
         undone: "Undone.", "Rückgängig gemacht.";
         not_stored: "This handheld has no room for that, so it does not count. Take another one.", "Dieses Gerät hat keinen Platz mehr, also zählt das nicht. Ein anderes nehmen.";
         sent_before: "That was sent already.", "Das ist schon gesendet.";
-        kept: "{name} is saved, and sent when Wi-Fi is back.", "{name} ist gespeichert und wird mit WLAN gesendet.";
+        kept: "{name} is saved, and sent as soon as possible.", "{name} ist gespeichert und wird so bald wie möglich gesendet.";
         not_booked: "Some saved work was not booked. Open Problems", "Gespeicherte Arbeit wurde nicht gebucht. Probleme öffnen";
-        kept_step: "Saved, and sent when Wi-Fi is back.", "Gespeichert, wird mit WLAN gesendet.";
+        kept_step: "Saved, and sent as soon as possible.", "Gespeichert, wird so bald wie möglich gesendet.";
         go_on: "Carry on: this handheld saves your work.", "Weitermachen: Dieses Gerät speichert alles.";
         not_kept: "This page needs Wi-Fi", "Diese Seite braucht WLAN";
         go_nearer: "Go nearer, or do something else.", "Näher herangehen oder etwas anderes tun.";

@@ -73,6 +73,7 @@ area! {
         n_voids: "{n} {n:void/voids}", "{n} {n:Storno/Stornos}";
         net_sales: "Total sales", "Gesamtumsatz";
         without_tax: "Without tax", "Ohne Steuer";
+        credit_given: "Store credit from exchanges", "Guthaben aus Umtausch";
         cards_sold: "Gift cards sold", "Verkaufte Geschenkkarten";
         order_payments: "Payments for orders", "Zahlungen für Bestellungen";
         tenders: "Tenders", "Zahlarten";

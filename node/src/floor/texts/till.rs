@@ -12,6 +12,9 @@ area! {
         vat_on_receipt: "receipt with {n} % VAT", "Beleg mit {n} % MwSt.";
         no_vat_on_receipt: "no VAT shown", "ohne MwSt.-Beleg";
         not_orderable: "{code} can’t be ordered: it is unknown, or has no price", "{code} ist nicht bestellbar: unbekannt oder ohne Preis";
+        next_customer: "Serve the next customer", "Nächsten Kunden bedienen";
+        withdraw_request: "Withdraw the request", "Anfrage zurückziehen";
+        pieces_from_zero: "{n}: type how many there are, 0 or more", "{n}: die Anzahl eintippen, 0 oder mehr";
         continue_exchange: "Continue the exchange", "Umtausch fortsetzen";
         offer_no_goods: "saves nothing on these items", "spart bei diesen Artikeln nichts";
         offer_lost: "does not combine with {other}", "nicht mit {other} kombinierbar";
@@ -207,7 +210,7 @@ area! {
         till_sold: "Sold", "Verkauft";
         till_change: "Change", "Rückgeld";
         till_receipt: "Receipt {number}", "Beleg {number}";
-        till_unsent: "Saved here, and sent when the Wi-Fi is back.", "Hier gespeichert. Wird mit WLAN gesendet.";
+        till_unsent: "Saved here, and sent as soon as possible.", "Hier gespeichert. Wird so bald wie möglich gesendet.";
         till_print_card: "Print this: the customer needs the card’s number.", "Bitte drucken: Der Kunde braucht die Nummer des Guthabens.";
         till_print_slip: "Print slip", "Notbeleg drucken";
         till_new_sale: "New sale", "Neuer Verkauf";
