@@ -231,8 +231,11 @@ def web_order(day: Day) -> None:
 def without_wifi(day: Day) -> None:
     third, dice = day.tills[2], random.Random(1)
     offers: list[dict[str, object]] = [
-        {"name": "Tees 3 for 2", "kind": "buy_get", "buy_quantity": 2, "get_quantity": 1, "percent_ppm": 1_000_000, "targets": {"items": [TEE, LARGER, HAT]}},
+        {"name": "Tees 3 for 2", "kind": "buy_get", "buy_quantity": 2, "get_quantity": 1, "percent_ppm": 1_000_000, "targets": {"items": [TEE, LARGER, HAT]},
+         "combines_with_order": True},
         {"name": "Any 2 for £41", "kind": "set_price", "set_quantity": 2, "amount_minor": 4100, "targets": {"items": [SCARF, "SCARF-RUST", "SCARF-OLIVE"]}},
+        {"name": "Big baskets", "kind": "tiers", "order_discount": True, "tiers": [{"threshold": 15_000, "percent_ppm": 150_000}, {"threshold": 30_000, "percent_ppm": 250_000}]},
+        {"name": "£7 off £60", "kind": "amount", "amount_minor": 700, "order_discount": True, "min_spend_minor": 6000, "combines_with_items": True},
     ]
     capped = {"currency_code": "GBP", "name": "Parka days", "kind": "percent", "percent_ppm": 50_000, "targets": {"items": ["PARKA-NAVY-L"]}}
     day.owner.do("PromotionService/SavePromotion", plan={"rule": capped, "budget_minor": 50_000}, start=True)
@@ -240,7 +243,7 @@ def without_wifi(day: Day) -> None:
         day.owner.do("PromotionService/SavePromotion", plan={"rule": {"currency_code": "GBP", **rule}}, start=True)
     items = [TEE, LARGER, HAT, SCARF, "SCARF-RUST", "SCARF-OLIVE"]
     goods = f"Promise.all({json.dumps(items)}.map((code) => it.lookUp(code))).then((all) => window.goods = all.map(([one]) => one))"
-    eventually("the offers", lambda: not all(one.get("multibuy") for one in third.opened().call("till-catalog.js", goods) or [{}]))
+    eventually("the offers", lambda: not all(one.get("multibuy") and len(one.get("basket", {}).get("offers", [])) == 2 for one in third.opened().call("till-catalog.js", goods) or [{}]))
     baskets = [[(at, dice.randint(1, 7), dice.choice([0, 0, 70_000])) for at in dice.choices(range(len(items)), k=dice.randint(1, 5))] for _ in range(BASKETS)]
     compare = """import(new URL('till-screen.js', document.querySelector('script[type=module]').src)).then(async ({ request, terms }) => {
       const differ = [];
@@ -262,8 +265,11 @@ def without_wifi(day: Day) -> None:
     third.sell()
     third.sees("Includes 20% VAT £6.00", "the slip has the VAT")
     third.page("offline")
+    receipt = third.sell(TEE, TEE, TEE, LARGER)
+    third.sees("Sold £47.00", "nor does a basket discount")
     third.wifi.mend()
     third.sees("Print receipt", "the sale arrives")
+    third.opened(f"/receipt?sale={receipt}").sees("£7 off £60", "and is booked with its promotion")
 
 
 def closing(day: Day) -> None:

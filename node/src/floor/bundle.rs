@@ -70,6 +70,8 @@ pub(super) struct CodeEntry {
     included_ppm: Vec<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     multibuy: Option<crate::promotions::Multibuy>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    basket: Option<crate::promotions::BasketOffers>,
     /// Items and units of a bundle.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     parts: Vec<(String, i64)>,
@@ -137,6 +139,7 @@ impl CodeEntry {
             steps: price.filter(|price| price.steps.len() > 1).map(|price| price.steps.clone()).unwrap_or_default(),
             taxes_ppm: rates(false),
             included_ppm: rates(true),
+            basket: price.and_then(|_| prices.basket_offers(sku, view.now.0)),
             multibuy: price.and_then(|price| prices.multibuy(sku, price, view.now.0)),
             ..Self::default()
         }

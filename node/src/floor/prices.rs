@@ -53,6 +53,10 @@ impl DayList {
         self.desk.unit_offer(item, price, now_ms)
     }
 
+    pub(super) fn basket_offers(&self, item: &str, now_ms: i64) -> Option<crate::promotions::BasketOffers> {
+        self.desk.promotions()?.basket_offers(&stockmesh_pricing::promotions::Line::new(item, 1, 0), now_ms)
+    }
+
     pub(super) fn multibuy(
         &self,
         item: &str,

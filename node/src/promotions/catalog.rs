@@ -1,4 +1,4 @@
-//! The desk's promotions, indexed for the engine, and the reductions and multi-buys of tablets, which have no engine.
+//! The desk's promotions, indexed for the engine, and the reductions, multi-buys and basket offers of tablets, which have no engine.
 
 use std::collections::BTreeMap;
 
@@ -28,6 +28,8 @@ pub struct Catalog {
     unconditional: Promotions,
     /// Multi-buys without any limit or further condition.
     multibuys: Promotions,
+    /// Those two, and the basket offers without any limit: all that a tablet knows.
+    offline: Promotions,
     limits: BTreeMap<String, Limits>,
     /// Promotions by their unlimited codes.
     pub codes: BTreeMap<String, String>,
@@ -43,6 +45,18 @@ fn is_plain_multibuy(rule: &Rule) -> bool {
         && terms.floors.is_empty()
         && terms.customer_groups.is_empty()
         && !(terms.needs_code || terms.first_order_only)
+}
+
+/// A percentage, an amount or tiers that depend on the basket, and on nothing but the amounts and units of their own goods.
+fn is_plain_basket_offer(rule: &Rule) -> bool {
+    let terms = rule.terms();
+    matches!(terms.kind(), PromotionKind::Percent | PromotionKind::Amount | PromotionKind::Tiers)
+        && !rule.is_price_reduction()
+        && (terms.set_quantity, terms.max_applications, terms.max_units_per_item) == (0, 0, 0)
+        && terms.qualifiers.is_none()
+        && terms.floors.is_empty()
+        && terms.customer_groups.is_empty()
+        && !(terms.needs_code || terms.first_order_only || terms.amount_before_tax)
 }
 
 impl Catalog {
@@ -61,7 +75,13 @@ impl Catalog {
         let unconditional = rules.iter().filter(is_plain).cloned().collect();
         let is_free = |rule: &&Rule| is_plain_multibuy(rule) && catalog.limits(rule.id()) == Limits::default();
         let multibuys = rules.iter().filter(is_free).cloned().collect();
-        Self { unconditional, multibuys, rules: rules.into_iter().collect(), ..catalog }
+        let is_known = |rule: &&Rule| {
+            is_plain(rule)
+                || is_free(rule)
+                || (is_plain_basket_offer(rule) && catalog.limits(rule.id()) == Limits::default())
+        };
+        let offline = rules.iter().filter(is_known).cloned().collect();
+        Self { unconditional, multibuys, offline, rules: rules.into_iter().collect(), ..catalog }
     }
 
     pub fn limits(&self, promotion_id: &str) -> Limits {
@@ -132,6 +152,39 @@ pub struct Multibuy {
     until_ms: i64,
 }
 
+/// An offer on a basket's amount or units, as `static/till-offers.js` computes it.
+#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+struct BasketOffer {
+    id: String,
+    name: String,
+    /// Position in the order of application.
+    rank: usize,
+    /// It comes after the item discounts.
+    order: bool,
+    /// Threshold, percentage and amount.
+    tiers: Vec<(i64, u32, i64)>,
+    by_quantity: bool,
+    /// Its amount is taken off each unit.
+    each: bool,
+    min_spend: i64,
+    min_quantity: i64,
+    after_discounts: bool,
+    /// Most discount; 0: any.
+    cap: i64,
+    with_items: bool,
+    with_order: bool,
+    /// 0: no end.
+    until_ms: i64,
+}
+
+/// An item's basket offers, and the levels that its reduction or multi-buy combines with.
+#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+pub struct BasketOffers {
+    offers: Vec<BasketOffer>,
+    with_items: bool,
+    with_order: bool,
+}
+
 /// Minutes for which a rule that applies now goes on without a break; `None`: it has no end.
 fn minutes_left(rule: &Rule, basket: &Basket<'_>) -> Option<i64> {
     let (terms, minute) = (rule.terms(), i64::from(basket.minute));
@@ -188,14 +241,67 @@ impl SitePromotions {
         })
     }
 
+    /// The basket offers that run for a line's item; `None`: the catalog has none for any goods.
+    pub fn basket_offers(&self, unit: &Line<'_>, time_ms: i64) -> Option<BasketOffers> {
+        let catalog = self.catalog();
+        if !catalog.offline.iter().any(is_plain_basket_offer) || self.counter.currency.step_minor() > 1 {
+            return None;
+        }
+        let lines = [catalog.categorised(unit)];
+        let basket = self.counter.basket(&lines, time_ms);
+        let mut found = BasketOffers { offers: Vec::new(), with_items: true, with_order: true };
+        for (rank, rule) in catalog.offline.iter().enumerate() {
+            let terms = rule.terms();
+            if !rule.targets(unit.item, lines[0].categories) || rule.admits(&basket).is_err() {
+                continue;
+            }
+            if !is_plain_basket_offer(rule) {
+                found.with_items &= terms.combines_with_items;
+                found.with_order &= terms.combines_with_order;
+                continue;
+            }
+            let tiers = terms.tiers.iter().map(|tier| (tier.threshold, tier.percent_ppm, tier.amount_minor));
+            let flat = terms.tiers.is_empty().then_some((0, terms.percent_ppm, terms.amount_minor));
+            found.offers.push(BasketOffer {
+                id: terms.promotion_id.clone(),
+                name: terms.name.clone(),
+                rank,
+                order: terms.order_discount,
+                tiers: tiers.chain(flat).collect(),
+                by_quantity: terms.tiers_by_quantity,
+                each: terms.kind() == PromotionKind::Amount && !terms.order_discount,
+                min_spend: terms.min_spend_minor,
+                min_quantity: terms.min_quantity,
+                after_discounts: terms.spend_after_discounts,
+                cap: terms.max_discount_minor,
+                with_items: terms.combines_with_items,
+                with_order: terms.combines_with_order,
+                until_ms: minutes_left(rule, &basket).map_or(0, |minutes| (time_ms / MINUTE_MS + minutes) * MINUTE_MS),
+            });
+        }
+        Some(found)
+    }
+
+    /// The discounts of each line by all offers that tablets know.
+    pub fn offline_discounts(&self, lines: &[Line<'_>], time_ms: i64) -> Vec<Vec<LinePromotion>> {
+        self.discounts(|catalog| &catalog.offline, lines, time_ms)
+    }
+
     /// The discounts of each line by the multi-buys that tablets know.
     pub fn multibuy_discounts(&self, lines: &[Line<'_>], time_ms: i64) -> Vec<Vec<LinePromotion>> {
+        self.discounts(|catalog| &catalog.multibuys, lines, time_ms)
+    }
+
+    fn discounts(
+        &self,
+        rules: fn(&Catalog) -> &Promotions,
+        lines: &[Line<'_>],
+        time_ms: i64,
+    ) -> Vec<Vec<LinePromotion>> {
         let catalog = self.catalog();
         let lines: Vec<_> = lines.iter().map(|line| catalog.categorised(line)).collect();
-        let found = catalog
-            .multibuys
-            .apply(&self.counter.basket(&lines, time_ms), &|_| Allowance::Unlimited)
-            .unwrap_or_default();
+        let found =
+            rules(&catalog).apply(&self.counter.basket(&lines, time_ms), &|_| Allowance::Unlimited).unwrap_or_default();
         found
             .lines
             .iter()

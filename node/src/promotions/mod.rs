@@ -32,7 +32,7 @@ use stockmesh_service::Cluster;
 use stockmesh_types::{Currency, NodeId, Reason, Reject};
 
 use catalog::Catalog;
-pub use catalog::{Multibuy, UnitOffer};
+pub use catalog::{BasketOffers, Multibuy, UnitOffer};
 pub use fetch::follow;
 use file::File;
 pub use offer::Shopper;

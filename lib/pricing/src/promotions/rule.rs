@@ -343,7 +343,10 @@ impl Rule {
     }
 
     /// Checks the time, the place and the customer.
-    pub(super) fn admits(&self, basket: &Basket<'_>) -> Result<(), OfferOutcome> {
+    ///
+    /// # Errors
+    /// The reason why it is not for this basket.
+    pub fn admits(&self, basket: &Basket<'_>) -> Result<(), OfferOutcome> {
         let terms = &self.terms;
         let is_hour =
             terms.from_minute <= basket.minute && (terms.until_minute == 0 || basket.minute < terms.until_minute);

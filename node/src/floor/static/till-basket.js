@@ -1,6 +1,6 @@
 // A basket's arithmetic, and its fields in a step. Pure.
 
-import { byItem, multibuySavings, spread, sum } from './till-offers.js';
+import { bestOffers, byItem, multibuySavings, spread, sum } from './till-offers.js';
 
 /** @import { Basket, Discount, Fields, Goods, Line, Payment, Quote, Terms, Unit } from './till-types.js' */
 
@@ -56,20 +56,24 @@ const off = (minor, discount) => Math.min(minor, discount?.kind === 'percent' ? 
 export const runningOffer = ({ offer }, now) => (offer && (!offer.until_ms || now < offer.until_ms) ? offer : undefined);
 
 /**
- * Prices a basket from the device's cache: list prices, quantity breaks, plain reductions, multi-buys and the cashier's discounts.
+ * Prices a basket from the device's cache: list prices, quantity breaks, plain reductions, multi-buys, basket offers and the cashier's discounts.
  * @param {Basket} basket @param {Terms} terms @param {number} now @returns {Quote}
  */
 export function offlineQuote(basket, terms, now) {
   const units = (/** @type {Goods} */ { item }) => sum(basket.lines, (line) => (line.goods.item === item ? line.quantity : 0));
   const multibuys = multibuySavings(basket.lines.map(({ goods: { item, price_minor: each = 0, multibuy }, quantity, typed }) => (
     { item, each, quantity, offer: typed === undefined && (!multibuy?.until_ms || now < multibuy.until_ms) ? multibuy : undefined })));
-  const priced = basket.lines.map(({ goods, quantity, typed, discount }, at) => {
-    const listed = goods.steps?.filter(([from]) => from <= units(goods)).at(-1)?.[1] ?? goods.price_minor ?? 0;
+  const offered = basket.lines.map(({ goods, quantity, typed }, at) => {
+    const each = goods.steps?.filter(([from]) => from <= units(goods)).at(-1)?.[1] ?? goods.price_minor ?? 0;
     const offer = typed === undefined ? runningOffer(goods, now) : undefined;
-    const saved = multibuys[at] || Math.max(0, listed - (offer?.each_minor ?? listed)) * quantity;
+    const saved = multibuys[at] || Math.max(0, each - (offer?.each_minor ?? each)) * quantity;
+    /** @type {[string, number] | undefined} */
+    const own = saved ? [(offer ?? goods.multibuy)?.name ?? '', saved] : undefined;
+    return { item: goods.item, each, single: goods.price_minor ?? 0, quantity, own, basket: typed === undefined ? goods.basket : undefined };
+  });
+  const priced = bestOffers(offered, now).map((offers, at) => {
+    const [{ goods, quantity, typed, discount }, listed, saved] = [basket.lines[at], offered[at].each, sum(offers, ([, minor]) => minor)];
     const before = (typed ?? listed) * quantity - saved;
-    /** @type {[string, number][]} */
-    const offers = saved ? [[(offer ?? goods.multibuy)?.name ?? '', saved]] : [];
     return { goods, item: goods.item, each: typed ?? listed, offers, regular: listed * quantity - saved, before, left: before - off(before, discount) };
   });
   const sorted = [...priced].sort((a, b) => byItem(a, b) || a.left - b.left);

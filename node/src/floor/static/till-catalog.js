@@ -18,7 +18,7 @@ const PAGE_AGE = 60000;
 const MOST_PAGES_AGE = 60;
 
 /** Names of the offers that need no Wi-Fi. @type {Set<string>} */
-export const knownMultibuys = new Set();
+export const knownOffers = new Set();
 
 /** @type {Record<string, Goods> | undefined} */
 let codes;
@@ -30,7 +30,7 @@ async function cached() {
   const all = (await store.get('catalog'))?.goods ?? [];
   // The bundle is newer, and knows the barcodes that several items share.
   codes = { ...Object.fromEntries(all.flatMap((goods) => Object.keys(goods.codes ?? {}).map((code) => [code, goods]))), ...(await store.get('bundle'))?.codes };
-  for (const goods of Object.values(codes ?? {})) if (goods?.multibuy) knownMultibuys.add(goods.multibuy.name);
+  for (const goods of Object.values(codes ?? {})) for (const offer of [goods?.multibuy ?? [], goods?.basket?.offers ?? []].flat()) knownOffers.add(offer.name);
   return codes ?? {};
 }
 

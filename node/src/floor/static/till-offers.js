@@ -1,6 +1,7 @@
-// Multi-buys without Wi-Fi. The node sends only those that compete with no other offer, and checks each sale with its own engine. Pure.
+// Multi-buys and basket offers without Wi-Fi. The node sends only multi-buys that compete with no other offer, and checks each sale with its own
+// engine. Pure.
 
-/** @import { Multibuy } from './till-types.js' */
+/** @import { BasketOffer, Goods, Multibuy } from './till-types.js' */
 /** @typedef {{ item: string, each: number, quantity: number }} Row */
 
 const MILLION = 1000000;
@@ -44,4 +45,49 @@ export function multibuySavings(lines) {
     rows.forEach((row, at) => { saved[lines.indexOf(row)] = shares[at]; });
   }
   return saved;
+}
+
+/** @typedef {{ name: string, minor: number, with_items: boolean }} Cut */
+/** `each` is after quantity breaks, `single` before. `own`: the reduction or multi-buy. @typedef {Row & { single: number, own?: [string, number], basket: Goods['basket'] }} Offered */
+/** Each line's discounts. @typedef {Cut[][]} Plan */
+
+/** @param {Cut[]} cuts */
+const minorOf = (cuts) => sum(cuts, (cut) => cut.minor);
+/** The plan that saves most; the earlier one wins a tie. @param {Plan[]} plans */
+const best = (plans) => plans.reduce((one, next) => (minorOf(next.flat()) > minorOf(one.flat()) ? next : one));
+
+/** A plan with one more offer. `rows`: positions of its lines, sorted as the engine does. @param {BasketOffer} offer @param {number[]} rows @param {Offered[]} lines @param {Plan} plan @returns {Plan} */
+function withOffer(offer, rows, lines, plan) {
+  const listed = rows.map((at) => lines[at].each * lines[at].quantity);
+  const due = rows.map((at, n) => listed[n] - minorOf(plan[at]));
+  const [spend, units] = [sum(offer.after_discounts ? due : listed, (one) => one), sum(rows, (at) => lines[at].quantity)];
+  const [, ppm, minor] = offer.tiers.findLast(([threshold]) => threshold <= (offer.by_quantity ? units : spend)) ?? [];
+  if (minor === undefined || spend < offer.min_spend || units < offer.min_quantity) return plan;
+  // An item discount is taken off the price of a single unit, and has to beat the quantity break.
+  const breaks = rows.map((at) => (offer.order || plan[at].length ? 0 : Math.max(0, lines[at].single - lines[at].each) * lines[at].quantity));
+  const values = due.map((one, n) => one + breaks[n]);
+  const shares = spread(Math.min(minor, sum(values, (one) => one)), values);
+  const wanted = values.map((value, n) => (ppm ? Math.round((value * ppm) / MILLION) : offer.each ? Math.min(value, minor * lines[rows[n]].quantity) : shares[n]));
+  const whole = wanted.map((one, n) => Math.max(0, one - breaks[n]));
+  const cuts = offer.cap && offer.cap < sum(whole, (one) => one) ? spread(offer.cap, whole) : whole;
+  return plan.map((before, at) => (cuts[rows.indexOf(at)] ? [...before, { name: offer.name, minor: cuts[rows.indexOf(at)], with_items: offer.with_items }] : before));
+}
+
+/** Each line's offers: the best of item discounts alone, order discounts alone, and those of both that combine. @param {Offered[]} lines @param {number} now @returns {[string, number][][]} */
+export function bestOffers(lines, now) {
+  const sorted = lines.map((_, at) => at).sort((a, b) => byItem(lines[a], lines[b]) || lines[a].quantity - lines[b].quantity);
+  const known = new Map(lines.flatMap((line) => line.basket?.offers ?? []).map((offer) => [offer.id, offer]));
+  const running = [...known.values()].filter((offer) => !offer.until_ms || now < offer.until_ms).sort((a, b) => a.rank - b.rank);
+  const rowsOf = (/** @type {BasketOffer} */ { id }) => sorted.filter((at) => lines[at].basket?.offers.some((offer) => offer.id === id));
+  const add = (/** @type {Plan} */ plan, /** @type {BasketOffer} */ offer) => withOffer(offer, rowsOf(offer), lines, plan);
+  /** @param {(offer: { with_order: boolean }) => boolean} fits */
+  const items = (fits) => running.filter((offer) => !offer.order && fits(offer)).reduce((plan, offer) => {
+    const rows = rowsOf(offer);
+    return best([plan, add(plan.map((cuts, at) => (rows.includes(at) ? cuts.filter((cut) => cut.with_items && offer.with_items) : cuts)), offer)]);
+  }, /** @type {Plan} */ (lines.map(({ own, basket }) => (own && (!basket || fits(basket)) ? [{ name: own[0], minor: own[1], with_items: basket?.with_items ?? false }] : []))));
+  /** @param {Plan} plan @param {BasketOffer[]} offers */
+  const order = (plan, offers) => best([offers.filter((offer) => offer.with_order).reduce(add, plan), ...offers.map((offer) => add(plan, offer))]);
+  const ofOrder = running.filter((offer) => offer.order);
+  const plans = [items(() => true), order(items((offer) => offer.with_order), ofOrder.filter((offer) => offer.with_items)), order(lines.map(() => []), ofOrder)];
+  return best(plans).map((cuts) => cuts.map(({ name, minor }) => [name, minor]));
 }

@@ -17,12 +17,19 @@ export interface Terms {
 export interface Goods extends Looks {
   item: string; name: string; contents?: string; codes?: Record<string, number>; shared?: boolean;
   price_minor?: number; steps?: [number, number][]; taxes_ppm?: number[]; included_ppm?: number[]; parts?: [string, number][]; multibuy?: Multibuy;
+  basket?: { offers: BasketOffer[]; with_items: boolean; with_order: boolean };
   offer?: { name: string; each_minor: number; prior_minor?: number | null; until_ms: number };
   age?: number; serials?: boolean; tracked?: boolean; ended?: boolean; pinned?: boolean; needs_rate?: boolean;
 }
 
 /** `Multibuy` in promotions/catalog.rs. */
 export interface Multibuy { id: string; name: string; buy: number; get: number; percent_ppm: number; set: number; amount_minor: number; most: number; until_ms: number }
+
+/** `BasketOffer` in promotions/catalog.rs. */
+export interface BasketOffer {
+  id: string; name: string; rank: number; order: boolean; tiers: [number, number, number][]; by_quantity: boolean; each: boolean; min_spend: number; min_quantity: number;
+  after_discounts: boolean; cap: number; with_items: boolean; with_order: boolean; until_ms: number;
+}
 
 /** `Returnable` in till/returns.rs. */
 export interface Returnable {

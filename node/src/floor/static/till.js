@@ -9,7 +9,7 @@ import * as store from './store.js';
 import t from './texts.js';
 import { due, emptyBasket, includedTaxes, isEmpty, isLocked, sum, total, unitOf } from './till-basket.js';
 import { changeCashier } from './till-cashier.js';
-import { finder, knownMultibuys, lookUp, renewCatalog, tiles } from './till-catalog.js';
+import { finder, knownOffers, lookUp, renewCatalog, tiles } from './till-catalog.js';
 import * as edit from './till-edit.js';
 import * as pay from './till-pay.js';
 import { refundName, tenderName } from './till-refund.js';
@@ -85,7 +85,7 @@ function rows(basket) {
 
 /** Offers that did not apply, and anything else that the cashier should know before the payment. @param {Basket} basket */
 function hints({ quote, online, problem, codes, lines }) {
-  const applied = [...quote.lines.flatMap((line) => line.offers.map(([name]) => name)), ...lines.map((line) => line.goods.multibuy?.name), ...knownMultibuys];
+  const applied = [...quote.lines.flatMap((line) => line.offers.map(([name]) => name)), ...lines.map((line) => line.goods.multibuy?.name), ...knownOffers];
   const missed = online || problem || !lines.length ? [] : [...codes, ...terms.offers.filter((name) => !applied.includes(name))];
   const names = missed.slice(0, 5).join(', ') + (missed.length > 5 ? ' …' : '');
   const warnings = [problem, quote.approval && t('till_manager_later'), names && t('till_offers_offline', { names })];
