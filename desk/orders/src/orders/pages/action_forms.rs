@@ -22,6 +22,7 @@ const ROUTE: Route = Route { path: "do", method: "get", selector: "do" };
 const AMOUNT: Field = Field::money("amount", say::AMOUNT).path("amount_minor");
 const WAY: Field = Field::choice("way", say::METHOD, &say::TILL_METHODS);
 const SITE: Field = Field::site("site", say::SITE);
+const TILL: Field = Field::number("till", say::TILL, 1, 50).optional().hint(say::TILL_HINT);
 const WHY: Field = Field::text("why", say::REASON).path("reason");
 const NOTE: Field = Field::text("note", say::NOTE).optional().hint(say::NOTE_HINT);
 
@@ -171,8 +172,8 @@ fn with_input(forms: &Forms<'_>, view: &OrderView, subject: &Subject<'_>) -> Htm
     let (of, reason) =
         (Field::choice("of", say::REFUND_FOR, &refundable), Field::choice("reason", say::REASON, &reasons));
     html! {
-        @if minor > 0 && may(Action::TakeAtTill { site: String::new(), by_card: false, minor }) {
-            (forms.form(&ROUTE, "till", &say::at_till(&due), &[(AMOUNT, &due), (WAY, ""), (SITE.among(&sites), "")]))
+        @if minor > 0 && may(Action::TakeAtTill { site: String::new(), till: None, by_card: false, minor }) {
+            (forms.form(&ROUTE, "till", &say::at_till(&due), &[(AMOUNT, &due), (WAY, ""), (SITE.among(&sites), ""), (TILL, "")]))
         }
         @if minor > 0 && may(Action::TakeTransfer(minor)) {
             (forms.form(&ROUTE, "transfer", &say::by_transfer(&due), &[(AMOUNT, &due)]))

@@ -54,7 +54,7 @@ pub enum Action {
     /// Confirms a refund that waits for a person, by the number of its command.
     Confirm(u64),
     /// Books a payment that a site's till took for the order.
-    TakeAtTill { site: String, by_card: bool, minor: i64 },
+    TakeAtTill { site: String, till: Option<u8>, by_card: bool, minor: i64 },
     /// Books a bank transfer that no statement has shown yet.
     TakeTransfer(i64),
     /// Asks to waive an amount that is owed.
@@ -120,7 +120,7 @@ impl Action {
             "confirm" => Self::Confirm(form.number("command").unwrap_or(0)),
             "till" => {
                 let (site, by_card) = (form.get("site").trim().to_owned(), form.get("way") == "terminal");
-                Self::TakeAtTill { site, by_card, minor: amount()? }
+                Self::TakeAtTill { site, till: form.number("till"), by_card, minor: amount()? }
             }
             "transfer" => Self::TakeTransfer(amount()?),
             "waive" => Self::Waive { minor: amount()?, why: form.get("why").trim().to_owned() },
@@ -155,9 +155,10 @@ impl Action {
             }
             Self::PayBack => ("pay-back", Vec::new()),
             Self::Confirm(number) => ("confirm", vec![field("command", number)]),
-            Self::TakeAtTill { site, by_card, minor } => {
+            Self::TakeAtTill { site, till, by_card, minor } => {
                 let way = if *by_card { "terminal" } else { "cash" };
-                ("till", vec![field("site", site), field("way", &way), amount(*minor)])
+                let till = till.map(|till| field("till", &till));
+                ("till", [field("site", site), field("way", &way), amount(*minor)].into_iter().chain(till).collect())
             }
             Self::TakeTransfer(minor) => ("transfer", vec![amount(*minor)]),
             Self::Waive { minor, why } => ("waive", vec![field("why", why), amount(*minor)]),
@@ -424,10 +425,12 @@ impl Action {
             }
             Self::TakeAtTill { minor, .. } | Self::TakeTransfer(minor) => {
                 let (kind, site, prefix) = match self {
-                    Self::TakeAtTill { site, by_card, .. } => {
-                        (if *by_card { "terminal" } else { "cash" }, site.clone(), "till")
+                    Self::TakeAtTill { site, till, by_card, .. } => {
+                        // The site finds the drawer by the id.
+                        let prefix = till.map_or_else(|| "till".to_owned(), |till| format!("till-{till}.desk"));
+                        (if *by_card { "terminal" } else { "cash" }, site.clone(), prefix)
                     }
-                    _ => ("transfer", String::new(), "bank"),
+                    _ => ("transfer", String::new(), "bank".to_owned()),
                 };
                 let request = AddPaymentRequest {
                     payment_id: format!("{prefix}-{request}"),

@@ -37,7 +37,7 @@ fn a_form_comes_back_as_the_action_that_made_it() {
         Action::RefundCharge { charge: 1, minor: 395 },
         Action::PayBack,
         Action::Confirm(39),
-        Action::TakeAtTill { site: "store-1".into(), by_card: true, minor: 300 },
+        Action::TakeAtTill { site: "store-1".into(), till: Some(2), by_card: true, minor: 300 },
         Action::Waive { minor: 300, why: "it was our mistake".into() },
         Action::ApproveWaiver("waived-1".into()),
         Action::RejectWaiver("waived-1".into()),
@@ -90,7 +90,7 @@ fn only_paid_goods_are_offered_a_refund_and_an_overpayment_is_named() {
     };
     let buttons = [0, 3_000, 3_500, 5_000].map(|paid| preview(&Action::RefundCancelled, paid).button);
     assert_eq!(buttons, ["", "", "Refund £5.00", "Refund £20.00"]);
-    let cash = Action::TakeAtTill { site: "store-1".into(), by_card: false, minor: 3_000 };
+    let cash = Action::TakeAtTill { site: "store-1".into(), till: None, by_card: false, minor: 3_000 };
     assert_eq!(
         [0, 1_000].map(|paid| preview(&cash, paid).effects[1].clone()),
         [say::GOES_ON.to_owned(), say::overpays("£10.00")]
