@@ -154,8 +154,8 @@ class Day:
         self.kicks(2, "cash that goes back opens the drawer")
         self.go("/sales")
         self.checks.page("recent-sales")
-        # The shop began with 4.20 of tax.
-        books = r"CashClearing.* 27.35\n(.|\n)*TaxPayable.* -10.42\n"
+        # The shop began with 4.20 of tax, and the drawer with 100.00.
+        books = r"CashClearing.* 127.35\n(.|\n)*TaxPayable.* -10.42\n"
         self.checks.that(until(lambda: re.search(books, self.shop.run("finance", "trial-balance"))), "the books have the same cash and tax")
 
     def order(self) -> None:
