@@ -12,6 +12,7 @@
 //! Promotions come in through `basket`; `order_quotes` reserves them for an order, and `discounts` records them.
 //! Must not know: customers' details, payments.
 
+mod added;
 mod approval;
 mod basket;
 pub mod bundles;
@@ -60,6 +61,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
+pub use added::added_minor;
 pub use basket::{Buyer, Buyers};
 pub(crate) use change::MarginCheck;
 pub use change::change as change_list;
