@@ -172,6 +172,8 @@ pub mod practice {
     pub const REVERSALS_KEEP_COSTS: u32 = 14;
     /// Credit notes correct bills, bills clear free goods and use deposits, and a closed order's missing goods become claims.
     pub const SUPPLIER_ACCOUNTS: u32 = 13;
+    /// Bad debts are a loss and get VAT relief, bank lines name the customer whose account they change, and credit notes name their goods.
+    pub const CUSTOMER_ACCOUNTS: u32 = 14;
     /// Cards of tills' connected readers are cleared by payouts, and an order's goods may be exchanged at a till.
     pub const CARD_READERS: u32 = 13;
     /// A kit, transfer or return stops waiting once its units turn out to be worth nothing.

@@ -46,6 +46,7 @@ pub(super) struct Invoice {
     order: String,
     /// `order` is the number of a till's receipt.
     is_till_sale: bool,
+    is_credit_note: bool,
     due_date: String,
     minor: i64,
 }
@@ -61,6 +62,7 @@ impl Invoice {
             customer_name: order.customer_name.clone(),
             order: order.order_id.clone(),
             is_till_sale: false,
+            is_credit_note: false,
             due_date: part.due_date.clone(),
             minor: part.amount_minor,
         });
@@ -68,8 +70,10 @@ impl Invoice {
     }
 
     fn whole(bill: Bill) -> Self {
+        let is_credit_note = bill.kind() == BillKind::CreditNote;
         Self {
-            minor: if bill.kind() == BillKind::CreditNote { -bill.owed_minor } else { bill.owed_minor },
+            is_credit_note,
+            minor: if is_credit_note { -bill.owed_minor } else { bill.owed_minor },
             id: bill.bill_id,
             number: bill.number,
             entity: bill.entity,
@@ -78,7 +82,7 @@ impl Invoice {
             customer_name: bill.customer_name,
             order: if bill.node.is_empty() { bill.order_id } else { say::receipt(receipt_number(&bill.order_id)) },
             is_till_sale: !bill.node.is_empty(),
-            due_date: if bill.is_paid_with_sale { String::new() } else { bill.due_date },
+            due_date: if bill.is_paid_with_sale || is_credit_note { String::new() } else { bill.due_date },
         }
     }
 
@@ -90,7 +94,10 @@ impl Invoice {
         match (self.number, self.id.as_str()) {
             (0, "") => Cell::text(if self.minor < 0 { say::OVERPAID } else { say::NO_INVOICE }),
             (0, id) => Cell::text(id),
-            (number, id) => Cell::text(id).shown(html! { (say::as_pdf(id)) }).link(pdf_address(&self.entity, number)),
+            (number, id) => Cell::text(id)
+                .shown(html! { (say::as_pdf(id)) })
+                .link(pdf_address(&self.entity, number))
+                .note(if self.is_credit_note { say::CREDIT_NOTE } else { "" }),
         }
     }
 

@@ -48,6 +48,16 @@ fn party_lines(parts: [&String; 6]) -> Vec<String> {
     lines
 }
 
+/// A document's subject without the ids of refunds and vouchers, which mean nothing to its recipient.
+fn without_ids(about: &str) -> String {
+    match about.split_once("refund ") {
+        Some(("kept of ", _)) => say::KEPT_OF_REFUND.to_owned(),
+        Some(_) => say::PRICE_REDUCTION.to_owned(),
+        None if about.starts_with("voucher ") => say::PRICE_CORRECTION.to_owned(),
+        None => about.to_owned(),
+    }
+}
+
 struct Invoice<'a> {
     bill: &'a Bill,
     answer: &'a GetBillResponse,
@@ -85,14 +95,15 @@ impl Invoice<'_> {
                 party_lines([&of.street, &of.city, &of.postal_code, &of.country_code, &of.vat_id, &of.company_id]),
             ),
         };
-        Address { label: say::BILL_TO.to_owned(), name: name.to_owned(), lines }
+        let label = if self.is_credit() { say::CREDIT_TO } else { say::BILL_TO };
+        Address { label: label.to_owned(), name: name.to_owned(), lines }
     }
 
     fn facts(&self) -> Vec<Labelled> {
         let Self { bill, answer, locale, .. } = *self;
         let reference = answer.customer_details.as_ref().map(|details| details.reference.clone());
         let facts = [
-            (say::NUMBER, bill.bill_id.clone()),
+            (if self.is_credit() { say::CREDIT_NUMBER } else { say::NUMBER }, bill.bill_id.clone()),
             (say::DATE, day(&bill.date, locale)),
             (say::SUPPLY_DATE, day(&bill.supplied_date, locale)),
             (
@@ -113,7 +124,7 @@ impl Invoice<'_> {
     fn describe<'a>(&'a self, line: &'a BillLine) -> (String, &'a str) {
         match self.names.get(&line.item).filter(|name| !name.trim().is_empty()) {
             Some(name) => (name.clone(), line.item.as_str()),
-            None if line.item.is_empty() => (sentence(&self.bill.about), ""),
+            None if line.item.is_empty() => (sentence(&without_ids(&self.bill.about)), ""),
             None => (say::charge(&line.item).unwrap_or(&line.item).to_owned(), ""),
         }
     }

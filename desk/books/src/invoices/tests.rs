@@ -104,7 +104,17 @@ fn a_credit_note_names_its_invoices_and_its_reason_for_no_tax() {
     (bill.kind, bill.corrects) = (BillKind::CreditNote.into(), vec!["UK-3".to_owned()]);
     note.untaxed = UntaxedReason::ReverseCharge.into();
     let text = printed(&note);
-    assert_has(&text, &["|Credit note|", "|Refund R1|", "|No tax on £3.27|", "|Amount credited|£3.27|"]);
+    assert_has(
+        &text,
+        &[
+            "|Credit note|",
+            "|Credit note number|",
+            "|Credit to|",
+            "|Price reduction|",
+            "|No tax on £3.27|",
+            "|Amount credited|£3.27|",
+        ],
+    );
     assert_has(&text, &["corrects invoice UK-3.", "|Reverse charge"]);
     assert!(!text.contains("Due date") && !text.contains("Please pay"), "{text}");
 }

@@ -13,6 +13,11 @@ pub const NOT_VALID: &str = "This is not a valid tax document without its recipi
 
 pub const BILL_TO: &str = "Bill to";
 pub const NUMBER: &str = "Number";
+pub const CREDIT_TO: &str = "Credit to";
+pub const CREDIT_NUMBER: &str = "Credit note number";
+pub const KEPT_OF_REFUND: &str = "Kept of the refund";
+pub const PRICE_REDUCTION: &str = "Price reduction";
+pub const PRICE_CORRECTION: &str = "Price correction";
 pub const DATE: &str = "Date";
 pub const SUPPLY_DATE: &str = "Date of supply";
 pub const DUE_DATE: &str = "Due date";

@@ -8,8 +8,9 @@ use stockmesh_types::{Charge, LegalEntity, NodeId};
 
 use super::billing::{Billed, bill_entry, money, note_refund};
 use crate::journal::Stamp;
-use crate::records::{BillKind, Price, Sale, SaleId, SaleLine};
+use crate::records::{BillKind, BillLine, Price, Sale, SaleId, SaleLine};
 use crate::rules::{Line, RETURN_LOWERED, RETURN_REVENUE};
+use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::{Customers, Documents, Ledger, Posted, Read, Sales, Stock};
 
 /// An order line, as entries about it name it.
@@ -70,14 +71,14 @@ pub(super) fn write_shipped<B: Customers + Documents + Ledger + Sales + Stock>(
         note_refund(books, &seller, of.sale, of.order_id, stamp);
     }
     let about = format!("returned goods of order {}", of.order_id);
-    bill_credit(books, &of, (&price.with(&more), entered_after), about, stamp)
+    bill_credit(books, &of, (&price.with(&more), 1, entered_after), about, stamp)
 }
 
-/// Writes a document for a change of `owed` in the amount due to the customer.
+/// Writes a document for a change of `owed` in the amount due to the customer, which is for some `units` of the line.
 pub(super) fn bill_credit<B: Customers + Documents + Ledger + Sales>(
     books: &mut B,
     of: &OfLine<'_>,
-    (owed, entered_after): (&Price, u64),
+    (owed, units, entered_after): (&Price, i64, u64),
     about: String,
     stamp: &Stamp,
 ) -> Posted<(), B> {
@@ -87,5 +88,10 @@ pub(super) fn bill_credit<B: Customers + Documents + Ledger + Sales>(
         _ => (BillKind::Invoice, owed.with(&Charge::default().less(&owed.charge()))),
     };
     let OfLine { sale, seller: entity, order_id, .. } = *of;
-    bill_entry(books, Billed { kind, entity, sale, order_id, about, entered_after }, vec![money(price)], stamp)
+    let names_goods = kind == BillKind::CreditNote && books.settings().practice >= CUSTOMER_ACCOUNTS;
+    let line = match books.sale_line(of.id, of.number)?.filter(|_| names_goods) {
+        Some(sold) => BillLine { item: sold.stock_key.item.to_string(), quantity: units, price },
+        None => money(price),
+    };
+    bill_entry(books, Billed { kind, entity, sale, order_id, about, entered_after }, vec![line], stamp)
 }

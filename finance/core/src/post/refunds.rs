@@ -161,7 +161,7 @@ pub(super) fn refund_committed<B: Customers + Documents + Ledger + Sales + Stock
             (true, false) => "more than was owed,",
         };
         let owed = line.price.with(&owed);
-        bill_credit(books, &of, (&owed, entered_after), format!("{why} refund {id}"), &stamp)?;
+        bill_credit(books, &of, (&owed, quantity, entered_after), format!("{why} refund {id}"), &stamp)?;
     }
     let elsewhere_minor = pay_other_order(books, fact, &sale, &seller, &stamp)?;
     note_elsewhere(books, &key, elsewhere_minor)?;
@@ -225,7 +225,7 @@ pub(super) fn refund_paid_offline<B: Customers + Documents + Ledger + Sales + St
     let of = OfLine { id: &key, number, sale: &sale, seller: &paid.seller, node: Some(&node), order_id, about };
     let credited = write_line(books, &of, line.clone(), &stamp)?;
     let owed = line.price.with(&credited.plus(&allowed.as_part_of(&line.price)));
-    bill_credit(books, &of, (&owed, entered_after), format!("refund {id} at {node}"), &stamp)?;
+    bill_credit(books, &of, (&owed, quantity, entered_after), format!("refund {id} at {node}"), &stamp)?;
     pay(books, &node, &record, &paid, &stamp)?;
     note_elsewhere(books, &key, amount_minor)?;
     note_refund(books, &paid.seller, &sale, &fact.order_id, &stamp);

@@ -188,6 +188,15 @@ fn what_moves_no_money_has_no_document() {
 }
 
 #[test]
+fn a_credit_note_without_a_return_names_its_goods() {
+    let mut ledger = ledger();
+    ledger.send("coordinator/1", order("O1", OnAccount));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 10)]));
+    ledger.send("coordinator/1", committed("F1", "O1", 5, 5, (1_250, 250), false));
+    assert_eq!(shown(&mut ledger)[1..], ["UK-2 credit O1: 5 A 1250-0+250 = 1500 of UK-1"]);
+}
+
+#[test]
 fn an_invoice_names_what_was_shipped() {
     let mut ledger = ledger();
     ledger.send("node/dc-1", received("R2", "B", 1, 70));

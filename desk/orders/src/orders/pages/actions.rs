@@ -261,7 +261,7 @@ impl Action {
     }
 
     fn preview_with_site_ids(&self, subject: &Subject<'_>) -> Preview {
-        let Subject { standing, pending, customer, .. } = subject;
+        let Subject { standing, pending, .. } = subject;
         let refund = |minor: i64, stock: String| {
             if minor <= 0 {
                 return Preview::default();
@@ -269,7 +269,7 @@ impl Action {
             let unpaid_minor = self.settled_debt(subject, minor);
             let waived_minor = subject.waived_part(minor - unpaid_minor);
             let amount = subject.money(minor - unpaid_minor - waived_minor);
-            let mut effects = vec![say::gets(customer, &amount)];
+            let mut effects = vec![subject.gets(&amount)];
             effects.extend((unpaid_minor > 0).then(|| say::settles_debt(&subject.money(unpaid_minor))));
             effects.extend((waived_minor > 0).then(|| say::not_paid_out(&subject.money(waived_minor))));
             effects.extend([stock, say::LIMIT.to_owned()]);
@@ -364,7 +364,7 @@ impl Action {
                 };
                 let amount = subject.money(waits.amount.as_ref().map_or(0, |amount| amount.minor));
                 let (effect, button) = match self {
-                    Self::Approve(_) => (say::gets(customer, &amount), say::approve(&amount)),
+                    Self::Approve(_) => (subject.gets(&amount), say::approve(&amount)),
                     _ => (say::GETS_NOTHING.to_owned(), say::reject(&amount)),
                 };
                 Preview { effects: vec![effect, say::STOCK_STAYS.to_owned()], button }

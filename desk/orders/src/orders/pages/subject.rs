@@ -8,6 +8,7 @@ use stockmesh_desk_core::effects::Standing;
 use stockmesh_desk_core::payments::{Kind, unpaid_minor};
 use stockmesh_proto::coordinator::v1::PendingRefund;
 use stockmesh_proto::desk::v1::{OrderMoney, Payment};
+use stockmesh_types::Terms;
 
 use super::texts as say;
 use crate::payments::{Leg, Trail};
@@ -94,6 +95,15 @@ impl Subject<'_> {
         self.trail.legs.iter().find(|leg| leg.command.number == number)
     }
 
+    /// How a refund reaches the customer. Only the books know how much of an invoice is still open.
+    pub(super) fn gets(&self, amount: &str) -> String {
+        if self.standing.terms() == Terms::OnAccount {
+            say::is_credited(amount)
+        } else {
+            say::gets(self.customer, amount)
+        }
+    }
+
     /// Answer for a refund that was committed.
     pub(super) fn refunded(&self, minor: i64) -> Flash {
         if minor == 0 {
@@ -104,6 +114,9 @@ impl Subject<'_> {
             return Flash::done(say::done::SET_OFF);
         }
         let answer = Flash::done(say::done::granted(&self.money(minor - waived_minor)));
+        if self.standing.terms() == Terms::OnAccount {
+            return answer.with(say::is_credited(&self.money(minor - waived_minor)));
+        }
         if self.paid_here.is_some() { answer.with(say::done::GOES_BACK) } else { answer }
     }
 

@@ -12,7 +12,8 @@ use crate::outcome::Wait;
 use crate::post::billing::{Billed, bill_entry, money, note_refund};
 use crate::post::charges::{REFUND_CHARGE, charge_lines};
 use crate::post::incoming::{Incoming, fingerprint};
-use crate::records::{BillKind, ChargeState, SaleId, Stage};
+use crate::records::{BillKind, BillLine, ChargeState, SaleId, Stage};
+use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::{Customers, Documents, Ledger, Posted, Sales};
 use crate::wakes;
 
@@ -54,6 +55,7 @@ pub(super) fn charge_refunded<B: Customers + Documents + Ledger + Sales>(
         return Ok(());
     }
     let about = format!("{}, {} of order {order_id}", fact.refund_id, charge.name);
+    let item = if books.settings().practice >= CUSTOMER_ACCOUNTS { charge.name.clone() } else { String::new() };
     let lines = charge_lines(&sale, order_id, vec![(String::new(), refunded.clone())]);
     let entered_after = books.head().number;
     books.enter(&REFUND_CHARGE, &seller, sale.currency, stamp, &about, &lines)?;
@@ -62,7 +64,7 @@ pub(super) fn charge_refunded<B: Customers + Documents + Ledger + Sales>(
     let about = format!("refund {}", fact.refund_id);
     let kind = BillKind::CreditNote;
     let bill = Billed { kind, entity: &seller, sale: &sale, order_id, about, entered_after };
-    bill_entry(books, bill, vec![money(refunded)], stamp)?;
+    bill_entry(books, bill, vec![BillLine { item, ..money(refunded) }], stamp)?;
     sale.money.elsewhere_minor += pay_other_order(books, fact, &sale, &seller, stamp)?;
     books.put_sale(key, sale);
     books.put_document(document, fingerprint(fact));

@@ -270,6 +270,7 @@ kit::texts! {
     refund(amount: &str) = "Refund {amount}";
     gets(customer: &str, amount: &str) =
         "{} gets {amount}, by the original payment method.", if customer.is_empty() { "The customer" } else { customer };
+    is_credited(amount: &str) = "{amount} is credited: it is set off against what the customer owes for this order, and only a rest is paid back.";
     settles_debt(amount: &str) = "Another {amount} settles what is unpaid, and is not paid out.";
     lowers_debt(amount: &str) = "The unpaid amount falls by {amount}. Nothing is paid out.";
     not_paid_out(amount: &str) = "Another {amount} was waived, and is not paid out.";
