@@ -173,7 +173,14 @@ pub(crate) fn named(
     date: BusinessDate,
 ) -> Result<OpenItem, StoreError> {
     let (id, date) = (part.id.clone(), part.date.unwrap_or(date));
-    let mut item = OpenItem { part, document_kind: String::new(), party: String::new(), number: String::new(), date };
+    let mut item = OpenItem {
+        part,
+        document_kind: String::new(),
+        party: String::new(),
+        number: String::new(),
+        date,
+        customer: String::new(),
+    };
     match item.part.kind {
         PartKind::Bill => {
             if let Some(OfficeRecord::Invoice(invoice)) = reader.office(&invoice_key(&id))? {
@@ -187,14 +194,15 @@ pub(crate) fn named(
             }
         }
         PartKind::Invoice => {
+            item.customer = reader.customer_of(&key.entity, &key.currency, &id)?.unwrap_or_default();
+            item.party = customer_name(reader, item.customer.clone())?;
             if let Some(OfficeRecord::OrderBills(bills)) =
                 reader.office(&order_bills_key(&key.entity, &key.currency, &id))?
             {
                 item.number = bills.invoices.last().map(|one| one.id.clone()).unwrap_or_default();
-                let customer = reader.customer_of(&key.entity, &key.currency, &id)?;
-                item.party = customer_name(reader, customer.unwrap_or_default())?;
             }
         }
+        PartKind::Customer => (item.party, item.customer) = (customer_name(reader, id.clone())?, id),
         PartKind::Document => {
             let kind;
             (kind, item.party) = match (reader.bank_party(&payment_key(&id))?, reader.bank_party(&payout_key(&id))?) {
@@ -256,6 +264,10 @@ pub(crate) fn open_items(reader: &Reader, account: &Account) -> Result<Vec<OpenI
     }
     let invoices = reader.orders_open_on(key, chart_line(Role::AccountsReceivable).name)?;
     parts.extend(invoices.into_iter().map(|(id, minor, since)| (BankPart::new(PartKind::Invoice, &id, minor), since)));
+    for ((currency, customer), minor) in reader.unapplied(&key.entity)? {
+        let is_credit = currency == key.currency && !customer.is_empty() && minor > 0;
+        parts.extend(is_credit.then(|| (BankPart::new(PartKind::Customer, &customer, -minor), last.to_date)));
+    }
     parts.extend(transfers_of_orders(reader, account)?);
     let lines = account.statements.iter().flat_map(Statement::numbered).filter(|(.., is_open)| *is_open);
     let said: BTreeSet<&str> = lines.flat_map(|(_, line, _)| order_numbers(line)).collect();

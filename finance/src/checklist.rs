@@ -3,6 +3,7 @@
 //!
 //! Sub-ledgers have no history, so they are compared with their accounts as of now. The trial balance is as of the period's end.
 
+mod accounts;
 mod bank;
 mod vat;
 
@@ -283,6 +284,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
     faults.extend(shown(reader.overdue_consigned(name, due(settings.payables.invoice_days))?));
     items.push(item("CONSIGNMENT", faults, notes));
     items.push(item("INVOICES", shown(reader.blocked_invoices(name, until)?), Vec::new()));
+    items.push(accounts::receivables(reader, name)?);
     let payable = reader.balance_of(name, account(Role::AccountsPayable))?;
     let (faults, notes) = tied(&reader.payable_records(name)?, &payable, "posted invoices to pay");
     items.push(item("PAYABLES", faults, notes));
@@ -316,13 +318,7 @@ pub fn checklist(reader: &Reader, entity: &LegalEntity, period: Period) -> Resul
         vec![format!("{} journals, numbered without a gap", reader.journal_count(name)?)],
     ));
     items.push(vouchers_item(reader, name, until)?);
-    let mut faults = Vec::new();
-    for role in [Role::MigrationClearing, Role::Conversion] {
-        for (currency, minor) in reader.balance_of(name, account(role))?.into_iter().filter(|(_, minor)| *minor != 0) {
-            faults.push(format!("{} holds {} {currency}", account(role), decimal_of(minor, &currency)));
-        }
-    }
-    items.push(item("CLEARING", faults, Vec::new()));
+    items.push(accounts::clearing(reader, name, period)?);
     let balances: Vec<_> = reader
         .closing_balances(name, period)?
         .into_iter()

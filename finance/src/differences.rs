@@ -209,6 +209,7 @@ mod tests {
             opening_minor: 0,
             closing_minor: 0,
             opening_booked_minor: 0,
+            account_number: String::new(),
             withdrawal: None,
             lines: Vec::new(),
             received_by: "ana".into(),

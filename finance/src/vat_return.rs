@@ -182,7 +182,7 @@ impl Context for Lookups<'_> {
     }
 
     fn is_trade(&self, line: &Line) -> Result<bool, StoreError> {
-        if !["journal.", "bank."].iter().any(|rule| line.rule.starts_with(rule)) {
+        if !["journal.", "bank.", "bad-debt."].iter().any(|rule| line.rule.starts_with(rule)) {
             return Ok(false);
         }
         Ok(is_trade(&self.reader.accounts_of_entry(line.entry)?))

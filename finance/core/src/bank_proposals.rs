@@ -1,6 +1,6 @@
 //! Proposes a match for each open line of a bank account. Nothing is proposed for two lines.
 //!
-//! In order: a document with the line's amount, the orders that it names, a rule, banked cash, card takings, and a guess from the text. Card takings arrive days late and less
+//! In order: a document with the line's amount, the orders that it names, a rule, banked cash, card takings, a guess from the text, and a customer's account. Card takings arrive days late and less
 //! a fee, so many runs of days fit one line. The run wins whose fee is nearest to the usual one, and which leaves no earlier day behind.
 //!
 //! Must not know: where lines and open items come from, who accepts a proposal.
@@ -41,6 +41,8 @@ pub struct OpenItem {
     pub number: String,
     /// Day.
     pub date: BusinessDate,
+    /// Customer of an invoice or of unapplied money, as orders name them; may be empty.
+    pub customer: String,
 }
 
 /// The best match of a line.
@@ -100,6 +102,27 @@ fn several(line: &BankItem, items: &[&OpenItem]) -> Option<Proposal> {
         }
         _ => None,
     }
+}
+
+/// Money from the one customer whom a line names, or whose invoice it names. It pays the named invoices, then the oldest, and the rest is their credit.
+fn on_account(line: &BankItem, items: &[&OpenItem]) -> Option<Proposal> {
+    let said = squeezed(&text_of(line));
+    let says = |text: &str| squeezed(text).len() > 2 && said.contains(&squeezed(text));
+    let of_customers = || items.iter().filter(|item| !item.customer.is_empty());
+    let named = of_customers().filter(|item| says(&item.number) || says(&short_name(&item.party)));
+    let customers = Vec::from_iter(named.map(|item| item.customer.as_str()).collect::<BTreeSet<_>>());
+    let ([customer], 1..) = (customers.as_slice(), line.amount_minor) else { return None };
+    let mut debts: Vec<_> = of_customers().filter(|item| item.customer == *customer).collect();
+    debts.sort_by_key(|item| (!says(&item.number), item.date));
+    let (mut parts, mut rest_minor) = (Vec::new(), line.amount_minor);
+    for OpenItem { part, .. } in debts {
+        let amount_minor = part.amount_minor.clamp(0, rest_minor);
+        parts.push(BankPart { amount_minor, ..part.clone() });
+        rest_minor -= amount_minor;
+    }
+    parts.push(BankPart::new(PartKind::Customer, customer, rest_minor));
+    parts.retain(|part| part.amount_minor != 0);
+    proposal(parts, false)
 }
 
 /// The digits at the end of an order's id: customers know the shop's number, without our prefix.
@@ -327,6 +350,10 @@ pub fn propose(
     let usual = usual_fee(&fees.chain(earlier_fees.iter().map(|fee| vec![*fee])).collect::<Vec<_>>());
     for (line, found) in lines.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
         *found = cards(line, &takings, usual).or_else(|| guess(line, &documents));
+        if found.is_none() {
+            *found = on_account(line, &documents);
+            take(&mut documents, found);
+        }
         take(&mut takings, found);
     }
     found.into_iter().map(Option::unwrap_or_default).collect()
@@ -345,6 +372,7 @@ mod tests {
             party: String::new(),
             number: String::new(),
             date,
+            customer: String::new(),
         };
         let items = [item(PartKind::Cash, 40_000), item(PartKind::CardTakings, 4_498)];
         for (text, kind) in [
@@ -366,7 +394,14 @@ mod tests {
     fn a_vat_payment_of_another_amount_settles_the_oldest_returns() {
         let items = [("VAT-2", 20_090), ("VAT-1", 20_000)].map(|(id, day)| {
             let (part, date) = (BankPart::new(PartKind::VatReturn, id, -10_000), BusinessDate::from_days(day));
-            OpenItem { part, document_kind: String::new(), party: "HMRC".into(), number: String::new(), date }
+            OpenItem {
+                part,
+                document_kind: String::new(),
+                party: "HMRC".into(),
+                number: String::new(),
+                date,
+                customer: String::new(),
+            }
         });
         let proposed = |amount_minor| -> Vec<String> {
             let (date, (reference, document)) = (BusinessDate::from_days(20_100), Default::default());
@@ -380,13 +415,34 @@ mod tests {
     }
 
     #[test]
+    fn a_customers_overpayment_is_proposed_as_their_credit() {
+        let (part, date) = (BankPart::new(PartKind::Invoice, "O1", 42_000), BusinessDate::from_days(20_000));
+        let [document_kind, party, number, customer] = ["", "Meadow Florists Ltd", "UK-7", "c-1"].map(String::from);
+        let items = [OpenItem { part: part.clone(), document_kind, party, number, date, customer }];
+        let proposed = |text: &str| {
+            let (reference, document) = Default::default();
+            let line = BankItem { date, amount_minor: 50_000, reference, text: text.into(), document, matched: None };
+            propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap()).remove(0).parts
+        };
+        assert_eq!(proposed("MEADOW FLORISTS"), [part, BankPart::new(PartKind::Customer, "c-1", 8_000)]);
+        assert_eq!(proposed("SOMEBODY ELSE"), []);
+    }
+
+    #[test]
     fn orders_are_proposed_once_and_only_by_their_numbers() {
         let date = BusinessDate::from_days(20_000);
         let items =
             [("WEB-1001", 3_000), ("WEB-1002", 3_000), ("WEB-1003", 500), ("WEB-1004", 700), ("WEB-1001", -900)].map(
                 |(id, minor)| {
-                    let (document_kind, party, number) = Default::default();
-                    OpenItem { part: BankPart::new(PartKind::Order, id, minor), document_kind, party, number, date }
+                    let (document_kind, party, number, customer) = Default::default();
+                    OpenItem {
+                        part: BankPart::new(PartKind::Order, id, minor),
+                        document_kind,
+                        party,
+                        number,
+                        date,
+                        customer,
+                    }
                 },
             );
         let cases = [

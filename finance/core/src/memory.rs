@@ -6,6 +6,7 @@ use std::convert::Infallible;
 use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity, NodeId};
 
 use crate::journal::{Balance, BalanceKey, Entry, Source};
+use crate::open_items::{Movement, OfOrder};
 use crate::period::Period;
 use crate::records::{
     Cell, CellKey, HeldGoods, HeldId, Issue, IssueId, Meta, Node, OfficeRecord, Passage, PassageId, Records, Return,
@@ -187,6 +188,9 @@ impl Records for MemoryRecords {
         let postings = self.entries.iter().filter(of).flat_map(|entry| &entry.postings);
         let wanted = postings.filter(|posting| posting.account == account && posting.order_id == order_id);
         Ok(wanted.map(|posting| posting.amount_minor).sum())
+    }
+    fn movements(&self, of: OfOrder<'_>, account: &str) -> Result<Vec<Movement>, Infallible> {
+        Ok(of.among(account, &self.entries))
     }
     fn balances_until(&self, entity: &LegalEntity, period: Period) -> Result<Vec<(String, Currency, i64)>, Infallible> {
         let mut sums: BTreeMap<(String, Currency), i64> = BTreeMap::new();

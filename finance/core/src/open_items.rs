@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_types::{Currency, LegalEntity};
+use stockmesh_proto::finance::v1::AccountLineKind;
+use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject};
 
-use crate::accounts::{Role, chart_line};
+use crate::accounts::{Role, UNAPPLIED_CASH, chart_line};
 use crate::journal::Entry;
 
 /// Accounts that are cleared order by order.
@@ -26,7 +27,20 @@ pub fn is_open_item(account: &str) -> bool {
     OPEN_ITEM_ACCOUNTS.iter().any(|role| chart_line(*role).name == account)
 }
 
-/// Movements of an entry on such accounts, by account and order; debits less credits, minor units. Orders whose
+/// Whether every posting on an account must name a customer, or an order of theirs.
+#[must_use]
+pub fn is_customers(account: &str) -> bool {
+    account == UNAPPLIED_CASH || account == chart_line(Role::AccountsReceivable).name
+}
+
+/// The refusal of a posting on such an account that names nobody.
+#[must_use]
+pub fn needs_customer(account: &str) -> Reject {
+    let message = format!("{account} is kept by customer: record this on the customer's page under Receivables");
+    Reject::new(Reason::ControlAccount, message)
+}
+
+/// Movements of an entry on the accounts that are cleared order by order, by account and order; debits less credits, minor units. Orders whose
 /// movements come to zero are left out.
 #[must_use]
 pub fn moved(entry: &Entry) -> BTreeMap<(&str, &str), i64> {
@@ -36,6 +50,57 @@ pub fn moved(entry: &Entry) -> BTreeMap<(&str, &str), i64> {
     }
     moved.retain(|_, amount_minor| *amount_minor != 0);
     moved
+}
+
+/// A posting of one order on one account.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Movement {
+    /// Rule of its entry.
+    pub rule: String,
+    /// Posting date.
+    pub date: BusinessDate,
+    /// Minor units; positive: a debit.
+    pub amount_minor: i64,
+}
+
+/// An order in the books of one legal entity and currency.
+#[derive(Clone, Copy, Debug)]
+pub struct OfOrder<'a> {
+    /// Legal entity.
+    pub entity: &'a LegalEntity,
+    /// Currency.
+    pub currency: Currency,
+    /// Order.
+    pub order_id: &'a str,
+}
+
+impl OfOrder<'_> {
+    pub(crate) fn among(self, account: &str, entries: &[Entry]) -> Vec<Movement> {
+        let mut found = Vec::new();
+        for entry in entries.iter().filter(|one| one.entity == self.entity.as_str() && one.currency == self.currency) {
+            let own = entry.postings.iter().filter(|one| one.account == account && one.order_id == self.order_id);
+            let (rule, date) = (&entry.rule, entry.posting_date);
+            found.extend(own.map(|one| Movement { rule: rule.clone(), date, amount_minor: one.amount_minor }));
+        }
+        found
+    }
+}
+
+/// The meaning of a posting on a customer's account, by its rule.
+#[must_use]
+pub fn line_kind(rule: &str) -> AccountLineKind {
+    let is = |names: &[&str]| names.iter().any(|name| rule.starts_with(name));
+    match rule {
+        "receivable.applied/1" => AccountLineKind::Applied,
+        _ if is(&["receivable.written-off", "bad-debt."]) => AccountLineKind::WriteOff,
+        _ if is(&["receivable.opening"]) => AccountLineKind::Opening,
+        _ if is(&["receivable.deducted"]) => AccountLineKind::Sale,
+        _ if is(&["receivable.", "bank.", "payment.", "payout.", "refund.paid", "refund.owed-to-payer"]) => {
+            AccountLineKind::Payment
+        }
+        _ if is(&["gift-card.", "points.", "exchange."]) => AccountLineKind::Payment,
+        _ => AccountLineKind::Sale,
+    }
 }
 
 /// Movements by order in entries that are not written yet. Entries are counted on demand, once each.

@@ -72,6 +72,13 @@ impl Period {
     }
 }
 
+/// The same day of a later month, or that month's last day.
+#[must_use]
+pub fn months_after(day: BusinessDate, months: i64) -> BusinessDate {
+    let month = Period::of(day).plus(months);
+    BusinessDate::from_days(month.first_day().days() + day.civil().2 - 1).min(month.last_day())
+}
+
 impl fmt::Display for Period {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:04}-{:02}", self.months.div_euclid(12), self.months.rem_euclid(12) + 1)

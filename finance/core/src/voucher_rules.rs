@@ -91,9 +91,38 @@ rules! {
     CREDIT_LOSS_RELEASED "credit-loss.released/1" "Fewer credit losses expected:" [
         dr_general(CREDIT_LOSS_ALLOWANCE, Amount::NetSales), cr_general(CREDIT_LOSS, Amount::NetSales),
     ];
-    /// A receivable will not be paid (IFRS 9.5.4.4).
-    RECEIVABLE_WRITTEN_OFF "receivable.written-off/1" "Receivable written off:" [
+    /// A receivable will not be paid (IFRS 9.5.4.4). The part that no allowance covers is a loss now.
+    RECEIVABLE_WRITTEN_OFF "receivable.written-off/2" "Receivable written off:" [
+        dr_general(CREDIT_LOSS_ALLOWANCE, Amount::Carried), dr_general(CREDIT_LOSS, Amount::Cost),
+        cr(Role::AccountsReceivable, Amount::Price),
+    ];
+    /// Earlier practices took all of it from the allowance.
+    WRITTEN_OFF_FROM_ALLOWANCE "receivable.written-off/1" "Receivable written off:" [
         dr_general(CREDIT_LOSS_ALLOWANCE, Amount::NetSales), cr(Role::AccountsReceivable, Amount::NetSales),
+    ];
+    /// A debt that was written off is paid or credited after all.
+    WRITE_OFF_REVERSED "bad-debt.reversed/1" "Write-off reversed:" [
+        dr(Role::AccountsReceivable, Amount::NetSales), cr_general(CREDIT_LOSS, Amount::NetSales),
+    ];
+    /// The VAT of a bad debt is reclaimed, in box 4 (VAT Notice 700/18).
+    BAD_DEBT_RELIEVED "bad-debt.relieved/1" "VAT relief on a bad debt:" [
+        dr(Role::InputTax, Amount::Taxes), cr_general(CREDIT_LOSS, Amount::Taxes),
+    ];
+    /// The relief on a debt that was settled after all is repaid, in box 1 (HMRC, VBDR4200).
+    RELIEF_REPAID "bad-debt.relief-repaid/1" "VAT relief repaid:" [
+        dr_general(CREDIT_LOSS, Amount::Taxes), cr(Role::TaxPayable, Amount::Taxes),
+    ];
+    /// A customer's unapplied money went back to them.
+    CUSTOMER_REFUNDED "receivable.refunded/1" "Paid back to the customer:" [
+        dr_general(UNAPPLIED_CASH, Amount::NetSales), cr_bank(Amount::NetSales),
+    ];
+    /// The payment of an invoice bounced.
+    CUSTOMER_PAYMENT_RETURNED "receivable.returned/1" "Payment returned:" [
+        dr(Role::AccountsReceivable, Amount::NetSales), cr_bank(Amount::NetSales),
+    ];
+    /// A customer's credit from before these books.
+    CREDIT_OPENING "receivable.opening-credit/1" "Opening credit:" [
+        dr(Role::OpeningEquity, Amount::NetSales), cr_general(UNAPPLIED_CASH, Amount::NetSales),
     ];
     /// A receivable from before these books.
     RECEIVABLE_OPENING "receivable.opening/1" "Opening receivable:" [

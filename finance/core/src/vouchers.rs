@@ -119,8 +119,8 @@ kinds! {
         "Losses on receivables are expected.";
     CreditLossReleased "credit-loss-released" CREDIT_LOSS_RELEASED [] [Customer] Two
         "Fewer losses on receivables are expected than before.";
-    ReceivableWrittenOff "receivable-written-off" RECEIVABLE_WRITTEN_OFF [Order] [Customer] Two
-        "A receivable will not be paid.";
+    ReceivableWrittenOff "receivable-written-off" RECEIVABLE_WRITTEN_OFF [Order] [Customer Tax] Two
+        "A receivable will not be paid; its tax counts only if the books have none for the order.";
     ReceivableOpening "receivable-opening" RECEIVABLE_OPENING [Order] [Customer Due] Two
         "A receivable of the time before these books.";
     DisputeLost "dispute-lost" DISPUTE_LOST [Order] [] One "A customer won a dispute about a payment.";
@@ -170,6 +170,16 @@ kinds! {
     PointsExpired "points-expired" POINTS_EXPIRED [Program Points Channel] [] One "Points lapsed; no amount.";
     OrderPaidBefore "order-paid-before" ORDER_PAID_BEFORE [Order] [Customer Tax] One
         "A prepaid order was paid before these books; a tax in it was declared before as well.";
+    CustomerRefunded "customer-refunded" CUSTOMER_REFUNDED [Customer Bank] [] One
+        "A customer's unapplied money went back to them.";
+    PaymentReturned "payment-returned" CUSTOMER_PAYMENT_RETURNED [Order Bank] [Customer] One
+        "The payment of an invoice bounced, or was recorded wrongly.";
+    WriteOffReversed "write-off-reversed" WRITE_OFF_REVERSED [Order] [Customer] One
+        "A receivable that was written off is owed again.";
+    BadDebtRelieved "bad-debt-relieved" BAD_DEBT_RELIEVED [Order Jurisdiction] [Customer] One
+        "The VAT of a bad debt is reclaimed, six months after it fell due.";
+    CreditOpening "credit-opening" CREDIT_OPENING [Customer] [] Two
+        "A customer's credit of the time before these books.";
 }
 
 impl VoucherKind {

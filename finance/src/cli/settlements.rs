@@ -363,6 +363,7 @@ pub(super) async fn bank(cluster: &Cluster, command: BankCommand, output: Output
                 opening_minor: amount_of(&opening, money, "--opening")?,
                 closing_minor: amount_of(&closing, money, "--closing")?,
                 lines,
+                ..Default::default()
             };
             let all = parts::statements(statement).map_err(Failure::Usage)?;
             let received = parts::in_turn(all, &once, async |request_id, statement| {

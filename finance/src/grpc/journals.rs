@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use stockmesh_finance_core::accounts::{By, GENERAL_CHART, RETAIL_CHART, is_control};
+use stockmesh_finance_core::open_items::{is_customers, needs_customer};
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::{Approval, Decision, Journal, ManualLine, OfficeRecord, journal_key};
 use stockmesh_proto::convert::required;
@@ -35,6 +36,25 @@ impl Journals {
     #[must_use]
     pub fn new(desk: Desk) -> Self {
         Self { desk }
+    }
+
+    /// A journal names no customer. So on their accounts it may only take away amounts that belong to none.
+    async fn check_customers(&self, journal: &JournalPrepared) -> Result<(), Status> {
+        let lines: Vec<_> = journal.lines.iter().enumerate().filter(|(_, line)| is_customers(&line.account)).collect();
+        // The core answers a repeat.
+        if lines.is_empty() || self.desk.record(journal_key(&journal.journal_id)).await?.is_some() {
+            return Ok(());
+        }
+        let entity = journal.entity.clone();
+        let mut nameless = self.desk.readers.read(move |reader| reader.without_customer(&entity)).await?;
+        for (n, JournalLine { account, amount_minor, .. }) in lines {
+            let own = nameless.iter_mut().find(|((name, code), _)| name == account && *code == journal.currency_code);
+            match own.map(|(_, minor)| minor) {
+                Some(minor) if ((-*minor).min(0)..=(-*minor).max(0)).contains(amount_minor) => *minor += amount_minor,
+                _ => return Err(refused(needs_customer(account).field(format!("journal.lines[{n}].account")))),
+            }
+        }
+        Ok(())
     }
 
     async fn journal(&self, journal_id: &str) -> Result<Option<ManualJournal>, Status> {
@@ -175,6 +195,7 @@ impl JournalService for Journals {
         let PrepareJournalRequest { request_id, journal, person: _ } = request.into_inner();
         let journal = required(&journal, "journal").map_err(refused)?.clone();
         let journal_id = journal.journal_id.clone();
+        self.check_customers(&journal).await?;
         self.desk.hand_in(request_id, author, Document::JournalPrepared(journal)).await?;
         Ok(Response::new(PrepareJournalResponse { journal: self.journal(&journal_id).await? }))
     }
@@ -251,6 +272,10 @@ impl JournalService for Journals {
             manual: true,
             section: line.section.line().code.to_owned(),
         });
-        Ok(Response::new(ListChartResponse { accounts: posted.chain(general).collect() }))
+        let accounts = posted.chain(general).collect();
+        Ok(Response::new(ListChartResponse {
+            accounts,
+            entities: self.desk.readers.read(Reader::site_entities).await?,
+        }))
     }
 }

@@ -16,6 +16,9 @@ use stockmesh_proto::finance::v1::{
     ListOpenReceivablesResponse, OpenBill, OpenReceivable, ProposeCustomerTermsRequest, ProposeCustomerTermsResponse,
     RecordDunningNoticeRequest, RecordDunningNoticeResponse, RejectCustomerTermsRequest, RejectCustomerTermsResponse,
 };
+use stockmesh_proto::finance::v1::{
+    BadDebt, GetCustomerStatementRequest, GetCustomerStatementResponse, ListBadDebtsRequest, ListBadDebtsResponse,
+};
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, PartyId, Reason, Reject};
 use tonic::{Request, Response, Status};
@@ -29,6 +32,8 @@ use crate::store::{Among, OpenOrder, Reader, StoreError};
 
 /// Open orders read at a time while a filter skips some.
 const CHUNK: usize = 1_000;
+/// Most lines of a statement, and most bad debts in a list.
+const MAX_ROWS: usize = 10_000;
 
 /// The service of customers who buy on account.
 #[derive(Clone)]
@@ -73,6 +78,13 @@ fn wire(
         proposal_reason: proposed.map(|one| one.reason.clone()).unwrap_or_default(),
         customer_name: String::new(),
     }
+}
+
+fn customer_id(entity: &str, customer: &str, currency_code: &str) -> Result<CustomerId, Status> {
+    let entity = LegalEntity::new(entity).map_err(|reject| refused(reject.field("entity")))?;
+    let customer = PartyId::new(customer).map_err(|reject| refused(reject.field("customer")))?;
+    let currency = Currency::new(currency_code).map_err(|reject| refused(reject.field("currency_code")))?;
+    Ok((entity.to_string(), currency.to_string(), customer.to_string()))
 }
 
 fn customer_name(reader: &Reader, customer: &str) -> Result<String, StoreError> {
@@ -207,10 +219,8 @@ impl Receivables {
         currency_code: &str,
         amount_minor: i64,
     ) -> Result<(CustomerBalance, Option<Refusal>), Status> {
-        let entity = LegalEntity::new(entity).map_err(|reject| refused(reject.field("entity")))?.to_string();
-        let customer = PartyId::new(customer).map_err(|reject| refused(reject.field("customer")))?.to_string();
-        let currency = Currency::new(currency_code).map_err(|reject| refused(reject.field("currency_code")))?;
-        let id = (entity.clone(), currency.to_string(), customer.clone());
+        let id = customer_id(entity, customer, currency_code)?;
+        let (entity, _, customer) = id.clone();
         let read =
             move |reader: &Reader| Ok((read(reader, &entity, &customer, today())?, on_order(reader, &customer)?));
         let ((mut found, settings), on_order) = self.desk.readers.read(read).await?;
@@ -263,6 +273,45 @@ impl ReceivableService for Receivables {
             .filter(|_| more)
             .map(|last| encode_token(KIND, format!("{}\t{}\t{}", last.entity, last.currency_code, last.order_id)));
         Ok(Response::new(ListOpenReceivablesResponse { receivables, next_page_token: next.unwrap_or_default() }))
+    }
+
+    async fn get_customer_statement(
+        &self,
+        request: Request<GetCustomerStatementRequest>,
+    ) -> Result<Response<GetCustomerStatementResponse>, Status> {
+        self.desk.readers.allow(&request)?;
+        let GetCustomerStatementRequest { entity, customer, currency_code, from_date, to_date } = request.into_inner();
+        day_range(&from_date, &to_date, "")?;
+        let id = customer_id(&entity, &customer, &currency_code)?;
+        let mut earlier = self.desk.readers.read(move |reader| reader.account_lines(&id)).await?;
+        earlier.retain(|line| to_date.is_empty() || line.date <= to_date);
+        let first = earlier.partition_point(|line| line.date < from_date).max(earlier.len().saturating_sub(MAX_ROWS));
+        let lines = earlier.split_off(first);
+        let opening_minor = earlier.iter().map(|line| line.amount_minor).sum();
+        Ok(Response::new(GetCustomerStatementResponse { opening_minor, lines }))
+    }
+
+    async fn list_bad_debts(
+        &self,
+        request: Request<ListBadDebtsRequest>,
+    ) -> Result<Response<ListBadDebtsResponse>, Status> {
+        self.desk.readers.allow(&request)?;
+        let ListBadDebtsRequest { entity, customer: wanted } = request.into_inner();
+        let mut found = self.desk.readers.read(move |reader| reader.bad_debts(&entity)).await?;
+        found.sort_by_key(|(.., debt)| debt.relief_from);
+        let all = found.into_iter().map(|((entity, currency_code, customer), order_id, debt)| BadDebt {
+            entity,
+            customer,
+            currency_code,
+            order_id,
+            amount_minor: debt.amount_minor,
+            relieved_minor: debt.relieved_minor,
+            unclaimed_minor: debt.unclaimed_minor(today()),
+            relief_date: debt.relief_from.map(|day| day.to_string()).unwrap_or_default(),
+        });
+        let is_wanted =
+            |debt: &BadDebt| if wanted.is_empty() { debt.unclaimed_minor > 0 } else { debt.customer == wanted };
+        Ok(Response::new(ListBadDebtsResponse { bad_debts: all.filter(is_wanted).take(MAX_ROWS).collect() }))
     }
 
     async fn check_credit(

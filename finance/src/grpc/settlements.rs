@@ -184,6 +184,7 @@ fn wire_statement(statement: Statement) -> BankStatement {
         exceptions,
         opening_booked_minor: _,
         withdrawal: _,
+        account_number,
     } = statement;
     let matched = lines.iter().filter(|line| !line.document.is_empty() || line.matched.is_some()).count();
     let lines = lines.into_iter().map(|BankItem { date, amount_minor, reference, text, .. }| BankLine {
@@ -203,6 +204,8 @@ fn wire_statement(statement: Statement) -> BankStatement {
             opening_minor,
             closing_minor,
             lines: lines.collect(),
+            account_number,
+            ..Default::default()
         }),
         received_by,
         received_time_ms,

@@ -23,8 +23,16 @@ use super::readers::refused;
 use crate::store::Among;
 
 /// Kinds of lines that the people who keep receivables may record.
-const CUSTOMER_PAYMENTS: [VoucherLineKind; 3] =
-    [VoucherLineKind::CustomerPaid, VoucherLineKind::CustomerPaidOnAccount, VoucherLineKind::UnappliedCashApplied];
+const CUSTOMER_PAYMENTS: [VoucherLineKind; 8] = [
+    VoucherLineKind::CustomerPaid,
+    VoucherLineKind::CustomerPaidOnAccount,
+    VoucherLineKind::UnappliedCashApplied,
+    VoucherLineKind::CustomerRefunded,
+    VoucherLineKind::PaymentReturned,
+    VoucherLineKind::ReceivableWrittenOff,
+    VoucherLineKind::WriteOffReversed,
+    VoucherLineKind::BadDebtRelieved,
+];
 
 /// The service of vouchers.
 #[derive(Clone)]

@@ -8,6 +8,7 @@ use stockmesh_finance_core::{BANK_MATCHED, BANK_OPENED};
 use stockmesh_types::BusinessDate;
 
 use super::Reader;
+use super::customer_accounts::order_postings;
 use super::read::date;
 use super::values::StoreError;
 
@@ -178,18 +179,11 @@ impl Reader {
         account: &str,
         order_id: &str,
     ) -> Result<Option<([i64; 2], BusinessDate)>, StoreError> {
-        let mut select = self.connection().prepare_cached(
-            "SELECT rule, amount_minor, posting_date FROM order_entry CROSS JOIN entry ON entry.number = order_entry.entry \
-             CROSS JOIN posting ON posting.entry = entry.number CROSS JOIN account ON account.id = posting.account \
-             WHERE order_entry.order_id = ?1 AND posting.order_id = ?1 AND account.entity = ?2 AND account.name = ?3 \
-             AND account.currency = ?4 ORDER BY entry.number",
-        )?;
-        let (mut rows, mut found) = (select.query(params![order_id, key.entity, account, key.currency])?, None);
-        while let Some(row) = rows.next()? {
-            let (rule, minor, day): (String, i64, String) = (row.get(0)?, row.get(1)?, row.get(2)?);
+        let mut found = None;
+        for (_, one) in order_postings(self.connection(), (&key.entity, &key.currency), account, order_id)? {
             // A match has the opposite sign of what it settles.
-            let is_refund = (minor < 0) != (rule == BANK_MATCHED);
-            found.get_or_insert(([0; 2], date(&day)?)).0[usize::from(is_refund)] += minor;
+            let is_refund = (one.amount_minor < 0) != (one.rule == BANK_MATCHED);
+            found.get_or_insert(([0; 2], one.date)).0[usize::from(is_refund)] += one.amount_minor;
         }
         Ok(found)
     }

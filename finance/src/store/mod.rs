@@ -14,6 +14,7 @@ mod check;
 mod closing;
 mod copy;
 mod corrections;
+mod customer_accounts;
 mod differences;
 mod file;
 mod group;

@@ -3,6 +3,7 @@
 use rusqlite::{CachedStatement, Params, Row, params};
 use serde::de::DeserializeOwned;
 use stockmesh_finance_core::journal::Source;
+use stockmesh_finance_core::open_items::{Movement, OfOrder};
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::{
     Cell, CellKey, HeldGoods, HeldId, Issue, IssueId, Meta, Node, OfficeRecord, Passage, PassageId, Records, Return,
@@ -12,6 +13,7 @@ use stockmesh_finance_core::takings::Takings;
 use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity, NodeId};
 
 use super::bank::takings_by_day;
+use super::customer_accounts::order_postings;
 use super::file::Store;
 use super::read;
 use super::stock::read_cell;
@@ -113,6 +115,12 @@ impl Records for Store {
         order_id: &str,
     ) -> Result<i64, StoreError> {
         read::order_balance(&self.connection, entity.as_str(), account, currency, order_id)
+    }
+
+    fn movements(&self, of: OfOrder<'_>, account: &str) -> Result<Vec<Movement>, StoreError> {
+        let place = (of.entity.as_str(), of.currency.code());
+        let postings = order_postings(&self.connection, place, account, of.order_id)?;
+        Ok(postings.into_iter().map(|(_, movement)| movement).collect())
     }
 
     fn balances_until(&self, entity: &LegalEntity, period: Period) -> Result<Vec<(String, Currency, i64)>, StoreError> {

@@ -94,7 +94,7 @@ async fn serve(dir: &Path) -> (Finance, Channel) {
         )),
         person: "ann".to_owned(),
     };
-    let refused = vouchers.record_customer_payment(request(VoucherLineKind::ReceivableWrittenOff)).await.unwrap_err();
+    let refused = vouchers.record_customer_payment(request(VoucherLineKind::CustomerDeducted)).await.unwrap_err();
     assert_eq!(reason_of(&refused).as_deref(), Some("INVALID_VALUE"));
     vouchers.record_customer_payment(request(VoucherLineKind::CustomerPaid)).await.unwrap();
     (finance, channel)

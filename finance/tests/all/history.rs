@@ -222,6 +222,7 @@ fn open_items_are_found_without_reading_the_settled_ones() {
     });
     let statement = Statement {
         opening_booked_minor: 0,
+        account_number: String::new(),
         withdrawal: None,
         seq: 1,
         statement_id: "s-2".into(),

@@ -9,6 +9,7 @@ mod close;
 mod common;
 mod controller;
 mod corrections;
+mod customer_accounts;
 mod defects;
 mod history;
 mod imports;

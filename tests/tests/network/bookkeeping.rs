@@ -149,6 +149,37 @@ async fn record_a_customers_payment(clerk: &Person<'_>) {
     assert_eq!(clerk.balance("Liabilities:UnappliedCash").await, -600);
 }
 
+/// The customer has paid their 24.00, and has a credit of 6.00.
+async fn take_a_customers_payment_back(clerk: &Person<'_>, controller: &Person<'_>) {
+    let send = async |kind: &str, typed: &str| {
+        let path = format!("/receivables/payment{CUSTOMER}&kind={kind}");
+        clerk.send_twice(&path, &filled(&clerk.get(&path).await, &format!("{typed}&do=save"))).await
+    };
+    let balances = async || {
+        let (debts, credit) = (clerk.balance("Assets:AccountsReceivable"), clerk.balance("Liabilities:UnappliedCash"));
+        [debts.await, credit.await, clerk.balance("Expenses:CreditLoss").await]
+    };
+    assert_shows(&clerk.get("/receivables").await, "Unapplied money: £6.00.");
+    assert_shows(&send("refund", "received=2").await, "Refund recorded");
+    assert_eq!(balances().await, [0, -400, 0]);
+    send("returned", "received=28").await;
+    assert_eq!(balances().await, [2_400, 0, 0]);
+    send("", "received=4").await;
+    assert_eq!(balances().await, [2_000, 0, 0]);
+    assert_shows(&send("write-off", "reason=Insolvent").await, "awaits approval");
+    controller.approve("voucher", value(&controller.get("/journal/manual").await, "id")).await;
+    assert_eq!(balances().await, [0, 0, 2_000]);
+    assert_shows(&send("", "received=5").await, "Bad debts");
+    assert_eq!(balances().await, [0, 0, 1_500]);
+    let statement = clerk.get(&format!("/receivables/statement{CUSTOMER}&export=csv")).await;
+    for line in ["Invoice,,TRADE-1,24.00,24.00", "Paid back,,,2.00,-4.00", "Written off,,TRADE-1,-20.00,0.00"] {
+        assert_shows(&statement, line);
+    }
+    let lines = "lines[0].account=Assets:AccountsReceivable&lines[0].debit=1&lines[1].account=Income:Other";
+    let journal = filled(&controller.get("/journal/new").await, &format!("reason=x&do=save&{lines}&lines[1].credit=1"));
+    assert_shows(&controller.post("/journal/new", &journal).await, "is kept by customer");
+}
+
 async fn post_a_journal(clerk: &Person<'_>, controller: &Person<'_>) {
     let form = clerk.get("/journal/new").await;
     let journal = |credit: &str| {
@@ -198,6 +229,12 @@ async fn await_a_hard_close(first: &Person<'_>, second: &Person<'_>) {
 async fn the_pages_book_each_form_once_and_show_the_figures_of_finance() {
     let world = World::start_with_desk().await;
     world.master_data(&[MUG]).await;
+    let controller = Person::new(&world, "carla", "controller").await;
+    eventually("a customer's account opens before anything is posted", || async {
+        let page = controller.get("/receivables/customer?id=c-1").await;
+        if page.contains("entity=retail") { Ok(()) } else { Err(page) }
+    })
+    .await;
     world.receive("dc-1", MUG, 50, 250).await;
     world.wait_until_available(MUG, 50).await;
     let order = Order { payment_terms: PaymentTerms::OnAccount.into(), ..web_order("TRADE-1", &[(MUG, 2)]) };
@@ -207,10 +244,10 @@ async fn the_pages_book_each_form_once_and_show_the_figures_of_finance() {
     }
     let payables = Person::new(&world, "paul", "ap-clerk").await;
     let receivables = Person::new(&world, "rita", "ar-clerk").await;
-    let controller = Person::new(&world, "carla", "controller").await;
 
     enter_and_pay_a_bill(&payables, &controller).await;
     record_a_customers_payment(&receivables).await;
+    take_a_customers_payment_back(&receivables, &controller).await;
     post_a_journal(&payables, &controller).await;
     decide_terms(&receivables, &controller).await;
     await_a_hard_close(&controller, &Person::new(&world, "colin", "controller").await).await;

@@ -10,7 +10,7 @@ use stockmesh_proto::finance::v1::{BankAccountBalance, GetBankAccountRequest, Ge
 use stockmesh_types::Reject;
 
 use super::{MATCH, SHOW, lines, list, prepayments, texts as say};
-use crate::bookkeeping::{Chart, admit, full_day};
+use crate::bookkeeping::{Chart, CustomerNames, admit, full_day};
 use crate::reports::{account_name, tax_rate};
 
 pub const ADDRESS: &str = "/bank/account";
@@ -50,6 +50,13 @@ impl Key {
         let (client, entity, bank) = (visitor.client(), self.entity.clone(), self.bank.clone());
         let message = GetBankAccountRequest { entity, bank, currency_code: self.currency.clone(), matched, skip };
         let mut answer = soon(ask!(client, finance, BankServiceClient::get_bank_account, message)).await?;
+        // Finance has names only from billing details.
+        let items = answer.lines.iter_mut().flat_map(|line| &mut line.items).chain(&mut answer.open_items);
+        let unnamed: Vec<_> = items.filter(|item| !item.customer.is_empty() && item.party == item.customer).collect();
+        let names = CustomerNames::load(&client, unnamed.iter().map(|item| item.customer.clone()).collect()).await?;
+        for item in unnamed {
+            names.get(&item.customer).unwrap_or(&item.customer).clone_into(&mut item.party);
+        }
         if !matched {
             prepayments::add(&visitor.desk, &self.currency, &mut answer).await?;
         }

@@ -17,7 +17,7 @@ pub const UNPAID_ORDER: &str = "order";
 const MAX_RULE: usize = 60;
 /// Accounts that no money is paid to or from, or that another kind of part settles.
 const INTERNAL: &str = "AccountsReceivable AccumulatedDepreciation Bank CardClearing CashClearing CreditLossAllowance Depreciation \
-    GoodsToCustomers InputTax InternalUse InventoryAllowance Shrinkage TillClearing TransferClearing TransitLoss UndeliveredSales WriteDown WriteOff";
+    GoodsToCustomers InputTax InternalUse InventoryAllowance Shrinkage TillClearing TransferClearing TransitLoss UnappliedCash UndeliveredSales WriteDown WriteOff";
 /// Words that banks put on lines of any party.
 const BANK_WORDS: &str = "AT BACS BILL CARD CREDIT DD DEBIT DIRECT FASTER FROM FPI FPO ORDER PAYMENT POS PURCHASE REF SO STANDING TFR TO TRANSFER";
 const MONTHS: [&str; 12] = [
@@ -122,6 +122,7 @@ pub fn title(visitor: &Visitor, item: &BankItem) -> String {
         Kind::Document | Kind::Unspecified => say::document(document_kind).to_owned(),
         Kind::Bill => say::bill(number, party, part.minor > 0),
         Kind::Invoice => say::invoice(if number.is_empty() { &part.id } else { number }, customer),
+        Kind::Customer => say::credit(customer, part.minor > 0),
         Kind::CardTakings => say::card_takings(&visitor.locale.site(&part.id)),
         Kind::Cash => say::cash(&visitor.locale.site(&part.id)),
         Kind::Transfer => say::transfer(&part.id, part.minor > 0),

@@ -119,6 +119,17 @@ impl<'a> Sheet<'a> {
         has_one_account && adds_nothing && !sent.get(&ACCOUNT).is_empty() && self.left_minor(sent) == 0
     }
 
+    /// The rest of a line that pays only invoices of one customer, as their credit.
+    fn overpaid(&self, parts: impl Iterator<Item = Part>, left_minor: i64) -> Option<BankItem> {
+        let is_invoice = |item: &&BankItem| Part::of(item).kind() == Kind::Invoice && !item.customer.is_empty();
+        let invoice =
+            |part: Part| self.items.iter().find(|item| Part::of(item).has_same_subject(&part)).filter(is_invoice);
+        let invoices = parts.map(invoice).collect::<Option<Vec<_>>>()?;
+        let BankItem { customer, party, .. } = invoices.first()?;
+        let credit = BankItem { party: party.clone(), ..Part::new(Kind::Customer, customer, left_minor).item() };
+        (left_minor > 0 && invoices.iter().all(|item| item.customer == *customer)).then_some(credit)
+    }
+
     /// The ticked items and the chosen account or transfer, as new parts.
     fn added(&self, form: &Form, sent: &Editor) -> Result<Vec<BankItem>, Reject> {
         let ticked: Vec<Part> = form.all(TAKE).filter_map(|text| serde_json::from_str(text).ok()).collect();
@@ -157,6 +168,10 @@ impl<'a> Sheet<'a> {
             let mut part = Part::new(kind, id, minor);
             part.rate_ppm = read_rate(sent, &RATE)?.unwrap_or(0);
             items.push(part.item());
+        } else if sent.is_saved() {
+            let parts = sent.lines().iter().map(subject).chain(items.iter().map(Part::of));
+            let credit = self.overpaid(parts, left_minor);
+            items.extend(credit);
         }
         Ok(items)
     }
@@ -274,9 +289,10 @@ impl<'a> Sheet<'a> {
                 if subject(entries).kind() == Kind::Account { entries.cell(&RATE) } else { Cell::default() }
             });
         let has_parts = !editor.lines().is_empty();
+        let credit = self.overpaid(editor.lines().iter().map(subject), self.left_minor(editor));
         let parts = html! {
             @if has_parts { (editor.lines_table(table)) } @else { p.empty { (say::NO_PARTS) } }
-            footer { b { (say::left(&money(self.left_minor(editor)))) } }
+            footer { b { (say::left(&money(self.left_minor(editor)))) } @if let Some(credit) = &credit { small { (say::rest_is(&parts::title(visitor, credit))) } } }
         };
         let again = html! { @if has_parts { button.more.last name="do" value="clear" { (say::START_AGAIN) } } };
         let rest = self.rest_card(editor).await;

@@ -119,6 +119,8 @@ kit::texts! {
     payout_from(party: &str) = "Payout from {party}";
     bill(number: &str, party: &str, is_credit: bool) = "{} {number} from {party}", if is_credit { "Credit note" } else { "Bill" };
     invoice(number: &str, party: &str) = "Invoice {number}{}{party}", if party.is_empty() { "" } else { " to " };
+    credit(customer: &str, is_incoming: bool) = "{} {}", if is_incoming { "Credit for" } else { "Refund of credit to" }, if customer.is_empty() { "the customer" } else { customer };
+    rest_is(what: &str) = "If you match it now, the rest is: {what}.";
     card_takings(site: &str) = "Card takings, {site}";
     cash(site: &str) = "Cash, {site}";
     transfer(account: &str, is_incoming: bool) = "Transfer {} {account}", if is_incoming { "from" } else { "to" };

@@ -1,21 +1,21 @@
 //! Payables and receivables by name and age. Each amount links to the documents that add up to it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use kit::web::request::{Visitor, address};
-use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, card, export_menu, notice};
+use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, export_menu, notice};
 use maud::{Html, html};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_proto::finance::v1::{
     CustomerBalance, GetPayablesAgeingRequest, GetReceivablesAgeingRequest, SupplierBalance,
 };
-use stockmesh_types::{BusinessDate, Reject};
+use stockmesh_types::BusinessDate;
 
 use super::finance::{admit, read, today};
 use super::lists::{self, CURRENCY, DueRange, ENTITY, SEARCH, Sums, admits, chosen, entity_column, sorted, summed};
-use super::names::{CustomerNames, SupplierNames, entity_name, other_entity};
-use super::{bills, customer, invoices, new_bill, texts as say};
+use super::names::{CustomerNames, SupplierNames, other_entity};
+use super::{bad_debts, bills, customer, invoices, new_bill, texts as say};
 
 pub(super) const OWED: &str = "stockmesh.finance.v1.PayableService/GetPayablesAgeing";
 pub(super) const OWING: &str = "stockmesh.finance.v1.ReceivableService/GetReceivablesAgeing";
@@ -52,6 +52,8 @@ struct Debt {
     open_minor: i64,
     by_age: [i64; 5],
     blocked_minor: i64,
+    /// A customer's money that pays no order.
+    unapplied_minor: i64,
     /// Finance takes a customer's name from their billing details.
     lacks_details: bool,
     /// Links need not name the legal entity.
@@ -74,13 +76,14 @@ impl Debt {
                 one.days_over_90_minor,
             ],
             blocked_minor: one.blocked_minor,
+            unapplied_minor: 0,
             lacks_details: false,
             has_one_entity: false,
         }
     }
 
     fn of_customer(one: CustomerBalance, names: &CustomerNames, nameless: &str) -> Self {
-        let lacks_details = one.customer_name.is_empty();
+        let lacks_details = one.customer_name.is_empty() && one.open_minor != 0;
         let name = [one.customer_name.as_str(), names.of(&one.customer)].into_iter().find(|name| !name.is_empty());
         Self {
             name: name.unwrap_or(nameless).to_owned(),
@@ -96,6 +99,7 @@ impl Debt {
                 one.days_over_90_minor,
             ],
             blocked_minor: 0,
+            unapplied_minor: 0,
             lacks_details,
             has_one_entity: false,
         }
@@ -121,7 +125,7 @@ impl Debt {
     }
 }
 
-fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static, Debt> {
+fn table(side: Side, today: BusinessDate, has_one_entity: bool, has_credits: bool) -> Table<'static, Debt> {
     let (label, path) = match side {
         Side::Suppliers => (say::SUPPLIER, bills::ADDRESS),
         Side::Customers => (say::CUSTOMER, invoices::ADDRESS),
@@ -152,6 +156,15 @@ fn table(side: Side, today: BusinessDate, has_one_entity: bool) -> Table<'static
         let blocked = move |debt: &Debt| debt.cell(debt.blocked_minor, path, &[("view", "blocked")]);
         table = table.column(summed(say::BLOCKED, "blocked", has_one_entity), blocked);
     }
+    if has_credits {
+        table = table
+            .column(summed(say::UNAPPLIED_MONEY, "unapplied", has_one_entity), |debt| {
+                Cell::money(-debt.unapplied_minor, &debt.currency)
+            })
+            .column(summed(say::BALANCE, "balance", has_one_entity), |debt| {
+                Cell::money(debt.open_minor - debt.unapplied_minor, &debt.currency)
+            });
+    }
     table
 }
 
@@ -164,7 +177,9 @@ async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Html,
     let open = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.open_minor)));
     let overdue = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.overdue_minor())));
     debts.iter_mut().for_each(|debt| debt.has_one_entity = open.has_one_entity());
-    let table = table(side, BusinessDate::parse(&today(visitor))?, open.has_one_entity());
+    let credits = Sums::of(debts.iter().map(|debt| (&debt.entity, &debt.currency, debt.unapplied_minor)));
+    let has_credits = debts.iter().any(|debt| debt.unapplied_minor != 0);
+    let table = table(side, BusinessDate::parse(&today(visitor))?, open.has_one_entity(), has_credits);
     let list = declared.open(visitor, table)?.sorted_by("-open")?;
     if list.selection().view == "overdue" {
         debts.retain(|debt| debt.overdue_minor() != 0);
@@ -179,7 +194,10 @@ async fn page(visitor: &Visitor, side: Side, mut debts: Vec<Debt>, action: Html,
         html! { a.button href=(address(invoices::ADDRESS, &[("view", "all")])) { (say::ALL_INVOICES) } }
     };
     let card = list.card_of_rows(&rows, first_step)?;
-    let line = say::standing(&open.shown(&visitor.locale), &overdue.shown(&visitor.locale));
+    let mut line = say::standing(&open.shown(&visitor.locale), &overdue.shown(&visitor.locale));
+    if has_credits {
+        line = say::with_credits(&line, &credits.shown(&visitor.locale));
+    }
     let head = Head::new(title).line(line).actions(html! { (action) (export_menu(visitor)) });
     Ok(visitor.page(head, html! { (lists::top(visitor, tabs, false)) (card) (below) }))
 }
@@ -195,19 +213,6 @@ pub(super) async fn payables(visitor: Visitor) -> Reply {
     page(&visitor, Side::Suppliers, debts, new_bill::button(&visitor), html! {}).await
 }
 
-/// Customers with money that pays no order. It is no debt, so the list by age lacks it.
-fn unapplied_card(visitor: &Visitor, names: &CustomerNames, sums: Result<BTreeMap<[String; 3], i64>, Reject>) -> Html {
-    let Ok(sums) = sums else { return notice(Tone::Care, say::UNAPPLIED_MISSING) };
-    let rows: Vec<_> = sums.into_iter().filter(|([_, _, currency], _)| admits(visitor, &CURRENCY, currency)).collect();
-    let table = Table::<([String; 3], i64)>::new()
-        .column(say::CUSTOMER, |([id, entity, currency], _)| {
-            Cell::text(names.of(id)).link(customer::link(id, entity, currency))
-        })
-        .column(ENTITY.label, |([_, entity, _], _)| Cell::text(entity_name(entity)))
-        .column(say::AMOUNT, |([_, _, currency], minor)| Cell::money(*minor, currency));
-    html! { @if !rows.is_empty() { (card(say::UNAPPLIED_MONEY, table.render(&visitor.locale, &rows))) } }
-}
-
 pub(super) async fn receivables(visitor: Visitor) -> Reply {
     admit(&visitor, OWING)?;
     let client = visitor.client();
@@ -218,18 +223,30 @@ pub(super) async fn receivables(visitor: Visitor) -> Reply {
         without_unshipped: true,
     };
     let entity = chosen(&visitor, &ENTITY);
-    let (found, unapplied) = tokio::join!(
+    let (found, unapplied, lost) = tokio::join!(
         read!(client, ReceivableServiceClient::get_receivables_ageing, message),
-        customer::unapplied(&client, &entity, "")
+        customer::unapplied(&client, &entity, ""),
+        bad_debts::load(&client, &entity, "")
     );
-    let found = found?;
+    let (mut found, lost, is_whole, unapplied) = (found?, lost?, unapplied.is_ok(), unapplied.unwrap_or_default());
+    let key = |one: &CustomerBalance| [one.customer.clone(), one.entity.clone(), one.currency_code.clone()];
+    let listed: BTreeSet<_> = found.customers.iter().map(key).collect();
+    for [customer, entity, currency_code] in unapplied.keys().filter(|key| !listed.contains(*key)).cloned() {
+        found.customers.push(CustomerBalance { customer, entity, currency_code, ..Default::default() });
+    }
     let mut ids: BTreeSet<String> =
         found.customers.iter().filter(|one| one.customer_name.is_empty()).map(|one| one.customer.clone()).collect();
-    ids.extend(unapplied.iter().flat_map(BTreeMap::keys).map(|[id, ..]| id.clone()));
+    ids.extend(lost.iter().map(|debt| debt.customer.clone()));
     let names = CustomerNames::load(&client, ids).await?;
-    let below = unapplied_card(&visitor, &names, unapplied);
-    let mut debts: Vec<Debt> =
-        found.customers.into_iter().map(|one| Debt::of_customer(one, &names, say::UNKNOWN_CUSTOMER)).collect();
+    let below = html! {
+        @if !is_whole { (notice(Tone::Care, say::UNAPPLIED_MISSING)) }
+        (bad_debts::card(&visitor, &lost, Some(&names)))
+    };
+    let debt = |one: CustomerBalance| Debt {
+        unapplied_minor: unapplied.get(&key(&one)).copied().unwrap_or(0),
+        ..Debt::of_customer(one, &names, say::UNKNOWN_CUSTOMER)
+    };
+    let mut debts: Vec<Debt> = found.customers.into_iter().map(debt).collect();
     debts.extend(found.unassigned.into_iter().map(|one| Debt::of_customer(one, &names, say::NOT_ON_ANY_ORDER)));
     let chooser = Editor::new(&visitor.locale).chooser(customer::ADDRESS, &[CUSTOMER]);
     page(&visitor, Side::Customers, debts, chooser, below).await

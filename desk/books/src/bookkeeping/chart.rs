@@ -50,8 +50,9 @@ impl Chart {
             read!(client, JournalServiceClient::list_chart, ListChartRequest {}),
             read!(client, LedgerServiceClient::get_trial_balance, GetTrialBalanceRequest::default()),
         );
-        let (mut found, sites) = (Self::default(), visitor.desk.sites.all());
-        for account in chart.unwrap_or_default().accounts.into_iter().filter(|account| account.manual) {
+        let (chart, sites) = (chart.unwrap_or_default(), visitor.desk.sites.all());
+        let mut found = Self::default();
+        for account in chart.accounts.into_iter().filter(|account| account.manual) {
             let name = account.name;
             found.parents.extend((account.kept_by != "nothing").then(|| format!("{name}:")));
             match account.kept_by.as_str() {
@@ -70,6 +71,9 @@ impl Chart {
             if found.may_add(&balance.account) {
                 found.accounts.insert(balance.account);
             }
+        }
+        if found.entities.is_empty() {
+            found.entities.extend(chart.entities);
         }
         if !is_parent_used && found.accounts.remove(ALL_BANKS) && found.banks.is_empty() {
             found.accounts.insert(format!("{BANKS}{FIRST_BANK}"));

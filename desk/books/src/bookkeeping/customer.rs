@@ -8,7 +8,7 @@ use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::{ServiceClient, ask};
 use kit::web::{
-    Change, Editor, Head, KeyFigure, Reply, Table, Tone, card_with, facts, figures, more, notice, post_form,
+    Change, Editor, Head, KeyFigure, Reply, Table, Tone, card_with, facts, figures, menu, more, notice, post_form,
 };
 use maud::{Html, html};
 use stockmesh_proto::feed::v1::{CustomerDetails, CustomerTerms};
@@ -16,8 +16,9 @@ use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
 use stockmesh_proto::finance::v1::{
-    ApproveCustomerTermsRequest, CheckCreditRequest, CustomerBalance, GetCustomerDetailsRequest,
-    ListJournalEntriesRequest, ListOpenReceivablesRequest, OpenReceivable, RejectCustomerTermsRequest,
+    ApproveCustomerTermsRequest, BadDebt, CheckCreditRequest, CustomerBalance, GetCustomerDetailsRequest,
+    GetCustomerStatementRequest, GetCustomerStatementResponse, ListJournalEntriesRequest, ListOpenReceivablesRequest,
+    OpenReceivable, RejectCustomerTermsRequest,
 };
 use stockmesh_types::{Reason, Reject};
 
@@ -25,8 +26,8 @@ use super::chart::Chart;
 use super::finance::{Gathered, admit, gather, plain, read, today};
 use super::invoices::{self, Invoice};
 use super::lists::{CURRENCY, ENTITY, OPEN_PAGES, chosen};
-use super::names::{CustomerNames, other_entity};
-use super::{customer_forms, customer_payment, decisions, texts as say};
+use super::names::{CustomerNames, MAIN_ENTITY, other_entity};
+use super::{bad_debts, customer_forms, customer_payment, decisions, statement, texts as say};
 
 pub(super) const ADDRESS: &str = "/receivables/customer";
 pub(super) const APPROVE_TERMS: &str = "stockmesh.finance.v1.ReceivableService/ApproveCustomerTerms";
@@ -43,7 +44,7 @@ pub(super) struct Account {
     pub customer: String,
     pub entity: String,
     pub currency: String,
-    name: String,
+    pub name: String,
 }
 
 impl Account {
@@ -66,7 +67,7 @@ impl Account {
         Ok(Self {
             customer: named.customer,
             name: named.name,
-            entity: or(named.entity, chart.first_entity()),
+            entity: or(or(named.entity, chart.first_entity()), MAIN_ENTITY.to_owned()),
             currency: or(named.currency, chart.usual_currency(&visitor.locale)),
         })
     }
@@ -110,6 +111,28 @@ impl Account {
     pub async fn details(&self, client: &ServiceClient) -> Result<Option<CustomerDetails>, Reject> {
         let message = GetCustomerDetailsRequest { customer: self.customer.clone() };
         Ok(read!(client, BillingServiceClient::get_customer_details, message).await?.details)
+    }
+
+    pub async fn bad_debts(&self, client: &ServiceClient) -> Result<Vec<BadDebt>, Reject> {
+        let mut found = bad_debts::load(client, &self.entity, &self.customer).await?;
+        found.retain(|debt| debt.currency_code == self.currency);
+        Ok(found)
+    }
+
+    /// The account's lines of some days, and its balance before them. An empty end is open.
+    pub async fn statement(
+        &self,
+        client: &ServiceClient,
+        [from, to]: [&str; 2],
+    ) -> Result<GetCustomerStatementResponse, Reject> {
+        let message = GetCustomerStatementRequest {
+            entity: self.entity.clone(),
+            customer: self.customer.clone(),
+            currency_code: self.currency.clone(),
+            from_date: from.to_owned(),
+            to_date: to.to_owned(),
+        };
+        read!(client, ReceivableServiceClient::get_customer_statement, message).await
     }
 
     /// Money that the customer paid, and that pays no order yet.
@@ -217,13 +240,14 @@ fn side(visitor: &Visitor, account: &Account, balance: &CustomerBalance, details
 pub(super) async fn show(visitor: Visitor) -> Reply {
     admit(&visitor, invoices::LIST_METHOD)?;
     let (client, locale, account) = (visitor.client(), &visitor.locale, Account::of(&visitor).await?);
-    let (orders, balance, details, unapplied) = tokio::join!(
+    let (orders, balance, details, unapplied, lost) = tokio::join!(
         account.open_orders(&visitor),
         account.balance(&client),
         account.details(&client),
-        account.unapplied_minor(&client)
+        account.unapplied_minor(&client),
+        account.bad_debts(&client)
     );
-    let (orders, balance, details) = (orders?, balance?, details?);
+    let (orders, balance, details, lost) = (orders?, balance?, details?, lost?);
     let (today, money) = (today(&visitor), |minor| locale.money(minor, &account.currency));
     let list = |view: &str| {
         address(
@@ -253,13 +277,22 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         @if rows.len() > MAX_SHOWN { p.body { a href=(list("open")) { (say::MORE_OPEN) } } }
     };
     let payment = account.page(customer_payment::ADDRESS);
-    let can_apply =
-        unapplied.as_ref().is_ok_and(|minor| *minor > 0) && orders.rows.iter().any(|order| order.amount_minor > 0);
+    let has_credit = unapplied.as_ref().is_ok_and(|minor| *minor > 0);
+    let has_debts = orders.rows.iter().any(|order| order.amount_minor > 0);
+    let ways = [
+        (has_credit, "refund", say::REFUND_CREDIT),
+        (true, "returned", say::RECORD_RETURNED),
+        (has_debts, "write-off", say::WRITE_OFF),
+    ];
+    let ways: Vec<_> =
+        ways.into_iter().filter(|way| way.0).map(|(_, kind, text)| (format!("{payment}&kind={kind}"), text)).collect();
     let name = details.as_ref().map_or(&account.name, |details| &details.name);
     let head =
         Head::new(name).line(say::account(name, other_entity(&account.entity), &account.currency)).actions(html! {
+            a.button href=(account.page(statement::ADDRESS)) { (say::STATEMENT) }
             @if client.may(customer_payment::METHOD) {
-                @if can_apply { a.button href={ (payment) "&apply=yes" } { (say::APPLY) } }
+                (menu(say::ACTIONS, &ways))
+                @if has_credit && (has_debts || !lost.is_empty()) { a.button href={ (payment) "&apply=yes" } { (say::APPLY) } }
                 a.button.main href=(payment) { (say::RECORD_PAYMENT) }
             }
         });
@@ -269,7 +302,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
         @if unapplied.is_err() { (notice(Tone::Care, say::UNAPPLIED_MISSING)) }
         div.card { (figures(key_figures)) }
         div.split {
-            div.stack { (card_with(say::OPEN_INVOICES, more(&list("all"), say::ALL_INVOICES), open)) }
+            div.stack { (card_with(say::OPEN_INVOICES, more(&list("all"), say::ALL_INVOICES), open)) (bad_debts::card(&visitor, &lost, None)) }
             div.stack { (side(&visitor, &account, &balance, details.as_ref())) }
         }
     };

@@ -1,5 +1,8 @@
-//! The form that records a customer's payment and spreads it over their orders. With `apply=yes` it spreads their unapplied money instead.
+//! The form that changes a customer's account: a payment, the use or refund of unapplied money, a returned payment, or a write-off. Each spreads an
+//! amount over orders.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::response::Response;
@@ -10,14 +13,17 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ask;
 use kit::web::{Cell, Column, Editor, Entries, Field, Head, Reply, Table, card};
 use maud::html;
-use stockmesh_proto::feed::v1::{VoucherLine, VoucherLineKind, VoucherRecorded};
+use stockmesh_proto::feed::v1::{VoucherLine, VoucherLineKind as Kind, VoucherRecorded};
 use stockmesh_proto::finance::v1::voucher_service_client::VoucherServiceClient;
-use stockmesh_proto::finance::v1::{OpenReceivable, RecordCustomerPaymentRequest};
+use stockmesh_proto::finance::v1::{AccountLine, AccountLineKind, OpenReceivable, RecordCustomerPaymentRequest};
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject, RequestId};
+use stockmesh_types::{Reason, Reject, RequestId, share};
 
+use super::bad_debts::RELIEF_COUNTRY;
+use super::bill_entries::read_rate;
 use super::chart::{BANK, Chart};
 use super::customer::{self, Account};
+use super::decisions::REASON;
 use super::finance::{admit, document_id, plain, read_date, today};
 use super::pay::{MAX_LINES, typed, with_line};
 use super::texts as say;
@@ -32,9 +38,65 @@ const DATE: Field = Field::date("date", say::DATE);
 const REFERENCE: Field = Field::text("reason", say::REFERENCE).optional().hint(say::NO_NAMES);
 const ORDER: Field = Field::hidden("order");
 const PART: Field = Field::money("part", say::PART).optional().path("amount_minor");
+const RATE: Field = Field::text("rate", say::OLD_VAT).optional().hint(say::OLD_VAT_HINT);
+/// The form carries the amounts that it showed, in minor units, so that a repeat is spread as the first submission was.
+const MOST: Field = Field::hidden("most");
+const LOST: Field = Field::hidden("lost");
+const CREDIT: Field = Field::hidden("credit");
 
-fn is_applying(visitor: &Visitor) -> bool {
-    visitor.query.get("apply") == "yes"
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Way {
+    Receive,
+    Apply,
+    Refund,
+    Return,
+    WriteOff,
+}
+
+impl Way {
+    fn of(visitor: &Visitor) -> Self {
+        match visitor.query.get("kind") {
+            _ if visitor.query.get("apply") == "yes" => Self::Apply,
+            "refund" => Self::Refund,
+            "returned" => Self::Return,
+            "write-off" => Self::WriteOff,
+            _ => Self::Receive,
+        }
+    }
+
+    /// Title, note and confirmation.
+    fn texts(self) -> [&'static str; 3] {
+        match self {
+            Self::Receive => [say::RECORD_PAYMENT, say::RECEIPT_NOTE, say::PAYMENT_RECORDED],
+            Self::Apply => [say::APPLY, say::APPLY_NOTE, say::UNAPPLIED_MONEY_APPLIED],
+            Self::Refund => [say::REFUND_CREDIT, say::REFUND_NOTE, say::REFUND_RECORDED],
+            Self::Return => [say::RECORD_RETURNED, say::RETURNED_NOTE, say::RETURN_RECORDED],
+            Self::WriteOff => [say::WRITE_OFF, say::WRITE_OFF_NOTE, say::WRITE_OFF_WAITS],
+        }
+    }
+
+    /// The kinds of the lines for orders, and of the line for the rest if money moves.
+    fn kinds(self) -> (Kind, Option<Kind>) {
+        match self {
+            Self::Receive => (Kind::CustomerPaid, Some(Kind::CustomerPaidOnAccount)),
+            Self::Apply => (Kind::UnappliedCashApplied, None),
+            Self::Refund | Self::Return => (Kind::PaymentReturned, Some(Kind::CustomerRefunded)),
+            Self::WriteOff => (Kind::ReceivableWrittenOff, None),
+        }
+    }
+}
+
+/// An order that can take a part of the amount.
+#[derive(Default)]
+struct Order {
+    id: String,
+    invoices: String,
+    day: String,
+    most_minor: i64,
+    /// The part of `most_minor` that is written off.
+    lost_minor: i64,
+    /// It is an invoice from before these books.
+    is_old: bool,
 }
 
 /// Spreads an amount over debts in their order.
@@ -47,59 +109,95 @@ fn spread(mut minor: i64, debts: impl Iterator<Item = i64>) -> Vec<i64> {
     debts.map(take).collect()
 }
 
+fn carried(entries: &Entries, field: &Field<'_>) -> i64 {
+    entries.get(field).parse().map_or(0, |minor: i64| minor.max(0))
+}
+
 /// Gives the form a line for each order, and spreads an amount over them.
-fn with_orders(visitor: &Visitor, mut editor: Editor, orders: &[OpenReceivable], minor: i64) -> Editor {
-    let parts = spread(minor, orders.iter().map(|order| order.amount_minor));
+fn with_orders(visitor: &Visitor, account: &Account, mut editor: Editor, orders: &[Order], minor: i64) -> Editor {
+    let parts = spread(minor, orders.iter().map(|order| order.most_minor));
     for (at, (order, part)) in orders.iter().zip(parts).enumerate() {
-        let part = if part == 0 { String::new() } else { typed(&visitor.locale, part, &order.currency_code) };
-        editor = with_line(with_line(editor, at, &ORDER, &order.order_id), at, &PART, part);
+        let part = if part == 0 { String::new() } else { typed(&visitor.locale, part, &account.currency) };
+        let [most, lost] = [order.most_minor, order.lost_minor].map(|minor| minor.to_string());
+        for (field, value) in [(ORDER, order.id.clone()), (PART, part), (MOST, most), (LOST, lost)] {
+            editor = with_line(editor, at, &field, value);
+        }
     }
     editor.with_lines("lines", &ORDER)
 }
 
-async fn debts(visitor: &Visitor, account: &Account) -> Result<Vec<OpenReceivable>, Reject> {
-    Ok(account
-        .open_orders(visitor)
-        .await?
-        .rows
-        .into_iter()
-        .filter(|order| order.amount_minor > 0)
-        .take(MAX_LINES)
-        .collect())
+/// Orders with the amounts that were paid for them, the latest payment first.
+fn paid(lines: Vec<AccountLine>) -> Vec<Order> {
+    let mut orders: BTreeMap<String, (usize, Order)> = BTreeMap::new();
+    for (at, line) in lines.into_iter().enumerate().filter(|(_, line)| !line.order_id.is_empty()) {
+        let (last, order) = orders.entry(line.order_id.clone()).or_default();
+        if matches!(line.kind(), AccountLineKind::Payment | AccountLineKind::Applied) {
+            (*last, order.id, order.day) = (at, line.order_id, line.date);
+            order.most_minor -= line.amount_minor;
+        } else if line.amount_minor > 0 && !line.bill_id.is_empty() {
+            order.invoices = line.bill_id;
+        }
+    }
+    let mut orders: Vec<_> = orders.into_values().collect();
+    orders.sort_by_key(|(last, _)| Reverse(*last));
+    orders.into_iter().map(|(_, order)| order).collect()
+}
+
+fn open(order: OpenReceivable) -> Order {
+    let ids: Vec<&str> = order.bills.iter().map(|bill| bill.bill_id.as_str()).filter(|id| !id.is_empty()).collect();
+    let (invoices, is_old) = (ids.join(", "), order.bills.iter().all(|bill| bill.number == 0));
+    Order { id: order.order_id, invoices, day: order.due_date, most_minor: order.amount_minor, lost_minor: 0, is_old }
+}
+
+async fn orders(visitor: &Visitor, account: &Account) -> Result<Vec<Order>, Reject> {
+    let (client, way) = (visitor.client(), Way::of(visitor));
+    let mut orders = match way {
+        Way::Refund => Vec::new(),
+        Way::Return => paid(account.statement(&client, ["", ""]).await?.lines),
+        _ => account.open_orders(visitor).await?.rows.into_iter().map(open).collect(),
+    };
+    if matches!(way, Way::Receive | Way::Apply) {
+        for debt in account.bad_debts(&client).await? {
+            let at = orders.iter().position(|order| order.id == debt.order_id).unwrap_or_else(|| {
+                orders.push(Order { id: debt.order_id, ..Order::default() });
+                orders.len() - 1
+            });
+            orders[at].most_minor += debt.amount_minor;
+            orders[at].lost_minor = debt.amount_minor;
+        }
+    }
+    Ok(orders.into_iter().filter(|order| order.most_minor > 0).take(MAX_LINES).collect())
 }
 
 pub(super) async fn show(visitor: Visitor) -> Reply {
     admit(&visitor, METHOD)?;
-    let account = Account::of(&visitor).await?;
-    let (orders, chart) = (debts(&visitor, &account).await?, Chart::load(&visitor).await);
-    let minor = if is_applying(&visitor) { account.unapplied_minor(&visitor.client()).await? } else { 0 };
-    let editor = Editor::new(&visitor.locale).with(&DATE, today(&visitor)).with(&BANK, chart.only_bank());
-    let editor = editor.with(&FORM_ID, new_request_id());
-    Ok(render(&visitor, &account, &with_orders(&visitor, editor, &orders, minor), &orders, &chart))
+    let (account, way) = (Account::of(&visitor).await?, Way::of(&visitor));
+    let (orders, chart) = (orders(&visitor, &account).await?, Chart::load(&visitor).await);
+    let credit_minor = if way == Way::Receive { 0 } else { account.unapplied_minor(&visitor.client()).await? };
+    let mut editor = Editor::new(&visitor.locale).with(&DATE, today(&visitor)).with(&BANK, chart.only_bank());
+    editor = editor.with(&FORM_ID, new_request_id()).with(&CREDIT, credit_minor.to_string());
+    if way == Way::Refund {
+        editor = editor.with(&RECEIVED, typed(&visitor.locale, credit_minor.max(0), &account.currency));
+    }
+    let minor = match way {
+        Way::Apply => credit_minor,
+        Way::WriteOff => i64::MAX,
+        Way::Receive | Way::Refund | Way::Return => 0,
+    };
+    Ok(render(&visitor, &account, &with_orders(&visitor, &account, editor, &orders, minor), &orders, &chart))
 }
 
 pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
     admit(&visitor, METHOD)?;
     let account = Account::of(&visitor).await?;
-    let mut editor = Editor::submitted(&visitor.locale, &form).with_lines("lines", &ORDER);
+    let editor = Editor::submitted(&visitor.locale, &form).with_lines("lines", &ORDER);
     if editor.is_saved() {
         match save(&visitor, &account, &editor, form.request()?).await {
             Ok(flash) => return Ok(visitor.finish(&account.page(customer::ADDRESS), Ok(flash))),
             Err(reject) => editor.refuse(reject),
         }
     }
-    let (orders, chart) = (debts(&visitor, &account).await.unwrap_or_default(), Chart::load(&visitor).await);
-    if form.get("do") == "spread" {
-        match editor.money(&RECEIVED, &account.currency) {
-            Ok(minor) => {
-                let kept = [RECEIVED, DATE, BANK, REFERENCE, FORM_ID, Field::hidden("request")];
-                let fresh =
-                    kept.iter().fold(Editor::new(&visitor.locale), |fresh, field| fresh.with(field, editor.get(field)));
-                editor = with_orders(&visitor, fresh, &orders, minor);
-            }
-            Err(reject) => editor.refuse(reject),
-        }
-    }
+    let (orders, chart) = (orders(&visitor, &account).await.unwrap_or_default(), Chart::load(&visitor).await);
     Ok(render(&visitor, &account, &editor, &orders, &chart))
 }
 
@@ -117,43 +215,68 @@ async fn is_known(visitor: &Visitor, account: &Account) -> Result<bool, Reject> 
         || account.unapplied_minor(&client).await? != 0)
 }
 
+/// Each order's part: as typed, or else spread. Money that goes back uses up the customer's credit first.
+fn parts(account: &Account, editor: &Editor, minor: i64) -> Result<Vec<i64>, Reject> {
+    let is_empty = |entries: &Entries| entries.get(&PART).is_empty();
+    if editor.lines().iter().all(is_empty) {
+        return Ok(spread(minor - carried(editor, &CREDIT), editor.lines().iter().map(|line| carried(line, &MOST))));
+    }
+    editor
+        .lines()
+        .iter()
+        .map(|line| if is_empty(line) { Ok(0) } else { line.money(&PART, &account.currency) })
+        .collect()
+}
+
 async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id: String) -> Result<Flash, Reject> {
-    let (client, is_applying) = (visitor.client(), is_applying(visitor));
+    let (client, way) = (visitor.client(), Way::of(visitor));
+    let ((kind, rest_kind), [.., done]) = (way.kinds(), way.texts());
     let money = |minor| visitor.locale.money(minor, &account.currency);
-    let line = |kind: VoucherLineKind, amount_minor, order: &str| {
-        let customer = if kind == VoucherLineKind::CustomerPaid { String::new() } else { account.customer.clone() };
+    let line = |kind: Kind, amount_minor, order: &str| {
+        let customer = if kind == Kind::CustomerPaid { String::new() } else { account.customer.clone() };
         VoucherLine { kind: kind.into(), amount_minor, order_id: order.to_owned(), customer, ..Default::default() }
     };
-    let kind = if is_applying { VoucherLineKind::UnappliedCashApplied } else { VoucherLineKind::CustomerPaid };
+    let minor = if rest_kind.is_some() { editor.money(&RECEIVED, &account.currency)? } else { 0 };
+    let (parts, rate_ppm) = (parts(account, editor, minor)?, read_rate(editor, &RATE)?.unwrap_or(0));
     let (mut lines, mut sources) = (Vec::new(), Vec::new());
-    for entries in editor.lines() {
-        let minor = if entries.get(&PART).is_empty() { 0 } else { entries.money(&PART, &account.currency)? };
-        if minor > 0 {
-            lines.push(line(kind, minor, entries.get(&ORDER)));
-            sources.push(entries);
+    for (entries, &part) in editor.lines().iter().zip(&parts).filter(|(_, part)| **part > 0) {
+        let (order, lost_minor) = (entries.get(&ORDER), carried(entries, &LOST));
+        let recovered_minor = (part - (carried(entries, &MOST) - lost_minor).max(0)).clamp(0, lost_minor);
+        lines.extend((recovered_minor > 0).then(|| line(Kind::WriteOffReversed, recovered_minor, order)));
+        let mut own = line(kind, part, order);
+        if rate_ppm > 0 {
+            let tax_minor = share(part, 0, rate_ppm.into(), 1_000_000 + i64::from(rate_ppm));
+            (own.jurisdiction, own.tax_rate_ppm, own.tax_minor) = (RELIEF_COUNTRY.to_owned(), rate_ppm, tax_minor);
         }
+        lines.push(own);
+        sources.resize(lines.len(), entries);
     }
-    let applied = lines.iter().map(|line| line.amount_minor).fold(0, i64::saturating_add);
-    let rest = if is_applying { 0 } else { editor.money(&RECEIVED, &account.currency)? - applied };
+    let applied = parts.iter().copied().filter(|part| *part > 0).fold(0, i64::saturating_add);
+    let rest = if rest_kind.is_some() { minor - applied } else { 0 };
     if rest < 0 {
         return Err(editor.blame(&RECEIVED, Reject::new(Reason::InvalidValue, say::spread_too_much(&money(applied)))));
     }
-    lines.extend((rest > 0).then(|| line(VoucherLineKind::CustomerPaidOnAccount, rest, "")));
+    let credit_minor = carried(editor, &CREDIT);
+    if way != Way::Receive && rest > credit_minor {
+        let message = say::more_than_paid(&money(applied.saturating_add(credit_minor)));
+        return Err(editor.blame(&RECEIVED, Reject::new(Reason::MoreThanOpen, message)));
+    }
+    lines.extend(rest_kind.filter(|_| rest > 0).map(|kind| line(kind, rest, "")));
     if lines.is_empty() {
         return Err(editor.blame(&RECEIVED, Reject::new(Reason::MissingField, say::NO_AMOUNT)));
     }
-    if applied == 0 && !is_known(visitor, account).await? {
+    if way == Way::Receive && applied == 0 && !is_known(visitor, account).await? {
         return Err(Reject::new(Reason::InvalidValue, say::NO_SUCH_CUSTOMER));
     }
-    let done = if is_applying { say::UNAPPLIED_MONEY_APPLIED } else { say::PAYMENT_RECORDED };
     let form_id = RequestId::new(editor.get(&FORM_ID))?.to_string();
+    let reason = editor.text(if way == Way::WriteOff { &REASON } else { &REFERENCE })?;
     let voucher = VoucherRecorded {
         voucher_id: document_id("RCPT", &form_id),
         entity: account.entity.clone(),
         currency_code: account.currency.clone(),
         date: read_date(visitor, editor, &DATE)?,
-        bank: if is_applying { String::new() } else { editor.text(&BANK)? },
-        reason: Some(editor.text(&REFERENCE)?).filter(|text| !text.is_empty()).unwrap_or_else(|| done.to_owned()),
+        bank: if rest_kind.is_some() { editor.text(&BANK)? } else { String::new() },
+        reason: if reason.is_empty() { done.to_owned() } else { reason },
         lines,
     };
     let message = RecordCustomerPaymentRequest { request_id, voucher: Some(voucher), person: client.person() };
@@ -171,46 +294,44 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
             None => reject,
         });
     }
-    Ok(Flash { rest: if rest > 0 { say::stays_unapplied(&money(rest)) } else { String::new() }, ..Flash::done(done) })
+    let stays = way == Way::Receive && rest > 0;
+    Ok(Flash { rest: if stays { say::stays_unapplied(&money(rest)) } else { String::new() }, ..Flash::done(done) })
 }
 
-fn render(visitor: &Visitor, account: &Account, editor: &Editor, orders: &[OpenReceivable], chart: &Chart) -> Response {
-    let is_applying = is_applying(visitor);
-    let (title, note, fields) = if is_applying {
-        (say::APPLY, say::APPLY_NOTE, vec![DATE])
-    } else {
-        (say::RECORD_PAYMENT, say::RECEIPT_NOTE, vec![RECEIVED, DATE, BANK, REFERENCE])
+fn render(visitor: &Visitor, account: &Account, editor: &Editor, orders: &[Order], chart: &Chart) -> Response {
+    let way = Way::of(visitor);
+    let [title, note, _] = way.texts();
+    let fields = match way {
+        Way::Receive => vec![RECEIVED, DATE, BANK, REFERENCE],
+        Way::Apply => vec![DATE],
+        Way::Refund | Way::Return => vec![Field::money(RECEIVED.name, say::AMOUNT), DATE, BANK, REFERENCE],
+        Way::WriteOff if account.currency == "GBP" && orders.iter().any(|order| order.is_old) => {
+            vec![DATE, REASON, RATE]
+        }
+        Way::WriteOff => vec![DATE, REASON],
     };
-    let cell = |line: &Entries, show: fn(&OpenReceivable) -> Cell| {
-        orders.iter().find(|order| order.order_id == line.get(&ORDER)).map_or_else(Cell::default, show)
+    let [list, day, most, part] = match way {
+        Way::Return => [say::PAID_ORDERS, say::PAYMENT_DATE, say::PAID, say::RETURNED],
+        Way::WriteOff => [say::OPEN_ORDERS, say::DUE, say::OPEN, say::WRITTEN_OFF],
+        Way::Receive | Way::Apply | Way::Refund => [say::OPEN_ORDERS, say::DUE, say::OPEN, say::PART],
+    };
+    let cell = |line: &Entries, show: fn(&Order) -> Cell| {
+        orders.iter().find(|order| order.id == line.get(&ORDER)).map_or_else(Cell::default, show)
     };
     let table = Table::<Entries>::new()
-        .column(say::ORDER, |line| Cell::text(line.get(&ORDER)))
-        .column(say::INVOICES, |line| {
-            cell(line, |order| {
-                Cell::text(
-                    order
-                        .bills
-                        .iter()
-                        .map(|bill| bill.bill_id.as_str())
-                        .filter(|id| !id.is_empty())
-                        .collect::<Vec<_>>()
-                        .join(", "),
-                )
-            })
+        .column(say::ORDER, |line| Cell::markup(html! { (line.get(&ORDER)) (line.field(&MOST)) (line.field(&LOST)) }))
+        .column(say::INVOICES, |line| cell(line, |order| Cell::text(&order.invoices)))
+        .column(day, |line| cell(line, |order| Cell::day(&order.day)))
+        .column(most, |line| {
+            let note = if carried(line, &LOST) > 0 { say::WRITTEN_OFF } else { "" };
+            Cell::money(carried(line, &MOST), &account.currency).note(note)
         })
-        .column(say::DUE, |line| cell(line, |order| Cell::day(&order.due_date)))
-        .column(say::OPEN, |line| cell(line, |order| Cell::money(order.amount_minor, &order.currency_code)))
-        .column(Column::page_only(PART.label).class("number short"), |line| line.cell(&PART));
+        .column(Column::page_only(part).class("number short"), |line| line.cell(&PART));
     let content = html! {
-        (card(say::PAYMENT, html! { div.body { div.fields { @for field in &fields { (editor.field(field)) } } (chart.datalists()) } }))
-        @if !editor.lines().is_empty() {
-            (card(say::OPEN_ORDERS, html! {
-                (editor.lines_table(table))
-                @if !is_applying { footer { button name="do" value="spread" { (say::SPREAD) } } }
-            }))
-        }
+        div.card { div.body { div.fields { @for field in &fields { (editor.field(field)) } } (chart.datalists()) } }
+        @if !editor.lines().is_empty() { (card(list, editor.lines_table(table))) }
         (editor.field(&FORM_ID))
+        (editor.field(&CREDIT))
         (editor.savebar(note, title))
     };
     let action = visitor.query.address_with(ADDRESS, &[("entity", &account.entity), ("currency", &account.currency)]);

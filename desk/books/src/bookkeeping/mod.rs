@@ -6,6 +6,7 @@
 
 mod ageing;
 mod approvals;
+mod bad_debts;
 mod bill;
 mod bill_entries;
 mod bill_match;
@@ -28,6 +29,7 @@ mod payments;
 mod payouts;
 mod reminders;
 mod runs;
+mod statement;
 mod suspense;
 mod texts;
 mod wording;
@@ -92,6 +94,8 @@ impl Capability for Bookkeeping {
             .route(DETAILS, get(customer_forms::show_details).post(customer_forms::submit_details))
             .route(customer_forms::TERMS, get(customer_forms::show_terms).post(customer_forms::submit_terms))
             .route(customer_payment::ADDRESS, get(customer_payment::show).post(customer_payment::submit))
+            .route(statement::ADDRESS, get(statement::show))
+            .route(bad_debts::ADDRESS, post(bad_debts::claim))
             .route(journals::ADDRESS, get(journals::list))
             .route(new_journal::ADDRESS, get(new_journal::show).post(new_journal::submit))
             .route(suspense::ADDRESS, get(suspense::list))
@@ -124,6 +128,9 @@ impl Capability for Bookkeeping {
     }
 
     fn waiting<'a>(&self, visitor: &'a Visitor, path: &str) -> Option<Counting<'a>> {
+        if path == RECEIVABLES && finance::may(visitor, customer_payment::METHOD) {
+            return Some(Box::pin(bad_debts::count(visitor)));
+        }
         let has_count = path == PAYABLES && finance::may(visitor, decisions::PAYMENT.method);
         has_count.then(|| Box::pin(approvals::count(visitor)) as Counting<'a>)
     }

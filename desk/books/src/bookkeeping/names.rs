@@ -14,7 +14,7 @@ use stockmesh_types::Reject;
 use super::texts as say;
 
 /// The legal entity of a business that has named none.
-const MAIN_ENTITY: &str = "MAIN";
+pub(super) const MAIN_ENTITY: &str = "MAIN";
 const GET_CUSTOMER: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
 
 /// A legal entity's code; empty for the business itself, which needs no mention.
@@ -65,9 +65,9 @@ impl SupplierNames {
 pub struct CustomerNames(BTreeMap<String, String>);
 
 impl CustomerNames {
-    /// It has no names for a person who may not see customers.
+    /// It has no names for a person who may neither see customers nor keep their accounts.
     pub async fn load(client: &ServiceClient, ids: BTreeSet<String>) -> Result<Self, Reject> {
-        if ids.is_empty() || !client.may(GET_CUSTOMER) {
+        if ids.is_empty() || !(client.may(GET_CUSTOMER) || client.may(super::customer_payment::METHOD)) {
             return Ok(Self::default());
         }
         let desk = Arc::clone(&client.desk);

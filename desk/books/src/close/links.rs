@@ -16,6 +16,7 @@ pub fn settling(client: &ServiceClient, check: &str, entity: &str) -> (String, &
         "GRNI" if client.may(ENTER_BILL) => ("/payables/new", none, say::go::ENTER_BILL),
         "INVOICES" => ("/payables/bills", ("view", "blocked"), say::go::BLOCKED_BILLS),
         "PAYABLES" | "GRNI" | "CONSIGNMENT" => ("/payables", none, say::go::PAYABLES),
+        "RECEIVABLES" => ("/receivables", none, say::go::RECEIVABLES),
         "PAYMENTS" => ("/payables/payments", ("view", "pending"), say::go::PAYMENTS),
         "PAYOUTS" | "PROVIDER_CLEARING" => ("/journal/payouts", none, say::go::PAYOUTS),
         "JOURNALS" | "VOUCHERS" => ("/journal/manual", ("view", "pending"), say::go::JOURNALS),

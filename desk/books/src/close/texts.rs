@@ -75,6 +75,7 @@ const ITEMS: &[(&str, &str)] = &[
     ("GRNI", "Received, not invoiced"),
     ("CONSIGNMENT", "Suppliers' goods that were sold"),
     ("INVOICES", "Blocked bills"),
+    ("RECEIVABLES", "Receivables"),
     ("PAYABLES", "Payables"),
     ("PAYMENTS", "Payments"),
     ("PAYOUTS", "Payouts"),
@@ -125,6 +126,7 @@ pub mod go {
     pub const ENTER_BILL: &str = "Enter bill";
     pub const BLOCKED_BILLS: &str = "Review blocked bills";
     pub const PAYABLES: &str = "Open payables";
+    pub const RECEIVABLES: &str = "Open receivables";
     pub const PAYMENTS: &str = "Review payments";
     pub const PAYOUTS: &str = "Review payout differences";
     pub const JOURNALS: &str = "Review journals and vouchers";

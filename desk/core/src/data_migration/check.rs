@@ -310,11 +310,6 @@ impl Checks<'_> {
             if row.open_minor == 0 {
                 self.add(Matter::Look, at.place, format!("{} is paid, and left out", row.number));
             }
-            if row.open_minor < 0 && !row.is_payable {
-                let credit = money_text(-row.open_minor, row.currency.code());
-                let message = format!("a credit of {credit} for {} comes into {} as a sum", row.party, books::CREDITS);
-                self.add(Matter::Look, at.place, message);
-            }
         }
     }
 

@@ -153,7 +153,7 @@ impl Making<'_> {
         stock.into_iter().flat_map(of_node).collect()
     }
 
-    /// Usually builds one journal for all accounts. Customer credits may need more: they may be in other currencies, or too many for one journal.
+    /// Builds one journal for all accounts, unless they are too many.
     fn journals(&self, balances: BTreeMap<String, Parts<(String, i64)>>) -> Vec<MoveDocument> {
         let of_currency = |(currency_code, balances): (String, Parts<(String, i64)>)| {
             self.chunks(balances, MANY, |id, balances| {

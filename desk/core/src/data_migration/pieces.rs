@@ -271,7 +271,8 @@ fn invoice(at: &At<Invoice>, settings: &Settings, entity: &str) -> Piece {
             ..Default::default()
         })
     } else if minor < 0 {
-        Part::Balance(books::CREDITS.to_owned(), minor, currency_code)
+        let (kind, customer) = (VoucherLineKind::CreditOpening.into(), row.party.clone());
+        Part::Receivable(VoucherLine { kind, amount_minor: -minor, customer, ..VoucherLine::default() }, currency_code)
     } else {
         let line = VoucherLine {
             kind: VoucherLineKind::ReceivableOpening.into(),

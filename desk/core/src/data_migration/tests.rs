@@ -90,24 +90,18 @@ fn a_folder_as_shops_leave_it_is_understood_and_adds_up() {
     assert_eq!(opening, Some(227_520 + 36_550 - 57_600 - 8_250 - 5_409));
 }
 
-/// Customer credits enter the journal as sums, because there are more credits than accounts.
 #[test]
-fn credits_keep_their_currency_and_fit_into_journals() {
-    let mut text = "invoice,customer,date,open,currency\n".to_owned();
-    for n in 0..700 {
-        let currency = if n < 3 { "EUR" } else { "GBP" };
-        text.push_str(&format!("i-{n},c-1,2026-12-01,-1.00,{currency}\n"));
-    }
+fn credits_keep_their_customer_and_currency() {
+    let text = "invoice,customer,date,open,currency\ni-1,c-1,2026-12-01,-1.00,EUR\ni-2,c-2,2026-12-01,-2.00,GBP\n";
     let (_, steps) = rehearsed(vec![Source { name: "invoices.csv".into(), bytes: text.into() }], &british(), &known());
-    let journals = steps.iter().flat_map(|step| &step.documents).map(|document| match &document.content {
-        Some(Content::Journal(journal)) => {
-            let credit = journal.lines.iter().find(|line| line.account == books::CREDITS).map(|line| line.amount_minor);
-            (journal.currency_code.as_str(), document.rows.len(), credit)
+    let credits = steps.iter().flat_map(|step| &step.documents).map(|document| match &document.content {
+        Some(Content::Voucher(voucher)) => {
+            let line = &voucher.lines[0];
+            format!("{:?} {} {} {}", line.kind(), line.customer, line.amount_minor, voucher.currency_code)
         }
         other => panic!("{other:?}"),
     });
-    let expected = [("EUR", 3, Some(-300)), ("GBP", 500, Some(-50_000)), ("GBP", 197, Some(-19_700))];
-    assert_eq!(journals.collect::<Vec<_>>(), expected);
+    assert_eq!(credits.collect::<Vec<_>>(), ["CreditOpening c-1 100 EUR", "CreditOpening c-2 200 GBP"]);
 }
 
 #[test]
@@ -157,7 +151,6 @@ fn rows_that_stand_twice_refer_to_nothing_or_cannot_be_right_are_told() {
         "customers.csv | 4 | can't be read | email: this is no e-mail address",
         "invoices.csv | 2 | stands twice | an open order has the number o-3 as well",
         "invoices.csv | 3 | can't be read | customer: an invoice is either to a customer or of a supplier",
-        "invoices.csv | 4 | look at it | a credit of 5.00 GBP for c-1 comes into Liabilities:UnappliedCash",
         "items.csv | 3 | stands twice | barcode x1 is that of A as well",
         "items.csv | 4 | stands twice | A stands on line 2 as well, with the same values",
         "items.csv | 5 | can't be read | weight_grams: it has no weight",

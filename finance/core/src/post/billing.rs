@@ -6,8 +6,10 @@
 
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
+use super::bad_debts::reverse_for_credits;
 use crate::accounts::{Role, chart_line};
 use crate::journal::{Posting, Source, Stamp};
+use crate::open_items::OfOrder;
 use crate::records::{
     Bill, BillKind, BillLine, Invoiced, Issuer, Price, Sale, Settlement, Terms, Unbilled, bill_series_key, order_key,
 };
@@ -207,6 +209,8 @@ pub(crate) fn set_refunds_off<B: Customers + Ledger + Sales>(books: &mut B, sour
         if sale.as_ref().is_some_and(|sale| sale.settlement != Settlement::Receivable) {
             continue;
         }
+        let stamp = Stamp { source: source.clone(), effective: day, posting: day };
+        reverse_for_credits(books, OfOrder { entity: &entity, currency, order_id: &order_id }, &stamp)?;
         let mut bills = books.order_bills(&entity, currency, &order_id)?;
         bills.refunded = true;
         let Some(sale) = sale else {
@@ -219,7 +223,6 @@ pub(crate) fn set_refunds_off<B: Customers + Ledger + Sales>(books: &mut B, sour
         let set_off_minor = (receivable + refund).min(0) - refund;
         bills.set_off_minor += set_off_minor;
         books.put_order_bills(&entity, currency, &order_id, bills);
-        let stamp = Stamp { source: source.clone(), effective: day, posting: day };
         let price = Price { sales_minor: set_off_minor, ..Price::default() };
         let line = Line { channel: &sale.channel, order_id: &order_id, price, ..Line::new() };
         books.enter(&REFUND_SET_OFF, &entity, currency, &stamp, &format!("order {order_id}"), &[line])?;

@@ -11,6 +11,7 @@
 //! `drawers`, `receipts`, `stock`, `reversals`, `purchases`, `transfers`, `conversions`, `epochs`, `marks`, `billing`; office documents are in
 //! `office`.
 
+mod bad_debts;
 mod billing;
 mod changed_sales;
 mod charges;

@@ -32,7 +32,7 @@ macro_rules! kinds {
     };
 }
 
-kinds!(Document Bill Invoice CardTakings Cash Transfer VatReturn Account Prepayment Journal Order);
+kinds!(Document Bill Invoice CardTakings Cash Transfer VatReturn Account Prepayment Journal Order Customer);
 
 /// A part of a bank line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,6 +96,7 @@ pub fn judged_minor(parts: &[BankPart]) -> i64 {
         PartKind::Document
         | PartKind::Invoice
         | PartKind::Order
+        | PartKind::Customer
         | PartKind::CardTakings
         | PartKind::Cash
         | PartKind::Transfer

@@ -311,6 +311,9 @@ pub struct OrderBills {
     /// Changes by vouchers from before the order was known. Their documents follow the first invoice.
     #[serde(default)]
     pub unbilled: Vec<Unbilled>,
+    /// The part of its debt that is written off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bad_debt: Option<super::BadDebt>,
 }
 
 /// A change of the price whose document is not written yet.

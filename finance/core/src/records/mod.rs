@@ -36,6 +36,7 @@ use std::collections::BTreeMap;
 use stockmesh_types::{BusinessDate, Currency, FeedId, LegalEntity, NodeId};
 
 use crate::journal::{LedgerHead, Source};
+use crate::open_items::{Movement, OfOrder};
 use crate::period::Period;
 pub use crate::suspense::{Stage, Suspended};
 pub use bank::*;
@@ -131,6 +132,11 @@ pub trait Records {
         currency: Currency,
         order_id: &str,
     ) -> Result<i64, Self::Error>;
+    /// Postings of an order on an account.
+    ///
+    /// # Errors
+    /// Errors of the store.
+    fn movements(&self, of: OfOrder<'_>, account: &str) -> Result<Vec<Movement>, Self::Error>;
     /// Balances of an entity's accounts at the end of a period, debits less credits, minor units.
     ///
     /// # Errors

@@ -292,6 +292,7 @@ impl OfficeRecord {
             Self::Voucher(voucher) => voucher.state == Approval::Pending,
             Self::VoucherRefund(refund) => !refund.counted,
             Self::SuspenseCase(case) => case.state == Approval::Pending,
+            Self::OrderBills(bills) => bills.bad_debt.is_some(),
             Self::OrderPayments(of) => of.transit_minor != 0,
             Self::OrderCash(cash) => cash.booked_minor != cash.drawer_minor,
             Self::PaymentReference(_)
@@ -303,7 +304,6 @@ impl OfficeRecord {
             | Self::PoolNotes(_)
             | Self::PoolLates(_)
             | Self::Bill(_)
-            | Self::OrderBills(_)
             | Self::Buyer(_)
             | Self::CreditApproval(_)
             | Self::JudgedRefund(_)

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
+use crate::period::months_after;
+
 /// Days to pay, and credit limit of a customer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
@@ -57,6 +59,34 @@ pub struct Customer {
 #[must_use]
 pub fn customer_key(entity: &LegalEntity, customer: &str, currency: Currency) -> String {
     format!("customer:{entity}:{currency}:{customer}")
+}
+
+/// The part of an order's debt that is written off.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BadDebt {
+    /// Minor units, tax included.
+    pub amount_minor: i64,
+    /// The VAT in it that relief covers, minor units.
+    pub vat_minor: i64,
+    /// The part of that VAT that was reclaimed.
+    pub relieved_minor: i64,
+    /// First day of a claim; none: there is no relief.
+    pub relief_from: Option<BusinessDate>,
+}
+
+impl BadDebt {
+    /// VAT that is not reclaimed yet on a day, minor units. The right lapses after four years (VAT Regulations 1995, regulation 165A).
+    #[must_use]
+    pub fn unclaimed_minor(&self, day: BusinessDate) -> i64 {
+        let is_in_time = self.relief_from.is_some_and(|from| day <= months_after(from, 48));
+        if is_in_time { self.vat_minor - self.relieved_minor } else { 0 }
+    }
+
+    /// VAT that a claim on a day gets, minor units.
+    #[must_use]
+    pub fn claimable_minor(&self, day: BusinessDate) -> i64 {
+        if self.relief_from.is_some_and(|from| from <= day) { self.unclaimed_minor(day) } else { 0 }
+    }
 }
 
 /// A person released an order on account although finance's credit check had not passed, or had failed.

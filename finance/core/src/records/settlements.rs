@@ -202,6 +202,9 @@ pub struct Statement {
     /// Its withdrawal; none: it stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<Decision>,
+    /// The account's number as the bank writes it; empty: not stated.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub account_number: String,
 }
 
 /// Position of a bank account's last statement.

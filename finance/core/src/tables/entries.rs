@@ -8,7 +8,7 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
 use super::Changes;
 use crate::journal::{Balance, BalanceKey, Entry, LedgerHead, Posting, Source};
-use crate::open_items::Unwritten;
+use crate::open_items::{Movement, OfOrder, Unwritten};
 use crate::outcome::Fault;
 use crate::period::Period;
 use crate::records::Stage;
@@ -127,6 +127,11 @@ impl Entries {
     /// Unwritten takings.
     pub(super) fn takings(&self, of: Takings<'_>) -> Vec<(BusinessDate, i64)> {
         of.among(&self.entries)
+    }
+
+    /// Unwritten postings of an order on an account.
+    pub(super) fn movements(&self, of: OfOrder<'_>, account: &str) -> Vec<Movement> {
+        of.among(account, &self.entries)
     }
 
     /// Unwritten movement on an account for an order: debits less credits, minor units.

@@ -7,6 +7,7 @@ use stockmesh_types::{BusinessDate, ChainHash, Currency, LegalEntity};
 
 use super::{Consignment, Read};
 use crate::journal::{Entry, LedgerHead, Posting, Source, Stamp};
+use crate::open_items::{Movement, OfOrder};
 use crate::outcome::Fault;
 use crate::period::Period;
 use crate::records::{Records, Stage};
@@ -125,6 +126,12 @@ pub(crate) trait Ledger: Consignment {
         let (rows, store) = self.rows_mut();
         let stored = store.order_balance(entity, account, currency, order_id).map_err(Fault::Records)?;
         Ok(stored + rows.entries.moved_for(entity, account, currency, order_id))
+    }
+
+    /// Postings of an order on an account, unwritten ones included.
+    fn movements(&self, of: OfOrder<'_>, account: &str) -> Read<Vec<Movement>, Self> {
+        let (rows, store) = self.rows();
+        Ok([store.movements(of, account).map_err(Fault::Records)?, rows.entries.movements(of, account)].concat())
     }
 
     /// Last day of an entity's closed periods; `None`: it closed none.

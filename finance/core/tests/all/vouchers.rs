@@ -156,7 +156,7 @@ fn receivables_are_paid_deducted_and_lost() {
     let lines = vec![order_line(ReceivableWrittenOff, "O1", 340), voucher_line(CreditLossReleased, 60)];
     expect(
         posted(&mut ledger, &mut desk, "P6", "", lines),
-        "receivable.written-off/1 uk 2026-01-12/2026-01-12
+        "receivable.written-off/2 uk 2026-01-12/2026-01-12
          Assets:CreditLossAllowance 340
          Assets:AccountsReceivable -340
          credit-loss.released/1 uk 2026-01-12/2026-01-12
@@ -175,6 +175,18 @@ fn receivables_are_paid_deducted_and_lost() {
          Equity:MigrationClearing -70
          Equity:MigrationClearing 70
          Equity:OpeningBalances -70",
+    );
+}
+
+#[test]
+fn an_earlier_practice_writes_off_against_the_allowance_alone() {
+    let (mut ledger, mut desk) = (invoiced_order(), Desk::default());
+    ledger.books.keep_by(stockmesh_finance_core::Settings { practice: 13, ..Default::default() });
+    expect(
+        posted(&mut ledger, &mut desk, "P1", "", vec![order_line(ReceivableWrittenOff, "O1", 1_200)]),
+        "receivable.written-off/1 uk 2026-01-12/2026-01-12
+         Assets:CreditLossAllowance 1200
+         Assets:AccountsReceivable -1200",
     );
 }
 

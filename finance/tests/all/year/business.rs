@@ -316,6 +316,7 @@ pub fn live(keeper: &mut Keeper, company: &mut Company, month: &str, scale: usiz
         opening_minor: company.bank_minor,
         closing_minor: company.bank_minor + moved,
         lines: bank.iter().map(line).collect(),
+        ..Default::default()
     };
     company.bank_minor += moved;
     keeper.hand(PREPARER, Document::BankStatementReceived(statement));

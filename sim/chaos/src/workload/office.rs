@@ -299,6 +299,7 @@ fn draw(world: &mut World, desk: &Desk, number: u64) -> Option<(&'static str, Do
                 opening_minor: desk.banking.closing_minor(),
                 closing_minor: desk.banking.closing_minor() + minor,
                 lines: vec![line],
+                ..Default::default()
             };
             (ann, Document::BankStatementReceived(statement))
         }

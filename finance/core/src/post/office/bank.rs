@@ -7,10 +7,10 @@ use stockmesh_proto::feed::v1::{BankLine, BankLineResolved, BankStatementReceive
 use stockmesh_types::{BusinessDate, LegalEntity, OrderId, Reason, Reject};
 
 use super::bank_matches::match_line;
-use super::bank_parts::Reconciling;
+use super::bank_parts::{Reconciling, check_plain};
 use super::handed::{Handed, Offered, check_may_post, reason};
 use super::vat_returns::open_minor;
-use crate::accounts::{BANK, VAT_DUE, check_manual, is_part};
+use crate::accounts::{BANK, VAT_DUE, is_part};
 use crate::journal::Posting;
 use crate::limits::STATEMENT_LINES;
 use crate::post::incoming::{fingerprint, plausible};
@@ -53,7 +53,8 @@ pub(super) fn statement_received<B: Banking + Documents>(
         }
     }
     if let Some(before) = books.bank_account(&statement.entity, &statement.bank, statement.currency)? {
-        if statement.from_date <= before.to_date {
+        let adds_lines = fact.adds_to_booked_days && statement.to_date >= before.to_date;
+        if statement.from_date <= before.to_date && !adds_lines {
             let message = format!("the statements of this account reach to {} already", before.to_date);
             return Err(Reject::new(Reason::StatementGap, message).field("statement.from_date").into());
         }
@@ -216,7 +217,7 @@ pub(super) fn bank_line_resolved<B: Reconciling>(
         found => found.flatten(),
     };
     if !account.is_empty() {
-        check_manual(account).map_err(|reject| reject.field("resolution.account"))?;
+        check_plain(books.settings(), account).map_err(|reject| reject.field("resolution.account"))?;
     }
     let whole_minor = statement.exceptions[at].amount_minor;
     let booked_minor = document.as_ref().map_or(whole_minor, |document| item.amount_minor - document.amount_minor);
@@ -271,6 +272,10 @@ fn read_statement(handed: &Handed<'_>, fact: &BankStatementReceived) -> Result<S
         let message = "the bank is named by the last part of its account: letters, digits and dashes, a capital first";
         return Err(within("bank")(Reject::new(Reason::InvalidValue, message)));
     }
+    if fact.account_number.chars().count() > MAX_TEXT {
+        let message = format!("an account number has {MAX_TEXT} characters at most");
+        return Err(within("account_number")(Reject::new(Reason::TextTooLong, message)));
+    }
     let day = |text: &str, field: &'static str| {
         let day = BusinessDate::parse(text).map_err(within(field))?;
         plausible(day).map_err(within(field))?;
@@ -317,6 +322,7 @@ fn read_statement(handed: &Handed<'_>, fact: &BankStatementReceived) -> Result<S
         exceptions: Vec::new(),
         opening_booked_minor: 0,
         withdrawal: None,
+        account_number: fact.account_number.clone(),
     })
 }
 

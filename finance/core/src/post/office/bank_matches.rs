@@ -212,8 +212,8 @@ pub(super) fn statement_withdrawn<B: Reconciling>(
     fact: &BankStatementWithdrawn,
 ) -> Posted<Offered, B> {
     let (mut statement, note) = (known_statement(books, &fact.statement_id)?, reason(&fact.reason, "reason")?);
-    let before = books.statements_beside(&statement)?.into_iter().max_by_key(|other| other.to_date);
-    if before.as_ref().is_some_and(|other| other.to_date > statement.to_date) {
+    let before = books.statements_beside(&statement)?.into_iter().max_by_key(|other| other.seq);
+    if before.as_ref().is_some_and(|other| other.seq > statement.seq) {
         let message = "only an account's latest statement can be withdrawn";
         return Err(Reject::new(Reason::StatementGap, message).field("statement_id").into());
     }
@@ -279,7 +279,8 @@ pub(super) fn rule_set<B: Reconciling>(books: &mut B, fact: &BankRuleSet) -> Pos
     let mut known = books.bank_rules(&entity)?;
     known.rules.retain(|other| other.incoming != rule.incoming || squeezed(&other.text) != letters);
     if !rule.account.is_empty() {
-        check_account(&rule.account, rule.tax_rate_ppm).map_err(|reject| reject.field("rule.account"))?;
+        check_account(books.settings(), &rule.account, rule.tax_rate_ppm)
+            .map_err(|reject| reject.field("rule.account"))?;
         if known.rules.len() >= MAX_RULES {
             return Err(Reject::new(Reason::TooManyLines, format!("there are {MAX_RULES} rules already"))
                 .field("rule")

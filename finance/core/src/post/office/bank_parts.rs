@@ -3,19 +3,22 @@
 //! Must not know: who matches, and how a statement records it.
 
 use stockmesh_proto::convert::MAX_AMOUNT_MINOR;
-use stockmesh_types::{BusinessDate, NodeId, Reason, Reject};
+use stockmesh_types::{BusinessDate, NodeId, PartyId, Reason, Reject};
 
 use super::bank::document_of;
 use super::invoices::known_invoice;
 use super::payments::check_bank;
 use super::vat_returns::open_minor;
-use crate::accounts::{BANK, Role, chart_line, check_manual, is_posted_to, part};
+use crate::accounts::{BANK, Role, UNAPPLIED_CASH, chart_line, check_manual, is_posted_to, part};
 use crate::journal::Posting;
+use crate::open_items::{is_customers, needs_customer};
 use crate::period::Period;
 use crate::records::{
     BankMatch, BankPart, ExchangeSide, PartKind, Price, Statement, TRANSFER_PREFIX, Tax, exchange_keys, order_key,
 };
 use crate::rules::{Amount, INVOICE_MATCHED, Line, Rule, cr, dr};
+use crate::settings::Settings;
+use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::{Banking, Closes, Ledger, Nodes, Posted, Sales, Suppliers};
 use crate::takings::Takings;
 use crate::taxes::{TaxKind, tax_account};
@@ -46,9 +49,17 @@ fn check_open<B: Reconciling>(statement: &Statement, minor: i64, open_minor: i64
     refuse::<_, B>(Reason::MoreThanOpen, message)
 }
 
+/// Refuses an account that takes no posting without a document, or without a customer.
+pub(super) fn check_plain(settings: &Settings, account: &str) -> Result<(), Reject> {
+    if is_customers(account) && settings.practice >= CUSTOMER_ACCOUNTS {
+        return Err(needs_customer(account));
+    }
+    check_manual(account)
+}
+
 /// Whether people may post a bank line to an account. Banks and VAT have kinds and fields of their own.
-pub(super) fn check_account(account: &str, tax_rate_ppm: u32) -> Result<(), Reject> {
-    check_manual(account)?;
+pub(super) fn check_account(settings: &Settings, account: &str, tax_rate_ppm: u32) -> Result<(), Reject> {
+    check_plain(settings, account)?;
     let refuse = |message: &str| Err(Reject::new(Reason::InvalidValue, message));
     if account == BANK || account.starts_with(&format!("{BANK}:")) {
         return refuse("money between own accounts is a transfer");
@@ -110,6 +121,10 @@ pub(super) fn check_part<B: Reconciling>(
             let open_minor = books.open_on(entity, chart_line(Role::AccountsReceivable).name, currency, id)?;
             check_open::<B>(statement, *minor, if id.is_empty() { 0 } else { open_minor }, &format!("order {id}"))
         }
+        PartKind::Customer => {
+            let credit_minor = -books.open_on(entity, UNAPPLIED_CASH, currency, PartyId::new(id)?.as_str())?;
+            check_open::<B>(statement, (*minor).min(0), -credit_minor.max(0), "this customer's credit")
+        }
         PartKind::Prepayment => match books.sale(&order_key(id))? {
             Some(sale) if (&sale.entity, sale.currency) == (entity, currency) => Ok(()),
             _ => refuse::<_, B>(Reason::UnknownOrder, format!("{id} is no order of this legal entity and currency")),
@@ -136,7 +151,7 @@ pub(super) fn check_part<B: Reconciling>(
         PartKind::Account if *tax_rate_ppm > 0 && books.settings().country_of(entity.as_str()).is_none() => {
             refuse::<_, B>(Reason::InvalidValue, "the company has no country yet, so it has no VAT")
         }
-        PartKind::Account => Ok(check_account(id, *tax_rate_ppm)?),
+        PartKind::Account => Ok(check_account(books.settings(), id, *tax_rate_ppm)?),
         PartKind::Journal => Ok(()),
     }
 }
@@ -255,6 +270,9 @@ pub(super) fn apply<B: Reconciling>(
             PartKind::Invoice => {
                 books.mark_changed_sale(&order_key(id));
                 postings.push(of_order(Role::AccountsReceivable));
+            }
+            PartKind::Customer => {
+                postings.push(Posting { order_id: id.to_owned(), ..posting(UNAPPLIED_CASH, -in_minor) })
             }
             PartKind::Prepayment => postings.push(of_order(Role::TransferClearing)),
             PartKind::Order => postings.push(of_order(order_account(one))),

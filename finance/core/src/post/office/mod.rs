@@ -13,6 +13,7 @@ mod closing;
 mod corrected;
 mod credit_notes;
 mod currencies;
+mod customer_lines;
 mod deposits;
 mod duplicates;
 mod handed;

@@ -6,12 +6,14 @@ use std::collections::BTreeMap;
 
 use stockmesh_types::{Currency, LegalEntity, Reason, Reject, share};
 
+use super::customer_lines::{check_customer_lines, follow_customer_line};
 use super::handed::Handed;
 use super::voucher_refunds::refunds_of;
-use crate::accounts::{BANK, DISPUTES, EXCHANGE_CLEARING, Role, UNAPPLIED_CASH, chart_line};
+use crate::accounts::{BANK, CREDIT_LOSS_ALLOWANCE, DISPUTES, EXCHANGE_CLEARING, Role, UNAPPLIED_CASH, chart_line};
 use crate::journal::Posting;
 use crate::outcome::Fault;
 use crate::pools::{Program, ReturnsPool};
+use crate::post::bad_debts::allowance_minor;
 use crate::post::billing::{bill_voucher, note_refunds, set_off_of_order};
 use crate::post::charges::REFUND_CHARGE;
 use crate::post::unpaid::clearable;
@@ -22,6 +24,7 @@ use crate::records::{
 use crate::rules::{Line, Rule};
 use crate::settings::practice;
 use crate::tables::{Customers, Documents, Ledger, Pooled, Pools, Posted, Sales};
+use crate::voucher_rules::WRITTEN_OFF_FROM_ALLOWANCE;
 use crate::vouchers::{Field, VoucherKind};
 
 /// Postings of a voucher line, and the price that its tax is on.
@@ -49,13 +52,14 @@ pub(super) fn plan_voucher<B: Customers + Ledger + Pools + Sales>(
     voucher: &Voucher,
 ) -> Posted<Planned, B> {
     let mut planned = Planned { lines: Vec::new(), pools: BTreeMap::new(), bank_minor: 0 };
+    check_customer_lines(books, voucher)?;
     for (n, item) in voucher.lines.iter().enumerate() {
         let within = |reject: Reject| reject.within(&format!("voucher.lines[{n}]"));
         check_priced_alike(books, voucher, item)?.map_err(within)?;
         let (net_minor, cost_minor) = amounts(books, voucher, item, &mut planned.pools)?.map_err(within)?;
         let charged = lowered_charge(books, voucher, (item, &voucher.lines[..n]))?.map_err(within)?;
         let price = Price { sales_minor: net_minor, taxes: item.tax.iter().cloned().collect(), ..Price::default() };
-        let line = Line {
+        let mut line = Line {
             node: item.node.as_ref(),
             channel: &item.channel,
             order_id: &item.order_id,
@@ -67,7 +71,18 @@ pub(super) fn plan_voucher<B: Customers + Ledger + Pools + Sales>(
             cost_minor,
             ..Line::new()
         };
-        let rule = if charged.is_some() { &REFUND_CHARGE } else { item.kind.line().rule };
+        let mut rule = if charged.is_some() { &REFUND_CHARGE } else { item.kind.line().rule };
+        if item.kind == VoucherKind::ReceivableWrittenOff {
+            let earlier = planned.lines.iter().flat_map(|line| &line.postings);
+            let used_minor: i64 =
+                earlier.filter(|one| one.account == CREDIT_LOSS_ALLOWANCE).map(|one| one.amount_minor).sum();
+            let left_minor = allowance_minor(books, (&voucher.entity, voucher.currency), voucher.date)? - used_minor;
+            line.carried_minor = left_minor.clamp(0, item.amount_minor);
+            line.cost_minor = item.amount_minor - line.carried_minor;
+            if books.settings().practice < practice::CUSTOMER_ACCOUNTS {
+                rule = &WRITTEN_OFF_FROM_ALLOWANCE;
+            }
+        }
         let mut postings = Vec::new();
         line.post(rule, &mut postings);
         for posting in &mut postings {
@@ -219,7 +234,7 @@ pub(super) fn post_voucher<B: Customers + Documents + Ledger + Pools + Sales>(
     handed: &Handed<'_>,
 ) -> Posted<(), B> {
     let stamp = handed.stamp_on(voucher.date);
-    for (line, number) in planned.lines.into_iter().zip(1..) {
+    for ((line, item), number) in planned.lines.into_iter().zip(&voucher.lines).zip(1..) {
         let PlannedLine { kind, rule, postings, price, channel, order_id } = line;
         books.note_taxes(rule, &Line { price: price.clone(), channel: &channel, ..Line::new() });
         let about = format!("{} voucher {}, line {number}", rule.title, voucher.voucher_id);
@@ -230,6 +245,7 @@ pub(super) fn post_voucher<B: Customers + Documents + Ledger + Pools + Sales>(
             let unbilled = Unbilled { kind, price, about, entry_number };
             bill_voucher(books, (&voucher.entity, voucher.currency), &order_id, unbilled, &stamp)?;
         }
+        follow_customer_line(books, voucher, item, &stamp)?;
     }
     for pool in planned.pools.into_values() {
         books.put_pooled(pool);

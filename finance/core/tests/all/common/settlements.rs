@@ -53,6 +53,7 @@ pub fn bank_statement(id: &str, lines: &[(i64, &str, &str)]) -> BankStatementRec
                 text: (*text).into(),
             })
             .collect(),
+        ..Default::default()
     }
 }
 

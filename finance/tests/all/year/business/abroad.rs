@@ -175,6 +175,7 @@ impl Abroad {
             opening_minor: self.bank_minor,
             closing_minor,
             lines,
+            ..Default::default()
         };
         self.bank_minor = closing_minor;
         keeper.hand(PREPARER, Document::BankStatementReceived(statement));
