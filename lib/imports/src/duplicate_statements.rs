@@ -1,5 +1,5 @@
-//! Recognises a statement that is booked already, with day and month swapped or under another bank account. The books keep no account numbers, so
-//! only entries and balances can show it.
+//! Recognises a statement that is booked already, with day and month swapped or under another bank account, and one whose account
+//! number is another account's.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,50 @@ fn with_balances(statement: &BankStatementReceived) -> impl Iterator<Item = (&st
     })
 }
 
-/// Says why `new` seems to repeat a booked statement. `has_balances`: its balances are the bank's own.
+/// Whether two numbers name one account. An IBAN contains the national number, and MT940 may append the currency.
+fn is_same_account(one: &str, other: &str) -> bool {
+    const MIN_SHARED: usize = 4;
+    let plain = |number: &str| -> String {
+        let kept: String = number.chars().filter(char::is_ascii_alphanumeric).collect();
+        kept.trim_start_matches('0').to_uppercase()
+    };
+    // A German bank code is followed by a number that the IBAN pads with zeros.
+    let parts = |number: &str| -> Vec<String> {
+        number.split('/').map(|part| plain(part).trim_end_matches(char::is_alphabetic).to_owned()).collect()
+    };
+    let is_within = |short: &str, long: &str| {
+        parts(short).iter().all(|part| part.len() >= MIN_SHARED && plain(long).contains(part))
+    };
+    plain(one) == plain(other) || is_within(one, other) || is_within(other, one)
+}
+
+/// Says why the account number of `new` does not fit the bank account that it is for.
+fn other_account(new: &BankStatementReceived, booked: &[BankStatementReceived]) -> Option<String> {
+    let number = Some(&new.account_number).filter(|number| !number.is_empty())?;
+    let numbered = booked.iter().filter(|old| old.currency_code == new.currency_code && !old.account_number.is_empty());
+    let (own, others): (Vec<_>, Vec<_>) =
+        numbered.partition(|old| (&old.entity, &old.bank) == (&new.entity, &new.bank));
+    let has_it = |old: &&&BankStatementReceived| is_same_account(&old.account_number, number);
+    match (own.iter().find(has_it), others.iter().find(has_it), own.last()) {
+        (Some(_), ..) | (None, None, None) => None,
+        (None, Some(BankStatementReceived { entity, bank, .. }), _) => {
+            Some(format!("account {number} is {bank} in the books: import it with --entity {entity} --bank {bank}"))
+        }
+        (None, None, Some(BankStatementReceived { bank, account_number, .. })) => {
+            Some(format!("this file is of account {number}, and {bank} is {account_number}: name another bank account"))
+        }
+    }
+}
+
+/// Says why `new` seems to be another account's, or to repeat a booked statement. `has_balances`: its balances are the bank's own.
 pub(super) fn reason(
     new: &BankStatementReceived,
     has_balances: bool,
     booked: &[BankStatementReceived],
 ) -> Option<String> {
+    if let Some(why) = other_account(new, booked) {
+        return Some(why);
+    }
     let balances: BTreeSet<(&str, i64, i64)> = with_balances(new).collect();
     let entries: BTreeSet<(String, i64)> =
         new.lines.iter().map(|line| (line.date.clone(), line.amount_minor)).collect();
@@ -65,6 +103,30 @@ mod tests {
         };
         let lines = days.into_iter().zip([-800, 250]).map(line).collect();
         BankStatementReceived { bank: bank.to_owned(), opening_minor, lines, ..BankStatementReceived::default() }
+    }
+
+    #[test]
+    fn a_statement_with_another_accounts_number_is_held() {
+        let numbered = |bank, number: &str, days| BankStatementReceived {
+            account_number: number.into(),
+            ..statement(bank, 0, days)
+        };
+        let booked = [
+            numbered("Main", "GB33BUKB20201555555555", ["01-01", "02-02"]),
+            numbered("Euro", "DE89370400440532013000", ["03-03", "04-04"]),
+        ];
+        for (bank, number, is_held) in [
+            ("Main", "GB33BUKB20201555555555", false),
+            ("Main", "20-20-15 55555555", false),
+            ("Main", "", false),
+            ("Main", "20201577777777", true),
+            ("Euro", "37040044/532013000EUR", false),
+            ("Savings", "20201577777777", false),
+            ("Savings", "55555555", true),
+        ] {
+            let new = numbered(bank, number, ["05-05", "06-06"]);
+            assert_eq!(reason(&new, true, &booked).is_some(), is_held, "{bank} {number}");
+        }
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! Imports bank statements, keeping only the entries that follow the last statement in the books. Files may overlap. A bank may also add entries to a
-//! day whose statement it has already issued.
+//! Imports bank statements, keeping only the entries that the books lack. Files may overlap. A bank may also add entries to a day whose statement
+//! it has already issued: they keep that day.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use super::{
 
 /// Longest text of a line, characters.
 const MAX_TEXT: usize = 200;
-/// Maximum days between a late entry's own date and its date in the books.
+/// Maximum days between a late entry's own date and the one that releases up to 0.3.0 gave it.
 const LATE_DAYS: i64 = 7;
 /// Statements requested per page. A response has room for this many statements of the maximum length.
 const PAGE: i32 = 16;
@@ -42,7 +42,7 @@ struct Rest {
     entries: Vec<Entry>,
     /// Entries that the books have.
     there: usize,
-    /// Entries that are booked on a later day than the bank's date.
+    /// New entries of days that the books have.
     late: usize,
 }
 
@@ -106,10 +106,27 @@ fn place(statement: &Statement, opening_minor: i64, last: BusinessDate, known: &
     }
     // Entries that add up to nothing leave several: the books say how far they have them.
     let are_there = |place: &usize| matched(&statement.entries[..*place], known).into_iter().all(|found| found);
-    // Each page of a day that came in its own file moved the books' last day on by one, so the next file may begin before that day.
+    // Earlier releases moved the books' last day on for each page of a day, so the next file may begin before that day.
     let is_recent = statement.entries.iter().all(|entry| entry.date.days() + LATE_DAYS > last.days());
     let follows = is_recent && opening_minor == known.closing_minor && statement.sum_minor() != 0;
     places.iter().rev().find(|place| are_there(place)).or(places.first()).copied().or(follows.then_some(0))
+}
+
+/// A line of the books that a file should have and lacks: one of the days after the file's first, or from `since` on.
+fn lacking(statement: &Statement, since: BusinessDate, known: &Known) -> Option<(BusinessDate, i64)> {
+    let mut left: BTreeMap<(BusinessDate, i64), i64> = BTreeMap::new();
+    for line in &known.lines {
+        *left.entry(*line).or_default() += 1;
+    }
+    for entry in &statement.entries {
+        let mut days =
+            (0..=LATE_DAYS).map(|days| (BusinessDate::from_days(entry.date.days() + days), entry.amount_minor));
+        if let Some(line) = days.find(|line| left.get(line).is_some_and(|count| *count > 0)) {
+            *left.entry(line).or_default() -= 1;
+        }
+    }
+    let days = since.min(after(statement.from))..=statement.to;
+    left.into_iter().find(|((day, _), count)| *count > 0 && days.contains(day)).map(|(line, _)| line)
 }
 
 /// Returns the part of a statement that is new to the books.
@@ -127,9 +144,20 @@ fn rest(statement: &Statement, known: &Known, given: Option<i64>) -> Result<Rest
         return Ok(Rest { from: *from, to: *to, opening_minor, entries, there: 0, late: 0 });
     };
     let found = matched(entries, known);
+    let unknown: Vec<Entry> =
+        entries.iter().zip(&found).filter(|(_, found)| !**found).map(|(entry, _)| entry.clone()).collect();
+    let unknown_minor = unknown.iter().fold(0, |sum: i64, entry| sum.saturating_add(entry.amount_minor));
+    let earliest = unknown.iter().min_by_key(|entry| entry.date).filter(|entry| entry.date < last);
     let new: Vec<Entry> = match opening_minor {
         // A file of days that the books have.
         _ if *to <= last && found.iter().all(|found| *found) => Vec::new(),
+        // Rows that were pending stand among the booked ones, and the balance proves them.
+        Some(_)
+            if earliest.is_some_and(|entry| entry.date >= first)
+                && statement.closing_minor() == Some(known.closing_minor.saturating_add(unknown_minor)) =>
+        {
+            unknown
+        }
         Some(opening_minor) => {
             let ends = amount(known.closing_minor);
             let place = place(statement, *opening_minor, last, known).ok_or_else(|| {
@@ -142,16 +170,23 @@ fn rest(statement: &Statement, known: &Known, given: Option<i64>) -> Result<Rest
             entries[place..].to_vec()
         }
         None => {
-            let unknown = entries.iter().zip(&found).filter(|(_, found)| !**found).map(|(entry, _)| entry);
-            if let Some(entry) = unknown.clone().find(|entry| entry.date < last) {
-                return Err(format!(
-                    "line {}: {} of {} is not in the books, which have statements of {first} to {last}. If it was pending then, change its \
-                     date in the file to {}. If it was booked on a later day already, export only from {last}",
+            if let Some(entry) = earliest {
+                let new = format!(
+                    "line {}: {} of {} is not in the books",
                     entry.line,
                     amount(entry.amount_minor),
-                    entry.date,
-                    after(last)
-                ));
+                    entry.date
+                );
+                if entry.date < first {
+                    return Err(format!("{new}, whose statements begin on {first}: export only from that day"));
+                }
+                if let Some((day, minor)) = lacking(statement, entry.date, known) {
+                    return Err(format!(
+                        "{new}, and their {} of {day} is not in the file. Check that it is this account's. If the bank has changed a row, \
+                         withdraw the statement that has it",
+                        amount(minor)
+                    ));
+                }
             }
             if let Some(entry) = with_other_sign(entries, &found, last, known) {
                 return Err(format!(
@@ -160,13 +195,13 @@ fn rest(statement: &Statement, known: &Known, given: Option<i64>) -> Result<Rest
                     amount(entry.amount_minor)
                 ));
             }
-            unknown.cloned().collect()
+            unknown
         }
     };
-    let from = after(last);
-    let (there, late) = (entries.len() - new.len(), new.iter().filter(|entry| entry.date < from).count());
-    let entries = new.into_iter().map(|entry| Entry { date: entry.date.max(from), ..entry }).collect();
-    Ok(Rest { from, to: from.max(*to), opening_minor: known.closing_minor, entries, there, late })
+    let (there, late) = (entries.len() - new.len(), new.iter().filter(|entry| entry.date <= last).count());
+    let entries: Vec<Entry> = new.into_iter().map(|entry| Entry { date: entry.date.max(first), ..entry }).collect();
+    let from = entries.iter().map(|entry| entry.date).fold(after(last), BusinessDate::min);
+    Ok(Rest { from, to: from.max(last).max(*to), opening_minor: known.closing_minor, entries, there, late })
 }
 
 /// All statements in the books.
@@ -194,7 +229,7 @@ fn known(all: &[BankStatementReceived]) -> Result<BTreeMap<(String, String, Stri
         for line in lines {
             known.lines.push((day(&line.date)?, line.amount_minor));
         }
-        if known.days.is_none_or(|(_, last)| last < to) {
+        if known.days.is_none_or(|(_, last)| last <= to) {
             known.closing_minor = *closing_minor;
         }
         known.days = Some(known.days.map_or((from, to), |(first, last)| (first.min(from), last.max(to))));
@@ -217,6 +252,10 @@ fn parts_of(statement: BankStatementReceived) -> Result<Vec<BankStatementReceive
         let statement_id = id_of(&part.entity, &part.bank, &part.currency_code, &part.to_date);
         BankStatementReceived { statement_id, ..part }
     };
+    if statement.adds_to_booked_days {
+        // Its days may name earlier statements.
+        return parts::statements(statement);
+    }
     Ok(parts::statements(statement)?.into_iter().map(named).collect())
 }
 
@@ -288,7 +327,7 @@ pub(super) async fn found(
             notes.push(format!("in the books already: {there} of {} entries", statement.entries.len()));
         }
         if late > 0 {
-            notes.push(format!("entered on {from}, as the books have their days: {late} entries"));
+            notes.push(format!("added to days that the books have: {late} entries"));
         }
         let is_there = entries.is_empty() && statement.to < from;
         let last_day = if is_there { statement.to } else { to };
@@ -299,8 +338,15 @@ pub(super) async fn found(
             reference: short(&entry.reference),
             text: short(&entry.text),
         });
+        let mut statement_id = id_of(&entity, &bank, &currency_code, &last_day.to_string());
+        let same_day = in_books.iter().filter(|old| old.statement_id.starts_with(&statement_id)).count();
+        if same_day > 0 && !is_there {
+            statement_id = format!("{statement_id}.{}", same_day + 1);
+        }
         let fact = BankStatementReceived {
-            statement_id: id_of(&entity, &bank, &currency_code, &last_day.to_string()),
+            statement_id,
+            account_number: short(&statement.account),
+            adds_to_booked_days: late > 0,
             bank,
             entity,
             currency_code,
@@ -380,7 +426,7 @@ mod tests {
 
     fn added(statement: &Statement) -> Result<Vec<(BusinessDate, i64)>, String> {
         let rest = rest(statement, &books(), None)?;
-        assert_eq!((rest.from, rest.opening_minor), (day(6), 170));
+        assert_eq!(rest.opening_minor, 170);
         Ok(rest.entries.iter().map(|entry| (entry.date, entry.amount_minor)).collect())
     }
 
@@ -392,9 +438,9 @@ mod tests {
             ("an overlap without balances", None, &[(4, 7), (4, -7), (5, 20), (6, 1)], vec![(6, 1)]),
             ("the same days", Some(100), &[(2, 50), (4, 7), (4, -7), (5, 20)], vec![]),
             ("older days", None, &[(2, 50)], vec![]),
-            ("late entries of the last day", Some(170), &[(5, 3), (6, 1)], vec![(6, 3), (6, 1)]),
-            ("the same without balances", None, &[(5, 20), (5, 3), (6, 1)], vec![(6, 3), (6, 1)]),
-            ("late entries that add up to nothing", Some(170), &[(5, 3), (5, -3)], vec![(6, 3), (6, -3)]),
+            ("late entries of the last day", Some(170), &[(5, 3), (6, 1)], vec![(5, 3), (6, 1)]),
+            ("the same without balances", None, &[(5, 20), (5, 3), (6, 1)], vec![(5, 3), (6, 1)]),
+            ("late entries that add up to nothing", Some(170), &[(5, 3), (5, -3)], vec![(5, 3), (5, -3)]),
         ] {
             let expected: Vec<_> = expected.into_iter().map(|(date, minor)| (day(date), minor)).collect();
             assert_eq!(added(&statement(opening, entries)), Ok(expected), "{case}");
@@ -429,23 +475,36 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_was_pending_is_booked_on_the_day_that_the_refusal_names() {
-        let completed = statement(None, &[(2, 50), (3, -9), (5, 20), (7, 1)]);
-        let told = added(&completed).unwrap_err();
-        assert!(told.contains("change its date in the file to 2026-01-06"), "{told}");
-        let lines = added(&statement(None, &[(2, 50), (6, -9), (5, 20), (7, 1)])).unwrap();
-        assert_eq!(lines, [(day(6), -9), (day(7), 1)]);
-        let mut known = books();
-        known.lines.extend(lines);
-        (known.days, known.closing_minor) = (Some((day(1), day(7))), 162);
-        assert!(rest(&completed, &known, None).unwrap().entries.is_empty());
+    fn a_row_that_was_pending_is_booked_once_on_its_own_day() {
+        for opening in [None, Some(100)] {
+            let completed = statement(opening, &[(2, 50), (3, -9), (4, 7), (4, -7), (5, 20), (7, 1)]);
+            let lines = added(&completed).unwrap();
+            assert_eq!(lines, [(day(3), -9), (day(7), 1)]);
+            let mut known = books();
+            known.lines.extend(lines);
+            (known.days, known.closing_minor) = (Some((day(1), day(7))), 162);
+            assert!(rest(&completed, &known, None).unwrap().entries.is_empty());
+        }
+    }
+
+    #[test]
+    fn exports_up_to_today_keep_their_day_however_often_they_come() {
+        let (mut known, mut rows) = (books(), vec![(5, 20)]);
+        for row in [(5, 1), (5, 2), (5, 2), (6, 3)] {
+            rows.push(row);
+            let new = rest(&statement(None, &rows), &known, None).unwrap();
+            let lines: Vec<_> = new.entries.iter().map(|entry| (entry.date, entry.amount_minor)).collect();
+            assert_eq!((&lines[..], new.from, new.to), (&[(day(row.0), row.1)][..], day(row.0), day(row.0)));
+            known.lines.extend(lines);
+            (known.days, known.closing_minor) = (Some((day(1), new.to)), known.closing_minor + row.1);
+        }
     }
 
     #[test]
     fn an_entry_that_was_booked_with_the_other_sign_is_not_booked_again() {
         let told = added(&statement(None, &[(5, -20)])).unwrap_err();
         assert!(told.starts_with("line 9: the books have -0.20 of 2026-01-05 with the opposite sign"), "{told}");
-        assert_eq!(added(&statement(None, &[(5, 20), (5, -20)])), Ok(vec![(day(6), -20)]));
+        assert_eq!(added(&statement(None, &[(5, 20), (5, -20)])), Ok(vec![(day(5), -20)]));
     }
 
     /// Finance took the first part, and then did not answer.
@@ -489,7 +548,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_late_is_in_the_books_a_day_later() {
+    fn an_entry_that_an_earlier_release_booked_a_day_late_is_known() {
         let mut known = books();
         known.lines.push((day(6), 3));
         (known.days, known.closing_minor) = (Some((day(1), day(6))), 173);
