@@ -24,6 +24,10 @@ pub enum Qualifier {
     PriceUnit,
     /// Prices are before a discount.
     Discount,
+    /// The row's tax rate or class, where no other column gives one.
+    Rate,
+    /// The row's price, where no other column gives one.
+    Price,
 }
 
 /// The cells that make a column count.
@@ -79,11 +83,40 @@ const RULES: [(Qualifier, &str, Telling); 10] = [
     (Qualifier::Discount, "saleprice|onlinesaleprice|specialprice|offerprice", Telling::Set),
 ];
 
+/// Words in the headings of columns of money. Other programs combine them freely: `SalesUnitPrice`, `Price tax excluded`, `YTD Debit`.
+const PRICE_WORDS: &str = "price|prices|rrp|preis|verkaufspreis|prix";
+const TAX_WORDS: &str = "tax|taxes|vat|gst|mwst|ust|steuer|steuersatz|tva";
+const BALANCE_WORDS: &str = "balance|debit|credit|cost|saldo|soll|haben|solde|débit|crédit";
+/// Beside these, such a word names no amount or rate: `VAT number`, `Credit card`.
+const OTHER_WORDS: &str = "number|no|card|date|note|centre|center";
+
 /// Part of every question, and of no other message.
 const MARK: &str = " is not read, and may ";
 
 fn is_among(list: &str, word: &str) -> bool {
     list.split('|').any(|one| one == word)
+}
+
+fn has_word(heading: &str, list: &str) -> bool {
+    let mut spaced = String::new();
+    for letter in heading.chars() {
+        if letter.is_uppercase() && spaced.ends_with(char::is_lowercase) {
+            spaced.push(' ');
+        }
+        spaced.push(letter);
+    }
+    // Unspaced too, for `MwSt`.
+    let text = format!("{heading} {spaced}").to_lowercase();
+    let has = |list: &str| text.split(|letter: char| !letter.is_alphabetic()).any(|word| is_among(list, word));
+    has(list) && !has(OTHER_WORDS)
+}
+
+/// Whether a column looks like tax, price or balance, and holds anything but 0.
+pub(crate) fn is_money(grid: &Grid, heading: usize, at: usize) -> bool {
+    let title = grid.cell(heading, at);
+    !title.starts_with('#')
+        && [PRICE_WORDS, TAX_WORDS, BALANCE_WORDS].into_iter().any(|list| has_word(title, list))
+        && (heading + 1..grid.len()).any(|row| Telling::Set.fits(grid.cell(row, at)))
 }
 
 impl Telling {
@@ -121,6 +154,8 @@ impl Qualifier {
             Self::Tax => "change the tax in the prices",
             Self::PriceUnit => "say that a price is for several units",
             Self::Discount => "reduce the prices",
+            Self::Rate => "hold the tax rates",
+            Self::Price => "hold the prices",
         }
     }
 }
@@ -129,8 +164,17 @@ impl Qualifier {
 pub(crate) fn question(grid: &Grid, heading: usize, at: usize, qualifiers: &[Qualifier]) -> Option<Fault> {
     let title = grid.cell(heading, at);
     let name = plain(title);
-    let (qualifier, _, telling) =
-        RULES.iter().find(|(qualifier, headings, _)| qualifiers.contains(qualifier) && is_among(headings, &name))?;
+    let named = RULES.iter().find(|(_, headings, _)| is_among(headings, &name));
+    let (qualifier, telling) = match named {
+        Some((qualifier, _, telling)) if qualifiers.contains(qualifier) => (*qualifier, telling),
+        _ if has_word(title, PRICE_WORDS) => (Qualifier::Price, &Telling::Set),
+        // A rate of 0 tells something.
+        None if has_word(title, TAX_WORDS) => (Qualifier::Rate, &Telling::Except("")),
+        _ => return None,
+    };
+    if !qualifiers.contains(&qualifier) {
+        return None;
+    }
     let row =
         (heading + 1..grid.len()).find(|row| grid.cell(*row, at) != title && telling.fits(grid.cell(*row, at)))?;
     let (effect, line, cell) = (qualifier.effect(), grid.line(row), shown(grid.cell(row, at)));

@@ -138,6 +138,12 @@ impl Field {
         self.names().into_iter().chain(listed(self.fallbacks)).collect()
     }
 
+    /// Whether a heading is among [`Self::headings`], and not marked as a note.
+    #[must_use]
+    pub fn has_heading(&self, heading: &str) -> bool {
+        !heading.starts_with('#') && self.headings().contains(&plain(heading))
+    }
+
     /// Whether a heading is the field's name or an alias.
     #[must_use]
     pub fn is_called(&self, heading: &str) -> bool {

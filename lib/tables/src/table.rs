@@ -14,6 +14,7 @@ use crate::fault::{Fault, Faults};
 use crate::grid::Grid;
 use crate::heading::{Heading, plain};
 use crate::number::{self, Digits, Mark, NumberStyle};
+use crate::qualifier::is_money;
 use crate::row::Row;
 use crate::schema::Content;
 use crate::size::Size;
@@ -243,6 +244,7 @@ impl Columns<'_> {
         let typed = (cells(self.numbers), cells(self.dates));
         let mut table = Table::new(grid, heading, places, typed);
         table.take_rows(heading, among_others);
+        table.note_losses();
         table.learn(None);
         Ok(table)
     }
@@ -291,6 +293,7 @@ impl Table {
             false
         });
         faults.sort_by_key(|fault| fault.line);
+        table.note_losses();
         table.learn(None);
         table
     }
@@ -337,6 +340,17 @@ impl Table {
             }
         }
         self.faults.sort_by_key(|fault| fault.line);
+    }
+
+    /// Notes what no importer may drop in silence: a column of money, or the whole file.
+    fn note_losses(&mut self) {
+        let is_read = |at: usize| self.places.iter().any(|(_, place)| *place == Some(at));
+        let lost =
+            (0..self.grid.width(self.heading)).filter(|at| !is_read(*at) && is_money(&self.grid, self.heading, *at));
+        let lost = lost.map(|at| self.grid.cell(self.heading, at)).collect::<Vec<_>>().join(", ");
+        let unread = format!("columns that look like tax, price or balance, and are not read: {}", abridged(&lost));
+        self.notes.extend((!lost.is_empty()).then_some(unread));
+        self.notes.extend(self.is_empty().then(|| "no row below the heading has anything to import".to_owned()));
     }
 
     /// Takes out the rows that have a word for a total in the cell `label`, where a code belongs. One that adds up the rows since the last total, or
@@ -435,7 +449,7 @@ impl Table {
         }
     }
 
-    /// Notes for the user on skipped rows.
+    /// Notes for the user on skipped rows and unread columns of money.
     #[must_use]
     pub fn notes(&self) -> &[String] {
         &self.notes

@@ -26,7 +26,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     (
         "details",
         "Description",
-        "long description|body html|description|product description|item description|beschreibung",
+        "long description|body html|description|product description|item description|sales description|beschreibung",
     ),
     ("description", "Product name", "product name|name|item name|title|style name"),
     ("brand", "Brand", "brand|brands|brand name|vendor|manufacturer|marke|marque"),
@@ -40,7 +40,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("published", "Published (1, 0 or -1)", "published"),
     ("archived", "Archived (yes or no)", "archived"),
     ("discontinued", "Discontinued (yes or no)", "discontinued"),
-    ("tax_class", "Tax class", "vat class|tax category|vat code|tax code|vat|tax"),
+    ("tax_class", "Tax class", "vat class|tax category|vat code|tax code|sales tax rate|vat|tax"),
     ("taxable", "Is taxed (yes or no)", "variant taxable|taxable|charge tax|tax status"),
     ("customs_code", "Customs code", "customs code|hs code|variant hs code|commodity code|tariff code|zolltarifnummer"),
     ("origin", "Country of origin", "country of origin|variant country of origin|origin|made in|coo"),
@@ -58,10 +58,10 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("option3_value", "Option 3 value", "option3 value|option value 3|attribute 3 values"),
     ("gift_card", "Gift card (left out)", "gift card"),
     ("tracker", "Stock is tracked", "variant inventory tracker|inventory tracker"),
-    ("price", "Price", "price|selling price|sell price|retail|sell"),
+    ("price", "Price", "price|selling price|sell price|retail|sell|sales unit price"),
     ("compare_at", "Compare-at price", "compare at price|variant compare at price|was price"),
-    ("unit_cost", "Unit cost", "buy price|buy|default unit cost|cost of goods|supplier price"),
-    ("tax_percent", "Tax rate", ""),
+    ("unit_cost", "Unit cost", "buy price|buy|default unit cost|cost of goods|supplier price|purchases unit price"),
+    ("tax_percent", "Tax rate", "tax percent|vat|vat rate|vat percent|tax rate|tax"),
     ("units", "Quantity in stock", "opening stock|soh"),
     ("case_units", "Units per case", "units per case|case size|case qty|case quantity"),
     ("weight_grams", "Weight in g", "variant grams|weight value grams"),
@@ -100,8 +100,8 @@ const SIZES: &str = "xxs|xs|s|m|l|xl|xxl|xxxl|2xl|3xl|4xl|5xl|small|medium|large
 /// Usual VAT rates, which a column of amounts would write with decimals.
 const WHOLE_RATES: &str = "0|5|7|9|10|19|20|21|22|23|25";
 /// Endings of a heading of amounts.
-const WITH_TAX: &str = "incvat|inclvat|includingvat|inctax|incltax";
-const WITHOUT_TAX: &str = "exvat|excvat|exclvat|excludingvat|extax|excltax";
+const WITH_TAX: &str = "incvat|inclvat|includingvat|inctax|incltax|taxincl|taxincluded";
+const WITHOUT_TAX: &str = "exvat|excvat|exclvat|excludingvat|extax|excltax|taxexcl|taxexcluded";
 
 /// Options that are recognised, each with its headings.
 const OPTIONS: [(&str, &str); 3] = [
@@ -193,7 +193,8 @@ pub(super) fn known_option(heading: &str) -> Option<&'static str> {
 pub(super) fn includes_tax(heading: &str) -> Option<bool> {
     let heading = plain(heading);
     let says = |endings: &str| endings.split('|').any(|ending| heading.contains(ending));
-    (says(WITH_TAX) || says(WITHOUT_TAX)).then(|| says(WITH_TAX))
+    // Xero's prices are before tax.
+    (says(WITH_TAX) || says(WITHOUT_TAX) || heading == "salesunitprice").then(|| says(WITH_TAX))
 }
 
 /// A heading without the name that Shopify gives a field of the shop's own.
@@ -205,7 +206,11 @@ pub(super) fn bare(heading: &str) -> &str {
 fn headings(field: &str, own: &str, settings: &Settings) -> Vec<String> {
     let shared = ITEMS.iter().chain(PRICES).chain(STOCK).find(|shared| shared.name() == field);
     let own = own.split('|').map(plain).filter(|heading| !heading.is_empty());
-    let names: Vec<String> = own.chain(shared.into_iter().flat_map(Field::headings)).collect();
+    let mut names: Vec<String> = own.chain(shared.into_iter().flat_map(Field::headings)).collect();
+    // PrestaShop numbers its products, and calls the SKU a reference.
+    if let Some(at) = names.iter().position(|name| name == "productid") {
+        names.insert(at, "reference".to_owned());
+    }
     if !is_among("price|compare_at|unit_cost", field) {
         return names;
     }
@@ -239,7 +244,9 @@ fn is_plausible(field: &str, Column { heading, samples, .. }: &Column, settings:
         // "VAT" is an amount as often as a rate.
         "tax_percent" => {
             let are_rates = !samples.is_empty() && samples.iter().all(|text| is_among(WHOLE_RATES, text));
-            !is_among("vat|mwst", &name) || are_rates || samples.iter().chain([heading]).any(|text| text.contains('%'))
+            !is_among("vat|tax|mwst", &name)
+                || are_rates
+                || samples.iter().chain([heading]).any(|text| text.contains('%'))
         }
         "tax_class" if is_among("vat|tax", &name) => {
             samples.iter().any(|text| text.contains(char::is_alphabetic) && !text.contains(['.', ',']))
@@ -348,6 +355,12 @@ pub(super) fn map(opened: Opened, settings: &Settings) -> Result<(Vec<Column>, T
     let has = |field: &'static str| roles.contains(&Some(Role::Field(field)));
     let mut qualifiers = Qualifier::OF_ROWS.to_vec();
     qualifiers.extend(Qualifier::OF_PRICES.iter().filter(|_| has("price") || has("unit_cost")));
+    let is_filled = |fields: &str| {
+        let mut read = roles.iter().zip(&columns).filter(|(_, column)| !column.samples.is_empty());
+        read.any(|(role, _)| matches!(role, Some(Role::Field(name)) if is_among(fields, name)))
+    };
+    qualifiers.extend((!is_filled("tax_class|tax_percent|tax_switch|taxable")).then_some(Qualifier::Rate));
+    qualifiers.extend((!is_filled("price")).then_some(Qualifier::Price));
     // Beside its status, Shopify's "Published" only says whether the online store shows a product.
     let is_unread =
         |at: &usize| roles[*at].is_none() && !(has("status") && plain(&columns[*at].heading) == "published");

@@ -99,3 +99,24 @@ fn option_values_that_differ_only_in_case_are_one() {
 fn plain_csv_of_excel_keeps_its_letters() {
     assert_eq!(listed(&sheet(b"SKU,Name,Price\nAS-1,Cr\xe8me mug,\xa35.00\n", &settings())), ["Crème mug|AS-1||500|"]);
 }
+
+#[test]
+fn prices_and_taxes_of_other_programs_are_read_or_asked_about() {
+    let xero = "*ItemCode,ItemName,PurchasesUnitPrice,PurchasesTaxRate,SalesUnitPrice,SalesTaxRate\n\
+                MAP,Map,4.00,No VAT,10.00,Zero Rated Income\n";
+    let prestashop = "Product ID;Name *;Price tax excluded;Reference #;Unit price\n1;Map;10;MAP;\n";
+    let [xero, prestashop] = [xero, prestashop].map(|file| sheet(file, &settings()));
+    for file in [&xero, &prestashop] {
+        assert_eq!((listed(file), file.prices_include_tax), (vec!["Map|MAP||1000|".to_owned()], Some(false)));
+        assert_eq!(file.warnings, []);
+    }
+    let map = &xero.products[0];
+    assert_eq!((map.tax_class.as_deref(), map.variants[0].cost), (Some("zero rated income"), Some(4.into())));
+
+    let rates = sheet("SKU,Name,Price,Tax\nMAP,Map,12.00,0\nSEAT,Seat,60.00,5\n", &settings());
+    assert_eq!(Vec::from_iter(rates.products.iter().map(|one| one.variants[0].tax_ppm)), [Some(0), Some(50_000)]);
+    let unknown = sheet("SKU,Name,Unit price,Web price,Tax rules ID\nMAP,Map,,12.00,0\n", &settings());
+    let asked =
+        ["Web price is not read, and may hold the prices", "Tax rules ID is not read, and may hold the tax rates"];
+    assert_told(&unknown.warnings, &asked);
+}

@@ -1,6 +1,6 @@
 //! Tests that no row is read with another meaning than its file gives it.
 
-use stockmesh_tables::{Choices, Field, Matched, Opened, Qualifier, Schema};
+use stockmesh_tables::{Choices, Columns, Field, Matched, Opened, Qualifier, Schema};
 use stockmesh_types::Currency;
 
 const FIELDS: &[Field] = &[
@@ -91,4 +91,14 @@ fn windows_1252_is_read_with_a_note_but_damaged_utf8_is_not() {
     assert_eq!(rows, [("Crème mug".to_owned(), Some(500))]);
     assert!(table.notes()[0].contains("Windows-1252"));
     assert!(read(b"SKU,Name\nA,Cr\xc3\xa8me\nB,\xe8\n").unwrap_err().contains("not UTF-8"));
+}
+
+#[test]
+fn neither_a_column_of_money_nor_a_whole_file_is_dropped_in_silence() {
+    let file = "SKU,SalesTaxRate,MwSt,YTD Debit,Cost,VAT number,Private,#Tax\nA,20%,19,5.00,0.00,GB1,yes,20\n";
+    let unread = ["columns that look like tax, price or balance, and are not read: SalesTaxRate, MwSt, YTD Debit"];
+    assert_eq!(read(file).unwrap().table.notes(), unread);
+    let fixed = Columns { needed: &["SKU"], optional: &[], numbers: &[], dates: &[] };
+    assert_eq!(fixed.pick(file.into()).unwrap().notes(), unread);
+    assert_eq!(read("SKU,Price\n").unwrap().table.notes(), ["no row below the heading has anything to import"]);
 }
