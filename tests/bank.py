@@ -119,12 +119,14 @@ def open_bills(office: Owner) -> None:
 
 
 def trial_balance(office: Owner, folder: Path) -> None:
-    """A corrected file replaces the first."""
+    """An unknown column is chosen by hand, and a corrected file replaces the first."""
     for equipment in (2_500, 2_600):
         office.open("/setup/opening")
         path = folder / "old-books.csv"
-        path.write_text(f"Account,Debit,Credit\nOffice equipment,{equipment},\nTrade creditors,,1284.50\nBank loan,,900\nTotal,1,1\n")
+        path.write_text(f",Owned,Credit\nOffice equipment,{equipment},\nTrade creditors,,1284.50\nBank loan,,900\nTotal,1,1\n")
         office.browser.ask("POST", f"/element/{office.browser.find('main [name=file]')}/value", {"text": str(path)})
+        office.press("Read file")
+        office.fill({"column-1": "Debit"})
         office.press("Read file")
         office.inspect("from a file")
         office.save()

@@ -4,27 +4,11 @@
 
 use std::collections::BTreeSet;
 
+pub use kit::web::mapping::{Column, MAX_COLUMNS, shortened};
 use stockmesh_tables::{Choices, Columns, Field, Opened, Schema, Table};
 
 /// Fields, each with the heading of its column.
 pub type Mapping = Vec<(String, String)>;
-
-/// Most columns that can be mapped; their choices must fit into a form.
-pub const MAX_COLUMNS: usize = 200;
-const EXAMPLES: usize = 3;
-/// Rows in which examples are looked for.
-const EXAMPLE_ROWS: usize = 200;
-const EXAMPLE_LENGTH: usize = 40;
-
-#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
-pub struct Column {
-    /// Index among the cells of a row.
-    pub at: usize,
-    pub heading: String,
-    pub examples: String,
-    /// Empty: the column is not imported.
-    pub field: String,
-}
 
 fn schema_of(field: Field) -> Option<Schema> {
     Schema::new(&[field.required()], &Choices { is_lenient: true, ..Choices::default() }).ok()
@@ -70,26 +54,15 @@ pub fn guess(table: &Table, fields: &[Field]) -> Mapping {
     mapping
 }
 
-pub fn shortened(cell: &str) -> String {
-    let mut text: String = cell.chars().take(EXAMPLE_LENGTH).collect();
-    text.extend((text.len() < cell.len()).then_some('…'));
-    text
-}
-
 /// The columns that a reader can tell apart: those with a heading that is neither a note nor a repeat.
 pub fn list(table: &Table, mapping: &Mapping) -> Vec<Column> {
-    let rows: Vec<Vec<&str>> = table.cells().take(EXAMPLE_ROWS).map(|(_, cells)| cells).collect();
-    let (mut seen, mut columns) = (BTreeSet::new(), Vec::new());
-    for (at, heading) in table.heading().into_iter().enumerate().take(MAX_COLUMNS) {
+    let field_of =
+        |_, heading: &str| mapping.iter().find(|(_, mapped)| mapped == heading).map(|(field, _)| field.clone());
+    let (mut seen, mut columns) = (BTreeSet::new(), kit::web::mapping::columns(table, field_of));
+    columns.retain(|Column { heading, .. }| {
         let letters: String = heading.to_lowercase().chars().filter(|letter| letter.is_alphanumeric()).collect();
-        if heading.starts_with('#') || letters.is_empty() || !seen.insert(letters) {
-            continue;
-        }
-        let values = rows.iter().filter_map(|cells| cells.get(at).copied()).filter(|cell| !cell.is_empty());
-        let examples = values.take(EXAMPLES).map(shortened).collect::<Vec<_>>().join(" · ");
-        let field = mapping.iter().find(|(_, mapped)| mapped == heading).map(|(field, _)| field.clone());
-        columns.push(Column { at, heading: heading.to_owned(), examples, field: field.unwrap_or_default() });
-    }
+        !heading.starts_with('#') && !letters.is_empty() && seen.insert(letters)
+    });
     columns
 }
 

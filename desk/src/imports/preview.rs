@@ -52,38 +52,12 @@ fn worded(visitor: &Visitor, message: &str) -> String {
     visitor.locale.with_site_names(&for_people(&say::for_page(message.trim())))
 }
 
-fn select_name(column: &FileColumn) -> String {
-    format!("column-{}", column.at)
-}
-
-/// The field of a column: as the form has it, or else as it was previewed.
-fn chosen<'a>(column: &'a FileColumn, form: Option<&'a Form>) -> &'a str {
-    form.and_then(|form| form.all(&select_name(column)).last()).unwrap_or(&column.field)
-}
-
 fn columns_card(visitor: &Visitor, kind: &Kind, columns: &[FileColumn], form: Option<&Form>) -> Html {
     let fields: Vec<(String, String)> = match kind.reader {
         Reader::Products => products::roles(&visitor.client()),
         _ => kind.fields().iter().map(|field| (field.name().to_owned(), say::field(field.name()))).collect(),
     };
-    let table = html! {
-        div.scroll { table.fold.two.mapping {
-            thead { tr { @for label in [say::COLUMN, say::EXAMPLES, say::IMPORT_AS, say::STATUS] { th scope="col" { (label) } } } }
-            tbody { @for column in columns {
-                @let current = chosen(column, form);
-                tr {
-                    th scope="row" { (column.heading) }
-                    td.quiet.full { (column.examples) }
-                    td { select name=(select_name(column)) aria-label=(say::import_as(&column.heading)) {
-                        option value="" { (say::DONT_IMPORT) }
-                        @for (name, label) in &fields { option value=(name) selected[name.as_str() == current] { (label) } }
-                    } }
-                    td { @if current.is_empty() { (badge(Tone::Neutral, say::IGNORED)) } @else { (badge(Tone::Fine, say::MATCHED)) } }
-                }
-            } }
-        } }
-    };
-    card(say::COLUMNS, table)
+    kit::web::mapping::columns_card(columns, &fields, form)
 }
 
 pub fn list_card<'a>(visitor: &Visitor, title: &str, lines: impl Iterator<Item = &'a str>) -> Html {
@@ -228,17 +202,17 @@ fn mapping_of(kind: &Kind, draft: &Draft, form: &Form) -> Result<Option<Mapping>
     if kind.reader == Reader::Products {
         // Only corrections are kept, each as a role and a position: the reader guesses the other columns again. A later one wins.
         let mut mapping = draft.plan.mapping.clone();
-        for column in columns.iter().filter(|column| chosen(column, Some(form)) != column.field) {
-            let role = Some(chosen(column, Some(form))).filter(|role| !role.is_empty()).unwrap_or("ignored");
+        for column in columns.iter().filter(|column| column.chosen(Some(form)) != column.field) {
+            let role = Some(column.chosen(Some(form))).filter(|role| !role.is_empty()).unwrap_or("ignored");
             mapping.get_or_insert_default().push((role.to_owned(), column.at.to_string()));
         }
         return Ok(mapping);
     }
-    let is_unchanged = columns.iter().all(|column| chosen(column, Some(form)) == column.field);
+    let is_unchanged = columns.iter().all(|column| column.chosen(Some(form)) == column.field);
     if columns.is_empty() || (is_unchanged && draft.outcome.mapping.is_some()) {
         return Ok(draft.plan.mapping.clone());
     }
-    let pairs = columns.iter().map(|column| (chosen(column, Some(form)).to_owned(), column.heading.clone()));
+    let pairs = columns.iter().map(|column| (column.chosen(Some(form)).to_owned(), column.heading.clone()));
     let mapping: Mapping = pairs.filter(|(field, _)| !field.is_empty()).collect();
     for (at, (field, _)) in mapping.iter().enumerate() {
         let may_repeat = (field == "text" && kind.reader == Reader::Statements)

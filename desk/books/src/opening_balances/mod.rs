@@ -1,6 +1,6 @@
 //! Opening balances, for a business that has traded before: an old system's trial balance, and the bills and invoices that are still open.
 //!
-//! Each becomes an ordinary document against the account of opening balances, as in `move-in`, and takes the same approval. Nothing is stored.
+//! Each becomes an ordinary document against the account of opening balances, as in `move-in`, and takes the same approval.
 //! Must not know: posting rules.
 
 mod booked;

@@ -14,8 +14,16 @@ pub const TAB_NOTES: [&str; 3] = [
 pub const DATE: &str = "Balances as of";
 pub const DATE_HINT: &str = "The last day of your old books.";
 pub const FILE: &str = "Trial balance from your old books";
-pub const FILE_HINT: &str =
-    "A workbook or CSV with the columns Account, and Debit and Credit or Balance. Or add accounts by hand below.";
+pub const FILE_HINT: &str = "A workbook or CSV, as your old program exports it. Or add accounts by hand below.";
+pub const OTHER_FILE: &str = "Leave it empty to read the same file again, with the columns above.";
+pub const FILE_GONE: &str = "The file is no longer kept. Choose it again.";
+pub const FIELDS: [(&str, &str); 5] = [
+    ("account", "Account code"),
+    ("name", "Account name"),
+    ("debit", DEBIT),
+    ("credit", CREDIT),
+    ("balance", "Balance"),
+];
 pub const READ_FILE: &str = "Read file";
 pub const OLD_ACCOUNT: &str = "In the old books";
 pub const ACCOUNT: &str = "Account";
@@ -50,5 +58,7 @@ pub const SEE_WAITING: &str = "See those that wait for approval";
 
 kit::texts! {
     entered(number: &str, is_posted: bool) = "{number} is entered{}", if is_posted { "" } else { ", and waits for approval" };
-    too_many(count: usize) = "The file has more than {count} accounts with a balance. Split it.";
+    too_many(count: usize) = "it has more than {count} accounts with a balance, so split it";
+    not_read(why: &str) = "The file is not read: {why}.";
+    file_notes(notes: &str) = "About this file: {notes}.";
 }

@@ -68,11 +68,14 @@ const ORDERS: &[Field] = &[
     Field::text("postal_code", "ship to postcode|ship to zip|postcode|zip|plz"),
     Field::text("country", "ship to country|country code|land|pays"),
 ];
+/// Beside the columns of the year to date, plain `Debit` and `Credit` are a month's movements.
 const BALANCES: &[Field] = &[
     Field::text("account", "account number|account no|account code|code|konto|kontonummer|compte").required(),
-    Field::text("name", "account name|description|bezeichnung|libellé"),
-    Field::number("debit", "dr|soll|débit"),
-    Field::number("credit", "cr|haben|crédit"),
+    Field::text("name", "account name|description|bezeichnung|libellé").or_else("account"),
+    Field::number("debit", "dr|soll|débit|ytd debit|debit ytd|debit year to date|closing debit")
+        .vague("debit|dr|soll|débit"),
+    Field::number("credit", "cr|haben|crédit|ytd credit|credit ytd|credit year to date|closing credit")
+        .vague("credit|cr|haben|crédit"),
     Field::number("balance", "closing balance|net|amount|saldo|solde"),
 ];
 const INVOICES: &[Field] = &[

@@ -20,6 +20,7 @@ mod report;
 mod rows;
 mod settings;
 mod totals;
+pub mod trial_balance;
 
 #[cfg(test)]
 mod tests;
@@ -31,7 +32,6 @@ pub use fields::{ignored as ignored_fields, of as fields_of};
 pub use pieces::{Piece, pieces};
 pub use read::{Read, Source, Tables, Understood, read};
 pub use report::{Report, Section};
-pub use rows::trial_balance as read_trial_balance;
 pub use settings::{FILE_NAME, Settings};
 pub use totals::{Total, totals};
 

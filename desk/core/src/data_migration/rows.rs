@@ -229,43 +229,23 @@ pub fn ordered(row: &Row<'_>, settings: &Settings, options: &Options) -> Ordered
     }
 }
 
-pub fn balance(row: &Row<'_>, settings: &Settings) -> Balance {
-    let amount = |column: &str| row.amount(column, settings.currency);
-    let sides = (amount("debit"), amount("credit"), amount("balance"));
-    let minor = match sides {
-        // Some programs write the sum as well.
-        (None, None, Some(balance)) => balance,
-        (None, None, None) => {
-            let is_there = ["debit", "credit", "balance"].iter().any(|column| row.has(column));
-            if !is_there {
-                row.wrong("balance", "it has neither debit, credit nor balance: write 0 for an account without one");
-            }
-            0
-        }
-        (debit, credit, _) => debit.unwrap_or_default() - credit.unwrap_or_default(),
-    };
-    Balance { account: row.must("account", row.code("account")), minor }
+/// A row's debit less its credit, or else its balance; `None`: it has none of them.
+pub fn balance_minor(row: &Row<'_>, currency: Currency) -> Option<i64> {
+    let [debit, credit, balance] = ["debit", "credit", "balance"].map(|column| row.amount(column, currency));
+    let Some(sides) = debit.or(credit).map(|_| debit.unwrap_or(0) - credit.unwrap_or(0)) else { return balance };
+    // Some programs write the sum as well, with or without its sign. Others write a period's movements beside the balance.
+    if balance.is_some_and(|balance| balance.abs() != sides.abs()) {
+        row.wrong("balance", "it is not the debit less the credit: import either this column or those two");
+    }
+    Some(sides)
 }
 
-/// The accounts of a trial balance that have a balance, each by its number and name. A row of totals is left out.
-///
-/// # Errors
-/// The faults of the file.
-pub fn trial_balance(
-    opened: stockmesh_tables::Opened,
-    currency: Currency,
-) -> Result<Vec<(String, i64)>, stockmesh_tables::Faults> {
-    let choices = stockmesh_tables::Choices { is_lenient: true, ..Default::default() };
-    let matched = stockmesh_tables::Schema::new(super::fields_of(super::Kind::Balances), &choices)?.read(opened)?;
-    let mut rows = matched.table.rows(|row| {
-        let [debit, credit, balance] = ["debit", "credit", "balance"].map(|column| row.amount(column, currency));
-        let minor =
-            if debit.or(credit).is_some() { debit.unwrap_or(0) - credit.unwrap_or(0) } else { balance.unwrap_or(0) };
-        let name = ["account", "name"].into_iter().filter(|column| row.has(column)).map(|column| row.text(column));
-        (name.collect::<Vec<_>>().join(" "), minor)
-    })?;
-    rows.retain(|(name, minor)| *minor != 0 && !name.is_empty() && !name.to_lowercase().starts_with("total"));
-    Ok(rows)
+pub fn balance(row: &Row<'_>, settings: &Settings) -> Balance {
+    if !["debit", "credit", "balance"].iter().any(|column| row.has(column)) {
+        row.wrong("balance", "it has neither debit, credit nor balance: write 0 for an account without one");
+    }
+    let minor = balance_minor(row, settings.currency).unwrap_or(0);
+    Balance { account: row.must("account", row.code("account")), minor }
 }
 
 pub fn invoice(row: &Row<'_>, settings: &Settings, options: &Options) -> Invoice {

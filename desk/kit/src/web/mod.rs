@@ -15,6 +15,7 @@ pub mod flash;
 mod icon;
 mod list;
 pub mod locale;
+pub mod mapping;
 mod names;
 mod navigation;
 pub mod page;
