@@ -246,8 +246,33 @@ class Buying:
         office.sees("the order shows its paid bill", r"NL-2041 £1,317\.60 Paid")
         self.look("order-paid")
 
+    def get_nothing(self) -> None:
+        """The same order again, of which the supplier can deliver nothing."""
+        office = self.office
+        self.open_order("bea")
+        self.checks.that("Send" not in office.text("main button, main summary"), "a received order is not sent again")
+        office.press("Duplicate")
+        self.order = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.browser.here()).query))["id"]
+        office.press("Submit")
+        self.approve_from_today("/purchase-orders/order")
+        self.open_order("bea")
+        office.sees("the order is placed", "Send to supplier")
+        self.link = self.browser.run("return document.querySelector('main textarea[readonly]').value")
+        self.become_supplier()
+        office.press("Change dates")
+        office.fill({"units-1": "0", "units-2": "0"})
+        office.save()
+        self.open_order("bea")
+        office.press("Cancel the order")
+        office.sees("the order is cancelled", "Cancelled", "main .badge")
+        office.sees("the history names the supplier", "can deliver nothing The supplier, ")
+        self.look("order-cancelled")
+        office.open(f"/suppliers/performance?from={day(office, 0)}&to={day(office, 60)}")
+        office.sees("it counts against the supplier", f"{SUPPLIER} 4 50(.0)?% 50(.0)?%", "tbody tr")
+
     def run(self) -> None:
-        for step in (self.onboard, self.place_order, self.approve, self.send, self.confirm_with_delay, self.receive, self.match_bill, self.pay):
+        steps = (self.onboard, self.place_order, self.approve, self.send, self.confirm_with_delay, self.receive, self.match_bill, self.pay)
+        for step in (*steps, self.get_nothing):
             print(f"-- {step.__name__}", flush=True)
             try:
                 step()

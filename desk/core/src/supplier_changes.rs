@@ -55,6 +55,14 @@ impl LineChange {
     }
 }
 
+/// Whether the changes leave no line, so that accepting them cancels the order.
+#[must_use]
+pub fn drops_all(order: &Purchase, changes: &[LineChange]) -> bool {
+    let is_dropped =
+        |line: &PurchaseLine| changes.iter().any(|change| (change.line, change.quantity) == (line.line, Some(0)));
+    order.lines.iter().all(is_dropped)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

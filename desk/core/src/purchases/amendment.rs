@@ -7,7 +7,7 @@ use stockmesh_types::{BusinessDate, Principal, Reason, Reject, quantity};
 
 use super::pricing::{Price, Quotes, check_amount, check_line_count, new_line, quote_of};
 use super::states::{require_placed, revise};
-use super::{MAX_NOTE, check_date, check_length, due_date, in_line, line_of};
+use super::{MAX_NOTE, check_date, check_length, due_date, follow_line_dates, in_line, line_of};
 
 pub(super) fn unknown_line(number: u32) -> Reject {
     Reject::new(Reason::UnknownOrderLine, format!("the order has no line {number}")).field("line")
@@ -121,7 +121,8 @@ pub fn prepare(
         if line_of(order, entry.line).is_none_or(|old| due_date(order, old) != entry.expected_date) {
             check_date(&entry.expected_date, today).map_err(in_line(at))?;
         }
-        let last_number = order.lines.iter().chain(&amendment.lines).map(|line| line.line).max().unwrap_or(0);
+        let last_number =
+            order.lines.iter().chain(&order.cut_lines).chain(&amendment.lines).map(|line| line.line).max().unwrap_or(0);
         let next_number =
             last_number.checked_add(1).ok_or_else(|| Reject::new(Reason::TooManyLines, "no line number is left"))?;
         amendment.lines.extend(line_change(order, entry, next_number, quotes).map_err(in_line(at))?);
@@ -129,7 +130,15 @@ pub fn prepare(
     if amended(order, &amendment)? == *order {
         return Err(Reject::new(Reason::MissingField, "the amendment changes nothing").field("lines"));
     }
-    Ok(PurchaseAmendment { reason: request.reason.clone(), reprices_received: request.reprices_received, ..amendment })
+    let (reprices_received, by_supplier) = (request.reprices_received, request.by_supplier);
+    Ok(PurchaseAmendment { reason: request.reason.clone(), reprices_received, by_supplier, ..amendment })
+}
+
+/// Keeps what was ordered of a line that its supplier cuts.
+pub fn keep_ordered(cut_lines: &mut Vec<PurchaseLine>, line: &PurchaseLine) {
+    if cut_lines.iter().all(|cut| cut.line != line.line) {
+        cut_lines.push(line.clone());
+    }
 }
 
 /// The order with an amendment applied. Fails if more has arrived than the amendment leaves.
@@ -142,6 +151,13 @@ pub fn amended(order: &Purchase, amendment: &PurchaseAmendment) -> Result<Purcha
     for mut line in amendment.lines.iter().cloned() {
         if let Some(old) = line_of(order, line.line) {
             check_received(old, line.quantity)?;
+            match after.cut_lines.iter_mut().find(|cut| cut.line == old.line) {
+                Some(cut) if !amendment.by_supplier => cut.quantity += (line.quantity - old.quantity).min(0),
+                None if amendment.by_supplier && line.quantity < old.quantity => {
+                    keep_ordered(&mut after.cut_lines, old)
+                }
+                _ => {}
+            }
             (line.received, line.claimed) = (old.received, old.claimed);
             line.first_promised_date.clone_from(&old.first_promised_date);
             if line.expected_date.is_empty() {
@@ -156,6 +172,7 @@ pub fn amended(order: &Purchase, amendment: &PurchaseAmendment) -> Result<Purcha
     }
     after.lines.sort_by_key(|line| line.line);
     check_line_count(after.lines.len())?;
+    follow_line_dates(&mut after);
     Ok(after)
 }
 

@@ -77,6 +77,17 @@ pub fn next_due_date(order: &Purchase) -> &str {
     open.map(|line| due_date(order, line)).min().unwrap_or(&order.expected_date)
 }
 
+/// Sites see only the order's date. Once no open line has it, it becomes the earliest of theirs.
+fn follow_line_dates(order: &mut Purchase) {
+    let open = || order.lines.iter().filter(|line| line.received < line.quantity);
+    if open().all(|line| !line.expected_date.is_empty()) {
+        order.expected_date = next_due_date(order).to_owned();
+        let same =
+            |line: &&mut PurchaseLine| line.received < line.quantity && line.expected_date == order.expected_date;
+        order.lines.iter_mut().filter(same).for_each(|line| line.expected_date.clear());
+    }
+}
+
 /// The line with this number.
 #[must_use]
 pub fn line_of(order: &Purchase, number: u32) -> Option<&PurchaseLine> {

@@ -115,10 +115,12 @@ pub struct Delivery {
     pub created: BusinessDate,
     /// Day on which the order was first sent, or else approved, in UTC.
     pub sent: BusinessDate,
-    /// The supplier's first promise.
+    /// The date that was ordered.
     pub first_promised: BusinessDate,
-    /// Units ordered.
+    /// Units that the order has now.
     pub ordered: i64,
+    /// Units that it had before the supplier cut the line; `None`: they did not.
+    pub before_cut: Option<i64>,
     /// Units that arrived undamaged.
     pub good: i64,
     /// Units that arrived damaged.
@@ -171,6 +173,7 @@ pub fn deliveries(order: &Purchase, receipts: &[PurchaseReceipt]) -> Vec<Deliver
             sent: LogTime(sent_ms).date(),
             first_promised: BusinessDate::parse(&line.first_promised_date).ok()?,
             ordered: line.quantity,
+            before_cut: order.cut_lines.iter().find(|cut| cut.line == line.line).map(|cut| cut.quantity),
             good: net.iter().map(|receipt| receipt.good).sum(),
             damaged: net.iter().map(|receipt| receipt.damaged).sum(),
             good_on_time: net.iter().filter(|one| one.date <= line.first_promised_date).map(|one| one.good).sum(),
@@ -181,5 +184,8 @@ pub fn deliveries(order: &Purchase, receipts: &[PurchaseReceipt]) -> Vec<Deliver
                 .times(line.quantity),
         })
     };
-    order.lines.iter().filter_map(delivery).collect()
+    let dropped = order.cut_lines.iter().filter(|cut| line_of(order, cut.line).is_none());
+    let dropped: Vec<PurchaseLine> =
+        dropped.map(|cut| PurchaseLine { quantity: 0, cost_minor: 0, ..cut.clone() }).collect();
+    order.lines.iter().chain(&dropped).filter_map(delivery).collect()
 }

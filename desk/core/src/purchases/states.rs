@@ -7,8 +7,8 @@ use stockmesh_types::{BusinessDate, LogTime, Principal, Reason, Reject, is_perso
 
 use super::amendment::{amended, unknown_line};
 use super::{
-    MAX_REFERENCE, check_date, check_length, due_date, has_receipts, in_line, is_editable, is_open, state_name,
-    value_minor,
+    MAX_REFERENCE, check_date, check_length, due_date, follow_line_dates, has_receipts, in_line, is_editable, is_open,
+    state_name, value_minor,
 };
 
 fn require(order: &Purchase, is_allowed: bool, step: &str) -> Result<(), Reject> {
@@ -158,7 +158,7 @@ pub fn send(order: &mut Purchase, now_ms: i64) -> Result<(), Reject> {
     Ok(())
 }
 
-/// Records the supplier's dates. The first confirmation is the first promise, unless it comes after the fact.
+/// Records the supplier's dates. They are measured against the dates that the order had at its first confirmation, unless that comes after the fact.
 pub fn confirm(
     order: &mut Purchase,
     request: &ConfirmPurchaseRequest,
@@ -185,6 +185,7 @@ pub fn confirm(
         line.expected_date =
             if given.expected_date == order.expected_date { String::new() } else { given.expected_date.clone() };
     }
+    follow_line_dates(order);
     order.is_syncing |= order.expected_date != before.expected_date || order.lines != before.lines;
     if !request.supplier_reference.is_empty() {
         order.supplier_reference.clone_from(&request.supplier_reference);
@@ -192,7 +193,7 @@ pub fn confirm(
     if order.confirmed_time_ms == 0 {
         order.confirmed_time_ms = now_ms;
         let ordered = LogTime(order.approved_time_ms.max(order.sent_time_ms)).date();
-        let (missed, dates) = (ordered.to_string()..today.to_string(), due_dates(order));
+        let (missed, dates) = (ordered.to_string()..today.to_string(), due_dates(&before));
         for (line, date) in order.lines.iter_mut().zip(dates) {
             if line.received == 0 && !missed.contains(&line.first_promised_date) {
                 line.first_promised_date = date;

@@ -267,7 +267,7 @@ fn an_order_is_placed_once_and_never_mistaken_for_another_with_its_number() {
 }
 
 #[test]
-fn the_first_promise_is_kept_and_a_reversed_receipt_does_not_meet_it() {
+fn the_ordered_date_is_kept_and_a_reversed_receipt_does_not_meet_it() {
     let confirm = |order: &mut Purchase, date: &str, on: &str| {
         let request = ConfirmPurchaseRequest { expected_date: date.into(), ..Default::default() };
         states::confirm(order, &request, day(on), NOW_MS).unwrap();
@@ -275,8 +275,8 @@ fn the_first_promise_is_kept_and_a_reversed_receipt_does_not_meet_it() {
     };
     let (mut order, _) = placed(&[entry("LAMP", 10, None)]);
     assert_eq!(confirm(&mut order.clone(), "2027-03-20", "2027-03-16"), DUE);
-    assert_eq!(confirm(&mut order, "2027-03-20", "2027-03-02"), "2027-03-20");
-    assert_eq!(confirm(&mut order, "2027-03-30", "2027-03-10"), "2027-03-20");
+    assert_eq!(confirm(&mut order, "2027-03-20", "2027-03-02"), DUE);
+    assert_eq!(confirm(&mut order, "2027-03-30", "2027-03-10"), DUE);
     let late = "2027-03-30";
     let arrived =
         &mut [receipt("R-1", "LAMP", 10, DUE), receipt("R-1", "LAMP", -10, late), receipt("R-2", "LAMP", 8, late)];
@@ -352,4 +352,25 @@ fn more_units_get_the_price_break_unless_the_price_was_agreed_otherwise() {
         amendment::price_at(&draft(&[entry("LAMP", 5, agreed)]).lines[0], quantity, &quotes).times(quantity)
     };
     assert_eq!([cost(None, 9), cost(None, 10), cost(Some(22_500), 10)], [44_100, 40_000, 45_000]);
+}
+
+#[test]
+fn a_supplier_is_measured_by_the_order_whatever_the_buyer_accepts_and_the_site_gets_the_new_date() {
+    let later = "2027-04-15";
+    let measured = |by_supplier: bool| {
+        let (mut order, _) = placed(&[entry("LAMP", 120, None), entry("LAMP", 10, None)]);
+        let lines = vec![stockmesh_office_proto::v1::PurchaseLineDate { line: 1, expected_date: later.into() }];
+        states::confirm(&mut order, &ConfirmPurchaseRequest { lines, ..Default::default() }, today(), NOW_MS).unwrap();
+        assert_eq!(order.expected_date, DUE, "the second line is still due");
+        let lines = vec![first_line(60, None), PurchaseLineEntry { line: 2, ..Default::default() }];
+        let request = AmendPurchaseRequest { lines, by_supplier, ..Default::default() };
+        let order =
+            amendment::amended(&order, &amendment::prepare(&order, &request, &quotes(), today()).unwrap()).unwrap();
+        assert_eq!(order.expected_date, later);
+        let lines = receipts::deliveries(&order, &[PurchaseReceipt { line: 1, ..receipt("R-1", "LAMP", 60, later) }]);
+        let result = crate::suppliers::performance::measure(&lines, &[], today()..=day(later), day(later));
+        (result.due_lines, result.on_time_lines, result.in_full_lines)
+    };
+    assert_eq!(measured(true), (2, 0, 0));
+    assert_eq!(measured(false), (1, 0, 1), "the buyer's own cut");
 }

@@ -35,8 +35,8 @@ impl BillCounts {
     }
 }
 
-/// Measures the lines that fall into a period, by their first promise or an earlier first receipt. Each line counts by itself, so a surplus on
-/// one hides no shortage on another. Cancelled orders don't count.
+/// Measures the lines that fall into a period, by their ordered date or an earlier first receipt. Each line counts by itself, so a surplus on
+/// one hides no shortage on another. An order that the buyer cancelled doesn't count.
 #[must_use]
 pub fn measure(
     lines: &[Delivery],
@@ -51,17 +51,19 @@ pub fn measure(
         ..SupplierPerformance::default()
     };
     let day = |line: &Delivery| line.first_receipt.map_or(line.first_promised, |day| day.min(line.first_promised));
-    let counts =
-        |line: &&Delivery| line.state != PurchaseState::Cancelled && line.ordered > 0 && period.contains(&day(line));
+    let is_owed =
+        |line: &Delivery| line.before_cut.is_some() || (line.state != PurchaseState::Cancelled && line.ordered > 0);
+    let counts = |line: &&Delivery| is_owed(line) && period.contains(&day(line));
     let mut lead_times: BTreeMap<&str, i64> = BTreeMap::new();
     for line in lines.iter().filter(counts) {
         let received = line.good + line.damaged;
-        let is_finished = received >= line.ordered || line.state == PurchaseState::Closed;
+        let is_finished =
+            received >= line.ordered || matches!(line.state, PurchaseState::Closed | PurchaseState::Cancelled);
         if is_finished || line.first_promised < today {
             let is_on_time = is_finished && line.last_receipt.is_some_and(|day| day <= line.first_promised);
             result.due_lines += 1;
             result.on_time_lines += i64::from(is_on_time);
-            result.in_full_lines += i64::from(received >= line.ordered);
+            result.in_full_lines += i64::from(received >= line.ordered.max(line.before_cut.unwrap_or(0)));
         }
         result.received_units += received;
         result.damaged_units += line.damaged;

@@ -140,6 +140,7 @@ fn delivery(order: &str, good: i64, received: &str) -> Delivery {
         sent: day("2027-03-08"),
         first_promised: day("2027-03-15"),
         ordered: 10,
+        before_cut: None,
         good,
         damaged: 0,
         good_on_time: 0,

@@ -50,9 +50,11 @@ pub(crate) use self::approval::{assess, may_approve};
 pub use self::commands::{import, submit};
 pub(crate) use self::history::{differences, note, verdict_text};
 pub(crate) use self::receipts::{deliveries, open_supply_of, receipts};
-pub(crate) use self::steps::{amend, confirm, create_draft, mark_sent};
+pub(crate) use self::steps::{amend, cancel_for_supplier, confirm, create_draft, mark_sent};
 pub use self::tables::{INDEX, find, get, of_supplier};
 
+/// The system in whose name a supplier's page acts.
+const SUPPLIER_LINK: &str = "supplier-link";
 /// Method that reads an order.
 pub(crate) const GET: &str = "stockmesh.office.v1.PurchaseService/GetPurchase";
 /// Method that lists orders.

@@ -197,6 +197,15 @@ pub fn close(connection: &Connection, actor: &Actor, request: &ClosePurchaseRequ
     store(connection, order)
 }
 
+/// Cancels an order of which the supplier delivers nothing. It counts against their performance.
+pub fn cancel_for_supplier(connection: &Connection, actor: &Actor, id: &str, reason: &str) -> Result<Purchase, Stop> {
+    let request =
+        ClosePurchaseRequest { purchase_order_id: id.to_owned(), reason: reason.to_owned(), ..Default::default() };
+    let mut order = close(connection, actor, &request)?;
+    order.lines.iter().for_each(|line| amendment::keep_ordered(&mut order.cut_lines, line));
+    store(connection, order)
+}
+
 pub fn dismiss_refusal(connection: &Connection, actor: &Actor, id: &str) -> Result<Purchase, Stop> {
     let mut order = get(connection, id)?;
     if !std::mem::take(&mut order.refusal).is_empty() {

@@ -9,7 +9,7 @@ use kit::web::request::{Form, Visitor, address};
 use kit::web::{Reply, Tone, action, card_with, more, notice, post_form};
 use maud::{Html, html};
 use stockmesh_desk_core::purchases::is_open;
-use stockmesh_office_proto::v1::{Purchase, SendPurchaseRequest};
+use stockmesh_office_proto::v1::{Purchase, PurchaseState, SendPurchaseRequest};
 use stockmesh_types::{Reason, Reject};
 
 use super::dispatches::{self, Dispatch, Route};
@@ -57,9 +57,8 @@ impl Sending {
 
     /// Whether the buyer has to act.
     fn is_due(&self, order: &Purchase) -> bool {
-        self.last.as_ref().map_or(is_open(order), |last| {
-            !last.failure.is_empty() || (last.by_hand && last.revision != order.revision)
-        })
+        let is_due = |last: &Dispatch| !last.failure.is_empty() || (last.by_hand && last.revision != order.revision);
+        order.state() != PurchaseState::Received && self.last.as_ref().map_or(is_open(order), is_due)
     }
 
     fn status(&self, visitor: &Visitor, order: &Purchase) -> Html {
@@ -86,7 +85,7 @@ impl Sending {
             } @else {
                 p.quiet { (say::goes(&self.route.words())) }
                 div.row {
-                    button.main[self.is_due(order)] name="do" value="send" { (say::SEND) }
+                    button.main[self.is_due(order)] name="do" value="send" { (if is_open(order) { say::SEND } else { say::SEND_END }) }
                     button name="do" value="mark" { (say::MARK_SENT) }
                 }
             }
@@ -110,7 +109,7 @@ pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Html, Reject> {
             p { (say::DOWNLOAD) @for (format, label) in FORMATS { " " a.button href=(file_address(id, format)) { (label) } } }
             @if client.may(SEND) && sending.is_due(order) { (form(html! { div.stack { (sending.buttons(order)) } })) }
         }
-        @if client.may(SEND) && !sending.is_due(order) { (action(say::SEND_AGAIN, false, form(sending.buttons(order)))) }
+        @if client.may(SEND) && is_open(order) && !sending.is_due(order) { (action(say::SEND_AGAIN, false, form(sending.buttons(order)))) }
         @if let Some(link) = link {
             (action(say::LINK, false, form(html! {
                 textarea readonly rows="3" aria-label=(say::LINK) { (link) }

@@ -23,6 +23,7 @@ pub const OPEN_ORDER: &str = "Open the order";
 
 pub const SENDING: &str = "Sending";
 pub const DOWNLOAD: &str = "Download";
+pub const SEND_END: &str = "Send the cancellation";
 pub const SEND: &str = "Send to supplier";
 pub const SEND_AGAIN: &str = "Send again";
 pub const MARK_SENT: &str = "Mark as sent";

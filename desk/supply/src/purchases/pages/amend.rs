@@ -18,6 +18,7 @@ use crate::purchases::{self, AMEND, Actor, commands, quotes};
 pub const ADDRESS: &str = "/purchase-orders/amend";
 pub const REASON: Field = Field::text("reason", say::REASON).optional().max_length(MAX_NOTE);
 const REPRICES: Field = Field::checkbox("reprices", say::REPRICES).hint(say::REPRICES_HINT);
+const BY_SUPPLIER: Field = Field::checkbox("by_supplier", say::BY_SUPPLIER).hint(say::BY_SUPPLIER_HINT);
 
 pub fn link(id: &str) -> String {
     address(ADDRESS, &[("id", id)])
@@ -84,6 +85,7 @@ fn read(editor: &Editor, sheet: &Sheet) -> Result<AmendPurchaseRequest, Reject> 
         freight_minor: Some(sheet.freight_minor(editor)?),
         reason: editor.text(&REASON)?,
         reprices_received: editor.is_ticked(&REPRICES),
+        by_supplier: editor.is_ticked(&BY_SUPPLIER),
     })
 }
 
@@ -98,7 +100,7 @@ async fn render(visitor: &Visitor, editor: &Editor, sheet: &Sheet) -> Reply {
             (sheet.items_card(editor))
             div.stack {
                 (sheet.totals_card(editor, preview.as_ref()))
-                (card(say::TERMS, html! { div.body { @for field in [EXPECTED, FREIGHT, REASON] { (editor.field(&field)) }
+                (card(say::TERMS, html! { div.body { @for field in [EXPECTED, FREIGHT, REASON, BY_SUPPLIER] { (editor.field(&field)) }
                     @if order.lines.iter().any(|line| line.received > 0) { (editor.field(&REPRICES)) } } }))
             }
         }

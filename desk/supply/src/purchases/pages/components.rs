@@ -9,6 +9,7 @@ use stockmesh_office_proto::v1::{FieldChange, Purchase, PurchaseLine, PurchaseSt
 use stockmesh_types::{Principal, is_person};
 
 use super::texts as say;
+use crate::purchases::SUPPLIER_LINK;
 
 pub fn state_badge(state: PurchaseState, is_external: bool) -> Html {
     let tone = match state {
@@ -28,6 +29,7 @@ pub fn state_badge(state: PurchaseState, is_external: bool) -> Html {
 pub fn person(stored: &str) -> String {
     match Principal::parse(stored) {
         Some(person) if is_person(&person) => person.id,
+        Some(program) if program.id == SUPPLIER_LINK => say::THE_SUPPLIER.to_owned(),
         Some(program) => format!("{} (a program)", program.id),
         None => stored.to_owned(),
     }

@@ -4,6 +4,9 @@ use kit::texts;
 
 pub const TITLE: &str = "Purchase orders";
 pub const REPRICES: &str = "Higher prices also hold for units that have arrived";
+pub const BY_SUPPLIER: &str = "The supplier can’t deliver more";
+pub const BY_SUPPLIER_HINT: &str = "Lower quantities then count against their performance.";
+pub const THE_SUPPLIER: &str = "The supplier";
 pub const REPRICES_HINT: &str =
     "Lower prices always do. Bills for those units are matched with them; units that are billed already keep theirs.";
 pub const GROUP: &str = "Purchasing";
@@ -125,7 +128,7 @@ texts! {
     offer(item: &str, price: &str, pack: i64) = "{item} · {price}{}", if pack > 1 { format!(" · packs of {pack}") } else { String::new() };
     phasing_out(item: &str) = "{item} is phasing out. Order it only if you want more after all.";
     net_days(days: u32) = "Net {days}";
-    first_promised(day: &str) = "First promised {day}";
+    first_promised(day: &str) = "Ordered for {day}";
     claimed(units: &str) = "Customers wait for {units}";
     arrived(units: &str) = "Received {units}";
     reversed(units: &str) = "Receipt of {units} reversed";

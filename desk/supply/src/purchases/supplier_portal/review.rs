@@ -13,7 +13,7 @@ use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Cell, Change, Column, Editor, Field, Reply, Table, Tone, notice, post_form};
 use maud::{Html, html};
 use stockmesh_desk_core::purchases::{due_date, is_open};
-use stockmesh_desk_core::supplier_changes::{Impact, LineChange};
+use stockmesh_desk_core::supplier_changes::{Impact, LineChange, drops_all};
 use stockmesh_office_proto::v1::{
     AmendPurchaseRequest, ConfirmPurchaseRequest, Purchase, PurchaseLineDate, PurchaseLineEntry,
 };
@@ -139,7 +139,7 @@ pub async fn card(visitor: &Visitor, order: &Purchase) -> Result<Html, Reject> {
         reason: &response.comment,
         actions: html! { @if may_decide {
             button name="do" value="decline" { (say::DECLINE) }
-            button.main name="do" value="accept" { (say::ACCEPT) }
+            button.main name="do" value="accept" { (if drops_all(order, &changes) { say::CANCEL_ORDER } else { say::ACCEPT }) }
         } @else { (say::BUYER_DECIDES) } },
     };
     let version = order.version.to_string();
@@ -157,14 +157,9 @@ fn accept(connection: &Connection, actor: &Actor, order: &Purchase, response: &S
     let entry = |change: &LineChange| {
         Some(PurchaseLineEntry { line: change.line, quantity: change.quantity?, ..Default::default() })
     };
-    let lines: Vec<PurchaseLineDate> = changes.iter().filter_map(date).collect();
-    // The site sees the order's date, so that moves if all lines do.
-    let common = lines.first().map(|line| line.expected_date.clone()).unwrap_or_default();
-    let is_whole = lines.iter().filter(|line| line.expected_date == common).count() == order.lines.len();
     let confirmation = ConfirmPurchaseRequest {
         purchase_order_id: order.purchase_order_id.clone(),
-        expected_date: if is_whole { common } else { String::new() },
-        lines,
+        lines: changes.iter().filter_map(date).collect(),
         supplier_reference: response.reference.clone(),
         ..Default::default()
     };
@@ -173,6 +168,7 @@ fn accept(connection: &Connection, actor: &Actor, order: &Purchase, response: &S
         purchase_order_id: confirmation.purchase_order_id,
         lines: changes.iter().filter_map(entry).collect(),
         reason: say::AMENDMENT_REASON.to_owned(),
+        by_supplier: true,
         ..Default::default()
     };
     Ok(!amendment.lines.is_empty() && purchases::amend(connection, actor, &amendment)?.amendment.is_some())
@@ -188,6 +184,10 @@ fn apply(connection: &Connection, desk: &Desk, by: &Principal, form: &Form, mess
     }
     let decision = match form.get("do") {
         "decline" => say::DECLINED,
+        "accept" if drops_all(&order, &response.changes) => {
+            purchases::cancel_for_supplier(connection, &actor, id, say::NOTHING_COMES)?;
+            say::CALLED_OFF
+        }
         "accept" if accept(connection, &actor, &order, &response)? => say::FORWARDED,
         "accept" => say::ACCEPTED,
         _ => return Err(Reject::new(Reason::MissingField, paper::NO_ACTION).into()),

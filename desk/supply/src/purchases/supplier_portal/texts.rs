@@ -3,7 +3,7 @@
 use kit::texts;
 use kit::web::locale::Locale;
 use stockmesh_desk_core::purchase_documents::DocumentLine;
-use stockmesh_desk_core::supplier_changes::{Impact, LineChange};
+use stockmesh_desk_core::supplier_changes::{Impact, LineChange, drops_all};
 use stockmesh_office_proto::v1::Purchase;
 
 use crate::purchases::documents::texts::{CANCELLED, day, named};
@@ -54,6 +54,8 @@ pub const CUSTOMER_ORDER: &str = "Customer order";
 pub const EFFECT: &str = "Effect";
 pub const NOBODY_AFFECTED: &str = "No customer order is delayed by this.";
 pub const ACCEPT: &str = "Accept changes";
+pub const CANCEL_ORDER: &str = "Cancel the order";
+pub const NOTHING_COMES: &str = "The supplier can deliver nothing";
 pub const DECLINE: &str = "Decline";
 pub const BUYER_DECIDES: &str = "A buyer decides.";
 pub const AMENDMENT_REASON: &str = "Requested through the supplier's link, which buyers can open too";
@@ -74,6 +76,7 @@ pub const DECLINED: Decision = Decision {
     for_buyer: "Supplier's changes declined",
     for_supplier: "We can't accept your changes. Our order stands.",
 };
+pub const CALLED_OFF: Decision = Decision { for_buyer: "Order cancelled", for_supplier: "We cancel our order." };
 pub const FORWARDED: Decision = Decision {
     for_buyer: "Supplier's dates accepted; the quantities wait for approval",
     for_supplier: "We accept your dates. The quantities stay as ordered unless you get a revised order.",
@@ -102,17 +105,27 @@ pub fn line_terms(line: &DocumentLine, price: &str, locale: &Locale) -> String {
     }
 }
 
-/// A request in one sentence, which names its first lines.
+/// A request in one sentence. Quantities come first, because a cut harms most, and all dates are one part.
 pub fn request(order: &Purchase, changes: &[LineChange]) -> String {
     const NAMED: usize = 3;
-    let told = |change: &LineChange| {
+    if drops_all(order, changes) {
+        return NOTHING_COMES.to_owned();
+    }
+    let quantity = |change: &LineChange| {
         let line = change.line_in(order)?;
-        let quantity = change.quantity.map(|quantity| format!(", {} instead of {}", units(quantity), line.quantity));
-        let date = change.date.as_ref().map(|date| format!(" on {}", day(date)));
-        Some(format!("{}{}{}", line.item, date.unwrap_or_default(), quantity.unwrap_or_default()))
+        Some(match change.quantity? {
+            0 => format!("no {}", line.item),
+            quantity => format!("{quantity} {} instead of {}", line.item, line.quantity),
+        })
     };
-    let mut parts: Vec<String> = changes.iter().take(NAMED).filter_map(told).collect();
-    parts.extend((changes.len() > NAMED).then(|| format!("and {} more", changes.len() - NAMED)));
+    let mut parts: Vec<String> = changes.iter().filter_map(quantity).collect();
+    let more = parts.split_off(parts.len().min(NAMED)).len();
+    parts.extend((more > 0).then(|| format!("other quantities of {more} more")));
+    let dates: Vec<&String> = changes.iter().filter_map(|change| change.date.as_ref()).collect();
+    parts.extend(dates.iter().max().map(|last| {
+        let lines = kit::web::texts::count(dates.len() as i64, "line", "lines");
+        format!("delivery of {lines} {} {}", if dates.iter().all(|date| date == last) { "on" } else { "by" }, day(last))
+    }));
     if parts.is_empty() { "Message to the buyer".to_owned() } else { format!("Change requested: {}", parts.join("; ")) }
 }
 
@@ -120,5 +133,27 @@ pub fn impact(impact: &Impact, locale: &Locale) -> String {
     match impact {
         Impact::Later(date) => format!("Waits until {}", locale.day(date)),
         Impact::Short(count) => format!("At risk: {} too few for these orders", units(*count)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_office_proto::v1::PurchaseLine;
+
+    use super::*;
+
+    #[test]
+    fn a_request_names_its_cuts_before_its_date() {
+        let line = |line| PurchaseLine { line, item: format!("MUG-{line}"), quantity: 120, ..Default::default() };
+        let order = Purchase { lines: (1..=5).map(line).collect(), ..Default::default() };
+        let moved = |line, quantity| LineChange { line, quantity, date: Some("2027-03-01".into()) };
+        let dropped = |line| LineChange { line, quantity: Some(0), date: None };
+        let changes = [moved(1, None), moved(2, None), moved(3, None), moved(4, Some(60)), dropped(5)];
+        let expected = format!(
+            "Change requested: 60 MUG-4 instead of 120; no MUG-5; delivery of 4 lines on {}",
+            day("2027-03-01")
+        );
+        assert_eq!(request(&order, &changes), expected);
+        assert_eq!(request(&order, &Vec::from_iter((1..=5).map(dropped))), NOTHING_COMES);
     }
 }

@@ -80,7 +80,10 @@ impl FromRequestParts<Arc<Desk>> for Portal {
 impl Portal {
     /// History names the link, not the supplier: nobody knows who used it.
     pub fn actor(&self) -> Actor {
-        Actor::new(&self.desk, &Principal { kind: PrincipalKind::System, id: "supplier-link".to_owned() })
+        Actor::new(
+            &self.desk,
+            &Principal { kind: PrincipalKind::System, id: crate::purchases::SUPPLIER_LINK.to_owned() },
+        )
     }
 
     pub fn waiting(&self) -> Option<&SupplierResponse> {

@@ -156,7 +156,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     if list.is_export() {
         return list.export_rows("supplier-performance", &rows).await;
     }
-    let line = format!("{}. On time means by the first promised date.", visitor.locale.period(period));
+    let line = format!("{}. On time and in full mean as ordered.", visitor.locale.period(period));
     let head = Head::new("Performance")
         .line(line)
         .actions(html! { (period_picker(&visitor, "year")) (export_menu(&visitor)) });
