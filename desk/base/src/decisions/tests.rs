@@ -178,7 +178,10 @@ fn people_see_the_statuses_of_their_own_kinds_and_sites() {
     add(&connection, "d-2", About::CountRequest(CountRequest { all: true, ..CountRequest::default() }));
     add(&connection, "d-3", About::Refund(RefundDecision { refund_id: "r-1".into(), ..RefundDecision::default() }));
     add(&connection, "d-4", receiving(1));
-    let requests = ["Count all stock: Waiting for the site.", "Count bin Z-9: Not done. There is no bin Z-9."];
+    let requests = [
+        "Request a count of all stock: Waiting for the site.",
+        "Request a count of bin Z-9: Not done. There is no bin Z-9.",
+    ];
     assert_eq!(listed(&connection, "store-manager@store-1", "new-count/", 1), requests);
     assert_eq!(listed(&connection, "buyer", "", 1), ["Accept 1 unit held in receiving: Waiting for the site."]);
     assert_eq!(listed(&connection, "auditor", "", 1).len(), 4);

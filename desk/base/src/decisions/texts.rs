@@ -84,7 +84,10 @@ pub fn summary(about: &About) -> String {
         About::Count(unchecked) => review(unchecked),
         About::CheckedCount(checked) => checked.review.as_ref().map(review).unwrap_or_default(),
         About::CountRequest(request) => {
-            format!("Count {}", request.scope.as_ref().filter(|_| !request.all).map_or("all stock".to_owned(), scope))
+            format!(
+                "Request a count of {}",
+                request.scope.as_ref().filter(|_| !request.all).map_or("all stock".to_owned(), scope)
+            )
         }
         About::CountCancellation(cancellation) => format!("Cancel count {}", cancellation.count_id),
         About::Loss(loss) if loss.found == 0 => "Write off the reported loss".to_owned(),
