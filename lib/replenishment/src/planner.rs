@@ -4,7 +4,9 @@ use crate::buying::Quantity;
 use crate::fair_share::{Claim, share};
 use crate::network::{Need, Network};
 use crate::outlook::{Outlook, whole};
-use crate::{Day, Item, Note, Offer, Plan, Prices, Proposal, Settings, Source, SupplyKind, Term, next_weekday, risks};
+use crate::{
+    Day, Item, Limit, Note, Offer, Plan, Prices, Proposal, Settings, Source, SupplyKind, Term, next_weekday, risks,
+};
 
 /// A supplier's minimum order may add this many days of demand to a line.
 const TOP_UP_DAYS: u32 = 28;
@@ -110,25 +112,39 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Replaces a purchase by a transfer that is no slower, and leaves nothing to buy.
+    /// Replaces a purchase by a transfer that loses no more sales, and leaves nothing to buy.
     fn move_surplus(&mut self, at: usize) {
         let node = &self.network.nodes[at];
         let (by_transfer, by_purchase) = (node.site.transfer_days, node.window.arrival);
-        if by_transfer > by_purchase || self.network.donor(at).is_none() {
+        let Some(donor) = self.network.donor(at) else { return };
+        let Some(purchase) = self.request(at, by_purchase, &self.transfer_pack) else { return };
+        if purchase.need.outlook.lost(by_transfer) > purchase.need.outlook.lost(by_purchase) {
             return;
         }
-        let Some(purchase) = self.request(at, by_purchase, &self.transfer_pack) else { return };
         // Earlier goods also serve the sales that a purchase would miss.
-        let earlier = self.request(at, by_transfer, &self.transfer_pack);
+        let earlier = self.request(at, by_transfer.min(by_purchase), &self.transfer_pack);
         let larger = earlier.filter(|earlier| earlier.quantity.units >= purchase.quantity.units);
-        let request = larger.unwrap_or(Request { arrival: by_transfer, ..purchase });
-        self.network.nodes[at].received = request.quantity.units;
-        let is_enough = self.network.need(at, by_purchase).is_none();
-        self.network.nodes[at].received = 0;
-        let limit = self.network.limit(at, &request.need.outlook, by_transfer);
-        if is_enough && limit.is_none_or(|limit| request.quantity.units <= limit.units()) {
-            self.take_surplus(&request);
+        let mut request = Request { arrival: by_transfer, ..larger.unwrap_or(purchase) };
+        let limit = self.network.limit(at, &request.need.outlook, by_transfer).map_or(i64::MAX, Limit::units);
+        let (pack, most) = (self.transfer_pack.pack(), self.network.surplus(donor).min(limit));
+        let mut is_enough = |units: i64| {
+            self.network.nodes[at].received = units;
+            let is_enough = self.network.need(at, by_purchase).is_none();
+            self.network.nodes[at].received = 0;
+            is_enough
+        };
+        // Goods that come earlier partly sell before the purchase would arrive, so its need may take more of them.
+        let (mut low, mut high) = (request.quantity.units / pack, most / pack);
+        if low > high || !is_enough(high * pack) {
+            return;
         }
+        while low < high {
+            let middle = low.midpoint(high);
+            if is_enough(middle * pack) { high = middle } else { low = middle + 1 }
+        }
+        request.need.arithmetic.add(Term::Safety, high * pack - request.quantity.units);
+        request.quantity.units = high * pack;
+        self.take_surplus(&request);
     }
 
     /// Meets the whole request from one site's surplus, unless today's order has been placed.

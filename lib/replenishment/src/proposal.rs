@@ -49,7 +49,8 @@ pub struct Proposal {
 impl Proposal {
     /// Whether a person should look before it is accepted.
     pub fn needs_review(&self) -> bool {
-        self.notes.iter().any(Note::needs_review)
+        let could_move = |note: &Note| matches!(note, Note::Surplus(_, spare) if *spare >= self.units);
+        self.notes.iter().any(|note| note.needs_review() || could_move(note))
     }
 
     /// The cost of a purchase in the supplier's currency.
@@ -91,6 +92,14 @@ impl Arithmetic {
     /// The sum of the terms.
     pub fn need(&self) -> i64 {
         self.terms.iter().map(|(_, units)| units).sum()
+    }
+
+    pub(crate) fn add(&mut self, wanted: Term, more: i64) {
+        match self.terms.iter_mut().find(|(term, _)| *term == wanted) {
+            Some((_, units)) => *units += more,
+            None => self.terms.push((wanted, more)),
+        }
+        self.terms.retain(|(_, units)| *units != 0);
     }
 
     /// The signed units of a term.

@@ -15,7 +15,7 @@ use stockmesh_office_proto::v1::{
     ListProposalsRequest, ListProposalsResponse, PlanRisk, Proposal, ProposalGroup, ProposalKind,
 };
 use stockmesh_proto::common::v1::Money;
-use stockmesh_replenishment::{Risk, RiskKind, Source, Wording};
+use stockmesh_replenishment::{Action, Risk, RiskKind, Source, Wording};
 use stockmesh_service::page::page_size;
 use stockmesh_types::{BusinessDate, ExceptionCode, ItemId, NodeId, Reject};
 
@@ -88,7 +88,14 @@ impl Presenter<'_> {
 
     pub fn risk(&self, row: &Row<'_>) -> Result<PlanRisk, StoreError> {
         let risk: Risk = row.json("body")?;
+        let (transfer_from, transfer_to, transfer_quantity) = match risk.action.clone() {
+            Action::Transfer { from, to, units } => (from, to, units),
+            _ => Default::default(),
+        };
         Ok(PlanRisk {
+            transfer_from,
+            transfer_to,
+            transfer_quantity,
             kind: risk.kind.code().to_owned(),
             name: self.name(&risk.item)?,
             date: date_of(risk.day),
@@ -192,11 +199,11 @@ pub fn stockouts(connection: &Connection, locale: &Locale) -> Result<Vec<Problem
     let sql = "SELECT body, since_ms FROM planning_risk INDEXED BY planning_risk_stockouts \
                WHERE kind = 'stockout' AND amount_minor >= ?1 ORDER BY amount_minor DESC LIMIT ?2";
     connection.all_with(sql, params![rules::settings(connection, locale)?.stockout_alert_minor, MAX_PROBLEMS], |row| {
-        let PlanRisk { item, name, node, description, action, .. } = Presenter { connection, locale }.risk(row)?;
+        let PlanRisk { item, node, description, action, .. } = Presenter { connection, locale }.risk(row)?;
         Ok(Problem {
             id: format!("{node} {item}"),
             code: ExceptionCode::StockoutRisk.number(),
-            text: format!("{}: {description} {action}", if name.is_empty() { item } else { name }),
+            text: format!("{description} {action}"),
             since_ms: row.get("since_ms")?,
             node,
             order_id: String::new(),

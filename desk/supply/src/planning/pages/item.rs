@@ -13,7 +13,7 @@ use stockmesh_office_proto::v1::{GetItemPlanRequest, GetItemPlanResponse};
 use stockmesh_types::{BusinessDate, Reject};
 
 use super::groups::{Sources, order_by};
-use super::{forecast, proposals, rule, rules, texts as say};
+use super::{forecast, proposals, risks, rule, rules, texts as say};
 use crate::planning::{self, CHANGE, READ};
 
 pub const ADDRESS: &str = "/planning/item";
@@ -81,7 +81,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
                 (promoted)
                 @if !plan.risks.is_empty() {
                     (card(say::RISKS, html! { ul.rows {
-                        @for risk in &plan.risks { (row(&risk.description, &risk.action, locale.money(risk.amount_minor, locale.currency()))) }
+                        @for risk in &plan.risks { (row(&risk.description, &risk.action, html! { (locale.money(risk.amount_minor, locale.currency())) (risks::transfer_button(visitor, risk)) })) }
                     } }))
                 }
                 (rule_card(visitor, item, &plan))

@@ -1,13 +1,14 @@
 //! The list of risks, the largest amount first.
 
-use kit::web::request::Visitor;
+use kit::web::request::{Visitor, address};
 use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, Tone, badge, export_menu};
-use maud::html;
+use maud::{Html, html};
 use stockmesh_office_proto::v1::{ListPlanRisksRequest, PlanRisk};
 use stockmesh_types::Reject;
 
 use super::{SITE, item, sections, texts as say};
 use crate::planning::{self, READ};
+use crate::stock::pages::new_transfer;
 
 pub const ADDRESS: &str = "/planning/risks";
 
@@ -30,6 +31,18 @@ fn kind_cell(risk: &PlanRisk) -> Cell {
     Cell::text(name).shown(badge(tone, name))
 }
 
+/// The button that opens a risk's transfer, filled in; empty if it has none.
+pub fn transfer_button(visitor: &Visitor, risk: &PlanRisk) -> Html {
+    let PlanRisk { item, transfer_from, transfer_to, transfer_quantity, .. } = risk;
+    let units = transfer_quantity.to_string();
+    let href = address(
+        new_transfer::ADDRESS,
+        &[("key", item), ("from", transfer_from), ("site", transfer_to), ("units", &units)],
+    );
+    let may = *transfer_quantity > 0 && visitor.client().may_at(new_transfer::CREATE, transfer_to);
+    html! { @if may { " " a.button href=(href) { (say::TRANSFER) } } }
+}
+
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(READ)?;
     let table = Table::<PlanRisk>::new()
@@ -42,7 +55,8 @@ pub async fn show(visitor: Visitor) -> Reply {
         .column(Column::export_only("quantity"), |risk| Cell::number(risk.quantity))
         .column(Column::new(say::WHAT_TO_DO, "action").class("full"), |risk| {
             Cell::text(&risk.action).note(&risk.description)
-        });
+        })
+        .column(Column::page_only("").class("thin"), |risk| Cell::markup(transfer_button(&visitor, risk)));
     let list = LIST.open(&visitor, table)?;
     if list.is_export() {
         return list.export("risks", |selection| load(&visitor, selection)).await;

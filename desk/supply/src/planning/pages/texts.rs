@@ -176,6 +176,7 @@ pub const WAREHOUSES_ONLY: &str = "Warehouses only";
 pub const WAREHOUSE_HINT: &str = "With Any, a store takes the nearest warehouse that has the item. Choose the site itself if it buys from suppliers.";
 pub const WEEKS: &str = "Sold and forecast";
 pub const WHAT_PLANNING_NEEDS: &str = "What planning needs";
+pub const TRANSFER: &str = "Transfer";
 pub const WHAT_TO_DO: &str = "What to do";
 pub const WITH_DRAFTS: &str = "Drafts included";
 pub const ZERO_BUDGET: &str = "a budget must be above 0: leave it empty to have none";

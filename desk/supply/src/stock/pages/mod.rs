@@ -9,7 +9,7 @@ mod item;
 mod levels;
 mod minimums;
 mod movements;
-mod new_transfer;
+pub(crate) mod new_transfer;
 mod search;
 pub(crate) mod size_grid;
 mod texts;

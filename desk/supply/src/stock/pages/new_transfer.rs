@@ -43,7 +43,7 @@ pub async fn show(visitor: Visitor) -> Reply {
     let (own, site) = (visitor.open_sites(CREATE), visitor.query.get("site"));
     let destination = if let [only] = own.as_slice() { only.as_str() } else { site };
     // A manager who looks at another site's stock wants goods from there.
-    let source = if destination == site { "" } else { site };
+    let source = if destination == site { visitor.query.get("from") } else { site };
     let editor = Editor::new(&visitor.locale)
         .with(&NUMBER, suggested_number(&visitor))
         .with(&EXPECTED, BusinessDate::from_days(today(&visitor.desk).days() + USUAL_DAYS).to_string())
@@ -51,6 +51,10 @@ pub async fn show(visitor: Visitor) -> Reply {
         .with(&DESTINATION, destination)
         .with_keys(LINES, &ITEM, visitor.query.all("key"))
         .with_lines(LINES, &ITEM);
+    let editor = match visitor.query.get("units") {
+        "" => editor,
+        units => editor.with(&Field::hidden("lines[0].quantity"), units).with_lines(LINES, &ITEM),
+    };
     render(&visitor, &editor).await
 }
 
