@@ -78,7 +78,7 @@ def sales(pages: Pages) -> Iterator[Figure]:
     totals = {"Overview": pages.read("/overview", rf"\|Net sales\|({MONEY})")}
     for by in ("day", "channel", "site", "item"):
         address = f"/sales?by={by}"
-        totals[address] = sum(pages.column(address, "All net sales", "tfoot") or pages.column(address, "Net sales", "tfoot"), Decimal(0))
+        totals[address] = sum(pages.column(address, "Net sales", "tfoot"), Decimal(0))
     yield "the total of net sales", totals
     today = pages.read("/sales?period=today", rf"\|Net sales\|({MONEY})")
     yield "today's sales", {"Overview": pages.read("/overview", rf"Today so far: ({MONEY})"), "Sales": today}

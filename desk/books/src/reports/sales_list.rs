@@ -1,6 +1,8 @@
-//! The list of sales by day, channel, site, product or variant. Imported history has columns of its own, so the others equal the books.
+//! The list of sales by day, channel, site, product or variant. The page adds imported history to the books, as its key figures and its
+//! order do. Exports keep the two apart, so that their plain columns equal the books.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use desk_base::sales::Combined;
 use desk_base::sales::report::{self, LIST as SHOW, NONE, Query};
@@ -8,7 +10,9 @@ use desk_catalog::items::{self, catalog};
 use desk_orders::orders::shop_sync::marketplace;
 use kit::web::locale::percent;
 use kit::web::request::{Visitor, address};
-use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs};
+use kit::web::{
+    Batch, Cell, Column, ExportFormat, Field, Head, List, Reply, Selection, Table, export_menu, period_picker, tabs,
+};
 use maud::html;
 use stockmesh_desk_core::sales::days_after;
 use stockmesh_office_proto::v1::{ListSalesRequest, SalesBy, SalesFigures, SalesRow, SalesSort};
@@ -43,6 +47,21 @@ struct Line {
 impl Line {
     fn booked(&self) -> SalesFigures {
         self.row.booked.unwrap_or_default()
+    }
+
+    /// The books with imported history.
+    fn all(&self) -> SalesFigures {
+        let (Combined { units, net_minor, margin_minor, costed_minor, .. }, booked, imported) =
+            (Combined::of(&self.row), self.booked(), self.imported());
+        SalesFigures {
+            orders: booked.orders + imported.orders,
+            units_sold: units,
+            units_returned: booked.units_returned + imported.units_returned,
+            net_minor,
+            margin_minor,
+            uncosted_minor: net_minor - costed_minor,
+            ..booked
+        }
     }
 
     fn imported(&self) -> SalesFigures {
@@ -93,8 +112,9 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize, has_fee
     let money = move |minor: i64| Cell::money(minor, currency);
     // The journal knows no products.
     let reads_books = visitor.client().may(journal::SHOW) && by != SalesBy::Product;
-    let group = if summary.now.has_history { say::BOOKS } else { "" };
-    let sum = |label: &'static str, name: &'static str| Column::new(label, name).total().group(group);
+    let is_combined = summary.now.has_history && matches!(ExportFormat::of(&visitor.query), Ok(None));
+    let shown = move |line: &Line| if is_combined { line.all() } else { line.booked() };
+    let sum = |label: &'static str, name: &'static str| Column::new(label, name).total();
     // Imported history needs the room of these columns; exports keep them.
     let detail = |label: &'static str, name: &'static str| if summary.now.has_history { Column::export_only(name) } else { sum(label, name) };
     let key = if by == SalesBy::Day { Column::new(label, name).sort("day") } else { Column::new(label, name) };
@@ -104,38 +124,40 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize, has_fee
     } else if by == SalesBy::Product {
         table.column(Column::export_only("style"), |line| Cell::text(&line.row.key))
     } else {
-        table.column(sum(say::ORDERS, "orders"), |line| Cell::number(line.booked().orders))
+        table.column(sum(say::ORDERS, "orders"), move |line| {
+            if is_combined && Combined::of(&line.row).orders().is_none() { Cell::text(say::NOT_KNOWN) } else { Cell::number(shown(line).orders) }
+        })
     };
     table = table
-        .column(sum(say::UNITS, "units").sort("units"), |line| Cell::number(line.booked().units_sold))
-        .column(sum(say::RETURNED, "returned").sort("returned"), |line| Cell::number(line.booked().units_returned))
+        .column(sum(say::UNITS, "units").sort("units"), move |line| Cell::number(shown(line).units_sold))
+        .column(sum(say::RETURNED, "returned").sort("returned"), move |line| Cell::number(shown(line).units_returned))
         .column(Column::export_only("currency"), move |_| Cell::text(currency))
         .column(Column::export_only("gross_sales"), move |line| money(line.booked().sales_minor))
         .column(Column::export_only("discounts"), move |line| money(line.booked().returns_minor - line.booked().deductions_minor))
         .column(detail(say::RETURNS, "returns"), move |line| money(-line.booked().returns_minor))
-        .column(sum(say::NET_SALES, "net").sort("net"), move |line| money(line.booked().net_minor))
+        .column(sum(say::NET_SALES, "net").sort("net"), move |line| money(shown(line).net_minor))
         .column(detail(say::COST, "cost"), move |line| money(-line.booked().cost_minor))
         .column(sum(say::MARGIN, "margin").sort("margin"), move |line| {
-            let cell = money(line.booked().margin_minor);
-            if reads_books && line.booked() != SalesFigures::default() { cell.link(entries(scope, by, &line.row.key)) } else { cell }
+            let cell = money(shown(line).margin_minor);
+            if reads_books && line.booked() != SalesFigures::default() && line.imported().margin_minor == 0 { cell.link(entries(scope, by, &line.row.key)) } else { cell }
         })
-        .column(Column::page_only(say::MARGIN_SHARE).total().group(group).class("number"), |line| {
-            Cell::text(percent(line.booked().margin_minor, line.booked().net_minor.max(0)))
+        .column(Column::page_only(say::MARGIN_SHARE).total().class("number"), move |line| {
+            let SalesFigures { margin_minor, net_minor, uncosted_minor, .. } = shown(line);
+            Cell::text(percent(margin_minor, (net_minor - uncosted_minor).max(0)))
         });
     if has_fees {
         table = table
             .column(sum(say::FEES, "marketplace_fees"), move |line| money(line.fees_minor))
-            .column(sum(say::AFTER_FEES, "margin_after_fees"), move |line| money(line.booked().margin_minor - line.fees_minor));
+            .column(sum(say::AFTER_FEES, "margin_after_fees"), move |line| money(shown(line).margin_minor - line.fees_minor));
     }
-    if summary.now.has_history {
-        let imported = |label: &'static str, name: &'static str| Column::new(label, name).total().group(say::HISTORY);
-        let has_costs = summary.now.costed_minor != summary.now.net_minor - summary.now.imported_minor;
-        let margin = if has_costs { imported(say::IMPORTED_MARGIN, "imported_margin") } else { Column::export_only("imported_margin") };
+    if is_combined {
+        table = table.column(sum(say::BOOKED_SALES, "booked_net"), move |line| money(line.booked().net_minor));
+    } else if summary.now.has_history {
         table = table
-            .column(imported(say::IMPORTED_UNITS, "imported_units"), |line| Cell::number(line.imported().units_sold))
-            .column(imported(say::IMPORTED_SALES, "imported_net"), move |line| money(line.imported().net_minor))
-            .column(margin, move |line| money(line.imported().margin_minor))
-            .column(Column::new(say::ALL_SALES, "all_net").total(), move |line| money(Combined::of(&line.row).net_minor));
+            .column(Column::export_only("imported_units"), |line| Cell::number(line.imported().units_sold))
+            .column(Column::export_only("imported_net"), move |line| money(line.imported().net_minor))
+            .column(Column::export_only("imported_margin"), move |line| money(line.imported().margin_minor))
+            .column(Column::export_only("all_net"), move |line| money(line.all().net_minor));
     }
     if summary.last_year.is_some() {
         table = table
@@ -147,17 +169,17 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize, has_fee
     table
 }
 
-/// Last year's net sales under this year's keys. Of all items, only those of `rows` are added up.
+/// Last year's net sales under this year's keys. Of all items, only those of `rows` are added up, if any are given.
 async fn last_year(
     visitor: &Visitor,
     scope: &SalesScope,
     by: SalesBy,
-    rows: &[SalesRow],
+    rows: Option<&[SalesRow]>,
 ) -> Result<BTreeMap<String, i64>, Reject> {
     let earlier = scope.period.last_year();
     let mut query = Query::new(&visitor.credentials, &scope.during(earlier).request(by))?;
     query.limit = ALL_ROWS;
-    query.only_items = Some(rows.iter().map(|row| row.key.clone()).collect());
+    query.only_items = rows.map(|rows| rows.iter().map(|row| row.key.clone()).collect());
     let mut sales = BTreeMap::new();
     for row in report::list(&visitor.desk, query).await?.rows {
         let key = match BusinessDate::parse(&row.key) {
@@ -211,11 +233,20 @@ async fn load(
     let request = ListSalesRequest { sort: sort.into(), reverse, page_token, ..summary.scope.request(by) };
     let mut query = Query::new(&visitor.credentials, &request)?;
     query.limit = if is_paged { selection.size } else { ALL_ROWS };
-    let answer = report::list(&visitor.desk, query).await?;
+    let mut answer = report::list(&visitor.desk, query).await?;
     let mut before = BTreeMap::new();
     if summary.last_year.is_some() {
-        before = last_year(visitor, &summary.scope, by, &answer.rows).await?;
+        // An item that one page of several lacks may be on another.
+        let is_part = is_paged && !(selection.page_token.is_empty() && answer.next_page_token.is_empty());
+        before = last_year(visitor, &summary.scope, by, is_part.then_some(answer.rows.as_slice())).await?;
     }
+    // What has only fees, or sold only last year, is part of those totals.
+    let sold: BTreeSet<&String> = answer.rows.iter().map(|row| &row.key).collect();
+    let unsold: BTreeSet<&String> = before.keys().chain(fees.keys()).filter(|key| !sold.contains(key)).collect();
+    let mut unsold = Vec::from_iter(unsold.into_iter().map(|key| SalesRow { key: key.clone(), ..SalesRow::default() }));
+    unsold.sort_by_key(|row| Reverse(before.get(&row.key)));
+    unsold.truncate(if is_paged { selection.size } else { ALL_ROWS });
+    answer.rows.extend(unsold);
     let [item_ids, product_ids] = [SalesBy::Item, SalesBy::Product]
         .map(|dimension| Vec::from_iter(answer.rows.iter().filter(|_| by == dimension).map(|row| row.key.clone())));
     let mut names = item_names(&visitor.desk, item_ids).await?;
@@ -228,17 +259,6 @@ async fn load(
             last_year_minor: before.remove(&row.key).unwrap_or(0),
             fees_minor: fees.remove(&row.key).unwrap_or(0),
             row,
-        });
-    }
-    // Days, channels and sites that have only fees, or sold only last year, are part of those totals.
-    before.extend(Vec::from_iter(fees.keys().filter(|key| !before.contains_key(*key)).map(|key| (key.clone(), 0))));
-    for (key, last_year_minor) in before {
-        let fees_minor = fees.remove(&key).unwrap_or(0);
-        rows.push(Line {
-            row: SalesRow { key, ..SalesRow::default() },
-            last_year_minor,
-            fees_minor,
-            ..Line::default()
         });
     }
     if column == "day" {
