@@ -5,6 +5,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::ops::Range;
+
 use stockmesh_forecast::Period;
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::Node;
@@ -38,9 +40,9 @@ impl SiteHistory {
     /// Demand of each day from the listing to yesterday; `None`: the site has neither held nor sold the item.
     ///
     /// A day that ended without stock only gives a lower bound. Imported sales come without stock, so their days count as in stock, up to
-    /// `last_imported_day`.
+    /// `last_imported_day` and outside the [`gaps`].
     #[must_use]
-    pub fn periods(&self, today: i64, last_imported_day: i64) -> Option<Vec<Period>> {
+    pub fn periods(&self, today: i64, last_imported_day: i64, gaps: &[Range<i64>]) -> Option<Vec<Period>> {
         let start = today - HISTORY_DAYS;
         let mut stock = self.available - self.stock_changes.iter().map(|change| change.units).sum::<Quantity>();
         let first_stocked = if stock > 0 { Some(start) } else { self.stock_changes.first().map(|change| change.day) };
@@ -56,6 +58,9 @@ impl SiteHistory {
             }
             (since, stock) = (index(change.day), stock + change.units);
         }
+        for gap in gaps {
+            periods[index(gap.start)..index(gap.end)].fill(Period::OUT_OF_STOCK);
+        }
         // Corrections come last, so that none is lost at the floor of 0.
         for is_sale in [true, false] {
             for sale in self.sales.iter().filter(|sale| (sale.units > 0) == is_sale && sale.day >= first) {
@@ -66,6 +71,16 @@ impl SiteHistory {
         }
         Some(periods)
     }
+}
+
+/// The runs of days that a site's imported history lacks, given its days with sales in order. A gap is a week of days on which it usually sells, so
+/// that neither a Sunday nor the rest of a monthly total is one.
+#[must_use]
+pub fn gaps(days: &[i64]) -> Vec<Range<i64>> {
+    let mut steps: Vec<i64> = days.array_windows::<2>().map(|[day, next]| next - day).collect();
+    steps.sort_unstable();
+    let usual = steps.get(steps.len() / 2).unwrap_or(&1);
+    days.array_windows::<2>().filter(|[day, next]| next - day > 7 * usual).map(|[day, next]| day + 1..*next).collect()
 }
 
 /// Units of some days, as recorded.

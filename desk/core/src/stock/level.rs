@@ -7,7 +7,7 @@ use std::ops::{AddAssign, SubAssign};
 use stockmesh_types::Quantity;
 
 /// Period of [`Level::sold`].
-const SALES_DAYS: i64 = 28;
+pub const SALES_DAYS: i64 = 28;
 /// Without a minimum, stock is low when it covers fewer days.
 const LOW_COVER_DAYS: i64 = 7;
 
@@ -149,6 +149,8 @@ pub struct Level {
     pub incoming: Quantity,
     /// Units sold in the last 28 days.
     pub sold: Quantity,
+    /// Further units that a new item would have sold, had it been on sale for all of those days.
+    pub extrapolated: Quantity,
     /// Units for which orders wait. Only a total has them, because a backorder belongs to no site.
     pub backordered: Quantity,
     /// Set by a person; 0: the item is not needed here. A total has none.
@@ -170,9 +172,14 @@ impl Level {
         }
         // An order that takes the last unit counts as a sale only later.
         let is_claimed = self.units.allocated + self.units.reserved > 0;
-        let by_sales = (self.sold * LOW_COVER_DAYS).max(is_claimed.into());
+        let by_sales = ((self.sold + self.extrapolated) * LOW_COVER_DAYS).max(is_claimed.into());
         let need = self.minimum.map_or(by_sales, |minimum| minimum * SALES_DAYS);
         Self { available: self.units.available(), need, ..self }
+    }
+
+    /// Sets the recent sales of an item that has been on sale for `days`, today included.
+    pub fn set_sold(&mut self, sold: Quantity, days: i64) {
+        (self.sold, self.extrapolated) = (sold, sold * SALES_DAYS / days.clamp(1, SALES_DAYS) - sold);
     }
 
     /// A total after one of its sites has changed.
@@ -182,6 +189,7 @@ impl Level {
         self.units -= before.units;
         self.incoming += after.incoming - before.incoming;
         self.sold += after.sold - before.sold;
+        self.extrapolated += after.extrapolated - before.extrapolated;
         self.available += after.available - before.available;
         self.need += after.need - before.need;
         self
@@ -204,7 +212,7 @@ impl Level {
     pub fn cover_days(&self) -> Option<i64> {
         match self.status() {
             Status::Out => Some(0),
-            Status::Low | Status::Fine => (self.available * SALES_DAYS).checked_div(self.sold),
+            Status::Low | Status::Fine => (self.available * SALES_DAYS).checked_div(self.sold + self.extrapolated),
             Status::Inactive => None,
         }
     }

@@ -14,7 +14,7 @@ use super::tables::UNKNOWN;
 
 pub use desk_base::sites::ALL_SITES;
 
-from_row! { |row| Level { units: row.read()?, incoming, sold, backordered, minimum, is_lost, available, need } }
+from_row! { |row| Level { units: row.read()?, incoming, sold, extrapolated, backordered, minimum, is_lost, available, need } }
 from_row! { StockItemCounts { items, low, out_of_stock, incoming } }
 
 pub fn get(connection: &Connection, item: &str, node: &str) -> Result<Option<Level>, StoreError> {
@@ -88,13 +88,13 @@ fn counted(level: Level) -> [i64; 4] {
 }
 
 fn put(connection: &Connection, item: &str, node: &str, before: Option<Level>, level: Level) -> Result<(), StoreError> {
-    let Level { units, incoming, sold, backordered, minimum, is_lost, available, need } = level;
+    let Level { units, incoming, sold, extrapolated, backordered, minimum, is_lost, available, need } = level;
     let Units { sellable, damaged, quarantined, return_pending, in_receiving, in_disposition, allocated, reserved } =
         units;
     let (on_hand, cover, status) = (units.on_hand(), level.cover_days().unwrap_or(UNKNOWN), level.status().word());
     let row = columns! {
         node, item, sellable, damaged, quarantined, return_pending, in_receiving, in_disposition, allocated, reserved,
-        incoming, sold, backordered, minimum, is_lost, on_hand, available, need, cover, status
+        incoming, sold, extrapolated, backordered, minimum, is_lost, on_hand, available, need, cover, status
     };
     connection.upsert("stock_level", &["node", "item"], row)?;
     let (old, new) = (before.map_or([0; 4], counted), counted(level));

@@ -75,7 +75,7 @@ impl Capability for Stock {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION, supply::MIGRATION]
+        &[tables::MIGRATION, supply::MIGRATION, sales_rates::MIGRATION]
     }
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {

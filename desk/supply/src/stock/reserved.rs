@@ -1,14 +1,17 @@
 //! Stock in carts, and in orders that no site has yet. No node's fact tells of it, so the coordinator is sampled, and the difference to the last
-//! sample is booked.
+//! sample is booked. Orders that were released to an offline site count too, until it accepts them.
 
 use std::collections::BTreeMap;
 
+use desk_base::order_facts;
+use desk_base::sites::directory::{OFFLINE_MS, contacts};
 use futures::future::BoxFuture;
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use kit::web::locale::Locale;
-use stockmesh_desk_core::stock::Units;
+use stockmesh_desk_core::stock::{Units, unaccepted};
+use stockmesh_desk_core::story::{Words, story};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::convert;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
@@ -18,7 +21,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::known_reason;
-use stockmesh_types::{BusinessDate, Quantity, Reason, Reject, StockKey};
+use stockmesh_types::{BusinessDate, ItemId, Quantity, Reason, Reject, StockKey};
 use tonic::Code;
 
 use super::coordinator::{MAX_ANSWER_BYTES, fetch_all, pause_after};
@@ -50,9 +53,17 @@ pub async fn sample(desk: &Desk) -> Result<Pace, Cause> {
         ListReservationsRequest { page_size: PAGE, state: ReservationState::Open.into(), ..Default::default() };
     let carts: Vec<Reservation> = fetch_all!(desk, ReservationServiceClient::list_reservations, request, reservations);
     // After the carts, so that a cart that becomes an order meanwhile is counted twice rather than missed.
-    let orders = unreleased(desk).await?;
+    let mut orders = unreleased(desk).await?;
+    let (contacts, mut sites) = (contacts(desk), desk.sites.all());
+    sites.retain(|site| contacts.get(&site.id).is_none_or(|time_ms| now_ms() - time_ms >= OFFLINE_MS));
+    let read = move |connection: &Connection| {
+        let count =
+            sites.iter().map(|site| add_unaccepted(connection, &site.id, &mut orders)).sum::<Result<usize, _>>()?;
+        Ok((orders, count))
+    };
+    let (orders, offline_orders) = desk.readers.read(read).await?;
     (desk.get::<CartObserver>().0)(desk, &carts).await?;
-    let lines = carts.iter().map(|cart| cart.lines.len()).sum::<usize>() + orders.len();
+    let lines = carts.iter().map(|cart| cart.lines.len()).sum::<usize>() + orders.len() + offline_orders;
     let day = BusinessDate::parse(&Locale::new(&desk.config).date(now_ms()))?.days();
     let changes = desk.readers.read(move |connection| Ok(changes(connection, &carts, &orders, day)?)).await?;
     write_in_batches(desk, changes, BATCH, put).await?;
@@ -84,6 +95,30 @@ async fn unreleased(desk: &Desk) -> Result<Vec<UnreleasedUnits>, Cause> {
         }
         page_token = page.next_page_token;
     }
+}
+
+/// Adds the units that a site was promised to ship and has not accepted, beyond its unreleased ones. Returns the number of orders read.
+fn add_unaccepted(connection: &Connection, node: &str, orders: &mut Vec<UnreleasedUnits>) -> Result<usize, StoreError> {
+    let open: Vec<String> =
+        connection.all("SELECT order_id FROM due_part WHERE node = ?1 AND promised > gone", params![node])?;
+    let mut items: BTreeMap<String, Quantity> = BTreeMap::new();
+    for order_id in &open {
+        let facts = order_facts::facts(connection, order_id)?;
+        let units = unaccepted(&facts, node);
+        let lines =
+            story(facts, &Words { items: &BTreeMap::new(), day_of: &|_| String::new() }).unwrap_or_default().lines;
+        for line in lines {
+            *items.entry(line.item).or_default() += units.get(&line.line).unwrap_or(&0);
+        }
+    }
+    for unreleased in orders.iter().filter(|one| one.node == node) {
+        *items.entry(unreleased.stock_key.clone().unwrap_or_default().item).or_default() -= unreleased.units;
+    }
+    orders.extend(items.into_iter().filter(|(_, units)| *units > 0).filter_map(|(item, units)| {
+        let stock_key = Some((&StockKey::of(ItemId::new(&item).ok()?)).into());
+        Some(UnreleasedUnits { stock_key, node: node.to_owned(), units })
+    }));
+    Ok(open.len())
 }
 
 fn stored(connection: &Connection) -> Result<Vec<ReservedRow>, StoreError> {

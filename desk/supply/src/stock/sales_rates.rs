@@ -2,16 +2,26 @@
 //!
 //! A copy lets lists sort by cover with an index, and keeps `apply` to its own tables. Must not know: the definition of a sale.
 
+use desk_base::sales::today;
 use desk_catalog::items::catalog;
 use kit::Desk;
 use kit::jobs::{Cause, Pace};
 use kit::store::{Connection, StoreError, from_row, params, to_json};
-use stockmesh_types::{NodeId, Quantity};
+use stockmesh_desk_core::stock::SALES_DAYS;
+use stockmesh_types::{BusinessDate, NodeId, Quantity};
 
 use super::levels;
 use super::tables::{cursor, set_cursor};
 
+pub const MIGRATION: &str = "
+ALTER TABLE stock_level ADD COLUMN extrapolated INTEGER NOT NULL DEFAULT 0; -- what a new item would have sold on the other days of the 28
+CREATE INDEX stock_level_new ON stock_level (node, item) WHERE extrapolated > 0;
+DELETE FROM stock_cursor WHERE name = 'rates';
+";
+
 const CURSOR: &str = "rates";
+/// The day and the level up to which new items have aged.
+const AGED: &str = "new items";
 /// Rates in one transaction.
 const BATCH: usize = 200;
 
@@ -26,11 +36,53 @@ from_row! { SalesRate { item, node, units, changed } }
 
 pub async fn copy(desk: &Desk) -> Result<Pace, Cause> {
     let rates = desk.readers.read(|connection| Ok(changed(connection)?)).await?;
-    let pace = Pace::now_or_idle(rates.len() == BATCH);
+    let (today, has_more) = (today(desk).days(), rates.len() == BATCH);
     if !rates.is_empty() {
-        desk.writer.run(move |connection| Ok(put(connection, &rates)?)).await?;
+        desk.writer.run(move |connection| Ok(put(connection, &rates, today)?)).await?;
     }
-    Ok(pace)
+    let is_due = desk.readers.read(move |connection| Ok(!not_aged(connection, today)?.is_empty())).await?;
+    if is_due {
+        desk.writer.run(move |connection| Ok(age(connection, today)?)).await?;
+    }
+    Ok(Pace::now_or_idle(has_more || is_due))
+}
+
+/// Days since the site first had or sold the item, today included. Imported sales are older than the stock.
+fn days_on_sale(connection: &Connection, item: &str, node: &str, today: i64) -> Result<i64, StoreError> {
+    let sql = "SELECT day FROM stock_day WHERE item = ?1 AND node = ?2 ORDER BY day LIMIT 1";
+    let mut first: Option<i64> = connection.optional(sql, params![item, node])?;
+    if first.is_none_or(|day| today - day < SALES_DAYS) {
+        let sql = "SELECT period FROM sales_sum INDEXED BY sales_sum_by_item \
+                   WHERE level = 0 AND item = ?1 AND node = ?2 ORDER BY period LIMIT 1";
+        let sold: Option<String> = connection.optional(sql, params![item, node])?;
+        first = first
+            .into_iter()
+            .chain(sold.and_then(|date| BusinessDate::parse(&date).ok()).map(BusinessDate::days))
+            .min();
+    }
+    Ok(first.map_or(SALES_DAYS, |day| today - day + 1))
+}
+
+fn set_sold(connection: &Connection, rate: &SalesRate, today: i64) -> Result<(), StoreError> {
+    let days = days_on_sale(connection, &rate.item, &rate.node, today)?;
+    levels::update(connection, &rate.item, &rate.node, |level| level.set_sold(rate.units.max(0), days))
+}
+
+fn not_aged(connection: &Connection, today: i64) -> Result<Vec<SalesRate>, StoreError> {
+    let aged = serde_json::from_str(&cursor(connection, AGED)?).ok();
+    let (_, node, item): (i64, String, String) =
+        aged.filter(|(day, ..): &(i64, _, _)| *day == today).unwrap_or_default();
+    let sql = "SELECT item, node, sold AS units, 0 AS changed FROM stock_level INDEXED BY stock_level_new \
+               WHERE extrapolated > 0 AND node <> '' AND (node, item) > (?1, ?2) ORDER BY node, item LIMIT ?3";
+    connection.all(sql, params![node, item, BATCH])
+}
+
+/// Gives the next new items their further day on sale, which lowers their rate although nothing has sold.
+pub fn age(connection: &Connection, today: i64) -> Result<(), StoreError> {
+    let rates = not_aged(connection, today)?;
+    rates.iter().try_for_each(|rate| set_sold(connection, rate, today))?;
+    let Some(last) = rates.last() else { return Ok(()) };
+    set_cursor(connection, AGED, &to_json(&(today, &last.node, &last.item))?)
 }
 
 /// The next rates that changed since they were copied.
@@ -42,13 +94,13 @@ pub fn changed(connection: &Connection) -> Result<Vec<SalesRate>, StoreError> {
     connection.all(sql, params![changed, item, node, BATCH])
 }
 
-pub fn put(connection: &Connection, rates: &[SalesRate]) -> Result<(), StoreError> {
+pub fn put(connection: &Connection, rates: &[SalesRate], today: i64) -> Result<(), StoreError> {
     // A total is the sum of its sites, so sales without a site count nowhere.
     for rate in rates.iter().filter(|rate| NodeId::check(&rate.node).is_ok()) {
         // Imported history may name SKUs that are no items. A level proves an item that the catalogue's copy still lacks.
         let has_level = levels::get(connection, &rate.item, levels::ALL_SITES)?.is_some();
         if has_level || !catalog::names(connection, [&rate.item])?.is_empty() {
-            levels::update(connection, &rate.item, &rate.node, |level| level.sold = rate.units.max(0))?;
+            set_sold(connection, rate, today)?;
         }
     }
     let Some(last) = rates.last() else { return Ok(()) };
@@ -69,7 +121,7 @@ mod tests {
         let connection = store.connection();
         connection.execute_batch("INSERT INTO catalog_item (item, name) VALUES ('MUG', 'Mug')").unwrap();
         let rate = |item: &str| SalesRate { item: item.to_owned(), node: "dc".to_owned(), units: 28, changed: 1 };
-        put(connection, &[rate("MUG"), rate("OLD")]).unwrap();
+        put(connection, &[rate("MUG"), rate("OLD")], 100).unwrap();
         assert_eq!(levels::counts(connection, "dc").unwrap().out_of_stock, 1);
         assert!(levels::get(connection, "OLD", "dc").unwrap().is_none());
     }

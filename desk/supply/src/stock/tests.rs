@@ -27,6 +27,8 @@ const OTHERS: &str = "
     CREATE TABLE catalog_item (item TEXT PRIMARY KEY, name TEXT NOT NULL, status TEXT NOT NULL DEFAULT 'active');
     INSERT INTO catalog_item (item, name) VALUES ('MUG', 'Stoneware mug'), ('TEA', 'Green tea');
     CREATE TABLE order_backorder (order_id TEXT, item TEXT, units INTEGER);
+    CREATE TABLE sales_sum (level INTEGER, period TEXT, node TEXT, item TEXT);
+    CREATE INDEX sales_sum_by_item ON sales_sum (item, period) WHERE level = 0;
     CREATE TABLE sales_rate (item TEXT, node TEXT, units INTEGER, changed INTEGER, PRIMARY KEY (item, node));";
 const ALONE: Capabilities = &[&Stock];
 
@@ -130,7 +132,7 @@ impl Tables {
 
     fn copy_rates(&self) -> usize {
         let changed = sales_rates::changed(&self.0).unwrap();
-        sales_rates::put(&self.0, &changed).unwrap();
+        sales_rates::put(&self.0, &changed, 99).unwrap();
         changed.len()
     }
 
@@ -408,6 +410,25 @@ fn a_rebuild_keeps_minimums_and_samples_and_ends_with_the_same_figures() {
     tables.apply("dc", 1, receipt(key("MUG"), 10));
     tables.copy_rates();
     assert_eq!(figures(), before);
+}
+
+#[test]
+fn the_cover_of_a_new_item_goes_by_its_days_on_sale() {
+    let tables = Tables::new();
+    tables.apply("dc", 97, receipt(key("MUG"), 40));
+    tables.apply("dc", 97, receipt(key("TEA"), 40));
+    let sql = "INSERT INTO sales_rate VALUES ('MUG', 'dc', 20, 1), ('TEA', 'dc', 20, 2); \
+               INSERT INTO sales_sum VALUES (0, '1970-01-05', 'dc', 'TEA')";
+    tables.0.execute_batch(sql).unwrap();
+    tables.copy_rates();
+    let cover = |item| tables.position(item, "dc").cover_days;
+    assert_eq!(
+        (cover("MUG"), cover("TEA")),
+        (Some(8), Some(56)),
+        "20 in 4 days; imported sales show that tea is not new"
+    );
+    sales_rates::age(&tables.0, 103).unwrap();
+    assert_eq!(cover("MUG"), Some(16));
 }
 
 #[test]

@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use desk_base::sales::date_of;
 use desk_catalog::prices;
 use kit::store::{Connection, Row, StoreError, from_row, params};
 use kit::web::locale::Locale;
-use stockmesh_desk_core::demand::{DayUnits, HISTORY_DAYS, SiteHistory};
+use stockmesh_desk_core::demand::{DayUnits, HISTORY_DAYS, SiteHistory, gaps};
 use stockmesh_desk_core::promotions::demand::Lifts;
 use stockmesh_forecast::{Price, Series};
 use stockmesh_office_proto::v1::{ChannelDemand, SalesImportState};
@@ -28,6 +29,8 @@ pub struct Window {
     pub today: i64,
     pub locale: Locale,
     last_imported_day: i64,
+    /// By site, the days that its imported history lacks.
+    gaps: BTreeMap<String, Vec<Range<i64>>>,
     promotions: PromotionCalendar,
 }
 
@@ -36,7 +39,16 @@ impl Window {
         let sql = "SELECT coalesce(max(to_date), '') FROM sales_import WHERE state = ?1";
         let last: String = connection.one(sql, params![i32::from(SalesImportState::Booked)])?;
         let promotions = PromotionCalendar::load(connection, &locale, today)?;
+        let sql = "SELECT DISTINCT period, node FROM sales_sum WHERE level = 1 AND period >= ?1 AND period <= ?2 \
+                   AND length(period) = 10 AND imported_units_sold > 0 ORDER BY period, node";
+        let mut imported: BTreeMap<String, Vec<i64>> = BTreeMap::new();
+        connection.each(sql, params![date_of(today - HISTORY_DAYS), last], |row| {
+            let day = row.parse("period", |date| BusinessDate::parse(date).ok())?.days();
+            imported.entry(row.get("node")?).or_default().push(day);
+            Ok(())
+        })?;
         Ok(Self {
+            gaps: imported.into_iter().map(|(node, days)| (node, gaps(&days))).collect(),
             today,
             locale,
             promotions,
@@ -95,7 +107,11 @@ pub fn load(connection: &Connection, window: &Window, item: &str) -> Result<Item
     connection.each(sql, params![item, window.today - HISTORY_DAYS], |row| add(&mut histories, row, row.read()?))?;
 
     let series = histories.into_iter().filter_map(|(site, history)| {
-        let periods = history.periods(window.today, window.last_imported_day)?;
+        let periods = history.periods(
+            window.today,
+            window.last_imported_day,
+            window.gaps.get(&site).map_or(&[][..], Vec::as_slice),
+        )?;
         let first = BusinessDate::from_days(window.today - periods.len() as i64);
         let (item, category, prices) = (item.to_owned(), category.clone(), prices.clone());
         Some((site.clone(), Series { site, item, category, first, periods, prices, like: None }))
@@ -207,7 +223,7 @@ pub fn totals(
     connection: &Connection,
     window: &Window,
     item: &str,
-    days: std::ops::Range<i64>,
+    days: Range<i64>,
 ) -> Result<SalesTotals, StoreError> {
     let sql = "SELECT coalesce(sum(sold), 0) AS sold, coalesce(sum(returned), 0) AS returned, \
                coalesce(sum(sold) FILTER (WHERE is_costed), 0) AS costed_units, \
