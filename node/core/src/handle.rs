@@ -85,6 +85,7 @@ impl NodeState {
             }
         }
         self.meta().allows(command.audits())?;
+        let may_be_wanted = matches!(command, Command::FollowCoordinator(_) | Command::PickWeighed(_));
         // Looked up before the command: a reject forgets nothing, and asks again.
         let forgotten =
             context.request.map_or_else(Vec::new, |request| self.evictions(context.now, request.id, archive));
@@ -98,6 +99,7 @@ impl NodeState {
             draft.report_excess(&context.principal, excess);
         }
         draft.settle();
+        draft.report_cut_transfers(may_be_wanted);
         draft.clear_away();
         draft.count_cash();
         let till_ms = draft.till_ms;

@@ -54,6 +54,7 @@ impl AdjustStock {
         let item = draft.ranged(&stock_key.item).map_err(|reject| reject.field("stock_key.item"))?;
         let quantity = asked.convert(item)?.base;
         let delta = quantity * delta.signum();
+        let units = if units.is_empty() { draft.where_counted(&stock_key, delta) } else { units };
         let in_delta = |reject: Reject| if reject.field == "quantity" { reject.field("delta") } else { reject };
         if delta < 0 && reason != AdjustReason::Damage && draft.reporter.is_some() {
             let (movement_id, stock_key, units) = (&adjustment_id, &stock_key, units.as_slice());

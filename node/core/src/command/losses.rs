@@ -17,7 +17,7 @@ use super::moved::Moved;
 use crate::draft::Draft;
 use crate::site::raise::Raise;
 use crate::site::records::ReportedLoss;
-use crate::site::{Condition, ExceptionId, TakeRule, Topic, UnitGroup, key_of, split_units};
+use crate::site::{Condition, Exception, ExceptionId, TakeRule, Topic, UnitGroup, key_of, split_units};
 
 /// Units that leave sellable stock until a manager decides.
 pub(crate) struct SetAside<'a> {
@@ -113,7 +113,7 @@ pub(crate) fn decide(
     loss: &ReportedLoss,
     found: Quantity,
 ) -> Result<(), Reject> {
-    let raised = draft.open_exception(id)?.raised.clone();
+    let Exception { raised, raised_time_ms, .. } = draft.open_exception(id)?.clone();
     let Some(stock_key) = raised.and_then(|raised| key_of(&raised.stock_key)) else { return Ok(()) };
     // A recovery may have taken some of them away.
     let here = loss.quantity.min(draft.cell(&stock_key).quarantined);
@@ -125,6 +125,10 @@ pub(crate) fn decide(
     let (back, gone) = split_units(named.unwrap_or_default(), found);
     if found > 0 {
         release(draft, &stock_key, &OrderId::new(&format!("{id}/found"))?, found, &back, MoveReason::Release)?;
+        if loss.written_off() == MoveReason::Unspecified {
+            // They were here all along, so a count may have booked them as its gain.
+            draft.offset(&stock_key, found, raised_time_ms, None);
+        }
     }
     if here > found {
         book(draft, &stock_key, &OrderId::new(&format!("{id}/lost"))?, loss, here - found, &gone)?;

@@ -114,7 +114,8 @@ impl ReceiveStock {
         if inbound.is_none() && !reference.is_empty() {
             came_by_reference(draft, &reference, &booked);
         }
-        let exception_ids = booked.iter().map(|line| line.exception_id.clone()).filter(|id| !id.is_empty()).collect();
+        let mut exception_ids: Vec<_> =
+            booked.iter().map(|line| line.exception_id.clone()).filter(|id| !id.is_empty()).collect();
         let fact = StockReceived {
             receipt_id: receipt_id.to_string(),
             kind: kind.into(),
@@ -126,6 +127,7 @@ impl ReceiveStock {
         draft.put_document(DocumentKind::Receipt, &receipt_id, document);
         draft.say(Fact::StockReceived(fact));
         draft.settle();
+        exception_ids.extend(draft.expiry_exceptions());
         let levels = draft.levels(keys.iter());
         let receipt_id = receipt_id.to_string();
         Ok(Answer::StockReceived(ReceiveStockResponse { receipt_id, levels, exception_ids, repeated: false }))

@@ -12,11 +12,11 @@ use stockmesh_proto::feed::v1::{TransferReceived, TransferReceivedLine};
 use stockmesh_proto::node::v1::ReceiveTransferResponse;
 use stockmesh_types::{ExceptionCode, NodeId, OrderId, Quantity, Reason, Reject, StockKey};
 
-use super::expected::{self, hold, id_of_transfer};
+use super::expected::{self, hold, id_of_transfer, transfer_of};
 use crate::documents::{Document, DocumentKind, TransferDocument, TransferLine};
 use crate::draft::Draft;
 use crate::effects::Answer;
-use crate::site::{Asked, Condition, Converted, ExceptionId, UnitGroup, split_units};
+use crate::site::{Asked, Condition, Converted, ExceptionId, Inbound, UnitGroup, split_units};
 
 /// Limit of lines of one transfer: they must fit into one value of the store.
 const MAX_TRANSFER_LINES: usize = 500;
@@ -55,14 +55,24 @@ pub struct TransferReceiptLine {
 
 impl ReceiveTransfer {
     pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
+        let mut exception_ids = self.book(draft)?;
+        draft.settle();
+        exception_ids.extend(draft.expiry_exceptions());
+        let levels = draft.levels(self.lines.iter().map(|line| &line.stock_key));
+        let receipt_id = self.receipt_id.to_string();
+        Ok(Answer::TransferReceived(ReceiveTransferResponse { receipt_id, levels, exception_ids }))
+    }
+
+    /// Returns the exceptions that hold units.
+    fn book(&self, draft: &mut Draft<'_>) -> Result<Vec<String>, Reject> {
         let Self { receipt_id, transfer_id, source_node, lines } = self;
-        let comes_back = |inbound: crate::site::Inbound| inbound.source == source_node.as_str();
-        if source_node == *draft.node() && !expected::announced(draft, &transfer_id).is_some_and(comes_back) {
+        let comes_back = |inbound: Inbound| inbound.source == source_node.as_str();
+        if source_node == draft.node() && !expected::announced(draft, transfer_id).is_some_and(comes_back) {
             let message = "a transfer comes from another node, unless it was called back (`transfer call-back` at the coordinator)";
             return Err(Reject::new(Reason::InvalidValue, message).field("source_node"));
         }
-        draft.new_document(DocumentKind::Receipt, &receipt_id, Document::Taken, "receipt_id")?;
-        let mut progress = match draft.document(DocumentKind::Transfer, &transfer_id) {
+        draft.new_document(DocumentKind::Receipt, receipt_id, Document::Taken, "receipt_id")?;
+        let mut progress = match draft.document(DocumentKind::Transfer, transfer_id) {
             Some(Document::Transfer(progress)) => progress,
             _ => TransferDocument { source_node: source_node.to_string(), lines: Vec::new() },
         };
@@ -70,7 +80,7 @@ impl ReceiveTransfer {
             let message = format!("transfer {transfer_id} came from {} so far", progress.source_node);
             return Err(Reject::new(Reason::InvalidValue, message).field("source_node"));
         }
-        let into = Into { receipt_id: &receipt_id, transfer_id: &transfer_id };
+        let into = Into { receipt_id, transfer_id };
         let mut said = Vec::with_capacity(lines.len());
         for (n, line) in lines.iter().enumerate() {
             let booked = into.book_in(draft, &mut progress, line);
@@ -78,7 +88,7 @@ impl ReceiveTransfer {
         }
         let exception_ids: Vec<String> =
             said.iter().map(|line| line.exception_id.clone()).filter(|id| !id.is_empty()).collect();
-        draft.put_document(DocumentKind::Transfer, &transfer_id, Document::Transfer(progress));
+        draft.put_document(DocumentKind::Transfer, transfer_id, Document::Transfer(progress));
         draft.say(Fact::TransferReceived(TransferReceived {
             receipt_id: receipt_id.to_string(),
             transfer_id: transfer_id.to_string(),
@@ -86,8 +96,8 @@ impl ReceiveTransfer {
             lines: said,
         }));
         // Once its receipts are closed, another exception stands for missing units.
-        let closed = expected::announced(draft, &transfer_id).is_some_and(|inbound| inbound.closed);
-        for line in &lines {
+        let closed = expected::announced(draft, transfer_id).is_some_and(|inbound| inbound.closed);
+        for line in lines {
             let short = if closed { 0 } else { line.short };
             for (code, units, words) in [
                 (ExceptionCode::DamagedInTransit, line.damaged, "arrived damaged"),
@@ -99,11 +109,54 @@ impl ReceiveTransfer {
                 }
             }
         }
-        draft.settle();
-        let levels = draft.levels(lines.iter().map(|line| &line.stock_key));
-        let receipt_id = receipt_id.to_string();
-        Ok(Answer::TransferReceived(ReceiveTransferResponse { receipt_id, levels, exception_ids }))
+        Ok(exception_ids)
     }
+}
+
+/// Receives units that a count found against the transfers that still owe such units, the earliest first, and returns the others. As a gain, they
+/// would be in stock and in transit. If the transfer's own units come after all, they are held as an excess.
+pub(super) fn receive_found(
+    draft: &mut Draft<'_>,
+    found_by: &str,
+    key: &StockKey,
+    mut units: Vec<UnitGroup>,
+) -> Result<Vec<UnitGroup>, Reject> {
+    let today = draft.today();
+    // Without the lot or the serial numbers that the item needs, nothing can be received.
+    if draft.identified(key, UnitGroup::total(&units), units.clone(), today).is_err() {
+        return Ok(units);
+    }
+    let wire = Some(key.into());
+    let names_key = |_: &OrderId, inbound: &Inbound| inbound.lines.iter().any(|line| line.stock_key == wire);
+    let awaited = draft.state().site().awaited(usize::MAX, today, names_key);
+    let lines = awaited.iter().flat_map(|inbound| inbound.lines.iter().map(move |line| (inbound, line.line)));
+    for (n, (inbound, line)) in lines.enumerate() {
+        let (Some(transfer_id), Ok(source_node)) = (transfer_of(&inbound.inbound_id), NodeId::new(&inbound.source))
+        else {
+            continue;
+        };
+        let quantity = owed(draft, (&transfer_id, &source_node), line, key).min(UnitGroup::total(&units));
+        if quantity > 0 {
+            let came;
+            (came, units) = split_units(units, quantity);
+            let (stock_key, receipt_id) = (key.clone(), OrderId::new(&format!("{found_by}.in{n}"))?);
+            let line =
+                TransferReceiptLine { line, stock_key, quantity, damaged: 0, short: 0, units: came, entered: None };
+            ReceiveTransfer { receipt_id, transfer_id, source_node, lines: vec![line] }.book(draft)?;
+        }
+    }
+    Ok(units)
+}
+
+/// Units of a line that were shipped and are not accounted for; 0 if earlier receipts name another source or other goods.
+fn owed(draft: &Draft<'_>, (transfer_id, source): (&OrderId, &NodeId), line: u32, key: &StockKey) -> Quantity {
+    let shipped = expected::shipped_so_far(draft, transfer_id, line, key);
+    let Some(Document::Transfer(mut progress)) = draft.document(DocumentKind::Transfer, transfer_id) else {
+        return shipped;
+    };
+    let is_same = progress.source_node == source.as_str();
+    let known = line_of(&mut progress, line, key).ok().filter(|_| is_same);
+    known.map_or(0, |known| shipped - known.received - known.damaged - known.short)
 }
 
 /// Receipt and transfer that lines are booked into.

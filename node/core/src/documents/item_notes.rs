@@ -1,4 +1,4 @@
-//! Notes by item, so that its uninspected returns and the losses of its counts are found without a search of all documents.
+//! Notes by item, so that its uninspected returns and the differences of its counts are found without a search of all documents.
 //!
 //! Must not know: commands.
 
@@ -11,14 +11,14 @@ pub struct ItemNotes {
     /// Returns with units to inspect, oldest first. After a recovery, some may have none left.
     #[prost(string, repeated, tag = "1")]
     pub open_returns: Vec<String>,
-    /// Latest losses, oldest first.
+    /// Latest differences, oldest first.
     #[prost(message, repeated, tag = "2")]
-    pub losses: Vec<CountedLoss>,
+    pub differences: Vec<BookedDifference>,
 }
 
-/// Units that a count booked as lost, and that a sale from an offline till may still explain.
+/// Units that a count booked as lost or found, and that a movement from an offline device may still explain.
 #[derive(Clone, PartialEq, prost::Message)]
-pub struct CountedLoss {
+pub struct BookedDifference {
     /// Count.
     #[prost(string, tag = "1")]
     pub count_id: String,
@@ -31,7 +31,10 @@ pub struct CountedLoss {
     /// Time at which the shelf was counted, milliseconds since 1970-01-01T00:00:00Z.
     #[prost(int64, tag = "4")]
     pub time_ms: i64,
-    /// Base units that are not explained yet.
+    /// Lost base units that are not explained yet; negative: found ones.
     #[prost(int64, tag = "5")]
-    pub quantity: Quantity,
+    pub lost: Quantity,
+    /// Bin; empty: none.
+    #[prost(string, tag = "6")]
+    pub bin: String,
 }

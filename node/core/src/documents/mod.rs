@@ -23,7 +23,7 @@ use stockmesh_proto::convert;
 
 pub use drawer::DrawerDocument;
 pub use early::{EarlyReturn, EarlyReturns};
-pub use item_notes::{CountedLoss, ItemNotes};
+pub use item_notes::{BookedDifference, ItemNotes};
 pub use kind::DocumentKind;
 pub use prices::SoldPrices;
 pub use receipt::{ReceiptDocument, TakenBack};

@@ -1,26 +1,41 @@
-//! Tracks changes to recorded stock while a count is in progress.
+//! Keeps counts in step with the record: a movement or a correction that a count has seen already takes effect once.
 //!
-//! Must not know: the counted quantities.
+//! An open count restates its line. A booked difference is reversed, and never more than that, so a wrong clock can't create stock.
+//!
+//! Must not know: commands.
 
 use std::collections::BTreeSet;
 
-use stockmesh_proto::feed::v1::StockCounted;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{AdjustReason, StockAdjusted, StockCounted};
 use stockmesh_types::{MAX_QUANTITY, Quantity, StockKey};
 
 use super::Draft;
+use crate::cell::Cell;
+use crate::documents::BookedDifference;
+use crate::site::correction::Corrected;
 use crate::site::records::{MAX_TRACE, Recorded};
 use crate::site::timeline::Timeline;
-use crate::site::{Condition, CountLine, CountedLine, count_views};
+use crate::site::{Condition, CountLine, CountedLine, Label, UnitGroup, count_views};
+
+/// Units that were sold beyond the record are deducted from whatever a count finds.
+fn recorded(cell: &Cell) -> Quantity {
+    cell.on_hand - cell.sold_ahead
+}
+
+fn push_bounded<T>(list: &mut Vec<T>, last: T) {
+    if list.len() == MAX_TRACE {
+        list.remove(0);
+    }
+    list.push(last);
+}
 
 impl Draft<'_> {
     /// Units on record for a line, as of now.
     pub(crate) fn expected_now(&mut self, subject: &CountedLine) -> Quantity {
         let CountedLine { stock_key, bin, lot } = subject;
         if bin.is_none() && lot.is_none() {
-            // Units that were sold beyond the record are deducted from whatever the count finds.
-            let cell = self.cell(stock_key);
-            return cell.on_hand - cell.sold_ahead;
+            return recorded(self.cell(stock_key));
         }
         let held = self.site.held(stock_key, Condition::Sellable);
         let here =
@@ -33,31 +48,122 @@ impl Draft<'_> {
         CountLine { timeline: Some(Timeline::new(self.expected_now(subject))), ..subject.record() }
     }
 
-    /// Records the change of recorded stock on every line being counted. `seq` is this command's last entry.
-    pub(super) fn trace_counts(&mut self, keys: &BTreeSet<StockKey>, seq: u64) {
-        for key in keys {
-            let lines: Vec<_> = self.state().site().lines_counting(key).copied().collect();
-            for at in lines {
-                let Some(mut line) = self.site.count_lines.get(&at).cloned() else { continue };
-                let Some(subject) = CountedLine::of(&line) else { continue };
-                let expected = self.expected_now(&subject);
-                let delta = line.timeline.as_mut().map_or(0, |timeline| timeline.note(expected, self.happened_ms));
-                let is_late = delta != 0 && !line.booked && self.happened_ms < self.meta.time.0;
-                if let Some(figure) =
-                    line.figure.as_mut().filter(|figure| is_late && self.happened_ms <= figure.time_ms)
-                {
-                    figure.expected += delta;
-                    self.say(Fact::StockCounted(StockCounted { restated: true, ..count_views::counted(at, &line) }));
-                }
-                // No trace: nobody has begun to count it.
-                if line.trace.last().is_some_and(|last| last.expected != expected) {
-                    if line.trace.len() == MAX_TRACE {
-                        line.trace.remove(0);
-                    }
-                    line.trace.push(Recorded { seq, expected });
-                }
-                self.site.count_lines.put(at, line);
+    /// Places a change that names no units in the bins and lots where open counts have found such a difference. Empty: anywhere.
+    pub(crate) fn where_counted(&mut self, key: &StockKey, delta: Quantity) -> Vec<UnitGroup> {
+        let (mut groups, mut left) = (Vec::new(), delta.abs());
+        for at in self.state().site().lines_counting(key) {
+            let Some(line) = self.site.count_lines.get(at) else { continue };
+            let differs = line.variance() * delta.signum();
+            let Some(subject) = CountedLine::of(line) else { continue };
+            let room = if delta < 0 {
+                self.expected_now(&subject)
+            } else {
+                // Whoever finds units names their lot.
+                if subject.lot.is_none() && self.site.bins.get(&subject.bin).is_some() { left } else { 0 }
+            };
+            let units = left.min(differs).min(room);
+            if units > 0 && !(subject.bin.is_none() && subject.lot.is_none()) {
+                left -= units;
+                groups.push(UnitGroup { lot: subject.lot, bin: subject.bin, ..UnitGroup::plain(units) });
             }
         }
+        if left > 0 && !groups.is_empty() {
+            groups.push(UnitGroup::plain(left));
+        }
+        groups
+    }
+
+    /// Records the change of recorded stock on every line being counted, and restates the figures that have seen it.
+    pub(super) fn trace_counts(&mut self, keys: &BTreeSet<StockKey>) {
+        let mut changed = Vec::new();
+        for at in keys.iter().flat_map(|key| self.state.site().lines_counting(key)).copied().collect::<Vec<_>>() {
+            let Some(mut line) = self.site.count_lines.get(&at).cloned() else { continue };
+            let Some(subject) = CountedLine::of(&line) else { continue };
+            let expected = self.expected_now(&subject);
+            let delta = line.timeline.as_mut().map_or(0, |timeline| timeline.note(expected, self.happened_ms));
+            let variance = line.variance();
+            if let Some(figure) = line.figure.as_mut().filter(|_| !line.booked) {
+                let is_earlier = self.happened_ms < self.meta.time.0 && self.happened_ms <= figure.time_ms;
+                let seen =
+                    if is_earlier { delta } else { self.correction.map_or(0, |kind| kind.explains(delta, variance)) };
+                if seen != 0 {
+                    figure.expected += seen;
+                    self.say(Fact::StockCounted(StockCounted { restated: true, ..count_views::counted(at, &line) }));
+                }
+            }
+            changed.push((at, line, expected, delta));
+        }
+        let seq = self.state.position() + self.facts.len() as u64;
+        for (at, mut line, expected, delta) in changed {
+            // No trace: nobody has begun to count it.
+            if line.trace.last().is_some_and(|last| last.expected != expected) {
+                push_bounded(&mut line.trace, Recorded { seq, expected });
+            }
+            if let Some(kind) = self.correction.filter(|_| delta != 0) {
+                let corrected = Corrected { kind: kind.into(), delta, time_ms: self.happened_ms, seq };
+                push_bounded(&mut line.corrections, corrected);
+            }
+            self.site.count_lines.put(at, line);
+        }
+    }
+
+    /// Reverses the booked differences that this command's movements explain. Idempotent, because a reversal offsets its movement.
+    pub(super) fn offset_late_movements(&mut self, keys: &[StockKey]) {
+        for key in keys {
+            let moved = recorded(self.cell(key)) - self.state.cell(key).map_or(0, recorded);
+            if moved != 0 {
+                self.offset(key, moved, self.happened_ms, None);
+            }
+        }
+    }
+
+    /// Reverses the differences that were counted since a time, as far as a movement explains them. Units for a `sale`, which is still to be
+    /// booked, come back outside the bins, where it takes them first.
+    pub(crate) fn offset(&mut self, key: &StockKey, mut moved: Quantity, since_ms: i64, sale: Option<&str>) {
+        let wire = Some(key.into());
+        self.edit_notes(&key.item, |draft, notes| {
+            for booked in notes.differences.iter_mut().filter(|of| of.stock_key == wire && since_ms <= of.time_ms) {
+                let delta = (-moved).clamp(booked.lost.min(0), booked.lost.max(0));
+                if delta != 0 && draft.reverse_difference(key, booked, delta, sale).is_some() {
+                    booked.lost -= delta;
+                    moved += delta;
+                }
+            }
+            notes.differences.retain(|booked| booked.lost != 0);
+        });
+    }
+
+    /// `None`: the units don't fit, or have left, and the difference stands.
+    fn reverse_difference(
+        &mut self,
+        key: &StockKey,
+        booked: &BookedDifference,
+        delta: Quantity,
+        sale: Option<&str>,
+    ) -> Option<()> {
+        let group = UnitGroup { lot: Label::new(&booked.lot, "lot").ok()?, ..UnitGroup::plain(delta.abs()) };
+        let units = if delta > 0 {
+            let bin = Label::new(&booked.bin, "bin").ok();
+            let bin = bin.filter(|bin| sale.is_none() && self.site.bins.get(bin).is_some());
+            let units = vec![UnitGroup { bin: bin.unwrap_or_else(Label::none), ..group }];
+            self.fits(key, delta).ok()?;
+            self.put_units(key, Condition::Sellable, &units).ok()?;
+            units
+        } else {
+            self.take_as_said(key, Condition::Sellable, -delta, &[group]).ok()?
+        };
+        self.cell(key).correct(delta);
+        let part = format!("late-{}", self.issue().n);
+        self.say(Fact::StockAdjusted(StockAdjusted {
+            adjustment_id: self.part_id(&booked.count_id, part),
+            stock_key: Some(key.into()),
+            delta,
+            reason: AdjustReason::Count.into(),
+            reference: sale.unwrap_or_default().to_owned(),
+            entered: None,
+            units: UnitGroup::to_wire(&units),
+            count_id: booked.count_id.clone(),
+        }));
+        Some(())
     }
 }

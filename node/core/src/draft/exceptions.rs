@@ -32,6 +32,24 @@ impl Draft<'_> {
         }
     }
 
+    /// Tells planners of a transfer's units that this command cancelled, because no other site stands in for them. A cancellation that
+    /// `may_be_wanted`, such as the coordinator's, counts only during a shortfall.
+    pub(crate) fn report_cut_transfers(&mut self, may_be_wanted: bool) {
+        let cut = self.allocations.iter().filter(|(_, work)| !work.handling.transfer_id.is_empty()).filter_map(
+            |(id, work)| {
+                let units = work.cancelled - self.state.open_allocation(*id)?.cancelled;
+                let is_short = self.state.cell(&work.stock_key).is_some_and(|cell| cell.shortfall() > 0);
+                (units > 0 && (is_short || !may_be_wanted))
+                    .then(|| (work.stock_key.clone(), work.handling.transfer_id.clone(), units))
+            },
+        );
+        for (key, transfer, units) in cut.collect::<Vec<_>>() {
+            let words =
+                format!("{units} units of {key} of transfer {transfer} are cancelled: the site can't ship them");
+            self.except(ExceptionCode::TransferShort, Some(&key), units, "transfer", &transfer, words);
+        }
+    }
+
     fn raise_against(
         &mut self,
         raise: Raise<'_>,

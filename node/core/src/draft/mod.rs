@@ -8,6 +8,7 @@
 mod cash;
 mod counts;
 mod exceptions;
+mod expiry;
 mod identity;
 mod item_notes;
 mod labour;
@@ -37,6 +38,7 @@ use crate::item::Item;
 use crate::meta::Meta;
 use crate::outbound::OutboundDraft;
 use crate::policy::{Policies, PolicyScope, SetPolicy};
+use crate::site::correction::Correction;
 use crate::site::count_hold::is_held;
 use crate::site::{Issued, SiteDraft};
 use crate::state::NodeState;
@@ -63,6 +65,10 @@ pub(crate) struct Draft<'a> {
     pub(crate) outbound: OutboundDraft<'a>,
     /// Cells that the policy reviews although their units did not rise.
     under_review: BTreeSet<StockKey>,
+    /// Counts that are booked may have seen this command's movements.
+    pub(crate) is_late: bool,
+    /// Set if the command may book what an open count has found.
+    pub(crate) correction: Option<Correction>,
     /// The policies, if this command sets one; otherwise the state's policies apply.
     policies: Option<Policies>,
     set_policies: Vec<(PolicyScope, SetPolicy)>,
@@ -93,6 +99,8 @@ impl<'a> Draft<'a> {
             ahead: BTreeMap::new(),
             outbound: OutboundDraft::new(state.outbound()),
             under_review: BTreeSet::new(),
+            is_late: false,
+            correction: None,
             policies: None,
             set_policies: Vec::new(),
             unidentified: BTreeMap::new(),
@@ -247,16 +255,20 @@ impl<'a> Draft<'a> {
 
     /// Reports shortfalls and grants rights for every cell touched so far. Idempotent.
     pub(crate) fn settle(&mut self) {
+        let touched: Vec<StockKey> = self.cells.keys().cloned().collect();
+        if self.is_late {
+            self.offset_late_movements(&touched);
+        }
         for cell in self.cells.values_mut() {
             // Units that were sold before they were booked in go with the first that come.
             cell.cover_sold_ahead();
         }
-        let touched: Vec<StockKey> = self.cells.keys().cloned().collect();
         self.settle_holdings(&touched);
         // While a recovery's audit lasts, counts are still going on.
         if self.meta.audit.is_some() {
             return;
         }
+        self.expire_arrivals();
         let policies = self.policies.as_ref().unwrap_or(self.state.policies());
         for (key, cell) in &mut self.cells {
             let level = cell.shortfall();
@@ -368,8 +380,7 @@ impl<'a> Draft<'a> {
         if self.state.site().is_counting() {
             let held = self.site.holdings.touched().map(|held| &held.stock_key);
             let moved: BTreeSet<StockKey> = self.cells.keys().chain(held).cloned().collect();
-            let last = self.state.position() + self.facts.len() as u64;
-            self.trace_counts(&moved, last);
+            self.trace_counts(&moved);
         }
         let Self {
             state,
@@ -386,6 +397,8 @@ impl<'a> Draft<'a> {
             outbound,
             ahead: _,
             under_review: _,
+            is_late: _,
+            correction: _,
             policies: _,
             set_policies,
             unidentified: _,

@@ -15,6 +15,7 @@
 //! Must not know: promise rights.
 
 pub mod change;
+pub mod correction;
 pub(crate) mod count_hold;
 pub(crate) mod count_views;
 mod counted;

@@ -7,6 +7,7 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_types::{Quantity, StockKey};
 
+use super::correction::Corrected;
 use super::timeline::Timeline;
 
 /// A record's stock key. Records are written only from validated keys.
@@ -207,6 +208,16 @@ pub struct CountLine {
     /// The difference is booked, while other lines are counted again.
     #[prost(bool, tag = "10")]
     pub booked: bool,
+    /// The corrections among those changes, oldest first, at most [`MAX_TRACE`]. A figure that arrives late is older than some of them.
+    #[prost(message, repeated, tag = "11")]
+    pub corrections: Vec<Corrected>,
+}
+
+impl CountLine {
+    /// Units seen less units on record; 0 without a figure, and once the difference is booked.
+    pub(crate) fn variance(&self) -> Quantity {
+        self.figure.as_ref().filter(|_| !self.booked).map_or(0, |figure| figure.counted - figure.expected)
+    }
 }
 
 /// Movements that a line remembers while it is counted.

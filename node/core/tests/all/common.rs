@@ -109,21 +109,23 @@ impl TestNode {
         let before = self.state.clone();
         let context = self.context(request);
         match self.state.handle(&context, command, &Kept(&self.stored)) {
-            Ok(effects) => {
-                for change in &effects.changes {
-                    match change.encode() {
-                        (key, Some(value)) => self.stored.insert(key, value),
-                        (key, None) => self.stored.remove(&key),
-                    };
-                }
-                self.entries.extend(effects.entries);
-                Ok(effects.answer)
-            }
+            Ok(effects) => Ok(self.keep(effects)),
             Err(reject) => {
                 assert_eq!(self.state, before, "a reject changed something");
                 Err(reject)
             }
         }
+    }
+
+    pub fn keep(&mut self, effects: stockmesh_node_core::Effects) -> Answer {
+        for change in &effects.changes {
+            match change.encode() {
+                (key, Some(value)) => self.stored.insert(key, value),
+                (key, None) => self.stored.remove(&key),
+            };
+        }
+        self.entries.extend(effects.entries);
+        effects.answer
     }
 
     /// Handles a command under a fresh request id.

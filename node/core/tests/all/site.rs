@@ -277,6 +277,18 @@ fn lots_go_first_expired_first_and_leave_when_their_day_is_past() {
 }
 
 #[test]
+fn a_lot_that_arrives_expired_is_never_for_sale() {
+    let mut node = site(GrantPolicy::default());
+    let lots = vec![group(3, "OLD", "2026-11-20", ""), group(2, "LAST-DAY", "2026-11-21", "")];
+    let Ok(Answer::StockReceived(answer)) = node.ask(goods("r", "L", 5, SELLABLE, lots)) else { panic!("no receipt") };
+    assert_eq!((answer.exception_ids.len(), answer.levels[0].on_hand, node.cell("L").granted), (1, 2, 2));
+    let release = moving("L", Asked::base(3), Condition::Quarantined, Some(Condition::Sellable), MoveReason::Release);
+    node.ask(Command::MoveStock(release)).unwrap();
+    assert_eq!(holdings(&node, "L"), ["sellable LAST-DAY  2", "quarantined OLD  3"]);
+    assert_eq!((node.state.flaw(), node.cell("L").granted), (None, 2));
+}
+
+#[test]
 fn a_lot_without_a_date_gets_the_shelf_life_of_its_item() {
     let mut node = stocked();
     node.ask(goods("r", "L", 1, SELLABLE, vec![group(1, "L-9", "", "")])).unwrap();

@@ -1,4 +1,4 @@
-//! Books the difference of each count line as an adjustment that refers to the count.
+//! Books the difference of each count line as an adjustment that refers to the count. A surplus that a transfer still owes is received instead.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,9 @@ use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{AdjustReason, StockAdjusted};
 use stockmesh_types::{Quantity, Reject, StockKey};
 
-use super::late::remember_loss;
-use super::open::{lines_of, variance};
+use super::late::remember;
+use super::open::lines_of;
+use crate::command::transfer::receive_found;
 use crate::draft::Draft;
 use crate::site::{Condition, CountId, CountLine, CountedLine, Exception, Label, Serial, TakeRule, Topic, UnitGroup};
 
@@ -25,14 +26,14 @@ pub(super) fn differences(draft: &mut Draft<'_>, id: CountId) -> Result<Vec<u32>
     for ((_, n), line) in lines_of(draft, id) {
         let Some(subject) = CountedLine::of(&line).filter(|_| line.figure.is_some() && !line.booked) else { continue };
         booked.push(n);
-        remember_loss(draft, id, &subject.stock_key, &line);
         if subject.bin.is_none() {
             draft.cell(&subject.stock_key).note_count(time);
             counted.insert(subject.stock_key.clone());
         }
-        let moved = apply(draft, &subject, &line).map_err(|reject| reject.field(format!("lines[{n}]")))?;
+        let moved = apply(draft, (id, n), &subject, &line).map_err(|reject| reject.field(format!("lines[{n}]")))?;
         for (part, (delta, units)) in moved.into_iter().enumerate() {
             draft.cell(&subject.stock_key).correct(delta);
+            remember(draft, id, &subject.stock_key, &line, delta);
             let part = if part == 0 { n.to_string() } else { format!("{n}.{part}") };
             let adjustment_id = draft.part_id(id, part);
             draft.say(Fact::StockAdjusted(StockAdjusted {
@@ -68,21 +69,19 @@ fn close_short_picks(draft: &mut Draft<'_>, counted: &BTreeSet<StockKey>) {
 /// Removes missing units and adds found units. Returns the changes of sellable units, with lots and serial numbers.
 fn apply(
     draft: &mut Draft<'_>,
+    at: (CountId, u32),
     subject: &CountedLine,
     line: &CountLine,
 ) -> Result<Vec<(Quantity, Vec<UnitGroup>)>, Reject> {
     let CountedLine { stock_key, bin, lot } = subject;
     let figure = line.figure.clone().unwrap_or_default();
     if !figure.missing.is_empty() || !figure.extra.is_empty() {
-        return serials(draft, subject, &figure.missing, &figure.extra);
+        return serials(draft, at, subject, &figure.missing, &figure.extra);
     }
-    let delta = variance(line);
+    let delta = line.variance();
     let group = |quantity| UnitGroup { lot: lot.clone(), bin: bin.clone(), ..UnitGroup::plain(quantity) };
     if delta > 0 {
-        draft.fits(stock_key, delta)?;
-        let units = vec![group(delta)];
-        draft.put_units(stock_key, Condition::Sellable, &units)?;
-        return Ok(vec![(delta, units)]);
+        return Ok(add(draft, at, stock_key, group(delta))?.into_iter().collect());
     }
     if delta == 0 {
         return Ok(Vec::new());
@@ -103,6 +102,7 @@ fn apply(
 /// Books serial numbers: removes unseen numbers that are still on record, and adds seen numbers that are still not on record.
 fn serials(
     draft: &mut Draft<'_>,
+    at: (CountId, u32),
     subject: &CountedLine,
     missing: &[String],
     extra: &[String],
@@ -133,11 +133,20 @@ fn serials(
         moved.push((-quantity, units));
     }
     if !come.is_empty() {
-        let found = vec![group(come)];
-        let quantity = UnitGroup::total(&found);
-        draft.fits(stock_key, quantity)?;
-        draft.put_units(stock_key, Condition::Sellable, &found)?;
-        moved.push((quantity, found));
+        moved.extend(add(draft, at, stock_key, group(come))?);
     }
     Ok(moved)
+}
+
+/// Adds a surplus. Returns the part that no transfer accounts for, if any.
+fn add(
+    draft: &mut Draft<'_>,
+    (id, n): (CountId, u32),
+    key: &StockKey,
+    surplus: UnitGroup,
+) -> Result<Option<(Quantity, Vec<UnitGroup>)>, Reject> {
+    draft.fits(key, surplus.quantity)?;
+    let found = receive_found(draft, &draft.part_id(id, n), key, vec![surplus])?;
+    draft.put_units(key, Condition::Sellable, &found)?;
+    Ok((!found.is_empty()).then(|| (UnitGroup::total(&found), found)))
 }

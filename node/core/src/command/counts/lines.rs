@@ -108,6 +108,10 @@ fn enter(
             apart.clear();
         }
     }
+    // Others may have booked the difference between the count and the arrival of its figure.
+    let later = line.corrections.iter().filter(|made| time_ms.map_or(made.seq > position_seq, |at| made.time_ms > at));
+    let expected =
+        later.fold(expected, |expected, made| expected + made.kind().explains(made.delta, counted - expected));
     let counter = (&context.principal).into();
     if !line.counters.contains(&counter) {
         line.counters.push(counter);

@@ -8,7 +8,7 @@
 //!
 //! Stock moves while people count. So each count line records its movements, by time and by position in the node's feed. The person's device sends
 //! the time at which the line was counted, or the last feed position that it knew. The counted quantity is compared with the recorded stock of that
-//! moment, and only this difference is booked.
+//! moment, and only this difference is booked. What others have booked of it meanwhile is [left out](crate::site::correction).
 //!
 //! Must not know: access rules, except that nobody decides about their own count.
 
@@ -25,7 +25,7 @@ use stockmesh_types::{ExceptionCode, Reason, Reject};
 
 pub(crate) use late::backdate;
 pub use lines::{CountFigure, RecordCount};
-use open::{in_state, lines_of, open_count, shown, variance};
+use open::{in_state, lines_of, open_count, shown};
 pub(super) use request::ask_for_count;
 pub use request::{MAX_COUNT_LINES, RequestCount};
 
@@ -75,7 +75,7 @@ impl FinishCount {
             return Err(Reject::new(Reason::CountIncomplete, message).field("count_id"));
         }
         go_on(draft, id, CountState::Counted, "")?;
-        let apart: i64 = lines.iter().map(|(_, line)| variance(line).abs()).sum();
+        let apart: i64 = lines.iter().map(|(_, line)| line.variance().abs()).sum();
         let response = if apart > draft.state().site_policy().count_threshold {
             let raise = Raise {
                 code: ExceptionCode::CountVariance,
@@ -155,7 +155,7 @@ fn count_again(
         return Err(Reject::new(Reason::InvalidValue, message).field(format!("lines[{at}]")));
     }
     for (at, mut line) in lines {
-        let again = if named.is_empty() { variance(&line) != 0 } else { named.contains(&at.1) };
+        let again = if named.is_empty() { line.variance() != 0 } else { named.contains(&at.1) };
         if again {
             line.recount = true;
             line.figure = None;
@@ -181,7 +181,7 @@ impl CancelCount {
         open_count(draft, id)?;
         // A difference does not go away with the count of its counter.
         let lines = lines_of(draft, id);
-        let differs = lines.iter().filter(|(_, line)| variance(line) != 0);
+        let differs = lines.iter().filter(|(_, line)| line.variance() != 0);
         if differs.into_iter().any(|(_, line)| gave_first_word(&line.counters, context)) {
             let message = format!(
                 "{} counted lines of {id} that differ: another person must decide about them",

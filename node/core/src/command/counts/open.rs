@@ -33,11 +33,6 @@ pub(super) fn lines_of(draft: &Draft<'_>, id: CountId) -> Vec<((CountId, u32), C
     draft.site.count_lines.range(Bound::Included(&(id, 0)), |(of, _)| *of == id)
 }
 
-/// Units seen less units on record; 0 without a figure, and once the difference is booked.
-pub(super) fn variance(line: &CountLine) -> i64 {
-    line.figure.as_ref().filter(|_| !line.booked).map_or(0, |figure| figure.counted - figure.expected)
-}
-
 pub(super) fn shown(draft: &Draft<'_>, id: CountId) -> Result<api::Count, Reject> {
     let count = open_count(draft, id)?;
     let lines = lines_of(draft, id);

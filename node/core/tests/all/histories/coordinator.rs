@@ -188,6 +188,7 @@ impl Coordinator {
             inbound_id: id,
             revision: revision + 1,
             kind: kind.into(),
+            source_node: if transfer { "dc-2" } else { "" }.into(),
             lines,
             ..Default::default()
         }));

@@ -289,6 +289,28 @@ fn what_is_missing_of_a_transfer_was_shipped_and_is_told_once() {
 }
 
 #[test]
+fn a_transfer_that_loses_units_at_its_source_is_told_to_the_planner() {
+    let mut node = TestNode::warehouse();
+    node.receive("r-1", "A", 10);
+    open_with(&mut node, 1, "A", 9, Handling { transfer_id: "T1".into(), ..Handling::default() });
+    let told = |node: &TestNode| -> Vec<(String, Quantity)> {
+        let raised =
+            node.state.site().list_exceptions(None, 99, None).entries.into_iter().filter_map(|open| open.raised);
+        raised
+            .filter(|of| of.code() == wire::ExceptionCode::TransferShort)
+            .map(|of| (of.document_id, of.quantity))
+            .collect()
+    };
+    node.follow(cancel(1, 1)).unwrap();
+    assert_eq!(told(&node), [], "the planner cancelled this one");
+    node.ask(adjust("A", -5, stockmesh_proto::feed::v1::AdjustReason::Loss)).unwrap();
+    node.follow(cancel(1, 4)).unwrap();
+    node.ask(decline(1, 1, DeclineReason::Damaged)).unwrap();
+    assert_eq!(told(&node), [("T1".to_owned(), 3), ("T1".to_owned(), 1)]);
+    sound(&node, "told");
+}
+
+#[test]
 fn cases_stay_cases() {
     let mut node = TestNode::warehouse();
     let packs = vec![wire::Pack { name: "case".into(), base_units: 6 }];

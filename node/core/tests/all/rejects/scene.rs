@@ -99,7 +99,7 @@ pub fn stage_as(id: &str, order: &str, ready: Option<i64>, expires: Option<i64>)
     })
 }
 
-/// The store of `scenes`, with additions. Bins. Lots of L: L-1 (first to expire), L-2, and an expired lot. Serial numbers of S: s1 and
+/// The store of `scenes`, with additions. Bins. Lots of L: one on its last day, then L-1 and L-2. Serial numbers of S: s1 and
 /// s2. Expected receipts: po/1 (3 of A with a price, 2 of L without), po/2 (closed), transfer/tr-5. Orders: o-6 on hold, o-7 with a pickup that is
 /// not ready, o-8 with a locked pickup, o-9 of L, o-10 of S. Sales: c-2 voided, c-3 with returned goods.
 pub fn everything() -> Scene {
@@ -115,7 +115,7 @@ pub fn everything() -> Scene {
     let lots = vec![
         group(9, "L-1", "2027-01-31", "A-1", &[]),
         group(9, "L-2", "2027-03-31", "", &[]),
-        group(2, "OVER", "2026-11-01", "", &[]),
+        group(2, "OVER", "2026-11-21", "", &[]),
     ];
     node.ask(receive("r-l", None, vec![line("L", 20, lots)])).unwrap();
     node.ask(receive(

@@ -71,7 +71,11 @@ pub fn cases() -> Vec<Case> {
             parcel(10, 1, vec![group(1, "", "", "", &["s0"])]),
             Reason::UnknownSerial,
         ),
-        ("ship a lot that is over", parcel(9, 1, vec![group(1, "OVER", "", "", &[])]), Reason::LotExpired),
+        (
+            "ship a lot that is over",
+            Do::Later(24 * 60, ship_units("new", 9, 1, vec![group(1, "OVER", "", "", &[])])),
+            Reason::LotExpired,
+        ),
         ("ship a later lot first", parcel(9, 1, vec![group(1, "L-2", "", "", &[])]), Reason::FefoViolated),
         (
             "ship from a bin that is empty",

@@ -27,7 +27,7 @@ pub struct Report {
     key: StockKey,
     bunches: Vec<Bunch>,
     /// The units are to be written off; otherwise they are missing.
-    worthless: bool,
+    pub worthless: bool,
 }
 
 impl Report {

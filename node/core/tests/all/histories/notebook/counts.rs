@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use stockmesh_node_core::command::{Command, CountFigure, CountedLine, RequestCount};
 use stockmesh_node_core::site::{Condition, Label, UnitGroup};
-use stockmesh_proto::node::v1::CountDecision;
+use stockmesh_proto::feed::v1::{AdjustReason, DeclineReason};
+use stockmesh_proto::node::v1::{CountDecision, ShortPickReason};
 use stockmesh_types::StockKey;
 
 use super::super::COUNT_THRESHOLD;
@@ -37,6 +38,30 @@ pub struct CountLine {
     again: bool,
     /// Since counting began: feed positions, each with the units on record from then on.
     record: Vec<(u64, i64)>,
+    /// The corrections among those changes: feed position, claim and units.
+    corrections: Vec<(u64, Claim, i64)>,
+}
+
+/// What a command says about a shelf.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Claim {
+    LostOrFound,
+    OtherQuantity,
+    Moved,
+}
+
+impl Figure {
+    /// Leaves out of the difference what a correction has booked of it.
+    fn correct(&mut self, claim: Claim, units: i64) {
+        let apart = self.counted - self.expected;
+        self.expected += match claim {
+            Claim::Moved if units != apart => 0,
+            Claim::OtherQuantity if units * apart < 0 => units,
+            _ if units * apart <= 0 => 0,
+            _ if units.abs() < apart.abs() => units,
+            _ => apart,
+        };
+    }
 }
 
 /// An open count.
@@ -49,7 +74,7 @@ pub struct Count {
 
 impl CountLine {
     fn new(subject: Subject) -> Self {
-        Self { subject, figure: None, again: false, record: Vec::new() }
+        Self { subject, figure: None, again: false, record: Vec::new(), corrections: Vec::new() }
     }
 
     fn apart(&self) -> i64 {
@@ -86,14 +111,51 @@ impl Notebook {
             .values()
             .map(|count| count.lines.iter().map(|line| self.on_record(&line.subject)).collect())
             .collect();
-        let position = self.position;
+        let (position, claim) = (self.position, self.claim.take());
         for (count, now) in self.counts.values_mut().zip(now) {
             for (line, now) in count.lines.iter_mut().zip(now) {
-                if line.record.last().is_some_and(|(_, last)| *last != now) {
-                    line.record.push((position, now));
+                let Some(&(_, last)) = line.record.last().filter(|(_, last)| *last != now) else { continue };
+                line.record.push((position, now));
+                if let Some(claim) = claim {
+                    line.corrections.push((position, claim, now - last));
+                    line.figure.iter_mut().for_each(|figure| figure.correct(claim, now - last));
                 }
             }
         }
+    }
+
+    pub(super) fn claim_of(&self, command: &Command) -> Option<Claim> {
+        let is_lost_or_found = match command {
+            Command::AdjustStock(adjust) if adjust.reason == AdjustReason::Count => return Some(Claim::OtherQuantity),
+            Command::AdjustStock(adjust) => adjust.reason != AdjustReason::Damage,
+            Command::DeclineAllocation(decline) => decline.reason == DeclineReason::NotFound,
+            Command::RejectFulfillmentOrder(reject) => reject.reason == DeclineReason::NotFound,
+            Command::ReportShortPick(short) => short.reason != ShortPickReason::Damaged,
+            Command::ReportEmptyBin(_) | Command::WithdrawEmptyBin(_) => true,
+            Command::ResolveException(resolve) => !self.reported.get(&resolve.exception.0.n)?.worthless,
+            Command::MoveStock(_) | Command::ReceiveStock(_) | Command::ReceiveTransfer(_) => false,
+            _ => return None,
+        };
+        Some(if is_lost_or_found { Claim::LostOrFound } else { Claim::Moved })
+    }
+
+    /// An adjustment that names no units means those by which counts differ, first.
+    pub(super) fn differing(&self, key: &StockKey, delta: i64) -> Vec<UnitGroup> {
+        let (mut groups, mut left) = (Vec::new(), delta.abs());
+        for line in self.counts.values().flat_map(|count| &count.lines).filter(|line| line.subject.0 == *key) {
+            let (_, bin, lot) = &line.subject;
+            let units = match delta < 0 {
+                true if !(bin.is_empty() && lot.is_empty()) => (-line.apart()).min(self.on_record(&line.subject)),
+                false if lot.is_empty() && self.bins.contains_key(bin) => line.apart(),
+                _ => 0,
+            }
+            .clamp(0, left);
+            left -= units;
+            let [lot, bin] = [lot, bin].map(|text| Label::new(text, "label").unwrap());
+            groups.extend((units > 0).then(|| UnitGroup { lot, bin, ..UnitGroup::plain(units) }));
+        }
+        groups.extend((left > 0 && left < delta.abs()).then(|| UnitGroup::plain(left)));
+        groups
     }
 
     pub(super) fn count(&mut self, command: &Command) -> Done {
@@ -244,7 +306,11 @@ impl Notebook {
         } else if !seen.is_empty() && key.item.as_str() != "S" {
             return Err(No);
         }
-        line.figure = Some(Figure { counted, expected, missing, extra });
+        let mut figure = Figure { counted, expected, missing, extra };
+        for (_, claim, units) in line.corrections.iter().filter(|(seq, ..)| *seq > position) {
+            figure.correct(*claim, *units);
+        }
+        line.figure = Some(figure);
         self.counts.insert(n, count);
         Ok(())
     }
@@ -306,6 +372,7 @@ impl Notebook {
             let apart = line.apart();
             if apart > 0 {
                 self.put(key, sellable, &[Bunch::of(&group(apart, &[]))])?;
+                self.receive_found(key, apart);
             } else if apart < 0 {
                 let here = self.on_record(&line.subject).clamp(0, -apart);
                 if here > 0 {

@@ -245,11 +245,13 @@ impl Notebook {
                 if wrong_way {
                     return Err(No);
                 }
+                let meant =
+                    if command.units.is_empty() { self.differing(key, command.delta) } else { command.units.clone() };
                 if command.delta > 0 {
-                    let units = self.identified(key, command.delta, &command.units)?;
+                    let units = self.identified(key, command.delta, &meant)?;
                     return self.put(key, sellable, &units);
                 }
-                let taken = self.take(key, sellable, -command.delta, &command.units, For::Site)?;
+                let taken = self.take(key, sellable, -command.delta, &meant, For::Site)?;
                 if self.reports {
                     return self.report(key, taken, false);
                 }
@@ -314,21 +316,7 @@ impl Notebook {
                 let over = |(_, expiry): &(&(StockKey, String), &Option<i64>)| expiry.is_some_and(|day| day < today);
                 let mut due: Vec<_> = self.lots.iter().filter(over).map(|(at, expiry)| (*expiry, at.clone())).collect();
                 due.sort();
-                for (_, (key, lot)) in due {
-                    let here: Vec<_> =
-                        self.heaps(&key, Condition::Sellable).into_iter().filter(|heap| heap.lot == lot).collect();
-                    if here.is_empty() {
-                        continue;
-                    }
-                    for heap in here {
-                        let bunch = Bunch { units: heap.units, lot: heap.lot, bin: heap.bin, ..Bunch::plain(0) };
-                        let named = named(std::slice::from_ref(&bunch));
-                        let taken = self.take(&key, Condition::Sellable, bunch.units, &named, For::Record)?;
-                        self.put(&key, Condition::Quarantined, &taken)?;
-                    }
-                    self.except(None);
-                }
-                Ok(())
+                due.into_iter().try_for_each(|(_, (key, lot))| self.expire(&key, &lot))
             }
             Command::ResolveException(command) => {
                 let n = command.exception.0.n;
@@ -375,6 +363,39 @@ impl Notebook {
                 Ok(())
             }
             other => panic!("not inbound: {other:?}"),
+        }
+    }
+
+    pub(super) fn expire(&mut self, key: &StockKey, lot: &str) -> Done {
+        let here: Vec<_> = self.heaps(key, Condition::Sellable).into_iter().filter(|heap| heap.lot == lot).collect();
+        if !here.is_empty() {
+            self.except(None);
+        }
+        for heap in here {
+            let bunch = Bunch { units: heap.units, lot: heap.lot, bin: heap.bin, ..Bunch::plain(0) };
+            let named = named(std::slice::from_ref(&bunch));
+            let taken = self.take(key, Condition::Sellable, bunch.units, &named, For::Record)?;
+            self.put(key, Condition::Quarantined, &taken)?;
+        }
+        Ok(())
+    }
+
+    /// Counts a surplus against the transfers that owe such units. All are announced as coming from dc-2, and with one line.
+    pub(super) fn receive_found(&mut self, key: &StockKey, mut units: i64) {
+        for id in self.inbounds.keys().cloned().collect::<Vec<_>>() {
+            let Some(transfer) = id.strip_prefix("transfer/") else { continue };
+            let came = self.on_the_way(transfer, 1, key).min(units);
+            if came == 0 {
+                continue;
+            }
+            let (source, lines) = self.transfers.entry(transfer.to_owned()).or_insert(("dc-2".into(), BTreeMap::new()));
+            let booked = lines.get(&1).cloned().unwrap_or(Booked { key: key.clone(), good: 0, damaged: 0, short: 0 });
+            if source == "dc-2" && booked.key == *key {
+                lines.insert(1, Booked { good: booked.good + came, ..booked });
+                units -= came;
+                self.count_in(&id, 1, key, came);
+                self.fill_claim(&id, 1, key, came);
+            }
         }
     }
 

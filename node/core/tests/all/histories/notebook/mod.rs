@@ -144,6 +144,8 @@ pub struct Notebook {
     /// Units of the current command that orders wait for.
     ahead: BTreeMap<StockKey, i64>,
     reviewed: BTreeSet<StockKey>,
+    /// What the current command says about counted shelves.
+    claim: Option<counts::Claim>,
 }
 
 impl Notebook {
@@ -182,6 +184,7 @@ impl Notebook {
             by_key: BTreeMap::new(),
             ahead: BTreeMap::new(),
             reviewed: BTreeSet::new(),
+            claim: None,
         }
     }
 
@@ -206,8 +209,10 @@ impl Notebook {
     pub fn ask(&self, now: i64, command: &Command) -> Option<Self> {
         let mut after = Self { now: self.now.max(now), ..self.clone() };
         after.judge(command).ok()?;
+        after.claim = after.claim_of(command);
         after.perform(command).ok()?;
         after.settle(self);
+        after.tell_planner(self, !matches!(command, Command::PickWeighed(_)));
         Some(after)
     }
 
@@ -248,7 +253,18 @@ impl Notebook {
             other => panic!("the coordinator says no {other:?}"),
         }
         after.settle(self);
+        after.tell_planner(self, false);
         after
+    }
+
+    /// A transfer that loses units, because the site declines them or has too few, gets an exception.
+    fn tell_planner(&mut self, before: &Self, is_declined: bool) {
+        for (n, job) in before.jobs.iter().filter(|(_, job)| job.transfer) {
+            let shelf = before.shelf(&job.key);
+            if self.jobs[n].cancelled > job.cancelled && (is_declined || shelf.promised > shelf.sellable) {
+                self.except(None);
+            }
+        }
     }
 
     /// Records the end of the node's feed. Lines being counted note how their recorded quantity changed.
@@ -315,8 +331,17 @@ impl Notebook {
             let owed = shelf.owed.min(shelf.sellable);
             shelf.owed -= owed;
             shelf.sellable -= owed;
-            let rose = shelf.sellable > had.sellable;
             self.shrink(&key);
+            let came = |(at, units): &(&Place, &i64)| {
+                at.0 == key && at.1 == Condition::Sellable && Some(*units) > before.piles.get(*at)
+            };
+            let lots: BTreeSet<String> = self.piles.iter().filter(came).map(|(at, _)| at.2.clone()).collect();
+            for lot in lots {
+                if self.lots.get(&(key.clone(), lot.clone())).copied().flatten().is_some_and(|day| day < self.today()) {
+                    self.expire(&key, &lot).expect("its units are there");
+                }
+            }
+            let rose = self.shelf(&key).sellable > had.sellable;
             let allowed = if rose || self.reviewed.contains(&key) {
                 let policy = self.policy(&key);
                 let shelf = self.shelf(&key);
