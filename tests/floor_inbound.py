@@ -244,6 +244,30 @@ def held_goods(store: Store) -> None:
     decide(store, "Side plate", "Restock", "1 restocked")
 
 
+def nothing_arrives(store: Store) -> None:
+    alex, today = store.alex, datetime.date.today().isoformat()
+    store.shop.run("coordinator", "purchase", "create", "IN-PO-3", "--supplier", SUPPLIER, "--node", "store-1", "--expected", today, "--line", f"{BATH}=3@6.00")
+    awaits(store, alex, "/receive", "IN-PO-3", "a delivery is due")
+    count_id = re.findall(r"c\d+-\d+", store.shop.run("node", "count", "request", "--item", BATH))[0]
+    visit(alex, f"/count?id={count_id}")
+    count(store, BATH, 22)
+    store.sees(alex, "3 due with IN-PO-3", "a count's line names the delivery")
+    page(store, alex, "count-due")
+    alex.tap("Undo")
+    store.equal(lambda: alex.browser.run("return document.getElementById('n')?.value"), "1", "Undo brings back the figure before the typed one")
+    alex.tap("Undo")
+    store.shop.run("node", "count", "cancel", count_id)
+    receive(store, alex, "IN-PO-3", BATH, 3)
+    alex.tap("Damaged")
+    store.sees(alex, "1 damaged", "one is taken for torn")
+    alex.tap("Undo")
+    store.equal(lambda: alex.browser.run("return document.getElementById('n')?.value"), "3", "Undo makes it a good one again")
+    enter(alex, "#n", f"0{ENTER}")
+    for button in ("Report shortage", "Close delivery"):
+        alex.tap(button)
+    store.sees(alex, "Delivery closed", "a delivery of which nothing came can be closed")
+
+
 def new_bin(store: Store) -> None:
     for name, answer in (("G-01", "Bin created"), ("G-01", "has this name"), ("g-01", "has this name"), (MUG, "has this name"), ("G 2", "without spaces")):
         visit(store.morgan, "/bins")
@@ -320,5 +344,5 @@ def books(store: Store) -> None:
 
 # Another till sells towels during two counts, and a plate.
 CARD_MINOR = 2400 + 1000 + 500
-DAY = (look_ups, two_receivers, sale_during_count, review_at_desk, held_goods, new_bin, barcodes, without_order, books)
+DAY = (look_ups, two_receivers, sale_during_count, review_at_desk, held_goods, nothing_arrives, new_bin, barcodes, without_order, books)
 SHORT_DAY = (two_receivers,)

@@ -114,6 +114,14 @@ def batches(shift: Shift, ann: Hand, ben: Hand, wifi: Wifi) -> dict[str, Json]:
     for left in (1, 0):
         tap(ann, "Undo")
         shift.equal(lambda: shift.total(jobs[0], "picked"), left, "picks that were sent are undone in turn")
+    tap(ann, "Add 1")
+    shift.equal(lambda: shift.total(jobs[0], "picked"), 1, "a unit is in a tote")
+    visit(ben, f"/item?item={jobs[0]['lines'][0]['item']}")
+    shift.sees(ben, "Move to a bin", "its item's bins can be refilled")
+    shift.checks.that("No bin" not in words_on(ben), "a picked unit is not offered to be put away")
+    visit(ben, jobs[1]["url"])
+    tap(ann, "Undo")
+    shift.equal(lambda: shift.total(jobs[0], "picked"), 0, "and it is put back")
     wifi.cut()
     ann.browser.ask("POST", "/refresh", {})
     shift.sees(ann, jobs[0]["title"], "the batch survives a reload without Wi-Fi")
@@ -127,6 +135,23 @@ def batches(shift: Shift, ann: Hand, ben: Hand, wifi: Wifi) -> dict[str, Json]:
     return kinds
 
 
+def missing_last(shift: Shift, hand: Hand, job: Json, item: str) -> None:
+    """Picks all other goods, and then reports the item's bin empty on a slow link."""
+    visit(hand, job["url"])
+    for other in [line["item"] for line in shift.job(hand)["lines"] if line["item"] != item for _ in range(line["quantity"])]:
+        before = hand.see()
+        hand.scan(other)
+        until(lambda: hand.see() != before)  # noqa: B023
+    hand.command("Network.enable")
+    hand.command("Network.emulateNetworkConditions", offline=False, latency=1500, downloadThroughput=-1, uploadThroughput=-1)
+    tap(hand, "Missing")
+    shift.sees(hand, "Not all picked yet", "the picker waits for the next bin")
+    shift.checks.browser = hand.browser
+    shift.checks.picture("awaits-bin")
+    hand.command("Network.disable")
+    shift.sees(hand, "from R-", "and is sent there")
+
+
 def short_picks(shift: Shift, hand: Hand, job: Json) -> None:
     def quarantined() -> list[tuple[str, int]]:
         held = shift.site.listed("StockService/ListHoldings", "holdings")
@@ -136,7 +161,10 @@ def short_picks(shift: Shift, hand: Hand, job: Json) -> None:
     hand.browser.run(f"[...document.querySelectorAll('button.name')].find((one) => one.textContent.includes('{line['item']} '))?.click()")
     shift.sees(hand, f"from {line['place']}", "a picker chooses a line")
     for is_undone in (True, False):
-        tap(hand, "Missing")
+        if is_undone:
+            tap(hand, "Missing")
+        else:
+            missing_last(shift, hand, job, line["item"])
         shift.equal(lambda: [name for name, _ in quarantined()], [line["place"]], "a double tap on Missing doubts one bin")
         if is_undone:
             tap(hand, "Undo")

@@ -204,6 +204,12 @@ impl Engine {
         self.state.open_allocation(id).map_or(0, |work| (work.picked - work.shipped).min(work.left()))
     }
 
+    /// The work that is set aside for pickups, with its units.
+    pub(super) fn in_bags(&self) -> Vec<(AllocationId, Quantity)> {
+        let staged = self.state.open_work().filter(|(_, work)| !work.handling.pickup_id.is_empty());
+        staged.map(|(id, _)| (id, self.off_shelf(id))).collect()
+    }
+
     /// Keeps a task for picked units that were cancelled. Picks that arrive late add to it. A site without handhelds gets none, and half of the
     /// list stays free for refused steps.
     pub(super) fn ask_to_put_back(&mut self, now: LogTime, id: AllocationId, units: Quantity) {

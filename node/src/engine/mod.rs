@@ -198,6 +198,7 @@ impl Engine {
         command: Command,
     ) -> Result<Answer, Reject> {
         let was_audited = self.state.meta().audit.is_some();
+        let in_bags = if matches!(command, Command::ExpirePickups(_)) { self.in_bags() } else { Vec::new() };
         let overlay = Overlay::new(&*self.store, &self.batch);
         let handled = self.state.handle_late(context, happened, command, &overlay);
         if let Some(fault) = overlay.fault() {
@@ -211,6 +212,9 @@ impl Engine {
             self.put(key, value);
         }
         self.append(&effects.entries);
+        for (id, before) in in_bags {
+            self.ask_to_put_back(context.now, id, before - self.off_shelf(id));
+        }
         if was_audited && self.state.meta().audit.is_none() {
             self.note_opened(context.now);
         }

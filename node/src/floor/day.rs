@@ -49,6 +49,7 @@ fn to_do(view: &View<'_>, t: &Texts, number: u64, step: RefusedStep) -> ToDo {
         let tote = tote_of(&batches::stored(view.archive), work.order_id.as_str());
         let tote =
             if tote.is_empty() { tote } else { format!(" {}.", filled(t.warehouse.wh_in_tote, &[("tote", &tote)])) };
+        let why = if work.handling.pickup_id.is_empty() { why.as_str() } else { t.outbound.unpack_bag };
         let why = format!("{}.{tote} {why}", t.order(work.order_id.as_str()));
         return ToDo { number, head: t.n(t.put_back, units), huge: bin, name, why, person, made_ms };
     }

@@ -3,9 +3,10 @@
 use stockmesh_node::engine::Engine;
 use stockmesh_node::engine::handhelds::{RefusedStep, Step, last_step, refused_steps, taken};
 use stockmesh_node::store::{Mark, Store};
-use stockmesh_types::{DAY_MS, LogTime, Reason};
+use stockmesh_node_core::command::{Command, ExpirePickups, PickItems, StagePickup};
+use stockmesh_types::{DAY_MS, LogTime, OrderId, Reason};
 
-use crate::common::{LossyStore, NOON, context, group, key, ready, receipt, stamp};
+use crate::common::{LossyStore, NOON, allocation, context, group, key, ready, receipt, stamp};
 
 fn step(handheld: &str, number: u64) -> Step {
     Step { handheld: handheld.into(), number, made_ms: NOON + i64::try_from(number).unwrap(), happened: None }
@@ -126,6 +127,37 @@ fn units_that_were_picked_for_nothing_are_one_task() {
     assert_eq!(keep(3, "do=pick&allocation=b", 1).len(), 2);
     assert_eq!(keep(4, "do=ship", 0).len(), 3);
     assert_eq!(keep(5, "do=ship", 0).len(), 4);
+}
+
+#[test]
+fn the_goods_of_an_expired_pickup_are_to_be_put_back() {
+    let disk = LossyStore::default();
+    let (mut engine, _) = node(&disk);
+    engine.handle_step(&context(None), receipt("r-1", "A", 5), Some(&step("h1", 1))).unwrap();
+    let mut coordinator = crate::common::Coordinator::default();
+    coordinator.range("A");
+    coordinator.open(1, "A", 2);
+    engine.follow(LogTime(NOON), LogTime(NOON).date(), &coordinator.feed, &coordinator.entries).unwrap();
+    let stage = StagePickup {
+        pickup_id: OrderId::new("p-1").unwrap(),
+        order_id: OrderId::new("o-1").unwrap(),
+        ready_time_ms: None,
+        expires_time_ms: Some(NOON + DAY_MS),
+        code: "123456".into(),
+        salt: b"salt".to_vec(),
+        desk_code: None,
+    };
+    for command in
+        [Command::PickItems(PickItems { allocation: allocation(1), quantity: 2 }), Command::StagePickup(stage)]
+    {
+        engine.handle(&context(None), command).unwrap();
+    }
+    for (now, tasks) in [(NOON, vec![]), (NOON + DAY_MS, vec![2]), (NOON + 2 * DAY_MS, vec![2])] {
+        let mut context = context(None);
+        context.now = LogTime(now);
+        engine.handle(&context, Command::ExpirePickups(ExpirePickups)).unwrap();
+        assert_eq!(refused_steps(&engine.archive()).iter().map(|(_, task)| task.units).collect::<Vec<_>>(), tasks);
+    }
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Receiving and counting.
 
-use stockmesh_node_core::site::CountId;
 use stockmesh_node_core::site::views::HoldingFilter;
+use stockmesh_node_core::site::{CountId, Inbound};
 use stockmesh_proto::convert;
-use stockmesh_proto::feed::v1::CountState;
+use stockmesh_proto::feed::v1::{CountState, InboundKind};
 use stockmesh_proto::node::v1::{Count, CountLine};
 use stockmesh_types::{OrderId, Reason, Reject, StockKey};
 
@@ -12,6 +12,9 @@ use crate::floor::stock::deliveries::{Senders, address};
 use crate::floor::texts::{Texts, filled};
 use crate::warehouse::refills;
 use crate::writer::View;
+
+/// Deliveries that the lines of a count are compared with.
+const MOST_DELIVERIES: usize = 500;
 
 /// The bin with the most sellable units of a stock key; empty: no bin has any.
 #[must_use]
@@ -71,19 +74,32 @@ pub fn count_title(view: &View<'_>, t: &Texts, count: &Count) -> String {
     }
 }
 
-/// The goods of a count's lines. Picked units have left the shelf and are still on record, so the lines remind of them.
+/// The goods of a count's lines. Picked units have left the shelf and are still on record, so the lines remind of them, and of deliveries that
+/// may be here without being on record.
 ///
 /// # Errors
 /// A line has no valid stock key.
 pub fn count_lines(view: &View<'_>, t: &Texts, lines: &[CountLine]) -> Result<Vec<Line>, Reject> {
     let picked = refills::picked(view);
+    let today = view.state.date_of(view.now);
+    let is_due = |inbound: &Inbound| !inbound.expected_date.is_empty() && inbound.expected_date <= today.to_string();
+    let awaited =
+        view.state.site().awaited(MOST_DELIVERIES, today, |_, of| of.kind() == InboundKind::Transfer || is_due(of));
     let goods = |line: &CountLine| {
+        let owed = awaited.iter().filter_map(|inbound| {
+            let of_key = inbound.lines.iter().filter(|of| of.stock_key == line.stock_key);
+            let units: i64 = of_key.map(|of| (of.expected - of.received).max(0)).sum();
+            let is_transfer = inbound.kind() == InboundKind::Transfer;
+            let text = if is_transfer { t.inbound.owed_by_transfer } else { t.inbound.owed_by_supplier };
+            (units > 0).then(|| filled(text, &[("n", &units), ("id", &inbound.reference)]))
+        });
         let key = convert::stock_key(&line.stock_key, "stock_key")?;
         let lot = (!line.lot.is_empty()).then(|| filled(t.inbound.lot, &[("lot", &line.lot)]));
         // Picks that named their bin are off its record.
         let on_record = |units: &i64| units - if line.bin.is_empty() { 0 } else { refills::unbinned(view, &key) };
         let units = picked.get(&key).map(on_record).filter(|units| *units > 0);
-        let notes: Vec<_> = lot.into_iter().chain(units.map(|units| t.n(t.inbound.include_picked, units))).collect();
+        let picked = units.map(|units| t.n(t.inbound.include_picked, units));
+        let notes: Vec<_> = lot.into_iter().chain(picked).chain(owed.take(2)).collect();
         Ok(Line { place: line.bin.clone(), note: notes.join(" · "), ..line_of(view, &key, line.line.to_string()) })
     };
     lines.iter().map(goods).collect()

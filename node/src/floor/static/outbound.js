@@ -59,11 +59,15 @@ export async function work(job, main, foot) {
   let [chosen, drawn, isLeaving, isLost, markedAt] = ['', '', false, false, 0];
   /** A line that was undone, and that only the node can bring back. */
   let awaited = '';
+  /** The node has no such job any more. */
+  let isGone = false;
   await marks.read();
 
   const left = (/** @type {Line} */ line) => marks.left().get(line.id) ?? 0;
   const open = () => { const all = marks.left(); return job.lines.filter((line) => all.has(line.id)); };
   const current = () => open().find((line) => line.id === chosen) ?? open().at(0);
+  /** A bin was reported empty, and the node has yet to name the next one. */
+  const awaitsBin = () => !isGone && marks.pending().some((one) => one.as === 'empty' && one.n > 0 && !one.closed);
   const progress = (/** @type {Line} */ line, rest = left(line)) => t('count_of', { n: marks.count('good', line), of: marks.count('good', line) + rest + (job.walk ? 0 : marks.lacking(line)) });
   const leave = (/** @type {string} */ address) => { isLeaving = true; go(address); };
 
@@ -88,9 +92,10 @@ export async function work(job, main, foot) {
    * @param {number} n
    * @param {import('./outbound_marks.js').Kind} as
    * @param {string} [read]
+   * @param {import('./outbound_marks.js').Mark[]} [was]
    */
-  async function mark(line, n, as, read) {
-    await marks.add(line, n, as, read);
+  async function mark(line, n, as, read, was) {
+    await marks.add(line, n, as, read, was);
     [chosen, awaited, markedAt, parcel.grams] = [line.id, '', Date.now(), 0];
     const tote = job.walk && line.to ? ` → ${line.to}` : '';
     if (as === 'good') say('fine', t('scanned', { name: short(line), count: line.weighed ? `${n} g` : progress(line) }) + tote);
@@ -148,6 +153,7 @@ export async function work(job, main, foot) {
     const [code, here] = [codeAmong(job.lines, text), current()];
     const line = [here, ...open(), ...job.lines].find((one) => one?.codes[code]);
     if (job.trolley && text.trim().toUpperCase().startsWith(`${job.trolley}-`)) return toteScanned(text.trim().toUpperCase(), here);
+    if (!here && awaitsBin() && isReached()) return wrong(t('out_bin_follows'));
     const isExtra = job.walk && line && (job.batch || job.then !== 'then_pack' || Date.now() - markedAt < STILL_PICKING_MS);
     if (!here && !marks.parcel().length && !isExtra) return goOn(text.trim());
     if (!line) return stray(text, here);
@@ -218,8 +224,9 @@ export async function work(job, main, foot) {
     if (!Number.isInteger(n) || n < 0 || n > most) return wrong(t('not_so_many', { n: most }));
     if (n >= have) return n > have ? mark(line, n - have, 'good') : undefined;
     if (job.walk) return wrong(t('sent_before'));
-    await marks.replace(marks.all.filter((one) => one.steps || one.line !== line.id));
-    return n ? mark(line, n, 'good') : undefined;
+    const was = marks.parcel().filter((one) => one.line === line.id);
+    await marks.replace(marks.all.filter((one) => !was.includes(one)));
+    return n ? mark(line, n, 'good', undefined, was) : undefined;
   }
 
   async function undo() {
@@ -255,7 +262,7 @@ export async function work(job, main, foot) {
     if (marks.left().has(awaited)) [chosen, awaited] = [awaited, ''];
     const now = marks.left('name');
     const fewer = [...before].flatMap(([name, n]) => (n > (now.get(name) ?? 0) ? [`${n - (now.get(name) ?? 0)} × ${name}`] : []));
-    isLost = Boolean(job.batch) && !fresh;
+    [isGone, isLost] = [!fresh, Boolean(job.batch) && !fresh];
     if (isLost) { if (fewer.length) answer('wrong'); await store.forget('batch'); }
     else if (fewer.length && !team?.isLocked()) wrong(t('out_changed', { goods: fewer.slice(0, 3).join('; ') }));
     await dropSurplus();
@@ -391,6 +398,8 @@ export async function work(job, main, foot) {
       await flush();
       return leave(next);
     };
+    // Without Wi-Fi, other work need not wait.
+    if (awaitsBin()) return [[plate(t('out_other_bin'), t('out_wait'), el('p', {}, t('out_bin_follows')), el('p', {}, job.title))], isReached() ? [] : [el('a', { class: 'button', href: '/' }, t('then_home'))]];
     const isCounted = job.lines.some((line) => (line.short ?? 'item') === 'item' && marks.count('gone', line));
     return [
       [plate(head, t(then), el('p', {}, job.title)), isCounted ? el('p', {}, t('out_count_follows')) : null],

@@ -16,7 +16,7 @@ import { ask, keep } from './send.js';
  *   another bin. `repick`: missing in a tote. `spoilt`: damaged in a tote.
  * @typedef {Record<string, string | number>} Step
  * @typedef {{ line: string, n: number, as: Kind, allocation?: string, read?: string, steps?: number[], back?: Step[], quiet?: boolean,
- *   closed?: boolean }} Mark Without steps: in the open parcel. `back` undoes its steps once they are sent, and it is then `closed`. A mark that
+ *   closed?: boolean, was?: Mark[] }} Mark Without steps: in the open parcel. `back` undoes its steps once they are sent, and it is then `closed`. A mark that
  *   undoes another has a negative `n`; it is `quiet` if only the node can tell where the work then lies.
  */
 
@@ -129,9 +129,10 @@ export class Marks {
    * @param {number} n
    * @param {Kind} as
    * @param {string} [read] The scan, for its lot or serial number.
+   * @param {Mark[]} [was] Marks of the parcel that it replaces, and that Undo brings back.
    */
-  async add(line, n, as, read) {
-    if (as === 'good' && !this.job.walk) return this.replace([...this.all, { line: line.id, n, as, read }]);
+  async add(line, n, as, read, was) {
+    if (as === 'good' && !this.job.walk) return this.replace([...this.all, { line: line.id, n, as, read, was }]);
     const isOfBin = as === 'empty' || (as === 'gone' && line.short === 'last_bin');
     // An empty bin is empty for every tote.
     const parts = this.balance().parts.filter((part) => part.line === line || (isOfBin && part.line.key === line.key && part.line.place === line.place));
@@ -183,7 +184,7 @@ export class Marks {
     const last = this.last();
     if (!last) return false;
     const { steps, back = [] } = last;
-    if (!steps) { await this.replace(this.all.filter((mark) => mark !== last)); return true; }
+    if (!steps) { await this.replace([...this.all.filter((mark) => mark !== last), ...last.was ?? []]); return true; }
     const group = this.all.filter((mark) => mark.steps?.[0] === steps[0]);
     if (await store.undo(steps, () => { this.all = this.all.filter((mark) => !group.includes(mark)); return this.notes(); })) return true;
     for (const mark of group) mark.closed = true;

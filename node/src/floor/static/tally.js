@@ -13,7 +13,8 @@ import t from './texts.js';
  *   place?: string, to?: string, note?: string, tracked?: boolean, weighed?: boolean, added?: boolean }} Line
  * @typedef {{ url: string, title: string, taken: number, lines: Line[], finish: Record<string, string>, close?: Record<string, string>,
  *   next: string, field: string, end: string, open?: boolean, counts?: boolean, damaged?: boolean }} Job
- * @typedef {{ line: string, n: number, as: 'good' | 'bad', each?: number, at?: number, read?: string }} Mark
+ * @typedef {{ line: string, n: number, as: 'good' | 'bad', each?: number, at?: number, read?: string, typed?: boolean, swaps?: boolean }} Mark A step.
+ *   One that is `typed` replaces the line's good units, and one that `swaps` takes its units from them. Earlier steps stay, for Undo.
  */
 
 const MOST_UNITS = 100000;
@@ -30,6 +31,26 @@ const units = (marks) => marks.reduce((all, mark) => all + mark.n, 0);
 function countedAt(marks) {
   let left = units(marks) / 2;
   return marks.length ? marks.find((mark) => { left -= mark.n; return left <= 0; })?.at ?? '' : Date.now();
+}
+
+/**
+ * What is left of one line's steps.
+ * @param {Mark[]} steps
+ */
+function effective(steps) {
+  /** @type {Mark[]} */
+  let found = [];
+  for (const step of steps) {
+    let rest = step.typed ? Infinity : step.swaps ? step.n : 0;
+    // The unit that was scanned last is the one in the hand.
+    for (const mark of rest ? found.filter((one) => one.as === 'good').reverse() : []) {
+      const n = Math.min(rest, mark.n);
+      [mark.n, rest] = [mark.n - n, rest - n];
+    }
+    if (step.typed || step.swaps) found = found.filter((one) => one.n > 0);
+    found.push({ ...step });
+  }
+  return found;
 }
 
 /** @param {string} text */
@@ -66,7 +87,8 @@ export async function work(job, main, foot) {
   let [now, bin, unknown] = ['', job.lines[0]?.place ?? '', ''];
   let isWarned = false;
 
-  const marksOf = (/** @type {Line} */ line) => marks.filter((mark) => mark.line === line.id);
+  const marksOf = (/** @type {Line} */ line) => effective(marks.filter((mark) => mark.line === line.id)).filter((mark) => mark.n || job.counts);
+  const hasScans = () => job.lines.some((line) => marksOf(line).length);
   const sum = (/** @type {Line} */ line, as = 'good') => units(marksOf(line).filter((mark) => mark.as === as));
   const left = (/** @type {Line} */ line) => (line.quantity ?? 0) - units(marksOf(line));
   const current = () => job.lines.find((line) => line.id === now);
@@ -107,8 +129,8 @@ export async function work(job, main, foot) {
     at = Math.max(Date.now(), at + 1);
     // A delivery without an order uses up no step number, so nothing would ever clear it.
     if (done && job.finish.do === 'unordered') return [[key, { marks: [], at }]];
-    const left = !done && marks.length ? { ...template, made: Date.now(), fields: step() } : undefined;
-    return [[key, { marks, done, over: done, at, left, lines: job.lines.filter((line) => marksOf(line).length), title: job.title }]];
+    const left = !done && hasScans() ? { ...template, made: Date.now(), fields: step() } : undefined;
+    return [[key, { marks, done, over: done, at, left, lines: job.lines.filter((line) => marks.some((mark) => mark.line === line.id)), title: job.title }]];
   }
 
   async function save() {
@@ -147,13 +169,13 @@ export async function work(job, main, foot) {
    * @param {Line} line
    * @param {number} n
    * @param {Mark['as']} as
-   * @param {string} [read] the scan, if it may name a lot or a serial number
+   * @param {Pick<Mark, 'read' | 'typed' | 'swaps'>} how `read`: the scan, if it may name a lot or a serial number
    */
-  async function mark(line, n, as = 'good', read = undefined) {
+  async function mark(line, n, as = 'good', how = {}) {
     const last = marks.at(-1);
-    const isAlike = last?.line === line.id && last.as === as && last.each === n && !read && !last.read;
+    const isAlike = last?.line === line.id && last.as === as && last.each === n && last.swaps === how.swaps && ![how, last].some((one) => one.read || one.typed);
     if (isAlike && (!job.counts || Date.now() - (last.at ?? 0) < MOMENT_MS)) last.n += n;
-    else marks.push({ line: line.id, n, as, each: n, at: Date.now(), read });
+    else marks.push({ line: line.id, n, as, each: n, at: Date.now(), ...how });
     [now, bin] = [line.id, line.place ?? bin];
     await save();
     if (as === 'good') say('fine', t('scanned', { name: short(line), count: figure(line) }));
@@ -187,7 +209,7 @@ export async function work(job, main, foot) {
       line = { ...found, id, codes: { [code]: 1, ...found.codes }, place: bin, added: true };
       job.lines = [...job.lines.filter((one) => one.id !== id), line];
     }
-    if (!line.weighed) return mark(line, line.codes[code], 'good', line.tracked ? text : undefined);
+    if (!line.weighed) return mark(line, line.codes[code], 'good', line.tracked ? { read: text } : {});
     now = line.id;
     draw();
     document.getElementById('n')?.focus();
@@ -201,32 +223,16 @@ export async function work(job, main, foot) {
   function typed(n, line = current()) {
     if (!line) return undefined;
     if (!Number.isInteger(n) || n < 0 || n > MOST_UNITS) return wrong(t('not_so_many', { n: MOST_UNITS }));
-    marks = marks.filter((one) => one.line !== line.id || one.as !== 'good');
-    return n || job.counts ? mark(line, n) : save();
-  }
-
-  /**
-   * @param {Mark | undefined} from
-   * @param {number} n
-   */
-  function takeOff(from, n) {
-    if (from) from.n -= n;
-    marks = marks.filter((one) => one !== from || one.n > 0);
+    return mark(line, n, 'good', { typed: true });
   }
 
   async function undo() {
     const last = marks.at(-1);
     now = last?.line ?? now;
-    takeOff(last, last?.each ?? 1);
+    if (last) last.n -= last.each ?? 1;
+    if (last && last.n <= 0) marks.pop();
     await save();
     say('fine', t('undone'));
-  }
-
-  /** @param {Line} line */
-  function damaged(line) {
-    // The unit that was scanned last is the one in the hand.
-    takeOff(marksOf(line).filter((one) => one.as === 'good').at(-1), 1);
-    return mark(line, 1, 'bad');
   }
 
   async function finish() {
@@ -303,11 +309,11 @@ export async function work(job, main, foot) {
   function buttons(line) {
     const due = job.lines.reduce((all, one) => all + Math.max(0, left(one)), 0);
     const parts = marks.length ? [button('undo', undo)] : [];
-    if (job.damaged && line) parts.push(button('damaged', () => damaged(line), t('set_aside_one')));
+    if (job.damaged && line) parts.push(button('damaged', () => mark(line, 1, 'bad', { swaps: true }), t('set_aside_one')));
     if (unknown && isReached()) parts.push(link(t('attach_barcode'), `/barcode?${new URLSearchParams({ code: unknown, then: job.url })}`));
-    if (due && !marks.length && job.lines.some((one) => one.received)) parts.push(link(t('report_shortage'), job.url.replace('?', '/close?')));
+    if (due && !hasScans()) parts.push(link(t('report_shortage'), job.url.replace('?', '/close?')));
     const small = due ? t('stay_expected', { n: due }) : unscanned().length ? t('rest_is_0', { n: unscanned().length }) : '';
-    if (marks.length || job.counts) parts.push(button(job.end, finish, small, 'main wide'));
+    if (hasScans() || job.counts) parts.push(button(job.end, finish, small, 'main wide'));
     return parts;
   }
 

@@ -29,6 +29,17 @@ pub(super) fn holdings_of(view: &View<'_>, item: &ItemId) -> Vec<Holding> {
     held
 }
 
+/// Those of them that can be moved. Picked units are in no bin, and go into none.
+pub(super) fn movable(view: &View<'_>, item: &ItemId) -> Vec<Holding> {
+    let mut held = holdings_of(view, item);
+    if !equipment::read(view.archive).trolleys.is_empty() {
+        held.retain(|holding| !holding.bin.is_empty());
+        let is_of_item = |holding: &Holding| holding.stock_key.as_ref().is_some_and(|key| key.item == item.as_str());
+        held.splice(0..0, waiting::loose(view).into_iter().filter(is_of_item));
+    }
+    held
+}
+
 pub(super) fn move_address(item: &str, from: &str) -> String {
     format!("{}&from={}", item_address(item), encoded(from))
 }
@@ -60,15 +71,7 @@ pub(super) async fn loose(visit: Visit) -> Result<Response, Reject> {
 pub(super) async fn put_away(visit: Visit, item: ItemId) -> Result<Response, Reject> {
     let (t, from) = (visit.t, visit.query("from"));
     let look = move |view: &View<'_>| {
-        let mut held = holdings_of(view, &item);
-        let loose = waiting::loose(view)
-            .into_iter()
-            .filter(|holding| holding.stock_key.as_ref().is_some_and(|key| key.item == item.as_str()));
-        // Picked units are in no bin either, and stay out of it.
-        if held.iter().any(|holding| !holding.bin.is_empty()) && !equipment::read(view.archive).trolleys.is_empty() {
-            held.retain(|holding| !holding.bin.is_empty());
-            held.splice(0..0, loose);
-        }
+        let held = movable(view, &item);
         let chosen = held.iter().find(|holding| holding.bin == from).or(held.first());
         Ok(chosen.map(|holding| (goods(view, &holding.stock_key), home_of(view, holding), holding.clone())))
     };

@@ -11,7 +11,7 @@ use stockmesh_proto::node::v1::{Holding, Inbound};
 use stockmesh_service::web::forms::{encoded, pairs};
 use stockmesh_types::{ItemId, Reject, Role, StockKey};
 
-use super::bins::{self, PUT_AWAY, holdings_of, move_address};
+use super::bins::{self, PUT_AWAY, holdings_of, movable, move_address};
 use super::deliveries::Senders;
 use super::{Link, Visit, count_button, counts, fields, item_address, office};
 use crate::decisions::held_goods::open_exceptions;
@@ -33,7 +33,8 @@ struct Here {
     goods: Line,
     cell: Cell,
     holdings: Vec<Holding>,
-    has_bins: bool,
+    /// Empty at a site without bins.
+    movable: Vec<Holding>,
     /// A picker did not find it, and its count is open.
     is_missing: bool,
     orders: Vec<Link>,
@@ -67,7 +68,7 @@ fn here(view: &View<'_>, t: &Texts, item: &ItemId) -> Result<Here, Reject> {
         goods: line_of(view, &key, String::new()),
         cell: view.state.cell(&key).copied().unwrap_or_default(),
         holdings: holdings_of(view, item),
-        has_bins: !site.list_bins(None, 1, None).entries.is_empty(),
+        movable: if site.list_bins(None, 1, None).entries.is_empty() { Vec::new() } else { movable(view, item) },
         is_missing,
         orders: orders.collect(),
         counts: counts.collect(),
@@ -97,7 +98,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
         return bins::put_away(visit, item).await;
     }
     let price = price(&visit, &item).await.ok();
-    let Here { mut goods, cell, holdings, has_bins, is_missing, orders, counts, incoming } =
+    let Here { mut goods, cell, holdings: _, movable, is_missing, orders, counts, incoming } =
         visit.look("StockService/ListHoldings", move |view| here(view, t, &item)).await?;
     visit.describe(vec![&mut goods]).await;
     let elsewhere = office::stock_elsewhere(&visit.floor, &visit.person.node, &sku).await;
@@ -111,7 +112,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
             holding.quantity.to_string(),
         )
     };
-    let (places, is_counted): (Vec<Link>, _) = (holdings.iter().map(move_link).collect(), !counts.is_empty());
+    let (places, is_counted): (Vec<Link>, _) = (movable.iter().map(move_link).collect(), !counts.is_empty());
     let (work, sells) =
         ([orders, counts].concat(), visit.floor.settings.counter.is_some() && visit.may("CounterService/Sell"));
     let main = html! {
@@ -129,7 +130,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
             }
         }
         @if held > 0 { (links(&[("/held".to_owned(), t.inbound.held.to_owned(), t.inbound.not_for_sale.to_owned(), held.to_string())])) }
-        @if has_bins && !places.is_empty() && visit.may(PUT_AWAY) { section { h2 { (t.where_it_is) } (links(&places)) } }
+        @if !places.is_empty() && visit.may(PUT_AWAY) { section { h2 { (t.where_it_is) } (links(&places)) } }
         @if !incoming.is_empty() { section { h2 { (t.inbound.incoming) } (links(&incoming)) } }
         section { h2 { (t.inbound.elsewhere) }
             @match elsewhere.as_deref() {

@@ -53,6 +53,8 @@ area! {
         count_these: "Count {n} {n:item/items}", "{n} Artikel zählen";
         and_more: "{name} and {n} more", "{name} und {n} weitere";
         include_picked: "Include {n} picked for orders.", "{n} für Aufträge entnommene mitzählen.";
+        owed_by_transfer: "{n} still expected with {id}: a surplus is received against it.", "{n} noch erwartet mit {id}: Mehrbestand wird darauf gebucht.";
+        owed_by_supplier: "{n} due with {id}: count none of them before they are received.", "{n} fällig mit {id}: erst nach der Annahme mitzählen.";
         said_count_requested: "Count started. A manager who has not counted reviews it", "Zählung gestartet. Prüfen darf nur eine Leitung, die nicht gezählt hat";
         review_counts: "Review counts", "Zählungen prüfen";
         in_review: "In review", "In Prüfung";

@@ -24,6 +24,7 @@ area! {
         none_taken: "Enter at least one item", "Mindestens einen Artikel angeben";
         rest_waits: "Handed over. The rest stays set aside", "Übergeben. Der Rest bleibt zurückgelegt";
         rest_needs_id: "Handed over. For the rest, check their ID again", "Übergeben. Für den Rest erneut den Ausweis prüfen";
+        unpack_bag: "The pickup has expired, or was cancelled. Take these out of its bag.", "Die Abholung ist abgelaufen oder storniert. Die Ware aus der Tasche nehmen.";
         // Transfers.
         transfers: "Transfers", "Umlagerungen";
         to_send: "To send", "Zu senden";
@@ -55,6 +56,9 @@ area! {
         out_of: "of {n}", "von {n}";
         out_packed: "Packed", "Gepackt";
         out_short: "{n} not picked. Now", "{n} nicht entnommen. Jetzt";
+        out_other_bin: "Not all picked yet.", "Noch nicht alles entnommen.";
+        out_wait: "Wait", "Warten";
+        out_bin_follows: "The next bin appears here as soon as your report has arrived.", "Das nächste Fach erscheint hier, sobald die Meldung angekommen ist.";
         out_nothing_left: "Nothing left to do here. Now", "Hier ist nichts mehr zu tun. Jetzt";
         out_count_follows: "A count is requested. Until then, no new order gets this item from here.", "Eine Zählung ist angefordert. Bis dahin erhält kein neuer Auftrag diesen Artikel von hier.";
         out_changed: "Cancelled, on hold, or done by someone else: {goods}", "Storniert, angehalten oder von anderen erledigt: {goods}";
