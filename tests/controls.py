@@ -18,7 +18,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from callers import Certified, Json, Person, request_id
+from callers import Certified, Json, Person, form_values, request_id
 from driver import Browser, Checks, Refused
 from first_day import Owner
 from office_staff import PASSWORD, Stuck
@@ -86,6 +86,48 @@ def ways_round(office: Owner, staff: Staff) -> None:
     surplus = {"exception_id": staff.exceptions("over_receipt")[-1]["exception_id"], "decision": "accept", "quantity": 199}
     refusal = stef.shop.service(staff.node, "call", "InboundService/ResolveReceiptDifference", "--json", json.dumps(surplus), succeeds=False)
     that("in the office" in refusal, f"a surplus is not accepted at the site: {refusal}")
+
+
+def adjustments(office: Owner, staff: Staff) -> None:
+    that, shop, stef = office.checks.that, staff.shop, staff.people["stef"]
+    form = f"/stock/adjust?item={shop.item}&site={shop.store}"
+
+    def settled() -> int:
+        eventually("the office's figure", lambda: form_values(stef.request(form)[1])["seen"] != str(shop.level()["on_hand"]))
+        return int(shop.level()["on_hand"])
+
+    def adjust(quantity: int, **more: int) -> str:
+        return stef.post(form, {"seen": settled(), "quantity": quantity, "reason": "count", "do": "save"} | more)[1]
+
+    before = settled()
+    that("Stock falls by 2, worth £10." in adjust(before - 2), "a small adjustment says its amount")
+    eventually("its effect", lambda: shop.level()["on_hand"] != before - 2)
+    before = settled()
+    for quantity in (before + 11_100, before - 100):
+        correction = {"stock_key": {"item": shop.item}, "seen": before, "quantity": quantity, "reason": "count"}
+        decision = {"node": shop.store, "decision_id": request_id(), "decision": {"correction": correction}}
+        refusal = staff.certified["stef"].shop.service("desk", "call", "DecisionService/Decide", "--json", json.dumps(decision), succeeds=False)
+        that("second person" in refusal, f"no call adjusts from {before} to {quantity} alone")
+    transfer = ("--from", shop.store, "--to", "bath", "--line", f"{shop.item}=20")
+    shop.service("coordinator-1", "transfer", "create", "T-CUT", *transfer)
+    shop.service("coordinator-1", "transfer", "release", "T-CUT")
+    eventually("the transfer's units", lambda: "Transfers lose their units" not in adjust(15))
+    that("Adjustment requested" in adjust(15, confirmed=15), "a large adjustment is confirmed, and waits")
+    waiting = stef.call("ApprovalService/ListApprovals", {"kind": "stock_adjustment"})["approvals"][0]
+    that("another person" in stef.post(waiting["link"], {"do": "approve"})[1] and settled() == before, "its requester can't approve it")
+    office.open(form)
+    office.fill({"quantity": "11111"})
+    office.save()
+    office.sees("the form asks before a large gain", r"Stock rises by 10,\d+, worth £5\d,\d+.*waits for another manager")
+    office.inspect()
+    office.open("/today")
+    office.follow("/stock/adjustment")
+    office.sees("the second person sees the amount and the transfer", r"Stock falls by \d+, worth £2,\d+.*Orders and transfers hold \d+ of these")
+    office.inspect()
+    office.press("Approve")
+    eventually("the approved adjustment", lambda: shop.level()["on_hand"] != 15)
+    eventually("the transfer's case", lambda: "Transfer is short" not in staff.owner.request("/today?whose=all")[1])
+    shop.service(staff.node, "receive", "--line", f"{shop.item}=500@2700.00", "--currency", "GBP")
 
 
 def owner_decides(office: Owner, staff: Staff) -> None:
@@ -191,7 +233,7 @@ def large_files(office: Owner, staff: Staff) -> None:
 
 
 SCENES: dict[str, Callable[[Owner, Staff], None]] = {
-    scene.__name__: scene for scene in (thresholds, ways_round, owner_decides, backups, large_files, second_factor)
+    scene.__name__: scene for scene in (thresholds, ways_round, adjustments, owner_decides, backups, large_files, second_factor)
 }
 
 

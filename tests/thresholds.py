@@ -26,6 +26,7 @@ ENTERED = {
     "till_discount_percent": "25",
     "gift_card_minor": "150",
     "write_off_units": "3",
+    "adjustment_minor": "100",
     "cash_difference_minor": "2",
 }
 ROLES = {

@@ -162,6 +162,8 @@ pub struct Approvals {
     pub bill_minor: i64,
     /// Units that an associate writes off in a day.
     pub write_off_units: u32,
+    /// Value of a stock adjustment.
+    pub adjustment_minor: u32,
     /// Difference of a drawer.
     pub cash_difference_minor: u32,
     /// Only owners change the accounts of people who approve.
@@ -181,6 +183,7 @@ impl Default for Approvals {
             payment_minor: 0,
             bill_minor: 0,
             write_off_units: 5,
+            adjustment_minor: 50_000,
             cash_difference_minor: 500,
             owners_appoint: false,
             surplus_by_office: false,

@@ -404,6 +404,11 @@ impl Generator<'_> {
         self.owners(&mut process);
         process.set_path("erased", &self.surroundings.folder.restore_log().join("erased.txt"));
         process.set_unless("prices.discount_percent", approvals.order_discount_percent, &0);
+        process.set_unless(
+            "adjustments.alone_minor",
+            approvals.adjustment_minor,
+            &Approvals::default().adjustment_minor,
+        );
         if let Some(percent) = approvals.price_change_percent {
             process.set("prices.second_person_percent", percent);
         }

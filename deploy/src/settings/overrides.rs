@@ -18,9 +18,10 @@ const WIRING: [&str; 8] =
     ["listen", "data_dir", "customer_key", "tls", "launcher", "replica_id", "pages.listen", "floor.listen"];
 
 /// Keys that override a field of the business, with `*` for one segment.
-const FIELDS: [(&str, &str); 43] = [
+const FIELDS: [(&str, &str); 44] = [
     ("nodes.rules.correction_units", "approvals.write_off_units"),
     ("nodes.rules.cash_difference_minor", "approvals.cash_difference_minor"),
+    ("adjustments.alone_minor", "approvals.adjustment_minor"),
     ("approvals.owner_decides", "approvals.style"),
     ("approvals.owners_appoint", "approvals.owners_appoint"),
     ("prices.second_person_percent", "approvals.price_change_percent"),

@@ -167,7 +167,7 @@ pub fn name(code: u32) -> &'static str {
         Code::UnderReceipt => "Received less than ordered",
         Code::LateReceipt => "Late delivery",
         Code::DamagedInTransit => "Damaged in transit",
-        Code::TransferShort => "Transfer received short",
+        Code::TransferShort => "Transfer is short",
         Code::InvoiceMismatch => "Bill needs checking",
         Code::DuplicateInvoice => "Possible duplicate bill",
         Code::SettlementDifference => "Payout or bank line to match",

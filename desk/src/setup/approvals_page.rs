@@ -42,6 +42,8 @@ const PAYMENT: Field = Field::money("approvals.payment_minor", "Payment to suppl
     .hint("A payment or a whole run, with earlier payments of its bills, and a bank line that is booked to an account. An exact bank match never waits.");
 const BILL: Field = Field::money("approvals.bill_minor", "Bill without a matching order")
     .hint("Up to this total, the person who entered it may release it. A bill that matches its order never waits.");
+const ADJUSTMENT: Field = Field::money("approvals.adjustment_minor", "Stock adjustment")
+    .hint("Its value at cost, up or down. An item without a cost always waits.");
 const TILL_DISCOUNT: Field = Field::number("approvals.till_discount_percent", "Discount at the till, %", 0, 100)
     .hint("Above it, an associate needs a store manager's badge.");
 const GIFT_CARD: Field = Field::money("approvals.gift_card_minor", "Gift cards in one sale")
@@ -71,6 +73,7 @@ pub fn values(business: &BusinessProfile) -> Vec<(&'static str, String)> {
         (ORDER_DISCOUNT.name, rules.order_discount_percent.to_string()),
         (PAYMENT.name, money(rules.payment_minor)),
         (BILL.name, money(rules.bill_minor)),
+        (ADJUSTMENT.name, money(rules.adjustment_minor.unwrap_or_default().into())),
         (TILL_DISCOUNT.name, rules.till_discount_percent.to_string()),
         (GIFT_CARD.name, money(rules.gift_card_minor.into())),
         (WRITE_OFF.name, rules.write_off_units.to_string()),
@@ -95,6 +98,7 @@ fn read(editor: &Editor, currency: &str) -> Result<ApprovalRules, Reject> {
         gift_card_minor: small(&GIFT_CARD, money(&GIFT_CARD)?)?,
         payment_minor: money(&PAYMENT)?,
         bill_minor: money(&BILL)?,
+        adjustment_minor: Some(small(&ADJUSTMENT, money(&ADJUSTMENT)?)?),
         write_off_units: number(&WRITE_OFF)?,
         cash_difference_minor: small(&CASH, money(&CASH)?)?,
         owners_appoint: editor.is_ticked(&APPOINT),
@@ -168,7 +172,7 @@ async fn page(visitor: &Visitor, business: &BusinessProfile, editor: &Editor) ->
         div.split.even {
             div.stack {
                 (card("Who approves", styles))
-                (group("In the office, one person may alone", &[PRICE, ORDER_DISCOUNT, PAYMENT, BILL]))
+                (group("In the office, one person may alone", &[PRICE, ORDER_DISCOUNT, PAYMENT, BILL, ADJUSTMENT]))
                 (group("At a site, one person may alone", &[TILL_DISCOUNT, GIFT_CARD, WRITE_OFF, CASH]))
             }
             div.stack { (elsewhere(visitor, currency).await?) (group("Safeguards", &[APPOINT, SURPLUS])) }

@@ -37,9 +37,10 @@ fn by_document(document: Document<'_>, code: ExceptionCode) -> Option<(&'static 
         Document::PurchaseOrder(_) if code == ExceptionCode::IntegrationFailed => {
             ("Send the order again", "Or send it yourself, and mark it as sent on the purchase order.")
         }
-        Document::Transfer(_) if code == ExceptionCode::LateReceipt => {
-            ("Ask the carrier", "A planner can change the expected date. The case closes when the goods arrive.")
-        }
+        Document::Transfer(_) if code == ExceptionCode::LateReceipt => (
+            "Ask the carrier",
+            "A planner can change the expected date. The case closes when the goods arrive, or when the site reports the shortage under Receive.",
+        ),
         Document::Transfer(_) if code == ExceptionCode::UnderReceipt => {
             ("Ask the sending site", "They look for the goods, or claim from the carrier. Then mark it as resolved.")
         }
@@ -84,9 +85,14 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         }
         Code::UnderReceipt => ("Ask the supplier", "Mark it as resolved once they credit or deliver the rest."),
         Code::LateReceipt => ("Ask the supplier", "Change the expected date, or close the rest."),
-        Code::TransferShort => ("Find the goods, or claim from the carrier", "Then mark it as resolved."),
+        Code::TransferShort => (
+            "Find the goods, or send others",
+            "Claim from the carrier what was lost on the way. Then mark it as resolved.",
+        ),
         Code::StockoutRisk => ("Transfer or order more", "The forecast's page shows what is proposed."),
-        Code::OverduePickup => ("Remind the customer", "Or cancel the order on its page."),
+        Code::OverduePickup => {
+            ("Have the goods put back", "The site's handhelds list them under Problems. Then mark it as resolved.")
+        }
         Code::ReturnFraudSuspected | Code::RefundExceeded => {
             ("Check the sale and the refund", "Then mark it as resolved.")
         }

@@ -7,9 +7,10 @@
 //! ```
 //!
 //! The node checks each decision against its own access table, using the person's name and roles. The desk merely refuses early the decisions that
-//! the node would refuse anyway, and a surplus above the approval limit.
+//! the node would refuse anyway, and a surplus or an adjustment above its approval limit.
 //! Must not know: how nodes carry decisions out.
 
+pub mod adjustments;
 pub mod approvals;
 mod grpc;
 pub mod held_goods;
@@ -22,6 +23,7 @@ pub mod texts;
 
 use std::sync::Arc;
 
+use kit::config::Section;
 use kit::store::{Connection, Stop, StoreError, audit, params};
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
@@ -71,13 +73,17 @@ impl Capability for Decisions {
         tables::MIGRATIONS
     }
 
+    fn settings(&self) -> Option<Section> {
+        Some(Section::new("adjustments", |_: &adjustments::Settings| Ok(())))
+    }
+
     fn methods(&self, desk: &Arc<Desk>, routes: &mut RoutesBuilder) {
         routes.add_service(DecisionServiceServer::new(grpc::Handlers(desk.into())));
         routes.add_service(SiteActionServiceServer::new(grpc::Handlers(desk.into())));
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
-        approvals::sources(client)
+        approvals::sources(client).into_iter().chain([adjustments::source(client)]).collect()
     }
 }
 
@@ -184,6 +190,10 @@ pub async fn decide(desk: &Arc<Desk>, credentials: &Credentials, request: Decide
         let message = format!("the decision has {bytes} bytes, at most {most}: shorten its note");
         return Err(Reject::new(Reason::TextTooLong, message).field("decision"));
     }
+    let is_above = match &about {
+        About::Correction(correction) => Some(adjustments::value(desk, correction).await?.1),
+        _ => None,
+    };
     let principal = credentials.caller.principal().clone();
     let time_ms = now_ms();
     let made = Decision {
@@ -205,6 +215,9 @@ pub async fn decide(desk: &Arc<Desk>, credentials: &Credentials, request: Decide
             }
             let message = format!("decision {} was another one", made.decision_id);
             return Err(Reject::new(Reason::RequestIdReused, message).field("decision_id").into());
+        }
+        if let Some(is_above) = is_above {
+            adjustments::authorise(connection, &made, is_above, &principal)?;
         }
         if let About::Receiving(receiving) = &about {
             held_goods::check_acceptance(connection, &shared, &principal, &made.node, receiving)?;

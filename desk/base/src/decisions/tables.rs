@@ -46,6 +46,16 @@ CREATE TABLE site_held_goods (
     PRIMARY KEY (node, subject)
 ) STRICT, WITHOUT ROWID;
 ",
+    "
+-- Adjustments that wait, or waited, for a second person.
+CREATE TABLE stock_adjustment (
+    decision_id TEXT PRIMARY KEY,
+    details BLOB NOT NULL,             -- stockmesh.desk.v1.Decision, as it was requested
+    summary TEXT NOT NULL,
+    value_minor INTEGER,               -- null: the item has no known cost
+    is_pending INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+",
 ];
 
 /// How long after a decision expires its outcome may still be reported.

@@ -47,7 +47,10 @@ pub fn link(item: &str) -> String {
 
 /// The item of the address, with its stock at all sites, and the notice of incomplete figures.
 pub async fn find(visitor: &Visitor) -> Result<(StockRow, Html), Reject> {
-    let item = visitor.query.get("item").trim().to_owned();
+    stock_of(visitor, visitor.query.get("item").trim().to_owned()).await
+}
+
+pub async fn stock_of(visitor: &Visitor, item: String) -> Result<(StockRow, Html), Reject> {
     ItemId::check(&item).map_err(|reject| reject.field("item"))?;
     let request = ListStockLevelsRequest { item: item.clone(), by_site: true, ..Default::default() };
     let mut answer = stock::list_levels(&visitor.desk, request).await?;

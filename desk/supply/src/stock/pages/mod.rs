@@ -3,6 +3,7 @@
 //! Must not know: the tables of stock, or the rules of its figures.
 
 mod adjust;
+mod adjustment;
 mod components;
 mod incoming;
 mod item;
@@ -20,11 +21,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
+use desk_base::decisions::adjustments::{self, Valuation};
 use desk_base::sales::today;
+use kit::config::Config;
 use kit::web::page::Destination;
 use kit::web::request::Visitor;
 use kit::web::{Counting, Icon, Waiting};
-use kit::{Capability, Desk};
+use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_types::Reject;
 
 pub use self::components::{ItemFacts, coming_date, due_cell, item_cell};
@@ -64,12 +67,19 @@ impl Capability for StockPages {
         "stock_pages"
     }
 
+    fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {
+        let valuation: Valuation = |desk, item, units| Box::pin(adjust::cost(desk, item, units));
+        resources.insert(valuation);
+        Ok(())
+    }
+
     fn pages(&self, desk: &Arc<Desk>) -> Router {
         Router::new()
             .route(levels::ADDRESS, get(levels::show))
             .route(item::ADDRESS, get(item::show).post(item::submit))
             .route(movements::ADDRESS, get(movements::show))
             .route(adjust::ADDRESS, get(adjust::show).post(adjust::submit))
+            .route(adjustments::PAGE, get(adjustment::show).post(adjustment::submit))
             .route(minimums::ADDRESS, get(minimums::show).post(minimums::submit))
             .route(incoming::ADDRESS, get(incoming::show))
             .route(transfers::ADDRESS, get(transfers::show).post(transfers::submit))

@@ -223,6 +223,17 @@ pub const ADJUST_REASONS: [(&str, &str); 4] =
     [("count", "Correction"), ("damage", "Damaged"), ("loss", "Lost or stolen"), ("found", "Found")];
 pub const ADJUST_NOTE: &str = "Note";
 pub const ADJUST_EFFECT: &str = "The difference is booked at cost. Damaged units move to Held goods.";
+pub const UNIT_COST: &str = "Cost of a unit";
+pub const UNKNOWN_VALUE: &str = "an unknown amount";
+pub const CONFIRM_ADJUSTMENT: &str = "Confirm adjustment";
+pub const WAITS_FOR_SECOND: &str = "It waits for another manager.";
+pub const ADJUSTMENT_REQUESTED: &str = "Adjustment requested";
+pub const ADJUSTMENT_REJECTED: &str = "Adjustment rejected";
+pub const ADJUSTMENT_OUTDATED: &str =
+    "The quantity has changed since. Reject this, then adjust again or request a count.";
+pub const NO_ADJUSTMENT: &str = "no such adjustment waits: somebody has decided it";
+pub const APPROVE: &str = "Approve";
+pub const REJECT: &str = "Reject";
 pub const NEEDS_COUNT: &str = "This item has lots or serial numbers, so only a count can say which units are there.";
 pub const SAME_QUANTITY: &str = "that is the quantity now: enter the new one";
 pub const MUST_FALL: &str = "damage and loss lower the quantity: enter the units that are left";
@@ -231,5 +242,8 @@ pub const MUST_RISE: &str = "found units raise the quantity: enter the new total
 kit::texts! {
     variants(number: usize) = "{number} variants";
     sellable_at(site: &str) = "At {site} now";
+    adjust_value(rises: bool, units: &str, value: &str) = "Stock {} by {units}, worth {value}.", if rises { "rises" } else { "falls" };
+    takes_promised(units: &str) = "Orders and transfers hold {units} of these. Transfers lose their units; orders get them elsewhere, or wait.";
+    adjustment(item: &str, site: &str, from: &str, to: &str) = "Adjust {item} at {site} from {from} to {to}";
     changed_meanwhile(units: i64) = "the quantity has changed to {units} meanwhile: check yours, and save again";
 }
