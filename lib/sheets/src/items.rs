@@ -11,9 +11,6 @@ use crate::fields::ITEMS;
 use crate::sheet::plain;
 use crate::{Options, Sheet, shopify};
 
-/// Weight of a new item that its shop never weighed, unless the user names another.
-pub const DEFAULT_WEIGHT_GRAMS: i64 = 500;
-
 /// Longest description that the catalog takes, in characters.
 pub const MAX_DESCRIPTION: usize = 200;
 
@@ -191,26 +188,16 @@ fn item_row(row: &Row<'_>, options: &Options, has_unit_column: bool) -> ItemRow 
 }
 
 impl Sheet<ItemRow> {
-    /// Gives new items without a weight the weight `usual`. Without that, a weight of 0 becomes [`DEFAULT_WEIGHT_GRAMS`] and an empty one is refused.
-    /// `option` is how the user sets `usual`.
+    /// Gives new items without a weight the weight `usual`. Without that they are refused: these rows can't mark a weight as a guess, so it would be
+    /// declared to customs. `option` is how the user sets `usual`.
     pub fn weigh(&mut self, is_new: impl Fn(&str) -> bool, usual: Option<i64>, option: &str) {
-        let (mut zeros, mut empty) = (0, Vec::new());
-        let for_zero = usual.unwrap_or(DEFAULT_WEIGHT_GRAMS);
+        let mut empty = Vec::new();
         for (line, row) in self.rows.iter_mut().filter(|(_, row)| is_new(&row.item)) {
-            match (row.weight_grams, usual) {
-                (Some(0), _) => (row.weight_grams, zeros) = (Some(for_zero), zeros + 1),
-                (None, None) => empty.push(*line),
-                (given, _) => row.weight_grams = given.or(usual),
-            }
+            row.weight_grams = row.weight_grams.filter(|grams| *grams != 0).or(usual);
+            empty.extend(row.weight_grams.is_none().then_some(*line));
         }
         let mut fields = WEIGHT_COLUMNS.into_iter().map(|(field, _)| field);
         let field = fields.find(|field| self.matched.heading_of(field).is_some()).unwrap_or("weight_grams");
-        if zeros > 0 {
-            let heading = self.matched.heading_of(field).unwrap_or(field);
-            self.warn(format!(
-                "new items whose {heading} is 0: {zeros}. They get {for_zero} g; {option} sets that weight"
-            ));
-        }
         let message = format!("it has no weight, and the item is new: {option} gives one to all such items");
         let faults: Vec<_> = empty.into_iter().map(|line| self.fault(line, field, message.as_str())).collect();
         self.refuse(faults);

@@ -226,13 +226,12 @@ mod tests {
     }
 
     #[test]
-    fn weights_are_rounded_to_grams_and_zero_becomes_the_default() {
+    fn weights_are_rounded_to_grams_and_zero_is_no_weight() {
         let read = |grams: &str| sheet(&format!("{OLD}mug,Mug,,,,,,MUG-1,{grams},9.90,,,,\n"), false);
-        for (text, grams) in [("453.59237", 454), ("226.796", 227), ("350.0", 350), ("0.35 kg", 350), ("0.0", 500)] {
+        for (text, grams) in [("453.59237", 454), ("226.796", 227), ("350.0", 350), ("0.35 kg", 350)] {
             assert_eq!(listed(&read(text)), [format!("MUG-1 | Mug | {grams} | ")], "{text}");
         }
-        let note = "new items whose Variant Grams is 0: 1. They get 500 g; --weight sets that weight";
-        assert_eq!(read("0.0").matched.notes().last().map(String::as_str), Some(note));
+        assert!(read("0.0").faults[0].message.contains("it has no weight"));
         assert!(read("1.500").faults[0].message.contains("can mean 1500 or 1.5"));
     }
 

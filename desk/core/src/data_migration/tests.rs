@@ -180,15 +180,15 @@ fn source(name: &str, text: &str) -> Source {
 #[test]
 fn values_that_would_be_lost_are_told() {
     let files = vec![
-        source("items.csv", "SKU,Weight (lbs),Kit components\nA,2,\nB,0,A:2\n"),
+        source("items.csv", "SKU,Weight (lbs),Kit components\nA,2,\nB,1,A:2\nC,0,\n"),
         source("prices.csv", "SKU,Price,Valid untl\nA,1.00,2027-01-31\n"),
         source("purchases.csv", "po,supplier,site,expected,item,units,unit price\np-1,s,dc-1,2027-06-15,A,240,\n"),
     ];
     let weights = read(files.clone(), &british()).tables.items;
-    assert_eq!(weights.iter().map(|at| at.row.weight_grams).collect::<Vec<_>>(), [907, 500]);
+    assert_eq!(weights.iter().map(|at| at.row.weight_grams).collect::<Vec<_>>(), [907, 454]);
     let told = told(&rehearsed(files, &british(), &known()).0);
     for expected in [
-        "items.csv |  | look at it | new items whose Weight (lbs) is 0: 1",
+        "items.csv | 4 | can't be read | Weight (lbs): it has no weight",
         "items.csv |  | look at it | column Kit components is left out",
         "prices.csv | 1 | can't be read | column \"Valid untl\" is not known, and looks like until",
         "purchases.csv | 2 | look at it | 240 units of A on p-1 have no price",

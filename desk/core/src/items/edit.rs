@@ -123,6 +123,10 @@ pub fn edit(before: &Product, edits: &[FieldEdit]) -> Result<Product, Reject> {
                 let message = "a published item can't become a bundle, nor a bundle an item";
                 return Err(problem(Reason::ItemInUse, &old.item, "parts", message));
             }
+            if old.values.has("weight_guessed") && old.values.get("weight_grams") != variant.values.get("weight_grams")
+            {
+                variant.values.set("weight_guessed", "");
+            }
             // A name of its own would hide the new name or options.
             let keeps_name = old.values.get("variant_name") == variant.values.get("variant_name");
             if keeps_name && before.composed_name(old) != after.composed_name(&variant) {

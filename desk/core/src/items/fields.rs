@@ -138,6 +138,7 @@ pub const FIELDS: &[Field] = &[
     row("packs", "Packs", Level::Item, LOGISTICS, Format::Packs),
     row("pack_barcodes.", "Barcodes of pack", Level::Item, LOGISTICS, Format::Barcodes),
     row("weight_grams", "Weight (g)", Level::Item, LOGISTICS, Format::Number(10_000_000)),
+    row("weight_guessed", "Weight is a guess", Level::Variant, LOGISTICS, Format::Flag),
     row("volume_cm3", "Volume (cm³)", Level::Item, LOGISTICS, Format::Number(100_000_000)),
     row("weighed", "Sold by weight", Level::Item, LOGISTICS, Format::Flag),
     row("track_lots", "Track lots", Level::Item, LOGISTICS, Format::Flag),

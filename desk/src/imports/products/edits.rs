@@ -11,6 +11,8 @@ use stockmesh_sheets::products as sheet;
 
 /// The option that the reader makes up for variants that have none.
 const MADE_OPTION: &str = "Variant";
+/// Weight of a new item that its shop never weighed, unless the user names another.
+pub const GUESSED_GRAMS: i64 = 500;
 
 /// The part of the item master that a sheet's product concerns.
 #[derive(Default)]
@@ -125,6 +127,9 @@ pub fn edits(
         }
         let weight = variant.weight_grams.or(old.is_none().then_some(weight_grams));
         edits.set_given(sku, "weight_grams", weight.map(|grams| grams.to_string()).as_deref());
+        if old.is_none() && variant.weight_grams.is_none() {
+            edits.set(sku, "weight_guessed", "yes");
+        }
         edits.set_codes(variant, old);
     }
     let mut skus: Vec<(&str, Option<&Variant>)> =

@@ -12,7 +12,6 @@ use stockmesh_office_proto::v1::{
     ProductOutcome, SubmitProductChangeRequest,
 };
 use stockmesh_proto::desk::v1::Price;
-use stockmesh_sheets::items::DEFAULT_WEIGHT_GRAMS;
 use stockmesh_sheets::products::{self as sheet, BuyingTerms, ProductSheet, Role};
 use stockmesh_sheets::stock::minor_of;
 use stockmesh_tables::{Fault, Opened};
@@ -179,7 +178,7 @@ impl Planner {
         if is_new && (product.name.is_none() || product.variants.is_empty()) {
             return Err(invalid(say::INCOMPLETE).into());
         }
-        let weight_grams = if self.options.weight_grams > 0 { self.options.weight_grams } else { DEFAULT_WEIGHT_GRAMS };
+        let weight_grams = if self.options.weight_grams > 0 { self.options.weight_grams } else { edits::GUESSED_GRAMS };
         let (product_id, edits) = (known.product.id.clone(), edits::edits(&product, &known, weight_grams, &classes));
         let mut entry = Entry {
             name: product.name.clone().unwrap_or_else(|| known.product.name().to_owned()),

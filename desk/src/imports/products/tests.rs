@@ -32,12 +32,18 @@ fn imported(before: &Product, text: &str) -> Product {
 }
 
 #[test]
-fn new_variants_are_published_with_a_default_weight() {
+fn new_variants_are_published_with_a_weight_that_is_a_guess_until_they_are_weighed() {
     let hoodie = imported(&Product::default(), HOODIE);
     let medium = hoodie.variant("H-M").unwrap();
     assert_eq!((hoodie.name_of(medium).as_str(), medium.values.get("weight_grams")), ("Hoodie, M", "500"));
     assert!(medium.is_published());
     assert_eq!(imported(&hoodie, HOODIE), hoodie);
+    let is_guessed = |product: &Product, sku: &str| product.variant(sku).unwrap().values.has("weight_guessed");
+    let weighed = imported(&hoodie, "SKU,Name,Weight (g)\nH-M,\"Hoodie, M\",480\n");
+    assert_eq!(
+        [is_guessed(&hoodie, "H-S"), is_guessed(&hoodie, "H-M"), is_guessed(&weighed, "H-M")],
+        [false, true, false]
+    );
 }
 
 #[test]

@@ -60,7 +60,8 @@ pub const NO_COST: &str = "quantities left out, because they have no cost (add i
 pub const NOT_YOUR_PRICES: &str = "prices left out, because they need a merchandiser or a controller";
 pub const STILL_WITHOUT_TAX: &str =
     "prices taken without tax, like the item’s present price (if they include it, head the column “Price incl. tax”)";
-pub const NO_WEIGHT: &str = "new items that get the default weight (500 g, unless you enter another)";
+pub const NO_WEIGHT: &str =
+    "new items that get a guessed weight (500 g, unless you enter another), and can't go abroad until they are weighed";
 pub const COMPARE_AT: &str = "compare-at prices, which are not imported";
 pub const VARIANT_ATTRIBUTES: &str = "items with attributes that are left out, because they differ within the product";
 pub const DRAFTS: &str = "drafts, whose prices, suppliers and stock are left out";
