@@ -80,6 +80,7 @@ fn category(
         (Some(Untaxed::IntraCommunity), _) => "K",
         (Some(Untaxed::Export), _) => "G",
         (Some(Untaxed::Exempt), _) => "E",
+        (None, Some(tax)) if tax.taxable_minor == 0 && line.price.sales_minor > line.price.discount_minor => "E",
         (None, Some(_)) => "Z",
         (None, None) => return Err(NotElectronic::UntaxedWithoutReason(n + 1)),
     };

@@ -16,6 +16,9 @@ use crate::convert::{check_price, specified};
 /// Maximum charges of an order.
 pub const MAX_CHARGES: usize = 16;
 
+/// The `taxable_minor` of a rate of 0 for exempt goods. [`set_taxes`] gives them a taxable amount of 0, which is how the books know them.
+pub const OUTSIDE_BASE: i64 = -1;
+
 /// 100 % in parts per million.
 const WHOLE_PPM: i64 = 1_000_000;
 
@@ -33,7 +36,7 @@ impl From<&wire::LinePrice> for Charge {
     }
 }
 
-/// Sets the taxes of a price. Only the jurisdiction, regime and rate of each of `rates` are used.
+/// Sets the taxes of a price. Only the jurisdiction, regime and rate of each of `rates` are used, and [`OUTSIDE_BASE`].
 ///
 /// Taxes are added to the price, or extracted from it if `taxes_inside` is set. In that case, sales value and discount include tax until taxes are
 /// first set. The total that the customer saw never changes.
@@ -42,8 +45,10 @@ impl From<&wire::LinePrice> for Charge {
 /// [`Reason::AmountTooLarge`].
 pub fn set_taxes(price: &mut wire::LinePrice, rates: &[wire::TaxLine]) -> Result<(), Reject> {
     let net_minor = price.sales_minor.saturating_sub(price.discount_minor);
-    let of =
-        |rate: &wire::TaxLine, taxable_minor, tax_minor| wire::TaxLine { taxable_minor, tax_minor, ..rate.clone() };
+    let of = |rate: &wire::TaxLine, taxable_minor, tax_minor| {
+        let taxable_minor = if rate.taxable_minor == OUTSIDE_BASE { 0 } else { taxable_minor };
+        wire::TaxLine { taxable_minor, tax_minor, ..rate.clone() }
+    };
     if !price.taxes_inside {
         let taxes =
             rates.iter().map(|rate| tax_of(net_minor, rate.rate_ppm).map(|tax_minor| of(rate, net_minor, tax_minor)));

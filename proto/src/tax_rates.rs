@@ -5,11 +5,46 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_types::{BusinessDate, Reason, Reject};
+use stockmesh_types::{BusinessDate, Reason, Reject, country_code};
 
 use crate::common::v1 as wire;
 use crate::coordinator::v1::{TaxRateRow, TaxRateTable};
-use crate::prices::{set_taxes, tax_like_goods};
+use crate::prices::{OUTSIDE_BASE, set_taxes, tax_like_goods};
+
+/// The class of goods that are exempt from tax. Every country with rates has it.
+pub const EXEMPT: &str = "exempt";
+
+const EU: [&str; 27] = [
+    "AT", "BE", "BG", "CY", "CZ", "DE", "DK", "EE", "ES", "FI", "FR", "GR", "HR", "HU", "IE", "IT", "LT", "LU", "LV",
+    "MT", "NL", "PL", "PT", "RO", "SE", "SI", "SK",
+];
+
+/// Places that are addressed as part of a country, and lie outside its VAT area: country, start of the postal code, territory.
+const TERRITORIES: &[(&str, &[&str], &str)] = &[
+    ("GB", &["JE"], "JE"),
+    ("GB", &["GY"], "GG"),
+    ("ES", &["35", "38"], "IC"),
+    ("ES", &["51", "52"], "EA"),
+    ("FI", &["22"], "AX"),
+    ("FR", &["97", "986", "987", "988"], "FR overseas"),
+    ("DE", &["27498", "78266"], "DE exclave"),
+    ("IT", &["23041", "22061"], "IT exclave"),
+    ("GR", &["63086"], "Athos"),
+];
+
+/// Whether a country is a member state of the EU.
+#[must_use]
+pub fn is_in_eu(country: &str) -> bool {
+    EU.contains(&country)
+}
+
+/// The territory of an address that lies outside its country's VAT area, such as `JE`.
+#[must_use]
+pub fn territory(country: &str, postal_code: &str) -> Option<&'static str> {
+    let (country, postal_code) = (country_code(country), compact(postal_code));
+    let is_there = |starts: &[&str]| starts.iter().any(|start| postal_code.starts_with(start));
+    TERRITORIES.iter().find(|(of, starts, _)| *of == country && is_there(starts)).map(|(.., territory)| *territory)
+}
 
 /// A rate of one tax.
 #[derive(Clone, Debug, PartialEq)]
@@ -95,16 +130,16 @@ impl TaxRates {
     }
 
     /// Finds the taxes, without amounts, for a class of items that ships to a place. Each jurisdiction gives one rate, chosen by the longest matching
-    /// postal code, then by class, then by the latest date.
+    /// postal code, then by class, then by the latest date. A country's rates are 0 in a [`territory`], unless they name its postal codes.
     ///
     /// # Errors
     /// [`Reason::InvalidValue`] when no rate fits, or the country has no rate of such a class.
     pub fn taxes(&self, place: &wire::Place, class: &str, day: BusinessDate) -> Result<Vec<wire::TaxLine>, Reject> {
         let refuse = |message: String| Err(Reject::new(Reason::InvalidValue, message));
-        let (country, postal_code) = (place.country_code.as_str(), compact(&place.postal_code));
+        let (country, postal_code) = (country_code(&place.country_code), compact(&place.postal_code));
         let known = self.0.get(country).map(Vec::as_slice).unwrap_or_default();
         // A class with a typing error would get the rate of all others.
-        if !class.is_empty() && !known.is_empty() && !known.iter().any(|rate| rate.class == class) {
+        if !matches!(class, "" | EXEMPT) && !known.is_empty() && !known.iter().any(|rate| rate.class == class) {
             return refuse(format!("{country} has no tax rate of class {class:?}"));
         }
         let mut best: BTreeMap<&str, &TaxRate> = BTreeMap::new();
@@ -122,7 +157,13 @@ impl TaxRates {
         if best.is_empty() {
             return refuse(format!("there is no tax rate for {country} on {day}"));
         }
-        Ok(best.into_values().map(|rate| rate.tax.clone()).collect())
+        let is_export = territory(country, &postal_code).is_some();
+        let tax = |rate: &TaxRate| match rate.tax.clone() {
+            tax if class == EXEMPT => wire::TaxLine { rate_ppm: 0, taxable_minor: OUTSIDE_BASE, ..tax },
+            tax if is_export && rate.postal_code.is_empty() => wire::TaxLine { rate_ppm: 0, ..tax },
+            tax => tax,
+        };
+        Ok(best.into_values().map(tax).collect())
     }
 
     /// Taxes those lines and charges of an order that have no tax yet. Charges are taxed like the goods. `class_of` gives the class of an item.
@@ -237,6 +278,10 @@ mod tests {
             (("GB", "SW1A 1AA"), "", "2011-01-03", of(&[("GB", 175_000)])),
             (("GB", "SW1A 1AA"), "", "2011-01-04", of(&[("GB", 200_000)])),
             (("GB", ""), "books", "2026-12-24", of(&[("GB", 0)])),
+            (("UK", "N1 1AA"), "", "2026-12-24", of(&[("GB", 200_000)])),
+            (("GB", "je2 3ab"), "", "2026-12-24", of(&[("GB", 0)])),
+            (("GB", "BT1 1AA"), "", "2026-12-24", of(&[("GB", 200_000)])),
+            (("ES", "38001"), "", "2026-12-24", of(&[("ES", 0)])),
             (("ES", "28001"), "", "2026-12-24", of(&[("ES", 210_000)])),
             (("ES", "35 001"), "", "2026-12-24", of(&[("ES", 0), ("ES-CN", 70_000)])),
             (("US", "43004"), "", "2026-12-24", of(&[("US-OH", 57_500)])),
@@ -291,6 +336,16 @@ mod tests {
         let named = added.clone();
         rates().tax(&mut added, class_of, day("2010-01-01")).unwrap();
         assert_eq!(added, named);
+    }
+
+    #[test]
+    fn exempt_goods_are_outside_the_base_and_zero_rated_goods_in_it() {
+        let mut seen =
+            order("GB", "", vec![line("STAMP", 850, true), line("STAMP", 850, false), line("ATLAS", 999, true)]);
+        rates().tax(&mut seen, |item| if item == "STAMP" { EXEMPT } else { "books" }, day("2026-12-24")).unwrap();
+        let prices = seen.lines.iter().filter_map(|line| line.price.as_ref());
+        let taxed = prices.map(|price| (price.sales_minor, price.taxes[0].taxable_minor, price.taxes[0].tax_minor));
+        assert_eq!(taxed.collect::<Vec<_>>(), [(850, 0, 0), (850, 0, 0), (999, 999, 0)]);
     }
 
     #[test]

@@ -6,19 +6,17 @@ use std::collections::BTreeMap;
 
 use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::TaxRateTable;
-use stockmesh_proto::tax_rates::TaxRates;
+use stockmesh_proto::tax_rates::{EXEMPT, TaxRates};
 use stockmesh_types::BusinessDate;
 
 /// Our usual classes, the likeliest first, each with the names that shops and accounting programs give it.
-const USUAL: [(&str, &str); 5] = [
+const USUAL: [(&str, &str); 6] = [
     ("", "standard|standardrate|standardrated|std|s|t1|taxable|taxablegoods|taxed|default|normal|yes|true|regelsatz"),
-    (
-        "zero",
-        "zerorate|zerorated|z|t0|t2|t9|e|exempt|nottaxed|nottaxable|nontaxable|notax|novat|none|taxfree|vatfree|no|false|steuerfrei",
-    ),
+    ("zero", "zerorate|zerorated|z|t0|t9|nottaxed|nottaxable|nontaxable|notax|novat|none|taxfree|vatfree|no|false"),
     ("reduced", "reducedrate|reducedrated|r|t5|ermäßigt"),
     ("reduced-2", "secondreducedrate"),
     ("super-reduced", "superreducedrate"),
+    (EXEMPT, "e|t2|vatexempt|taxexempt|exemptincome|exemptsales|steuerfrei"),
 ];
 
 /// Our class for another system's name; `None`: it is no usual name.
@@ -40,17 +38,11 @@ impl ClassRates {
     #[must_use]
     pub fn new(table: &TaxRateTable, country: &str, day: BusinessDate) -> Self {
         let (rates, place) = (TaxRates::from(table), Place { country_code: country.to_owned(), ..Place::default() });
-        let rate = |class: &String| {
-            Some((class.clone(), rates.taxes(&place, class, day).ok()?.iter().map(|tax| tax.rate_ppm).sum()))
+        let rate = |class: &str| {
+            Some((class.to_owned(), rates.taxes(&place, class, day).ok()?.iter().map(|tax| tax.rate_ppm).sum()))
         };
-        Self(
-            table
-                .rows
-                .iter()
-                .filter(|row| row.country_code == country)
-                .filter_map(|row| rate(&row.tax_class))
-                .collect(),
-        )
+        let classes = table.rows.iter().filter(|row| row.country_code == country).map(|row| row.tax_class.as_str());
+        Self(classes.chain([EXEMPT]).filter_map(rate).collect())
     }
 
     /// Whether it has no rate above 0. A business that charges no tax has none.
@@ -71,11 +63,12 @@ impl ClassRates {
         self.0.get(class).copied()
     }
 
-    /// The class with a rate: an item's present one if it has that rate, or else a usual one.
+    /// The class with a rate: an item's present one if it has that rate, or else a usual one. A rate of 0 makes no item exempt.
     #[must_use]
     pub fn class_of<'a>(&'a self, rate_ppm: u32, present: &'a str) -> Option<&'a str> {
-        let likely = [present].into_iter().chain(USUAL.map(|(class, _)| class));
-        likely.chain(self.0.keys().map(String::as_str)).find(|class| self.rate_of(class) == Some(rate_ppm))
+        let others = USUAL.map(|(class, _)| class).into_iter().chain(self.0.keys().map(String::as_str));
+        let mut likely = [present].into_iter().chain(others.filter(|class| *class != EXEMPT));
+        likely.find(|class| self.rate_of(class) == Some(rate_ppm))
     }
 }
 
@@ -100,6 +93,7 @@ mod tests {
             None,
         ];
         assert_eq!(names.map(usual_class), classes);
+        assert_eq!(["Exempt", "T2", "Exempt Income"].map(usual_class), [Some(EXEMPT); 3]);
     }
 
     #[test]
@@ -110,5 +104,6 @@ mod tests {
         let found = [(0, ""), (0, "books"), (200_000, "books"), (50_000, ""), (70_000, "")]
             .map(|(rate, class)| rates.class_of(rate, class));
         assert_eq!(found, [Some("zero"), Some("books"), Some(""), Some("reduced"), None]);
+        assert_eq!(rates.class_of(0, EXEMPT), Some(EXEMPT));
     }
 }

@@ -14,8 +14,12 @@ pub const AS_OF: &str = "2026-12-31";
 pub const SOURCE: &str = "the open data set ibericode/vat-rates, with later changes from newcraft.dev and easytax.co";
 
 const RATES: &[u8] = include_bytes!("usual_rates.csv");
-const COLUMNS: Columns =
-    Columns { needed: &["country", "percent", "from"], optional: &["class"], numbers: &["percent"], dates: &["from"] };
+const COLUMNS: Columns = Columns {
+    needed: &["country", "percent", "from"],
+    optional: &["class", "postal_codes"],
+    numbers: &["percent"],
+    dates: &["from"],
+};
 
 /// A country with usual rates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,9 +92,13 @@ impl UsualCountry {
             rate_ppm: row.must("percent", row.percent("percent")),
             ..TaxRateRow::default()
         };
+        let by_postal_code = |row: &Row<'_>| {
+            let codes = row.codes("postal_codes").unwrap_or_else(|| vec![String::new()]);
+            Vec::from_iter(codes.into_iter().map(|postal_code| TaxRateRow { postal_code, ..read(row) }))
+        };
         // A test reads the embedded file whole.
-        let rows = COLUMNS.read(RATES.to_vec()).and_then(|table| table.rows(read)).unwrap_or_default();
-        rows.into_iter().filter(|row| row.country_code == self.code).collect()
+        let rows = COLUMNS.read(RATES.to_vec()).and_then(|table| table.rows(by_postal_code)).unwrap_or_default();
+        rows.into_iter().flatten().filter(|row| row.country_code == self.code).collect()
     }
 }
 
@@ -122,5 +130,17 @@ mod tests {
     fn a_changed_rate_begins_on_its_day() {
         assert_eq!([ppm("EE", "", "2025-06-30"), ppm("EE", "", "2025-07-01")], [220_000, 240_000]);
         assert_eq!([ppm("FI", "reduced", "2025-12-31"), ppm("FI", "reduced", "2026-01-01")], [140_000, 135_000]);
+    }
+
+    #[test]
+    fn madeira_and_the_azores_have_their_own_rates() {
+        let rates: TaxRates = country("PT").unwrap().rates().iter().map(TaxRate::from).collect();
+        let percents = |postal_code: &str| {
+            let place = Place { country_code: "PT".into(), postal_code: postal_code.into(), ..Place::default() };
+            let day = BusinessDate::parse(AS_OF).unwrap();
+            ["", "reduced", "reduced-2", "zero"]
+                .map(|class| rates.taxes(&place, class, day).unwrap()[0].rate_ppm / 10_000)
+        };
+        assert_eq!(["1000-001", "9000-018", "9500-150"].map(percents), [[23, 13, 6, 0], [22, 12, 4, 0], [16, 9, 4, 0]]);
     }
 }

@@ -8,6 +8,7 @@ use kit::web::service_client::{ServiceClient, ask, refusal, soon};
 use stockmesh_desk_core::usual_rates;
 use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
 use stockmesh_proto::coordinator::v1::{GetBusinessSettingsRequest, TaxRateTable};
+use stockmesh_proto::tax_rates::EXEMPT;
 use stockmesh_types::Reject;
 
 /// The tax classes that have a rate. The standard class is the empty one.
@@ -15,7 +16,8 @@ pub async fn tax_classes(client: &ServiceClient) -> Result<BTreeSet<String>, Rej
     let request = GetBusinessSettingsRequest::default();
     let found = ask!(client, coordinator, BusinessSettingsServiceClient::get_business_settings, request).await?;
     let rates = found.settings.and_then(|settings| settings.tax_rates).unwrap_or_default();
-    Ok(rates.rows.into_iter().map(|row| row.tax_class).collect())
+    let exempt = (!rates.rows.is_empty()).then(|| EXEMPT.to_owned());
+    Ok(rates.rows.into_iter().map(|row| row.tax_class).chain(exempt).collect())
 }
 
 /// The tax rates, asked for in the desk's own name.

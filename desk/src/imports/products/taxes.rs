@@ -6,6 +6,7 @@ use desk_books::reports::tax_rate;
 use desk_catalog::{items, prices};
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::tax_classes::{ClassRates, usual_class};
+use stockmesh_proto::tax_rates::EXEMPT;
 use stockmesh_sheets::products::Product;
 use stockmesh_tables::typed;
 use stockmesh_types::{Reason, Reject};
@@ -57,7 +58,7 @@ impl Taxes {
         let rate = rate.map(|ppm| if ppm < 10_000 && !name.contains('%') { ppm * 100 } else { ppm });
         match (usual_class(name), rate) {
             _ if self.classes.contains(name) => Ok(name.to_owned()),
-            (Some(class), _) if class.is_empty() || self.classes.contains(class) || !self.has_rates() => {
+            (Some(class), _) if matches!(class, "" | EXEMPT) || self.classes.contains(class) || !self.has_rates() => {
                 Ok(class.to_owned())
             }
             (Some("zero"), _) => self.class_of_rate(0, ""),

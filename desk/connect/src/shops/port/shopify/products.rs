@@ -68,7 +68,7 @@ fn options(listed: &ListedVariant) -> Vec<(&str, &str)> {
 fn variant_fields(listed: &ListedVariant) -> Value {
     let mut fields = json!({});
     // Shopify knows only whether a variant is taxed. Other classes leave the switch as staff set it.
-    if listed.tax_class == "zero" {
+    if matches!(listed.tax_class.as_str(), "zero" | "exempt") {
         fields["taxable"] = json!(false);
     }
     if !listed.barcode.is_empty() {

@@ -42,7 +42,10 @@ impl Pricing {
         if class.is_empty() || self.includes_tax.is_none() {
             return Ok("");
         }
-        let slug = self.tax_classes.iter().find(|slug| *slug == class || usual_class(slug) == Some(class));
+        let named =
+            |class: &str| self.tax_classes.iter().find(|slug| *slug == class || usual_class(slug) == Some(class));
+        // A shop charges nothing for either.
+        let slug = named(class).or_else(|| named("zero").filter(|_| class == "exempt"));
         let why = || format!("the shop has no tax class {class}: add it with its rates under Settings, Tax there");
         slug.map(String::as_str).ok_or_else(|| ShopError::Refused(why()))
     }
