@@ -6,12 +6,15 @@ use desk_base::order_facts;
 use desk_orders::customers;
 use desk_orders::shipping::carrier::Gateway;
 use desk_orders::shipping::{Question, answer, customs, days_left};
+use desk_supply::purchases::limits::known_rates;
 use kit::Desk;
 use kit::store::Connection;
 use kit::web::locale::Locale;
+use kit::web::service_client::soon;
+use stockmesh_desk_core::purchases::limits::market_rate;
 use stockmesh_proto::desk::v1::{RequestLabelRequest, RequestLabelResponse};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::Reject;
+use stockmesh_types::{LogTime, Reject};
 
 /// A parcel's label, for its node. The order must concern that node.
 ///
@@ -37,6 +40,16 @@ pub async fn label(desk: &Arc<Desk>, request: RequestLabelRequest) -> Result<Req
     };
     // Carriers need an address. The node prints what it knows.
     let Some(to) = to.filter(|to| to.address.is_some()) else { return Ok(own) };
+    let customs = match customs {
+        Some(Ok(declared)) if !desk.get::<Gateway>().terms.ioss.is_empty() => {
+            let code = declared.currency_code.as_str();
+            let asks = declared.needs_euro_rate() && !desk.config.finance.is_empty();
+            let known = if asks { soon(known_rates(desk, [code, "EUR"])).await? } else { Vec::new() };
+            let rate = market_rate(&known, code, "EUR", LogTime(now).date());
+            Some(declared.within_ioss_limit(rate))
+        }
+        other => other,
+    };
     let days = days_left(&facts, &question.node, &Locale::new(&desk.config).date(now));
     answer(&desk.writer, desk.get(), Question { to, addressed_ms, days, customs, ..question }, now).await
 }

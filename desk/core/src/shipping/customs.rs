@@ -4,36 +4,25 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_proto::common::v1::{OrderLine, PackedLine};
+use rust_decimal::Decimal;
+use stockmesh_proto::common::v1::{ChargeKind, LinePrice, OrderCharge, OrderLine, PackedLine};
+use stockmesh_proto::tax_rates::{is_in_eu, territory};
+use stockmesh_types::{Currency, Money};
 
-const EU: &str = "AT BE BG CY CZ DE DK EE ES FI FR GR HR HU IE IT LT LU LV MC MT NL PL PT RO SE SI SK";
-/// Places that are addressed as part of a country, and lie outside its customs or VAT area: country, start of the postal code, area.
-const APART: &[(&str, &[&str], &str)] = &[
-    ("GB", &["JE"], "JE"),
-    ("GB", &["GY"], "GG"),
-    ("GB", &["BT"], "XI"),
-    ("ES", &["35", "38"], "IC"),
-    ("ES", &["51", "52"], "EA"),
-    ("FI", &["22"], "AX"),
-    ("FR", &["97", "986", "987", "988"], "FR overseas"),
-    ("DE", &["27498", "78266"], "DE exclave"),
-    ("IT", &["23041", "22061"], "IT exclave"),
-    ("GR", &["63086"], "Athos"),
-];
-/// Largest consignment under the Import One-Stop Shop, euro cents.
-const IOSS_LIMIT_MINOR: i64 = 15_000;
+/// Largest consignment under the Import One-Stop Shop, euros.
+const IOSS_LIMIT: i64 = 150;
+/// So few minor units are within that limit in any currency.
+const SURELY_SMALL_MINOR: i64 = 10_000;
 
 /// The customs area of an address; empty: its country is not known.
 #[must_use]
 pub fn area(country_code: &str, postal_code: &str) -> String {
-    let postal_code = postal_code.replace(' ', "").to_uppercase();
-    let is_there = |starts: &[&str]| starts.iter().any(|start| postal_code.starts_with(start));
-    let apart = APART.iter().find(|(country, starts, _)| *country == country_code && is_there(starts));
-    match (apart, country_code) {
-        (Some((.., area)), _) => area,
+    match (territory(country_code, postal_code), country_code) {
+        (Some(territory), _) => territory,
+        (None, "GB") if postal_code.trim_start().to_uppercase().starts_with("BT") => "XI",
         (None, "IM") => "GB",
         (None, "LI") => "CH",
-        (None, country) if EU.split(' ').any(|member| member == country) => "EU",
+        (None, country) if country == "MC" || is_in_eu(country) => "EU",
         (None, country) => country,
     }
     .to_owned()
@@ -58,6 +47,8 @@ pub struct ItemData {
     /// ISO 3166-1 alpha-2 code.
     pub origin: String,
     pub weight_grams: i64,
+    /// An import made the weight up.
+    pub is_weight_guessed: bool,
     /// The maker's product number; may be empty.
     pub maker_number: String,
     /// May be empty.
@@ -74,6 +65,7 @@ impl ItemData {
             ("customs code", self.customs_code.is_empty()),
             ("country of origin", self.origin.is_empty()),
             ("weight", self.weight_grams <= 0),
+            ("measured weight", self.is_weight_guessed),
         ];
         let missing: Vec<_> = needs.into_iter().filter(|(_, is_missing)| *is_missing).map(|(what, _)| what).collect();
         (!missing.is_empty()).then(|| format!("{} has no {}", self.name, missing.join(", no ")))
@@ -95,7 +87,9 @@ pub struct DeclaredLine {
 pub struct Declaration {
     pub currency_code: String,
     pub lines: Vec<DeclaredLine>,
-    /// The customer has paid the destination's VAT, on goods within the limit of the Import One-Stop Shop.
+    /// The parcel's share of the order's delivery charge, without tax.
+    pub delivery_minor: i64,
+    /// The customer has paid the destination's VAT, as under the Import One-Stop Shop. See [`Declaration::within_ioss_limit`].
     pub is_ioss: bool,
 }
 
@@ -104,6 +98,29 @@ impl Declaration {
     pub fn value_minor(&self) -> i64 {
         self.lines.iter().map(|line| line.value_minor).sum()
     }
+
+    /// Whether [`Self::within_ioss_limit`] needs an exchange rate.
+    #[must_use]
+    pub fn needs_euro_rate(&self) -> bool {
+        self.is_ioss && self.currency_code != "EUR" && self.value_minor() > SURELY_SMALL_MINOR
+    }
+
+    /// Takes goods above the limit out of the Import One-Stop Shop. `euro_rate`: euros for one unit of the currency.
+    ///
+    /// # Errors
+    /// The rate is needed and missing, in words.
+    pub fn within_ioss_limit(self, euro_rate: Option<Decimal>) -> Result<Self, String> {
+        let code = &self.currency_code;
+        let rate = match euro_rate {
+            _ if code == "EUR" => Decimal::ONE,
+            _ if !self.needs_euro_rate() => return Ok(self),
+            Some(rate) => rate,
+            None => return Err(format!("the IOSS limit is in euros, and the books have no exchange rate for {code}")),
+        };
+        let value =
+            Money { currency: Currency::new(code).map_err(|reject| reject.message)?, minor: self.value_minor() };
+        Ok(Self { is_ioss: self.is_ioss && value.major().saturating_mul(rate) <= Decimal::from(IOSS_LIMIT), ..self })
+    }
 }
 
 /// An order, as far as customs cares.
@@ -111,6 +128,7 @@ impl Declaration {
 pub struct Sale<'a> {
     pub currency_code: &'a str,
     pub lines: &'a [OrderLine],
+    pub charges: &'a [OrderCharge],
     /// Country of the recipient.
     pub country_code: &'a str,
     /// Its customs area.
@@ -132,7 +150,7 @@ pub fn declare(
     items: &BTreeMap<String, ItemData>,
 ) -> Result<Declaration, String> {
     let mut lines: BTreeMap<&str, DeclaredLine> = BTreeMap::new();
-    let mut is_taxed = false;
+    let (mut is_taxed, mut packed_minor) = (false, 0);
     for PackedLine { line, item, quantity } in packed.iter().filter(|one| one.quantity > 0) {
         let data = items.get(item).ok_or_else(|| format!("{item} is not in the item master"))?;
         if let Some(lack) = data.lacks() {
@@ -146,6 +164,7 @@ pub fn declare(
             share(price.sales_minor, *quantity, of),
             data.list_minor.saturating_mul(*quantity),
         ];
+        packed_minor += values[0];
         let value = values.into_iter().find(|value| *value > 0);
         let value =
             value.ok_or_else(|| format!("{} was free, and has no price in {}", data.name, sale.currency_code))?;
@@ -158,17 +177,25 @@ pub fn declare(
     if lines.is_empty() {
         return Err("the site has not said what is in the parcel".to_owned());
     }
-    let currency_code = sale.currency_code.to_owned();
-    let mut declaration = Declaration { currency_code, lines: lines.into_values().collect(), is_ioss: false };
-    // In another currency, the shop's checkout has applied the limit: it charges no VAT above it.
-    let is_small = sale.currency_code != "EUR" || declaration.value_minor() <= IOSS_LIMIT_MINOR;
-    declaration.is_ioss = sale.area == "EU" && is_taxed && is_small;
-    Ok(declaration)
+    let net = |price: &Option<LinePrice>| price.as_ref().map_or(0, |price| price.sales_minor - price.discount_minor);
+    let deliveries = sale.charges.iter().filter(|charge| charge.kind() == ChargeKind::Delivery);
+    let delivery_minor = deliveries.map(|charge| net(&charge.price)).sum();
+    let ordered_minor: i64 = sale.lines.iter().map(|line| net(&line.price)).sum();
+    Ok(Declaration {
+        currency_code: sale.currency_code.to_owned(),
+        lines: lines.into_values().collect(),
+        delivery_minor: if ordered_minor > 0 {
+            share(delivery_minor, packed_minor, ordered_minor)
+        } else {
+            delivery_minor
+        },
+        is_ioss: sale.area == "EU" && is_taxed,
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::common::v1::{LinePrice, TaxLine};
+    use stockmesh_proto::common::v1::TaxLine;
 
     use super::*;
 
@@ -194,9 +221,13 @@ mod tests {
         let taxes = vec![TaxLine { jurisdiction: tax.into(), ..TaxLine::default() }];
         let price = Some(LinePrice { sales_minor: price.0, discount_minor: price.1, taxes, ..LinePrice::default() });
         let lines = [OrderLine { line: 1, quantity: 3, price, ..OrderLine::default() }];
-        let sale = Sale { currency_code: "EUR", lines: &lines, country_code: "FR", area: "EU" };
+        let price = Some(LinePrice { sales_minor: 600, ..LinePrice::default() });
+        let charges = [OrderCharge { charge: 1, kind: ChargeKind::Delivery.into(), price }];
+        let sale = Sale { currency_code: "EUR", lines: &lines, charges: &charges, country_code: "FR", area: "EU" };
         let packed = [PackedLine { line: 1, item: "MUG".into(), quantity: 2 }];
-        let found = declare(sale, &packed, &[("MUG".to_owned(), data)].into())?;
+        let found = declare(sale, &packed, &[("MUG".to_owned(), data)].into())?.within_ioss_limit(None)?;
+        let is_free = lines[0].price.as_ref().is_some_and(|price| price.sales_minor == price.discount_minor);
+        assert_eq!(found.delivery_minor, if is_free { 600 } else { 400 });
         Ok((found.value_minor(), found.lines[0].weight_grams, found.is_ioss))
     }
 
@@ -213,10 +244,23 @@ mod tests {
         ] {
             assert_eq!(declared(price, tax, mug.clone()), Ok(expected), "{case}");
         }
+        let guessed = ItemData { is_weight_guessed: true, ..mug.clone() };
+        assert_eq!(declared((900, 0), "", guessed), Err("Mug has no measured weight".into()));
         assert_eq!(
             declared((0, 0), "", ItemData { list_minor: 0, ..mug }),
             Err("Mug was free, and has no price in EUR".into())
         );
         assert_eq!(declared((900, 0), "", named), Err("Mug has no customs code, no country of origin".into()));
+    }
+
+    #[test]
+    fn the_ioss_limit_holds_for_pounds() {
+        let is_ioss = |value_minor, rate: &str| {
+            let lines = vec![DeclaredLine { value_minor, ..DeclaredLine::default() }];
+            let declared = Declaration { currency_code: "GBP".into(), lines, delivery_minor: 900, is_ioss: true };
+            declared.within_ioss_limit(rate.parse().ok()).map(|declared| declared.is_ioss).ok()
+        };
+        assert_eq!([is_ioss(12_500, "1.2"), is_ioss(12_501, "1.2")], [Some(true), Some(false)]);
+        assert_eq!([is_ioss(10_000, ""), is_ioss(12_500, "")], [Some(true), None]);
     }
 }

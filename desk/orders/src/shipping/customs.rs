@@ -66,6 +66,7 @@ pub(super) fn item_data(connection: &Connection, item: &str) -> Result<ItemData,
         customs_code: value("customs_code"),
         origin: value("origin"),
         weight_grams: record.weight_grams,
+        is_weight_guessed: !value("weight_guessed").is_empty(),
         maker_number: value("maker_number"),
         gtin: value("barcodes").lines().next().unwrap_or_default().to_owned(),
         list_minor: 0,
@@ -87,7 +88,7 @@ pub fn of_parcel(
     if !crosses_border(&area_of(from), &area) {
         return Ok(None);
     }
-    let Order { currency_code, lines, .. } = order(connection, order_id)?;
+    let Order { currency_code, lines, charges, .. } = order(connection, order_id)?;
     let prices =
         Currency::new(&currency_code).ok().map(|currency| CurrentPrices { currency, day: LogTime(now_ms).date() });
     let mut items = BTreeMap::new();
@@ -97,7 +98,8 @@ pub fn of_parcel(
         items.insert(item.clone(), ItemData { list_minor, ..item_data(connection, item)? });
     }
     let country_code = to.address.as_ref().map_or("", |address| &address.country_code);
-    Ok(Some(declare(Sale { currency_code: &currency_code, lines: &lines, country_code, area: &area }, packed, &items)))
+    let sale = Sale { currency_code: &currency_code, lines: &lines, charges: &charges, country_code, area: &area };
+    Ok(Some(declare(sale, packed, &items)))
 }
 
 /// Open orders that go abroad with items that can't be declared.

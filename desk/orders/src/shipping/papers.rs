@@ -130,6 +130,11 @@ fn commercial_invoice(parcel: &Consignment, declaration: &Declaration, tracking:
     }
     sheet.rule();
     sheet.row(BOLD, &[0.0, COLUMNS[5]], &["Total value of the goods, without tax", &money(declaration.value_minor())]);
+    if declaration.delivery_minor > 0 && !is_return {
+        let total_minor = declaration.value_minor().saturating_add(declaration.delivery_minor);
+        sheet.row(PLAIN, &[0.0, COLUMNS[5]], &["Delivery, without tax", &money(declaration.delivery_minor)]);
+        sheet.row(BOLD, &[0.0, COLUMNS[5]], &["Total, without tax", &money(total_minor)]);
+    }
     sheet.rule();
     let signer = if *is_return {
         &parcel.to.name

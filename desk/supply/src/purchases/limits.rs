@@ -151,7 +151,8 @@ pub fn decide(connection: &Connection, actor: &Actor, request: &DecidePurchaseLi
     Ok(connection.update("purchase_limit", &["change_id"], columns! { change_id: request.change_id, state })?)
 }
 
-async fn known_rates(desk: &Desk, currency_codes: [&str; 2]) -> Result<Vec<KnownExchangeRate>, Reject> {
+/// Finance's exchange rates of two currencies.
+pub async fn known_rates(desk: &Desk, currency_codes: [&str; 2]) -> Result<Vec<KnownExchangeRate>, Reject> {
     let mut rates = Vec::new();
     for code in currency_codes {
         let mut request =

@@ -144,7 +144,7 @@ mod tests {
             to: party("FR"),
             weight_grams: 436,
             size_mm: Some([254, 203, 101]),
-            customs: Some(Declaration { currency_code: "USD".into(), lines, is_ioss }),
+            customs: Some(Declaration { currency_code: "USD".into(), lines, delivery_minor: 0, is_ioss }),
             terms: CustomsTerms { ioss: "IM1234567890".into(), ioss_country: "IE".into(), ..CustomsTerms::default() },
             ..Consignment::default()
         }
