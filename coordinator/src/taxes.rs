@@ -5,12 +5,13 @@
 //! Must not know: sourcing.
 
 mod amendments;
+mod stated;
 mod untaxed;
 
 use std::path::PathBuf;
 
 use serde::Deserialize;
-use stockmesh_coordinator_core::{State, validate};
+use stockmesh_coordinator_core::{State, TaxCase, validate};
 use stockmesh_proto::common::v1::{Order, Place, TaxLine, TaxRegime};
 use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::tax_rates::{TaxRate, TaxRates};
@@ -30,6 +31,8 @@ const FILE: Columns = Columns {
 
 /// The first feature level that can record a tax difference with an order.
 const NOTED_LEVEL: u32 = 4;
+/// So many of the first sites say whether a business is in the EU.
+const HOME_SITES: usize = 16;
 
 /// Settings of taxes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -63,8 +66,10 @@ pub enum Untaxed {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Differences {
-    /// They are placed.
+    /// Their VAT becomes that of the rates, with an exception for each item. Their total stays.
     #[default]
+    Correct,
+    /// They are placed.
     Accept,
     /// They are placed, with an exception for the controller.
     Flag,
@@ -122,21 +127,53 @@ impl Taxes {
         if self.rates.is_empty() && !compute {
             return Ok(Judged::default());
         }
+        let day = LogTime(if order.placed_time_ms == 0 { now_ms } else { order.placed_time_ms }).date();
+        let store = pickup_place(state, order);
+        let (home, case) = if store.is_none() { self.unrated(state, order, compute, day) } else { (None, None) };
         // The rates read the place from the order, which must keep its own.
-        let Some(store) = pickup_place(state, order) else { return self.judge_at(state, order, compute, now_ms) };
-        let own = order.ship_to.replace(store);
-        let judged = self.judge_at(state, order, compute, now_ms);
+        let Some(place) = store.or(home) else { return self.judge_at(state, order, compute, day, case) };
+        let own = order.ship_to.replace(place);
+        let judged = self.judge_at(state, order, compute, day, case);
         order.ship_to = own;
         judged
     }
 
-    fn judge_at(&self, state: &State, order: &mut Order, compute: bool, now_ms: i64) -> Result<Judged, Reject> {
-        let class_of = |item: &str| state.tax_class(item);
-        let placed_ms = if order.placed_time_ms == 0 { now_ms } else { order.placed_time_ms };
-        let day = LogTime(placed_ms).date();
+    /// For an order without any tax whose destination has no rates, and that is no export: the place at whose rates it is taxed, and its case.
+    fn unrated(
+        &self,
+        state: &State,
+        order: &Order,
+        compute: bool,
+        day: BusinessDate,
+    ) -> (Option<Place>, Option<TaxCase>) {
+        let is_bare = untaxed::has_untaxed(order) && untaxed::prices(order).all(|price| price.taxes.is_empty());
+        let to = order.ship_to.as_ref().filter(|_| is_bare && self.untaxed != Untaxed::Accept);
+        let Some(to) = to.filter(|to| self.rates.taxes(to, "", day).is_err()) else { return (None, None) };
+        let nodes = state.list_nodes(0, HOME_SITES).items;
+        untaxed::unrated(
+            &self.rates,
+            order,
+            to,
+            nodes.into_iter().filter_map(|node| node.place),
+            compute || self.untaxed == Untaxed::Compute,
+            day,
+        )
+    }
+
+    fn judge_at(
+        &self,
+        state: &State,
+        order: &mut Order,
+        compute: bool,
+        day: BusinessDate,
+        case: Option<TaxCase>,
+    ) -> Result<Judged, Reject> {
+        let (class_of, level) = (|item: &str| state.tax_class(item), state.feature_level());
         // An order that was placed before gets its first answer, whatever the rates are by now.
         let known = state.order_totals(&order.order_id).is_some();
-        let mut judged = Judged { is_changed: compute, difference: String::new() };
+        let corrects = self.differences == Differences::Correct && level >= NOTED_LEVEL;
+        let corrected = if corrects { stated::correct(&self.rates, order, class_of, day) } else { None };
+        let mut judged = Judged { is_changed: compute || corrected.is_some(), difference: String::new() };
         let taxed = match self.untaxed {
             _ if compute && self.rates.is_empty() => {
                 let message =
@@ -161,16 +198,18 @@ impl Taxes {
             return Ok(Judged { difference: String::new(), ..judged });
         }
         taxed?;
-        match self.rates.difference(order, class_of, day).filter(|_| self.differences != Differences::Accept) {
+        let compares = matches!(self.differences, Differences::Flag | Differences::Refuse);
+        match compares.then(|| self.rates.difference(order, class_of, day)).flatten() {
             Some(message) if self.differences == Differences::Refuse => {
                 return Err(Reject::new(Reason::TaxMismatch, message).field("order.lines"));
             }
             Some(message) => judged.difference = message,
             None => {}
         }
-        if state.feature_level() < NOTED_LEVEL {
-            judged.difference.clear();
-        }
+        let cases: Vec<TaxCase> = corrected.into_iter().flatten().chain(case).collect();
+        let mut lines = TaxCase::logged(&cases, level);
+        lines.extend(Some(judged.difference).filter(|text| !text.is_empty()));
+        judged.difference = if level < NOTED_LEVEL { String::new() } else { lines.join("\n") };
         Ok(judged)
     }
 }
@@ -220,7 +259,7 @@ mod tests {
 
     use super::*;
 
-    fn packaged() -> TaxRates {
+    pub(super) fn packaged() -> TaxRates {
         let file = include_bytes!("../../deploy/config/tax-rates.csv").to_vec();
         let table = FILE.read(file).map_err(|faults| faults.to_string()).unwrap();
         let rows = table.rows(rates).map_err(|faults| faults.to_string()).unwrap();
@@ -290,6 +329,25 @@ mod tests {
         };
         assert_eq!(tax_of(Untaxed::Compute, "GB"), (true, Some(200)));
         assert_eq!([tax_of(Untaxed::Compute, "AU"), tax_of(Untaxed::Flag, "GB")], [(false, None); 2]);
+    }
+
+    #[test]
+    fn a_destination_without_rates_is_untaxed_without_a_word_only_if_it_is_an_export() {
+        let place = |country: &str| Place { country_code: country.into(), ..Place::default() };
+        for (site, to, taxes_inside, taxed_in, is_case) in [
+            ("DE", "FR", true, "DE", true),
+            ("DE", "FR", false, "", true),
+            ("DE", "CH", true, "", false),
+            ("GB", "FR", true, "", false),
+            ("GB", "ZZ", true, "", true),
+        ] {
+            let mut order = order();
+            order.lines[0].price = Some(LinePrice { sales_minor: 1_190, taxes_inside, ..LinePrice::default() });
+            let day = BusinessDate::parse("2026-12-24").unwrap();
+            let (home, case) = untaxed::unrated(&packaged(), &order, &place(to), [place(site)].into_iter(), true, day);
+            let found = (home.unwrap_or_default().country_code, case.map(|case| case.id));
+            assert_eq!(found, (taxed_in.to_owned(), is_case.then(|| to.to_owned())), "{site} to {to}");
+        }
     }
 
     #[test]

@@ -49,7 +49,7 @@ mod unsaved;
 pub mod validate;
 
 pub use answer::{Answer, Applied, Notice, Shown};
-pub use apply::tax_changes::{TAX_CHANGE_LEVEL, tax_basis};
+pub use apply::tax_changes::{TAX_CHANGE_LEVEL, TaxCase, tax_basis};
 pub use apply::{COMMANDS, command_name, required_feature_level};
 pub use emissions::{Emissions, Emitted};
 pub use fault::Fault;

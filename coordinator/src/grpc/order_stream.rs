@@ -34,6 +34,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::{Context, ORDERS};
 use crate::driver::{Bundle, Bundled, OUTCOMES_AT_ONCE, Outcomes, STREAM_WINDOW, StreamOutcome};
 use crate::taxes::AmendedTaxes;
+use crate::taxes::Judged;
 
 /// Most orders per message.
 const MAX_ORDERS: usize = 500;
@@ -178,6 +179,8 @@ impl Reader {
         self.window.acquire_many(room).await.map_err(|_| stopped())?.forget();
         let (mut bundle, mut refused, mut sent) = (Vec::with_capacity(orders.len()), Vec::new(), Vec::new());
         let mut block = BytesMut::with_capacity(orders.len() * ORDER_BYTES);
+        // Without rates, no order of the message needs the state's lock.
+        let has_rates = self.context.in_force().taxes.has_rates();
         for request in orders {
             let PlaceOrderRequest { order, incarnation, reservation_id, holds, compute_taxes, price_signature } =
                 request;
@@ -188,15 +191,18 @@ impl Reader {
             order.encode_raw(&mut sent);
             let hash = Sha256::digest(&sent).into();
             let order_id = order.order_id.as_str().into();
-            let (is_changed, tax_difference) = match checked.and_then(|()| self.context.tax(&mut order, compute_taxes))
-            {
-                Ok(judged) => (judged.is_changed, judged.difference),
+            let judged = checked.and_then(|()| {
+                let holds = self.context.holds(&order, &price_signature, holds);
+                let is_taxed = has_rates || compute_taxes;
+                Ok((holds, if is_taxed { self.context.tax(&mut order, compute_taxes)? } else { Judged::default() }))
+            });
+            let (holds, Judged { is_changed, difference: tax_difference }) = match judged {
+                Ok(judged) => judged,
                 Err(reject) => {
                     refused.push(StreamOutcome { order_id, placed: Err(reject) });
                     continue;
                 }
             };
-            let holds = self.context.holds(&order, &price_signature, holds);
             if is_changed {
                 order.encode_raw(&mut block);
             } else {

@@ -66,9 +66,10 @@ impl OrderService for Orders {
         let mut order = order.unwrap_or_default();
         let sent = order.encode_to_vec();
         let hash = Sha256::digest(&sent).into();
+        // The signature is of the prices as they were sent.
+        let holds = self.holds(&order, &price_signature, holds);
         let judged = self.tax(&mut order, compute_taxes).map_err(|reject| to_status(&reject))?;
         let (encoded, tax_difference) = ((!judged.is_changed).then(|| sent.into()), judged.difference);
-        let holds = self.holds(&order, &price_signature, holds);
         let principal = asked.principal;
         let request = Box::new(OrderRequest {
             principal,

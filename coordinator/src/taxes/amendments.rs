@@ -11,7 +11,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use stockmesh_coordinator_core::{State, TAX_CHANGE_LEVEL, tax_basis};
+use stockmesh_coordinator_core::{State, TAX_CHANGE_LEVEL, TaxCase, tax_basis};
 use stockmesh_proto::common::v1::{LinePrice, Order, OrderCharge, OrderLine, Place, TaxLine};
 use stockmesh_proto::convert::check_price;
 use stockmesh_proto::coordinator::v1::{AmendOrderRequest, OrderStatus};
@@ -19,7 +19,7 @@ use stockmesh_proto::prices::{set_taxes, tax_like_goods};
 use stockmesh_proto::raft::v1::TaxChange;
 use stockmesh_types::{BusinessDate, Charge, LogTime, OrderId, Quantity, Reason, Reject, levied_by, share};
 
-use super::{Differences, Taxes, pickup_place};
+use super::{Differences, Taxes, pickup_place, stated};
 
 /// Effect of an amendment on taxes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -59,14 +59,14 @@ fn taxes_of(line: &OrderLine) -> &[TaxLine] {
 }
 
 /// Jurisdictions, regimes and rates, sorted.
-fn rates_of(taxes: &[TaxLine]) -> Vec<(String, i32, u32)> {
+pub(super) fn rates_of(taxes: &[TaxLine]) -> Vec<(String, i32, u32)> {
     let mut rates: Vec<_> = taxes.iter().map(|tax| (levied_by(&tax.jurisdiction), tax.regime, tax.rate_ppm)).collect();
     rates.sort();
     rates
 }
 
 /// Whether two prices have the same taxes, except for rounding.
-fn are_taxed_alike(one: &LinePrice, other: &LinePrice) -> bool {
+pub(super) fn are_taxed_alike(one: &LinePrice, other: &LinePrice) -> bool {
     let (minor, other_minor) = (Charge::from(one).tax_minor(), Charge::from(other).tax_minor());
     rates_of(&one.taxes) == rates_of(&other.taxes) && minor.abs_diff(other_minor) <= 1
 }
@@ -86,8 +86,8 @@ fn goods(lines: &[OrderLine], of: &Units) -> Vec<OrderLine> {
     lines.iter().filter_map(part).collect()
 }
 
-/// The price of a charge, taxed like these goods. A price with taxes inside stays what the customer saw.
-fn like_goods(price: &LinePrice, goods: &[OrderLine]) -> Result<LinePrice, Reject> {
+/// A price as it was before it was taxed. One with taxes inside is what the customer saw.
+pub(super) fn untaxed_as_seen(price: &LinePrice) -> LinePrice {
     let mut new = LinePrice { taxes: Vec::new(), ..price.clone() };
     let (net_minor, tax_minor) = (price.sales_minor - price.discount_minor, Charge::from(price).tax_minor());
     if price.taxes_inside && net_minor > 0 {
@@ -95,6 +95,12 @@ fn like_goods(price: &LinePrice, goods: &[OrderLine]) -> Result<LinePrice, Rejec
         new.discount_minor += i64::try_from(in_discount).unwrap_or(0);
         new.sales_minor = net_minor + tax_minor + new.discount_minor;
     }
+    new
+}
+
+/// The price of a charge, taxed like these goods.
+fn like_goods(price: &LinePrice, goods: &[OrderLine]) -> Result<LinePrice, Reject> {
+    let mut new = untaxed_as_seen(price);
     tax_like_goods(&mut new, goods)?;
     check_price(&Some(new.clone()), "charges.price")?;
     Ok(new)
@@ -177,7 +183,11 @@ impl Taxes {
         let taxed: Vec<&OrderLine> = order.lines.iter().filter(is_taxed).collect();
         let follows = !taxed.is_empty() && taxed.iter().all(|line| fits(line, &old_place));
 
-        let mut change = TaxChange { difference: self.compare_added(group, place, request)?, ..TaxChange::default() };
+        let added =
+            Order { lines: request.add.clone(), ship_to: Some(place.clone()), charges: Vec::new(), ..order.clone() };
+        let (lines, difference) = self.compare_added(group, added)?;
+        amended.add = lines;
+        let mut change = TaxChange { difference, ..TaxChange::default() };
         if follows {
             for (n, line) in amended.add.iter_mut().enumerate().filter(|(_, line)| taxes_of(line).is_empty()) {
                 self.tax_line(group, line, place).map_err(|reject| reject.field(format!("add[{n}].price")))?;
@@ -234,12 +244,15 @@ impl Taxes {
         check_price(&line.price, "price")
     }
 
-    /// Compares the taxes that new lines state with the rates, as for a new order. Returns the difference; empty: none.
-    fn compare_added(&self, group: &Group<'_>, place: &Place, request: &AmendOrderRequest) -> Result<String, Reject> {
-        let added = Order { lines: request.add.clone(), ship_to: Some(place.clone()), ..Order::default() };
+    /// Compares the taxes that new lines state with the rates, as for a new order. Returns the lines, and the difference; empty: none.
+    fn compare_added(&self, group: &Group<'_>, mut added: Order) -> Result<(Vec<OrderLine>, String), Reject> {
         match (self.rates.difference(&added, group.class_of, group.today), self.differences) {
-            (None, _) | (_, Differences::Accept) => Ok(String::new()),
-            (Some(message), Differences::Flag) => Ok(message),
+            (_, Differences::Correct) if group.feature_level >= TAX_CHANGE_LEVEL => {
+                let cases = stated::correct(&self.rates, &mut added, group.class_of, group.today).unwrap_or_default();
+                Ok((added.lines, TaxCase::logged(&cases, group.feature_level).join("\n")))
+            }
+            (None, _) | (_, Differences::Accept | Differences::Correct) => Ok((added.lines, String::new())),
+            (Some(message), Differences::Flag) => Ok((added.lines, message)),
             (Some(message), Differences::Refuse) => Err(Reject::new(Reason::TaxMismatch, message).field("add")),
         }
     }

@@ -2,14 +2,18 @@
 //!
 //! Must not know: the settings, the state.
 
-use stockmesh_coordinator_core::validate;
-use stockmesh_proto::common::v1::{LinePrice, Order, TaxRegime};
-use stockmesh_proto::tax_rates::TaxRates;
-use stockmesh_types::{BusinessDate, Reject};
+use stockmesh_coordinator_core::{TaxCase, validate};
+use stockmesh_proto::common::v1::{LinePrice, Order, Place, TaxRegime};
+use stockmesh_proto::tax_rates::{TaxRates, is_in_eu, territory};
+use stockmesh_types::{BusinessDate, Country, Reject, country_code};
 
-fn prices(order: &Order) -> impl Iterator<Item = &LinePrice> {
+pub(super) fn prices(order: &Order) -> impl Iterator<Item = &LinePrice> {
     let charges = order.charges.iter().map(|charge| &charge.price);
     order.lines.iter().map(|line| &line.price).chain(charges).flatten()
+}
+
+pub(super) fn tax_minor(order: &Order) -> i64 {
+    prices(order).flat_map(|price| &price.taxes).map(|tax| tax.tax_minor).sum()
 }
 
 pub(super) fn has_untaxed(order: &Order) -> bool {
@@ -37,10 +41,38 @@ pub(super) fn taxed<'a>(
 
 /// The text of the exception for an order that stays as it is; empty: the rates give it no tax either.
 pub(super) fn missing(order: &Order, taxed: &Order) -> String {
-    let sum = |order| prices(order).flat_map(|price| &price.taxes).map(|tax| tax.tax_minor).sum::<i64>();
     let country = order.ship_to.as_ref().map_or("", |place| place.country_code.as_str());
-    match sum(taxed) - sum(order) {
+    match tax_minor(taxed) - tax_minor(order) {
         0 => String::new(),
         minor => format!("goods or charges state no tax, and the rates of {country} give them {minor} minor units"),
     }
+}
+
+/// For an order without tax to a country without rates: the place at whose rates it is taxed instead, and its case. An export has neither.
+pub(super) fn unrated(
+    rates: &TaxRates,
+    order: &Order,
+    to: &Place,
+    sites: impl Iterator<Item = Place>,
+    computes: bool,
+    day: BusinessDate,
+) -> (Option<Place>, Option<TaxCase>) {
+    let (id, country) = (&order.order_id, country_code(&to.country_code));
+    let case = |text| Some(TaxCase { kind: "country", id: country.to_owned(), text });
+    if !country.is_empty() && Country::entered(country).is_err() {
+        return (None, case(format!("order {id} has no tax, because it goes to {country}, which is no country")));
+    }
+    let is_inside = |place: &Place| {
+        is_in_eu(country_code(&place.country_code)) && territory(&place.country_code, &place.postal_code).is_none()
+    };
+    let is_levied =
+        |site: &Place| rates.taxes(site, "", day).is_ok_and(|taxes| taxes.iter().any(|tax| tax.rate_ppm > 0));
+    let Some(home) = sites.filter(|_| is_inside(to)).filter(is_inside).find(is_levied) else { return (None, None) };
+    // Below the threshold for distance sales, consumers pay the seller's VAT. Prices without tax are for businesses, who may owe it themselves.
+    let home = Some(home).filter(|_| computes && prices(order).all(|price| price.taxes_inside));
+    let tax = home.as_ref().map_or_else(|| "no VAT".to_owned(), |home| format!("the VAT of {}", home.country_code));
+    (
+        home,
+        case(format!("order {id} has {tax}, because it goes to {country}, which has no rates: add them under Set-up")),
+    )
 }

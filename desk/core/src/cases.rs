@@ -72,7 +72,7 @@ impl Topic {
     pub fn item(&self) -> &str {
         match Document::of(&self.document) {
             Document::PartnerStock { item, .. } | Document::Plan(item) => item,
-            _ => &self.item,
+            _ => self.document.strip_prefix("item/").unwrap_or(&self.item),
         }
     }
 }

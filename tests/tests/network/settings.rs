@@ -34,6 +34,8 @@ async fn an_operator_keeps_the_settings_and_an_auditor_only_reads_them() {
 
     let orders = json!({ "node": "store-99" });
     assert_eq!(call(&world, &auditor, "OrderListService/ListOrders", orders.clone()).await.0, 200);
+    let nowhere = json!({ "country_code": "ZZ" });
+    assert_eq!(call(&world, &auditor, "PriceService/ListPrices", nowhere).await.1["reason"], "INVALID_PLACE");
     let config = world.network.dir().join("config").join(format!("{DESK_PROCESS}.toml"));
     let added = "\n[api]\nrefuse_unknown_places = true\n";
     std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + added).unwrap();

@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 use stockmesh_proto::common::v1::{CancelReason, ShortagePolicy};
 use stockmesh_proto::convert::{self, required};
 use stockmesh_proto::raft::v1::Promise;
-use stockmesh_types::{ExceptionCode, OrderId, Quantity, Reason, Reject, StockKey, quantity};
+use stockmesh_types::{OrderId, Quantity, Reason, Reject, StockKey, quantity};
 
 use super::emit::Delivery;
 use super::{Stop, Tx};
@@ -118,10 +118,7 @@ impl Tx<'_> {
         if let Some(number) = reservation {
             self.end_ordered_reservation(number, id.as_str())?;
         }
-        if !tax_difference.is_empty() {
-            let about = ("order", id.as_str(), 0);
-            self.raise_incident(ExceptionCode::TaxesDiffer, "", about, None, 0, (*tax_difference).to_owned());
-        }
+        self.raise_tax_difference(id.as_str(), tax_difference);
         self.promise_changed(index);
         Ok(Answer::OrderPlaced { order_id: id, already_placed: false })
     }

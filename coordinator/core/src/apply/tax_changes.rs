@@ -17,6 +17,30 @@ use crate::State;
 
 /// First feature level at which an amendment changes the taxes of existing lines and charges.
 pub const TAX_CHANGE_LEVEL: u32 = 5;
+/// First feature level at which a difference of taxes can be about something other than its order.
+const CASES_LEVEL: u32 = 7;
+
+/// A difference of taxes that later orders will have too, and that is therefore one exception for all of them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaxCase {
+    /// Kind of its cause: `item`, `channel` or `country`.
+    pub kind: &'static str,
+    /// Id of its cause.
+    pub id: String,
+    /// The difference, in one line.
+    pub text: String,
+}
+
+impl TaxCase {
+    /// The `difference` of a command: a line for each case, with tabs between its parts. Earlier levels have one text about the order.
+    #[must_use]
+    pub fn logged(cases: &[Self], feature_level: u32) -> Vec<String> {
+        let line = |Self { kind, id, text }: &Self| {
+            if feature_level < CASES_LEVEL { text.clone() } else { format!("{kind}\t{id}\t{text}") }
+        };
+        cases.iter().take(if feature_level < CASES_LEVEL { 1 } else { usize::MAX }).map(line).collect()
+    }
+}
 
 /// The `order_hash` of a [`TaxChange`] that was computed from this order.
 #[must_use]
@@ -60,9 +84,16 @@ impl Tx<'_> {
             set_prices(body, &fact);
             self.emit_finance(&Fact::OrderTaxChanged(fact));
         }
-        if !difference.is_empty() {
-            let about = ("order", body.order_id.as_str(), 0);
-            self.raise_incident(ExceptionCode::TaxesDiffer, "", about, None, 0, difference.clone());
+        self.raise_tax_difference(&body.order_id, difference);
+    }
+
+    /// Raises the exceptions of a logged difference. An open [`TaxCase`] names the latest order.
+    pub(crate) fn raise_tax_difference(&mut self, order_id: &str, difference: &str) {
+        for line in difference.lines() {
+            let case = line.split_once('\t').and_then(|(kind, rest)| Some((kind, rest.split_once('\t')?)));
+            let case = case.filter(|_| self.state.feature_level() >= CASES_LEVEL);
+            let (kind, (id, text)) = case.unwrap_or(("order", (order_id, line)));
+            self.raise_incident(ExceptionCode::TaxesDiffer, "", (kind, id, 0), None, 0, text.to_owned());
         }
     }
 

@@ -286,6 +286,22 @@ fn taxes_that_differ_from_the_rates_are_an_exception_of_the_order() {
     audit(&world.state);
 }
 
+#[test]
+fn orders_with_the_same_wrong_tax_share_one_exception() {
+    let mut world = world();
+    for id in ["o", "p"] {
+        let order = delivered(id, 1, 999);
+        let decided = decide::order(&world.state, &Overlay::new(), &order, hash(&order), 0, START_MS).unwrap();
+        let OrderDecision::Commit(commit) = decided else { panic!("a new order") };
+        let case = crate::TaxCase { kind: "item", id: "MUG".into(), text: format!("order {id} stated 5% VAT") };
+        let tax_difference = crate::TaxCase::logged(&[case], world.state.feature_level()).concat();
+        world.run(Kind::CommitOrder(log::CommitOrder { tax_difference, ..commit })).unwrap();
+    }
+    let raised = world.state.list_exceptions(0, 9, &ExceptionFilter::default()).0.items;
+    let told = Vec::from_iter(raised.iter().map(|one| (one.document_id.as_str(), one.description.as_str())));
+    assert_eq!(told, [("MUG", "order p stated 5% VAT")]);
+}
+
 /// Replicas of earlier releases would drop unknown fields, and diverge from the others.
 #[test]
 fn what_earlier_releases_do_not_know_needs_feature_level_4() {

@@ -162,4 +162,8 @@ fn stated_taxes_of_an_added_line_are_compared_as_the_settings_say() {
     };
     let outcomes = [Differences::Accept, Differences::Flag, Differences::Refuse].map(is_flagged);
     assert_eq!(outcomes, [Ok(false), Ok(true), Err(Reason::TaxMismatch)]);
+    let wrong = adding(stated(line(9, "LAMP", 4_000), vat("GB", 5)));
+    let AmendedTaxes { add, change, .. } = amend_at(7, Differences::Correct, &status, &wrong).unwrap();
+    assert_eq!(shown(&add[0].price), [(20, 3_500, 700)]);
+    assert!(change.unwrap().difference.starts_with("item\tLAMP\t"));
 }

@@ -1,4 +1,4 @@
-//! Refuses unknown countries and sites in any JSON request, if the settings say so.
+//! Refuses unknown countries in any JSON request, and unknown sites if the settings say so.
 
 use desk_base::sites;
 use kit::Desk;
@@ -11,19 +11,17 @@ use stockmesh_types::Reject;
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
-    /// Off by default, because earlier releases took any well-formed code.
+    /// Off by default, because earlier releases took any well-formed site id.
     #[serde(default)]
     refuse_unknown_places: bool,
 }
 
 pub async fn check(desk: &Desk, method: &Method, request: &MessageType) -> Result<(), Reject> {
-    if !desk.config.get::<Settings>().refuse_unknown_places {
-        return Ok(());
-    }
+    let checks_sites = desk.config.get::<Settings>().refuse_unknown_places;
     for NamedPlace { kind, field, value } in named_places(request) {
         let checked = match kind {
             PlaceKind::Country => country_name(&value).map(drop),
-            PlaceKind::Site if method.name() == "RegisterNode" => Ok(()),
+            PlaceKind::Site if !checks_sites || method.name() == "RegisterNode" => Ok(()),
             PlaceKind::Site => sites::known(desk, &value).await.map(drop),
         };
         checked.map_err(|reject| reject.field(field))?;

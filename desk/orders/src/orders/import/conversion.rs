@@ -2,7 +2,7 @@
 //!
 //! A shop states each tax once for the whole order. The tax is spread over the lines by their value, so that the sum is
 //! the shop's. A line's tax may therefore be a minor unit more or less than the rate would give. With several rates, each
-//! line gets a part of every tax.
+//! line gets a part of every tax. The coordinator then moves VAT to the goods that bear it, by their tax classes.
 //!
 //! Must not know: files, services.
 
