@@ -71,7 +71,7 @@ pub fn price_basket<'a>(
             let message = format!("{quantity} units of {} cost more than a line may", wanted.item);
             Reject::new(Reason::AmountTooLarge, message).field("quantity")
         })?;
-        let price = LinePrice { sales_minor, taxes_inside: found.price.taxes_inside, ..LinePrice::default() };
+        let price = LinePrice { sales_minor, taxes_inside: charged.taxes_inside, ..LinePrice::default() };
         Ok(Priced { found, each_minor, price })
     };
     let priced = lines.iter().enumerate();

@@ -4,7 +4,7 @@
 //! 2. Next, the shortest period wins: a day's offer before a month's, and a month's before an open-ended price.
 //! 3. Among equally long periods, the latest start wins.
 //!
-//! An offer never raises a quantity price: see [`PriceList::charged`].
+//! An offer never raises a quantity price, and a customer group never pays more than the public: see [`PriceList::charged`].
 //!
 //! Must not know: baskets.
 
@@ -166,8 +166,27 @@ impl PriceList {
     ///
     /// An offer is a price with a last day that asks no more for a single unit than a price that it displaces. The quantity breaks of the
     /// displaced prices stay in force where they are lower than the offer. Prices with and without tax are not compared.
+    ///
+    /// A customer group pays the public's amounts where those are lower. If only one of the two prices includes tax, the public's counts where it
+    /// is lower whatever the rate.
     #[must_use]
     pub fn charged(&self, item: &str, market: &Market<'_>) -> Option<Cow<'_, Price>> {
+        let own = self.with_breaks(item, market)?;
+        if Scope::of(&own.channel).group.is_empty() {
+            return Some(own);
+        }
+        let channel = Scope { group: "", ..Scope::of(market.channel) }.key();
+        let Some(public) = self.with_breaks(item, &Market { channel: &channel, ..*market }) else { return Some(own) };
+        if public.taxes_inside != own.taxes_inside {
+            let is_lower = |step: &Step| public.each_minor(step.from_quantity) <= step.each_minor;
+            let is_cheaper = public.taxes_inside && own.steps.iter().all(is_lower);
+            return Some(if is_cheaper { public } else { own });
+        }
+        let steps = lowest(own.steps.iter().chain(&public.steps).copied().collect());
+        Some(Cow::Owned(Price { steps, ..own.into_owned() }))
+    }
+
+    fn with_breaks(&self, item: &str, market: &Market<'_>) -> Option<Cow<'_, Price>> {
         let mut fitting = self.fitting(item, market);
         // Prices behind the first open-ended price were replaced for good.
         if let Some(regular) = fitting.iter().position(|price| price.period.until.is_none()) {
@@ -282,6 +301,21 @@ mod tests {
             let list: PriceList = [replaced.clone(), regular.clone()].into_iter().chain(more).collect();
             let charged = list.charged("MUG-1", &market).unwrap();
             assert_eq!([1, 6, 20].map(|units| charged.each_minor(units)), for_1_6_and_20, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_group_never_pays_more_than_the_public() {
+        let market =
+            Market { channel: "web/trade/GB", currency: Currency::new("GBP").unwrap(), day: day("2026-12-24") };
+        for (offer_minor, has_tax, paid) in
+            [(700, true, (700, true)), (850, true, (800, true)), (700, false, (700, true)), (990, false, (800, false))]
+        {
+            let own = Price { taxes_inside: has_tax, ..price("/trade/", "2026-01-01", "", 800) };
+            let offer = price("", "2026-12-01", "2026-12-31", offer_minor);
+            let list: PriceList = [price("", "2026-01-01", "", 1_000), offer, own].into_iter().collect();
+            let charged = list.charged("MUG-1", &market).unwrap();
+            assert_eq!((charged.each_minor(1), charged.taxes_inside), paid, "{offer_minor} {has_tax}");
         }
     }
 }

@@ -160,7 +160,11 @@ impl<'a> Terms<'a> {
 /// Why a line has its price.
 fn why(priced: &Priced<'_>) -> String {
     let is_own = priced.found.price.steps.iter().any(|step| step.each_minor == priced.each_minor);
-    if is_own { priced.found.reason() } else { "the quantity price, which is below the offer".to_owned() }
+    match Scope::of(&priced.found.price.channel).group {
+        _ if is_own => priced.found.reason(),
+        "" => "the quantity price, which is below the offer".to_owned(),
+        _ => "the lowest price that fits the customer".to_owned(),
+    }
 }
 
 fn is_for_everybody(connection: &Connection, rule: &Rule) -> Result<bool, StoreError> {
