@@ -1,9 +1,9 @@
-//! Taxes of goods whose price names no rate: the group's rates at the counter's place, by the item's tax class.
+//! Taxes at a counter: the group's rates at the counter's place, by the item's tax class.
 //!
 //! Must not know: how prices and rates reach the node.
 
 use stockmesh_node_core::NodeState;
-use stockmesh_proto::common::v1::{Place, TaxLine};
+use stockmesh_proto::common::v1::{Place, TaxLine, TaxRegime};
 use stockmesh_types::{BusinessDate, ItemId, Reason, Reject, jurisdiction};
 
 use super::{CounterPrice, CounterTerms, SitePrices, none};
@@ -31,7 +31,7 @@ impl CounterTerms {
 }
 
 impl SitePrices {
-    /// Gives a price without taxes the group's rates.
+    /// Gives a price the group's rates. Its own rate counts only where those have none, or a sales tax, whose local parts they may lack.
     ///
     /// # Errors
     /// [`Reason::NoPrice`]: no rate applies.
@@ -42,13 +42,13 @@ impl SitePrices {
         class: &str,
         day: BusinessDate,
     ) -> Result<CounterPrice, Reject> {
-        if !price.taxes.is_empty() {
-            return Ok(price);
-        }
-        let taxes = self.0.as_ref().ok_or_else(none)?.terms.group_taxes(class, day).map_err(|why| {
-            Reject::new(Reason::NoPrice, format!("the price of {item} has no tax rate, and {why}: ask a manager"))
-        })?;
-        Ok(CounterPrice { taxes, ..price })
+        let taxes = self.0.as_ref().ok_or_else(none).and_then(|kept| {
+            kept.terms.group_taxes(class, day).map_err(|why| {
+                Reject::new(Reason::NoPrice, format!("the price of {item} has no tax rate, and {why}: ask a manager"))
+            })
+        });
+        let is_vat = taxes.as_ref().is_ok_and(|taxes| taxes.iter().all(|tax| tax.regime() == TaxRegime::Vat));
+        if is_vat || price.taxes.is_empty() { Ok(CounterPrice { taxes: taxes?, ..price }) } else { Ok(price) }
     }
 }
 

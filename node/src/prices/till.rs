@@ -201,12 +201,17 @@ impl Hosted {
         };
         let mut prices = Vec::new();
         for (at, item) in items.iter().enumerate() {
-            let mut listed = self.prices.of_group(item, &shopper.group, day).or_else(|| list.get(item).cloned());
-            if let (Some(listed), Some(bundle)) = (&mut listed, bundles.price(item, &parts)) {
-                listed.taxes = bundle.taxes;
-            }
-            let price = listed.unwrap_or_else(|| self.prices.unlisted(&list));
-            let price = self.taxed(basket, at, price, (item, &classes[at]), day);
+            let listed = self.prices.of_group(item, &shopper.group, day).or_else(|| list.get(item).cloned());
+            let price = match (listed, bundles.price(item, &parts)) {
+                // A bundle is taxed like its parts, whatever its own class is.
+                (Some(listed), Some(bundle)) if !bundle.taxes.is_empty() => {
+                    Ok(CounterPrice { taxes: bundle.taxes, ..listed })
+                }
+                (listed, _) => {
+                    let price = listed.unwrap_or_else(|| self.prices.unlisted(&list));
+                    self.taxed(basket, at, price, (item, &classes[at]), day)
+                }
+            };
             prices.push(price.map_err(|reject| reject.within(&format!("lines[{at}]")))?);
         }
         let mut priced = match promotions {

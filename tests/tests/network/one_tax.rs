@@ -179,13 +179,21 @@ async fn random_baskets_have_the_same_tax_at_the_till_and_as_orders() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn prices_whose_rate_differs_from_their_class_are_listed_and_mended_at_once() {
+async fn tills_follow_the_class_and_a_price_s_rate_proposes_one() {
     let (shop, _) = open(&mut StdRng::seed_from_u64(79)).await;
-    // Both get 20%: I0 is standard, and I2 zero-rated.
-    shop.set_prices(&[listed("I0", 5_000), listed("I2", 5_000)]).await;
+    // I0 has no class, and I2 is zero-rated.
+    let rated = |item, tax_ppm: u32| with(listed(item, 5_000), json!({ "tax_ppm": tax_ppm }));
+    shop.set_prices(&[rated("I0", 0), rated("I2", 200_000)]).await;
+    eventually("the till has the new prices, at their classes' rates", || async {
+        let lines = ["I0", "I2"].map(|item| json!({ "stock_key": { "item": item }, "quantity": 1 }));
+        let priced = till(&Desk::of(&shop.world), "PriceSale", json!({ "lines": lines })).await?;
+        let is_untaxed = rows(&priced, "lines").iter().all(|line| line["price"]["sales_minor"] == 5_000);
+        if is_untaxed { Ok(()) } else { Err(priced.to_string()) }
+    })
+    .await;
     let page = shop.sees(&shop.mia, "/prices/tax", "I2").await;
     assert!(!page.contains(">I0<"), "{page}");
-    shop.sees(&shop.mia, "/prices", "1 item has a different tax rate at the till").await;
+    shop.sees(&shop.mia, "/prices", "1 item has a price whose tax rate differs").await;
     post(&shop.world, &shop.mia, "/prices/tax", &format!("request={}&all=yes&right=class", new_request_id())).await;
-    shop.sees(&shop.mia, "/prices/tax", "Every item has the same tax").await;
+    shop.sees(&shop.mia, "/prices/tax", "Every price agrees").await;
 }

@@ -15,7 +15,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId};
 
 use super::approval::{RULES, request_of};
-use super::{Settings, catalog, holds, tables, texts, today};
+use super::{Settings, catalog, holds, tables, tax_differences, texts, today};
 
 /// Maximum differences in a response.
 pub const SHOWN: usize = 200;
@@ -205,6 +205,8 @@ pub async fn change(
     let check_margins = desk.get::<MarginCheck>().0;
     let loses_margin =
         limit_ppm.is_some() && check_margins(desk, wanted.prices.clone(), wanted.withdrawn.clone()).await?;
+    let rated: Vec<_> = wanted.prices.iter().filter(|price| price.tax_ppm.is_some()).cloned().collect();
+    let rated = Box::pin(tax_differences::new_rates(desk, rated)).await?;
     let take = move |connection: &Connection| {
         let change = take(connection, &request, &wanted, &by, limit_ppm, loses_margin)?;
         if change.state() == PriceChangeState::Waiting && approvals::approves_alone(connection, &by)? {
@@ -212,7 +214,12 @@ pub async fn change(
         }
         Ok(change)
     };
-    Ok(ChangePricesResponse { change: Some(desk.writer.run(take).await?), faults: Vec::new() })
+    let change = desk.writer.run(take).await?;
+    // The prices are saved, and a class that did not follow is on Today.
+    if let Err(reject) = Box::pin(tax_differences::follow_rates(desk, credentials, rated)).await {
+        tracing::info!(change = change.change_id, why = reject.message, "tax classes do not follow the prices' rates");
+    }
+    Ok(ChangePricesResponse { change: Some(change), faults: Vec::new() })
 }
 
 /// Re-reads a pending change. Prices without a first day begin today.

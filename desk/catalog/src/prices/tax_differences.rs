@@ -1,4 +1,4 @@
-//! Items whose price has a tax rate that differs from their tax class's. Tills take the price's rate and orders the class's, so one of them is wrong.
+//! Items whose price has a tax rate that differs from their tax class's. VAT follows the class, so a rate that comes with a price proposes its class.
 //!
 //! Must not know: pages.
 
@@ -10,15 +10,21 @@ use std::time::Duration;
 use kit::Desk;
 use kit::jobs::{Pace, Task};
 use kit::problems::{Problem, Source};
-use kit::store::{Connection, decode, from_row, params};
+use kit::store::{Connection, StoreError, decode, from_row, params};
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::tax_classes::ClassRates;
 use stockmesh_office_proto::v1::{FieldEdit, ProductEdit, SubmitProductChangeRequest};
+use stockmesh_pricing::{Price as Listed, Scope};
+use stockmesh_proto::common::v1::TaxRegime;
+use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::desk::v1::{ChangePricesRequest, Price, PriceChangeState};
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::principal::Credentials;
+use stockmesh_service::request::new_request_id;
 use stockmesh_types::{ExceptionCode, Reason, Reject};
 
-use super::{change_list, texts as say, today};
+use super::tax_rates::tax_class;
+use super::{change_list, tables, texts as say, today};
 use crate::items::{self, tax_country, tax_table};
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -59,6 +65,12 @@ struct Row {
 }
 from_row! { Row { details, tax_class } }
 
+/// Whether a class has, had or will have a rate of VAT. A price that names it is then no reason to doubt the class.
+fn has_had(table: &TaxRateTable, country: &str, class: &str, rate_ppm: u32) -> bool {
+    let mut rows = table.rows.iter().filter(|row| row.postal_code.is_empty() && row.regime() != TaxRegime::SalesTax);
+    rows.any(|row| (row.country_code.as_str(), row.tax_class.as_str(), row.rate_ppm) == (country, class, rate_ppm))
+}
+
 /// The differences of one item, or of all.
 pub async fn find(desk: &Desk, only: Option<String>) -> Result<Vec<Difference>, Reject> {
     let (table, day, is_all) = (tax_table(desk).await?, today(desk), only.is_none());
@@ -77,6 +89,9 @@ pub async fn find(desk: &Desk, only: Option<String>) -> Result<Vec<Difference>, 
             let country = if price.country_code.is_empty() { &home } else { &price.country_code };
             let rates = rates.entry(country.clone()).or_insert_with(|| ClassRates::new(&table, country, day));
             let Some(class_ppm) = rates.rate_of(&class).filter(|rate| *rate != price_ppm) else { continue };
+            if has_had(&table, country, &class, price_ppm) {
+                continue;
+            }
             let (item, fitting_class) = (price.item.clone(), rates.class_of(price_ppm, "").map(str::to_owned));
             let first =
                 Difference { item: item.clone(), class, class_ppm, price_ppm, fitting_class, prices: Vec::new() };
@@ -95,27 +110,78 @@ pub async fn find(desk: &Desk, only: Option<String>) -> Result<Vec<Difference>, 
     Ok(found)
 }
 
+/// The change that gives each item a class.
+fn reclassing(
+    connection: &Connection,
+    classes: BTreeMap<String, String>,
+    request_id: String,
+) -> Result<SubmitProductChangeRequest, StoreError> {
+    let mut products = BTreeMap::<String, Vec<FieldEdit>>::new();
+    for (item, value) in classes {
+        let product_id = items::product_id_of(connection, &item)?.unwrap_or_else(|| item.clone());
+        products.entry(product_id).or_default().push(FieldEdit { item, field: "tax_class".to_owned(), value });
+    }
+    let products =
+        products.into_iter().map(|(product_id, edits)| ProductEdit { product_id, base_version: None, edits });
+    let reason = say::CLASS_FOLLOWS.to_owned();
+    Ok(SubmitProductChangeRequest { request_id, reason, products: products.collect(), ..Default::default() })
+}
+
+/// The prices whose rate is new for their item. Forms and exports repeat a price's old rate, which says nothing about the class.
+pub async fn new_rates(desk: &Desk, mut prices: Vec<Listed>) -> Result<Vec<Listed>, Reject> {
+    if prices.is_empty() {
+        return Ok(prices);
+    }
+    let read = move |connection: &Connection| {
+        let list = tables::list_of(connection, prices.iter().map(|price| price.item.as_str()))?;
+        prices.retain(|price| list.of_item(&price.item).iter().all(|known| known.tax_ppm != price.tax_ppm));
+        Ok(prices)
+    };
+    desk.readers.read(read).await
+}
+
+/// Proposes the class of its price's rate for each item that has no class. Whatever is left, or refused, is a difference.
+pub async fn follow_rates(desk: &Arc<Desk>, by: &Credentials, prices: Vec<Listed>) -> Result<(), Reject> {
+    if prices.is_empty() {
+        return Ok(());
+    }
+    let table = tax_table(desk).await?;
+    let home = tax_country(desk, &table).await?;
+    let rates = ClassRates::new(&table, &home, today(desk));
+    let read = move |connection: &Connection| {
+        let mut classes = BTreeMap::new();
+        for Listed { item, channel, tax_ppm, .. } in prices {
+            let is_at_home = ["", home.as_str()].contains(&Scope::of(&channel).country);
+            let ppm = tax_ppm.filter(|ppm| is_at_home && !has_had(&table, &home, "", *ppm));
+            let class = ppm.and_then(|ppm| rates.class_of(ppm, "")).filter(|class| !class.is_empty());
+            if let Some(class) = class
+                && tax_class(connection, &item)?.is_empty()
+            {
+                classes.insert(item, class.to_owned());
+            }
+        }
+        Ok(reclassing(connection, classes, new_request_id())?)
+    };
+    let request = desk.readers.read(read).await?;
+    if !request.products.is_empty() {
+        items::propose(desk, by, request, None).await?;
+    }
+    Ok(())
+}
+
 /// Gives items the class of their price's rate. Returns whether that waits for an approval.
 pub async fn follow_prices(
     client: &ServiceClient,
     differences: Vec<Difference>,
     request_id: String,
 ) -> Result<bool, Reject> {
-    let read = move |connection: &Connection| {
-        let mut products = BTreeMap::<String, Vec<FieldEdit>>::new();
-        for Difference { item, fitting_class, price_ppm, .. } in differences {
-            let value = fitting_class
-                .ok_or_else(|| Reject::new(Reason::InvalidValue, say::no_class(&item, &say::rate(price_ppm))))?;
-            let product_id = items::product_id_of(connection, &item)?.unwrap_or_else(|| item.clone());
-            products.entry(product_id).or_default().push(FieldEdit { item, field: "tax_class".to_owned(), value });
-        }
-        Ok(products
-            .into_iter()
-            .map(|(product_id, edits)| ProductEdit { product_id, base_version: None, edits })
-            .collect())
+    let class = |Difference { item, fitting_class, price_ppm, .. }| match fitting_class {
+        Some(class) => Ok((item, class)),
+        None => Err(Reject::new(Reason::InvalidValue, say::no_class(&item, &say::rate(price_ppm)))),
     };
-    let (products, reason) = (client.desk.readers.read(read).await?, say::CLASS_FOLLOWS.to_owned());
-    let request = SubmitProductChangeRequest { request_id, reason, products, ..Default::default() };
+    let classes = differences.into_iter().map(class).collect::<Result<_, Reject>>()?;
+    let read = move |connection: &Connection| Ok(reclassing(connection, classes, request_id)?);
+    let request = client.desk.readers.read(read).await?;
     let answer = items::submit(&client.desk, client.credentials(), request).await?;
     Ok(!answer.change.unwrap_or_default().awaited_owners.is_empty())
 }

@@ -185,27 +185,26 @@ pub fn people(by: &str, approver: &str) -> String {
 }
 
 pub const TAX_DIFFERENCES: &str = "Tax differences";
-pub const TAX_DIFFERENCES_LINE: &str =
-    "These prices have a tax rate of their own. Tills charge that rate, and orders the rate of the item's tax class.";
-pub const RATES_AGREE: &str = "Every item has the same tax at the till and on orders";
+pub const TAX_DIFFERENCES_LINE: &str = "These prices name another tax rate than their item's tax class has. VAT follows the class, at tills and on orders.";
+pub const RATES_AGREE: &str = "Every price agrees with its item's tax class";
 pub const STANDARD: &str = "standard";
 pub const NO_CLASS: &str = "no tax class has this rate";
-pub const AT_TILLS: &str = "At tills, by the price";
-pub const ON_ORDERS: &str = "On orders, by the class";
+pub const BY_PRICE: &str = "By the price";
+pub const BY_CLASS: &str = "By the class";
 pub const REVIEW: &str = "Review tax differences";
 pub const WHERE_TO_MEND: &str = "Open Prices to review them.";
-pub const PRICE_IS_RIGHT: &str = "Use the till's rate";
+pub const PRICE_IS_RIGHT: &str = "Use the price's rate";
 pub const CLASS_IS_RIGHT: &str = "Use the class's rate";
-pub const ALL_PRICES_RIGHT: &str = "Use the till's rate for all";
+pub const ALL_PRICES_RIGHT: &str = "Use the price's rate for all";
 pub const ALL_CLASSES_RIGHT: &str = "Use the class's rate for all";
-pub const CLASS_FOLLOWS: &str = "Tax class follows the rate at the till";
-pub const PRICE_FOLLOWS: &str = "Tills follow the tax class";
+pub const CLASS_FOLLOWS: &str = "Tax class follows the rate that came with the price";
+pub const PRICE_FOLLOWS: &str = "The tax class is right";
 pub const ALL_MENDED: &str = "The change is saved";
 pub const MEND_WAITS: &str = "The change waits for approval";
 
 kit::texts! {
-    rates_differ(items: usize) = "{items} {} a different tax rate at the till and on orders.", if items == 1 { "item has" } else { "items have" };
-    rate_differs(price: &str, class: &str) = "Tills charge {price} tax on this item, and orders {class}.";
+    rates_differ(items: usize) = "{items} {} a price whose tax rate differs from the tax class.", if items == 1 { "item has" } else { "items have" };
+    rate_differs(price: &str, class: &str) = "This item's price names {price} tax, and its tax class has {class}.";
     no_class(item: &str, rate: &str) = "No tax class has the {rate} of {item}. Add the rate under Set-up first.";
     mended(items: usize) = "The change of {items} {} is saved. It may need approval.", if items == 1 { "item" } else { "items" };
 }

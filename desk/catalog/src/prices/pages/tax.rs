@@ -43,10 +43,10 @@ pub async fn show(visitor: Visitor) -> Reply {
         .column(Column::new(say::ITEM, "item").sort("item"), |one| {
             Cell::sku(&one.item).link(item_address(&one.item)).note(names.get(&one.item).map_or("", String::as_str))
         })
-        .column(Column::new(say::AT_TILLS, "price_rate"), |one| {
+        .column(Column::new(say::BY_PRICE, "price_rate"), |one| {
             Cell::text(say::rate(one.price_ppm)).note(one.fitting_class.as_deref().map_or(say::NO_CLASS, class_name))
         })
-        .column(Column::new(say::ON_ORDERS, "class_rate"), |one| {
+        .column(Column::new(say::BY_CLASS, "class_rate"), |one| {
             Cell::text(say::rate(one.class_ppm)).note(class_name(&one.class))
         });
     let buttons = |[price, class]: [&str; 2]| {
