@@ -21,14 +21,17 @@ use kit::web::request::encoded;
 use kit::web::service_client::refusal;
 use maud::html;
 use ring::digest::{SHA256, digest};
+use stockmesh_desk_core::tax_classes::ClassRates;
+use stockmesh_desk_core::usual_rates;
 use stockmesh_office_proto::v1::SetProductFeedRequest;
 use stockmesh_pricing::Market;
 use stockmesh_pricing::price::check_channel;
-use stockmesh_proto::common::v1::StockKey;
-use stockmesh_proto::coordinator::v1::BatchGetAvailabilityRequest;
+use stockmesh_proto::common::v1::{StockKey, TaxRegime};
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
+use stockmesh_proto::coordinator::v1::{BatchGetAvailabilityRequest, TaxRateTable};
 use stockmesh_service::clock::now_ms;
-use stockmesh_types::{Currency, Money, Principal, Reason, Reject};
+use stockmesh_types::money::tax_of;
+use stockmesh_types::{BusinessDate, Currency, Money, Principal, Reason, Reject};
 
 use super::listing::{Lister, PICTURES};
 use super::public_url;
@@ -164,6 +167,27 @@ fn short_id(id: &str) -> String {
     id.chars().take(MAX_ID - hash.len() - 1).chain(['-']).chain(hash.chars()).collect()
 }
 
+/// The VAT that a feed's shoppers pay: that of the company's country, or of the first country with the feed's currency. Where a sales tax is added
+/// at the checkout, Google wants prices without it.
+pub fn vat_rates(table: &TaxRateTable, home: &str, currency: Currency, day: BusinessDate) -> ClassRates {
+    let levying = table.rows.iter().filter(|row| row.regime() != TaxRegime::SalesTax && row.country_code != "CA");
+    let countries = Vec::from_iter(levying.map(|row| row.country_code.as_str()));
+    // The currency of a country without usual rates is not known: it is taken to be the company's own.
+    let pays =
+        |code: &&str| usual_rates::country(code).map_or(*code == home, |usual| usual.currency_code == currency.code());
+    let own = countries.iter().copied().filter(|code| *code == home);
+    ClassRates::new(table, own.chain(countries.iter().copied()).find(pays).unwrap_or_default(), day)
+}
+
+/// Adds VAT to a price that lacks it.
+pub fn add_vat(variant: &mut ListedVariant, rates: &ClassRates) -> Result<(), Reject> {
+    let rate_ppm = rates.rate_of(&variant.tax_class).or_else(|| rates.rate_of("")).unwrap_or(0);
+    for step in variant.price.iter_mut().filter(|price| !price.taxes_inside).flat_map(|price| &mut price.steps) {
+        step.each_minor += tax_of(step.each_minor, rate_ppm)?;
+    }
+    Ok(())
+}
+
 /// A variant's entry; `None`: it is not on sale.
 pub fn entry(link: &str, listing: &Listing, variant: &ListedVariant, is_in_stock: bool) -> Option<String> {
     let price = Money { currency: listing.currency, minor: variant.price.as_ref()?.each_minor(1) };
@@ -244,7 +268,16 @@ impl Download {
             }
             Ok((listings, needs))
         };
-        let (listings, needs): (Vec<Listing>, BTreeMap<String, Vec<_>>) = self.desk.readers.read(read).await?;
+        let (mut listings, needs): (Vec<Listing>, BTreeMap<String, Vec<_>>) = self.desk.readers.read(read).await?;
+        let is_untaxed = |variant: &ListedVariant| variant.price.as_ref().is_some_and(|price| !price.taxes_inside);
+        if listings.iter().any(|listing| listing.variants.iter().any(is_untaxed)) {
+            let table = items::tax_table(&self.desk).await?;
+            let rates = vat_rates(&table, &items::tax_country(&self.desk, &table).await?, currency, day);
+            listings
+                .iter_mut()
+                .flat_map(|listing| &mut listing.variants)
+                .try_for_each(|variant| add_vat(variant, &rates))?;
+        }
         let skus: BTreeSet<String> = needs.values().flatten().map(|(item, _)| item.clone()).collect();
         let units = self.availability(skus).await?;
         let mut xml = String::new();

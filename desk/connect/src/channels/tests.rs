@@ -5,8 +5,10 @@ use desk_catalog::items;
 use kit::store::{Connection, Store, columns, params};
 use prost::Message;
 use serde_json::json;
+use stockmesh_desk_core::usual_rates;
 use stockmesh_office_proto::v1::{ResendProductsRequest, SetProductFeedRequest};
 use stockmesh_pricing::Market;
+use stockmesh_proto::coordinator::v1::TaxRateTable;
 use stockmesh_proto::desk::v1::{Price, PriceStep};
 use stockmesh_types::{BusinessDate, Currency, Principal};
 use tempfile::TempDir;
@@ -196,6 +198,26 @@ fn a_feed_has_ids_that_google_takes_and_says_when_goods_have_no_identifier() {
         assert!(ids[0] == fits && ids[1] != ids[2] && ids.iter().all(|id| id.len() == 50), "{ids:?}");
     }
     assert_eq!([0, 1].map(|at| value(&entries[at], "identifier_exists")), [None, Some("no".to_owned())]);
+}
+
+#[test]
+fn a_feed_adds_the_vat_of_its_currency_s_country_to_a_price_without_tax() {
+    let ((store, _dir), today) = (open(), "2027-01-01");
+    put(store.connection(), "MUG", "Mug", "active");
+    put_price(store.connection(), "MUG", 1_000, today, "");
+    let rows = ["GB", "DE"].into_iter().flat_map(|code| usual_rates::country(code).unwrap().rates()).collect();
+    let (table, day) = (TaxRateTable { rows }, BusinessDate::parse(today).unwrap());
+    for (currency, class, taxes_inside, shown_minor) in [
+        ("GBP", "", false, 1_200),
+        ("GBP", "", true, 1_000),
+        ("EUR", "reduced", false, 1_070),
+        ("USD", "", false, 1_000),
+    ] {
+        let mut variant = listing(store.connection(), "MUG", today).variants.remove(0);
+        (variant.tax_class, variant.price.as_mut().unwrap().taxes_inside) = (class.into(), taxes_inside);
+        feed::add_vat(&mut variant, &feed::vat_rates(&table, "GB", Currency::new(currency).unwrap(), day)).unwrap();
+        assert_eq!(variant.price.unwrap().each_minor(1), shown_minor, "{currency} {class}");
+    }
 }
 
 #[test]
