@@ -42,14 +42,15 @@ fn required(field: &str, entered: &str, max: usize, message: &str) -> Result<Str
     if text.is_empty() { Err(Reject::new(Reason::MissingField, message).field(field)) } else { Ok(text) }
 }
 
-/// A VAT number: a country's letters first, in capitals, without the spaces and dots that people write.
-fn number(field: &str, name: &str, entered: &str) -> Result<String, Reject> {
-    let number = text(field, entered, 50)?.replace([' ', '.', '-'], "").to_ascii_uppercase();
+/// A VAT number: a country's letters first, in capitals, without the spaces and dots that people write. Receipts and invoices name it, so it is
+/// checked like a supplier's.
+fn vat_number(entered: &str) -> Result<String, Reject> {
+    let number = text("vat_number", entered, 50)?.replace([' ', '.', '-'], "").to_ascii_uppercase();
     let has_country = number.len() > 2 && number.bytes().take(2).all(|letter| letter.is_ascii_uppercase());
     if number.is_empty() || (has_country && number.bytes().all(|letter| letter.is_ascii_alphanumeric())) {
-        return Ok(number);
+        return stockmesh_desk_core::suppliers::vat_number(&number, "");
     }
-    Err(invalid(field, format!("begin the {name} with the country's two letters, and use only letters and digits")))
+    Err(invalid("vat_number", "begin the VAT number with the country's two letters, and use only letters and digits"))
 }
 
 /// Invoices name this account, so a slip of the finger must not pass: the check digits (ISO 13616) catch it.
@@ -98,7 +99,7 @@ pub(crate) fn company(entered: BusinessCompany) -> Result<Company, Reject> {
     let (sort_code, account_number) = uk_account(&entered, &iban)?;
     Ok(Company {
         name: required("name", &entered.name, MAX_TEXT, "enter the company's legal name")?,
-        vat_number: number("vat_number", "VAT number", &entered.vat_number)?,
+        vat_number: vat_number(&entered.vat_number)?,
         iban,
         sort_code,
         account_number,
@@ -421,6 +422,14 @@ mod tests {
         assert_eq!(iban("").unwrap(), "");
         for wrong in ["DE89370400440532013001", "DE89370400440523013000", "DE1"] {
             assert_eq!(iban(wrong).unwrap_err().field, "iban");
+        }
+    }
+
+    #[test]
+    fn a_vat_number_of_the_wrong_form_or_with_a_wrong_digit_is_refused() {
+        assert_eq!(vat_number("gb 999 9999 73").unwrap(), "GB999999973");
+        for wrong in ["GB12", "GB999999974", "999999973"] {
+            assert_eq!(vat_number(wrong).unwrap_err().field, "vat_number");
         }
     }
 

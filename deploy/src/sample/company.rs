@@ -104,7 +104,7 @@ async fn describe(shop: &Shop) -> anyhow::Result<()> {
     business.company = Company {
         name: "Fell & Thread Ltd".into(),
         address: business.sites[0].address.clone(),
-        vat_number: "GB123456789".into(),
+        vat_number: "GB999999973".into(),
         iban: "GB82WEST12345698765432".into(),
         ..Company::default()
     };
