@@ -56,7 +56,7 @@ async fn known_items(link: &Link, items: Vec<String>) -> Result<Vec<String>, Fai
     }
     let mut known = Vec::new();
     for items in items.chunks(AT_ONCE) {
-        let request = CheckOrdersRequest { order_ids: Vec::new(), items: items.to_vec(), order: None };
+        let request = CheckOrdersRequest { items: items.to_vec(), ..CheckOrdersRequest::default() };
         let unknown = link.ask::<CheckOrdersResponse>("OrderFileService/CheckOrders", &request).await?.unknown_items;
         known.extend(items.iter().filter(|item| !unknown.contains(item)).cloned());
     }

@@ -49,6 +49,13 @@ async fn orders_of_a_shop_are_placed_once_and_its_payout_clears_them() {
     .await;
     assert_eq!((&told["total_minor"], &told["currency_code"]), (&2_367.into(), &"GBP".into()), "{told:#}");
 
+    let moved = write(&world, "moved.csv", &std::fs::read_to_string(&file).unwrap().replace("London", "Luton"));
+    let looked = desk.office(&["import", &moved]).await;
+    assert!(looked["orders"][0]["why"].as_str().unwrap().contains("another address"), "{looked:#}");
+    assert_eq!(world.order("1001").await.holds, []);
+    assert!(!desk.try_office(&["import", &moved, "--book"]).await.done);
+    assert_eq!(world.order("1001").await.holds[0].note, "A later file has another address.");
+
     // 23.67 for the first order; what was refunded for the third is of no order here.
     let file = sample(&world, "own-shopify-payments-payouts.csv");
     let entity = world.network.layout().legal_entity.clone();

@@ -109,7 +109,11 @@ async fn place(
             }
         };
         let notes = orders::import::conversion::notes(&handling, &request).join("; ");
-        lines.push(match orders::place(&partner.desk, &credentials, request).await {
+        let placed = match orders::import::check_address(&partner.desk, &credentials, &request, true).await {
+            Ok(()) => orders::place(&partner.desk, &credentials, request).await,
+            Err(status) => Err(status),
+        };
+        lines.push(match placed {
             Ok(answer) if answer.already_placed => line(Fate::There, String::new()),
             Ok(_) => line(Fate::Booked, notes),
             Err(status) if known_reason(&status).is_some_and(|reason| retry_delay(reason).is_none()) => {

@@ -11,6 +11,7 @@ use prost::Message;
 use stockmesh_formats::orders::{Paid, Person};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
+use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_types::{ItemId, OrderId};
 
 use super::port::marketplace::MarketplaceOrder;
@@ -156,12 +157,13 @@ pub fn checksum(recipient: &Person, keys: &Keys) -> String {
     hex(&keys.word(&text)[..CHECKSUM_BYTES])
 }
 
-/// Whether an order's recipient was changed in the shop, but not here, after the network took the order.
+/// Whether an order's recipient was changed in the shop, but not here, after the network took the order. `with_name`: another name counts too.
 pub fn goes_elsewhere(
     connection: &Connection,
     keys: &Keys,
     order: &ShopOrderRow,
     recipient: &Person,
+    with_name: bool,
 ) -> Result<bool, StoreError> {
     if order.recipient == checksum(recipient, keys) {
         return Ok(false);
@@ -169,5 +171,18 @@ pub fn goes_elsewhere(
     let customer = desk_base::order_facts::customer_of(connection, &order.order_id)?.unwrap_or_default();
     let known = customers::recipient(connection, keys, &order.order_id, &customer)?;
     // One that was erased is none to compare with.
-    Ok(known.is_some_and(|known| known.address != details(recipient).address))
+    let is_renamed = |name: &str| with_name && !recipient.name.is_empty() && name != recipient.name;
+    Ok(known.is_some_and(|known| known.address != details(recipient).address || is_renamed(&known.name)))
+}
+
+/// Whether the shop has a pickup at a site where the order was never to be picked up.
+pub fn is_picked_up_elsewhere(connection: &Connection, order_id: &str, site: &str) -> Result<bool, StoreError> {
+    let terms =
+        desk_base::order_facts::facts(connection, order_id)?.into_iter().filter_map(|told| match told.body.fact? {
+            Fact::OrderPlaced(placed) => placed.order?.delivery,
+            Fact::OrderDeliveryChanged(changed) if !changed.too_late => changed.delivery,
+            _ => None,
+        });
+    let sites: Vec<String> = terms.map(|terms| terms.pickup_node).collect();
+    Ok(sites.last().is_some_and(|last| !last.is_empty()) && sites.iter().all(|known| known != site))
 }

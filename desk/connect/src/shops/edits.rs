@@ -32,6 +32,8 @@ const READDRESSED: &str = "the shop changed the address after the order was take
 const UNDELIVERABLE: &str =
     "the shop changed the address, and no site with the goods delivers there: cancel the order, or correct the address";
 const OTHER_COUNTRY: &str = "the shop changed the country after a site had packed the order, or a partner had it, which changes its tax and carrier: cancel it, and place a new one";
+const OTHER_PICKUP: &str =
+    "the shop changed the pickup location after the order was taken: change it here, or tell the customer";
 
 /// Puts the shop's change before the reason of a refusal.
 fn refusal(change: &str, status: Status) -> Failure {
@@ -91,7 +93,28 @@ async fn hold(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow, note: &s
         .map_err(|status| refusal(READDRESSED, status))
 }
 
-/// Sends an order to the shop's new address. If its sites can't follow any more, or can't deliver there, the order is held.
+/// Holds an open order whose pickup the shop has moved to another site.
+pub(super) async fn check_pickup(
+    desk: &Desk,
+    link: &ShopConnection,
+    order: &ShopOrderRow,
+    site: &str,
+) -> Result<(), Failure> {
+    let (order_id, site) = (order.order_id.clone(), site.to_owned());
+    let read = move |connection: &Connection| {
+        let is_open = desk_base::order_facts::is_open(connection, &order_id)? == Some(true);
+        Ok(is_open && conversion::is_picked_up_elsewhere(connection, &order_id, &site)?)
+    };
+    if !desk.readers.read(read).await? {
+        return Ok(());
+    }
+    if order.trouble != OTHER_PICKUP {
+        hold(desk, link, order, "The shop changed the pickup location.").await?;
+    }
+    Err(Failure::Order(OTHER_PICKUP.to_owned()))
+}
+
+/// Sends an order to the shop's new address and name. If its sites can't follow any more, or can't deliver there, the order is held.
 pub(super) async fn readdress(
     desk: &Arc<Desk>,
     link: &ShopConnection,
@@ -134,9 +157,11 @@ pub(super) async fn readdress(
         Arc::clone(desk),
         ShopOrderRow { recipient: conversion::checksum(&placed.recipient, &desk.keys), ..order.clone() },
     );
+    let name = placed.recipient.name.clone();
     let store = move |connection: &Connection| {
         let customer = desk_base::order_facts::customer_of(connection, &row.order_id)?.unwrap_or_default();
         customers::follow_change(connection, &with.keys, (&row.order_id, &customer), address, &change)?;
+        customers::rename_recipient(connection, &with.keys, (&row.order_id, &customer), name)?;
         tables::update(connection, &row)?;
         Ok(row)
     };

@@ -436,6 +436,9 @@ async fn step(
         _ if goes_elsewhere => Err(Failure::Order(ELSEWHERE.to_owned())),
         _ => Ok(()),
     };
+    if !placed.pickup_site.is_empty() && !shop.cancelled {
+        edited = edited.and(edits::check_pickup(desk, link, order, &placed.pickup_site).await);
+    }
     // Goods can be added once the sites have followed the new address.
     if order.recipient != known_recipient && matches!(next, Next::Add(..)) {
         return Ok(Some(now_ms() + SOON_MS));
@@ -517,7 +520,8 @@ pub(super) fn plan(
     let charged_minor = claims.as_ref().map_or(0, |claims| claims.account.charged_minor);
     let bundles = bundles::of_order(connection, &known.order_id, &story.lines)?;
     let (next, unbooked) = reconcile(&sold, &bundles, charged_minor, shop, now_ms());
-    let goes_elsewhere = sold.is_open() && conversion::goes_elsewhere(connection, keys, known, recipient)?;
+    let goes_elsewhere =
+        sold.is_open() && conversion::goes_elsewhere(connection, keys, known, recipient, shop.details.is_some())?;
     Ok(Plan { next, unbooked, goes_elsewhere })
 }
 

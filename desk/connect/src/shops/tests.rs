@@ -107,7 +107,8 @@ fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
     let mut shop = order(3, "captured", &[("LAMP", 1)]);
     let request = conversion::request(&read(&shop), SHOP, &settings("https://shop.example")).unwrap();
     customers::put(connection, &keys, "c-1", &request.customer.unwrap(), 1_000).unwrap();
-    let placed = Order { customer: Some(PartyRef { id: "c-1".to_owned() }), ..request.order.unwrap() };
+    let mut placed = Order { customer: Some(PartyRef { id: "c-1".to_owned() }), ..request.order.unwrap() };
+    placed.delivery.get_or_insert_default().pickup_node = "leeds".to_owned();
     let feed = FeedId { participant: "coordinator/1".into(), destination: "desk/main".into(), epoch: 1 };
     let fact = Some(Fact::OrderPlaced(OrderPlaced { order: Some(placed), adds: false }));
     let mut head = Head::START;
@@ -120,13 +121,19 @@ fn an_address_that_the_shop_changed_is_told_until_it_is_changed_here() {
     let known = tables::get(connection, SHOP, "o-1").unwrap().unwrap();
     let known = ShopOrderRow { order_id: "WEB-3".to_owned(), recipient, ..known };
     let goes_elsewhere =
-        |shop: &Value| conversion::goes_elsewhere(connection, &keys, &known, &read(shop).recipient).unwrap();
+        |shop: &Value| conversion::goes_elsewhere(connection, &keys, &known, &read(shop).recipient, true).unwrap();
     assert!(!goes_elsewhere(&shop));
     shop["shipping_address"]["city"] = json!("York");
     assert!(goes_elsewhere(&shop));
     let address = details(&read(&shop).recipient).address.unwrap();
     customers::readdress(connection, &keys, "WEB-3", "c-1", address).unwrap();
     assert!(!goes_elsewhere(&shop));
+    shop["shipping_address"]["first_name"] = json!("Robin");
+    assert!(goes_elsewhere(&shop));
+    customers::rename_recipient(connection, &keys, ("WEB-3", "c-1"), read(&shop).recipient.name).unwrap();
+    assert!(!goes_elsewhere(&shop));
+    let elsewhere = |site| conversion::is_picked_up_elsewhere(connection, "WEB-3", site).unwrap();
+    assert_eq!(["leeds", "york"].map(elsewhere), [false, true]);
 }
 
 /// A lamp for 9.00 is exchanged: its refund pays for the new one, and the shop must not pay it back as well.

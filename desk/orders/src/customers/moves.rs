@@ -74,6 +74,22 @@ pub fn follow_change(
     Ok(outcomes.first().map_or(Ok(()), |outcome| settle(connection, outcome))?)
 }
 
+/// Gives an order's recipient another name, unless it is empty.
+///
+/// # Errors
+/// The store failed.
+pub fn rename_recipient(
+    connection: &Connection,
+    keys: &Keys,
+    (order_id, customer): (&str, &str),
+    name: String,
+) -> Result<(), StoreError> {
+    let known = super::recipient(connection, keys, order_id, customer)?;
+    let Some(mut details) = known.filter(|known| !name.is_empty() && known.name != name) else { return Ok(()) };
+    details.name = name;
+    set_recipient(connection, keys, order_id, customer, Some(&details))
+}
+
 /// Applies the outcome of a change.
 pub(super) fn settle(connection: &Connection, outcome: &OrderDeliveryChanged) -> Result<(), StoreError> {
     let OrderDeliveryChanged { order_id, request_id, too_late, .. } = outcome;

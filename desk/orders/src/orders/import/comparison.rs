@@ -1,17 +1,21 @@
 //! Compares an order of a file with the order that was placed under its id.
 //!
-//! Only items, units, the total and a named buyer count. The coordinator's hash of the whole body would also differ for an order that an earlier
+//! Only items, units, the total, a named buyer and the address count. The coordinator's hash of the whole body would also differ for an order that an earlier
 //! release converted.
 
 use std::collections::BTreeMap;
 
 use desk_base::order_facts;
+use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
 use stockmesh_formats::orders::State;
-use stockmesh_proto::common::v1::{Order, OrderLine};
+use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
 use stockmesh_proto::convert::money_text;
+use stockmesh_proto::desk::v1::{PlaceOrderForCustomerRequest, PostalAddress};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::prices::order_total_minor;
+
+use crate::customers;
 
 /// Units by item. `cancelled`: units to leave out, by line.
 fn units<'a>(lines: &'a [OrderLine], cancelled: &BTreeMap<u32, i64>) -> BTreeMap<&'a str, i64> {
@@ -78,6 +82,42 @@ fn compare(facts: Vec<Fact>, filed: &Order) -> Option<String> {
 pub(crate) fn difference(connection: &Connection, filed: &Order) -> Result<Option<String>, StoreError> {
     let facts = order_facts::facts(connection, &filed.order_id)?.into_iter().filter_map(|told| told.body.fact);
     Ok(compare(facts.collect(), filed))
+}
+
+/// An address without the differences of case, blanks and line breaks.
+fn plain(address: &PostalAddress) -> String {
+    let PostalAddress { lines, city, postal_code, region: _, country_code } = address;
+    let letters = lines.iter().chain([city, postal_code, country_code]).flat_map(|text| text.chars());
+    letters.filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Whether a file sends an open order to another address, and if so, whether nobody has lifted a hold for its address yet.
+pub(crate) fn readdressed(
+    connection: &Connection,
+    keys: &Keys,
+    request: &PlaceOrderForCustomerRequest,
+) -> Result<Option<bool>, StoreError> {
+    let filed = request.recipient.as_ref().or(request.customer.as_ref()).and_then(|to| to.address.as_ref());
+    let (Some(order), Some(filed)) = (&request.order, filed) else { return Ok(None) };
+    let Some(customer) = order_facts::customer_of(connection, &order.order_id)? else { return Ok(None) };
+    let known = customers::recipient(connection, keys, &order.order_id, &customer)?.and_then(|to| to.address);
+    let is_shipped = order.delivery.as_ref().is_none_or(|terms| terms.pickup_node.is_empty());
+    let differs = is_shipped && known.is_some_and(|known| plain(&known) != plain(filed));
+    if !differs || order_facts::is_open(connection, &order.order_id)? != Some(true) {
+        return Ok(None);
+    }
+    let (mut first, mut is_changed_here, mut is_lifted) = (None, false, false);
+    for told in order_facts::facts(connection, &order.order_id)? {
+        match told.body.fact {
+            Some(Fact::OrderPlaced(placed)) => first = first.or(placed.order.and_then(|order| order.ship_to)),
+            Some(Fact::OrderDeliveryChanged(change)) => is_changed_here |= change.ship_to.is_some() && !change.too_late,
+            Some(Fact::OrderHoldLifted(lifted)) => is_lifted |= lifted.reason() == HoldReason::Address,
+            _ => {}
+        }
+    }
+    // Of an address that was changed here, only the postal code is left to compare with.
+    let is_stale = is_changed_here && first.map(|to| to.postal_code) == order.ship_to.clone().map(|to| to.postal_code);
+    Ok((!is_stale).then_some(!is_lifted))
 }
 
 /// If the shop has called an order off: what to tell a person while the order is still open here.

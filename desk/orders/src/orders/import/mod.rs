@@ -14,15 +14,17 @@ use futures::future::join_all;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::store::Connection;
 use kit::{Capability, Desk};
-use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::common::v1::{HoldReason, Order};
 use stockmesh_proto::convert::check_price;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
+use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
-use stockmesh_proto::coordinator::v1::{GetItemRequest, GetOrderRequest};
+use stockmesh_proto::coordinator::v1::{GetItemRequest, GetOrderRequest, HoldOrderRequest};
 use stockmesh_proto::desk::v1::order_file_service_server::{OrderFileService, OrderFileServiceServer};
-use stockmesh_proto::desk::v1::{CheckOrdersRequest, CheckOrdersResponse};
+use stockmesh_proto::desk::v1::{CheckOrdersRequest, CheckOrdersResponse, PlaceOrderForCustomerRequest};
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_service::principal::Credentials;
+use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
 use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
@@ -46,6 +48,30 @@ impl Capability for Files {
         let service = OrderFileServiceServer::new(Handler(desk.into()));
         routes.add_service(service.max_decoding_message_size(MAX_MESSAGE_BYTES));
     }
+}
+
+/// Refuses an order of a file that is open here with another address. `holds`: it is also held, unless a person has lifted such a hold.
+///
+/// # Errors
+/// [`Reason::OrderIdReused`], or the refusal of the hold.
+pub async fn check_address(
+    desk: &Arc<Desk>,
+    credentials: &Credentials,
+    request: &PlaceOrderForCustomerRequest,
+    holds: bool,
+) -> Result<(), Status> {
+    let (with, filed) = (Arc::clone(desk), request.clone());
+    let read = move |connection: &Connection| Ok(comparison::readdressed(connection, &with.keys, &filed)?);
+    let Some(is_unseen) = desk.readers.read(read).await.map_err(refused)? else { return Ok(()) };
+    if holds && is_unseen {
+        let order_id = request.order.as_ref().map(|order| order.order_id.clone()).unwrap_or_default();
+        let (reason, note) = (HoldReason::Address.into(), "A later file has another address.".to_owned());
+        let message = HoldOrderRequest { request_id: new_request_id(), order_id, reason, note, only_note: false };
+        let ask = |channel, request| async move { OrderHoldServiceClient::new(channel).hold_order(request).await };
+        desk.call_as(credentials, &desk.coordinator, message, ask).await?;
+    }
+    let message = "the file has another address, which puts the order on hold: change it on the order's page";
+    Err(refused(Reject::new(Reason::OrderIdReused, message).field("recipient")))
 }
 
 struct Handler(Context);
@@ -93,7 +119,7 @@ impl Handler {
 impl OrderFileService for Handler {
     async fn check_orders(&self, request: Request<CheckOrdersRequest>) -> Reply<CheckOrdersResponse> {
         let credentials = self.0.credentials(&request)?;
-        let CheckOrdersRequest { order_ids, items, order } = request.into_inner();
+        let CheckOrdersRequest { order_ids, items, order, hold_readdressed } = request.into_inner();
         for (names, field) in [(&order_ids, "order_ids"), (&items, "items")] {
             if names.len() > AT_ONCE {
                 let message = format!("{} names, and one question has at most {AT_ONCE}", names.len());
@@ -103,6 +129,7 @@ impl OrderFileService for Handler {
         if let Some(request) = order {
             let filed = request.order.clone().unwrap_or_default();
             if !filed.order_id.is_empty() && self.has_order(&credentials, &filed.order_id).await? {
+                check_address(&self.0, &credentials, &request, hold_readdressed).await?;
                 self.check_repeat(filed).await.map_err(refused)?;
             } else {
                 orders::check_placement(&self.0, &credentials, request).await?;

@@ -113,7 +113,7 @@ async fn check(link: &Link, rows: &mut [Row]) -> Result<(), Failure> {
     let (mut placed, mut unknown) = (BTreeSet::new(), BTreeSet::new());
     let questions = ids.chunks(AT_ONCE).map(|ids| (ids.to_vec(), Vec::new()));
     for (order_ids, items) in questions.chain(items.chunks(AT_ONCE).map(|items| (Vec::new(), items.to_vec()))) {
-        let request = CheckOrdersRequest { order_ids, items, order: None };
+        let request = CheckOrdersRequest { order_ids, items, ..CheckOrdersRequest::default() };
         let answer = link.ask::<CheckOrdersResponse>("OrderFileService/CheckOrders", &request).await?;
         placed.extend(answer.placed_order_ids);
         unknown.extend(answer.unknown_items);
@@ -143,8 +143,8 @@ fn refused(status: Status) -> Result<Fate, Failure> {
 }
 
 /// Has the desk make the checks of [`place`], or compare the order with the one that was placed.
-async fn preview(link: &Link, row: &mut Row) -> Result<(), Failure> {
-    let request = CheckOrdersRequest { order: row.request.clone(), ..CheckOrdersRequest::default() };
+async fn preview(link: &Link, row: &mut Row, hold_readdressed: bool) -> Result<(), Failure> {
+    let request = CheckOrdersRequest { order: row.request.clone(), hold_readdressed, ..CheckOrdersRequest::default() };
     if let Err(status) = link.ask::<CheckOrdersResponse>("OrderFileService/CheckOrders", &request).await {
         row.fate = refused(status)?;
     }
@@ -177,7 +177,7 @@ pub async fn run(link: &Link, rows: &mut [Row], book: bool) -> Result<(), Failur
         // The file leaves out lines that were shipped, so such an order can't be compared.
         let is_compared = |row: &Row| row.fate == Fate::There && row.order.sent == 0;
         let asked = rows.iter_mut().filter(|row| is_compared(row) || (row.fate == Fate::New && !book));
-        join_all(asked.map(|row| preview(link, row))).await.into_iter().collect::<Result<(), _>>()?;
+        join_all(asked.map(|row| preview(link, row, book))).await.into_iter().collect::<Result<(), _>>()?;
     }
     if book {
         for row in rows.iter_mut().filter(|row| row.fate == Fate::New) {
