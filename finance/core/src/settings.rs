@@ -180,6 +180,10 @@ pub mod practice {
     pub const WORTHLESS_UNITS_WAKE: u32 = 13;
     /// A sale that a marketplace shipped from its own warehouses has that marketplace's channel.
     pub const MARKETPLACE_SALES: u32 = 13;
+    /// An order to a place outside its country's VAT area, such as Jersey, is an export.
+    pub const VAT_TERRITORIES: u32 = 14;
+    /// A till sale's invoice has the restocking fees that were kept.
+    pub const TILL_FEES_INVOICED: u32 = 14;
     /// A site that never had a goods receipt of an item values its found units, and returns without a receipt, at the cost of its last transfer.
     /// A transfer's surplus that is cleared from suspense counts as found.
     pub const FOUND_AT_TRANSFER_COST: u32 = 13;

@@ -57,6 +57,7 @@ pub(super) fn sold_at_counter<B: Banking + Documents + Ledger + Pools + Sales + 
             cancelled: 0,
             returned: 0,
             supplies: vec![Supply { issue: format!("{key}:{n}"), quantity, returned: 0 }],
+            till_fees: Price::default(),
             serials: std::collections::BTreeSet::new(),
             refunds: LineRefunds::default(),
         })

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms};
 use stockmesh_proto::convert::{currency, required, specified};
 use stockmesh_proto::feed::v1::{OrderHoldLifted, OrderLineCancelled, OrderPlaced};
+use stockmesh_proto::tax_rates::territory;
 use stockmesh_types::quantity::positive;
 use stockmesh_types::{Currency, LegalEntity, OrderId, Reason, Reject, country_code};
 
@@ -63,7 +64,11 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
     let prices = lines.iter().map(|(_, line)| &line.price).chain(charges.iter().map(|charge| &charge.price));
     let money = SaleMoney { placed_minor: prices.clone().map(Price::owed_minor).sum(), ..SaleMoney::default() };
     let place = order.ship_to.as_ref().filter(|_| books.settings().practice >= practice::VAT_RETURNS);
-    let destination = place.map(|place| country_code(&place.country_code).to_owned());
+    let destination = place.map(|place| {
+        let apart = territory(&place.country_code, &place.postal_code);
+        let apart = apart.filter(|_| books.settings().practice >= practice::VAT_TERRITORIES);
+        apart.unwrap_or_else(|| country_code(&place.country_code)).to_owned()
+    });
     let mut sale = Sale {
         entity,
         channel,
@@ -257,6 +262,7 @@ fn order_lines(settings: &Settings, order: &Order) -> Result<Vec<(u32, SaleLine)
             returned: 0,
             supplies: Vec::new(),
             refunds: LineRefunds::default(),
+            till_fees: Price::default(),
             serials: BTreeSet::new(),
         };
         Ok((wire.line, line))

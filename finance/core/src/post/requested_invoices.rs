@@ -28,7 +28,7 @@ fn supplied<B: Sales + Stock>(books: &mut B, key: &SaleId, sale: &Sale) -> Read<
     for (number, line) in sale.lines.iter().zip(books.sale_lines(key, sale)?) {
         let Some(first) = line.supplies.first() else { continue };
         let mut charge = line.price.charge().part(0, line.shipped, line.quantity).less(&line.credited());
-        charge = charge.plus(&line.refunds.fees.as_part_of(&line.price));
+        charge = charge.plus(&line.refunds.fees.as_part_of(&line.price)).plus(&line.till_fees.as_part_of(&line.price));
         charge = charge.less(&line.refunds.allowed.as_part_of(&line.price));
         let (item, quantity) = (line.stock_key.item.to_string(), line.shipped - line.returned);
         let kept = BillLine { item, quantity, price: line.price.with(&charge) };

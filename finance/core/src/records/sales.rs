@@ -97,6 +97,9 @@ pub struct SaleLine {
     /// Refunds.
     #[serde(default, skip_serializing_if = "LineRefunds::is_none")]
     pub refunds: LineRefunds,
+    /// Restocking fees that tills kept of a till sale, for its invoice. A till's refunds are not in `refunds`.
+    #[serde(default, skip_serializing_if = "Price::is_zero")]
+    pub till_fees: Price,
     /// Serial numbers of the supplied units, where shipments named them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub serials: BTreeSet<String>,
@@ -248,6 +251,11 @@ impl SaleLine {
         self.refunds.units = (self.refunds.units + units).min(self.quantity);
         self.refunds.given = self.sum(&self.refunds.given, given);
         self.refunds.fees = self.sum(&self.refunds.fees, fee);
+    }
+
+    /// Notes a restocking fee that a till kept.
+    pub(crate) fn keep_at_till(&mut self, fee: &Price) {
+        self.till_fees = self.sum(&self.till_fees, fee);
     }
 
     /// Notes a refund for goods that the customer keeps.

@@ -8,16 +8,12 @@ pub mod sorting;
 
 use serde::{Deserialize, Serialize};
 use stockmesh_proto::feed::v1::{VatRow, VatScheme, VatSection};
+pub use stockmesh_proto::tax_rates::is_in_eu;
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use crate::accounts::VAT_DUE;
 use crate::period::Period;
 use crate::records::FiledReturn;
-
-const EU: [&str; 27] = [
-    "AT", "BE", "BG", "CY", "CZ", "DE", "DK", "EE", "ES", "FI", "FR", "GR", "HR", "HU", "IE", "IT", "LT", "LU", "LV",
-    "MT", "NL", "PL", "PT", "RO", "SE", "SI", "SK",
-];
 
 /// Code of Northern Ireland, whose goods stay in the EU's VAT area.
 pub const NORTHERN_IRELAND: &str = "XI";
@@ -27,12 +23,6 @@ pub const NORTHERN_IRELAND: &str = "XI";
 pub fn territory<'a>(country: &'a str, postal_code: &str) -> &'a str {
     let is_belfast = postal_code.trim().get(..2).is_some_and(|area| area.eq_ignore_ascii_case("BT"));
     if country == "GB" && is_belfast { NORTHERN_IRELAND } else { country }
-}
-
-/// Whether a country is a member state of the EU.
-#[must_use]
-pub fn is_in_eu(country: &str) -> bool {
-    EU.contains(&country)
 }
 
 /// Kind of a return.

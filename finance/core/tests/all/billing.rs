@@ -14,8 +14,9 @@ use stockmesh_proto::feed::v1::VoucherLineKind::{CustomerPaid, PriceAdjusted, Re
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, ErasedBill, ErasedCustomer, InvoiceRequested,
-    NumbersContinued, PaymentMove, PaymentMoved, PaymentTender, VoucherLine, VoucherRecorded,
+    CounterRefundPaid, CustomerDetails, CustomerDetailsErased, CustomerDetailsSet, ErasedBill, ErasedCustomer,
+    InvoiceRequested, NumbersContinued, PaymentMove, PaymentMoved, PaymentTender, SaleUnits, VoucherLine,
+    VoucherRecorded,
 };
 use stockmesh_types::{LegalEntity, Reason};
 
@@ -404,4 +405,36 @@ fn a_paid_order_or_a_till_sale_gets_an_invoice_on_request_and_later_changes_foll
         ]
     );
     assert!(bills(&mut ledger).iter().all(|bill| bill.is_paid_with_sale));
+}
+
+#[test]
+fn a_till_s_restocking_fee_is_on_the_invoice_of_its_sale() {
+    let (mut ledger, mut desk) = (ledger(), Desk::default());
+    ledger.send("node/st-1", received("R1", "A", 10, 1_000));
+    ledger.send("node/st-1", sold("T1", Tender::Card, &[("A", 2, vat_price(1_000, 0, 0))]));
+    let details = Some(CustomerDetails { name: "Acme".into(), country_code: "GB".into(), ..Default::default() });
+    let known = CustomerDetailsSet { customer: "acme".into(), details, ..Default::default() };
+    desk.take(&mut ledger, "ann", Document::CustomerDetailsSet(known));
+    let (sale_id, node, customer) = ("T1".into(), "st-1".into(), "acme".into());
+    let asked = InvoiceRequested { sale_id, node, customer, ..Default::default() };
+    desk.take(&mut ledger, "ann", Document::InvoiceRequested(asked));
+    for n in 1..=2 {
+        ledger.send("node/st-1", returned_sale(&format!("B{n}"), "st-1", "T1", "A", 1));
+        let paid = CounterRefundPaid {
+            refund_id: format!("F{n}"),
+            sale_id: "T1".into(),
+            sale_node: "st-1".into(),
+            return_ids: vec![format!("B{n}")],
+            amount_minor: 540,
+            fee_minor: 60,
+            currency_code: "GBP".into(),
+            tender: Tender::Cash.into(),
+            units: vec![SaleUnits { stock_key: key("A"), quantity: 1, sale_line: 0 }],
+            ..Default::default()
+        };
+        ledger.send("node/st-1", Fact::CounterRefundPaid(paid));
+    }
+    let documents: Vec<_> = bills(&mut ledger).iter().map(|bill| (bill.kind, bill.owed_minor())).collect();
+    let (back, fee) = ((BillKind::CreditNote, 600), (BillKind::Invoice, 60));
+    assert_eq!(documents, [(BillKind::Invoice, 1_200), back, fee, back, fee]);
 }

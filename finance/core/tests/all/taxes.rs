@@ -212,3 +212,18 @@ fn a_node_marks_the_end_of_a_day_up_to_the_entry_before() {
     ledger.send("node/dc-1", mark(7));
     assert_eq!(ledger.reasons(), ["INVALID_VALUE whole"]);
 }
+
+#[test]
+fn an_order_to_jersey_goes_abroad_and_its_exempt_goods_are_exempt_supplies() {
+    let (mut ledger, mut price) = (Ledger::new(), vat_price(850, 0, 0));
+    (price.taxes[0].rate_ppm, price.taxes[0].taxable_minor, price.taxes[0].tax_minor) = (0, 0, 0);
+    let mut fact = ordered("O1", PaymentTerms::Prepaid, &[("A", 1, price)]);
+    let Fact::OrderPlaced(placed) = &mut fact else { unreachable!("an order is placed") };
+    let to = placed.order.as_mut().unwrap().ship_to.get_or_insert_default();
+    (to.country_code, to.postal_code) = ("GB".into(), "JE2 3AB".into());
+    ledger.send("node/dc-1", received("R1", "A", 1, 100));
+    ledger.send("coordinator/1", fact);
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
+    assert_eq!(ledger.books.records().sales.values().next().unwrap().destination, "JE");
+    assert_eq!(shown(&mut ledger), ["exempt-supplies GB 0 web: 850 0"]);
+}

@@ -14,7 +14,7 @@ use crate::post::incoming::{Incoming, fingerprint, posted_key, price, writer};
 use crate::post::tenders::{refund_as_known, refund_tenders};
 use crate::records::{Price, SaleId, SaleLine};
 use crate::rules::{Amount, Line, REFUND_ALLOWANCE, REFUND_FEE, Rule, cr, dr, rules};
-use crate::settings::practice::TILLS_BY_THEIR_DAY;
+use crate::settings::practice::{TILL_FEES_INVOICED, TILLS_BY_THEIR_DAY};
 use crate::tables::{Customers, Documents, Ledger, Nodes, Posted, Sales};
 
 /// Channel of every counter sale.
@@ -103,6 +103,14 @@ pub(super) fn refund_terms<B: Customers + Ledger + Nodes + Sales>(
         let allowed = lines.iter().zip(&postings).filter(|_| is_kept);
         let allowed: Vec<_> = allowed.map(|((number, ..), line)| (*number, line.price.clone())).collect();
         note_allowed(books, key, &allowed, (&node, paid), stamp)?;
+        // An order's fees are the coordinator's to tell.
+        if !is_kept && key.starts_with("sale:") && books.settings().practice >= TILL_FEES_INVOICED {
+            for ((number, ..), fee) in lines.iter().zip(&postings).filter(|(_, fee)| !fee.price.is_zero()) {
+                let Some(mut line) = books.sale_line(key, *number)? else { continue };
+                line.keep_at_till(&fee.price);
+                books.put_sale_line(key.clone(), *number, line);
+            }
+        }
     }
     remember_at_till(books, incoming, fact, paid);
     Ok(())
