@@ -83,6 +83,14 @@ pub struct WelcomeWork {
     pub requested: Quantity,
 }
 
+impl WelcomeWork {
+    /// Units that left while the node counted as lost, and that the coordinator still asks back.
+    fn unheard(&self, known: &Allocation) -> Quantity {
+        let open = known.quantity - self.shipped - self.cancelled;
+        if self.requested < self.cancelled + open { 0 } else { (known.shipped - self.shipped).min(open).max(0) }
+    }
+}
+
 struct Present<'a> {
     state: &'a NodeState,
     archive: &'a dyn Archive,
@@ -164,7 +172,10 @@ impl NodeState {
 
     fn settled(&self, work: &WelcomeWork, archive: &dyn Archive) -> Option<Allocation> {
         let known = archive.allocation(work.id).filter(|known| known.left() == 0)?;
-        let agrees = work.shipped <= known.shipped && work.cancelled == known.cancelled && work.lost <= known.lost;
+        let agrees = work.shipped <= known.shipped
+            && work.unheard(&known) == 0
+            && work.cancelled == known.cancelled
+            && work.lost <= known.lost;
         // A replay closes work, and leaves its hold, wave and pickup to the new epoch.
         let pickup = OrderId::new(&known.handling.pickup_id).ok().map(OutboundKey::Pickup);
         let keys = [OutboundKey::Hold(known.order_id.clone()), OutboundKey::Wave(known.handling.wave)];
@@ -224,8 +235,9 @@ impl NodeState {
             let allocation = draft.allocation(id)?;
             allocation.cancel(allocation.left(), 0);
         }
+        let mut unheard = BTreeMap::new();
         for work in work {
-            take_over(&mut draft, work)?;
+            take_over(&mut draft, work, &mut unheard)?;
         }
         let mut rights: BTreeMap<StockKey, WelcomeCell> =
             cells.into_iter().map(|cell| (cell.stock_key.clone(), cell)).collect();
@@ -240,7 +252,10 @@ impl NodeState {
                 returned: 0,
                 shortfall: 0,
             });
-            draft.cell(&key).begin_epoch((granted, returned), shortfall, open.get(&key).copied().unwrap_or(0));
+            // The coordinator begins the epoch with unheard shipments as open work, so their rights are consumed in this epoch.
+            let [open, unheard] = [&open, &unheard].map(|units| units.get(&key).copied().unwrap_or(0));
+            draft.cell(&key).begin_epoch((granted, returned), shortfall, open + unheard);
+            draft.cell(&key).fulfil(unheard);
         }
         // Holds and waves whose last work was done in the part that is lost.
         draft.clear_away();
@@ -250,10 +265,16 @@ impl NodeState {
     }
 }
 
-/// Adopts an allocation, with the progress that either side knows.
-fn take_over(draft: &mut Draft<'_>, work: WelcomeWork) -> Result<(), Reject> {
+/// Adopts an allocation, with the progress that either side knows. Adds the units that left unheard to `unheard`.
+fn take_over(
+    draft: &mut Draft<'_>,
+    work: WelcomeWork,
+    unheard: &mut BTreeMap<StockKey, Quantity>,
+) -> Result<(), Reject> {
+    let is_known = draft.knows_allocation(work.id);
+    let left_unheard = if is_known { work.unheard(draft.allocation(work.id)?) } else { 0 };
     let WelcomeWork { opened, id, shipped, cancelled, lost, requested } = work;
-    if draft.knows_allocation(id) {
+    if is_known {
         // Facts say only that the work was taken on: its destination and handling come from the Welcome.
         if let Work::Open { ship_to, handling, .. } = opened.work {
             draft.allocation(id)?.describe(ship_to, handling);
@@ -271,10 +292,11 @@ fn take_over(draft: &mut Draft<'_>, work: WelcomeWork) -> Result<(), Reject> {
     allocation.ship(beyond);
     allocation.cancel_at_least(cancelled, lost);
     // The coordinator refused the facts of a node that counted as lost: it still waits for the units that were
-    // cancelled then.
-    let unheard = allocation.cancelled > cancelled;
-    let asks = unheard || (requested > allocation.cancelled && allocation.left() > 0);
+    // cancelled or shipped then. An answer that cancels less than was asked tells it that the rest has left.
+    let is_behind = allocation.cancelled > cancelled || left_unheard > 0;
+    let asks = is_behind || (requested > allocation.cancelled && allocation.left() > 0);
     let stock_key = allocation.stock_key.clone();
+    *unheard.entry(stock_key.clone()).or_default() += left_unheard;
     if beyond > 0 {
         // Left in a part of the history that nobody has any more: the books never heard of it, and must not keep the units.
         let cell = draft.cell(&stock_key);

@@ -10,11 +10,11 @@ use stockmesh_node_core::command::{
     Command, CoordinatorFact, CounterSale, EndRecovery, HoldFulfillmentOrder, RecordSale, Sell, ShipItems, ShipLine,
     Work,
 };
-use stockmesh_node_core::recovery::{AuditShipment, AuditStock, Welcome, WelcomeWork};
+use stockmesh_node_core::recovery::{AuditShipment, AuditStock, Welcome, WelcomeCell, WelcomeWork};
 use stockmesh_node_core::{Context, Key, RequestStamp};
 use stockmesh_proto::entry::Head;
-use stockmesh_proto::feed::v1::AllocationOpened;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{AllocationOpened, EntryBody};
 use stockmesh_types::{ChainHash, Epoch, Incarnation, LogTime, OrderId, Reason, RequestId};
 
 /// Writes the open group durably.
@@ -41,10 +41,10 @@ fn worked() -> (LossyStore, Engine, Mark) {
 }
 
 fn begin(engine: &mut Engine) {
-    begin_with(engine, Vec::new());
+    begin_with(engine, Vec::new(), Vec::new());
 }
 
-fn begin_with(engine: &mut Engine, work: Vec<WelcomeWork>) {
+fn begin_with(engine: &mut Engine, cells: Vec<WelcomeCell>, work: Vec<WelcomeWork>) {
     let coordinator = Coordinator::default();
     let welcome = Welcome {
         recovery_id: "018f0000-0000-7000-8000-000000000001".to_owned(),
@@ -53,7 +53,7 @@ fn begin_with(engine: &mut Engine, work: Vec<WelcomeWork>) {
         sealed: engine.head().to_wire(),
         lost_from_seq: 0,
         standing: Vec::new(),
-        cells: Vec::new(),
+        cells,
         work,
     };
     let beginning = Beginning { welcome, work_feed: coordinator.feed, work_cursor: Head::START };
@@ -189,7 +189,7 @@ fn work_that_was_held_is_held_after_a_recovery() {
         lost: 0,
         requested: 0,
     };
-    begin_with(&mut reborn, (1..=3).map(work).collect());
+    begin_with(&mut reborn, Vec::new(), (1..=3).map(work).collect());
     let later = NOON + 5 * 60_000;
     reborn.handle(&at(later, later, 1), end()).unwrap();
     let mut refusal = |n: u64| {
@@ -257,7 +257,7 @@ fn recovered(sifts: bool) -> (Vec<[Vec<u8>; 2]>, Vec<u64>) {
         work.into_iter().partition(|one| sifts && reborn.state().is_settled(one, &reborn.archive()));
     reborn.describe_settled(settled).unwrap();
     let in_memory = rest.iter().map(|one| one.id.log_index).collect();
-    begin_with(&mut reborn, rest);
+    begin_with(&mut reborn, Vec::new(), rest);
     commit(&mut reborn, &store);
     let mut stored = Vec::new();
     let mut note = |key: &[u8], value: &[u8]| {
@@ -275,6 +275,30 @@ fn settled_work_does_not_stay_in_memory_and_gives_the_same_store() {
     assert_eq!(sifted, whole);
 }
 
+#[test]
+fn a_node_that_shipped_while_it_counted_as_lost_answers_for_that_work() {
+    let (store, mut engine, _) = worked();
+    let (mut coordinator, now) = (Coordinator::default(), LogTime(NOON));
+    coordinator.range("A");
+    coordinator.open(1, "A", 1);
+    engine.follow(now, now.date(), &coordinator.feed, &coordinator.entries).unwrap();
+    engine.handle(&context(Some(stamp(9))), ship("s-1", 1, 1)).unwrap();
+    let work = WelcomeWork { requested: 1, ..welcomed((1, 0, 0)) };
+    assert!(!engine.state().is_settled(&work, &engine.archive()));
+    commit(&mut engine, &store);
+    let cell = WelcomeCell { stock_key: key("A"), granted: 1, returned: 0, shortfall: 0 };
+    begin_with(&mut engine, vec![cell], vec![work]);
+    assert_eq!(engine.state().cell(&key("A")).map(|cell| (cell.outstanding(), cell.open)), Some((0, 0)));
+    let later_ms = NOON + 10 * 60_000;
+    engine.handle(&at(later_ms, later_ms, 10), end()).unwrap();
+    let bodies = group(&mut engine).unwrap().entries.into_iter().map(|entry| EntryBody::decode(entry.body).unwrap());
+    let answers = bodies.filter_map(|body| match body.fact {
+        Some(Fact::CancellationAnswered(answer)) => Some((answer.requested_total, answer.cancelled_total)),
+        _ => None,
+    });
+    assert_eq!(answers.collect::<Vec<_>>(), [(1, 0)]);
+}
+
 /// The store knows no receipts for the shipped or the sold units. A manifest and a count are accepted as correct all the same.
 #[test]
 fn what_left_was_there_whatever_the_records_say() {
@@ -290,7 +314,7 @@ fn what_left_was_there_whatever_the_records_say() {
         let opened = CoordinatorFact { incarnation: Incarnation(1), work: Work::from_fact(Some(&opened)).unwrap() };
         WelcomeWork { opened, id: allocation(n), shipped: 0, cancelled: 0, lost: 0, requested: 0 }
     };
-    begin_with(&mut engine, [(1, 4), (2, 2)].map(work).into());
+    begin_with(&mut engine, Vec::new(), [(1, 4), (2, 2)].map(work).into());
     let lines = [(1, 4), (2, 2)].map(|(n, quantity)| ShipLine::plain(allocation(n), quantity)).into();
     let parcel = ShipItems::plain(OrderId::new("p-1").unwrap(), lines, String::new(), String::new());
     engine.handle(&context(Some(stamp(6))), Command::AuditShipment(AuditShipment(parcel))).unwrap();

@@ -15,11 +15,15 @@ use super::{Stop, Tx};
 use crate::answer::Notice;
 use crate::network_data::ROUTING_LEVEL;
 use crate::records::Declined;
+use crate::recovery::Standing;
 use crate::rights::{Cancelled, MAX_KEYS};
 use crate::tables::Orders;
 
 /// The largest cumulative count that a fact may name: sums of them stay far within 64 bits.
 const MAX_TOTAL: Quantity = 1_000_000_000_000_000;
+
+/// First feature level at which a reinstated node's answers tell what it shipped while it was retired.
+const UNHEARD_SHIPMENTS_LEVEL: u32 = 7;
 
 /// Reference of a recall that restocks a node's counter before any customer was refused.
 const COUNTER: &str = "counter";
@@ -258,6 +262,7 @@ impl Tx<'_> {
 
     fn ship_lines(&mut self, lines: Vec<(u32, Quantity)>) -> Result<(), Stop> {
         for (index, shipped) in lines {
+            self.close_refunded_returns(index, shipped);
             self.ship(index, shipped)?;
         }
         Ok(())
@@ -312,6 +317,12 @@ impl Tx<'_> {
             answers: Some(total(*requested_total, "requested_total")?),
             for_good: None,
         };
+        // A node cancels less than was asked only if the rest has left. One that was retired shipped it in an epoch that was over.
+        let is_recovering = self.state.recovery.standing(node) == Standing::Recovering;
+        if is_recovering && cancelled_total < requested_total && self.state.feature_level() >= UNHEARD_SHIPMENTS_LEVEL {
+            let record = self.state.orders.allocation(index);
+            self.ship_lines(vec![(index, record.quantity - record.cancelled.max(*cancelled_total))])?;
+        }
         self.settle(index, &word)
     }
 

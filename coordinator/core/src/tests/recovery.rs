@@ -7,7 +7,7 @@ use stockmesh_proto::coordinator::v1::grant_policy::{Items, Nodes};
 use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
-    EntryBody, FeedPosition, NodeEpochOpened, RecoveryEnded, RightsGranted, ShortfallReported,
+    CancellationAnswered, EntryBody, FeedPosition, NodeEpochOpened, RecoveryEnded, RightsGranted, ShortfallReported,
 };
 use stockmesh_proto::raft::v1 as log;
 use stockmesh_proto::raft::v1::command::Kind;
@@ -185,6 +185,27 @@ fn a_lost_distribution_center_is_worked_off_in_steps_while_orders_go_on() {
     assert_eq!((opened(&world, "n1"), opened(&world, "n2")), (at_n1 + 600, at_n2 + 600));
     assert_eq!((world.cell("A", "n0").open, world.cell("A", "n1").held), (0, 0));
     assert_eq!(world.state.counters().backordered_units, 0);
+}
+
+#[test]
+fn what_a_retired_node_shipped_reaches_its_order_once_it_is_reinstated() {
+    use log::RetirementStep::{Approve, Propose, Reinstate};
+    let mut world = World::with(1, 2);
+    world.grant("n0", "A", 5);
+    let allocation =
+        world.place(&order("o", ShortagePolicy::Backorder, &[("A", 5)])).unwrap().lines[0].allocations[0].id;
+    world.grant("n1", "A", 5);
+    for (step, person) in [(Propose, "ann"), (Approve, "bob"), (Reinstate, "ann")] {
+        world.write(retire(step, person)).unwrap();
+        world.settle();
+    }
+    world.run(open("n0", 2, Head::START, 1, None)).unwrap();
+    let answer = CancellationAnswered { allocation, requested_total: 5, cancelled_total: 3, lost_total: 0 };
+    say(&mut world, "n0", 3, vec![Fact::CancellationAnswered(answer)]).unwrap();
+    let (gone, other) = (world.cell("A", "n0"), world.cell("A", "n1"));
+    assert_eq!((world.order("o").lines[0].shipped, gone.open), (2, 0));
+    assert_eq!((other.open, other.held), (3, 0), "only the rest ships from elsewhere");
+    audit(&world.state);
 }
 
 #[test]
