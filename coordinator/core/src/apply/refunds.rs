@@ -13,13 +13,33 @@ use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{RefundCommitted, RefundDecided, RefundPaidOffline, RefundRequested};
 use stockmesh_proto::raft::v1::RequestRefund;
-use stockmesh_types::{ExceptionCode, OrderId, Reason, Reject};
+use stockmesh_types::{ExceptionCode, OrderId, Quantity, Reason, Reject, SoldLine};
 
-use super::refund_limits::GATE_LEVEL;
+use super::refund_limits::{GATE_LEVEL, Outflow};
 use super::refund_price::{Asked, PEOPLE_LEVEL, Priced, asked};
 use super::{Stop, Tx};
 use crate::State;
 use crate::answer::{Answer, Shown};
+use crate::records::AllocationRecord;
+
+/// First feature level at which returned units that are owed nothing are closed before more of their line ships.
+const CLOSING_LEVEL: u32 = 7;
+
+/// Returned units that add nothing to the refund that is due, because their price went back while the customer had them.
+fn worthless_returns(account: &SoldLine) -> Quantity {
+    let pending = account.returned.min(account.shipped) - account.refunded;
+    if pending <= 0 || account.allowed.owed_minor() == 0 {
+        return 0;
+    }
+    let due_minor = account.refund_of(pending).owed_minor();
+    // The fewest units whose refund is all that is due.
+    let (mut low, mut high) = (0, pending);
+    while low < high {
+        let middle = low.midpoint(high);
+        if account.refund_of(middle).owed_minor() < due_minor { low = middle + 1 } else { high = middle }
+    }
+    pending - low
+}
 
 impl Tx<'_> {
     pub(super) fn request_refund(&mut self, command: &RequestRefund) -> Result<Answer, Stop> {
@@ -179,8 +199,48 @@ impl Tx<'_> {
 
     /// Checks and commits a refund, and tells finance. Returns the dense index of its line.
     fn commit_refund(&mut self, asked: &Asked<'_>) -> Result<u32, Stop> {
-        let Priced { line, money, taxes, refunded_total, fee, outflow, is_above: _ } =
-            self.state.price_refund(asked)?;
+        let priced = self.state.price_refund(asked)?;
+        Ok(self.commit_priced(asked, priced))
+    }
+
+    /// Commits a refund of nothing for returned units whose price went back earlier, before more of their line ships. A line's account has only
+    /// totals: it would take the new units for those that the customer kept, and owe the returned ones again.
+    pub(super) fn close_refunded_returns(&mut self, allocation: u32, shipped_total: Quantity) {
+        let AllocationRecord { id, line, shipped, .. } = *self.state.orders.allocation(allocation);
+        let record = *self.state.orders.line(line);
+        let is_due = record.returned > 0 && shipped_total > shipped && self.state.feature_level() >= CLOSING_LEVEL;
+        if !is_due || self.state.recovery.restore.awaits_finance() {
+            return;
+        }
+        let order = State::order_body(&self.state.orders[record.order]);
+        let account = self.state.sold_line(line, &order).account;
+        let quantity = worthless_returns(&account);
+        if quantity == 0 {
+            return;
+        }
+        let refund_id = &format!("kept-{}-{}-{}-{shipped}", id.incarnation, id.log_index, id.n);
+        let asked = Asked {
+            refund_id,
+            order_id: &order.order_id,
+            line: record.line,
+            quantity,
+            with_return: true,
+            ..Asked::default()
+        };
+        let priced = Priced {
+            line,
+            money: Money { currency_code: order.currency_code.clone(), minor: 0 },
+            outflow: Outflow::default(),
+            is_above: false,
+            taxes: Vec::new(),
+            refunded_total: account.refunded + quantity,
+            fee: Some(RestockingFee::default()),
+        };
+        self.commit_priced(&asked, priced);
+    }
+
+    fn commit_priced(&mut self, asked: &Asked<'_>, priced: Priced) -> u32 {
+        let Priced { line, money, taxes, refunded_total, fee, outflow, is_above: _ } = priced;
         let (units, minor) = (asked.quantity, money.minor);
         let tax: i64 = taxes.iter().map(|tax| tax.tax_minor).sum();
         let by_account = self.state.feature_level() >= PEOPLE_LEVEL;
@@ -235,7 +295,7 @@ impl Tx<'_> {
             fee,
         };
         self.emit_finance(&Fact::RefundCommitted(fact));
-        Ok(line)
+        line
     }
 
     /// The amount of this node's refund, if it was already committed under the same number.

@@ -318,3 +318,29 @@ fn what_earlier_releases_do_not_know_needs_feature_level_4() {
     assert_eq!([refund(of_line("f", 1, true, 0)), refund(of_charge("f", 1, 0)), refund(pays)], [2, 4, 4]);
     assert_eq!(refund(of_cancelled("f", 0)), 4);
 }
+
+/// Three glasses at 12.00. Two ship, one of them is refunded as broken, and both come back. Then the third ships.
+#[test]
+fn a_unit_that_was_refunded_and_came_back_is_not_owed_again_when_more_ships() {
+    for is_paid_before in [true, false] {
+        let mut world = world();
+        world.place(&delivered("o", 3, 3_600)).unwrap();
+        ship(&mut world, "o", 2);
+        assert_eq!(refund(&mut world, of_line("broken", 1, false, 0)), Ok(1_200));
+        come_back(&mut world, "o", 2);
+        let pay = |world: &mut World| assert_eq!(refund(world, of_line("back", 1, true, 0)), Ok(1_200));
+        if is_paid_before {
+            pay(&mut world);
+        }
+        ship(&mut world, "o", 1);
+        if !is_paid_before {
+            pay(&mut world);
+        }
+        let account = standing(&world.state, "o").account.unwrap();
+        assert_eq!((account.refunded_minor, account.open_minor), (2_400, 0));
+        assert_eq!(refund(&mut world, of_line("again", 1, true, 0)), Err(Reason::RefundExceedsUnits));
+        come_back(&mut world, "o", 1);
+        assert_eq!(refund(&mut world, of_line("third", 1, true, 0)), Ok(1_200));
+        audit(&world.state);
+    }
+}

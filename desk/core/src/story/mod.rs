@@ -174,7 +174,8 @@ impl<'a> Teller<'a> {
             Fact::PickupClosed(closed) => self.pickup_closed(told, node, closed),
             Fact::ReturnReceived(back) => self.came_back(told, node, back),
             Fact::ReturnInspected(inspected) => self.inspected(told, node, inspected),
-            Fact::RefundCommitted(refund) => {
+            // A refund of nothing only closes returned units.
+            Fact::RefundCommitted(refund) if refund.amount.as_ref().is_none_or(|amount| amount.minor != 0) => {
                 let amount_minor = refund.amount.as_ref().map_or(0, |amount| amount.minor);
                 let (refund_id, line, time_ms) = (refund.refund_id.clone(), refund.line, body.time_ms);
                 self.story.refunds.push(StoryRefund { refund_id, line, amount_minor, time_ms });

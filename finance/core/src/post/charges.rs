@@ -47,6 +47,7 @@ pub(super) fn order_charges(settings: &Settings, order: &Order) -> Result<Vec<Sa
             price: price(settings, &charge.price, "price")?,
             state: ChargeState::Open,
             refunded_minor: 0,
+            uncounted_minor: 0,
         })
     };
     order.charges.iter().map(charge).collect()

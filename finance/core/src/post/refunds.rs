@@ -100,7 +100,9 @@ pub(super) fn refund_committed<B: Customers + Documents + Ledger + Sales + Stock
         return charge_refunded(books, incoming, fact, (key, document), &stamp);
     }
     let amount = required(&fact.amount, "amount")?;
-    let mut committed = price_of(fact, amount.minor)?;
+    // A refund of nothing closes returned units whose price went back earlier.
+    let closes = amount.minor == 0 && fact.with_return && books.settings().practice >= practice::REFUNDS_COUNT_ONCE;
+    let mut committed = if closes { Price::default() } else { price_of(fact, amount.minor)? };
     let quantity = positive(fact.quantity, "quantity")?;
     let (sale, mut line, seller) = refundable(books, &key, &fact.order_id, fact.line)?;
     name_as_sold(books.settings(), &mut committed, &line.price);

@@ -32,6 +32,9 @@ pub struct SaleCharge {
     /// Refunds of it, minor units.
     #[serde(default, skip_serializing_if = "super::is_zero")]
     pub refunded_minor: i64,
+    /// Posted vouchers that lower it, and that the coordinator has not counted as refunds yet, minor units.
+    #[serde(default, skip_serializing_if = "super::is_zero")]
+    pub uncounted_minor: i64,
 }
 
 /// Refunds of a line. Their taxes are those of the line, in the same order.
@@ -67,5 +70,10 @@ impl SaleCharge {
             cancelled: i64::from(self.state == ChargeState::Cancelled),
             ..SoldLine::default()
         }
+    }
+
+    /// Like [`Self::account`], as a further voucher must see it.
+    pub(crate) fn account_with_vouchers(&self) -> SoldLine {
+        SoldLine { allowed: self.price.charge().portion(self.refunded_minor + self.uncounted_minor), ..self.account() }
     }
 }

@@ -146,6 +146,32 @@ fn a_voucher_lowers_a_charge_that_was_earned() {
          Liabilities:TaxPayable:GB 20
          Liabilities:RefundsPayable -120",
     );
+    let second = |minor| recorded_voucher("V2", "", vec![line(1, minor)]);
+    let reject = desk.offer(&mut ledger, "ann", second(280)).unwrap_err();
+    assert_eq!(reject.reason, Reason::MoreThanOpen, "the first counts before the coordinator has it");
+    let counted = RefundCommitted { voucher_id: "V1".into(), ..refund("F1", "O1", 0, 0, (100, 20), false) };
+    ledger.send("coordinator/1", of_charge(counted));
+    expect(desk.take(&mut ledger, "ann", second(279)), "");
+}
+
+/// Two units at 12.00. The first is refunded as broken, and comes back all the same. Then the second ships.
+#[test]
+fn a_refund_of_nothing_closes_a_unit_whose_price_went_back() {
+    let mut ledger = stocked();
+    ledger.send("coordinator/1", ordered("O1", Prepaid, &[("A", 2, vat_price(2_000, 0, 0))]));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
+    ledger.send("coordinator/1", Fact::RefundCommitted(refund("F1", "O1", 1, 1, (1_000, 200), false)));
+    ledger.send("node/dc-1", returned_order("T1", "O1", 1, "A", 1));
+    ledger.send("node/dc-1", shipped("S2", "O1", &[(1, "A", 1)]));
+    let nothing = RefundCommitted {
+        taxes: Vec::new(),
+        fee: Some(wire::RestockingFee::default()),
+        ..refund("F2", "O1", 1, 1, (0, 0), true)
+    };
+    ledger.send("coordinator/1", Fact::RefundCommitted(nothing));
+    assert_eq!(ledger.reasons(), Vec::<String>::new());
+    assert_eq!(account(&mut ledger, "O1").open_minor(), 0);
+    assert_eq!(ledger.balances()["uk Liabilities:RefundsPayable GBP"], -1_200);
 }
 
 /// Facts of the coordinator and of nodes come in any order.

@@ -8,7 +8,7 @@ use stockmesh_types::{Currency, LegalEntity, Reason, Reject, share};
 
 use super::customer_lines::{check_customer_lines, follow_customer_line};
 use super::handed::Handed;
-use super::voucher_refunds::refunds_of;
+use super::voucher_refunds::{note_uncounted, refunds_of};
 use crate::accounts::{BANK, CREDIT_LOSS_ALLOWANCE, DISPUTES, EXCHANGE_CLEARING, Role, UNAPPLIED_CASH, chart_line};
 use crate::journal::Posting;
 use crate::outcome::Fault;
@@ -138,7 +138,7 @@ fn lowered_charge<B: Sales>(
         let message = format!("{} of order {order_id} is in the books of {seller}", charge.name);
         return refuse(Reason::InvalidValue, message);
     }
-    let most = charge.account().allowable(1);
+    let most = charge.account_with_vouchers().allowable(1);
     let same = before.iter().filter(|other| other.charge == *number && other.order_id == *order_id);
     let left_minor = most.owed_minor() - same.map(|other| other.amount_minor).sum::<i64>();
     if *amount_minor > left_minor {
@@ -255,6 +255,7 @@ pub(super) fn post_voucher<B: Customers + Documents + Ledger + Pools + Sales>(
         note_invoice(books, (&voucher.entity, voucher.currency), item)?;
     }
     for refund in refunds_of(books, voucher)? {
+        note_uncounted(books, &refund)?;
         books.put_voucher_refund(refund);
     }
     voucher.state = Approval::Posted;

@@ -75,6 +75,20 @@ fn paid(lines: &mut [(Place, SoldLine)], mut left_minor: i64) -> Vec<Part> {
     parts
 }
 
+/// Takes a voucher's refund off its charge at once, so that no second voucher gives the same money before the coordinator has counted the first.
+pub(super) fn note_uncounted<B: Sales>(books: &mut B, refund: &VoucherRefund) -> Read<(), B> {
+    let key = order_key(&refund.order_id);
+    if refund.charge > 0
+        && books.settings().practice >= practice::REFUNDS_COUNT_ONCE
+        && let Some(mut sale) = books.sale(&key)?
+        && let Some(charge) = sale.charges.iter_mut().find(|charge| charge.charge == refund.charge)
+    {
+        charge.uncounted_minor += refund.amount_minor;
+        books.put_sale(key, sale);
+    }
+    Ok(())
+}
+
 /// Refunds that mirror a voucher, computed from the current lines of its orders.
 pub(super) fn refunds_of<B: Sales>(books: &mut B, voucher: &Voucher) -> Read<Vec<VoucherRefund>, B> {
     let mut refunds = Vec::new();
@@ -93,7 +107,7 @@ pub(super) fn refunds_of<B: Sales>(books: &mut B, voucher: &Voucher) -> Read<Vec
                     lines.extend(books.sale_line(&key, line)?.map(|known| ((line, 0), known.account())));
                 }
                 // Goods come first where the voucher names no charge.
-                lines.extend(sale.charges.iter().map(|charge| ((0, charge.charge), charge.account())));
+                lines.extend(sale.charges.iter().map(|charge| ((0, charge.charge), charge.account_with_vouchers())));
             }
             orders.insert(order_id, lines);
         }

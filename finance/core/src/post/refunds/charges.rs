@@ -49,6 +49,7 @@ pub(super) fn charge_refunded<B: Customers + Documents + Ledger + Sales>(
     name_as_sold(books.settings(), &mut refunded, &charge.price);
     charge.refunded_minor += amount.minor;
     if note_counted(books, fact)? {
+        charge.uncounted_minor = (charge.uncounted_minor - amount.minor).max(0);
         sale.money.elsewhere_minor += if fact.settled { amount.minor } else { 0 };
         books.put_sale(key, sale);
         books.put_document(document, fingerprint(fact));
