@@ -11,9 +11,9 @@ use stockmesh_proto::coordinator::v1::{
     PendingRefundState, RejectRefundRequest, RejectRefundResponse, RequestRefundRequest, RequestRefundResponse,
 };
 use stockmesh_proto::raft::v1::{CountDisbursement, DecideRefund, RequestRefund, command};
-use stockmesh_service::access::LargeRefund;
+use stockmesh_service::access::{LargeRefund, RefundLimits};
 use stockmesh_service::status::to_status;
-use stockmesh_types::{PrincipalKind, Reason, Reject};
+use stockmesh_types::{OrderId, PrincipalKind, Reason, Reject};
 use tokio::sync::MutexGuard;
 use tonic::{Request, Response, Status};
 
@@ -21,6 +21,12 @@ use super::refunds::Refunds;
 use super::{Asked, ORDERS, command_of, other_answer};
 
 impl Refunds {
+    /// The limits in an order's currency.
+    fn limits_of(&self, order_id: &str) -> RefundLimits {
+        let account = OrderId::new(order_id).ok().and_then(|id| self.handle.state().read().refunds(&id));
+        self.in_force().refund_limits.for_currency(&account.unwrap_or_default().currency_code)
+    }
+
     pub(super) async fn request(
         &self,
         request: Request<RequestRefundRequest>,
@@ -58,7 +64,7 @@ impl Refunds {
             limit: if is_voucher {
                 None
             } else {
-                self.in_force().refund_limits.of(&asked.roles, message.with_return || message.cancelled)
+                self.limits_of(&message.order_id).of(&asked.roles, message.with_return || message.cancelled)
             },
             voucher_id: message.voucher_id.clone(),
             settled: message.settled,
@@ -94,7 +100,7 @@ impl Refunds {
         };
         let (refund_id, with_return) = (refund.refund_id.as_str(), refund.with_return);
         let large = LargeRefund { refund_id, amount: &amount, before_minor, with_return, waits: false };
-        Err(to_status(&self.in_force().refund_limits.needs_approval(&large, &asked.roles)))
+        Err(to_status(&self.limits_of(&refund.order_id).needs_approval(&large, &asked.roles)))
     }
 
     /// The reject that tells the caller why a refund was not granted.
@@ -116,7 +122,7 @@ impl Refunds {
             with_return: (refund.with_return && !refund.goods_not_back) || refund.cancelled,
             waits: true,
         };
-        self.in_force().refund_limits.needs_approval(&large, &asked.roles)
+        self.limits_of(&refund.order_id).needs_approval(&large, &asked.roles)
     }
 
     pub(super) async fn count(
@@ -136,7 +142,7 @@ impl Refunds {
             order_id: message.order_id.clone(),
             disbursement_id: message.disbursement_id.clone(),
             total_minor: message.total_minor,
-            limit: self.in_force().refund_limits.of(&asked.roles, false),
+            limit: self.limits_of(&message.order_id).of(&asked.roles, false),
         };
         // `apply` checks again. This check can name the roles that may pay, and is the only one below feature level 5.
         self.linearize().await?;
@@ -144,7 +150,7 @@ impl Refunds {
         if let Some((amount, before_minor)) = above.map_err(|reject| to_status(&reject))? {
             let refund_id = &format!("for order {}", message.order_id);
             let large = LargeRefund { refund_id, amount: &amount, before_minor, with_return: false, waits: false };
-            return Err(to_status(&self.in_force().refund_limits.needs_approval(&large, &asked.roles)));
+            return Err(to_status(&self.limits_of(&message.order_id).needs_approval(&large, &asked.roles)));
         }
         if !self.handle.state().read().counts_disbursements() {
             return Ok(Response::new(CountDisbursementResponse {}));
@@ -166,14 +172,14 @@ impl Refunds {
         validate::decide_refund(&message.request_id, &message.refund_id, "").map_err(|reject| to_status(&reject))?;
         self.await_leader().await;
         self.linearize().await?;
-        let pending = self
-            .handle
-            .state()
-            .read()
-            .pending_refund(&message.refund_id)
-            .ok()
-            .map(|pending| (pending.people.clone().unwrap_or_default(), pending.with_return || pending.cancelled));
-        if let Some((people, _)) = pending.as_ref().filter(|_| !decides_alone) {
+        let pending = self.handle.state().read().pending_refund(&message.refund_id).ok().map(|pending| {
+            (
+                pending.people.clone().unwrap_or_default(),
+                pending.with_return || pending.cancelled,
+                pending.order_id.clone(),
+            )
+        });
+        if let Some((people, ..)) = pending.as_ref().filter(|_| !decides_alone) {
             people.check_second(&asked.principal).map_err(|reject| to_status(&reject))?;
         }
         if !self.leads() {
@@ -181,7 +187,7 @@ impl Refunds {
                 |channel, request| async move { RefundServiceClient::new(channel).approve_refund(request).await };
             return self.forward(&asked, message, forward).await;
         }
-        let limit = pending.and_then(|(_, is_back)| self.in_force().refund_limits.of(&asked.roles, is_back));
+        let limit = pending.and_then(|(_, is_back, order_id)| self.limits_of(&order_id).of(&asked.roles, is_back));
         let decide = DecideRefund { refund_id: message.refund_id.clone(), reject: false, note: String::new(), limit };
         let command = command_of(&asked, &message.request_id, &message, command::Kind::DecideRefund(decide));
         match self.submit(command).await? {

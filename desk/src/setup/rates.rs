@@ -13,6 +13,7 @@ use stockmesh_proto::coordinator::v1::{
     BusinessSettings, DailyRefundLimitRow, DailyRefundLimitTable, GetBusinessSettingsRequest, RefundLimitRow,
     RefundLimitTable, SetBusinessSettingsRequest, SettingOrigin, SettingSource, TaxRateRow, TaxRateTable,
 };
+use stockmesh_service::access::of_like_worth;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
@@ -27,9 +28,6 @@ pub const ROLES: [(&str, i64); 5] = [
     ("point-of-sale", 500_000),
     ("order-router", 2_000_000),
 ];
-/// Rough worth of a euro in European currencies whose unit is much smaller.
-const PER_EURO: [(&str, i64); 7] =
-    [("CZK", 25), ("DKK", 8), ("HUF", 400), ("NOK", 10), ("PLN", 5), ("RON", 5), ("SEK", 10)];
 
 /// The three tables in force.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -142,15 +140,14 @@ impl Tables {
         if self.has_daily(currency) || self.daily_file.is_some() {
             return self;
         }
-        let times = PER_EURO.iter().find(|(code, _)| *code == currency).map_or(1, |(_, times)| *times);
         for (role, minor) in ROLES {
-            self.set_daily(role, currency, Some(minor * times));
+            self.set_daily(role, currency, Some(of_like_worth(minor, currency)));
             let is_own = self.per_order.iter().any(|row| row.role == role && row.currency_code == currency);
             if let Some((kept, returned)) = self.per_order_of(role, currency)
                 && !is_own
                 && self.per_order_file.is_none()
             {
-                self.set_per_order(role, currency, (kept.saturating_mul(times), returned.saturating_mul(times)));
+                self.set_per_order(role, currency, (of_like_worth(kept, currency), of_like_worth(returned, currency)));
             }
         }
         self
@@ -223,6 +220,8 @@ mod tests {
         let swedish = tables.clone().with_usual_limits("SEK");
         assert_eq!(limits(&swedish, "SEK"), (Some((50_000, 500_000)), Some(2_000_000)));
         assert_eq!(limits(&swedish, "GBP"), (Some((5_000, 50_000)), None));
+        let korean = tables.clone().with_usual_limits("KRW");
+        assert_eq!(limits(&korean, "KRW"), (Some((50_000, 500_000)), Some(2_000_000)));
         tables.set_daily("associate", "", Some(1));
         assert_eq!(tables.clone().with_usual_limits("GBP"), tables);
         tables.set_daily("associate", "GBP", None);

@@ -38,7 +38,9 @@ use provider::TokenCheck;
 use streams::Admission;
 
 pub use desk::{ask_for, carry_token, vouched};
-pub use refunds::{APPROVERS, ConfiguredRefundLimits, DailyRefundLimitRow, LargeRefund, RefundLimitRow, RefundLimits};
+pub use refunds::{
+    APPROVERS, ConfiguredRefundLimits, DailyRefundLimitRow, LargeRefund, RefundLimitRow, RefundLimits, of_like_worth,
+};
 pub use table::{
     Access, Reach, access_of, add_descriptors, descriptor_sets, is_offered_by_desk, known_path, methods, services_of,
 };

@@ -1,7 +1,7 @@
 //! Refund limits: a table of how much each role may refund on one order, and in one day, without a second person's approval.
 //!
 //! Each service has its own copy of the table, so that a node can apply it with its link cut. The copy comes from the service's settings, or else
-//! from the group's. The defaults are the same number of minor units in every currency: 50.00 GBP, 5,000 JPY.
+//! from the group's. The defaults are in hundredths of a pound, a euro or a dollar, and [`of_like_worth`] converts them.
 //!
 //! Must not know: the refunds that were made. The services' cores add those up.
 
@@ -15,6 +15,35 @@ use stockmesh_types::{Currency, Reason, Reject, Role};
 
 /// Roles that may be the second person of a refund.
 pub const APPROVERS: &[Role] = &[Role::StoreManager, Role::CustomerService, Role::Controller];
+
+/// Rough units to a euro, rounded down. A currency that is not listed counts as 1.
+const PER_EURO: [(i64, &str); 15] = [
+    (2, "AZN BAM BBD BZD FJD NZD"),
+    (3, "BYN GEL ILS TND XCD"),
+    (4, "AED MYR PEN QAR SAR"),
+    (5, "BRL PLN RON"),
+    (8, "BOB CNY DKK GTQ HKD MOP TTD"),
+    (10, "BWP GHS MAD NOK SEK"),
+    (20, "MDL MXN NAD ZAR"),
+    (25, "CZK HNL THB TWD"),
+    (50, "DOP EGP MKD MUR PHP TRY UAH UYU"),
+    (100, "ALL BDT DZD ETB INR ISK JMD JPY KES KGS NPR RSD RUB XPF"),
+    (400, "AMD CRC HUF KZT LKR PKR XAF XOF"),
+    (1_000, "AOA ARS CLP IQD KRW NGN RWF"),
+    (4_000, "COP KHR MNT TZS UGX"),
+    (8_000, "PYG"),
+    (15_000, "IDR LAK UZS VND"),
+];
+
+/// An amount of hundredths of a pound, a euro or a dollar as one of roughly the same worth in another currency, in its minor units.
+#[must_use]
+pub fn of_like_worth(hundredths: i64, currency_code: &str) -> i64 {
+    let listed = PER_EURO.iter().find(|(_, codes)| codes.split(' ').any(|code| code == currency_code));
+    let exponent = Currency::new(currency_code).map_or(2, |currency| currency.exponent());
+    let minor =
+        i128::from(hundredths) * i128::from(listed.map_or(1, |(units, _)| *units)) * 10_i128.pow(exponent) / 100;
+    i64::try_from(minor).unwrap_or(i64::MAX)
+}
 
 /// Limits of a role in the settings: `[[refund_limits]]`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -137,6 +166,22 @@ impl RefundLimits {
     pub fn with_daily(self, rows: &[DailyRefundLimitRow]) -> Result<Self, Reject> {
         let rows = rows.iter().map(|DailyRefundLimitRow { role, currency, minor }| (role, *currency, *minor, *minor));
         Ok(Self { per_day: read_rows("daily_refund_limits", rows)?, ..self })
+    }
+
+    /// The limits for an order in a currency. A default that nobody has replaced is converted; a chosen amount stands.
+    #[must_use]
+    pub fn for_currency(&self, currency_code: &str) -> Self {
+        let mut limits = self.clone();
+        let Ok(currency) = Currency::new(currency_code) else { return limits };
+        for ((role, _), usual) in Self::default().per_order {
+            let [kept_minor, returned_minor] =
+                [false, true].map(|with_return| of_like_worth(usual.minor(with_return), currency_code));
+            let converted = Limits { kept_minor, returned_minor };
+            if converted != usual && self.per_order.get(&(role, None)) == Some(&usual) {
+                limits.per_order.entry((role, Some(currency))).or_insert(converted);
+            }
+        }
+        limits
     }
 
     /// The limits per order, defaults included.
@@ -361,6 +406,16 @@ mod tests {
         };
         assert_eq!(ConfiguredRefundLimits::default().in_force(&group), set);
         assert_eq!(ConfiguredRefundLimits::new(&[], &own).unwrap().in_force(&group), set.with_daily(&own).unwrap());
+    }
+
+    #[test]
+    fn default_limits_are_worth_about_the_same_in_every_currency() {
+        let chosen =
+            limits("[[refund_limits]]\nrole = \"store-manager\"\nkept_minor = 7\nreturned_minor = 7\n").unwrap();
+        let kept = |role, code| chosen.for_currency(code).of(&[role], false).unwrap().minor_in(code);
+        let codes = ["GBP", "JPY", "HUF", "KRW", "KWD"];
+        assert_eq!(codes.map(|code| kept(Role::Associate, code)), [5_000, 5_000, 2_000_000, 50_000, 50_000]);
+        assert_eq!(kept(Role::StoreManager, "HUF"), 7);
     }
 
     #[test]
