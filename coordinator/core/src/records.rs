@@ -187,6 +187,8 @@ pub(crate) struct OrderRecord {
     pub open_units: Quantity,
     /// Units that nothing covers are cancelled, not queued.
     pub cancels_shortage: bool,
+    /// The body names a pickup node. Not saved: it spares each waiting line a search through all lines of the body.
+    pub is_pickup: bool,
 }
 
 impl OrderRecord {

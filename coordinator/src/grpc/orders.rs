@@ -1,5 +1,7 @@
 //! Orders: placed and cancelled at the leader, and read at any replica. Reads are never stale, because customers see them.
 
+use std::time::Duration;
+
 use prost::Message;
 use sha2::{Digest, Sha256};
 use stockmesh_coordinator_core::{Answer, validate};
@@ -11,6 +13,7 @@ use stockmesh_proto::coordinator::v1::{
     ListOrdersResponse, OrderState, OrderStatus, PlaceOrderRequest, PlaceOrderResponse,
 };
 use stockmesh_proto::raft::v1::{AmendOrder, CancelOrder, command};
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::page::{decode_token, encode_token, page_size};
 use stockmesh_service::status::to_status;
 use stockmesh_types::{OrderId, Reason, Reject};
@@ -20,6 +23,9 @@ use super::{ORDER_READERS, ORDERS, command_of, other_answer, service};
 use crate::leader::OrderRequest;
 
 const LIST: &str = "orders";
+/// Longest wait for the steps that promise the rest of a large order, milliseconds.
+const STEPS_MS: i64 = 2_000;
+const STEPS_POLL: Duration = Duration::from_millis(10);
 
 service!(Orders);
 
@@ -39,6 +45,22 @@ impl Orders {
             }
         }
         Ok(command::Kind::CancelOrder(CancelOrder { order_id, lines }))
+    }
+
+    /// The status of an order that was just placed. One command promises only a part of a large order, and the rest would seem to wait for stock.
+    async fn status_once_promised(&self, order_id: &OrderId) -> Result<OrderStatus, Status> {
+        let status = self.status_of(order_id)?;
+        let short = status.sourcing.as_ref().map_or(0, |sourcing| sourcing.short_units);
+        if status.lines.iter().map(|line| line.backordered).sum::<i64>() <= short {
+            return Ok(status);
+        }
+        let until_ms = status.committed_time_ms.min(now_ms()) + STEPS_MS;
+        let waiting =
+            || self.handle.state().read().order_totals(order_id.as_str()).map_or(0, |totals| totals.backordered);
+        while now_ms() < until_ms && waiting() > short {
+            tokio::time::sleep(STEPS_POLL).await;
+        }
+        self.status_of(order_id)
     }
 
     fn status_of(&self, order_id: &OrderId) -> Result<OrderStatus, Status> {
@@ -83,7 +105,7 @@ impl OrderService for Orders {
         });
         match self.handle.place_order(request).await.map_err(|reject| self.refuse(&reject))? {
             Answer::OrderPlaced { order_id, already_placed } => Ok(Response::new(PlaceOrderResponse {
-                status: Some(self.status_of(&order_id)?),
+                status: Some(self.status_once_promised(&order_id).await?),
                 already_placed,
                 incarnation: self.handle.identity().incarnation,
             })),

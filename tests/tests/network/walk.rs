@@ -147,3 +147,19 @@ async fn the_books_say_so(world: &World) {
     // Of the prepaid orders, WALK-3 is still to be supplied: 9 lamps with VAT.
     assert_eq!(sum("Liabilities:CustomerDeposits"), -(9 * 1000 * 12 / 10));
 }
+
+/// One command promises 256 cells. Each of 300 lines lacks one unit.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_answer_to_a_large_order_counts_only_units_that_nobody_has() {
+    let world = World::start().await;
+    let items: Vec<String> = (0..300).map(|n| format!("SKU-{n}")).collect();
+    let items: Vec<&str> = items.iter().map(String::as_str).collect();
+    world.master_data(&items).await;
+    for item in &items {
+        world.receive("dc-1", item, 5, 100).await;
+    }
+    world.wait_until_available(items[299], 5).await;
+    let lines: Vec<(&str, i64)> = items.iter().map(|item| (*item, 6)).collect();
+    let status = world.place(&web_order("LARGE", &lines)).await.unwrap();
+    assert_eq!(status.lines.iter().map(|line| line.backordered).sum::<i64>(), 300);
+}

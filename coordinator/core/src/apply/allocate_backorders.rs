@@ -1,5 +1,8 @@
 //! `AllocateBackorders`: allocates stock to backorders. Allocations that are still valid are committed; the other units stay in the queue.
 
+use std::collections::BTreeMap;
+
+use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::coordinator::v1::SourcingCost;
 use stockmesh_proto::raft::v1::{AllocateBackorders, BackorderPromise, Promise};
 use stockmesh_types::{Reason, Reject};
@@ -21,6 +24,8 @@ impl Tx<'_> {
             return Err(Reject::new(Reason::TooManyCells, message).field("promises").into());
         }
         let (mut promised, mut left_out) = (0, 0);
+        // An order is decoded once, however many of its lines are promised.
+        let mut bodies = BTreeMap::new();
         for BackorderPromise { order_id, promise, shipment } in &command.promises {
             let holds = promise.as_ref().and_then(|promise| self.holds(order_id, promise));
             let holds = holds.filter(|_| self.check_room(shipment.as_slice()).is_ok());
@@ -28,7 +33,9 @@ impl Tx<'_> {
                 left_out += 1;
                 continue;
             };
-            self.promise_waiting(line, promise.node_index, promise.quantity, shipment.as_slice())?;
+            let index = self.state.orders.line(line).order;
+            let order = bodies.entry(index).or_insert_with(|| State::order_body(&self.state.orders[index]));
+            self.promise_waiting(order, line, promise.node_index, promise.quantity, shipment.as_slice())?;
             promised += promise.quantity;
         }
         Ok(Answer::BackordersAllocated { promised, left_out })
@@ -37,17 +44,16 @@ impl Tx<'_> {
     /// Carries out a checked promise for waiting units of a line. `shipments`: their days, unless those are planned.
     pub(super) fn promise_waiting(
         &mut self,
+        order: &Order,
         line: u32,
         node: u32,
         quantity: i64,
         shipments: &[SourcingCost],
     ) -> Result<(), Stop> {
         self.set_waiting(line, self.state.orders.line(line).waiting - quantity);
-        let index = self.state.orders.line(line).order;
-        let order = State::order_body(&self.state.orders[index]);
-        self.plan_shipments(index, shipments);
-        let delivery = Delivery::of(&order);
-        self.open_allocation(&NewAllocation { line, node, quantity, order: (&order).into(), delivery: &delivery })?;
+        self.plan_shipments(self.state.orders.line(line).order, shipments);
+        let delivery = Delivery::of(order);
+        self.open_allocation(&NewAllocation { line, node, quantity, order: order.into(), delivery: &delivery })?;
         self.claim_met(self.state.orders.line(line).key, node, quantity);
         Ok(())
     }

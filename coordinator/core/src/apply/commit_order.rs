@@ -79,6 +79,7 @@ impl Tx<'_> {
             lines: u32::try_from(lines.len()).map_err(|_| full("order lines"))?,
             open_units: lines.iter().map(|line| line.ordered).sum(),
             cancels_shortage: policy == ShortagePolicy::Cancel,
+            is_pickup: !order.pickup_node.is_empty(),
         };
         let index = self.state.orders.add(record, true).ok_or_else(|| full("orders"))?;
         self.add_lines(index, &lines)?;

@@ -477,6 +477,7 @@ impl Tx<'_> {
             lines: u32::try_from(transfer.lines.len()).map_err(|_| full("order lines"))?,
             open_units: transfer.lines.iter().map(|line| line.quantity).sum(),
             cancels_shortage: true,
+            is_pickup: false,
         };
         // It has no place in the index of orders: nobody looks it up by its name.
         let index = self.state.orders.add(record, false).ok_or_else(|| full("orders"))?;

@@ -1,6 +1,7 @@
 //! Chooses which backordered units to promise next. Visits the stock keys that have free rights, and serves each key's backorder queue in order. It
 //! never scans all orders.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use stockmesh_proto::common::v1::{self as wire, Place};
@@ -10,7 +11,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::Overlay;
 use super::candidates::{Candidates, Offer, Wanted};
-use super::rules::Rules;
+use super::rules::{Goods, Rules};
 use super::sourcing::Answer;
 use super::waited::Looked;
 use crate::State;
@@ -31,6 +32,7 @@ struct Order {
     ship_to: Place,
     /// Nodes with open work for the order. Another line costs them no extra shipment.
     ships: Vec<u32>,
+    goods: OnceCell<Goods>,
 }
 
 /// Promises for waiting units, in queue order, for stock keys that have both free rights and waiting units. Makes at most `budget` promises, and
@@ -71,7 +73,7 @@ pub fn backorders(state: &State, overlay: &Overlay, budget: usize, now_ms: i64) 
             let order = orders.entry(line.order).or_insert_with(|| order_of(state, line.order));
             // Its delivery terms were checked when it was placed; should the network data have lost them since, rates
             // count.
-            let rules = Rules::of(state, &order.body, now_ms).unwrap_or_default();
+            let rules = Rules::of_line(state, &order.body, &order.goods, now_ms).unwrap_or_default();
             let mut wanted = [Wanted {
                 key: Some(key),
                 weight_grams: state.items[record.item].weight_grams,
@@ -141,7 +143,7 @@ pub(super) fn chosen_for_waiting(
     targets: &[u32],
     now_ms: i64,
 ) -> Result<(Vec<AddedPromise>, SourcingSummary), Reject> {
-    let Order { body, ship_to, ships } = order_of(state, index);
+    let Order { body, ship_to, ships, goods: _ } = order_of(state, index);
     let lines = state.orders.lines_of(&state.orders[index]).filter(|(_, line)| line.waiting > 0);
     let mut lines: Vec<LineRecord> = lines.map(|(_, line)| *line).collect();
     let mut by_key: BTreeMap<u32, i64> = BTreeMap::new();
@@ -203,7 +205,7 @@ fn order_of(state: &State, order: u32) -> Order {
     let record = &state.orders[order];
     let body = State::order_body(record);
     let ship_to = body.ship_to.clone().unwrap_or_default();
-    Order { body, ship_to, ships: state.nodes_with_work(record) }
+    Order { body, ship_to, ships: state.nodes_with_work(record), goods: OnceCell::new() }
 }
 
 impl State {

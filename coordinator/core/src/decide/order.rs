@@ -1,5 +1,7 @@
 //! Decides where an order ships from.
 
+use std::collections::BTreeMap;
+
 use stockmesh_proto::common::v1::{Order, OrderLine, ShortagePolicy};
 use stockmesh_proto::convert::required;
 use stockmesh_proto::coordinator::v1::{QuoteOrderResponse, QuotedShortage, QuotedUnits, SourcingSummary};
@@ -195,11 +197,11 @@ pub fn quote_at(state: &State, overlay: &Overlay, order: &Order, now_ms: i64) ->
     if state.group().is_none() {
         return Err(no_group());
     }
-    let Plan { promises, sourcing, short: _, needed: _ } = plan(state, overlay, order, &[], MAX_CELLS, now_ms)?;
-    let promised = |line: u32| {
-        let of_line = promises.iter().filter(|promise| promise.line == line);
-        of_line.map(|promise| promise.quantity).sum::<Quantity>()
-    };
+    // Units beyond one command are promised by the next steps, so they are no shortage.
+    let Plan { promises, sourcing, short: _, needed: _ } = plan(state, overlay, order, &[], usize::MAX, now_ms)?;
+    let mut by_line: BTreeMap<u32, Quantity> = BTreeMap::new();
+    promises.iter().for_each(|promise| *by_line.entry(promise.line).or_default() += promise.quantity);
+    let promised = |line: u32| by_line.get(&line).copied().unwrap_or(0);
     let shortages = order.lines.iter().map(|line| (line.line, line.quantity - promised(line.line)));
     let shortages = shortages.filter(|(_, units)| *units > 0).map(|(line, units)| QuotedShortage { line, units });
     let units = promises.iter().map(|Promise { line, node_index, quantity }| QuotedUnits {
@@ -264,8 +266,9 @@ pub(super) fn plan(
     let needed = answer.takes.len();
     let takes = &answer.takes[..needed.min(room)];
     let ordered: Quantity = order.lines.iter().map(|line| line.quantity).sum();
-    let short = ordered - takes.iter().map(|take| take.units).sum::<Quantity>();
-    let mut sourcing = state.summary(rules, &candidates, takes, &answer, short);
+    let [short, lacking] =
+        [takes, &answer.takes[..]].map(|takes| ordered - takes.iter().map(|take| take.units).sum::<Quantity>());
+    let mut sourcing = state.summary(rules, &candidates, takes, &answer, lacking);
     // The choice of later steps is not known yet.
     sourcing.proven_optimal &= takes.len() == needed;
     Ok(Plan { promises: promises(order, &need_of_line, &candidates, takes), sourcing, short, needed })

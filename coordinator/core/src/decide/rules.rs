@@ -4,7 +4,7 @@
 //! A group without network data has no rules: [`Rules::of`] gives none, and orders are sourced by the rates of their nodes.
 //! Must not know: stock, the search.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
 
 use stockmesh_proto::common::v1::{DeliveryTerms, ItemAttributes, NodeKind, Order, Place};
@@ -115,12 +115,29 @@ pub(super) fn rule_of<'s>(state: &'s State, order: &Order, now_ms: i64) -> Optio
     terms.rules.iter().enumerate().find(|(_, rule)| rule.fits(order, day, has_category))
 }
 
+/// What the rules take from all lines of an order.
+pub(super) struct Goods {
+    hazardous: bool,
+    /// Place of the routing rule that fits.
+    rule: Option<usize>,
+}
+
 impl<'a> Rules<'a> {
     /// The rules of an order that is decided at `now_ms`; `None`: nothing but the rates of nodes counts.
     ///
     /// # Errors
     /// [`Reason::UnknownService`], [`Reason::UnknownNode`] and [`Reason::NoPickup`] of its delivery.
     pub fn of(state: &'a State, order: &'a Order, now_ms: i64) -> Result<Option<Self>, Reject> {
+        Self::of_line(state, order, &OnceCell::new(), now_ms)
+    }
+
+    /// Like [`Self::of`], for an order that is sourced line by line. With the same `goods`, its lines are read once.
+    pub(super) fn of_line(
+        state: &'a State,
+        order: &'a Order,
+        goods: &OnceCell<Goods>,
+        now_ms: i64,
+    ) -> Result<Option<Self>, Reject> {
         let terms = &**state.network.terms();
         let by_costs_alone = !state.nodes.has_unpriced() && !state.network.schedule.has_closures();
         if terms.is_empty() && order.delivery.is_none() && by_costs_alone {
@@ -150,12 +167,15 @@ impl<'a> Rules<'a> {
             }
         }
         let channel = terms.channel(&order.channel);
-        let hazardous = attributes(state, order).any(|attributes| attributes.hazardous);
+        let &Goods { hazardous, rule } = goods.get_or_init(|| Goods {
+            hazardous: attributes(state, order).any(|attributes| attributes.hazardous),
+            rule: if pickup.is_some() { None } else { rule_of(state, order, now_ms).map(|(n, _)| n) },
+        });
         Ok(Some(Self {
             terms,
             profile: terms.profile_of(channel),
             channel,
-            rule: if pickup.is_some() { None } else { rule_of(state, order, now_ms) },
+            rule: rule.map(|n| (n, &terms.rules[n])),
             order,
             to: order.ship_to.as_ref().unwrap_or(&NOWHERE),
             is_vague: order.ship_to.as_ref().is_some_and(|place| state.is_vague(place)),

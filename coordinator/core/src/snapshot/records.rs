@@ -186,8 +186,18 @@ impl Saved for Cell {
 impl Saved for OrderRecord {
     fn write(&self, to: &mut Writer) {
         let (order, sourcing) = (self.order(), self.sourcing());
-        let Self { id, body: _, order_bytes: _, hash, committed_ms, first_line, lines, open_units, cancels_shortage } =
-            self;
+        let Self {
+            id,
+            body: _,
+            order_bytes: _,
+            hash,
+            committed_ms,
+            first_line,
+            lines,
+            open_units,
+            cancels_shortage,
+            is_pickup: _,
+        } = self;
         to.slice(id.as_str().as_bytes());
         to.slice(order);
         to.slice(sourcing);
@@ -212,6 +222,7 @@ impl Saved for OrderRecord {
             lines: from.u32()?,
             open_units: from.i64()?,
             cancels_shortage: from.flag()?,
+            is_pickup: !crate::logged::pickup_of(order).is_empty(),
         })
     }
 }

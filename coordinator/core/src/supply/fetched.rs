@@ -16,8 +16,8 @@ use crate::records::{Declined, NONE};
 impl State {
     /// The pickup node of an order; `None`: the order is shipped.
     pub(crate) fn fetched_at(&self, order: u32) -> Option<u32> {
-        let node = pickup_of(self.orders[order].order());
-        if node.is_empty() { None } else { self.nodes.find(node) }
+        let record = &self.orders[order];
+        if record.is_pickup { self.nodes.find(pickup_of(record.order())) } else { None }
     }
 
     /// Notes a change in a line's waiting units; both counts are 0 or more.

@@ -238,11 +238,14 @@ fn an_order_beyond_256_cells_is_promised_in_steps() {
         world.grant(if n % 2 == 0 { "n0" } else { "n1" }, name, 1);
     }
     let lines: Vec<(&str, i64)> = names.iter().map(|name| (name.as_str(), 1)).collect();
-    let status = world.place(&order("big", Backorder, &lines)).unwrap();
+    let big = order("big", Backorder, &[&lines[..], &[("SKU-0", 7)]].concat());
+    let quote = decide::quote(&world.state, &Overlay::new(), &big).unwrap();
+    assert_eq!(quote.shortages.iter().map(|short| short.units).sum::<i64>(), 7);
+    let status = world.place(&big).unwrap();
     assert_eq!(status.state(), OrderState::PartiallyPromised);
-    assert_eq!(status.sourcing.unwrap().short_units, 600 - 256);
+    assert_eq!(status.sourcing.unwrap().short_units, 7, "units of later steps are no shortage");
     world.settle();
-    assert_eq!(world.order("big").state(), OrderState::Promised);
+    assert_eq!(world.state.order_totals("big").map(|totals| (totals.promised, totals.backordered)), Some((600, 7)));
     let reject = world.place(&order("strict", AllOrNothing, &lines)).unwrap_err();
     assert_eq!(reject.reason, Reason::InsufficientRights);
     audit(&world.state);

@@ -162,9 +162,10 @@ impl Tx<'_> {
             self.state.holds.reroutes.set_moved(order, true);
         }
         let requested = self.reroute(order, &moved, &reroute.shipments, is_change)?;
+        let body = crate::State::order_body(&self.state.orders[order]);
         for AddedPromise { line, node_index, quantity } in &reroute.promises {
             let line = self.state.orders.line_index(&self.state.orders[order], *line).ok_or_else(rights_changed)?;
-            self.promise_waiting(line, *node_index, *quantity, &[])?;
+            self.promise_waiting(&body, line, *node_index, *quantity, &[])?;
         }
         Ok(Answer::OrderCancelled { order, cancelled: 0, requested })
     }

@@ -168,6 +168,7 @@ impl Tx<'_> {
             lines: u32::try_from(lines.len()).map_err(|_| full("order lines"))?,
             open_units: units,
             cancels_shortage: order.shortage_policy == i32::from(ShortagePolicy::Cancel),
+            is_pickup: !crate::logged::pickup_of(&encoded).is_empty(),
         };
         let is_first = self.state.orders.by_id(id.as_str()).is_none();
         let index = self.state.orders.add(record, is_first).ok_or_else(|| full("orders"))?;

@@ -128,6 +128,7 @@ impl Orders {
     pub fn rewrite(&mut self, order: u32, encoded: &[u8]) {
         let row = &mut self.rows[order];
         (row.body, row.order_bytes) = OrderRecord::body_of(encoded, row.sourcing());
+        row.is_pickup = !crate::logged::pickup_of(encoded).is_empty();
     }
 
     /// Adds bytes behind the first decision of an order.
