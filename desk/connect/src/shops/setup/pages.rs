@@ -239,7 +239,7 @@ async fn show(visitor: Visitor) -> Reply {
             (notice(if rows("shop_only") > 0 { Tone::Care } else { Tone::Info }, post_form(&of_shop(IMPORT, &shop.name), &[], html! {
                 p {
                     @if rows("shop_only") > 0 { "Variants without an item here: " (rows("shop_only")) ". Their orders would wait. Each needs its item's SKU in the shop. " }
-                    "The shop knows no costs, so an import brings its stock only if you let it book stock at no value."
+                    "An import values stock at the shop's cost of goods, and leaves out stock without one."
                 }
                 button { "Import from the shop" }
             })))

@@ -10,7 +10,8 @@ use super::client::PAGE;
 use super::objects::{Product, plain, sku_or_id};
 
 const HEADINGS: &str = "ID,Type,SKU,GTIN,Name,Published,Description,Tax status,Tax class,Stock,Weight in grams,Categories,Images,Parent,\
-                        Attribute 1 name,Attribute 1 value(s),Attribute 2 name,Attribute 2 value(s),Attribute 3 name,Attribute 3 value(s)";
+                        Attribute 1 name,Attribute 1 value(s),Attribute 2 name,Attribute 2 value(s),Attribute 3 name,Attribute 3 value(s),\
+                        Cost of goods";
 const OPTIONS: usize = 3;
 
 fn row(one: &Product, kind: &str, grams: f64, waiting: &BTreeMap<String, i64>) -> String {
@@ -40,6 +41,9 @@ fn row(one: &Product, kind: &str, grams: f64, waiting: &BTreeMap<String, i64>) -
     for _ in 0..OPTIONS {
         cells.extend(options.next().map(|of| [plain(&of.name), plain(&of.option)]).unwrap_or_default());
     }
+    // A product without a cost has 0.
+    let cost = one.cost_of_goods_sold.total_value.0;
+    cells.push(if cost > 0.0 && kind != "variable" { format!("{cost:.4}") } else { String::new() });
     cells.push(one.regular_price.clone());
     cells.iter().map(|cell| csv_field(cell)).collect::<Vec<_>>().join(",") + "\r\n"
 }
@@ -61,5 +65,23 @@ impl WooCommerce {
             }
         }
         Ok(csv)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_product_brings_its_cost_if_the_shop_knows_one() {
+        let at = HEADINGS.split(',').position(|heading| heading == "Cost of goods").unwrap();
+        let cost = |product| {
+            let row = row(&serde_json::from_value(product).unwrap(), "simple", 1.0, &BTreeMap::new());
+            row.split(',').nth(at).unwrap().to_owned()
+        };
+        let with = |total_value: f64| json!({ "cost_of_goods_sold": { "total_value": total_value } });
+        assert_eq!([with(4.25), with(0.0), json!({})].map(cost), ["4.2500", "", ""]);
     }
 }

@@ -137,7 +137,10 @@ objects! {
         #[serde(deserialize_with = "lenient")] manage_stock: bool,
         stock_quantity: Number, backorders_allowed: bool, #[serde(rename = "virtual")] is_virtual: bool,
         attributes: Vec<Attribute>, categories: Vec<Named>, images: Vec<Picture>, image: Picture, meta_data: Metadata,
+        /// Only where the shop's feature Cost of Goods Sold is on.
+        cost_of_goods_sold: Cost,
     }
+    Cost { total_value: Number }
     Attribute { id: u64, name: String, visible: bool, variation: bool, options: Vec<String>, option: String }
     Named { name: String, slug: String }
     Picture { src: String }
