@@ -87,8 +87,8 @@ pub(super) async fn preview_erasure(Path(id): Path<String>, visitor: Visitor) ->
             @if !open.is_empty() {
                 (notice(Tone::Stop, html! { (say::ERASE_WAITS) @for order in &open { " " a href=(order_address(order)) { (order) } } }))
             }
-            (card(say::GOES, points(&say::ERASE_GOES)))
-            (card(say::STAYS, points(&say::ERASE_STAYS)))
+            (card(say::ERASED_DATA, points(&say::ERASE_GOES)))
+            (card(say::KEPT_DATA, points(&say::ERASE_STAYS)))
             @if open.is_empty() {
                 (notice(Tone::Care, say::ERASE_FINAL))
                 (confirm(&visitor, &known.customer_id, &[], say::ERASE))

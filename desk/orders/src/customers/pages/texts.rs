@@ -94,6 +94,8 @@ pub(crate) const SAME_CUSTOMER: &str = "These two are one customer already.";
 pub(crate) const CANCEL: &str = "Cancel";
 
 pub(crate) const ERASE: &str = "Erase customer";
+pub(crate) const ERASED_DATA: &str = "Erased for good";
+pub(crate) const KEPT_DATA: &str = "Kept";
 pub(crate) const ERASE_GOES: [&str; 3] = [
     "Name, e-mail address, phone number and address, also of merged customers",
     "The delivery addresses of their orders",
