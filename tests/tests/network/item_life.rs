@@ -6,7 +6,7 @@ use stockmesh_service::request::new_request_id;
 use crate::bundles::{call, edit, ship};
 use crate::checkout::{MUG, PLACE, Shop, listed, order_of};
 use crate::new_order::post;
-use crate::world::eventually;
+use crate::world::{eventually, web_order};
 
 async fn rename(shop: &Shop, item: &str, sku: &str) -> String {
     let body = format!("request={}&sku={sku}", new_request_id());
@@ -64,6 +64,24 @@ async fn an_item_that_is_phasing_out_sells_only_what_there_is() {
         assert_eq!(status == 200, is_taken, "{id}: {answer}");
         assert_eq!(answer.to_string().contains("only while stock lasts"), !is_taken, "{id}: {answer}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sold_goods_that_will_never_come_are_on_today_and_nobody_adds_more() {
+    let shop = Shop::open("").await;
+    change(&shop, MUG, &[[MUG, "status", "phasing_out"]]).await;
+    change(&shop, "HAT", &[["HAT", "status", "ended"]]).await;
+    // As a connected shop's order does, it passes no check of the desk.
+    shop.world.place(&web_order("PAID", &[(MUG, 53), ("BELT", 51)])).await.unwrap();
+    let today = shop.sees(&shop.sam, "/today", "the item is phasing out, and no more is coming").await;
+    assert!(today.contains("3 × ") && !today.contains("1 × "), "{today}");
+    for (item, reason) in [(MUG, "INSUFFICIENT_RIGHTS"), ("HAT", "NOT_RANGED")] {
+        let line = json!({ "line": 3, "stock_key": { "item": item }, "quantity": 1, "price": { "sales_minor": 100 } });
+        let request = json!({ "order_id": "PAID", "add": [line] });
+        assert_eq!(shop.refusal(&shop.sam, "AmendmentService/AmendOrder", &request).await, reason);
+    }
+    let page = post(&shop.world, &shop.sam, "/orders/PAID/amend", "change=add&item=HAT&units=1&price=1.00").await;
+    assert!(page.contains("is archived"), "{page}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,15 +1,17 @@
 //! Goods that are phasing out sell while stock lasts: no more will be bought, so a backorder would wait for ever.
 //!
-//! The coordinator knows no status of items, so the desk asks it for their stock just before it places an order.
+//! The coordinator knows no status of items, so the desk asks it for their stock just before it places an order. An order that waits all the
+//! same, also for archived goods, is a problem.
 
 use kit::Desk;
-use kit::store::{Connection, StoreError};
+use kit::problems::Problem;
+use kit::store::{Connection, StoreError, params};
 use kit::web::service_client::refusal;
 use stockmesh_desk_core::bundles::item_of;
 use stockmesh_proto::common::v1::{Order, OrderLine, ShortagePolicy, StockKey};
 use stockmesh_proto::coordinator::v1::BatchGetAvailabilityRequest;
 use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{ExceptionCode, Reason, Reject};
 
 use super::bundles;
 use crate::items::catalog;
@@ -91,4 +93,31 @@ pub async fn shortage(desk: &Desk, order: &Order) -> Result<Option<Reject>, Reje
         }
     }
     Ok(None)
+}
+
+/// Orders that wait for goods which are archived or phasing out. Goods that are still on their way cover the earliest orders.
+pub fn problems(connection: &Connection, limit: usize) -> Result<Vec<Problem>, StoreError> {
+    let sql = "SELECT * FROM (SELECT waiting.order_id, waiting.item, waiting.units, order_row.placed_ms, catalog_item.lifecycle, \
+               sum(waiting.units) OVER (PARTITION BY waiting.item ORDER BY order_row.placed_ms, waiting.order_id) \
+               - coalesce(stock_level.incoming, 0) AS uncovered FROM order_backorder AS waiting \
+               CROSS JOIN catalog_item ON catalog_item.item = waiting.item \
+               CROSS JOIN order_row ON order_row.order_id = waiting.order_id \
+               LEFT JOIN stock_level ON stock_level.node = '' AND stock_level.item = waiting.item \
+               WHERE catalog_item.lifecycle IN ('phasing_out', 'ended')) AS stranded \
+               WHERE uncovered > 0 ORDER BY placed_ms, order_id, item LIMIT ?1";
+    let stranded = connection.all_with(sql, params![limit], |row| {
+        let units = row.get::<i64>("units")?.min(row.get("uncovered")?);
+        let status = if row.get::<String>("lifecycle")? == "ended" { "archived" } else { "phasing out" };
+        Ok((row.get::<String>("order_id")?, row.get::<String>("item")?, units, status, row.get::<i64>("placed_ms")?))
+    })?;
+    let names = catalog::names(connection, stranded.iter().map(|(_, item, ..)| item))?;
+    let problems = stranded.into_iter().map(|(order_id, item, units, status, since_ms)| {
+        let name = names.get(&item).filter(|name| !name.is_empty()).unwrap_or(&item);
+        let text = format!(
+            "{units} × {name} can't ship: the item is {status}, and no more is coming. Cancel and refund, or buy more"
+        );
+        let code = ExceptionCode::PromiseBroken.number();
+        Problem { id: format!("{order_id} {item}"), code, node: String::new(), order_id, text, since_ms }
+    });
+    Ok(problems.collect())
 }

@@ -8,6 +8,7 @@
 
 pub(crate) mod backlog;
 pub(crate) mod destination;
+pub(crate) mod discontinued;
 pub mod entry;
 mod expected_dates;
 pub(crate) mod forms;
@@ -26,10 +27,11 @@ use std::sync::Arc;
 
 use kit::fleet::Lock;
 use kit::jobs::Task;
+use kit::problems::Source;
 use kit::store::{Arrived, Connection, StoreError};
 use kit::web::request::Visitor;
 use kit::web::service_client::ServiceClient;
-use kit::{Capability, Desk};
+use kit::{Capability, Desk, Screening};
 use stockmesh_proto::common::v1::NodeKind;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_types::Reject;
@@ -77,6 +79,15 @@ impl Capability for Orders {
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
         vec![site_holds::worker(desk)]
+    }
+
+    fn screen<'a>(&self, client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<Screening<'a>> {
+        discontinued::screen(client, method, request)
+    }
+
+    fn problems(&self, _: &Desk) -> Vec<Source> {
+        let method = "stockmesh.coordinator.v1.OrderService/GetOrder";
+        vec![Source::new("discontinued", method, desk_catalog::prices::phasing_out::problems)]
     }
 
     fn approvals<'a>(&self, client: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {

@@ -32,7 +32,7 @@ use super::actions::missing;
 use super::texts::amendments as say;
 use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields};
 use crate::orders::list::addresses::{change_address, check_addressee, place_of};
-use crate::orders::{known, tax_by_class, texts as order_texts};
+use crate::orders::{discontinued, known, tax_by_class, texts as order_texts};
 use crate::payments;
 use crate::payments::money_of;
 
@@ -338,6 +338,7 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
     let (client, id) = (&visitor.client(), order.order_id.as_str());
     let mut change = Change::read(form, &order, &visitor.locale)?;
     if let Change::Add(line) = &mut change {
+        discontinued::check_added(client, &order, std::slice::from_ref(line)).await?;
         tax_by_class(client, &order, line).await?;
     }
     if form.get("sure") != "1" {
