@@ -5,6 +5,8 @@
 //!
 //! Must not know: the caller, stock.
 
+use std::collections::BTreeMap;
+
 use stockmesh_proto::common::v1::{
     DeliveryTerms, LinePrice, Order, OrderLine, PaymentTerms, ShortagePolicy, StockKey, TaxLine,
 };
@@ -170,6 +172,22 @@ impl Exchange {
         };
         Ok(Self { basis, credit_minor, order })
     }
+}
+
+/// Units of a line that were refunded as returned, by any refund but `own`.
+#[must_use]
+pub fn refunded_by_others(facts: &[Told], line: u32, own: &str) -> i64 {
+    let refunds = facts.iter().filter_map(|told| match told.body.fact.as_ref()? {
+        Fact::RefundCommitted(of) if of.line == line && of.with_return && of.refund_id != own => {
+            Some(((of.node.as_str(), &of.refund_id), of.quantity))
+        }
+        Fact::RefundPaidOffline(of) if of.line == line && !of.return_id.is_empty() => {
+            Some(((told.participant.as_str(), &of.refund_id), of.quantity))
+        }
+        _ => None,
+    });
+    // A restored service may tell a refund again.
+    refunds.collect::<BTreeMap<_, _>>().into_values().sum()
 }
 
 /// Where the units are, and their worth.

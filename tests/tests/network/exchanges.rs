@@ -1,11 +1,14 @@
 //! Tests exchanges with real processes: the refund for the old goods pays for the new goods, and the desk collects or refunds the difference.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
 use stockmesh_proto::coordinator::v1::OrderState;
 use stockmesh_types::PrincipalKind;
 
+use crate::bundles::ship;
+use crate::checkout::{PLACE, Shop, order_of};
 use crate::desk::{Desk, rows};
+use crate::new_order::post;
 use crate::world::{World, eventually, shipment, web_order};
 
 const MUG: &str = "MUG-1";
@@ -95,6 +98,37 @@ async fn goods_are_exchanged_at_once_or_when_they_are_back() {
     goes_on(&world, "EX-3-x1").await;
     let refused = desk.try_office(&["order", "resend", "EX-3", "1", "3"]).await;
     assert!(refused.complaint.contains("NOTHING_TO_EXCHANGE"), "{refused:?}");
+
+    // The old goods are refunded at a site while the exchange waits: for their inspection, or for a second person.
+    let till_refunds = async |id: &str, units: &str| {
+        let (order, back) = (["--order", id, "--line", "1"], format!("R-{id}"));
+        till.node("dc-1", &[&["return", "receive", MUG, units, "--return-id", &back][..], &order[..]].concat()).await;
+        let refund =
+            ["refund", "request", "--units", units, "--reason", "return", "--return-id", &back, "--refund-id", &back];
+        till.node("dc-1", &[&refund[..], &order[..]].concat()).await;
+        world.wait_until_order(&format!("{id}-x1"), OrderState::Cancelled).await;
+    };
+    sold(&world, &desk, "EX-4").await;
+    desk.office(&["order", "exchange", "EX-4", "1", "2", JUG, "--after-inspection"]).await;
+    till_refunds("EX-4", "2").await;
+    world.place(&web_order("EX-5", &[(MUG, 5)])).await.unwrap();
+    ship(&world, "EX-5", 5).await;
+    world.wait_until_order("EX-5", OrderState::Shipped).await;
+    let router = Desk::of(&world).joined_by(PrincipalKind::System, "router", "order-router");
+    assert_eq!(router.office(&["order", "exchange", "EX-5", "1", "5", JUG]).await["state"], "approving");
+    till_refunds("EX-5", "5").await;
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_page_proposes_the_list_price_for_dearer_goods() {
+    let shop = Shop::open("").await;
+    shop.ok(&shop.key, PLACE, order_of("A", &shop.quote(&[("BELT", 1)], json!({})).await)).await;
+    ship(&shop.world, "A", 1).await;
+    shop.world.wait_until_order("A", OrderState::Shipped).await;
+    let page = post(&shop.world, &shop.sam, "/orders/A/exchange", "line=1&units=1&item=HAT&price=&when=at-once").await;
+    for words in ["cost £60.00 on the price list", "owe £20.00 more", r#"name="price" value="60.00""#] {
+        assert!(page.contains(words), "{words}: {page}");
+    }
 }

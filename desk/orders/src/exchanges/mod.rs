@@ -51,7 +51,8 @@ impl Capability for Exchanges {
     }
 
     fn uses(&self, participant: &str, fact: &Fact) -> bool {
-        matches!(fact, Fact::ReturnInspected(_) | Fact::RefundCommitted(_)) && about(participant, fact).is_some()
+        matches!(fact, Fact::ReturnInspected(_) | Fact::RefundCommitted(_) | Fact::RefundPaidOffline(_))
+            && about(participant, fact).is_some()
     }
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
@@ -61,7 +62,11 @@ impl Capability for Exchanges {
                 order_of(connection, about.of)?
                     .map_or(Ok(()), |order_id| tables::goods_inspected(connection, &order_id))
             }
-            Fact::RefundCommitted(refund) => tables::refund_approved(connection, &refund.pays_order_id),
+            Fact::RefundCommitted(refund) => {
+                tables::refund_approved(connection, &refund.pays_order_id)?;
+                tables::goods_refunded(connection, &refund.order_id)
+            }
+            Fact::RefundPaidOffline(refund) => tables::goods_refunded(connection, &refund.order_id),
             _ => Ok(()),
         }
     }

@@ -6,18 +6,20 @@ use axum::Router;
 use axum::extract::Path;
 use axum::routing::post;
 use desk_catalog::items::catalog;
+use desk_catalog::prices;
 use kit::Desk;
+use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::{Cell, Editor, Field, Reply, Table, card, post_form};
 use maud::{Html, html};
 use stockmesh_desk_core::effects::Standing;
-use stockmesh_proto::common::v1::Money;
+use stockmesh_proto::common::v1::{Money, Order};
 use stockmesh_proto::desk::v1::{Exchange, ExchangeGoodsRequest, ExchangeTime};
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::retry_delay;
-use stockmesh_types::Reject;
+use stockmesh_types::{Reason, Reject};
 
 use super::{steps, texts as say};
 use crate::orders::forms::{Forms, Preview, Route, UNITS, confirmed_fields, no_answer, order_address};
@@ -108,6 +110,26 @@ fn preview(exchange: &Exchange, request: &ExchangeGoodsRequest, locale: &Locale)
     Preview { effects, button: say::button(request.item.is_empty()).to_owned() }
 }
 
+/// Previews an exchange. New goods that need a price, and have none in the request, get that of the price list.
+async fn preview_priced(
+    visitor: &Visitor,
+    order: &Order,
+    request: &mut ExchangeGoodsRequest,
+) -> Result<Exchange, Reject> {
+    let client = visitor.client();
+    let unpriced = match steps::preview(&client, request).await {
+        Err(reject) if reject.reason == Reason::ExchangeNotPriced && request.price.is_none() => reject,
+        answer => return answer,
+    };
+    let (channel, currency, day) = (order.channel.clone(), order.currency_code.clone(), prices::today(&visitor.desk));
+    let (item, units) = (request.item.clone(), request.quantity);
+    let read =
+        move |connection: &Connection| Ok(prices::gross_minor(connection, (&channel, &currency), day, &item, units)?);
+    let minor = visitor.desk.readers.read(read).await?.ok_or(unpriced)?;
+    request.price = Some(Money { currency_code: order.currency_code.clone(), minor });
+    steps::preview(&client, request).await
+}
+
 /// Previews an exchange, and arranges it once the person confirms.
 async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
     visitor.may(METHOD)?;
@@ -131,12 +153,21 @@ async fn submit(visitor: Visitor, Path(id): Path<String>, sent: Form) -> Reply {
             // A refused exchange may be kept. The order's page lists it; a filled form would invite a second one.
             return Ok(forms.finish(flash(steps::exchange(&client, &request).await)));
         }
-        let exchange = steps::preview(&client, &request).await?;
-        let mut preview = preview(&exchange, &request, &visitor.locale);
+        let typed = request.clone();
+        let exchange = preview_priced(&visitor, &order, &mut request).await?;
+        let mut preview = preview(&exchange, &typed, &visitor.locale);
         let lines = steps::proposed(&request, exchange.expects_return);
         preview.effects.extend(returns::risk_effects(&visitor, &id, lines).await);
         let request_id = sent.request().unwrap_or_else(|_| new_request_id());
-        Ok::<_, Reject>(forms.confirm(&ROUTE, &preview, &confirmed_fields(&sent, &request_id), false))
+        let mut fields = confirmed_fields(&sent, &request_id);
+        if request.price != typed.price {
+            let [new, old] = [exchange.price_minor, exchange.credit_minor]
+                .map(|minor| visitor.locale.money(minor, &order.currency_code));
+            preview.effects.insert(0, say::by_the_list(&new, &old));
+            fields.retain(|(name, _)| name != "price");
+            fields.push(("price".to_owned(), Locale::plain(exchange.price_minor, &order.currency_code)));
+        }
+        Ok::<_, Reject>(forms.confirm(&ROUTE, &preview, &fields, false))
     };
     let item = |number: u32| {
         let key = order.lines.iter().find(|line| line.line == number).and_then(|line| line.stock_key.clone());
@@ -158,8 +189,6 @@ fn flash(arranged: Result<Exchange, Reject>) -> Result<Flash, Reject> {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_types::Reason;
-
     use super::*;
 
     #[test]

@@ -8,19 +8,20 @@ use desk_catalog::prices;
 use kit::store::{Connection, audit};
 use kit::web::service_client::{ServiceClient, ask};
 use prost::Message;
-use stockmesh_desk_core::exchanges::{Basis, Exchange, Wish, difference, inspected};
+use stockmesh_desk_core::effects::Standing;
+use stockmesh_desk_core::exchanges::{Basis, Exchange, Wish, difference, inspected, refunded_by_others};
 use stockmesh_desk_core::prices::markdown::Replaced;
 use stockmesh_office_proto::v1::ProposedReturnLine;
 use stockmesh_office_proto::v1::return_review::Action;
 use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms};
-use stockmesh_proto::convert::check_amount;
+use stockmesh_proto::convert::{check_amount, money_text};
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
     AuthoriseReturnRequest, CancelOrderRequest, CancelReturnAuthorisationRequest, GetOrderRequest, OrderState,
-    PlaceOrderRequest, QuoteOrderRequest, QuoteOrderResponse, RequestRefundRequest, ReturnAuthorisation,
-    ReturnAuthorisationLine,
+    PlaceOrderRequest, QuoteOrderRequest, QuoteOrderResponse, RejectRefundRequest, RequestRefundRequest,
+    ReturnAuthorisation, ReturnAuthorisationLine,
 };
 use stockmesh_proto::desk::v1::{self as api, ExchangeGoodsRequest, ExchangeTime, NewGoods};
 use stockmesh_service::clock::now_ms;
@@ -30,7 +31,7 @@ use stockmesh_types::{OrderId, Reason, Reject, RequestId, is_person};
 
 use super::tables::{self, ExchangeRow, NEVER, Step};
 use crate::customer_portal::return_number;
-use crate::orders::{known, tax_by_class};
+use crate::orders::{discontinued, known, tax_by_class};
 use crate::returns::reviews::{self, Proposal};
 use crate::{customers, payments};
 
@@ -76,6 +77,13 @@ async fn arranged(
         costs_as_before(client, old.channel, currency_code, [item, wish.item.clone()]).await?;
     }
     let mut exchange = Exchange::of(&standing, &wish, new_order_id)?;
+    // What was sold may be sent again, whatever became of the item.
+    if !wish.item.is_empty() {
+        let empty = Order { lines: Vec::new(), ..exchange.order.clone() };
+        discontinued::check_added(client, &empty, &exchange.order.lines)
+            .await
+            .map_err(|reject| reject.field("item"))?;
+    }
     if let (Some(old), [goods]) = (&standing.status.order, exchange.order.lines.as_mut_slice()) {
         tax_by_class(client, old, goods).await?;
     }
@@ -93,15 +101,23 @@ async fn costs_as_before(
         return Ok(());
     }
     let [old_sku, new_sku] = [&old, &new].map(|item| client.desk.locale().sku(item));
-    let message =
-        format!("the price list has another price for {new_sku} than for {old_sku}: say what the new goods cost");
     let day = prices::today(&client.desk);
-    let read =
-        move |connection: &Connection| Ok(prices::cost_alike(connection, &channel, &currency_code, day, [&old, &new])?);
-    if client.desk.readers.read(read).await? {
-        return Ok(());
-    }
-    Err(Reject::new(Reason::ExchangeNotPriced, message).field("price"))
+    let read = move |connection: &Connection| {
+        if prices::cost_alike(connection, &channel, &currency_code, day, [&old, &new])? {
+            return Ok(());
+        }
+        let listed = |item: &str| {
+            let minor = prices::gross_minor(connection, (&channel, &currency_code), day, item, 1);
+            minor.map(|minor| {
+                minor.map_or_else(|| "no price with tax".to_owned(), |minor| money_text(minor, &currency_code))
+            })
+        };
+        let (new, old) = (listed(&new)?, listed(&old)?);
+        let message =
+            format!("the price list has {new} for {new_sku}, and {old} for {old_sku}: say what the new goods cost");
+        Err(Reject::new(Reason::ExchangeNotPriced, message).field("price").into())
+    };
+    client.desk.readers.read(read).await
 }
 
 fn goods(exchange: &Exchange, quote: &QuoteOrderResponse) -> NewGoods {
@@ -291,6 +307,7 @@ pub async fn go_on(client: &ServiceClient, mut kept: ExchangeRow) -> Result<Exch
             }
             Step::Credit => credit(client, &mut kept).await,
             Step::Pay => pay(client, &kept).await,
+            Step::Check => check(client, &mut kept).await,
             Step::Undo => undo(client, &kept).await,
             Step::Done | Step::Refused => return refusal.map_or(Ok(kept), Err),
         };
@@ -317,7 +334,9 @@ pub async fn go_on(client: &ServiceClient, mut kept: ExchangeRow) -> Result<Exch
                 return Err(reject);
             }
             // Its person may not do this any more: somebody else goes on.
-            Err(reject) if kept.step == Step::Undo || is_later(&kept) => {
+            Err(reject)
+                if kept.step == Step::Undo || (is_later(&kept) && reject.reason != Reason::RefundExceedsUnits) =>
+            {
                 (kept.trouble, kept.next_ms) = (reject.message.clone(), NEVER);
                 save(client, &kept).await?;
                 return Err(reject);
@@ -331,9 +350,34 @@ pub async fn go_on(client: &ServiceClient, mut kept: ExchangeRow) -> Result<Exch
     }
 }
 
-/// Whether the old goods came back after the exchange was arranged. If so, the new goods stay promised despite any refusal.
+/// Whether a step comes after the exchange was arranged. If so, the new goods stay promised despite a refusal, unless the old goods are refunded.
 fn is_later(kept: &ExchangeRow) -> bool {
-    kept.basis == Basis::Awaited && matches!(kept.step, Step::Credit | Step::Pay)
+    kept.step == Step::Check || (kept.basis == Basis::Awaited && matches!(kept.step, Step::Credit | Step::Pay))
+}
+
+fn refund_id(kept: &ExchangeRow) -> String {
+    format!("exchange-{}", kept.request)
+}
+
+/// Refuses to go on if the old goods were refunded in another way, such as at a till: they can't pay for the new ones any more.
+async fn check_unrefunded(client: &ServiceClient, kept: &ExchangeRow, standing: &Standing) -> Result<(), Reject> {
+    let (id, line, own) = (kept.order_id.clone(), kept.line, refund_id(kept));
+    let read = move |connection: &Connection| Ok(refunded_by_others(&facts(connection, &id)?, line, &own));
+    let shipped = standing.status.lines.iter().find(|of| of.line == line).map_or(0, |of| of.shipped);
+    if client.desk.readers.read(read).await? + kept.units > shipped {
+        return Err(Reject::new(Reason::RefundExceedsUnits, "the old goods were refunded in another way"));
+    }
+    Ok(())
+}
+
+/// Looks at an exchange whose refund waits for approval, after another refund of its order.
+async fn check(client: &ServiceClient, kept: &mut ExchangeRow) -> Result<Step, Reject> {
+    let (standing, own) = (known(client, &kept.order_id).await?.standing, refund_id(kept));
+    kept.approving = standing.refunds.refunds.iter().all(|refund| refund.refund_id != own);
+    if kept.approving {
+        check_unrefunded(client, kept, &standing).await?;
+    }
+    Ok(Step::Done)
 }
 
 fn is_prepaid(kept: &ExchangeRow) -> bool {
@@ -410,6 +454,7 @@ async fn is_back(client: &ServiceClient, kept: &ExchangeRow) -> Result<Option<St
     let (id, line) = (kept.order_id.clone(), kept.line);
     let inspected = client.desk.readers.read(move |connection| Ok(inspected(&facts(connection, &id)?, line))).await?;
     let standing = known(client, &kept.order_id).await?.standing;
+    check_unrefunded(client, kept, &standing).await?;
     let refunds = standing.refunds.lines.iter().find(|of| of.line == kept.line).copied().unwrap_or_default();
     if inspected < refunds.refunded_with_return + kept.units {
         return Ok(None);
@@ -427,7 +472,7 @@ async fn credit(client: &ServiceClient, kept: &mut ExchangeRow) -> Result<Step, 
     if kept.credit_minor == 0 {
         return Ok(Step::Pay);
     }
-    let refund_id = format!("exchange-{}", kept.request);
+    let refund_id = refund_id(kept);
     let message = RequestRefundRequest {
         request_id: new_request_id(),
         refund_id: refund_id.clone(),
@@ -469,12 +514,23 @@ async fn pay(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject>
     Ok(Step::Done)
 }
 
-/// Cancels the new order, and the expected return unless its goods were refunded.
+/// Cancels the new order, a refund that waits for approval, and the expected return unless its goods were refunded.
 async fn undo(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject> {
     let order_id = kept.order.order_id.clone();
     let message = CancelOrderRequest { request_id: new_request_id(), order_id, lines: Vec::new() };
     let answer = ask!(client, coordinator, OrderServiceClient::cancel_order, message).await;
     once(answer, &[Reason::OrderClosed, Reason::UnknownOrder])?;
+    if kept.approving {
+        let (refund_id, note) = (refund_id(kept), "the exchange has ended".to_owned());
+        let message = RejectRefundRequest { request_id: new_request_id(), refund_id, note };
+        let answer = ask!(client, coordinator, RefundServiceClient::reject_refund, message).await;
+        once(answer, &[Reason::RefundNotPending, Reason::NotAllowed])?;
+        // A person may have let the new goods leave: the customer owes them now.
+        if is_prepaid(kept) {
+            let id = kept.order.order_id.clone();
+            client.desk.writer.run(move |connection| Ok(payments::expect_credit(connection, &id, 0)?)).await?;
+        }
+    }
     if kept.basis.expects_return() {
         let authorisation_id = return_number(&kept.request);
         let message = CancelReturnAuthorisationRequest { request_id: new_request_id(), authorisation_id };

@@ -53,6 +53,8 @@ pub enum Step {
     Credit,
     /// Pay the difference.
     Pay,
+    /// See whether the old goods were refunded elsewhere while their refund waits for approval.
+    Check,
     /// Cancel the new goods after a refusal.
     Undo,
     /// Everything is done.
@@ -61,12 +63,13 @@ pub enum Step {
     Refused,
 }
 
-const STEPS: [(Step, &str); 8] = [
+const STEPS: [(Step, &str); 9] = [
     (Step::Place, "place"),
     (Step::Expect, "expect"),
     (Step::Return, "return"),
     (Step::Credit, "credit"),
     (Step::Pay, "pay"),
+    (Step::Check, "check"),
     (Step::Undo, "undo"),
     (Step::Done, "done"),
     (Step::Refused, "refused"),
@@ -118,8 +121,8 @@ impl ExchangeRow {
         let state = match self.step {
             Step::Return => "returning",
             Step::Refused | Step::Undo => "refused",
-            Step::Done if self.approving => "approving",
-            Step::Done => "done",
+            Step::Done | Step::Check if self.approving => "approving",
+            Step::Done | Step::Check => "done",
             Step::Place | Step::Expect | Step::Credit | Step::Pay => "arranging",
         };
         api::Exchange {
@@ -236,6 +239,13 @@ pub fn remove(connection: &Connection, request: &str) -> Result<(), StoreError> 
 /// Records that a site inspected an order's returned goods.
 pub fn goods_inspected(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
     connection.execute("UPDATE exchange SET next_ms = 0 WHERE order_id = ?1 AND step = 'return'", params![order_id])
+}
+
+/// Wakes the exchanges that still count on an order's goods, after a refund of some.
+pub fn goods_refunded(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+    let sql = "UPDATE exchange SET next_ms = 0, step = CASE step WHEN 'done' THEN 'check' ELSE step END \
+               WHERE order_id = ?1 AND (step = 'return' OR (step = 'done' AND approving = 1))";
+    connection.execute(sql, params![order_id])
 }
 
 /// Records that the refund paying for a new order was approved.

@@ -10,7 +10,7 @@ pub const EXCHANGES: &str = "Exchanges";
 pub const ITEM: &str = "New item";
 pub const ITEM_HINT: &str = "Name, SKU or barcode. Leave empty to send the same item again.";
 pub const PRICE: &str = "Price of the new items";
-pub const PRICE_HINT: &str = "Leave empty for an even exchange.";
+pub const PRICE_HINT: &str = "Leave empty for an even exchange, or for the list price if that differs.";
 pub const WHEN: &str = "Ship the new items";
 pub const TIMES: [(&str, &str); 2] = [("at-once", "At once"), ("inspected", "After the return is inspected")];
 pub const KEEPS: &str = "No return: lost or unusable";
@@ -20,6 +20,7 @@ pub const REPLACES: &str = "Replaces";
 
 kit::texts! {
     dearer(amount: &str) = "for {amount} more";
+    by_the_list(new: &str, old: &str) = "The new items cost {new} on the price list. The old ones are worth {old}.";
     arranged(new_order: &str) = "Replacement order {new_order} created";
 }
 
