@@ -42,6 +42,8 @@ pub struct BackLine {
     pub due_minor: Option<i64>,
     /// Refund for the first of them. After an allowance it is above the mean.
     pub unit_minor: Option<i64>,
+    /// Units among them that an exchange has refunded already. They come back first, and the amounts are for the others.
+    pub exchanged: Quantity,
 }
 
 /// An order whose goods may come back.
@@ -159,9 +161,18 @@ fn left(
         if quantity <= 0 {
             continue;
         }
-        let due = |units| refunds.get(&line.line).map(|refunds| due_minor(refunds, units));
+        let refunds = refunds.get(&line.line);
+        let exchanged = refunds.map_or(0, |refunds| refunds.refunded_with_return - line.returned).clamp(0, quantity);
+        let due = |units| refunds.map(|refunds| due_minor(refunds, units));
         let stock_key = convert::stock_key(&line.stock_key, "stock_key")?;
-        lines.push(BackLine { line: line.line, stock_key, quantity, due_minor: due(quantity), unit_minor: due(1) });
+        lines.push(BackLine {
+            line: line.line,
+            stock_key,
+            quantity,
+            due_minor: due(quantity - exchanged),
+            unit_minor: due(1),
+            exchanged,
+        });
     }
     Ok(lines)
 }
@@ -176,7 +187,14 @@ fn shipped_here(view: &View<'_>, order: &OrderId) -> Vec<BackLine> {
     }
     let lines = lines.into_iter().filter(|(_, quantity)| *quantity > 0);
     lines
-        .map(|((line, stock_key), quantity)| BackLine { line, stock_key, quantity, due_minor: None, unit_minor: None })
+        .map(|((line, stock_key), quantity)| BackLine {
+            line,
+            stock_key,
+            quantity,
+            due_minor: None,
+            unit_minor: None,
+            exchanged: 0,
+        })
         .collect()
 }
 
@@ -256,6 +274,10 @@ mod tests {
             lines.iter().map(|line| (line.line, line.quantity, line.due_minor)).collect()
         };
         assert_eq!(units(None), [(1, 2, Some(2_000))]);
+        // An exchange has refunded one more.
+        let lines = vec![LineRefunds { refunded_with_return: 2, refundable_minor: 1_000, ..refunds.lines[0] }];
+        let after = left(&order, &GetRefundsResponse { lines, ..GetRefundsResponse::default() }, None).unwrap();
+        assert_eq!((after[0].quantity, after[0].exchanged, after[0].due_minor), (2, 1, Some(1_000)));
         let told = |line, quantity, received| ReturnAuthorisation {
             lines: vec![ReturnAuthorisationLine { line, quantity, received }],
             ..ReturnAuthorisation::default()

@@ -15,7 +15,7 @@ import {
 import { load, park, save, state } from './till-state.js';
 
 /** @import { Fields, Goods, Payment, Returnable, Unit } from './till-types.js' */
-/** @typedef {{ id: string, goods: Goods, most: number, paid: number | null, unit?: number | null, each?: number, typed?: boolean, quantity: number, damaged: number, units: Unit[], bundle?: string, offers?: string[] }} Line */
+/** @typedef {{ id: string, goods: Goods, most: number, paid: number | null, unit?: number | null, exchanged?: number, each?: number, typed?: boolean, quantity: number, damaged: number, units: Unit[], bundle?: string, offers?: string[] }} Line */
 
 const { proof, title, step, reasons, void: voidable, lines: bought, unpaid } = /** @type {Returnable} */ (terms.returnable);
 /** Without a record of the sale, any goods may come back. */
@@ -24,7 +24,7 @@ const isOpen = proof === 'none' || proof === 'other_store';
 const isOwnTill = step.some(([name, value]) => name === 'of' && `${value}`.startsWith(`${terms.drawer}.`));
 
 /** @type {Line[]} */
-const lines = bought.map(({ id, goods, quantity, paid_minor: paid, unit_minor: unit, bundle, offers }) => ({ id, goods, most: quantity, paid, unit, bundle, offers, quantity: 0, damaged: 0, units: [] }));
+const lines = bought.map(({ id, goods, quantity, paid_minor: paid, unit_minor: unit, exchanged, bundle, offers }) => ({ id, goods, most: quantity, paid, unit, exchanged, bundle, offers, quantity: 0, damaged: 0, units: [] }));
 /** @type {Line | undefined} */
 let last;
 /** @type {Returnable['reasons'][number] | undefined} */
@@ -41,6 +41,7 @@ function fields() {
   const all = [...step, ['reason', reason?.code ?? ''], ['drawer', terms.drawer]];
   for (const line of chosen()) {
     all.push([`line.${line.id}`, line.quantity - line.damaged], [`bad.${line.id}`, line.damaged], [`price.${line.id}`, line.each ?? ''], ...unitFields(line.id, line));
+    if (line.exchanged) all.push([`exchanged.${line.id}`, line.exchanged]);
     if (line.typed) all.push([`typed.${line.id}`, 1]);
   }
   return all;
@@ -54,9 +55,10 @@ async function reckon() {
     noteDrawer(said.drawer_open);
     refund = said;
   } else if (chosen().every((line) => line.paid !== null || line.each !== undefined)) {
-    const price = sum(chosen(), ({ paid, unit, each = 0, quantity, most }) => {
+    const price = sum(chosen(), ({ paid, unit, each = 0, exchanged = 0, quantity, most }) => {
       if (paid === null) return each * quantity;
-      return Math.min(paid, Math.max(Math.floor((paid * quantity) / most), (unit ?? 0) * quantity));
+      const due = quantity - exchanged;
+      return due > 0 ? Math.min(paid, Math.max(Math.floor((paid * due) / (most - exchanged)), (unit ?? 0) * due)) : 0;
     });
     refund.fee = Math.floor((price * (reason?.fee_ppm ?? 0)) / 1000000);
     refund.minor = price - refund.fee;
@@ -181,9 +183,10 @@ const voidSale = (tenders) => withDrawerFor(tenders, () => {
 
 /** @param {Line} line */
 function lineRow(line) {
-  const { goods, quantity, most, damaged, each, paid, bundle, offers = [] } = line;
-  const price = paid === null ? each === undefined ? '' : amount(each) : t('till_paid_each', { amount: amount(Math.max(Math.round(paid / most), line.unit ?? 0)) });
-  const notes = [bundle && t('till_in_bundle', { name: bundle }), ...offers.map((name) => name || t('till_discount'))].filter(Boolean).join(' · ');
+  const { goods, quantity, most, damaged, each, paid, exchanged = 0, bundle, offers = [] } = line;
+  const paidEach = paid !== null && most > exchanged ? t('till_paid_each', { amount: amount(Math.max(Math.round(paid / (most - exchanged)), line.unit ?? 0)) }) : '';
+  const price = paid === null && each !== undefined ? amount(each) : paidEach;
+  const notes = [exchanged && t('till_exchanged', { n: exchanged }), bundle && t('till_in_bundle', { name: bundle }), ...offers.map((name) => name || t('till_discount'))].filter(Boolean).join(' · ');
   // Numbered units of a line are all intact, or all damaged.
   const mark = () => { line.damaged = line.units.length ? line.quantity - line.damaged : (line.damaged + 1) % (line.quantity + 1); };
   const more = [
@@ -204,7 +207,7 @@ function draw() {
   const panel = openPanel();
   const choice = (/** @type {typeof reasons[number]} */ one) => button(one.text, () => { reason = one; return reckon(); }, { 'aria-pressed': `${one === reason}`, 'aria-label': one.text });
   const why = el('section', { class: 'reasons' }, el('h2', {}, t('till_reason')), choices(...reasons.map(choice)), reason?.unsellable ? el('p', { class: 'care' }, t('till_not_resold')) : null);
-  const note = refund.fee ? t('till_fee', { amount: amount(refund.fee) }) : proof === 'order' && !unpaid ? t('till_as_paid') : proof === 'other_store' && refund.minor === null ? t('till_told_later') : '';
+  const note = refund.fee ? t('till_fee', { amount: amount(refund.fee) }) : proof === 'order' && !unpaid && refund.minor !== 0 ? t('till_as_paid') : proof === 'other_store' && refund.minor === null ? t('till_told_later') : '';
   const head = units ? plate(t('till_refund'), refund.minor === null ? `${units} ×` : amount(refund.minor), note) : plate(t(isOpen || lines.length ? 'till_scan_back' : 'till_all_returned'), '');
   const buttons = units
     ? [(proof === 'order' && (!terms.drawer || refund.minor === null || unpaid)) || refund.minor === 0 ? null : button(t('till_exchange'), exchange), button(t('till_refund'), payBack, MAIN)]

@@ -34,7 +34,7 @@ export interface BasketOffer {
 /** `Returnable` in till/returns.rs. */
 export interface Returnable {
   proof: 'receipt' | 'other_store' | 'order' | 'none'; title: string; step: Fields;
-  lines: { id: string; goods: Goods; quantity: number; paid_minor: number | null; unit_minor: number | null; bundle: string; offers: string[] }[];
+  lines: { id: string; goods: Goods; quantity: number; paid_minor: number | null; unit_minor: number | null; exchanged: number; bundle: string; offers: string[] }[];
   reasons: { code: string; text: string; fee_ppm: number; unsellable: boolean }[];
   void: Payment[] | null;
   unpaid: string | null;

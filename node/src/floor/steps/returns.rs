@@ -175,6 +175,12 @@ fn once<T>(answer: Result<T, Reject>) -> Result<Option<T>, Reject> {
     }
 }
 
+/// The returned units of a line that an exchange has not refunded already. If there are none, the coordinator's refusal of all says why.
+fn unrefunded(doing: &Doing<'_>, id: &str, units: i64) -> Result<i64, Reject> {
+    let exchanged = doing.form.lines("exchanged")?.into_iter().find(|(line, _)| *line == id).map_or(0, |(_, n)| n);
+    Ok(if (1..units).contains(&exchanged) { units - exchanged } else { units })
+}
+
 /// Id and amount of each line's credit in an exchange. A credit that an interrupted attempt has booked keeps its amount.
 async fn credits(
     doing: &Doing<'_>,
@@ -197,7 +203,7 @@ async fn credits(
             .await?
         {
             Ok(booked) => Money { currency_code: booked.currency_code, minor: booked.amount_minor },
-            Err(_) => prices.refund(orders::line_of(id)?.0, good.saturating_add(bad))?,
+            Err(_) => prices.refund(orders::line_of(id)?.0, unrefunded(doing, id, good.saturating_add(bad))?)?,
         };
         if amount.currency_code != currency.code() {
             return Err(Reject::new(
@@ -267,7 +273,7 @@ pub(super) async fn of_order(doing: &Doing<'_>) -> Result<Done, Reject> {
             amount: credit.map(|(_, amount)| amount.clone()),
             order_id: order_id.clone(),
             line,
-            quantity: good + bad,
+            quantity: unrefunded(doing, id, good + bad)?,
             reason: RefundReason::Return.into(),
             reason_code: reason.clone(),
             return_id: return_id.clone(),

@@ -180,6 +180,8 @@ area! {
         refund_follows: "Their refund follows", "Die Erstattung folgt";
         follows_why: "The store is offline. The refund goes to the original payment when it is online again.", "Die Filiale ist gerade nicht verbunden. Danach geht die Erstattung zurück, wie bezahlt wurde.";
         refunded_already: "These goods were refunded or exchanged already.", "Diese Ware wurde schon erstattet oder umgetauscht.";
+        payment_unknown: "The office does not answer, so this order may be unpaid. Its goods can be refunded now, and exchanged later.",
+            "Das Büro antwortet nicht, die Bestellung ist vielleicht unbezahlt. Erstatten geht jetzt, Umtauschen erst später.";
         refund_refused: "No refund", "Keine Erstattung";
         give_goods_back: "Give the goods back to the customer.", "Die Ware dem Kunden zurückgeben.";
         agreed_by: "Approved by {person}", "Genehmigt von {person}";

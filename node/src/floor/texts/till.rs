@@ -78,6 +78,7 @@ area! {
         till_only_one: "Split off one", "Eines abtrennen";
         till_swap: "Swap", "Tausch";
         till_in_bundle: "Part of {name}", "Teil von {name}";
+        till_exchanged: "{n} exchanged already: no further refund", "{n} schon umgetauscht: keine weitere Erstattung";
         till_paid_each: "Paid {amount} each", "Bezahlt je {amount}";
         till_vat_in: "Includes {rate}% VAT", "Enthält {rate} % MwSt.";
         till_standalone: "Standalone terminal", "Separates Terminal";

@@ -63,6 +63,8 @@ struct Line {
     paid_minor: Option<i64>,
     /// Refund for one of them; `None`: its share.
     unit_minor: Option<i64>,
+    /// Units that an exchange has refunded already, and that these amounts leave out.
+    exchanged: i64,
     /// Name of the bundle that they were sold in; may be empty.
     bundle: String,
     /// Names of their promotions; empty for a discount by hand.
@@ -80,12 +82,13 @@ pub(in crate::floor) fn fee_minor(floor: &Floor, reason: &str, minor: i64) -> i6
     i64::try_from(i128::from(minor) * i128::from(ppm) / 1_000_000).unwrap_or(0)
 }
 
-/// The warning that an order is not paid in full, if the desk says so. Its refund settles that debt first, so it can't pay for other goods.
+/// The warning that an order is not paid in full, or that the desk can't say. Its refund settles that debt first, so it can't pay for other goods.
 pub(super) async fn unpaid(floor: &Floor, person: &Person, order_id: &str) -> Option<String> {
-    if !floor.is_linked(&person.node) {
+    if !floor.is_linked(&person.node) || floor.desk.is_none() || floor.judged(person, super::SELLS).is_err() {
         return None;
     }
-    let (t, due) = (person.texts, desk::amount_due(floor, person, order_id).await?);
+    let t = person.texts;
+    let Some(due) = desk::amount_due(floor, person, order_id).await else { return Some(t.payment_unknown.to_owned()) };
     (due.minor > 0).then(|| t.n(t.till.order_is_unpaid, t.money(due.minor, &due.currency_code)))
 }
 
@@ -100,6 +103,7 @@ fn lines_of(sale: &KnownSale) -> Result<Vec<Line>, Reject> {
             quantity: sold.quantity - sold.returned,
             paid_minor: Some(sold.payable_minor(sold.quantity)),
             unit_minor: None,
+            exchanged: 0,
             bundle: sold.bundle.clone(),
             offers: sold.promotions.iter().map(|one| one.name.clone()).collect(),
         })
@@ -155,6 +159,7 @@ async fn returnable(
         quantity: back.quantity,
         paid_minor: back.due_minor,
         unit_minor: back.unit_minor,
+        exchanged: back.exchanged,
         bundle: String::new(),
         offers: Vec::new(),
     };
