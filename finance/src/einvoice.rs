@@ -326,11 +326,14 @@ fn agreement(xml: &mut Xml, bill: &Bill, buyer: &Buyer) -> io::Result<()> {
 fn settlement(xml: &mut Xml, bill: &Bill, categories: &BTreeMap<Category, Sums>) -> io::Result<()> {
     let amount = |minor: i64| Decimal::new(minor, bill.currency.exponent()).to_string();
     xml.group("ram:ApplicableHeaderTradeSettlement", |xml| {
-        xml.text("ram:PaymentReference", &bill.id())?;
+        let is_paid = bill.is_paid_with_sale && bill.unpaid_minor == 0;
+        // A bank line pays such an order by naming it.
+        let reference = if bill.unpaid_minor > 0 { bill.order_id.clone() } else { bill.id() };
+        xml.text("ram:PaymentReference", &reference)?;
         xml.text("ram:InvoiceCurrencyCode", bill.currency.code())?;
         let account = bill.issuer.uk_account().filter(|_| bill.issuer.iban.is_empty());
         let account = account.map(|(sort_code, number)| format!("{sort_code}{number}")).unwrap_or_default();
-        if !bill.is_paid_with_sale && (!bill.issuer.iban.is_empty() || !account.is_empty()) {
+        if !is_paid && (!bill.issuer.iban.is_empty() || !account.is_empty()) {
             xml.group("ram:SpecifiedTradeSettlementPaymentMeans", |xml| {
                 // UNTDID 4461: credit transfer.
                 xml.text("ram:TypeCode", "30")?;
@@ -353,7 +356,7 @@ fn settlement(xml: &mut Xml, bill: &Bill, categories: &BTreeMap<Category, Sums>)
             })?;
         }
         xml.group("ram:SpecifiedTradePaymentTerms", |xml| match bill.kind {
-            _ if bill.is_paid_with_sale => xml.text("ram:Description", "Settled by the payment method of the sale"),
+            _ if is_paid => xml.text("ram:Description", "Settled by the payment method of the sale"),
             BillKind::Invoice => xml.day("ram:DueDateDateTime", bill.due_date()),
             BillKind::CreditNote => {
                 xml.text("ram:Description", "Set off against what is owed for the order, else refunded")
@@ -368,7 +371,7 @@ fn settlement(xml: &mut Xml, bill: &Bill, categories: &BTreeMap<Category, Sums>)
             xml.text_of("ram:TaxTotalAmount", Some(("currencyID", bill.currency.code())), &amount(tax))?;
             xml.text("ram:GrandTotalAmount", &amount(net + tax))?;
             // Manufacturers pay coupons for the customer (BT-113).
-            let paid = if bill.is_paid_with_sale { net + tax } else { coupons };
+            let paid = if bill.is_paid_with_sale { net + tax - bill.unpaid_minor } else { coupons };
             xml.text("ram:TotalPrepaidAmount", &if paid == 0 { String::new() } else { amount(paid) })?;
             xml.text("ram:DuePayableAmount", &amount(net + tax - paid))
         })?;
