@@ -3,6 +3,7 @@
 use stockmesh_proto::common::v1::{CancelReason, HoldReason};
 use stockmesh_proto::convert;
 use stockmesh_proto::desk::v1::StoryEvent;
+use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
     AllocationDeclined, DeclineReason, Disposition, ExceptionRaised, OrderDeliveryChanged, OrderHeld,
     OrderLineCancelled, OrderPlaced, OrderPromised, PickupClosed, PickupOutcome, PickupStaged, PromisedPart,
@@ -135,7 +136,15 @@ impl Teller<'_> {
     }
 
     pub(super) fn hold_lifted(&mut self, told: &Told, reason: i32) {
-        if self.holds.remove(&reason).is_some() {
+        let Some(text) = self.holds.remove(&reason) else { return };
+        let is_judged = matches!(&told.body.fact, Some(Fact::OrderHoldLifted(lifted)) if lifted.judged);
+        // Prices that the desk found in its list never waited for anybody.
+        if is_judged && text == hold_text(HoldReason::Price.into()) {
+            let held = format!("On hold: {text}");
+            if let Some(at) = self.story.events.iter().rposition(|event| event.text == held) {
+                self.story.events.remove(at);
+            }
+        } else {
             self.event(told, "order.hold_lifted", "", format!("Hold released ({})", hold_text(reason)));
         }
     }

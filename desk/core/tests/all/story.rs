@@ -225,6 +225,20 @@ fn holds_and_moves_are_told() {
 }
 
 #[test]
+fn prices_that_the_desk_approves_leave_no_hold_in_the_history() {
+    for (judged, holds) in [(true, 0), (false, 2)] {
+        let (order_id, reason) = ("10398".to_owned(), HoldReason::Price.into());
+        let held = OrderHeld { order_id: order_id.clone(), hold: Some(OrderHold { reason, ..OrderHold::default() }) };
+        let story = tell(told(vec![
+            (COORDINATOR, 0, placed(&[("MUG", 1)])),
+            (COORDINATOR, 0, Fact::OrderHeld(held)),
+            (COORDINATOR, 1, Fact::OrderHoldLifted(OrderHoldLifted { order_id, reason, judged })),
+        ]));
+        assert_eq!(story.events.iter().filter(|event| event.text.contains("prices")).count(), holds);
+    }
+}
+
+#[test]
 fn facts_find_their_order() {
     let allocation = Some(AllocationId { incarnation: 1, log_index: 59, n: 0 });
     let accepted = |order_id: &str| {
