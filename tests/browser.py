@@ -185,6 +185,7 @@ def change_an_order(browser: Browser, checks: Checks, shop: Shop) -> None:
     browser.press("Update order")
     checks.that("Order updated" in browser.text("[role=status]"), f"they are added: {browser.text('[role=status]')!r}")
     checks.until("the order has them", lambda: "Mug" in browser.text("main"))
+    checks.until("and waits for their payment", lambda: "awaiting payment" in browser.text("main"))
 
     browser.go(shop.door["address"] + "orders/SHOP-1001")
     browser.press("Exchange or replace")

@@ -1,7 +1,7 @@
 //! Order amendments, decided and logged at the leader.
 
 use stockmesh_coordinator_core::{Answer, State, decide, validate};
-use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine, PaymentTerms};
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
 use stockmesh_proto::coordinator::v1::amendment_service_server::AmendmentService;
 use stockmesh_proto::coordinator::v1::{
@@ -10,10 +10,10 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_proto::raft::v1::{AcceptDoubleDelivery, AmendOrder, command};
 use stockmesh_service::status::to_status;
-use stockmesh_types::OrderId;
+use stockmesh_types::{Charge, OrderId, PrincipalKind};
 use tonic::{Request, Response, Status};
 
-use super::logged::logged;
+use super::logged::{logged, logged_by};
 use super::{ORDERS, service};
 use crate::taxes::AmendedTaxes;
 
@@ -40,30 +40,40 @@ impl Amendments {
     }
 
     /// The command of a request, with its taxes. The leader decides where new lines ship from.
-    async fn undecided(&self, request: &AmendOrderRequest) -> Result<AmendOrder, Status> {
+    async fn undecided(&self, request: &AmendOrderRequest, by: PrincipalKind) -> Result<AmendOrder, Status> {
         let AmendedTaxes { add, change, more_minor: _ } = self.amended_taxes(request).await?;
         let request = AmendOrderRequest { add, ..request.clone() };
-        let holds = self.holds_of(&request);
+        let holds = self.holds_of(&request, by);
         let AmendOrderRequest { request_id: _, order_id, lower, add, delivery, ship_to, price_signature: _ } = request;
         Ok(AmendOrder { order_id, lower, add, delivery, ship_to, holds, taxes: change, ..AmendOrder::default() })
     }
 
-    /// The hold to place when the desk did not sign the prices of an order's new lines.
-    fn holds_of(&self, request: &AmendOrderRequest) -> Vec<i32> {
-        if request.add.is_empty() || !self.prices.is_governed() {
+    /// The holds for an order's new lines: for prices that the desk did not sign, and for the payment of goods that a person adds. A system collects
+    /// for the goods that it adds.
+    fn holds_of(&self, request: &AmendOrderRequest, by: PrincipalKind) -> Vec<i32> {
+        if request.add.is_empty() {
             return Vec::new();
         }
         let known = OrderId::new(&request.order_id).ok().and_then(|id| self.handle.state().read().order(&id));
-        let order = known.and_then(|status| status.order).unwrap_or_default();
-        self.holds(&Order { lines: request.add.clone(), ..order }, &request.price_signature, Vec::new())
+        let (order, holds) = known.map(|status| (status.order.unwrap_or_default(), status.holds)).unwrap_or_default();
+        let costs = |line: &OrderLine| line.price.as_ref().is_some_and(|price| Charge::from(price).owed_minor() > 0);
+        let awaits_payment = by == PrincipalKind::User
+            && order.payment_terms() != PaymentTerms::OnAccount
+            && request.add.iter().any(costs)
+            // A second one would forget who placed the first.
+            && holds.iter().all(|hold| hold.reason() != HoldReason::Payment);
+        let named = Vec::from_iter(awaits_payment.then_some(i32::from(HoldReason::Payment)));
+        self.holds(&Order { lines: request.add.clone(), ..order }, &request.price_signature, named)
     }
 }
 
 impl AmendmentService for Amendments {
     async fn amend_order(&self, request: Request<AmendOrderRequest>) -> Result<Response<AmendOrderResponse>, Status> {
-        logged!(
-            self, request, ORDERS, validate::amend_order, AmendmentServiceClient::amend_order,
-            |message| command::Kind::AmendOrder(self.undecided(&message).await?),
+        let asked = self.asked(&request, ORDERS)?;
+        let by = asked.principal.kind;
+        logged_by!(
+            self, asked, request, validate::amend_order, AmendmentServiceClient::amend_order,
+            |message| command::Kind::AmendOrder(self.undecided(&message, by).await?),
             Answer::OrderCancelled { order, cancelled, requested } => AmendOrderResponse {
                 status: self.handle.state().read().order_at(order),
                 cancelled,

@@ -1,6 +1,6 @@
 //! Carries out the forms of the Bank pages. A form that is sent twice takes effect once.
 
-use desk_orders::payments::transfers;
+use desk_orders::payments::transfers::{self, Matched};
 use kit::keys::hex;
 use kit::web::flash::{Flash, Undo};
 use kit::web::problem::for_people;
@@ -41,11 +41,17 @@ pub fn id_of(line: &Match, subject: &str) -> String {
 }
 
 /// Gives an order the payment that a matched line shows.
-async fn pay_order(visitor: &Visitor, key: &Key, matched: &Match, part: &Part) -> Result<(), Reject> {
-    let payment_id = id_of(matched, &part.id);
-    let (order_id, by) = (part.id.clone(), visitor.credentials.caller.principal().clone());
+async fn pay_order(
+    visitor: &Visitor,
+    (key, request): (&Key, &str),
+    matched: &Match,
+    part: &Part,
+) -> Result<(), Reject> {
+    let order = Matched { order_id: part.id.clone(), prefix: id_of(matched, &part.id) };
+    let (statement, request) = (matched.statement.clone(), request.to_owned());
+    let by = visitor.credentials.caller.principal().clone();
     let amount = Money { currency_code: key.currency.clone(), minor: part.minor };
-    visitor.desk.writer.run(move |connection| transfers::add(connection, payment_id, order_id, amount, &by)).await
+    visitor.desk.writer.run(move |connection| order.add(connection, (&statement, &request), amount, &by)).await
 }
 
 async fn set_rule(visitor: &Visitor, key: &Key, rule: BankRule) -> Result<(), Reject> {
@@ -75,7 +81,7 @@ pub async fn match_lines(
         Vec::from_iter((!answer.refusal.is_empty()).then(|| finding(&visitor.locale, &answer.refusal, "")));
     for matched in matches.iter().take(answer.matched as usize) {
         for part in matched.parts.iter().filter(|part| part.pays_order) {
-            let refusal = pay_order(visitor, &key, matched, part).await.err();
+            let refusal = pay_order(visitor, (&key, request), matched, part).await.err();
             troubles.extend(refusal.map(|reject| say::order_not_paid(&part.id, &for_people(&reject.message))));
         }
     }
@@ -112,6 +118,7 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
     let (client, editor, request_id) = (visitor.client(), Editor::submitted(&visitor.locale, form), form.request()?);
     let (person, statement_id) = (client.person(), form.get("statement").to_owned());
     let mut matches: Vec<Match> = form.all("match").filter_map(|text| serde_json::from_str(text).ok()).collect();
+    let by = visitor.credentials.caller.principal().clone();
     let done = match form.get("do") {
         "match" => return match_lines(visitor, &request_id, &matches, ("", "")).await,
         "post" => {
@@ -122,7 +129,9 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
             return match_lines(visitor, &request_id, &matches, ("", form.get("rule"))).await;
         }
         "undo" => {
-            let line = Some(BankLineUnmatched { statement_id, line: form.number("line").unwrap_or(0) });
+            let undone =
+                Match { statement: statement_id.clone(), line: form.number("line").unwrap_or(0), parts: Vec::new() };
+            let line = Some(BankLineUnmatched { statement_id, line: undone.line });
             ask!(
                 client,
                 finance,
@@ -130,11 +139,9 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
                 UnmatchBankLineRequest { request_id, line, person }
             )
             .await?;
-            if !form.get("orders").is_empty() {
-                return Ok(Flash {
-                    tone: Tone::Care,
-                    ..Flash::done(say::UNDONE).with(say::stays_paid(form.get("orders")))
-                });
+            for id in form.get("orders").split(", ").filter(|id| !id.is_empty()) {
+                let (order, by) = (Matched { order_id: id.to_owned(), prefix: id_of(&undone, id) }, by.clone());
+                visitor.desk.writer.run(move |connection| Ok(order.take_back(connection, &by)?)).await?;
             }
             say::UNDONE
         }
@@ -150,9 +157,15 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
             say::OPENING_BOOKED
         }
         "withdraw" => {
+            let statement = statement_id.clone();
             let withdrawal = Some(BankStatementWithdrawn { statement_id, reason: editor.text(&REASON)? });
             let message = WithdrawBankStatementRequest { request_id, withdrawal, person };
             ask!(client, finance, BankServiceClient::withdraw_bank_statement, message).await?;
+            visitor
+                .desk
+                .writer
+                .run(move |connection| Ok(transfers::take_back_statement(connection, &statement, &by)?))
+                .await?;
             say::WITHDRAWN
         }
         "forget" => {

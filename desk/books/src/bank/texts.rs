@@ -80,7 +80,8 @@ pub const ITEM: &str = "Document or takings";
 pub const BALANCES: &str = "Balances";
 pub const JOURNAL: &str = "A manual journal has posted it";
 pub const EARLIER_DAYS: &str = "earlier days";
-pub const SAVE_NOTE: &str = "Ticked items and the chosen account count too. The match is posted at once, and can be undone; an order that it releases stays released.";
+pub const SAVE_NOTE: &str =
+    "Ticked items and the chosen account count too. The match is posted at once, and can be undone.";
 pub const MATCHED_MEANWHILE: &str = "This line is matched already";
 pub const NO_LINE: &str = "This form names no bank line.";
 pub const CHOOSE_ONE: &str = "Choose an account or a transfer, not both.";
@@ -126,7 +127,6 @@ kit::texts! {
     transfer(account: &str, is_incoming: bool) = "Transfer {} {account}", if is_incoming { "from" } else { "to" };
     order(id: &str, customer: &str) = "Order {id}{}{customer}, paid by transfer", if customer.is_empty() { "" } else { " of " };
     order_money(id: &str, is_incoming: bool) = "{} {id}", if is_incoming { "Order" } else { "Refund of order" };
-    stays_paid(orders: &str) = "Order {orders} still counts as paid, and may ship. If this money was not for it, put it on hold now.";
     due(amount: &str) = "{amount} is due";
     days(first: &str, last: &str) = "{first} to {last}";
     of_line(what: &str, line: &str) = "{what}: {line}";

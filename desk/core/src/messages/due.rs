@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use stockmesh_proto::convert::WAIVER_PREFIX;
 use stockmesh_proto::feed::v1::OrderPromised;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
 use super::Kind;
 use super::backorders::{self, Backorder};
-use crate::payments::refund_cause;
+use crate::payments::{Rise, refund_cause};
 use crate::story::Told;
 
 /// Age after which an event is too old for a message.
 const OLD_MS: i64 = 3 * 24 * 3_600_000;
 /// As [`OLD_MS`], for a refund: a provider or a person may take weeks to pay it.
 const OLD_REFUND_MS: i64 = 30 * 24 * 3_600_000;
-/// How long an order's first message waits for the delivery days.
+/// How long an order's first message waits for the delivery days, and a demand for a payment that is being recorded.
 const PATIENCE_MS: i64 = 60_000;
 /// Bounds of the interval for rechecking a refund that is not paid yet. It grows with the refund's age, because most are paid within seconds.
 const UNPAID_MS: (i64, i64) = (1_000, 5 * 60_000);
@@ -129,13 +130,14 @@ struct Known<'a> {
     left: Left,
     /// Parcels, pickups and refunds, with their times.
     causes: Vec<(Kind, String, i64)>,
+    rise: Rise,
 }
 
 impl<'a> Known<'a> {
     fn of(facts: &'a [Told]) -> Self {
         let mut sorted: Vec<&Told> = facts.iter().collect();
         sorted.sort_by_key(|told| (told.body.time_ms, &told.participant, told.epoch, told.seq));
-        let mut known = Self::default();
+        let mut known = Self { rise: Rise::of(&sorted), ..Self::default() };
         sorted.into_iter().for_each(|told| known.take(told));
         known
     }
@@ -165,6 +167,7 @@ impl<'a> Known<'a> {
                 let ended = format!("{node} {}", closed.pickup_id);
                 self.causes.retain(|(kind, about, _)| *kind != Kind::Ready || *about != ended);
             }
+            Some(Fact::RefundCommitted(refund)) if refund.refund_id.starts_with(WAIVER_PREFIX) => {}
             // One that pays for another order brings no money.
             Some(Fact::RefundCommitted(refund))
                 if refund.pays_order_id.is_empty() && refund.amount.as_ref().is_some_and(|amount| amount.minor > 0) =>
@@ -212,6 +215,14 @@ pub fn due(facts: &[Told], written: &[Written], terms: &Terms<'_>) -> Due {
             }
         }
     }
+    let (risen, risen_ms) = (known.rise.total_minor.to_string(), known.rise.time_ms);
+    if known.rise.open_minor > 0 && terms.takes(Kind::Due, risen_ms) && !is_written(Kind::Due, &risen) {
+        if terms.now_ms < risen_ms + PATIENCE_MS {
+            due.look(risen_ms + PATIENCE_MS);
+        } else if known.rise.is_held {
+            due.write(Kind::Due, risen, String::new());
+        }
+    }
     for (kind, about, time_ms) in known.causes {
         if !terms.takes(kind, time_ms) || is_written(kind, &about) {
             continue;
@@ -227,9 +238,9 @@ pub fn due(facts: &[Told], written: &[Written], terms: &Terms<'_>) -> Due {
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::common::v1::{Money, Order};
+    use stockmesh_proto::common::v1::{HoldReason, LinePrice, Money, Order, OrderHold, OrderLine};
     use stockmesh_proto::feed::v1::{
-        EntryBody, OrderPlaced, PickupClosed, PickupStaged, PromisedPart, PromisedUnits, RefundCommitted,
+        EntryBody, OrderHeld, OrderPlaced, PickupClosed, PickupStaged, PromisedPart, PromisedUnits, RefundCommitted,
         ShipmentDispatched, ShipmentLine, WaitingUnits,
     };
 
@@ -301,6 +312,25 @@ mod tests {
         let written = [sent(Kind::Ordered, "", "1=2026-12-10")];
         assert_eq!(look(&facts, &written, HOUR + 4), (vec![], None));
         assert_eq!(look(&facts, &[], 80 * HOUR).0, Vec::<String>::new(), "old news is none");
+    }
+
+    #[test]
+    fn a_payment_for_added_goods_is_asked_for_once() {
+        let price = Some(LinePrice { sales_minor: 900, ..LinePrice::default() });
+        let order = |line, adds| {
+            let lines = vec![OrderLine { line, quantity: 1, price: price.clone(), ..OrderLine::default() }];
+            Fact::OrderPlaced(OrderPlaced { order: Some(Order { lines, ..Order::default() }), adds })
+        };
+        let hold = Some(OrderHold { reason: HoldReason::Payment.into(), ..OrderHold::default() });
+        let facts = [order(1, false), order(2, true), Fact::OrderHeld(OrderHeld { hold, ..OrderHeld::default() })];
+        let facts: Vec<Told> = (0..).zip(facts).map(|(n, fact)| told("coordinator/1", HOUR + n, fact)).collect();
+        let written = [sent(Kind::Ordered, "", ""), sent(Kind::Due, "900", "")];
+        assert_eq!(look(&facts, &written[..1], HOUR + 5), (vec![], Some(HOUR + 1 + PATIENCE_MS)));
+        assert_eq!(look(&facts, &written[..1], 2 * HOUR).0, ["due 900"]);
+        assert_eq!(
+            [look(&facts, &written, 2 * HOUR).0.len(), look(&facts[..2], &written[..1], 2 * HOUR).0.len()],
+            [0, 0]
+        );
     }
 
     #[test]

@@ -24,6 +24,8 @@ pub enum Kind {
     Ordered,
     /// An order for replacement or re-sent goods was accepted.
     Replaced,
+    /// The order costs more than was paid, and waits for the rest.
+    Due,
     /// Goods are ready for pickup.
     Ready,
     /// Goods will arrive later than promised.
@@ -38,8 +40,16 @@ pub enum Kind {
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Self; 7] =
-        [Self::Ordered, Self::Replaced, Self::Ready, Self::Late, Self::Shipped, Self::Refunded, Self::Linked];
+    pub const ALL: [Self; 8] = [
+        Self::Ordered,
+        Self::Replaced,
+        Self::Due,
+        Self::Ready,
+        Self::Late,
+        Self::Shipped,
+        Self::Refunded,
+        Self::Linked,
+    ];
 
     /// Its name in requests and records.
     #[must_use]
@@ -47,6 +57,7 @@ impl Kind {
         match self {
             Self::Ordered => "ordered",
             Self::Replaced => "replaced",
+            Self::Due => "due",
             Self::Ready => "ready",
             Self::Late => "late",
             Self::Shipped => "shipped",
@@ -71,7 +82,7 @@ impl Kind {
             Self::Late => &["name", "order", "shop", "link", "goods", "day"],
             Self::Shipped => &["name", "order", "shop", "link", "goods", "carrier", "tracking", "track", "day"],
             Self::Refunded => &["name", "order", "shop", "link", "amount"],
-            Self::Linked => &["name", "order", "shop", "link"],
+            Self::Due | Self::Linked => &["name", "order", "shop", "link"],
         }
     }
 }

@@ -39,6 +39,17 @@ Follow your order here: {link}
 
 {shop}",
         ),
+        Kind::Due => (
+            "A payment is due for your order {order}",
+            "Hello {name},
+
+Your order {order} has changed, and now costs more than you have paid. We will send it once the rest has arrived.
+If you pay by bank transfer, please quote {order}.
+
+See what is left to pay: {link}
+
+{shop}",
+        ),
         Kind::Ready => (
             "Your order {order} is ready to collect",
             "Hello {name},

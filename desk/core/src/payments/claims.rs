@@ -11,6 +11,7 @@ use stockmesh_proto::prices;
 use stockmesh_types::{Charge, ChargedTax, OrderAccount, SoldLine, Terms};
 
 use super::forwards::Source;
+use super::rise::Rise;
 use crate::other_units::ShippedUnits;
 use crate::story::Told;
 
@@ -54,6 +55,8 @@ pub struct Claims {
     pub payment_hold: Option<String>,
     /// When a payment hold was last lifted, milliseconds since 1970-01-01T00:00:00Z; 0: never.
     pub payment_let_go_ms: i64,
+    /// Rises of the price since the order was placed.
+    pub rise: Rise,
     /// Some units are neither shipped nor cancelled.
     pub is_open: bool,
     /// The latest shipment, as the cause of a capture; empty: nothing has shipped.
@@ -90,6 +93,19 @@ impl Claims {
     #[must_use]
     pub fn unused_credit_minor(&self) -> i64 {
         (self.credit_minor - (self.account.charged_minor - self.account.cancelled_minor)).max(0)
+    }
+
+    /// For an order without payments: the part of its price that the terms count as paid, and that nobody collected, minor units.
+    #[must_use]
+    pub fn unreceived_minor(&self) -> i64 {
+        if self.terms == Terms::Prepaid { self.rise.uncollected_minor() + self.rise.forgone_minor } else { 0 }
+    }
+
+    /// For an order without payments: the part of its refunds for cancelled goods that was never paid, minor units.
+    #[must_use]
+    pub fn unpaid_part_minor(&self, granted_minor: i64) -> i64 {
+        let forgone_minor = self.rise.forgone_minor;
+        (granted_minor - (self.account.cancelled_minor - forgone_minor)).clamp(0, forgone_minor)
     }
 
     /// The most that will ever be captured, minor units.
@@ -161,6 +177,7 @@ pub fn claims(facts: &[Told]) -> Option<Claims> {
         grants: Vec::new(),
         payment_hold: None,
         payment_let_go_ms: 0,
+        rise: Rise::of(&sorted),
         is_open: false,
         shipment: String::new(),
         placed_ms: 0,

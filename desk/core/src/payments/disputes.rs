@@ -9,12 +9,17 @@
 //!
 //! A settlement moves its amount from the payment's disputed total to its refunded total. So finance clears the refund against the dispute, and
 //! expects the same payout as before.
+//!
+//! Money that went back at the provider settles refunds in the same way. Neither names goods. So if a refund has another amount, and the card could
+//! pay it as well, a person says whether both are for the same goods.
 
 use stockmesh_proto::convert::money_text;
 use stockmesh_types::ExceptionCode;
 
 use super::ledger::{Amounts, Command, Payment, Step, Verb};
-use super::plan::{Problem, Wanted};
+use super::overpaid::OVERPAID;
+use super::provider_refunds::unassigned_minor;
+use super::wanted::{Problem, Wanted};
 
 /// Key of the refund commands that a lost dispute settles. They are never sent.
 pub const SETTLED_BY_DISPUTE: &str = "lost-dispute";
@@ -77,13 +82,64 @@ impl Command {
     }
 }
 
-/// The part of the amount owed to the customer that a payment's disputes can still take, minor units.
+/// A refund that may be for other goods than money which the customer has already.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Question {
+    /// The refund.
+    pub cause: String,
+    /// The command if the goods are the same.
+    pub same: Wanted,
+    /// The command if they are others.
+    pub other: Wanted,
+}
+
+/// The state of a [`Question`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Answer {
+    /// None yet.
+    Open,
+    /// The money was for the refund's goods.
+    Same,
+    /// It was for other goods.
+    Other,
+}
+
+impl Answer {
+    const ALL: [(Self, &str); 3] = [(Self::Open, "which "), (Self::Same, "same "), (Self::Other, "other ")];
+
+    /// The subject of an open question's exception, or the subject by which a person answers it.
+    #[must_use]
+    pub fn about(self, cause: &str) -> String {
+        Self::ALL.iter().filter(|(answer, _)| *answer == self).map(|(_, word)| *word).chain([cause]).collect()
+    }
+
+    /// Reads such a subject: the answer, and the refund.
+    #[must_use]
+    pub fn read(about: &str) -> Option<(Self, &str)> {
+        Self::ALL.into_iter().find_map(|(answer, word)| Some((answer, about.strip_prefix(word)?)))
+    }
+}
+
+/// What disputes and refunds at the provider take of an amount owed.
+#[derive(Default)]
+pub(super) struct Taken {
+    pub settled: Vec<Wanted>,
+    /// Exceptions about the parts that wait.
+    pub problems: Vec<Problem>,
+    pub questions: Vec<Question>,
+}
+
+/// The part of the amount owed to the customer that a payment's disputes and refunds at the provider can still take, minor units.
 struct Share<'a> {
     payment: &'a Payment,
     /// Can be settled.
     lost_minor: i64,
     /// Can wait. The provider refunds nothing of a payment with an open dispute, even if only a part is disputed.
     frozen_minor: i64,
+    /// Went back at the provider, and can be settled.
+    unassigned_minor: i64,
+    /// Can be refunded beside all these.
+    free_minor: i64,
 }
 
 impl<'a> Share<'a> {
@@ -91,42 +147,65 @@ impl<'a> Share<'a> {
         let Amounts { captured_minor, refunded_minor, settled_minor, disputes, .. } = payment.amounts;
         let left_minor = (captured_minor - refunded_minor - payment.refunding_minor(commands)).max(0);
         let lost_minor = (disputes.lost_minor - settled_minor).clamp(0, left_minor);
-        Self { payment, lost_minor, frozen_minor: if payment.has_open_dispute() { left_minor - lost_minor } else { 0 } }
+        let frozen_minor = if payment.has_open_dispute() { left_minor - lost_minor } else { 0 };
+        let (unassigned_minor, free_minor) =
+            (unassigned_minor(payment, commands), left_minor - lost_minor - frozen_minor);
+        Self { payment, lost_minor, frozen_minor, unassigned_minor, free_minor }
     }
 
     fn is_empty(&self) -> bool {
-        self.lost_minor + self.frozen_minor == 0
+        self.lost_minor + self.frozen_minor + self.unassigned_minor == 0
+    }
+
+    /// Settles as much of `rest_minor` as the customer has already, or takes all of it for a question.
+    fn settle(&mut self, cause: &str, rest_minor: &mut i64, taken: &mut Taken) {
+        let Payment { payment_id, currency_code, .. } = self.payment;
+        for (has_minor, is_dispute) in [(&mut self.unassigned_minor, false), (&mut self.lost_minor, true)] {
+            let minor = (*rest_minor).clamp(0, *has_minor);
+            if minor == 0 {
+                continue;
+            }
+            let (id, name) = (payment_id.clone(), cause.to_owned());
+            let (same, way) = if is_dispute {
+                (Wanted::SettleByDispute { payment_id: id, minor, cause: name }, "through a lost dispute")
+            } else {
+                (Wanted::SettleAtProvider { payment_id: id, minor, cause: name }, "at the payment provider")
+            };
+            if cause == OVERPAID || *rest_minor == *has_minor || *rest_minor > self.free_minor {
+                (*rest_minor, *has_minor) = (*rest_minor - minor, *has_minor - minor);
+                taken.settled.push(same);
+                continue;
+            }
+            let [rest, has] = [*rest_minor, *has_minor].map(|minor| money_text(minor, currency_code));
+            let description = format!(
+                "a refund of {rest} waits, because the customer got {has} back {way}. Say on the order whether that \
+                 was for the same items"
+            );
+            let about = Answer::Open.about(cause);
+            taken.problems.push(Problem { code: ExceptionCode::PaymentDisputed, about, description });
+            let (payment_id, cause, minor) = (payment_id.clone(), cause.to_owned(), std::mem::take(rest_minor));
+            let other = Wanted::Refund { payment_id, minor, cause: cause.clone(), by_hand: false };
+            taken.questions.push(Question { cause, same, other });
+        }
     }
 }
 
-/// The shares of an order's disputed payments.
+/// The shares of an order's payments.
 pub(super) struct Shares<'a>(Vec<Share<'a>>);
 
 impl<'a> Shares<'a> {
     pub(super) fn of(payments: &'a [Payment], commands: &[Command]) -> Self {
-        let disputed = payments.iter().filter(|payment| payment.amounts.disputed_minor > 0);
-        Self(disputed.map(|payment| Share::of(payment, commands)).collect())
+        Self(payments.iter().map(|payment| Share::of(payment, commands)).filter(|share| !share.is_empty()).collect())
     }
 
-    /// Takes as much of `rest_minor` as lost disputes settle, then as much as waits for open ones. Returns the settlements, and the exception
-    /// about the part that waits.
-    pub(super) fn take(&mut self, cause: &str, rest_minor: &mut i64) -> (Vec<Wanted>, Option<Problem>) {
-        let mut take = |share_minor: &mut i64| {
-            let minor = (*rest_minor).clamp(0, *share_minor);
-            (*rest_minor, *share_minor) = (*rest_minor - minor, *share_minor - minor);
-            minor
-        };
-        let mut settled = Vec::new();
-        for share in &mut self.0 {
-            let minor = take(&mut share.lost_minor);
-            if minor > 0 {
-                let (payment_id, cause) = (share.payment.payment_id.clone(), cause.to_owned());
-                settled.push(Wanted::SettleByDispute { payment_id, minor, cause });
-            }
-        }
+    /// Takes as much of `rest_minor` as the customer has already, then as much as waits for open disputes.
+    pub(super) fn take(&mut self, cause: &str, rest_minor: &mut i64) -> Taken {
+        let mut taken = Taken::default();
+        self.0.iter_mut().for_each(|share| share.settle(cause, rest_minor, &mut taken));
         let (mut waiting_minor, mut first) = (0, None);
         for share in &mut self.0 {
-            let minor = take(&mut share.frozen_minor);
+            let minor = (*rest_minor).clamp(0, share.frozen_minor);
+            (*rest_minor, share.frozen_minor) = (*rest_minor - minor, share.frozen_minor - minor);
             if minor > 0 {
                 waiting_minor += minor;
                 first.get_or_insert(share.payment);
@@ -140,14 +219,15 @@ impl<'a> Shares<'a> {
             );
             Problem { code: ExceptionCode::PaymentDisputed, about: cause.to_owned(), description }
         });
-        (settled, waits)
+        taken.problems.extend(waits);
+        taken
     }
 }
 
-/// Numbers of the refunds to plan again: refused ones that a dispute takes over, and settlements by a dispute that was won after all.
+/// Numbers of the refunds to plan again: refused ones that a share takes over, and settlements by a dispute that was won after all.
 pub(super) fn overtaken(payments: &[Payment], commands: &[Command]) -> Vec<u64> {
     let mut numbers = Vec::new();
-    for payment in payments.iter().filter(|one| one.amounts.disputed_minor > 0 || one.amounts.settled_minor > 0) {
+    for payment in payments {
         let takes_over = !Share::of(payment, commands).is_empty();
         let mut unfounded_minor = payment.amounts.settled_minor - payment.amounts.disputes.lost_minor;
         let refunds = commands.iter().filter(|one| one.verb == Verb::Refund && one.payment_id == payment.payment_id);

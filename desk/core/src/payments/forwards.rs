@@ -6,7 +6,7 @@
 
 use super::claims::{Claims, Grant};
 use super::ledger::{Command, Step, Verb};
-use super::plan::Wanted;
+use super::wanted::Wanted;
 
 /// Joins the cause of a forwarded refund and the order that forwarded it.
 const OF_ORDER: &str = " of order ";

@@ -4,6 +4,7 @@
 use stockmesh_types::Backoff;
 
 use super::disputes::Disputes;
+use super::provider_refunds::ProviderRefund;
 
 /// Kind of a payment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -182,7 +183,7 @@ pub struct Payment {
     pub provider: String,
     /// The provider's reference.
     pub reference: String,
-    /// Card, as the provider names it.
+    /// Card, as the provider names it; for a transfer, the bank statement that shows it.
     pub method: String,
     /// Customer, as the provider names them.
     pub customer: String,
@@ -215,6 +216,11 @@ impl Payment {
     #[must_use]
     pub fn is_reusable(&self) -> bool {
         !self.method.is_empty() && !self.customer.is_empty()
+    }
+
+    /// Whether the first capture must take all that is to come: it releases the rest, which the desk can't authorise again.
+    pub(super) fn captures_ahead(&self) -> bool {
+        self.kind == Kind::Card && !self.several_captures && !self.is_reusable()
     }
 
     /// Whether a waiver was requested and awaits a second person's decision.
@@ -279,7 +285,7 @@ impl Payment {
                 Verb::Refund | Verb::Hold | Verb::Lift | Verb::Allow | Verb::Forward => {}
             },
             Outcome::Disputed { disputes, .. } => amounts.disputes = *disputes,
-            Outcome::Pending { .. } | Outcome::Done { .. } => {}
+            Outcome::Pending { .. } | Outcome::Overtaken { .. } | Outcome::Done { .. } => {}
         }
         amounts.count_disputes();
     }
@@ -293,6 +299,13 @@ impl Payment {
     pub fn settle(&mut self) {
         let amounts = &mut self.amounts;
         (amounts.authorised_minor, amounts.captured_minor) = (amounts.asked_minor, amounts.asked_minor);
+    }
+
+    /// Takes back a payment that was recorded by mistake. What was refunded of it stays refunded, so the customer owes that too.
+    pub fn take_back(&mut self, why: &str) {
+        let amounts = &mut self.amounts;
+        (amounts.authorised_minor, amounts.captured_minor, amounts.failed_minor) = (0, 0, amounts.asked_minor);
+        why.clone_into(&mut self.trouble);
     }
 
     /// Reverses a refund that bounced after the provider had confirmed it.
@@ -403,6 +416,11 @@ pub enum Outcome {
         /// The payment's disputes.
         disputes: Disputes,
     },
+    /// A refund was not sent, because the provider lists refunds that its plan did not know. It is planned again.
+    Overtaken {
+        /// The payment's refunds that the desk did not ask for.
+        refunds: Vec<ProviderRefund>,
+    },
     /// The coordinator carried out the command.
     Done {
         /// Work that is left for people; empty: none.
@@ -431,6 +449,11 @@ impl Command {
                 self.reference.clone_from(reference);
                 self.amount_minor = *minor;
                 self.step = Step::Done;
+            }
+            Outcome::Overtaken { .. } => {
+                (self.step, self.amount_minor) = (Step::Done, 0);
+                // If an earlier attempt still arrives, the next command takes it for a lost one.
+                self.key.clear();
             }
             Outcome::Pending { reference, why } => {
                 self.reference.clone_from(reference);

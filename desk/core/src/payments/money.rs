@@ -5,11 +5,14 @@ use stockmesh_proto::desk::v1 as api;
 use super::claims::Claims;
 use super::forwards::forwarded_minor;
 use super::ledger::{Command, Kind, Payment, Step};
+use super::provider_refunds::unassigned_minor;
 
 /// A payment's state as one word, for people and programs.
 fn state(payment: &Payment) -> &'static str {
     let amounts = &payment.amounts;
     match () {
+        // What is set off against a waiver goes back to nobody.
+        () if amounts.captured_minor > 0 && payment.kind == Kind::Waived => "captured",
         () if amounts.captured_minor > 0 && amounts.refunded_minor == amounts.captured_minor => "refunded",
         () if amounts.captured_minor > 0 => "captured",
         () if amounts.open_minor() > 0 => "authorised",
@@ -78,7 +81,7 @@ pub fn unpaid_minor(money: &api::OrderMoney) -> i64 {
 /// An order's charged, authorised, captured, refunded and owed amounts. `claims`: `None` while the order is unknown.
 ///
 /// Without payments, the captured and refunded amounts follow from the order's terms and refunds, as in the coordinator's account, but a refund
-/// that waits for a person is still owed. A replacement order is paid by the old goods plus any extra payment from the customer,
+/// that waits for a person is still owed, and so is a rise that the order is on hold for. A replacement order is paid by the old goods plus any extra payment from the customer,
 /// regardless of its terms.
 #[must_use]
 pub fn money(order_id: &str, claims: Option<&Claims>, payments: &[Payment], commands: &[Command]) -> api::OrderMoney {
@@ -88,7 +91,11 @@ pub fn money(order_id: &str, claims: Option<&Claims>, payments: &[Payment], comm
     let open = commands.iter().filter(|command| matches!(command.step, Step::Waiting | Step::ByHand));
     let refunding_minor = open.filter(|command| command.verb.pays_back()).map(|command| command.amount_minor).sum();
     let (captured_minor, refunded_minor) = if by_terms {
-        (account.received_minor, account.refunded_minor - refunding_minor)
+        let grants = claims.iter().flat_map(|claims| &claims.grants).filter(|grant| grant.cancelled);
+        let cancelled_minor: i64 = grants.map(|grant| grant.amount_minor).sum();
+        let unpaid_minor = claims.map_or(0, |claims| claims.unpaid_part_minor(cancelled_minor));
+        let received_minor = account.received_minor - claims.map_or(0, Claims::unreceived_minor);
+        (received_minor, account.refunded_minor - unpaid_minor - refunding_minor)
     } else {
         let elsewhere = claims.map_or(0, |claims| {
             let credited_minor: i64 = claims.grants.iter().map(|grant| grant.credited_minor).sum();
@@ -107,6 +114,10 @@ pub fn money(order_id: &str, claims: Option<&Claims>, payments: &[Payment], comm
     let currency_code = currency_code.unwrap_or_default();
     // The price is not known before the order.
     let owed_minor = claims.map_or(0, |_| account.charged_minor - credited_minor - captured_minor + refunded_minor);
+    // Nobody is asked to pay again what went back at the provider, while its grant is missing.
+    let gone_minor: i64 = payments.iter().map(|payment| unassigned_minor(payment, commands)).sum();
+    let gone_minor = gone_minor.min(owed_minor).max(0);
+    let (credited_minor, owed_minor) = (credited_minor + gone_minor, owed_minor - gone_minor);
     api::OrderMoney {
         order_id: order_id.to_owned(),
         currency_code: currency_code.to_owned(),

@@ -8,7 +8,8 @@ use super::claims::Claims;
 use super::disputes::Shares;
 use super::forwards::{Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Verb};
-use super::plan::{REFUNDED_FIRST, Wanted};
+use super::plan::REFUNDED_FIRST;
+use super::wanted::Wanted;
 
 /// Cause of the commands that refund an overpayment.
 pub const OVERPAID: &str = "payment beyond the price";
@@ -39,6 +40,19 @@ impl Wanted {
     pub fn paid_back_minor(&self) -> i64 {
         if let Self::Refund { minor, .. } | Self::Forward { minor, .. } = self { *minor } else { 0 }
     }
+}
+
+/// Refunds an overpayment that needs no person: a card was captured ahead of goods that were then cancelled.
+pub(super) fn shortfall(claims: &Claims, payments: &[Payment], commands: &[Command], minor: i64) -> Option<Wanted> {
+    let capture = commands.iter().rfind(|command| command.verb == Verb::Capture)?;
+    let card = payments.iter().find(|one| one.payment_id == capture.payment_id && one.captures_ahead())?;
+    let is_explained = claims.terms == Terms::OnShipment
+        && minor <= claims.account.cancelled_minor - returned_minor(commands)
+        // A later payment may be made up.
+        && payments.iter().all(|payment| payment.created_ms <= capture.created_ms);
+    let has_room = minor <= card.amounts.refundable_minor() - card.refunding_minor(commands);
+    let (payment_id, cause) = (card.payment_id.clone(), OVERPAID.to_owned());
+    (is_explained && has_room).then_some(Wanted::Refund { payment_id, minor, cause, by_hand: false })
 }
 
 /// Plans the refunds of an overpayment. The latest payment caused it, so that one is refunded first: otherwise a made-up payment would turn into

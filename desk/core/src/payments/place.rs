@@ -20,6 +20,7 @@ pub(super) struct Place<'a> {
     pub free_minor: i64,
     /// Will be released by a capture that is under way.
     pub rest_minor: i64,
+    /// Refunds that are under way, or that were refused and may be repeated.
     pub refunding_minor: i64,
     /// A capture is under way: the rest is released after it.
     pub is_capturing: bool,
@@ -44,13 +45,15 @@ impl<'a> Place<'a> {
         let capturing_minor = sum(Verb::Capture).min(amounts.open_minor());
         let releases_rest = open().any(|command| command.verb == Verb::Capture && command.last);
         let left_minor = amounts.open_minor() - capturing_minor;
+        let refused =
+            commands.iter().filter(of_payment).filter(|one| (one.verb, one.step) == (Verb::Refund, Step::Refused));
         let renewals = payments.iter().filter(|other| other.renews == payment.payment_id);
         Self {
             payment,
             taken_minor: amounts.captured_minor + capturing_minor,
             free_minor: if releases_rest || has(Verb::Void) { 0 } else { left_minor },
             rest_minor: if releases_rest { left_minor } else { 0 },
-            refunding_minor: payment.refunding_minor(commands),
+            refunding_minor: payment.refunding_minor(commands) + refused.map(|one| one.amount_minor).sum::<i64>(),
             is_capturing: has(Verb::Capture),
             is_asked: has(Verb::Authorise),
             // A customer may take a day to confirm a payment.

@@ -6,11 +6,13 @@ use stockmesh_proto::convert::{WAIVER_PREFIX, money_text};
 use stockmesh_types::{ExceptionCode, Terms};
 
 use super::claims::{Claims, Grant};
-use super::disputes::{self, Shares};
+use super::disputes::{self, Shares, Taken};
 use super::forwards::{self, Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Step, Verb};
-use super::overpaid::{OVERPAID, overpaid_minor, returned_minor};
+use super::overpaid::{OVERPAID, overpaid_minor, returned_minor, shortfall};
 use super::place::{Place, fades_ms};
+use super::provider_refunds::{self, unassigned_minor};
+use super::wanted::{Plan, Problem, Wanted};
 
 /// How long an unneeded authorisation is kept, milliseconds. The lines that it is meant for may yet be added to the order.
 const GRACE_MS: i64 = 15 * 60_000;
@@ -25,120 +27,6 @@ const OF_WAIVER: &str = "refund waived-";
 #[must_use]
 pub fn waiver_refund(key: &str, line: u32) -> String {
     format!("{WAIVER_PREFIX}{key}-{line}")
-}
-
-/// A planned command.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
-    /// Captures a part of a payment.
-    Capture {
-        /// Payment.
-        payment_id: String,
-        /// Amount, minor units.
-        minor: i64,
-        /// The rest is released.
-        last: bool,
-    },
-    /// Releases the rest of a payment.
-    Void {
-        /// Payment.
-        payment_id: String,
-    },
-    /// Pays back.
-    Refund {
-        /// Payment.
-        payment_id: String,
-        /// Amount, minor units; 0: the provider is only asked whether it has paid this refund.
-        minor: i64,
-        /// The refund being paid.
-        cause: String,
-        /// A person pays it.
-        by_hand: bool,
-    },
-    /// Hands a refund to an order whose goods paid for this one.
-    Forward {
-        /// Order that pays it.
-        order_id: String,
-        /// Amount, minor units.
-        minor: i64,
-        /// The refund being paid.
-        cause: String,
-        /// A person confirms it first.
-        by_hand: bool,
-    },
-    /// Releases a forward that was waiting for goods.
-    LetGo {
-        /// Command.
-        number: u64,
-    },
-    /// Sets a refund off against an amount that was waived: no money moves.
-    SetOff {
-        /// Payment.
-        payment_id: String,
-        /// Amount, minor units.
-        minor: i64,
-        /// Refund that is set off.
-        cause: String,
-    },
-    /// Settles a refund by the money that a lost dispute gave the customer.
-    SettleByDispute {
-        /// Payment.
-        payment_id: String,
-        /// Amount, minor units.
-        minor: i64,
-        /// Refund that is settled.
-        cause: String,
-    },
-    /// Withdraws a refund that a dispute has overtaken. The next plan deals with its amount.
-    Withdraw {
-        /// Command.
-        number: u64,
-    },
-    /// Lowers the price of shipped goods by a waived amount.
-    Allow {
-        /// Payment.
-        payment_id: String,
-        /// Amount, minor units.
-        minor: i64,
-    },
-    /// Re-authorises a released amount as a separate payment.
-    Renew {
-        /// Payment.
-        payment_id: String,
-        /// Amount, minor units.
-        minor: i64,
-    },
-    /// Puts the order on hold.
-    Hold {
-        /// Note, for people.
-        note: String,
-        /// Amount that no payment covers, minor units.
-        minor: i64,
-    },
-    /// Lifts the hold.
-    Lift,
-}
-
-/// An exception.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem {
-    /// Code.
-    pub code: ExceptionCode,
-    /// Payment, refund or command; empty: the whole order.
-    pub about: String,
-    /// Description, for people.
-    pub description: String,
-}
-
-/// Result of planning for an order.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
-    /// Commands.
-    pub wanted: Vec<Wanted>,
-    /// All open exceptions.
-    pub problems: Vec<Problem>,
-    /// When to plan again if nothing happens, milliseconds since 1970-01-01T00:00:00Z.
-    pub look_ms: i64,
 }
 
 struct Planner<'a> {
@@ -158,7 +46,7 @@ struct Planner<'a> {
 #[must_use]
 pub fn plan(claims: Option<&Claims>, payments: &[Payment], commands: &[Command], now_ms: i64) -> Plan {
     let places = payments.iter().map(|payment| Place::of(payment, payments, commands, now_ms)).collect();
-    let plan = Plan { wanted: Vec::new(), problems: Vec::new(), look_ms: i64::MAX };
+    let plan = Plan { wanted: Vec::new(), problems: Vec::new(), questions: Vec::new(), look_ms: i64::MAX };
     let returned_minor = returned_minor(commands);
     let mut planner = Planner { commands, places, now_ms, due_minor: 0, most_minor: 0, returned_minor, plan };
     planner.release_ended();
@@ -246,7 +134,8 @@ impl Planner<'_> {
         let mut to_come_minor = self.most_minor - self.taken_minor();
         let now_ms = self.now_ms;
         for place in self.places.iter_mut().filter(|place| place.is_card() && !place.has_ended(now_ms)) {
-            let minor = missing_minor.min(place.free_minor);
+            let is_ahead = missing_minor > 0 && place.payment.captures_ahead();
+            let minor = if is_ahead { to_come_minor } else { missing_minor }.min(place.free_minor);
             if minor <= place.payment.amounts.rejected_minor {
                 continue;
             }
@@ -290,11 +179,12 @@ impl Planner<'_> {
         }
     }
 
-    /// Takes the part of an amount owed that disputes settle or hold up.
+    /// Takes the part of an amount owed that disputes and refunds at the provider settle or hold up.
     fn leave_to_disputes(&mut self, shares: &mut Shares<'_>, cause: &str, rest_minor: &mut i64) {
-        let (settled, waits) = shares.take(cause, rest_minor);
+        let Taken { settled, problems, questions } = shares.take(cause, rest_minor);
         self.plan.wanted.extend(settled);
-        self.plan.problems.extend(waits);
+        self.plan.problems.extend(problems);
+        self.plan.questions.extend(questions);
     }
 
     /// Pays refunds that were committed, as far as payments hold money for them. The rest goes to orders whose goods paid for this one.
@@ -504,29 +394,39 @@ impl Planner<'_> {
         }
         let mut minor = overpaid_minor(claims, payments, self.commands);
         self.leave_to_disputes(&mut Shares::of(payments, self.commands), OVERPAID, &mut minor);
-        if minor > 0 {
+        if minor <= 0 {
+            return;
+        }
+        if let Some(refund) = shortfall(claims, payments, self.commands, minor) {
+            self.plan.wanted.push(refund);
+        } else {
             let amount = money_text(minor, &claims.currency_code);
             let description = format!("the customer paid {amount} more than the order costs: pay it back");
             self.plan.problems.push(Problem { code: ExceptionCode::Overpaid, about: String::new(), description });
         }
     }
 
-    /// Holds an order that lost its payment, and lifts the hold once the order is covered.
+    /// Holds an order that lost its payment or outgrew it, and lifts the hold once the order is covered.
     fn judge(&mut self, claims: &Claims, missing_minor: i64, withheld_minor: i64) {
         let mut holds = self.commands.iter().filter(|command| matches!(command.verb, Verb::Hold | Verb::Lift));
         let last = holds.next_back();
         let held = last.filter(|command| command.verb == Verb::Hold);
         let is_lost = self.places.iter().any(Place::is_lost);
+        let gone_minor: i64 = self.places.iter().map(|place| unassigned_minor(place.payment, self.commands)).sum();
+        let cover_minor = self.cover_minor() + withheld_minor - gone_minor;
+        let lacking_minor = if gone_minor > 0 { self.most_minor - cover_minor } else { missing_minor };
+        let uncovered =
+            |minor| format!("{} of the order are not covered by a payment", money_text(minor, &claims.currency_code));
+        // Somebody may have let the order go unpaid. It is held again for what was lost since.
+        let is_news = held.is_none_or(|held| {
+            lacking_minor > held.amount_minor || self.is_lost_since(claims.payment_let_go_ms.max(held.created_ms))
+        });
+        let has_cause = is_lost || gone_minor > 0 || claims.rise.open_minor > 0;
+        if lacking_minor > 0 && has_cause && claims.is_open && claims.payment_hold.is_none() && is_news {
+            self.plan.wanted.push(Wanted::Hold { note: uncovered(lacking_minor), minor: lacking_minor });
+        }
         if missing_minor > 0 && (is_lost || self.is_left_unpaid(claims)) {
-            let amount = money_text(missing_minor, &claims.currency_code);
-            let mut description = format!("{amount} of the order are not covered by a payment");
-            // Somebody may have let the order go unpaid. It is held again for what was lost since.
-            let is_news = held.is_none_or(|held| {
-                missing_minor > held.amount_minor || self.is_lost_since(claims.payment_let_go_ms.max(held.created_ms))
-            });
-            if is_lost && claims.is_open && claims.payment_hold.is_none() && is_news {
-                self.plan.wanted.push(Wanted::Hold { note: description.clone(), minor: missing_minor });
-            }
+            let mut description = uncovered(missing_minor);
             if self.places.iter().any(|place| place.payment.awaits_waiver()) {
                 description += "; a second person decides whether to waive it";
             }
@@ -538,12 +438,13 @@ impl Planner<'_> {
             return;
         }
         let is_paid = claims.terms != Terms::Prepaid || self.captured_minor() + withheld_minor >= self.due_minor;
-        let is_covered = is_paid && self.cover_minor() + withheld_minor >= self.most_minor;
+        let is_covered = is_paid && cover_minor >= self.most_minor;
         // A hold that a person placed is theirs to lift.
         let is_ours = |by: &String| by.is_empty() || by.starts_with("desk/") || by.starts_with("insecure/");
-        let is_lifted = last.is_some_and(|command| command.verb == Verb::Lift);
+        let risen_minor = claims.rise.total_minor;
+        let is_lifted = last.is_some_and(|command| (command.verb, command.amount_minor) == (Verb::Lift, risen_minor));
         if is_covered && claims.payment_hold.as_ref().is_some_and(is_ours) && !is_lifted {
-            self.plan.wanted.push(Wanted::Lift);
+            self.plan.wanted.push(Wanted::Lift { risen_minor });
         }
     }
 
@@ -566,6 +467,8 @@ impl Planner<'_> {
             self.plan.problems.push(Problem { code, about, description });
         }
         self.plan.problems.extend(self.places.iter().flat_map(|place| disputes::problems(place.payment)));
+        let refunded = self.places.iter().filter_map(|place| provider_refunds::problem(place.payment, self.commands));
+        self.plan.problems.extend(refunded);
     }
 
     fn note_next_look(&mut self) {

@@ -205,7 +205,7 @@ fn fill(of: &mut Filling<'_>, desk: &Desk, mail: &Mail, row: &MessageRow, story:
             let amount = amount.map(|amount| of.locale.money(amount.minor, &amount.currency_code));
             of.text("amount", amount.unwrap_or_default());
         }
-        Kind::Linked => {}
+        Kind::Due | Kind::Linked => {}
     }
 }
 

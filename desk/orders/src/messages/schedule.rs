@@ -50,6 +50,7 @@ fn tells(fact: &Fact) -> bool {
         Fact::OrderPlaced(_)
             | Fact::OrderPromised(_)
             | Fact::ShipmentDispatched(_)
+            | Fact::OrderTaxChanged(_)
             | Fact::PickupStaged(_)
             | Fact::PickupClosed(_)
             | Fact::RefundCommitted(_)

@@ -33,6 +33,7 @@ pub fn kind(kind: Kind) -> &'static str {
     match kind {
         Kind::Ordered => "Order confirmation",
         Kind::Replaced => "Exchange or replacement",
+        Kind::Due => "Payment due",
         Kind::Ready => "Ready for pickup",
         Kind::Late => "Delivery delayed",
         Kind::Shipped => "Shipping confirmation",

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use kit::store::{Connection, StoreError, params};
-use stockmesh_desk_core::payments::{Command, Outcome, Refund, Step, Verb};
+use stockmesh_desk_core::payments::{AT_PROVIDER, Command, Outcome, Refund, Step, Verb};
 
-use super::movements;
 use super::provider::Task;
 use super::tables::{command_numbered, commands_of, find, note_news, update_command, waiting_commands};
+use super::{movements, provider_refunds};
 
 /// How long a command in flight is not resent, milliseconds. This is longer than an attempt takes.
 const UNDER_WAY_MS: i64 = 60_000;
@@ -65,17 +65,19 @@ pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) ->
     Ok(tasks)
 }
 
-/// The provider's references and the keys of the order's other refunds. A refund may have been made although its answer has not arrived.
+/// The provider's references and the keys of the order's other refunds. A refund may have been made although its answer has not arrived. Refunds
+/// at the provider that were recorded after the command's plan are left out, so that they stop it.
 fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<String>, StoreError> {
     if command.verb != Verb::Refund {
         return Ok(Vec::new());
     }
     let all = commands_of(connection, &command.order_id)?.into_iter();
     let others = all.filter(|other| other.verb == Verb::Refund && other.number != command.number);
+    let others = others.filter(|other| other.key != AT_PROVIDER || other.number < command.number);
     Ok(others.flat_map(|other| [other.reference, other.key]).filter(|known| !known.is_empty()).collect())
 }
 
-/// Applies the answer to a command; `Err`: there is no answer, and the command is retried.
+/// Applies the answer to a command; `Err`: there is no answer, and the command is retried. For a capture, `now_ms` is when the provider made it.
 pub fn finish(
     connection: &Connection,
     number: u64,
@@ -96,7 +98,10 @@ pub fn finish(
     let outcome = if is_late && matches!(outcome, Outcome::Pending { .. }) { &given_up } else { outcome };
     if let Some(mut payment) = find(connection, &command.payment_id)? {
         payment.hear(&command, outcome);
-        movements::put_answered(connection, &payment, &command, outcome)?;
+        movements::put_answered(connection, &payment, &command, outcome, now_ms)?;
+        if let Outcome::Overtaken { refunds } = outcome {
+            provider_refunds::record(connection, &mut payment, refunds, now_ms)?;
+        }
     }
     command.hear(outcome, now_ms);
     update_command(connection, &command)?;

@@ -4,18 +4,19 @@ use kit::store::{Connection, StoreError, params};
 use stockmesh_desk_core::payments::{Command, Refund, Step, Verb};
 
 use super::attempts::hurry;
-use super::movements;
 use super::provider::News;
 use super::tables::{New, add_command, by_reference, find, note_news, update_command, waiting_commands};
+use super::{movements, provider_refunds};
 
 /// Applies an event. A duplicate or late event changes nothing.
 pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -> Result<(), StoreError> {
-    let News { reference, disputes, has_ended, failed_refund } = news;
+    let News { reference, disputes, has_ended, is_captured, failed_refund, refunds } = news;
     let Some(mut payment) = by_reference(connection, provider, reference)? else { return Ok(()) };
     if let Some(disputes) = disputes {
         payment.hear_disputes(*disputes);
         movements::put(connection, &payment, Refund::default())?;
     }
+    provider_refunds::record(connection, &mut payment, refunds, now_ms)?;
     if !failed_refund.is_empty() {
         doubt_refund(connection, failed_refund, now_ms)?;
     }
@@ -25,7 +26,8 @@ pub fn hear(connection: &Connection, provider: &str, news: &News, now_ms: i64) -
     let amounts = &payment.amounts;
     // A customer may pay after a refusal: with another card, or a day later.
     let was_refused = amounts.failed_minor > 0 && amounts.authorised_minor == 0;
-    let wanted = if *has_ended {
+    // A release finds out what somebody captured at the provider.
+    let wanted = if *has_ended || (*is_captured && !was_refused) {
         (amounts.open_minor() > 0).then_some((Verb::Void, 0))
     } else {
         was_refused.then_some((Verb::Authorise, amounts.asked_minor))

@@ -10,7 +10,6 @@ use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::RefundCommitted;
 use stockmesh_types::{ExceptionCode, Terms};
 
-use super::added_goods::refund_warning;
 use super::card_reuse::follow;
 use super::reconcile::claims_of;
 use super::tables::{self, New};
@@ -57,7 +56,12 @@ pub(super) fn take_refund(
         return Ok(());
     };
     let grant = claims.grants.iter().find(|grant| grant.cause == cause);
-    let amount_minor = grant.map_or(0, |grant| grant.amount_minor - grant.credited_minor);
+    let mut amount_minor = grant.map_or(0, |grant| grant.amount_minor - grant.credited_minor);
+    if refund.cancelled {
+        let earlier = claims.grants.iter().take_while(|grant| grant.cause != cause).filter(|grant| grant.cancelled);
+        let before_minor: i64 = earlier.map(|grant| grant.amount_minor).sum();
+        amount_minor -= claims.unpaid_part_minor(before_minor + amount_minor) - claims.unpaid_part_minor(before_minor);
+    }
     if amount_minor <= 0 {
         return Ok(());
     }
@@ -67,9 +71,8 @@ pub(super) fn take_refund(
     let number = tables::commands_of(connection, order_id)?.last().map_or(0, |command| command.number);
     let description = format!(
         "{} of {cause} go back the way that the customer paid, which was not through the desk: pay it, then confirm it \
-         on the order's page, or with `payment confirm {number}`{}",
+         on the order's page, or with `payment confirm {number}`",
         money_text(amount_minor, &claims.currency_code),
-        refund_warning(connection, order_id)?
     );
     let sql = "INSERT INTO payment_problem (order_id, code, about, description, raised_ms, closed) \
                VALUES (?1, ?2, ?3, ?4, ?5, 0) ON CONFLICT DO NOTHING";
@@ -92,7 +95,10 @@ pub(super) fn withdraw(connection: &Connection, order_id: &str) -> Result<(), St
 
 /// Whether a prepaid order is still under the payment hold that it was placed with. Nothing was paid then, whatever its terms say.
 pub(super) fn is_unpaid(claims: &Claims) -> bool {
-    claims.payment_hold.as_deref() == Some("") && claims.terms == Terms::Prepaid && claims.shipment.is_empty()
+    claims.payment_hold.as_deref() == Some("")
+        && !claims.rise.is_held
+        && claims.terms == Terms::Prepaid
+        && claims.shipment.is_empty()
 }
 
 /// Whether an order waits for its first payment.

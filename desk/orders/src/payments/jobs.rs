@@ -38,8 +38,8 @@ const TO_PROVIDER: usize = 16;
 /// Commands to the coordinator at a time.
 const TO_COORDINATOR: usize = 16;
 
-/// A command's number, its answer, and its payment's total fees if the provider states them.
-type Answer = (u64, Result<Outcome, String>, Option<(String, i64)>);
+/// A command's number, its answer, and its payment's total fees if the provider states them. Last, the time of a capture that is learnt late.
+type Answer = (u64, Result<Outcome, String>, Option<(String, i64)>, Option<i64>);
 /// A command in flight.
 type Answered = BoxFuture<'static, Answer>;
 
@@ -173,11 +173,11 @@ impl Worker {
         let for_coordinator = TO_COORDINATOR.saturating_sub(self.to_coordinator.len());
         let work = move |connection: &Connection| {
             let now = now_ms();
-            for (number, answer, fee) in answers {
+            for (number, answer, fee, captured_ms) in answers {
                 if let Err(why) = &answer {
                     tracing::info!(command = number, why, "a payment is not answered: it is repeated");
                 }
-                finish(connection, number, &answer, now)?;
+                finish(connection, number, &answer, captured_ms.unwrap_or(now))?;
                 fee.map_or(Ok(()), |(payment_id, minor)| note_fee(connection, &payment_id, minor))?;
             }
             let has_more = look(connection, now)?;
@@ -195,7 +195,7 @@ impl Worker {
             self.to_provider.push(Box::pin(async move {
                 let provider = match provider {
                     Ok(provider) => provider,
-                    Err(why) => return (task.command.number, Err(why), None),
+                    Err(why) => return (task.command.number, Err(why), None, None),
                 };
                 // A copy that took over without the command might pay a refund again, from another payment of the order. It might also
                 // lack the payment of a capture, such as a renewal, and would then never pay that money back.
@@ -205,13 +205,14 @@ impl Worker {
                 }
                 let answer = in_time(provider.carry_out(&task)).await;
                 let fee = fee_after(&*provider, &task, &answer).await;
-                (task.command.number, answer, fee)
+                let captured_ms = late_capture_ms(&*provider, &task, &answer).await;
+                (task.command.number, answer, fee, captured_ms)
             }));
         }
         for task in orders {
             let desk = Arc::clone(&self.desk);
             self.to_coordinator.push(Box::pin(async move {
-                (task.command.number, in_time(coordinator::tell(&desk, &task)).await, None)
+                (task.command.number, in_time(coordinator::tell(&desk, &task)).await, None, None)
             }));
         }
         Ok(has_more)
@@ -229,6 +230,17 @@ async fn fee_after(
     captured.hear(&task.command, outcome);
     let fee = tokio::time::timeout(TIMEOUT, provider.fee(&captured)).await.ok()?.ok()??;
     Some((captured.payment_id, fee))
+}
+
+/// When the provider made a capture that this attempt may only have found. Its day is the tax point.
+async fn late_capture_ms(provider: &dyn PaymentProvider, task: &Task, answer: &Result<Outcome, String>) -> Option<i64> {
+    let is_captured = match answer.as_ref().ok()? {
+        Outcome::Authorised(authorised) => authorised.captured_minor > 0,
+        outcome => matches!(outcome, Outcome::Captured { .. }),
+    };
+    let is_late = task.command.attempts > 1 || task.command.verb == Verb::Void;
+    let payment = task.payment.as_ref().filter(|_| is_captured && is_late)?;
+    tokio::time::timeout(TIMEOUT, provider.captured_ms(payment)).await.ok()?
 }
 
 async fn in_time(answer: impl Future<Output = Result<Outcome, String>>) -> Result<Outcome, String> {

@@ -32,6 +32,7 @@ mod online;
 mod pages;
 pub mod problems;
 pub mod provider;
+mod provider_refunds;
 mod reconcile;
 mod statements;
 mod tables;
@@ -51,7 +52,8 @@ use kit::store::{Arrived, Connection, Stop, StoreError, audit, columns, params};
 use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk, StartError, TypeMap};
 use stockmesh_desk_core::about::about;
-use stockmesh_desk_core::payments::{Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
+use stockmesh_desk_core::payments::{Answer, Kind, Payment, Step, Verb, forwarded_cause, refund_cause};
+use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::WAIVER_PREFIX;
 use stockmesh_proto::desk::v1::payment_service_server::PaymentServiceServer;
 use stockmesh_proto::desk::v1::{AddPaymentRequest, OrderMoney, PaymentCommand, WaivePaymentRequest};
@@ -67,7 +69,7 @@ use tonic::service::RoutesBuilder;
 use crate::gift_cards;
 use provider::Gateway;
 
-pub(crate) use added_goods::PAID_ONLY;
+pub(crate) use added_goods::UNCOLLECTED;
 pub(crate) use card_reuse::{expect_credit, follow, has_card, take_over};
 pub(crate) use external::awaits_first_payment;
 pub(crate) use limits::Disbursement;
@@ -141,7 +143,7 @@ pub(crate) async fn confirm(client: &ServiceClient, number: u64, reference: Stri
     client.desk.writer.run(move |connection| grpc::confirm(connection, number, &reference, &by)).await
 }
 
-/// Closes an exception of an order's payments.
+/// Closes an exception of an order's payments. A question is closed by its answer.
 pub(crate) fn close_problem(
     connection: &Connection,
     order_id: &str,
@@ -150,9 +152,21 @@ pub(crate) fn close_problem(
     by: &Principal,
 ) -> Result<(), Stop> {
     let sql = "UPDATE payment_problem SET closed = 1 WHERE order_id = ?1 AND code = ?2 AND about = ?3 AND closed = 0";
-    if connection.execute_count(sql, params![order_id, code, about])? == 0 {
+    let was_open = match Answer::read(about) {
+        Some((Answer::Open, cause)) => {
+            let [same, other] = [Answer::Same, Answer::Other].map(|answer| answer.about(cause));
+            let message = format!("this is a question: answer it with {same:?} or {other:?}");
+            return Err(Reject::new(Reason::InvalidValue, message).field("about").into());
+        }
+        Some((answer, cause)) => reconcile::answer(connection, order_id, (answer, cause), now_ms())?,
+        None => connection.execute_count(sql, params![order_id, code, about])? > 0,
+    };
+    if !was_open {
         let message = format!("order {order_id} has no such open exception");
         return Err(Reject::new(Reason::UnknownException, message).field("code").into());
+    }
+    if about == UNCOLLECTED {
+        added_goods::collected(connection, order_id)?;
     }
     Ok(audit::record(connection, by, "payment.exception_closed", &format!("{order_id} {code} {about}"))?)
 }
@@ -290,6 +304,11 @@ pub(crate) fn is_paid_back(connection: &Connection, order_id: &str, cause: &str)
         let is_tracked = tables::followed(connection, order_id)?.is_some();
         return Ok(!is_tracked && tables::of_order(connection, order_id)?.is_empty());
     }
+    let payments = tables::of_order(connection, order_id)?;
+    let is_waived = |id: &str| payments.iter().any(|one| one.payment_id == id && one.kind == Kind::Waived);
+    if steps.iter().all(|command| is_waived(&command.payment_id)) {
+        return Ok(false);
+    }
     for command in steps {
         let is_on_its_way = command.step == Step::Done
             && (command.verb == Verb::Refund
@@ -313,6 +332,16 @@ fn order_of(fact: &Fact) -> Option<&str> {
         Fact::OrderHeld(fact) => Some(&fact.order_id),
         Fact::OrderHoldLifted(fact) => Some(&fact.order_id),
         _ => None,
+    }
+}
+
+fn changes_what_is_due(fact: &Fact) -> bool {
+    match fact {
+        Fact::OrderPlaced(placed) => placed.adds,
+        Fact::OrderHeld(held) => held.hold.as_ref().is_some_and(|hold| hold.reason() == HoldReason::Payment),
+        Fact::OrderHoldLifted(lifted) => lifted.reason() == HoldReason::Payment,
+        Fact::OrderTaxChanged(_) | Fact::OrderLineCancelled(_) => true,
+        _ => false,
     }
 }
 
@@ -358,12 +387,11 @@ impl Capability for Payments {
         }
         match arrived.fact {
             Fact::RefundCommitted(refund) => external::take_refund(connection, arrived, refund)?,
-            Fact::OrderPlaced(placed) => added_goods::take_addition(connection, arrived, placed)?,
-            Fact::OrderLineCancelled(cancelled) => {
-                added_goods::take_cancellation(connection, arrived, cancelled)?;
-                external::take_cancellation(connection, &cancelled.order_id)?;
-            }
+            Fact::OrderLineCancelled(cancelled) => external::take_cancellation(connection, &cancelled.order_id)?,
             _ => {}
+        }
+        if let Some(order_id) = order_of(arrived.fact).filter(|_| changes_what_is_due(arrived.fact)) {
+            added_goods::take(connection, arrived, order_id)?;
         }
         if let Fact::ReturnReceived(back) = arrived.fact {
             // Refunds of the orders that these goods paid for may wait for them.

@@ -53,6 +53,8 @@ pub struct Trail {
     pub legs: Vec<Leg>,
     /// Orders that were handed a refund, and have an open dispute.
     pub disputed: BTreeSet<String>,
+    /// If the order has no payments here: the part of its price that its terms count as paid, and that nobody collected, minor units.
+    pub unreceived_minor: i64,
 }
 
 impl Trail {
@@ -99,5 +101,5 @@ pub fn trail(connection: &Connection, order_id: &str) -> Result<Trail, StoreErro
         due.extend(further);
     }
     legs.sort_by_key(|leg| leg.command.number);
-    Ok(Trail { sources: claims.sources, credited, legs, disputed })
+    Ok(Trail { unreceived_minor: claims.unreceived_minor(), sources: claims.sources, credited, legs, disputed })
 }

@@ -15,6 +15,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{LogTime, Reject};
 
+use super::provider::with_rounding;
 use super::{drawers, statements, tables};
 
 /// Movements that are handed over in one transaction.
@@ -22,9 +23,13 @@ const AT_ONCE: usize = 500;
 
 /// Stores a movement for finance.
 pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreError> {
+    keep_dated(connection, moved, now_ms())
+}
+
+fn keep_dated(connection: &Connection, moved: PaymentMoved, moved_ms: i64) -> Result<(), StoreError> {
     let time_ms = now_ms();
     let fact = Fact::PaymentMoved(PaymentMoved { move_id: new_request_id(), ..moved });
-    let business_date = LogTime(time_ms).date().to_string();
+    let business_date = LogTime(moved_ms.min(time_ms)).date().to_string();
     let body = EntryBody { time_ms, business_date, fact: Some(fact), ..EntryBody::default() };
     connection.execute("INSERT INTO payment_move (body) VALUES (?1)", params![body.encode_to_vec()])
 }
@@ -36,15 +41,19 @@ fn is_told(connection: &Connection, order_id: &str) -> Result<bool, StoreError> 
 
 /// Writes a payment, with its money movements since the last write. `refund`: the refund that changed it.
 pub fn put(connection: &Connection, payment: &Payment, refund: Refund<'_>) -> Result<(), StoreError> {
-    let before = tables::find(connection, &payment.payment_id)?.map(|known| known.amounts);
+    put_dated(connection, payment, refund, now_ms())
+}
+
+fn put_dated(connection: &Connection, payment: &Payment, refund: Refund<'_>, moved_ms: i64) -> Result<(), StoreError> {
+    let before = tables::find(connection, &payment.payment_id)?;
     tables::write(connection, payment, before.is_some())?;
-    let before = before.unwrap_or_default();
+    let before = with_rounding(before.unwrap_or_default()).amounts;
     drawers::tell(connection, &before, payment)?;
-    let moved = moves(&before, payment, refund);
+    let moved = moves(&before, &with_rounding(payment.clone()), refund);
     if moved.is_empty() || !is_told(connection, &payment.order_id)? {
         return Ok(());
     }
-    moved.into_iter().try_for_each(|moved| keep(connection, moved))
+    moved.into_iter().try_for_each(|moved| keep_dated(connection, moved, moved_ms))
 }
 
 /// Writes a payment that has heard the answer to a command.
@@ -53,9 +62,10 @@ pub fn put_answered(
     payment: &Payment,
     command: &Command,
     outcome: &Outcome,
+    moved_ms: i64,
 ) -> Result<(), StoreError> {
     let reference = if let Outcome::Refunded { reference, .. } = outcome { reference } else { "" };
-    put(connection, payment, Refund { reference, cause: &command.cause })?;
+    put_dated(connection, payment, Refund { reference, cause: &command.cause }, moved_ms)?;
     match restated(payment, command, outcome) {
         Some(moved) if is_told(connection, &payment.order_id)? => keep(connection, moved),
         _ => Ok(()),
@@ -69,8 +79,8 @@ pub fn begin(connection: &Connection, order_id: &str) -> Result<(), StoreError> 
         return Ok(());
     }
     keep(connection, followed(order_id))?;
-    let known = tables::of_order(connection, order_id)?;
-    let mut moved = known.iter().flat_map(|payment| moves(&Amounts::default(), payment, Refund::default()));
+    let known = tables::of_order(connection, order_id)?.into_iter().map(with_rounding);
+    let mut moved = known.flat_map(|payment| moves(&Amounts::default(), &payment, Refund::default()));
     moved.try_for_each(|moved| keep(connection, moved))
 }
 
@@ -157,6 +167,16 @@ mod tests {
         payment.amounts.refunded_minor = 700;
         put(connection, &payment, Refund::default()).unwrap();
         assert_eq!(hand_over(connection, "main").unwrap()[0].head.seq, 3);
+    }
+
+    #[test]
+    fn a_capture_that_is_learnt_late_has_the_providers_day() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        keep_dated(store.connection(), followed("o-1"), 1_767_225_599_000).unwrap();
+        let sql = "SELECT body FROM payment_move";
+        let bodies = store.connection().all_with(sql, params![], |row| row.message::<EntryBody>("body")).unwrap();
+        assert_eq!(bodies[0].business_date, "2025-12-31");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use desk_base::order_facts;
 use kit::store::{Connection, StoreError, from_row, params};
 use stockmesh_desk_core::payments::{
-    Amounts, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
+    Amounts, Answer, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
     forwarded, money, pay_back, plan,
 };
 use stockmesh_proto::desk::v1::{OrderMoney, PaymentProblem};
@@ -14,7 +14,7 @@ use stockmesh_types::{ExceptionCode, Terms};
 use super::tables::{
     self, New, add_command, add_under, authorisation_key, commands_of, credits, find, of_order, paid_orders, put,
 };
-use super::{disputes, external, gift_card, movements};
+use super::{disputes, external, gift_card, movements, provider_refunds};
 
 /// Maximum pending commands. Above this number, orders are processed later.
 pub const MOST_WAITING: u64 = 10_000;
@@ -81,7 +81,7 @@ fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), S
         external::withdraw(connection, order_id)?;
         commands = commands_of(connection, order_id)?;
     }
-    let Plan { wanted, problems, look_ms } = plan(claims.as_ref(), &payments, &commands, now_ms);
+    let Plan { wanted, problems, questions: _, look_ms } = plan(claims.as_ref(), &payments, &commands, now_ms);
     let cause = match &claims {
         Some(claims) if claims.terms == Terms::OnShipment => claims.shipment.as_str(),
         _ => "the order",
@@ -98,11 +98,27 @@ fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), S
                 | Wanted::Forward { .. }
                 | Wanted::SetOff { .. }
                 | Wanted::SettleByDispute { .. }
+                | Wanted::SettleAtProvider { .. }
                 | Wanted::Withdraw { .. }
         )
     };
     let next_ms = if wanted.iter().any(is_news) { 0 } else { look_ms };
     connection.execute("UPDATE payment_order SET look_ms = ?2 WHERE order_id = ?1", params![order_id, next_ms])
+}
+
+/// Takes a person's answer about a refund. Returns whether that question was open.
+pub fn answer(
+    connection: &Connection,
+    order_id: &str,
+    (answer, cause): (Answer, &str),
+    now_ms: i64,
+) -> Result<bool, StoreError> {
+    let claims = claims_of(connection, order_id)?;
+    let payments = payments_for(connection, order_id, claims.as_ref())?;
+    let Plan { questions, .. } = plan(claims.as_ref(), &payments, &commands_of(connection, order_id)?, now_ms);
+    let Some(question) = questions.into_iter().find(|question| question.cause == cause) else { return Ok(false) };
+    add(connection, order_id, if answer == Answer::Same { &question.same } else { &question.other }, "", now_ms)?;
+    look_at(connection, order_id, now_ms).map(|()| true)
 }
 
 /// Stores a planned command.
@@ -151,11 +167,15 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
             let refund = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
             return disputes::settle(connection, refund);
         }
+        Wanted::SettleAtProvider { payment_id, minor, cause } => {
+            let refund = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
+            return provider_refunds::settle(connection, &refund);
+        }
         Wanted::Withdraw { number } => return disputes::withdraw(connection, *number),
         Wanted::Allow { payment_id, minor } => New { payment_id, verb: Verb::Allow, amount_minor: *minor, ..new },
         Wanted::Renew { payment_id, minor } => return renew(connection, payment_id, *minor, now_ms),
         Wanted::Hold { note, minor } => New { verb: Verb::Hold, amount_minor: *minor, cause: note, ..new },
-        Wanted::Lift => new,
+        Wanted::Lift { risen_minor } => New { amount_minor: *risen_minor, ..new },
     };
     add_command(connection, &new)
 }

@@ -33,6 +33,7 @@ mod books;
 mod disputes;
 mod forwards;
 mod limits;
+mod paid;
 mod waivers;
 
 /// A desk's file, with a feed that tells it of orders, and a clock.
@@ -197,37 +198,6 @@ async fn an_order_without_payments_is_paid_as_its_terms_say() {
     assert_eq!(shop.figures("o-1"), [5_000, 0, 5_000, 0, 0]);
     assert_eq!(shop.figures("o-2"), [5_000, 0, 2_500, 0, 2_500]);
     assert!(money_of(shop.connection(), "o-3").unwrap().is_none());
-}
-
-#[test]
-fn goods_added_to_a_prepaid_order_without_payments_are_owed_until_they_are_cancelled() {
-    let mut shop = Shop::new();
-    for (order_id, terms) in [("o-1", PaymentTerms::Prepaid), ("o-2", PaymentTerms::OnAccount)] {
-        let price = Some(LinePrice { sales_minor: 3_000, ..LinePrice::default() });
-        let lines = vec![OrderLine { line: 2, quantity: 3, price, ..OrderLine::default() }];
-        let order = Some(Order { order_id: order_id.to_owned(), lines, ..Order::default() });
-        shop.tell(placed(order_id, terms));
-        shop.tell(Fact::OrderPlaced(OrderPlaced { order, adds: true }));
-    }
-    assert!(shop.problems("o-2").is_empty(), "they are invoiced");
-    assert!(shop.problems("o-1")[0].starts_with("30.00 GBP for added line 2 are not collected yet"));
-    let cancelled = |cancelled_total| {
-        let order_id = "o-1".to_owned();
-        Fact::OrderLineCancelled(OrderLineCancelled {
-            order_id,
-            line: 2,
-            cancelled_total,
-            ..OrderLineCancelled::default()
-        })
-    };
-    shop.tell(cancelled(1));
-    assert!(shop.problems("o-1")[0].starts_with("20.00 GBP for added line 2 are not collected yet"));
-    shop.tell(cancelled(3));
-    assert!(shop.problems("o-1").is_empty());
-    shop.tell(Fact::RefundCommitted(RefundCommitted { cancelled: true, ..refund("o-1", "r-1", 3_000) }));
-    assert!(
-        shop.problems("o-1")[0].ends_with("30.00 GBP for added line 2 were cancelled, and not recorded as collected")
-    );
 }
 
 #[tokio::test]

@@ -1,15 +1,15 @@
 //! Prepayments by bank transfer, for the page that matches bank lines.
 
 use kit::keys::Keys;
-use kit::store::{Connection, Stop, StoreError, params};
-use stockmesh_desk_core::payments::{Kind, unpaid_minor};
+use kit::store::{Connection, Stop, StoreError, audit, params};
+use stockmesh_desk_core::payments::{Kind, Payment, Refund, Step, unpaid_minor};
 use stockmesh_office_proto::v1::OrderListView;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::desk::v1::AddPaymentRequest;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ExceptionCode, Principal};
 
-use super::{grpc, reconcile};
+use super::{UNCOLLECTED, grpc, movements, reconcile, tables};
 use crate::customers;
 
 /// Held orders that are looked at, the latest first.
@@ -38,6 +38,8 @@ pub fn unpaid_orders(
     let mut unpaid = Vec::new();
     for id in held {
         let money = reconcile::money_of(connection, &id)?.filter(|money| money.currency_code == currency_code);
+        // A first payment here would make the desk forget what such an order was paid elsewhere.
+        let money = money.filter(|money| money.problems.iter().all(|problem| problem.about != UNCOLLECTED));
         if let Some(minor @ 1..) = money.as_ref().map(unpaid_minor) {
             let reference: Option<String> =
                 connection.optional("SELECT customer FROM order_row WHERE order_id = ?1", params![id])?;
@@ -51,16 +53,63 @@ pub fn unpaid_orders(
     Ok(unpaid)
 }
 
-/// Adds the payment that a bank line shows. Finance has judged the person who matched that line.
-pub fn add(
-    connection: &Connection,
-    payment_id: String,
-    order_id: String,
-    amount: Money,
-    by: &Principal,
-) -> Result<(), Stop> {
-    let kind = Kind::Transfer.word().to_owned();
-    let request =
-        AddPaymentRequest { payment_id, order_id, kind, amount: Some(amount), ..AddPaymentRequest::default() };
-    grpc::add(connection, grpc::read(&request, "", now_ms())?, by).map(drop)
+/// A bank line's match with an order.
+pub struct Matched {
+    pub order_id: String,
+    /// Beginning of the ids of the payments that this line gave the order.
+    pub prefix: String,
+}
+
+impl Matched {
+    fn standing(&self, connection: &Connection) -> Result<Vec<Payment>, StoreError> {
+        let mut payments = tables::of_order(connection, &self.order_id)?;
+        payments.retain(|one| {
+            one.kind == Kind::Transfer && one.payment_id.starts_with(&self.prefix) && one.amounts.captured_minor > 0
+        });
+        Ok(payments)
+    }
+
+    /// Adds the payment that the line shows. Finance has judged the person who matched it. A repeat of `request` adds nothing, even after an undo.
+    pub fn add(
+        &self,
+        connection: &Connection,
+        (statement, request): (&str, &str),
+        amount: Money,
+        by: &Principal,
+    ) -> Result<(), Stop> {
+        if !self.standing(connection)?.is_empty() {
+            return Ok(());
+        }
+        let payment_id = format!("{}-{}", self.prefix, request.rsplit('-').next().unwrap_or_default());
+        let (order_id, kind) = (self.order_id.clone(), Kind::Transfer.word().to_owned());
+        let request =
+            AddPaymentRequest { payment_id, order_id, kind, amount: Some(amount), ..AddPaymentRequest::default() };
+        grpc::add(connection, Payment { method: statement.to_owned(), ..grpc::read(&request, "", now_ms())? }, by)
+            .map(drop)
+    }
+
+    /// Takes that payment back. The order goes on hold, as after any payment that failed.
+    pub fn take_back(&self, connection: &Connection, by: &Principal) -> Result<(), StoreError> {
+        self.standing(connection)?.into_iter().try_for_each(|payment| take_back(connection, payment, by))
+    }
+}
+
+/// Takes back the payments that a withdrawn statement showed. Scans the table.
+pub fn take_back_statement(connection: &Connection, statement: &str, by: &Principal) -> Result<(), StoreError> {
+    let sql = "SELECT * FROM payment WHERE kind = 'transfer' AND method = ?1 AND method != '' AND captured_minor > 0";
+    let payments: Vec<Payment> = connection.all(sql, params![statement])?;
+    payments.into_iter().try_for_each(|payment| take_back(connection, payment, by))
+}
+
+fn take_back(connection: &Connection, mut payment: Payment, by: &Principal) -> Result<(), StoreError> {
+    for mut command in tables::commands_of(connection, &payment.order_id)? {
+        if command.payment_id == payment.payment_id && command.step == Step::ByHand {
+            payment.withdraw(&mut command);
+            tables::update_command(connection, &command)?;
+        }
+    }
+    payment.take_back("its match with a bank line was undone");
+    movements::put(connection, &payment, Refund::default())?;
+    tables::note_news(connection, &payment.order_id)?;
+    audit::record(connection, by, "payment.taken_back", &payment.payment_id)
 }

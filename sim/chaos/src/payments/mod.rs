@@ -252,7 +252,12 @@ impl Payments {
             let all = paid.payments.iter().flat_map(|one| moves(&Amounts::default(), one, Refund::default()));
             moved.extend(all);
         }
-        let Plan { wanted, problems: _, look_ms } = plan(claims.as_ref(), &paid.payments, &paid.commands, now_ms);
+        let Plan { mut wanted, problems: _, questions, look_ms } =
+            plan(claims.as_ref(), &paid.payments, &paid.commands, now_ms);
+        // People say that a lost dispute was about the goods of the refund.
+        if wanted.is_empty() {
+            wanted.extend(questions.into_iter().next().map(|question| question.same));
+        }
         (paid.facts, paid.look_ms) = (told, look_ms);
         let is_news = !wanted.is_empty();
         moved.into_iter().for_each(|moved| self.tell_later(moved, now_ms));
@@ -294,9 +299,9 @@ impl Payments {
             Wanted::Renew { payment_id, minor } => return self.renew(order_id, payment_id, *minor, now_ms),
             // The coordinator's: they are in `workload::holds`.
             Wanted::Hold { minor, .. } => New { verb: Verb::Hold, amount_minor: *minor, step: Step::Done, ..new },
-            Wanted::Lift => New { step: Step::Done, ..new },
-            // Nobody waives an amount here.
-            Wanted::SetOff { .. } | Wanted::Allow { .. } => return,
+            Wanted::Lift { risen_minor } => New { amount_minor: *risen_minor, step: Step::Done, ..new },
+            // Nobody waives an amount here, or refunds at the provider.
+            Wanted::SetOff { .. } | Wanted::Allow { .. } | Wanted::SettleAtProvider { .. } => return,
         };
         self.command(order_id, &new, now_ms);
     }

@@ -85,3 +85,18 @@ fn a_partial_dispute_holds_the_refund_up_and_settles_its_part() {
     assert_eq!(refunds, [("card".to_owned(), 30, true), ("card".to_owned(), 20, false)]);
     assert_eq!((world.bank["card"].refunded, world.problems.len()), (20, 0));
 }
+
+/// The customer won a dispute about goods for 0.30, and is granted 0.50 for others.
+#[test]
+fn a_lost_dispute_settles_no_refund_for_other_goods() {
+    let mut world = World::new(1, PaymentTerms::Prepaid);
+    world.has_other_goods = true;
+    world.pay("card", Kind::Card, world.claims().placed_minor);
+    world.ship(1, 9);
+    world.settle();
+    world.bank.get_mut("card").unwrap().disputes = Disputes { lost_minor: 30, ..Disputes::default() };
+    world.hear_disputes();
+    world.allow(1);
+    world.settle();
+    assert_eq!((world.bank["card"].refunded, world.payments[0].amounts.settled_minor), (50, 0));
+}

@@ -350,6 +350,48 @@ fn added_goods_that_nobody_pays_for_are_told() {
     assert_eq!(world.problems, []);
 }
 
+/// The coordinator holds the order when a person adds goods. If a system adds them, the desk does.
+#[test]
+fn added_goods_wait_until_they_are_paid_each_time() {
+    for terms in [PaymentTerms::Prepaid, PaymentTerms::OnShipment] {
+        let mut world = World::new(1, terms);
+        world.pay("a", Kind::Card, world.claims().placed_minor);
+        world.settle();
+        for (line, is_by_person) in [(4, false), (5, true), (6, false)] {
+            world.now_ms += 1_000;
+            let added = OrderLine { line, quantity: 1, price: price(1_200), ..OrderLine::default() };
+            let order = Order { order_id: "o".to_owned(), lines: vec![added], ..Order::default() };
+            world.say(Fact::OrderPlaced(OrderPlaced { order: Some(order), adds: true }));
+            if is_by_person {
+                world.coordinator(Verb::Hold);
+            }
+            world.settle();
+            assert!(world.claims().payment_hold.is_some(), "{terms:?} {line}");
+            world.pay(&format!("p-{line}"), Kind::Card, 1_200);
+            world.settle();
+            assert_eq!(world.claims().payment_hold, None, "{terms:?} {line}");
+        }
+    }
+}
+
+#[test]
+fn a_card_with_one_capture_pays_all_with_the_first_parcel_and_gets_shortfalls_back() {
+    let mut world = World::new(1, PaymentTerms::OnShipment);
+    let total = world.claims().placed_minor;
+    world.several_captures = false;
+    world.pay("card", Kind::Card, total);
+    world.payments[0].customer.clear();
+    world.settle();
+    assert_eq!(world.bank["card"].captured, 0, "nothing has left");
+    world.ship(1, 9);
+    world.settle();
+    assert_eq!((world.bank["card"].captured, world.claims().payment_hold), (total, None));
+    world.ship(2, 9);
+    world.cancel(3, 9);
+    world.settle();
+    assert_eq!((world.bank["card"].refunded, world.problems.len()), (world.claims().account.cancelled_minor, 0));
+}
+
 #[test]
 fn a_refund_is_set_off_against_what_the_customer_owes() {
     const REFUND: i64 = 50;

@@ -73,6 +73,8 @@ pub struct World {
     /// Smaller captures are rejected.
     pub min_capture: i64,
     pub several_captures: bool,
+    /// People answer that a refund is for other goods than a lost dispute.
+    pub has_other_goods: bool,
     pub problems: Vec<ExceptionCode>,
 }
 
@@ -97,6 +99,7 @@ impl World {
             refuses: false,
             min_capture: 0,
             several_captures,
+            has_other_goods: false,
             problems: Vec::new(),
         };
         let mut order = Order {
@@ -171,9 +174,12 @@ impl World {
 
     /// Plans for the order as the desk does. Returns whether there are new commands.
     pub fn look(&mut self) -> bool {
-        let Plan { wanted, problems, look_ms: _ } =
+        let Plan { mut wanted, problems, questions, look_ms: _ } =
             plan(Some(&self.claims()), &self.payments, &self.commands, self.now_ms);
         self.problems = problems.into_iter().map(|problem| problem.code).collect();
+        if let Some(question) = questions.into_iter().next().filter(|_| wanted.is_empty()) {
+            wanted.push(if self.has_other_goods { question.other } else { question.same });
+        }
         for one in &wanted {
             match one {
                 Wanted::Capture { payment_id, minor, last } => {
@@ -203,8 +209,8 @@ impl World {
                 Wanted::Allow { payment_id, minor } => {
                     self.command(payment_id, Verb::Allow, *minor, false, "", Step::Waiting);
                 }
-                Wanted::Forward { .. } | Wanted::LetGo { .. } => {
-                    panic!("{one:?}, though no other order pays for this one")
+                Wanted::Forward { .. } | Wanted::LetGo { .. } | Wanted::SettleAtProvider { .. } => {
+                    panic!("{one:?}, though nobody else moves this order's money")
                 }
                 Wanted::Renew { payment_id, minor } => {
                     let old = self.payments.iter().find(|payment| payment.payment_id == *payment_id).unwrap();
@@ -219,7 +225,7 @@ impl World {
                     self.add(renewal);
                 }
                 Wanted::Hold { note, minor } => self.command("", Verb::Hold, *minor, false, note, Step::Waiting),
-                Wanted::Lift => self.command("", Verb::Lift, 0, false, "", Step::Waiting),
+                Wanted::Lift { risen_minor } => self.command("", Verb::Lift, *risen_minor, false, "", Step::Waiting),
             }
         }
         !wanted.is_empty()

@@ -139,12 +139,16 @@ impl CustomerOrder {
     /// Amounts that were paid and paid back, and the way to pay what is owed.
     pub fn payment(&self, stories: &Stories, address: &str) -> Html {
         let Some(money) = &self.money else { return html! {} };
+        // Nobody paid a waived amount, and nobody gets it back.
+        let waivers = || money.payments.iter().filter(|payment| !payment.approved_by.is_empty());
+        let waived_minor: i64 = waivers().map(|waiver| waiver.captured_minor).sum();
+        let set_off_minor: i64 = waivers().map(|waiver| waiver.refunded_minor).sum();
         let rows = [
-            (say::CHARGED, money.charged_minor),
-            (say::PAID, money.captured_minor),
+            (say::CHARGED, money.charged_minor - waived_minor),
+            (say::PAID, money.captured_minor - waived_minor),
             (say::GOES_BACK, money.refunding_minor),
             (say::MOVED, self.moved_minor),
-            (say::PAID_BACK, money.refunded_minor - self.moved_minor),
+            (say::PAID_BACK, money.refunded_minor - self.moved_minor - set_off_minor),
             (say::OWED, money.owed_minor),
         ];
         let amount = |minor| stories.locale.money(minor, &money.currency_code);

@@ -15,6 +15,7 @@ use kit::web::service_client::{ask, is_down, soon};
 use kit::web::{Field, Reply};
 use maud::{Html, html};
 use stockmesh_desk_core::effects::Standing;
+use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
 use stockmesh_office_proto::v1::ChangeOrderAddressRequest;
 use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, StockKey, TaxLine};
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
@@ -326,6 +327,20 @@ pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Rep
     })
 }
 
+/// The signature that spares lines at their list price a hold; empty: they have another price. It is the same all day, so that a repeated form is
+/// the same request.
+async fn listed_signature(visitor: &Visitor, order: &Order, lines: &[OrderLine]) -> Result<String, Reject> {
+    const DAY_MS: i64 = 24 * 3_600_000;
+    let items: Vec<String> = lines.iter().filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
+    let read = move |connection: &Connection| Ok(prices::list_of(connection, items.iter().map(String::as_str))?);
+    let (list, today) = (visitor.desk.readers.read(read).await?, prices::today(&visitor.desk));
+    let added = HeldOrder { order: order.clone(), lines: BTreeMap::from([(0, lines.to_vec())]) };
+    match added.judge(&list, &|_| today, 0) {
+        Verdict::Approve(1..) => prices::sign(&visitor.desk.keys, order, (today.days() + 2) * DAY_MS, lines),
+        Verdict::Approve(0) | Verdict::Leave(_) => Ok(String::new()),
+    }
+}
+
 enum Outcome {
     /// Effects of an unconfirmed change.
     Effects(Vec<String>),
@@ -359,7 +374,9 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
         let (request_id, order_id, address) = (request.to_owned(), id.to_owned(), Some(address));
         change_address(client, ChangeOrderAddressRequest { request_id, order_id, address }).await?.status
     } else {
-        ask!(client, coordinator, AmendmentServiceClient::amend_order, change.message(request, id)).await?.status
+        let mut message = change.message(request, id);
+        message.price_signature = listed_signature(visitor, &order, &message.add).await?;
+        ask!(client, coordinator, AmendmentServiceClient::amend_order, message).await?.status
     };
     Ok(Outcome::Done { waits: status.is_some_and(|status| status.pending_change.is_some()) })
 }

@@ -6,9 +6,11 @@ use axum::extract::Path;
 use desk_catalog::prices::discounts::{self, OrderDiscount};
 use kit::store::Connection;
 use kit::web::flash::Flash;
+use kit::web::page::sentence;
 use kit::web::request::{Form, Visitor, address};
 use kit::web::{Cell, Editor, Field, Head, Reply, Table, Tone, card, facts, history, notice, post_form};
 use maud::{Html, html};
+use stockmesh_desk_core::payments::Answer;
 use stockmesh_office_proto::v1::AddOrderNoteRequest;
 use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order};
 use stockmesh_proto::desk::v1::{OrderStory, PaymentProblem};
@@ -144,9 +146,9 @@ pub async fn submit_note(visitor: Visitor, Path(id): Path<String>, form: Form) -
     Ok(visitor.page(head, html! { div.stack.narrow { (card(say::NOTES, note_form(&id, &editor))) } }))
 }
 
-/// Whether an exception asks to collect the price of added goods.
+/// Whether an exception asks to collect a rise of the price.
 pub fn is_uncollected(problem: &PaymentProblem) -> bool {
-    problem.code == ExceptionCode::PaymentMissing.code() && problem.about.starts_with("line-")
+    problem.code == ExceptionCode::PaymentMissing.code() && problem.about == payments::UNCOLLECTED
 }
 
 /// The description of an exception that a person closes, without its command; `None`: it has no command.
@@ -158,15 +160,26 @@ fn task(description: &str) -> Option<&str> {
 /// A payment exception, with the button that closes it.
 pub fn problem(visitor: &Visitor, story: &OrderStory, problem: &PaymentProblem) -> Html {
     let description = with_money(&visitor.locale, &problem.description, &story.currency_code);
-    let Some(task) = task(&description) else {
-        return notice(Tone::Care, visitor.locale.with_site_names(&kit::web::problem::for_people(&description)));
+    let (task, buttons) = match (Answer::read(&problem.about), task(&description)) {
+        (Some((_, cause)), _) => {
+            let answers =
+                vec![(Answer::Same.about(cause), say::SAME_ITEMS), (Answer::Other.about(cause), say::OTHER_ITEMS)];
+            (description.as_str(), answers)
+        }
+        (None, Some(task)) if is_uncollected(problem) => (task, vec![(problem.about.clone(), say::MARK_COLLECTED)]),
+        (None, Some(task)) => (task, vec![(problem.about.clone(), say::MARK_RESOLVED)]),
+        (None, None) => {
+            return notice(Tone::Care, visitor.locale.with_site_names(&kit::web::problem::for_people(&description)));
+        }
     };
-    let order_id = &story.order_id;
-    let label = if is_uncollected(problem) { say::MARK_COLLECTED } else { say::MARK_RESOLVED };
-    let (action, fields) = (order_address(order_id) + "/close", [("code", &*problem.code), ("about", &*problem.about)]);
+    let action = order_address(&story.order_id) + "/close";
     let content = html! {
-        p { (task) "." }
-        @if visitor.client().may(CLOSE_PROBLEM) { (post_form(&action, &fields, html! { button { (label) } })) }
+        p { (sentence(task)) "." }
+        @if visitor.client().may(CLOSE_PROBLEM) {
+            @for (about, label) in &buttons {
+                (post_form(&action, &[("code", problem.code.as_str()), ("about", about.as_str())], html! { button { (label) } }))
+            }
+        }
     };
     notice(Tone::Care, content)
 }

@@ -3,15 +3,14 @@
 use kit::web::locale::Locale;
 use kit::web::{Cell, Table, Tone, badge, card};
 use maud::{Html, html};
-use stockmesh_desk_core::payments::{Step, named_refund};
+use stockmesh_desk_core::payments::{Kind, Step, named_refund};
 use stockmesh_proto::common::v1::OrderAccount;
-use stockmesh_proto::convert::principal_text;
+use stockmesh_proto::convert::{WAIVER_PREFIX, principal_text};
 use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_proto::desk::v1::{OrderMoney, OrderStory};
 use stockmesh_types::Terms;
 
 use super::actions::Subject;
-use super::cards::is_uncollected;
 use super::texts as say;
 use crate::orders::forms::order_address;
 use crate::orders::texts::STATUS;
@@ -41,6 +40,7 @@ fn refund_subject(subject: &Subject<'_>, refund: &Refund) -> String {
 fn refund_status(subject: &Subject<'_>, refund: &Refund) -> Cell {
     let used_minor = subject.trail.credited.get(&named_refund(&refund.refund_id, &refund.node));
     let way = match (refund.pays_order_id.as_str(), refund.with_return || refund.cancelled || refund.charge > 0) {
+        _ if refund.refund_id.starts_with(WAIVER_PREFIX) => say::WAIVED.to_owned(),
         ("", true) => say::GRANTED.to_owned(),
         ("", false) => format!("{}, {}", say::GRANTED, say::KEEPS),
         (order, _) => say::pays_other(used_minor.map(|minor| subject.money(*minor)).as_deref(), order),
@@ -63,6 +63,7 @@ fn payouts(subject: &Subject<'_>, order_id: &str) -> Html {
     let status = |leg: &Leg| {
         let (tone, text) = match (leg.command.step, &leg.to) {
             (Step::Done, _) if leg.command.is_settled_by_dispute() => (Tone::Neutral, say::back::BY_DISPUTE),
+            (Step::Done, To::Payment(payment)) if payment.kind == Kind::Waived => (Tone::Neutral, say::back::SET_OFF),
             (Step::Done, To::Order(old)) if subject.trail.disputed.contains(&old.order_id) => {
                 (Tone::Care, say::back::DISPUTED)
             }
@@ -90,9 +91,9 @@ pub fn unpaid(money: OrderMoney) -> OrderMoney {
 }
 
 /// The headline's sums: due, paid and open.
-fn sums(account: &OrderAccount, money: Option<&OrderMoney>) -> (i64, i64, i64) {
-    // The desk knows what was really paid, where payments were added to the order.
-    if let Some(money) = money.filter(|money| !money.by_terms) {
+fn sums(account: &OrderAccount, money: Option<&OrderMoney>, has_rise: bool) -> (i64, i64, i64) {
+    // The desk knows what was really paid, where payments were added to the order or a rise was not collected.
+    if let Some(money) = money.filter(|money| !money.by_terms || has_rise) {
         let due = money.charged_minor - money.credited_minor;
         return (due, money.captured_minor - money.refunded_minor, money.owed_minor);
     }
@@ -118,7 +119,8 @@ pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMone
     }
     for payment in money.iter().flat_map(|money| &money.payments) {
         let note = [&payment.trouble, &payment.reason].into_iter().find(|note| !note.is_empty());
-        let status = Cell::text(say::payment_state(&payment.state)).note(note.unwrap_or(&payment.reference));
+        let state = if payment.approved_by.is_empty() { say::payment_state(&payment.state) } else { say::APPROVED };
+        let status = Cell::text(state).note(note.unwrap_or(&payment.reference));
         add(Cell::text(say::payment(&payment.kind)), Some(payment.created_time_ms), status, payment.amount_minor);
     }
     if account.cancelled_minor != 0 {
@@ -133,14 +135,12 @@ pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMone
         .column(say::DATE, |entry| entry.time_ms.map(Cell::time).unwrap_or_default())
         .column(STATUS, |entry| entry.status.clone())
         .column(say::AMOUNT, |entry| Cell::money(entry.minor, &refunds.currency_code));
-    let (due, paid, open) = sums(&account, money);
+    let (due, paid, open) = sums(&account, money, trail.unreceived_minor > 0);
     let open = open - trail.owed_elsewhere_minor(order_id);
     let open = open + subject.waived_part(-open - money.map_or(0, |money| money.refunding_minor));
-    // Prepaid terms count added goods as paid, and the desk hears of an addition a moment after the coordinator.
-    let has_uncollected = money.is_some_and(|money| money.problems.iter().any(is_uncollected));
+    // The desk hears of an addition a moment after the coordinator.
     let is_behind = story.lines.len() < subject.standing.status.lines.len();
     let headline = match open {
-        0 if has_uncollected => say::added_unpaid(&subject.money(due)),
         0 if is_behind => subject.money(due),
         // Only finance knows what is paid of an invoice.
         1.. if subject.paid_here.is_none() && subject.standing.terms() == Terms::OnAccount => {

@@ -28,7 +28,6 @@ use super::{
 use crate::orders::history::Stories;
 use crate::orders::shop_sync;
 use crate::orders::texts::{ACTIONS, STATUS, title};
-use crate::payments::PAID_ONLY;
 use crate::{exchanges, messages, returns};
 
 const GET_CUSTOMER: &str = "stockmesh.desk.v1.CustomerService/GetCustomer";
@@ -101,6 +100,7 @@ pub async fn show(State(stories): State<Stories>, visitor: Visitor, Path(id): Pa
     // A payment that has just been recorded lifts its hold within seconds.
     let is_lifting = !view.awaits_payment
         && !is_payable
+        && !view.money.iter().flat_map(|money| &money.problems).any(cards::is_uncollected)
         && subject
             .as_ref()
             .is_some_and(|of| of.standing.status.holds.iter().any(|hold| hold.reason() == HoldReason::Payment));
@@ -217,7 +217,7 @@ fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) 
         texts.extend((owed_minor > 0).then(|| say::back::waits(&subject.money(owed_minor))));
     }
     let problems = view.money.iter().flat_map(|money| &money.problems);
-    let shown = problems.filter(|problem| !short.contains(&problem.about) || problem.description.contains(PAID_ONLY));
+    let shown = problems.filter(|problem| !short.contains(&problem.about));
     html! {
         @for text in &texts { (notice(Tone::Care, visitor.locale.with_site_names(text))) }
         @for problem in shown { (cards::problem(visitor, &view.story, problem)) }

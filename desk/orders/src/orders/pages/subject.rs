@@ -46,9 +46,14 @@ impl Subject<'_> {
     /// The part of `minor` for cancelled goods that the customer has paid, once goods for `more_minor` are cancelled too. The coordinator counts a
     /// prepaid order as paid in full.
     pub fn paid_part(&self, minor: i64, more_minor: i64) -> i64 {
-        let (Some(money), Some(account)) = (self.paid_here, self.standing.refunds.account) else { return minor };
+        let Some(account) = self.standing.refunds.account else { return minor };
+        let paid_minor = match (self.paid_here, self.trail.unreceived_minor) {
+            (Some(money), _) => money.captured_minor,
+            (None, 0) => return minor,
+            (None, unreceived_minor) => account.received_minor - unreceived_minor,
+        };
         let price_minor = account.charged_minor - account.cancelled_minor - more_minor;
-        minor.min(money.captured_minor - price_minor).max(0)
+        minor.min(paid_minor - price_minor).max(0)
     }
 
     /// The amount that the customer has paid for cancelled goods whose refund nobody has granted yet.

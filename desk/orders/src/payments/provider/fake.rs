@@ -16,6 +16,8 @@ use serde_json::{Value, json};
 const MIN_CAPTURE: i64 = 30;
 /// First version of the API that charges a partial capture's fee on the captured amount.
 const PARTIAL_FEES_SINCE: &str = "2025-03-31";
+/// Time of every capture, seconds since 1970.
+pub const CAPTURED_S: i64 = 1_796_601_700;
 /// The field that asks for several captures.
 pub const MULTICAPTURE: &str = "payment_method_options[card][request_multicapture]";
 
@@ -71,10 +73,22 @@ impl FakeStripe {
                 "payment_method_details": {
                     "card": { "capture_before": 4_000_000_000_i64, "multicapture": { "status": multicapture } },
                 },
-                "balance_transaction": { "currency": field("currency"), "fee": booked * 15 / 1_000 + 20 },
+                "balance_transaction": { "currency": field("currency"), "fee": booked * 15 / 1_000 + 20, "created": CAPTURED_S },
             },
         });
         (200, value)
+    }
+
+    /// Refunds as a person does in the dashboard, `after_s` seconds after the capture. Returns the refund.
+    pub fn refund_by_hand(&mut self, intent: &str, amount: i64, after_s: i64) -> Value {
+        self.intents.get_mut(intent).unwrap().refunded += amount;
+        let id = format!("re_{}", self.refunds.len() + 1);
+        let refund = json!({
+            "id": id, "object": "refund", "amount": amount, "status": "succeeded", "payment_intent": intent,
+            "created": CAPTURED_S + after_s, "metadata": {},
+        });
+        self.refunds.insert(id, refund.clone());
+        refund
     }
 
     fn refund(&mut self, fields: &BTreeMap<String, String>) -> (u16, Value) {
@@ -105,6 +119,11 @@ impl FakeStripe {
     }
 
     fn act(&mut self, method: &str, path: &[&str], fields: &BTreeMap<String, String>) -> (u16, Value) {
+        let currency = fields.get("currency").or_else(|| self.intents.values().next()?.fields.get("currency"));
+        let mut amounts = ["amount", "amount_to_capture"].into_iter().filter_map(|name| fields.get(name));
+        if currency.is_some_and(|code| code == "kwd") && amounts.any(|amount| !amount.ends_with('0')) {
+            return wrong(400, "parameter_invalid_integer");
+        }
         match (method, path) {
             ("POST", ["payment_intents"]) => {
                 let id = format!("pi_{}", self.intents.len() + 1);

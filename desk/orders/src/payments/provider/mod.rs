@@ -12,6 +12,7 @@ pub mod readers;
 mod signature;
 mod simulated;
 mod stripe;
+mod stripe_refunds;
 mod stripe_terminal;
 #[cfg(test)]
 pub(super) mod tests;
@@ -21,9 +22,10 @@ use std::sync::Arc;
 
 use kit::http::{Proxy, TrustError, is_secured};
 use serde::Deserialize;
-use stockmesh_desk_core::payments::{Command, Disputes, Outcome, Payment};
+use stockmesh_desk_core::payments::{Command, Disputes, Outcome, Payment, ProviderRefund};
 use stockmesh_types::{Reason, Reject};
 
+pub(super) use amounts::with_rounding;
 use simulated::Simulated;
 use stripe::Stripe;
 
@@ -46,6 +48,10 @@ pub struct News {
     pub disputes: Option<Disputes>,
     /// The authorisation ended.
     pub has_ended: bool,
+    /// The payment was captured, perhaps not by the desk.
+    pub is_captured: bool,
+    /// The payment's refunds that the desk did not ask for; empty also if the event is not about a refund.
+    pub refunds: Vec<ProviderRefund>,
     /// Reference of a refund that failed after it had been confirmed; empty: none did.
     pub failed_refund: String,
 }
@@ -77,6 +83,11 @@ pub trait PaymentProvider: Send + Sync {
 
     /// A payment's fees so far, in minor units of its currency. `None`: the provider does not state them yet, so the payouts will.
     async fn fee(&self, payment: &Payment) -> Result<Option<i64>, String>;
+
+    /// When a payment was last captured, milliseconds since 1970-01-01T00:00:00Z; `None`: the provider does not say.
+    async fn captured_ms(&self, _: &Payment) -> Option<i64> {
+        None
+    }
 
     /// The disputes of the payment with this reference, as they are now.
     async fn disputes(&self, reference: &str) -> Result<Disputes, String>;

@@ -87,6 +87,8 @@ pub(super) struct Charge {
 pub(super) struct Fee {
     pub currency: String,
     pub fee: i64,
+    /// Time of the capture, seconds since 1970.
+    pub created: Option<i64>,
 }
 
 #[derive(Default, Deserialize)]
@@ -129,6 +131,8 @@ pub(super) struct Refund {
     pub amount: i64,
     pub status: Option<String>,
     pub failure_reason: Option<String>,
+    /// Seconds since 1970.
+    pub created: Option<i64>,
     #[serde(default)]
     pub metadata: RefundMetadata,
 }

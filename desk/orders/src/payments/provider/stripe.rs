@@ -11,11 +11,13 @@ use serde::de::DeserializeOwned;
 use stockmesh_desk_core::payments::{Authorised, Command, Disputes, Outcome, Payment, Verb};
 use stockmesh_types::{Reason, Reject};
 
-use super::amounts::{ours, theirs};
+use super::amounts::{charged, next_refund, ours, theirs, unrounded};
 use super::objects::{Dispute, Error, ErrorBody, Event, EventObject, Intent, List, Refund, Session};
 use super::signature::is_signed;
 use super::{GatewayError, News, PaymentPage, PaymentProvider, Settings, Task, disputes};
 
+/// Name stored with payments.
+pub(super) const NAME: &str = "stripe";
 /// Version of the API whose answers are read here. Before 2025-03-31, a partial capture was booked as a whole capture and a refund, each with a fee.
 /// This version added the dispute status `prevented`.
 const VERSION: &str = "2025-08-27.basil";
@@ -43,7 +45,7 @@ pub(super) struct Refusal {
 }
 
 /// Final answer to a request; `Err`: there is none or it can't be read, so the outcome is unknown.
-type Reply<T> = Result<Result<T, Refusal>, String>;
+pub(super) type Reply<T> = Result<Result<T, Refusal>, String>;
 
 fn refused(why: impl Into<String>) -> Outcome {
     Outcome::Refused { why: why.into() }
@@ -144,7 +146,7 @@ impl Stripe {
     /// Creates a payment at Stripe, which moves no money yet.
     async fn begin(&self, payment: &Payment, command: &Command) -> Result<Outcome, String> {
         let Payment { payment_id, order_id, currency_code, method, customer, amounts, .. } = payment;
-        let Some(amount) = theirs(currency_code, amounts.asked_minor) else {
+        let Some(amount) = theirs(currency_code, charged(currency_code, amounts.asked_minor)) else {
             return Ok(refused(format!("Stripe has no such fractions of {currency_code}")));
         };
         let (amount, currency) = (amount.to_string(), currency_code.to_lowercase());
@@ -191,7 +193,7 @@ impl Stripe {
             Ok(intent) => intent,
             Err(Refusal { why }) => return Ok(Some(refused(why))),
         };
-        let received_minor = received(payment, &intent);
+        let received_minor = received(payment, &intent, total_minor);
         Ok(match intent.status.as_str() {
             "succeeded" => {
                 Some(Outcome::Captured { total_minor: received_minor.unwrap_or(total_minor), released: true })
@@ -208,7 +210,9 @@ impl Stripe {
         if let Some(outcome) = self.captured(payment, total_minor).await? {
             return Ok(outcome);
         }
-        let Some(amount) = theirs(&payment.currency_code, command.amount_minor) else {
+        let code = &payment.currency_code;
+        let Some(amount) = theirs(code, charged(code, total_minor) - charged(code, payment.amounts.captured_minor))
+        else {
             let why = format!("Stripe has no such fractions of {}", payment.currency_code);
             return Ok(Outcome::CaptureRejected { why });
         };
@@ -219,7 +223,7 @@ impl Stripe {
         }
         Ok(match self.post::<Intent>(&format!("{}/capture", path_of(payment)), &fields, &command.key).await? {
             Ok(intent) => Outcome::Captured {
-                total_minor: received(payment, &intent).unwrap_or(total_minor),
+                total_minor: received(payment, &intent, total_minor).unwrap_or(total_minor),
                 released: intent.status == "succeeded",
             },
             // The state says whether the authorisation has ended meanwhile, or only this amount is refused.
@@ -235,7 +239,7 @@ impl Stripe {
             && self
                 .intent(payment)
                 .await?
-                .is_ok_and(|intent| received(payment, &intent).is_some_and(|minor| minor > 0));
+                .is_ok_and(|intent| received(payment, &intent, 0).is_some_and(|minor| minor > 0));
         if is_partly_captured {
             let fields = [("amount_to_capture", "0"), ("final_capture", "true")];
             return self.post(&format!("{}/capture", path_of(payment)), &fields, &format!("{key}-final")).await;
@@ -247,7 +251,7 @@ impl Stripe {
         let why = match self.release(payment, &command.key).await? {
             Ok(intent) => {
                 // A restored file may not know of a capture.
-                let total_minor = received(payment, &intent).unwrap_or_default();
+                let total_minor = received(payment, &intent, payment.amounts.asked_minor).unwrap_or_default();
                 let is_known = total_minor <= payment.amounts.captured_minor;
                 return Ok(if is_known { Outcome::Voided } else { Outcome::Captured { total_minor, released: true } });
             }
@@ -258,7 +262,8 @@ impl Stripe {
             Ok(intent) => match intent.status.as_str() {
                 "canceled" => Outcome::Voided,
                 "succeeded" => {
-                    let total_minor = received(payment, &intent).unwrap_or(payment.amounts.captured_minor);
+                    let total_minor = received(payment, &intent, payment.amounts.asked_minor)
+                        .unwrap_or(payment.amounts.captured_minor);
                     Outcome::Captured { total_minor, released: true }
                 }
                 _ => refused(why),
@@ -274,19 +279,23 @@ impl Stripe {
             let known = self.get::<Refund>(&format!("/v1/refunds/{}", command.reference), &[]).await?;
             return Ok(known.map_or_else(|Refusal { why }| refused(why), |refund| refunded(&refund)));
         }
-        let Some(amount) = theirs(&payment.currency_code, command.amount_minor) else {
-            return Ok(refused(format!("Stripe has no such fractions of {}", payment.currency_code)));
+        let code = &payment.currency_code;
+        let Some(amount) = theirs(code, next_refund(payment, command.amount_minor)) else {
+            return Ok(refused(format!("Stripe has no such fractions of {code}")));
         };
-        let fields = [("payment_intent", payment.reference.as_str()), ("limit", LISTED)];
-        let list: List<Refund> = match self.get("/v1/refunds", &fields).await? {
-            Ok(list) => list,
+        let listed = match self.refunds(&payment.reference).await? {
+            Ok(listed) => listed,
             Err(Refusal { why }) => return Ok(refused(why)),
         };
-        if let Some(refund) = earlier(&list.data, task, amount) {
+        if let Some(refund) = earlier(&listed, task, amount) {
             return Ok(refunded(refund));
         }
         if amount == 0 {
-            return Ok(Outcome::Refunded { reference: String::new(), minor: 0 });
+            return Ok(Outcome::Refunded { reference: String::new(), minor: command.amount_minor });
+        }
+        let refunds = self.foreign(&payment.reference, &listed, theirs(code, payment.amounts.captured_minor)).await?;
+        if refunds.iter().any(|refund| !task.refunds.contains(&refund.reference)) {
+            return Ok(Outcome::Overtaken { refunds });
         }
         let amount = amount.to_string();
         let fields = [
@@ -318,9 +327,9 @@ fn path_of(payment: &Payment) -> String {
     format!("/v1/payment_intents/{}", encoded(&payment.reference))
 }
 
-/// A payment's captures so far, in our minor units.
-fn received(payment: &Payment, intent: &Intent) -> Option<i64> {
-    ours(&payment.currency_code, intent.amount_received?)
+/// A payment's captures so far, in our minor units. `meant_minor`: the total that they may be a rounding of.
+fn received(payment: &Payment, intent: &Intent, meant_minor: i64) -> Option<i64> {
+    unrounded(&payment.currency_code, intent.amount_received?, meant_minor)
 }
 
 fn authorised(payment: &Payment, intent: &Intent) -> Outcome {
@@ -340,8 +349,8 @@ fn authorised(payment: &Payment, intent: &Intent) -> Outcome {
         _ => return pending("", "the customer has to confirm the payment"),
     }
     let card = &intent.latest_charge.payment_method_details.card;
-    let minor = ours(&payment.currency_code, intent.amount).unwrap_or_default();
-    let captured_minor = received(payment, intent).unwrap_or(if status == "succeeded" { minor } else { 0 });
+    let minor = unrounded(&payment.currency_code, intent.amount, payment.amounts.asked_minor).unwrap_or_default();
+    let captured_minor = received(payment, intent, minor).unwrap_or(if status == "succeeded" { minor } else { 0 });
     Outcome::Authorised(Authorised {
         // A captured payment holds nothing beyond what was captured.
         minor: if status == "succeeded" { captured_minor } else { minor },
@@ -353,14 +362,15 @@ fn authorised(payment: &Payment, intent: &Intent) -> Outcome {
     })
 }
 
-fn has_failed(refund_status: Option<&str>) -> bool {
+pub(super) fn has_failed(refund_status: Option<&str>) -> bool {
     matches!(refund_status, Some("failed" | "canceled"))
 }
 
 fn refunded(payment: &Payment, command: &Command, refund: &Refund) -> Outcome {
     match refund.status.as_deref() {
         Some("succeeded") => {
-            let minor = ours(&payment.currency_code, refund.amount).unwrap_or(command.amount_minor);
+            let is_another = |minor: &i64| *minor != next_refund(payment, command.amount_minor);
+            let minor = ours(&payment.currency_code, refund.amount).filter(is_another).unwrap_or(command.amount_minor);
             Outcome::Refunded { reference: refund.id.clone(), minor }
         }
         status if has_failed(status) => {
@@ -397,7 +407,7 @@ impl PaymentProvider for Stripe {
     }
 
     fn name(&self) -> &'static str {
-        "stripe"
+        NAME
     }
 
     async fn carry_out(&self, task: &Task) -> Result<Outcome, String> {
@@ -414,7 +424,7 @@ impl PaymentProvider for Stripe {
     async fn page(&self, payment: &Payment, back: &str) -> Result<PaymentPage, String> {
         let Payment { payment_id, order_id, currency_code, amounts, reference, .. } = payment;
         let answer = if reference.is_empty() {
-            let amount = theirs(currency_code, amounts.asked_minor)
+            let amount = theirs(currency_code, charged(currency_code, amounts.asked_minor))
                 .ok_or_else(|| format!("Stripe has no such fractions of {currency_code}"))?;
             let (amount, currency) = (amount.to_string(), currency_code.to_lowercase());
             let name = format!("Order {order_id}");
@@ -454,6 +464,10 @@ impl PaymentProvider for Stripe {
         Ok(taken.and_then(|taken| ours(&payment.currency_code, taken.fee)))
     }
 
+    async fn captured_ms(&self, payment: &Payment) -> Option<i64> {
+        Some(self.booked(&payment.reference).await.ok()?.latest_charge.balance_transaction?.created? * 1_000)
+    }
+
     async fn disputes(&self, reference: &str) -> Result<Disputes, String> {
         let list =
             self.get::<List<Dispute>>("/v1/disputes", &[("payment_intent", reference), ("limit", LISTED)]).await?;
@@ -470,9 +484,15 @@ impl PaymentProvider for Stripe {
         let is_itself = matches!(object.as_str(), "payment_intent" | "checkout.session");
         let Some(reference) = (if is_itself { Some(id.clone()?) } else { payment_intent }) else { return Ok(None) };
         // Events may arrive out of order, so the state is fetched.
-        let later = |why: String| Reject::new(Reason::Overloaded, format!("the dispute can't be read now: {why}"));
+        let later = |why: String| Reject::new(Reason::Overloaded, format!("the {object} can't be read now: {why}"));
         let disputes = if object == "dispute" { Some(self.disputes(&reference).await.map_err(later)?) } else { None };
         let failed_refund = if object == "refund" && has_failed(status.as_deref()) { id? } else { String::new() };
-        Ok(Some(News { reference, disputes, has_ended: kind == "payment_intent.canceled", failed_refund }))
+        let mut refunds = Vec::new();
+        if object == "refund" {
+            let listed = self.refunds(&reference).await.map_err(later)?.unwrap_or_default();
+            refunds = self.foreign(&reference, &listed, None).await.map_err(later)?;
+        }
+        let (has_ended, is_captured) = (kind == "payment_intent.canceled", kind == "payment_intent.succeeded");
+        Ok(Some(News { reference, disputes, has_ended, is_captured, refunds, failed_refund }))
     }
 }

@@ -43,6 +43,13 @@ pub fn dispute(fake: &Shared, intent: &str, status: &str, amount: i64) {
     with(fake, |fake| fake.disputes.insert(format!("dp_{intent}"), dispute));
 }
 
+/// What the desk hears of a signed event about an object.
+pub async fn event(stripe: &dyn PaymentProvider, kind: &str, object: &Value) -> News {
+    let body = json!({ "type": kind, "data": { "object": object } }).to_string();
+    let signature = format!("t=1000,v1={}", sign(body.as_bytes(), "whsec_1", 1_000));
+    stripe.news(&signature, body.as_bytes(), 1_000).await.unwrap().unwrap()
+}
+
 fn card(method: &str) -> Payment {
     Payment {
         payment_id: "p-1".to_owned(),
@@ -141,6 +148,42 @@ async fn a_restored_desk_finds_what_it_had_done() {
     let refunds = vec!["key-3".to_owned(), "re_2".to_owned()];
     let task = Task { command: command(15, Verb::Refund, 400), refunds, ..task };
     assert_eq!(stripe.carry_out(&task).await, Ok(Outcome::Refunded { reference: "re_3".to_owned(), minor: 400 }));
+}
+
+#[tokio::test]
+async fn dinars_are_rounded_for_the_customer_and_the_difference_is_a_fee() {
+    let (fake, stripe, _stop) = open().await;
+    let mut payment = Payment { currency_code: "KWD".to_owned(), provider: "stripe".to_owned(), ..card("pm_card") };
+    payment.amounts.asked_minor = 12_345;
+    // The command; then captured and refunded at Stripe, and the cost of rounding.
+    let steps = [
+        (Verb::Authorise, 12_345, (0, 0, 0)),
+        (Verb::Capture, 12_345, (12_340, 0, 5)),
+        (Verb::Refund, 4_113, (12_340, 4_120, 12)),
+        (Verb::Refund, 8_232, (12_340, 12_340, 0)),
+    ];
+    for (number, (verb, minor, expected)) in (1..).zip(steps) {
+        let mut command = Command { cause: format!("refund r-{number}"), ..command(number, verb, minor) };
+        send(&stripe, &mut payment, &mut command).await;
+        let intent = with(&fake, |fake| fake.intents["pi_1"].clone());
+        let fee_minor = super::with_rounding(payment.clone()).amounts.fee_minor;
+        assert_eq!((intent.captured, intent.refunded, fee_minor), expected, "{command:?}");
+    }
+    let Amounts { captured_minor, refunded_minor, failed_minor, .. } = payment.amounts;
+    assert_eq!((captured_minor, refunded_minor, failed_minor), (12_345, 12_345, 0));
+}
+
+#[tokio::test]
+async fn the_rest_of_a_partial_capture_is_no_refund() {
+    let (fake, stripe, _stop) = open().await;
+    let mut payment = card("pm_card");
+    send(&stripe, &mut payment, &mut command(1, Verb::Authorise, 1_250)).await;
+    send(&stripe, &mut payment, &mut command(2, Verb::Capture, 1_000)).await;
+    assert_eq!(stripe.captured_ms(&payment).await, Some(super::fake::CAPTURED_S * 1_000));
+    for (after_s, found) in [(0, 0), (3_600, 1)] {
+        let refund = with(&fake, |fake| fake.refund_by_hand("pi_1", 250, after_s));
+        assert_eq!(event(&stripe, "refund.created", &refund).await.refunds.len(), found);
+    }
 }
 
 #[tokio::test]

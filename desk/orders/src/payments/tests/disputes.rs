@@ -5,7 +5,7 @@ use tokio::sync::watch;
 
 use super::super::disputes::undecided;
 use super::super::provider::fake::Shared;
-use super::super::provider::tests::dispute;
+use super::super::provider::tests::{dispute, event};
 use super::super::reconcile::pay_back_overpaid;
 use super::super::trail;
 use super::*;
@@ -156,4 +156,50 @@ async fn a_replacement_says_that_its_refund_waits_for_the_old_orders_dispute() {
     assert_eq!(sale.refunded_at_stripe(), 0);
     sale.dispute("won").await;
     assert_eq!(sale.refunded_at_stripe(), REFUND);
+}
+
+#[tokio::test]
+async fn a_refund_in_the_dashboard_is_booked_and_never_paid_again() {
+    // Its event comes before the grant, after the grant's plan, or not at all.
+    for event_at in [Some(0), Some(1), None] {
+        let mut sale = Sale::new().await;
+        let made = sale.fake.lock().unwrap().refund_by_hand("pi_1", REFUND, 60);
+        let news = event(&*sale.stripe, "refund.created", &made).await;
+        if event_at == Some(0) {
+            (0..2).for_each(|_| hear(sale.shop.connection(), "stripe", &news, sale.shop.now_ms).unwrap());
+            sale.work().await;
+            assert_eq!((sale.booked(), sale.shop.figures("o-1")), ([REFUND, 0], [PRICE, 0, PRICE, REFUND, 0]));
+            assert!(
+                sale.shop.problems("o-1")[0].starts_with("20.00 GBP went back to the card at the payment provider")
+            );
+        }
+        sale.shop.tell(Fact::RefundCommitted(refund("o-1", "r-1", REFUND)));
+        look(sale.shop.connection(), sale.shop.now_ms).unwrap();
+        if event_at == Some(1) {
+            hear(sale.shop.connection(), "stripe", &news, sale.shop.now_ms).unwrap();
+        }
+        sale.work().await;
+        assert_eq!((sale.refunded_at_stripe(), sale.booked()), (REFUND, [REFUND, 0]), "{event_at:?}");
+        assert_eq!((sale.shop.money("o-1").owed_minor, sale.shop.problems("o-1").len()), (0, 0));
+        sale.shop.tell(Fact::RefundCommitted(refund("o-1", "r-2", REFUND)));
+        sale.work().await;
+        assert_eq!(sale.refunded_at_stripe(), 2 * REFUND, "a further refund is paid");
+    }
+}
+
+#[tokio::test]
+async fn a_person_says_whether_a_refund_of_another_amount_is_for_the_same_goods() {
+    let dana = Principal { kind: PrincipalKind::User, id: "dana".to_owned() };
+    for (answer, refunded) in [("same refund r-1", REFUND), ("other refund r-1", REFUND + 500)] {
+        let mut sale = Sale::new().await;
+        sale.fake.lock().unwrap().refund_by_hand("pi_1", 500, 60);
+        sale.refund().await;
+        let close =
+            |about| crate::payments::close_problem(sale.shop.connection(), "o-1", "PAYMENT_DISPUTED", about, &dana);
+        assert_eq!((sale.refunded_at_stripe(), &*sale.shop.money("o-1").problems[0].about), (500, "which refund r-1"));
+        assert_eq!(["which refund r-1", answer, answer].map(|about| close(about).is_ok()), [false, true, false]);
+        sale.shop.now_ms = stockmesh_service::clock::now_ms();
+        sale.work().await;
+        assert_eq!((sale.refunded_at_stripe(), sale.booked()), (refunded, [refunded, 0]));
+    }
 }

@@ -68,11 +68,14 @@ pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String
 pub fn costs(terms: Terms, by_terms: bool, amount: &str) -> String {
     match terms {
         Terms::Prepaid | Terms::OnShipment if by_terms => {
-            format!("{amount} more is due. Collect it where the order was paid: no payment is recorded here.")
+            format!(
+                "{amount} more is due, and the order waits for it. Collect it where the order was paid, then mark it as collected."
+            )
         }
-        Terms::Prepaid => format!("{amount} more is due at once. Record it on the order, or send the payment link."),
-        Terms::OnShipment => {
-            format!("{amount} more is due when it ships. Record it on the order, or send the payment link.")
+        Terms::Prepaid | Terms::OnShipment => {
+            format!(
+                "{amount} more is due, and the order waits for it. Record it on the order, or send the payment link."
+            )
         }
         Terms::OnAccount => format!("{amount} more is invoiced."),
     }

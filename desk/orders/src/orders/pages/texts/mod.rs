@@ -90,6 +90,8 @@ pub(crate) const ADD_NOTE: &str = "Add note";
 pub(crate) const NOTE_ADDED: &str = "Note added";
 pub(crate) const MARK_COLLECTED: &str = "Mark as collected";
 pub(crate) const MARK_RESOLVED: &str = "Mark as resolved";
+pub(crate) const SAME_ITEMS: &str = "Same items: don't pay twice";
+pub(crate) const OTHER_ITEMS: &str = "Other items: pay the refund";
 pub(crate) const RECORDED: &str = "Recorded";
 
 /// Units of a line that were cancelled or returned; empty: none.
@@ -131,13 +133,14 @@ pub(crate) const ORDERED: &str = "Order total";
 pub(crate) const CANCELLED: &str = "Cancelled items";
 pub(crate) const OF_CANCELLED: &str = "Refund for cancelled items";
 pub(crate) const GRANTED: &str = "Refund granted";
+pub(crate) const WAIVED: &str = "Price lowered by the waiver";
+pub(crate) const APPROVED: &str = "Approved";
 pub(crate) const KEEPS: &str = "without return";
 
 kit::texts! {
     goods_of(order: &str) = "Goods of order {order}";
     by_invoice(due: &str) = "{due}, by invoice";
     is_unpaid(open: &str) = "{open} is unpaid";
-    added_unpaid(due: &str) = "{due}, added items not paid yet";
     above_price(amount: &str, most: &str) = "{amount} is more than the {most} that can be refunded for this";
     units_left(most: i64) = "no more than {} can be refunded this way", units(most);
     approved_by(who: &str) = "Approved by {who}";
@@ -174,7 +177,7 @@ pub(crate) fn payment(kind: &str) -> &str {
         "gift-card" => "Gift card",
         "account" => "By invoice",
         "cash" => "Cash",
-        "terminal" => "Card, at a till",
+        "terminal" => "Card machine",
         "transfer" => "Bank transfer",
         "waived" => "Waived",
         other => other,
@@ -208,6 +211,7 @@ pub(crate) mod back {
     pub const REFUSED: &str = "Declined";
     pub const DISPUTED: &str = "Held by a dispute";
     pub const BY_DISPUTE: &str = "Settled by a lost dispute";
+    pub const SET_OFF: &str = "Set off, nothing paid";
     pub const OUTSIDE: &str = "Original payment method";
 
     kit::texts! {
