@@ -8,7 +8,7 @@ use stockmesh_proto::feed::v1::VatSection as S;
 
 use super::{IMPORT_VAT_PAID, NORTHERN_IRELAND, RowKey, Scheme, SelfAccounted, is_in_eu};
 use crate::period::Period;
-use crate::taxes::TaxKind;
+use crate::taxes::{PAID_AHEAD, TaxKind};
 
 /// A line of the tax ledger, with its entry's rule.
 #[derive(Clone, Debug)]
@@ -144,7 +144,9 @@ impl Sorter {
             (K::OutputAdjustments, _) => row(S::OutputAdjustments, jurisdiction, 0),
             (K::InputAdjustments, _) => row(S::InputAdjustments, jurisdiction, 0),
         };
-        Ok(Some((key, 1)))
+        // A payment is no tax point of a supply to a business in another member state (Directive 2006/112/EC, article 67).
+        let is_early = line.rule == PAID_AHEAD && key.section == i32::from(S::BusinessSales);
+        Ok((!is_early).then_some((key, 1)))
     }
 
     /// The row of a sale at a rate of 0, or without any tax.
