@@ -181,6 +181,7 @@ impl<'a> Teller<'a> {
                 self.story.refunds.push(StoryRefund { refund_id, line, amount_minor, time_ms });
                 let amount = convert::money_text(amount_minor, &self.story.currency_code);
                 let text = match refund.pays_order_id.as_str() {
+                    _ if refund.refund_id.starts_with(convert::WAIVER_PREFIX) => format!("{amount} waived"),
                     "" => format!("Refund of {amount} granted"),
                     other => format!("Refund of {amount} granted, to pay for order {other} first"),
                 };
