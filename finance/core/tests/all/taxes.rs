@@ -216,7 +216,8 @@ fn a_node_marks_the_end_of_a_day_up_to_the_entry_before() {
 #[test]
 fn an_order_to_jersey_goes_abroad_and_its_exempt_goods_are_exempt_supplies() {
     let (mut ledger, mut price) = (Ledger::new(), vat_price(850, 0, 0));
-    (price.taxes[0].rate_ppm, price.taxes[0].taxable_minor, price.taxes[0].tax_minor) = (0, 0, 0);
+    let tax = &mut price.as_mut().unwrap().taxes[0];
+    (tax.rate_ppm, tax.taxable_minor, tax.tax_minor) = (0, 0, 0);
     let mut fact = ordered("O1", PaymentTerms::Prepaid, &[("A", 1, price)]);
     let Fact::OrderPlaced(placed) = &mut fact else { unreachable!("an order is placed") };
     let to = placed.order.as_mut().unwrap().ship_to.get_or_insert_default();
