@@ -101,6 +101,15 @@ async fn as_paid(
             }
         }
     }
+    let mut with_basket_offers = offer.clone();
+    let line = |at: usize| Line {
+        quantity: offer.lines[at].quantity,
+        each_minor: offer.lines[at].each_minor.unwrap_or(0),
+        exempt: is_exempt(&basket.lines[at]),
+        ..unit(&offer.lines[at].item, &prices[at])
+    };
+    let found = promotions.offline_discounts(&(0..prices.len()).map(line).collect::<Vec<_>>(), time_ms);
+    with_basket_offers.lines.iter_mut().zip(found).for_each(|(line, found)| line.promotions = found);
     for ((line, price), entered) in offer.lines.iter_mut().zip(prices).zip(&basket.lines) {
         let reduced = promotions.unit_offer(&unit(&line.item, price), time_ms).filter(|_| !is_exempt(entered));
         let Some(reduced) = reduced else { continue };
@@ -128,7 +137,11 @@ async fn as_paid(
     {
         line.promotions.extend(found);
     }
-    let priced = basket.priced(&offer, prices)?;
+    let (mut priced, other) = (basket.priced(&offer, prices)?, basket.priced(&with_basket_offers, prices)?);
+    // A tablet rounds a reduction for each unit, and may not have heard of a basket offer yet.
+    if (other.as_shown, other.cut_minor) < (priced.as_shown, priced.cut_minor) {
+        (offer, priced) = (with_basket_offers, other);
+    }
     for (line, charged) in offer.lines.iter_mut().zip(&priced.lines) {
         line.promotions = claimed(&charged.line).cloned().collect();
     }
