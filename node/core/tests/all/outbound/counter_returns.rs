@@ -1,8 +1,8 @@
 //! Tests counter returns of goods that this node sold, that another node sold, or that have no receipt. Also tests refunds for goods that the
 //! customer keeps.
 
-use stockmesh_node_core::Answer;
 use stockmesh_node_core::command::*;
+use stockmesh_node_core::{Answer, GrantPolicy};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::common::v1::Tender::Cash;
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -467,7 +467,7 @@ proptest::proptest! {
 
 #[test]
 fn a_refund_without_a_receipt_includes_the_tax_of_each_line() {
-    let mut node = TestNode::warehouse();
+    let mut node = TestNode::new(GrantPolicy { floor: 99, walk_in_reserve: 0 });
     node.range("A");
     node.range("B");
     node.receive("r-9", "A", 5);
