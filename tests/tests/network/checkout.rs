@@ -344,3 +344,23 @@ async fn returns_cancellations_and_exchanges_give_back_what_was_paid() {
     assert_eq!([&exchange["credit_minor"], &exchange["due_minor"]], [5_400, 0], "{exchange}");
     assert!(!shop.is_held(exchange["new_order_id"].as_str().unwrap()).await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn goods_that_are_added_to_an_order_get_its_promotions() {
+    let shop = Shop::open("").await;
+    let three_for_two = json!({
+        "kind": "buy_get", "buy_quantity": 2, "get_quantity": 1, "percent_ppm": 1_000_000, "targets": { "items": [MUG] },
+    });
+    shop.promote("MUGS", three_for_two, json!({})).await;
+    let hats = json!({ "kind": "percent", "percent_ppm": 250_000, "targets": { "items": ["HAT"] } });
+    shop.promote("HATS", hats, json!({})).await;
+    let quote = shop.quote(&[(MUG, 2)], json!({ "order_id": "MORE" })).await;
+    shop.ok(&shop.key, PLACE, order_of("MORE", &quote)).await;
+    for (item, total_minor) in [(MUG, 2_400), (MUG, 3_600), ("HAT", 8_100)] {
+        let form = format!("change=add&item={item}&units=1&price=&sure=1&request={}", new_request_id());
+        let page = post(&shop.world, &shop.sam, "/orders/MORE/amend", &form).await;
+        assert!(page.starts_with("HTTP/1.1 303"), "{page}");
+        assert!(!shop.is_held("MORE").await, "{item}");
+        assert_eq!(order_total_minor(&shop.world.order("MORE").await.order.unwrap()), total_minor, "{item}");
+    }
+}

@@ -7,16 +7,16 @@ use kit::store::{Connection, Stop};
 use stockmesh_desk_core::bundles::item_of;
 use stockmesh_pricing::seen_minor;
 use stockmesh_proto::common::v1::{Order, OrderLine};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::Reject;
 
 use super::basket::Limited;
 use super::{bundles, discounts, is_listed, quote, tax_rates, today};
 
-/// The amount by which some units raise an order's total, with tax, by today's list and the promotions without a limit. `order` has the units that
+/// The amount by which a line raises an order's total, with tax, by today's list and the promotions without a limit. `order` has the units that
 /// are not cancelled. `None`: the list has no price for the item, or one without tax.
-pub async fn added_minor(desk: &Arc<Desk>, order: Order, item: &str, quantity: i64) -> Result<Option<i64>, Reject> {
+pub async fn added_minor(desk: &Arc<Desk>, order: Order, added: &OrderLine) -> Result<Option<i64>, Reject> {
     tax_rates::refresh(desk).await?;
-    let (shared, added) = (Arc::clone(desk), quote::unpriced(0, item, quantity));
+    let (shared, added) = (Arc::clone(desk), OrderLine { price: None, ..added.clone() });
     let read = move |connection: &Connection| {
         let mut lines = Vec::new();
         for line in order.lines.iter().filter(|line| line.quantity > 0) {
@@ -41,7 +41,8 @@ pub async fn added_minor(desk: &Arc<Desk>, order: Order, item: &str, quantity: i
         lines.push(added);
         match total(lines) {
             Ok((after_minor, is_gross)) => Ok(is_gross.then_some((after_minor - before_minor).max(0))),
-            Err(Stop::Reject(reject)) if reject.reason == Reason::NoPrice => Ok(None),
+            // The order's own checks say what is wrong with such a line.
+            Err(Stop::Reject(_)) => Ok(None),
             Err(stop) => Err(stop),
         }
     };

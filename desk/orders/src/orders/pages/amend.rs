@@ -280,15 +280,29 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress, ser
     }
 }
 
-/// The form of an added line with its item's id, and the list price if it has none. The confirmation then names both.
-async fn with_item_and_price(visitor: &Visitor, order: &Order, form: &Form) -> Result<Form, Reject> {
+/// The price that the list and the promotions give a line, after the order's earlier lines.
+async fn due_minor(visitor: &Visitor, standing: &Standing, added: &OrderLine) -> Result<Option<i64>, Reject> {
+    let mut order = standing.status.order.clone().unwrap_or_default();
+    order.lines.retain(|line| line.line < added.line);
+    for line in &mut order.lines {
+        let status = standing.status.lines.iter().find(|status| status.line == line.line);
+        line.quantity -= status.map_or(0, |status| status.cancelled + status.returned);
+    }
+    prices::added_minor(&visitor.desk, order, added).await
+}
+
+/// The form of an added line with its item's id, and the price that is due if it has none. The confirmation then names both.
+async fn with_item_and_price(
+    visitor: &Visitor,
+    standing: &Standing,
+    order: &Order,
+    form: &Form,
+) -> Result<Form, Reject> {
     let (item, mut price) = (catalog::typed_item(&visitor.desk, form.get("item")).await?, form.get("price").to_owned());
     if price.trim().is_empty() {
-        let (channel, currency, id) = (order.channel.clone(), order.currency_code.clone(), item.clone());
-        let (day, units) = (prices::today(&visitor.desk), form.number("units").unwrap_or(0));
-        let read =
-            move |connection: &Connection| Ok(prices::gross_minor(connection, (&channel, &currency), day, &id, units)?);
-        let listed = visitor.desk.readers.read(read).await?;
+        let (line, units) =
+            (form.number("line").unwrap_or_else(|| next_line(order)), form.number("units").unwrap_or(1));
+        let listed = due_minor(visitor, standing, &prices::unpriced(line, &item, units.max(1))).await?;
         price = listed.map(|minor| Locale::plain(minor, &order.currency_code)).unwrap_or_default();
     }
     let others = form.fields().filter(|(name, _)| !["item", "price"].contains(name));
@@ -306,7 +320,7 @@ pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Rep
     let outcome = async {
         standing = known(&visitor.client(), &id).await?.standing;
         if let (Some(order), "add") = (&standing.status.order, form.get("change")) {
-            completed = with_item_and_price(&visitor, order, &form).await?;
+            completed = with_item_and_price(&visitor, &standing, order, &form).await?;
         }
         amend(&visitor, &standing, &completed, &request).await
     };
@@ -327,18 +341,23 @@ pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Rep
     })
 }
 
-/// The signature that spares lines at their list price a hold; empty: they have another price. It is the same all day, so that a repeated form is
-/// the same request.
-async fn listed_signature(visitor: &Visitor, order: &Order, lines: &[OrderLine]) -> Result<String, Reject> {
+/// The signature that spares lines a hold if their price `is_due` or is the list's; empty: they have another. It is the same all day, so that a
+/// repeated form is the same request.
+async fn listed_signature(
+    visitor: &Visitor,
+    order: &Order,
+    lines: &[OrderLine],
+    is_due: bool,
+) -> Result<String, Reject> {
     const DAY_MS: i64 = 24 * 3_600_000;
     let items: Vec<String> = lines.iter().filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
     let read = move |connection: &Connection| Ok(prices::list_of(connection, items.iter().map(String::as_str))?);
     let (list, today) = (visitor.desk.readers.read(read).await?, prices::today(&visitor.desk));
     let added = HeldOrder { order: order.clone(), lines: BTreeMap::from([(0, lines.to_vec())]) };
-    match added.judge(&list, &|_| today, 0) {
-        Verdict::Approve(1..) => prices::sign(&visitor.desk.keys, order, (today.days() + 2) * DAY_MS, lines),
-        Verdict::Approve(0) | Verdict::Leave(_) => Ok(String::new()),
+    if is_due || matches!(added.judge(&list, &|_| today, 0), Verdict::Approve(1..)) {
+        return prices::sign(&visitor.desk.keys, order, (today.days() + 2) * DAY_MS, lines);
     }
+    Ok(String::new())
 }
 
 enum Outcome {
@@ -367,15 +386,20 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
         let quote = ask!(client, coordinator, OrderStreamServiceClient::quote_order, message).await?;
         return Ok(Outcome::Effects(change.effects(&quote, standing, by_terms, &visitor.locale)));
     }
+    let mut is_due = false;
     if let Change::Add(line) = &change {
-        payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
+        let typed_minor = line.price.as_ref().map(|price| stockmesh_types::Charge::from(price).owed_minor());
+        is_due = due_minor(visitor, standing, line).await? == typed_minor;
+        if !is_due {
+            payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
+        }
     }
     let status = if let Change::Send(address) = change {
         let (request_id, order_id, address) = (request.to_owned(), id.to_owned(), Some(address));
         change_address(client, ChangeOrderAddressRequest { request_id, order_id, address }).await?.status
     } else {
         let mut message = change.message(request, id);
-        message.price_signature = listed_signature(visitor, &order, &message.add).await?;
+        message.price_signature = listed_signature(visitor, &order, &message.add, is_due).await?;
         ask!(client, coordinator, AmendmentServiceClient::amend_order, message).await?.status
     };
     Ok(Outcome::Done { waits: status.is_some_and(|status| status.pending_change.is_some()) })
