@@ -12,7 +12,10 @@ use stockmesh_types::BusinessDate;
 /// Our usual classes, the likeliest first, each with the names that shops and accounting programs give it.
 const USUAL: [(&str, &str); 6] = [
     ("", "standard|standardrate|standardrated|std|s|t1|taxable|taxablegoods|taxed|default|normal|yes|true|regelsatz"),
-    ("zero", "zerorate|zerorated|z|t0|t9|nottaxed|nottaxable|nontaxable|notax|novat|none|taxfree|vatfree|no|false"),
+    (
+        "zero",
+        "zerorate|zerorated|zeroratedincome|zeroratedsales|z|t0|t9|nottaxed|nottaxable|nontaxable|notax|novat|none|taxfree|vatfree|no|false",
+    ),
     ("reduced", "reducedrate|reducedrated|r|t5|ermäßigt"),
     ("reduced-2", "secondreducedrate"),
     ("super-reduced", "superreducedrate"),
@@ -94,6 +97,7 @@ mod tests {
         ];
         assert_eq!(names.map(usual_class), classes);
         assert_eq!(["Exempt", "T2", "Exempt Income"].map(usual_class), [Some(EXEMPT); 3]);
+        assert_eq!(usual_class("Zero Rated Income"), Some("zero"));
     }
 
     #[test]

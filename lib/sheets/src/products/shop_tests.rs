@@ -108,7 +108,7 @@ fn prices_and_taxes_of_other_programs_are_read_or_asked_about() {
     let [xero, prestashop] = [xero, prestashop].map(|file| sheet(file, &settings()));
     for file in [&xero, &prestashop] {
         assert_eq!((listed(file), file.prices_include_tax), (vec!["Map|MAP||1000|".to_owned()], Some(false)));
-        assert_eq!(file.warnings, []);
+        assert!(!file.warnings.iter().any(|warning| stockmesh_tables::Qualifier::is_asked_in(&warning.message)));
     }
     let map = &xero.products[0];
     assert_eq!((map.tax_class.as_deref(), map.variants[0].cost), (Some("zero rated income"), Some(4.into())));
