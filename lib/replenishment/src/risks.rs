@@ -115,8 +115,11 @@ impl Finder<'_> {
             Some(proposal) if proposal.arrives <= network.date(shortage.day) => Action::AcceptBy(proposal.order_by),
             Some(proposal) if node.received > 0 => Action::AcceptLate(proposal.arrives),
             Some(proposal) => {
-                let missed = Shortage { units: network.echelon(at).lost(node.window.arrival).max(1), ..shortage };
-                self.rescue(at, missed).unwrap_or(Action::AcceptLate(proposal.arrives))
+                let missed = network.echelon(at).lost(node.window.arrival).max(1);
+                // Goods that travel anyway also take the place of the purchase, as far as they are surplus.
+                let surplus = network.donor(at).map_or(0, |from| network.surplus(from));
+                let units = surplus.clamp(missed, missed + proposal.units);
+                self.rescue(at, Shortage { units, ..shortage }).unwrap_or(Action::AcceptLate(proposal.arrives))
             }
             // A later plan will still order in time.
             None if shortage.day > node.window.arrival && proposal.is_none() && self.has_source(at) => return None,

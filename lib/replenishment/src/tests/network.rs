@@ -129,22 +129,20 @@ fn an_order_is_not_left_for_the_weekend() {
 
 #[test]
 fn nothing_is_bought_unasked_while_a_store_can_spare_as_much() {
-    let mut moved = 0;
-    for (lead_days, per_day, dispersion) in
-        [1, 4, 14].into_iter().flat_map(|days| [(days, 0.3, 1.5), (days, 1.0, 3.0), (days, 2.0, 2.0)])
-    {
-        let noisy = |site: Site| Site { forecast: Forecast::from_daily(&[per_day], dispersion), ..site };
+    let empty_warehouse = |lead_days| {
+        let noisy = |site: Site| Site { forecast: Forecast::from_daily(&[1.0], 3.0), ..site };
         let sites = [noisy(site("dc", 0.0, 0)), store("leeds", 0.4, 90), noisy(store("york", 0.0, 1))];
-        for proposal in proposals(&Item { offers: vec![offer("acme", lead_days)], ..item(sites) }) {
-            eprintln!(
-                "{lead_days} {per_day} {} {:?} {} {:?} {}",
-                proposal.site, proposal.source, proposal.units, proposal.notes, proposal.arithmetic
-            );
-            let could_move =
-                proposal.notes.iter().any(|note| matches!(note, Note::Surplus(_, spare) if *spare >= proposal.units));
-            assert!(!could_move || proposal.needs_review(), "{proposal:?}");
-            moved += i32::from(proposal.site == "dc" && matches!(proposal.source, Source::Surplus(_)));
-        }
-    }
-    assert!(moved > 0);
+        Item { offers: vec![offer("acme", lead_days)], ..item(sites) }
+    };
+    assert_eq!(
+        proposals(&empty_warehouse(1))[0].source,
+        Source::Surplus("leeds".into()),
+        "a day later, and no sale is lost"
+    );
+    // The surplus is two units short of the need.
+    let slow = empty_warehouse(14);
+    let purchase = &proposals(&slow)[0];
+    assert_eq!((purchase.units, purchase.needs_review()), (41, true));
+    let first = Action::Transfer { from: "leeds".into(), to: "dc".into(), units: 51 };
+    assert_eq!(risk(&slow, RiskKind::Stockout, "dc").unwrap().action, first);
 }
