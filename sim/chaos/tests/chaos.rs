@@ -40,7 +40,9 @@ fn seeds_hold_every_guarantee() {
     let plan = Plan { faulty_steps: QUICK_STEPS, ..Plan::default() };
     let (mut report, mut broken) = (Report::default(), Vec::new());
     let seeds = if is_thorough() { QUICK_THOROUGH } else { QUICK };
-    let took = run(0..seeds, None, &plan, threads(), &AtomicBool::new(false), |outcome| {
+    // CI derives this from the sources. Fixed seeds would never meet a fault that only a few seeds in a hundred have.
+    let first: u64 = std::env::var("PROPTEST_RNG_SEED").map_or(0, |seed| seed.parse::<u64>().unwrap() % (1 << 32));
+    let took = run(first..first + seeds, None, &plan, threads(), &AtomicBool::new(false), |outcome| {
         if outcome.broken.is_some() {
             println!("{}", shown(&outcome));
             broken.push(shown(&outcome));
