@@ -21,6 +21,7 @@ from pathlib import Path
 import quarter_close
 import sample_business
 from quarter_business import FAULTS, Business
+from quarter_debtors import Debtors
 from quarter_money import Money
 from quarter_orders import Orders
 from quarter_stores import Stores
@@ -37,7 +38,7 @@ class Quarter:
     def __init__(self, business: Business, days: int) -> None:
         self.business, self.days = business, days
         self.stores, self.orders, self.money = Stores(business), Orders(business), Money(business)
-        self.supply = Supply(business, self.orders)
+        self.supply, self.debtors = Supply(business, self.orders), Debtors(business)
         self.boxes: dict[int, int] = {}
 
     def kill_a_service(self) -> None:
@@ -78,18 +79,21 @@ class Quarter:
             self.orders.change_mind()
         elif weekday == 2:
             self.supply.deliver()
+            self.supply.bill_import()
             self.supply.count()
         elif weekday == 4:
             self.money.pay_suppliers()
             self.orders.pay_invoices()
         elif weekday == 5:
             self.orders.refund_at_amazon()
+            self.orders.take_back(is_refunded_at_stripe=True)
             self.money.settle_amazon()
             self.money.bank_cash()
 
     def day(self, number: int) -> None:
         business, weekday = self.business, number % 7
         yesterday = business.today - DAY
+        self.stores.reconnect_tablet()
         if business.today.day == 1 and number:
             self.money.reconcile()
             quarter_close.compare(business, yesterday, self.money.balance(), QUARTER_END)
@@ -105,6 +109,7 @@ class Quarter:
         self.supply.unload_vans()
         self.supply.ship()
         self.weekly_work(weekday)
+        self.debtors.day(number)
         if business.chance(0.5):
             self.orders.take_back()
         if number == self.days // 2:
@@ -127,6 +132,8 @@ class Quarter:
         self.orders.wait_for_captures()
         if (business.today + DAY).day == 1:
             self.money.charge_account_fee()
+        if (business.today + DAY).day == 1 or business.chance(0.15):
+            self.stores.sell_offline()
         if business.today.day == 1 and number:
             quarter_close.close(business, yesterday)
             quarter_close.end_today(business)

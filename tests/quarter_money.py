@@ -6,6 +6,7 @@ from xml.etree import ElementTree
 
 from quarter_business import COMPANY, IBAN, STORES, Business, pounds, table
 from quarter_orders import HOTEL
+from quarter_stores import FLOAT
 from sample_business import expect
 
 OPENING_BALANCE, ACCOUNT_FEE, AMAZON_SUBSCRIPTION = 500_000, 850, 100
@@ -31,17 +32,16 @@ class Money:
                 fee = (gross * 17 + 500) // 1000
                 self.book(f"WORLDPAY {store.upper()} {next(self.numbers):06}", gross - fee)
                 self.tally.cards[store] = 0
-                self.tally.payment_fees += fee
-                self.tally.inputs += fee
+                self.tally.pay_fee(fee)
 
     def bank_cash(self) -> None:
         for store in STORES:
-            if (notes := self.tally.cash[store] // 500 * 500) > 0:
+            if (notes := (self.tally.cash[store] - FLOAT) // 500 * 500) > 0:
                 self.book(f"CASH PAID IN {store.upper()}", notes)
                 self.tally.cash[store] -= notes
 
     def pay_out_stripe(self) -> None:
-        """Stripe keeps 1.5 % and 20p of each charge. Fees in payouts are not in box 7 (docs/use/vat.md)."""
+        """Stripe keeps 1.5 % and 20p of each charge."""
         provider, payout = self.business.world.provider, f"po_{next(self.numbers):06}"
         if provider.refunds and self.business.slips("double-refund"):
             provider.refunds.append(provider.refunds[-1] | {"id": "re_again"})
@@ -52,7 +52,7 @@ class Money:
             return
         self.paid_out.update(row[0] for row in new)
         self.tally.at_stripe -= sum(row[2] for row in new)
-        self.tally.payment_fees += sum(row[3] for row in new)
+        self.tally.pay_fee(sum(row[3] for row in new))
         self.book(f"STRIPE {payout}", amount)
         day = f"{self.business.today} 00:00:00"
         rows = (
@@ -63,7 +63,7 @@ class Money:
 
     def settle_amazon(self) -> None:
         amazon = self.business.amazon
-        self.tally.payment_fees += AMAZON_SUBSCRIPTION - sum(row["amount"] for row in amazon.unsettled if row["amount-type"] == "ItemFees")
+        self.tally.pay_fee(AMAZON_SUBSCRIPTION - sum(row["amount"] for row in amazon.unsettled if row["amount-type"] == "ItemFees"))
         number, amount = amazon.settle(subscription=AMAZON_SUBSCRIPTION)
         self.book(f"AMAZON {number}", amount)
         # Its refunds are dated the day on which the desk reads it.

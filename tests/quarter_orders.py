@@ -36,11 +36,6 @@ class Order:
         return self.shipped.total() < sum(line.units for line in self.lines)
 
 
-def taxed_when_paid(lines: list[Line]) -> list[Line]:
-    """Zero-rated goods count in the VAT return when they ship (docs/use/vat.md)."""
-    return [line for line in lines if line.item.vat_percent]
-
-
 class Orders:
     def __init__(self, business: Business) -> None:
         self.business, self.tally, self.random = business, business.tally, business.random
@@ -102,7 +97,7 @@ class Orders:
             shop.call("orders", {"order": placed, "price_signature": quote["price_signature"], "customer": customer})
         self.pay(order)
         self.orders[order.number] = order
-        self.tally.tax(taxed_when_paid(lines + order.delivery))
+        self.tally.tax(lines + order.delivery)
         if order.is_paid_by_card and self.business.chance(0.15):
             self.cancel(order)
 
@@ -132,7 +127,7 @@ class Orders:
         self.charge(order, -owed)
         eventually(f"the refund of {order}", lambda: (said := json.loads(shop.request(f"/v1/{path}/refunds")[1]))["cancelled_refundable_minor"] != owed and said)
         self.business.owner.send(f"/{path}", f"Refund £{owed / 100:,.2f}", times=2)
-        self.tally.tax(taxed_when_paid(order.lines + order.delivery), -1)
+        self.tally.tax(order.lines + order.delivery, -1)
         del self.orders[order.number]
 
     def place_amazon_order(self) -> None:
@@ -197,7 +192,7 @@ class Orders:
     def take_back_from_hotel(self) -> None:
         """The hotel has paid, so only a case on Today tells the owner of its refund."""
         if order := next((order for order in self.delivered if order.channel == "phone"), None):
-            back = self.return_a_unit(order)
+            self.return_unit(order, back := self.choose_a_unit(order))
             self.business.owner.wait_for(f"{order.number}.*is owed to the customer", "/today?whose=all")
             self.tally.bank.append((self.business.today, f"REFUND {order.number}", -back.gross()))
 
@@ -222,7 +217,8 @@ class Orders:
         order.shipped.update(units)
         expect(all(order.shipped[line.item] <= line.units for line in order.lines), f"too much has shipped of {order}")
         self.tally.hand_over(site, lines + charges)
-        self.tally.tax([line for line in lines + charges if order.channel != "web" or not line.item.vat_percent])
+        if order.channel != "web":
+            self.tally.tax(lines + charges)
         self.tally.receivables += total(lines) * (order.channel == "phone")
         if not order.is_open():
             self.delivered.append(order)
@@ -234,17 +230,25 @@ class Orders:
 
         eventually("Amazon hears of the parcels", unconfirmed)
 
-    def take_back(self) -> None:
-        """A unit of a web order comes back to any site, and its card gets the refund."""
+    def take_back(self, is_refunded_at_stripe: bool = False) -> None:
+        """A unit of a web order comes back to any site. Its card gets the refund, unless the owner has paid it in Stripe's dashboard already."""
         if orders := [order for order in self.delivered if order.is_paid_by_card]:
             order = self.random.choice(orders)
-            self.charge(order, -self.return_a_unit(order).gross())
+            back = self.choose_a_unit(order)
+            if is_refunded_at_stripe:
+                provider = self.business.world.provider
+                intent = next(name for name, one in provider.intents.items() if one["metadata"]["order_id"] == order.number)
+                provider.change(["refunds"], {"amount": str(back.gross()), "payment_intent": intent})
+            self.return_unit(order, back)
+            self.charge(order, -back.gross())
             self.wait_for_provider()
 
-    def return_a_unit(self, order: Order) -> Line:
+    def choose_a_unit(self, order: Order) -> Line:
+        return order.part(self.random.choice(order.lines).item, 1)
+
+    def return_unit(self, order: Order, back: Line) -> None:
         floor = self.random.choice(list(self.business.floors.values()))
         self.delivered.remove(order)
-        back = order.part(self.random.choice(order.lines).item, 1)
 
         def returnable() -> Json:
             return dict(floor.data(f"/return?sale={order.number}", "terms").get("returnable") or {"lines": []})
@@ -254,7 +258,6 @@ class Orders:
         line = next(line["id"] for line in page["lines"] if line["goods"]["item"] == back.item.sku)
         floor.step(dict(page["step"]) | {"reason": "changed-mind", f"line.{line}": 1}, times=1 + self.business.chance(0.3))
         self.tally.sell(floor.site, [back], -1)
-        return back
 
     def refund_at_amazon(self) -> None:
         """A buyer keeps the first line's goods, and gets their price back. The settlement tells."""

@@ -1,13 +1,14 @@
 """The stores' customers and tills, for quarter.py."""
 
 import itertools
+import time
 from collections import Counter
 from dataclasses import dataclass
 
 from floor_user import Fields
 from quarter_business import STORES, Business, pounds
 from quarter_tally import Line, priced, total
-from sample_business import eventually
+from sample_business import eventually, expect
 
 DRAWER, FLOAT, SALES_A_DAY, GIFT_CARD = "till-1", 10_000, 4, 2_000
 # Kind, amount, and the number of a gift card or a return.
@@ -30,9 +31,12 @@ def tender_fields(tenders: list[Tender], name: str = "pay", first: int = 0) -> d
 class Stores:
     def __init__(self, business: Business) -> None:
         self.business, self.tally, self.random = business, business.tally, business.random
-        self.numbers, self.drawers = itertools.count(1), Counter[str]()
+        self.numbers, self.tablet_steps, self.drawers = itertools.count(1), itertools.count(1), Counter[str]()
+        self.tally.cash.update(dict.fromkeys(STORES, FLOAT))
         # Sales that were paid in one way, and of which nothing has come back.
         self.receipts: list[Receipt] = []
+        # Steps on a tablet without Wi-Fi, each with its store.
+        self.unsent: list[tuple[str, Fields]] = []
 
     def step(self, store: str, fields: Fields) -> None:
         self.business.floors[store].step(fields, times=1 + self.business.chance(0.1))
@@ -86,6 +90,24 @@ class Stores:
             self.tally.sell(store, lines, -1)
         else:
             self.receipts.append(Receipt(store, number, lines, kind))
+
+    def sell_offline(self) -> None:
+        """A tablet sells by card in the evening, and has no Wi-Fi until the next morning. The sale belongs to its own day."""
+        store = self.random.choice(STORES)
+        if not (lines := self.from_the_shelf(store)):
+            return
+        paid: list[Tender] = [("card", total(lines), "")]
+        sale = {"do": "sell", "sale": self.new_number(), **{f"line.{line.item.sku}": line.units for line in lines}, **tender_fields(paid)}
+        step = {"handheld": "tablet", "number": next(self.tablet_steps), "made": time.time_ns() // 10**6, "ticket": self.business.floors[store].ticket}
+        self.unsent.append((store, sale | step))
+        self.take(store, paid)
+        self.tally.sell(store, lines)
+
+    def reconnect_tablet(self) -> None:
+        while self.unsent:
+            store, step = self.unsent.pop(0)
+            answer = self.business.floors[store].ask("/do", step)
+            expect(answer.get("ok"), f"{store} refuses the late {step}: {answer}")
 
     def sell_gift_card(self, store: str) -> None:
         load, paid = [("gift_card", GIFT_CARD, self.new_card())], [(self.random.choice(("cash", "card")), GIFT_CARD, "")]

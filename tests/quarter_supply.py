@@ -9,12 +9,13 @@ from dataclasses import dataclass
 from urllib.parse import unquote
 
 from floor_user import FloorUser
-from quarter_business import STORES, Business, pounds
+from quarter_business import STORES, SUPPLIERS, Business, pounds
 from quarter_orders import Orders
 from quarter_tally import Item, Line, net, total
 from sample_business import eventually
 
 TRANSIT, COUNTED_ITEMS = "transit", 3
+FREIGHT, FREIGHT_VAT, IMPORT_VAT = 5_000, 1_000, 9_400
 
 
 @dataclass
@@ -125,6 +126,16 @@ class Supply:
                 self.tally.bill(missing, -1)
                 floor.step({"do": "close", "delivery": f"po/{purchase.number}"})
         self.purchases.clear()
+
+    def bill_import(self) -> None:
+        """A supplier has paid the VAT on imported samples at the border, and bills it with the freight. Amounts differ, or it is a duplicate."""
+        import_vat = IMPORT_VAT + self.random.randrange(IMPORT_VAT)
+        owed = FREIGHT + FREIGHT_VAT + import_vat
+        bill = {"supplier": next(iter(SUPPLIERS)), "number": self.document_number("C"), "lines[0].key": "Expenses:Freight", "lines[0].net": pounds(FREIGHT)}
+        self.owner.send("/payables/new", "Enter bill", bill | {"rate": "20", "import_vat": pounds(import_vat), "total": pounds(owed)})
+        self.tally.payables += owed
+        self.tally.inputs += FREIGHT
+        self.tally.input_vat += FREIGHT_VAT + import_vat
 
     def enter(self, button: str, lines: list[Line]) -> None:
         """Types a supplier's document into the open form, and removes the rows that it lacks."""

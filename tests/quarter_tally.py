@@ -75,7 +75,7 @@ def read_baskets(path: Path, suppliers: tuple[str, ...]) -> tuple[list[Item], li
 class Tally:
     # Units by site and item.
     stock: Counter[tuple[str, Item]] = field(default_factory=Counter)
-    # Each store's takings that are not at the bank yet.
+    # Each store's float, and its takings that are not at the bank yet.
     cash: Counter[str] = field(default_factory=Counter)
     cards: Counter[str] = field(default_factory=Counter)
     # Balances by number, store credit included.
@@ -86,6 +86,9 @@ class Tally:
     # After the last payment run, which should have paid every bill.
     left_unpaid: int = 0
     receivables: int = 0
+    # Invoices from before the books, and money that customers paid beyond their debts.
+    old_debts: int = 0
+    customer_credits: int = 0
     # Charges less refunds that Stripe has not paid out.
     at_stripe: int = 0
     # Of the month.
@@ -93,6 +96,7 @@ class Tally:
     cost_of_sales: int = 0
     stock_losses: int = 0
     payment_fees: int = 0
+    bad_debts: int = 0
     # Of the quarter.
     output_vat: int = 0
     input_vat: int = 0
@@ -100,7 +104,11 @@ class Tally:
     inputs: int = 0
 
     def begin_month(self) -> None:
-        self.net_sales = self.cost_of_sales = self.stock_losses = self.payment_fees = 0
+        self.net_sales = self.cost_of_sales = self.stock_losses = self.payment_fees = self.bad_debts = 0
+
+    def pay_fee(self, pence: int) -> None:
+        self.payment_fees += pence
+        self.inputs += pence
 
     def tax(self, lines: list[Line], sign: int = 1) -> None:
         """The tax point of a sale. `sign`: -1 if it is undone."""
