@@ -184,7 +184,7 @@ def settlement(world: World) -> None:
 
     amazon = world.amazon
     kept, returned = world.buy({"CUP": 10}, delivery=DELIVERY).taken(), world.buy({"CUP": 1}).taken()
-    by_amazon = world.buy({"CUP": 2, "SEAT": 1}, vat={"CUP": 20, "SEAT": 5}, delivery=DELIVERY).taken()
+    by_amazon = world.buy({"CUP": 2, "SEAT": 1}, vat={"CUP": 20, "SEAT": 20}, delivery=DELIVERY).taken()
     another = world.buy({"CUP": 1}).taken()
     for order in (kept, returned, by_amazon, another):
         order.ship()

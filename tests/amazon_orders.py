@@ -147,11 +147,12 @@ def zero_tax(world: World) -> None:
 
 
 def stated_tax(world: World) -> None:
-    """Amazon's amounts hold, also where the table has another rate."""
+    """Amazon's total holds. Where the table has another rate, that comes out of the price, and the item is an exception."""
     order = world.buy({"CUP": 2, "SEAT": 1}, vat={"CUP": 20, "SEAT": 5}, delivery=DELIVERY, discount=240).taken()
     order.ship()
     order.books(2 * CUP + SEAT + DELIVERY - 240)
-    wait("VAT and sales", lambda: (order.posted("Tax"), order.posted("Income")), (400 + 100 + 60 - 40, 2000 + 2000 + 300 - 200))
+    wait("VAT and sales", lambda: (order.posted("Tax"), order.posted("Income")), (400 + 350 + 60 - 40, 2000 + 1750 + 300 - 200))
+    wait("the item's exception", lambda: "stated 5% VAT" in world.exceptions(order.id))
 
 
 def amazon_remits_one_line(world: World) -> None:

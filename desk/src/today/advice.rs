@@ -100,7 +100,9 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::LotExpired => ("Write off the expired goods", "Do it under Held goods, then mark this as resolved."),
         Code::UnitsUnidentified => ("Name the serial numbers or lots", "Enter the serial numbers, or request a count."),
         Code::CountVariance => ("Review the count", "Somebody who did not count approves it, or requests a recount."),
-        Code::TaxesDiffer => ("Check the tax", "Then mark it as resolved."),
+        Code::TaxesDiffer => {
+            ("Check the tax", "Mend the tax class, the rates or the shop's setting. Then mark it as resolved.")
+        }
         Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
         Code::RefundNotPaid => {
             ("Refund the customer", "The order's page says how. The case closes once the refund is paid.")
