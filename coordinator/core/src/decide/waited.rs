@@ -29,6 +29,8 @@ const PATIENCE_EACH_MS: i64 = 4;
 const RARELY: i64 = 4;
 /// Lines that one scan assigns to groups.
 const TAKEN_IN: usize = 1_024;
+/// Most lines of an order that is cheaper to decode again than to remember.
+const FEW_LINES: u32 = 8;
 
 /// Properties that the orders of a group share: channel, pickup node, country, a one-degree square, whether the square is a guess, and routing rule.
 type Alike = (String, String, String, i32, i32, bool, Option<usize>);
@@ -47,6 +49,31 @@ struct Group {
     in_vain: Quantity,
     /// When to retry the lines.
     again_ms: i64,
+}
+
+/// Large orders without their lines, each with the place of its routing rule, as of a log index. Their lines wait in many queues, and each would
+/// decode the whole order again.
+#[derive(Clone, Debug, Default)]
+struct LargeOrders {
+    index: u64,
+    known: BTreeMap<u32, (Order, Option<usize>)>,
+}
+
+impl LargeOrders {
+    fn of(&mut self, state: &State, order: u32) -> (Order, Option<usize>) {
+        let read = || {
+            let body = State::order_body(&state.orders[order]);
+            let rule = rule_of(state, &body, state.log_time().0).map(|(place, _)| place);
+            (Order { lines: Vec::new(), ..body }, rule)
+        };
+        if state.orders[order].lines <= FEW_LINES {
+            return read();
+        }
+        if self.index != state.applied_index() {
+            *self = Self { index: state.applied_index(), known: BTreeMap::new() };
+        }
+        self.known.entry(order).or_insert_with(read).clone()
+    }
 }
 
 /// Units of a node that a scan may promise.
@@ -93,6 +120,7 @@ struct Rest {
 /// Notes about all waiting lines.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Waited {
+    large_orders: LargeOrders,
     /// See [`State::offer_version`].
     version: u64,
     queues: BTreeMap<u32, Queue>,
@@ -186,7 +214,7 @@ impl Waited {
             let spent = queue.spent.filter(|_| queue.came_back(state, key).next().is_none());
             *queue = Queue { until_ms, spent, ..Queue::default() };
         }
-        queue.take_in(state, key);
+        queue.take_in(state, key, &mut self.large_orders);
         let (stirred, in_flight) = (state.keys[key].stirred, overlay.total(key) > 0);
         let came_back = queue.doubtful && !in_flight;
         let is_due = queue.groups.iter().any(|group| group.again_ms <= now_ms);
@@ -215,17 +243,17 @@ impl Queue {
     }
 
     /// Assigns lines that began to wait since the last scan to their groups.
-    fn take_in(&mut self, state: &State, key: u32) {
+    fn take_in(&mut self, state: &State, key: u32, orders: &mut LargeOrders) {
         for line in self.came_back(state, key) {
             // Its order may go another way since.
             self.groups.iter_mut().for_each(|group| _ = group.lines.remove(&line));
-            self.add(state, line);
+            self.add(state, line, orders);
             self.single.insert(line);
             (self.unfinished, self.spent) = (true, None);
         }
         (self.seen, self.waiting) = (state.applied_index(), state.keys[key].waiting_total);
         for (line, ()) in state.keys[key].waiting.iter_from(&self.next).take(TAKEN_IN) {
-            self.add(state, *line);
+            self.add(state, *line, orders);
             (self.next, self.unfinished) = (line + 1, true);
         }
     }
@@ -235,10 +263,8 @@ impl Queue {
         state.keys[key].waiting.iter_from(&self.next).next().is_some()
     }
 
-    fn add(&mut self, state: &State, line: u32) {
-        let order = State::order_body(&state.orders[state.orders.line(line).order]);
-        let rule = rule_of(state, &order, state.log_time().0).map(|(place, _)| place);
-        let Order { channel, ship_to, delivery, .. } = order;
+    fn add(&mut self, state: &State, line: u32, orders: &mut LargeOrders) {
+        let (Order { channel, ship_to, delivery, .. }, rule) = orders.of(state, state.orders.line(line).order);
         let pickup_node = delivery.map(|delivery| delivery.pickup_node).unwrap_or_default();
         let to = ship_to.clone().unwrap_or_default();
         let there = state.located(&to).0;
