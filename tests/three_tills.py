@@ -228,6 +228,17 @@ def web_order(day: Day) -> None:
     second.sell()
 
 
+def exchanged_goods(day: Day) -> None:
+    """The office has exchanged an order's goods at once, and the customer brings the old ones."""
+    second = day.tills[1]
+    order = sorted({one["order_id"] for one in day.owner.call("ParcelService/ListParcels", {"page_size": 1000})["parcels"]})[-2]
+    day.owner.call("ExchangeService/ExchangeGoods", {"order_id": order, "line": 1, "quantity": 1, "time": "at_once"})
+    second.open(f"/return?sale={order}")
+    second.sees("1 exchanged already", "a return names the goods that were exchanged")
+    second.checks.that("Paid £0.00" not in second.text(), "and does not call them free")
+    second.page("exchanged")
+
+
 def without_wifi(day: Day) -> None:
     third, dice = day.tills[2], random.Random(1)
     offers: list[dict[str, object]] = [
@@ -336,7 +347,7 @@ def main() -> int:
 
         tills = [till(name, "york", f"till-{number}") for number, name in enumerate(("mo", "ann", "ben"), 1)]
         day = Day(shop, owner, stripe, stripe.add_reader("Front counter"), badges, tills, till("dee", "bath", "till-1"))
-        for scene in (set_up, bundles_and_swaps, cards, counter_orders, web_order, without_wifi, closing):
+        for scene in (set_up, bundles_and_swaps, cards, counter_orders, web_order, exchanged_goods, without_wifi, closing):
             for one in tills if scene is not set_up else []:
                 one.open()
             scene(day)
