@@ -104,12 +104,13 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
             ("Check the tax", "Mend the tax class, the rates or the shop's setting. Then mark it as resolved.")
         }
         Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
-        Code::RefundNotPaid => {
-            ("Refund the customer", "The order's page says how. The case closes once the refund is paid.")
-        }
+        Code::RefundNotPaid => (
+            "Refund the customer",
+            "The order's page says how. The case closes once the refund is both recorded and paid.",
+        ),
         Code::PaymentDisputed => (
             "Open the order",
-            "Answer the bank at the payment provider. Refunds wait for an open dispute, and a lost one settles them.",
+            "Answer the bank at the payment provider, or the question on the order's page. Refunds wait until then.",
         ),
         Code::Overpaid => ("Refund the overpayment", "It goes back the way it was paid."),
         Code::ParcelReturned | Code::ParcelLost => {

@@ -55,6 +55,8 @@ pub struct Trail {
     pub disputed: BTreeSet<String>,
     /// If the order has no payments here: the part of its price that its terms count as paid, and that nobody collected, minor units.
     pub unreceived_minor: i64,
+    /// Likewise, the rise of its price that it is on hold for.
+    pub uncollected_minor: i64,
 }
 
 impl Trail {
@@ -101,5 +103,6 @@ pub fn trail(connection: &Connection, order_id: &str) -> Result<Trail, StoreErro
         due.extend(further);
     }
     legs.sort_by_key(|leg| leg.command.number);
-    Ok(Trail { unreceived_minor: claims.unreceived_minor(), sources: claims.sources, credited, legs, disputed })
+    let (unreceived_minor, uncollected_minor) = (claims.unreceived_minor(), claims.rise.uncollected_minor());
+    Ok(Trail { unreceived_minor, uncollected_minor, sources: claims.sources, credited, legs, disputed })
 }

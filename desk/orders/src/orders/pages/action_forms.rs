@@ -87,7 +87,8 @@ pub async fn submit(State(stories): State<Stories>, visitor: Visitor, Path(id): 
 pub fn all(visitor: &Visitor, view: &OrderView, subject: &Subject<'_>, services: &amend::Services) -> Html {
     let (forms, address) = (Forms::new(visitor, &view.story.order_id), ROUTE.address(&view.story.order_id));
     // An unpaid order waits for its money: shipping it anyway is never the suggested step.
-    let is_risky = |ready: &Action| *ready == Action::Release(HoldReason::Payment) && subject.unpaid_minor() > 0;
+    let is_risky =
+        |ready: &Action| *ready == Action::Release(HoldReason::Payment) && subject.unpaid_warning().is_some();
     html! {
         @for (at, (title, ready)) in without_input(subject, &visitor.client()).iter().enumerate() {
             @let is_next = at == 0 && !is_risky(ready);

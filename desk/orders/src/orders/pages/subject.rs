@@ -86,7 +86,8 @@ impl Subject<'_> {
 
     /// The warning that belongs to a release while the customer has not paid.
     pub fn unpaid_warning(&self) -> Option<String> {
-        Some(self.unpaid_minor()).filter(|minor| *minor > 0).map(|minor| say::ships_unpaid(&self.money(minor)))
+        let minor = self.paid_here.map_or(self.trail.uncollected_minor, unpaid_minor);
+        (minor > 0).then(|| say::ships_unpaid(&self.money(minor)))
     }
 
     /// Ids of the order's refunds, granted or waiting.
