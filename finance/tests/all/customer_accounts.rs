@@ -78,14 +78,21 @@ impl Trade {
 
     /// The faults of January's checks of accounts.
     fn faults(&self) -> Vec<String> {
-        let failing = self.keeper.failing("uk", "2026-01").into_iter();
-        let own = failing.filter(|(item, _)| ["RECEIVABLES", "PAYABLES", "CLEARING", "TAX"].contains(&item.as_str()));
+        self.faults_of("2026-01")
+    }
+
+    fn faults_of(&self, month: &str) -> Vec<String> {
+        let failing = self.keeper.failing("uk", month).into_iter();
+        let own = failing
+            .filter(|(item, _)| ["RECEIVABLES", "PAYABLES", "CLEARING", "TAX", "VAT_RETURNS"].contains(&item.as_str()));
         own.map(|(item, details)| format!("{item}: {}", details[0])).collect()
     }
 
     /// Posts all facts anew, and compares.
     fn verify(self) {
-        assert_eq!(self.faults(), [""; 0]);
+        for month in ["2026-01", "2026-08", "2026-10"] {
+            assert_eq!(self.faults_of(month), [""; 0], "{month}");
+        }
         self.keeper.end();
         let (_, said) = offline(&["verify", "--data-dir", self.dir.path().join("books").to_str().unwrap()]);
         assert!(said.contains("facts posted anew"), "{said}");

@@ -248,6 +248,12 @@ async fn the_pages_book_each_form_once_and_show_the_figures_of_finance() {
     enter_and_pay_a_bill(&payables, &controller).await;
     record_a_customers_payment(&receivables).await;
     take_a_customers_payment_back(&receivables, &controller).await;
+    let service = Person::new(&world, "cora", "customer-service").await;
+    eventually("a refund on account is announced as a credit", || async {
+        let page = service.get("/orders/TRADE-1/do?do=allow&of=line-1&units=1&amount=6").await;
+        if page.contains("£6.00 is credited: it is set off") { Ok(()) } else { Err(page) }
+    })
+    .await;
     post_a_journal(&payables, &controller).await;
     decide_terms(&receivables, &controller).await;
     await_a_hard_close(&controller, &Person::new(&world, "colin", "controller").await).await;

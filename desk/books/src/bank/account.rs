@@ -50,12 +50,13 @@ impl Key {
         let (client, entity, bank) = (visitor.client(), self.entity.clone(), self.bank.clone());
         let message = GetBankAccountRequest { entity, bank, currency_code: self.currency.clone(), matched, skip };
         let mut answer = soon(ask!(client, finance, BankServiceClient::get_bank_account, message)).await?;
-        // Finance has names only from billing details.
+        // Without billing details, finance gives the customer's id for a name.
         let items = answer.lines.iter_mut().flat_map(|line| &mut line.items).chain(&mut answer.open_items);
-        let unnamed: Vec<_> = items.filter(|item| !item.customer.is_empty() && item.party == item.customer).collect();
-        let names = CustomerNames::load(&client, unnamed.iter().map(|item| item.customer.clone()).collect()).await?;
+        let unnamed: Vec<_> =
+            items.filter(|item| !item.customer.is_empty() || item.document_kind == "voucher").collect();
+        let names = CustomerNames::load(&client, unnamed.iter().map(|item| item.party.clone()).collect()).await?;
         for item in unnamed {
-            names.get(&item.customer).unwrap_or(&item.customer).clone_into(&mut item.party);
+            item.party = names.get(&item.party).unwrap_or(&item.party).to_owned();
         }
         if !matched {
             prepayments::add(&visitor.desk, &self.currency, &mut answer).await?;

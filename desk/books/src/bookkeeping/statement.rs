@@ -54,7 +54,9 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     }
     let money = |minor| Cell::money(minor, &account.currency);
     let table = Table::<Row>::new()
-        .column(Column::new(say::DATE, "date"), |row| Cell::day(&row.line.date))
+        .column(Column::new(say::DATE, "date"), |row| {
+            Cell::day(&row.line.date).shown(html! { (full_day(locale, &row.line.date)) })
+        })
         .column(Column::new(say::KIND, "kind"), |row| Cell::text(row.what))
         .column(Column::new(say::NUMBER, "number"), |row| Cell::text(&row.line.bill_id))
         .column(Column::new(say::ORDER, "order"), |row| Cell::text(&row.line.order_id))
