@@ -13,9 +13,9 @@ mod incoming;
 mod level;
 #[cfg(test)]
 mod tests;
-mod unaccepted;
+mod unshipped;
 
 pub use changes::{Change, Movement, MovementKind, Progress, Reference, changes};
 pub use incoming::{IncomingLine, PURCHASE_ORDER, TRANSFER, purchase_order_lines, transfer_lines};
 pub use level::{Level, SALES_DAYS, State, Status, Units};
-pub use unaccepted::unaccepted;
+pub use unshipped::unshipped;

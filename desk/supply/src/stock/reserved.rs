@@ -10,7 +10,7 @@ use kit::Desk;
 use kit::jobs::{Cause, Pace};
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use kit::web::locale::Locale;
-use stockmesh_desk_core::stock::{Units, unaccepted};
+use stockmesh_desk_core::stock::{Units, unshipped};
 use stockmesh_desk_core::story::{Words, story};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::convert;
@@ -101,14 +101,21 @@ async fn unreleased(desk: &Desk) -> Result<Vec<UnreleasedUnits>, Cause> {
 fn add_unaccepted(connection: &Connection, node: &str, orders: &mut Vec<UnreleasedUnits>) -> Result<usize, StoreError> {
     let open: Vec<String> =
         connection.all("SELECT order_id FROM due_part WHERE node = ?1 AND promised > gone", params![node])?;
+    let sql = "SELECT order_id, line, quantity - shipped - cancelled AS units FROM stock_allocation WHERE node = ?1";
+    let mut accepted: BTreeMap<(String, u32), Quantity> = BTreeMap::new();
+    connection.each(sql, params![node], |row| {
+        *accepted.entry((row.get("order_id")?, row.get("line")?)).or_default() += row.get::<Quantity>("units")?;
+        Ok(())
+    })?;
     let mut items: BTreeMap<String, Quantity> = BTreeMap::new();
     for order_id in &open {
         let facts = order_facts::facts(connection, order_id)?;
-        let units = unaccepted(&facts, node);
+        let units = unshipped(&facts, node);
         let lines =
             story(facts, &Words { items: &BTreeMap::new(), day_of: &|_| String::new() }).unwrap_or_default().lines;
         for line in lines {
-            *items.entry(line.item).or_default() += units.get(&line.line).unwrap_or(&0);
+            let allocated = accepted.get(&(order_id.clone(), line.line)).unwrap_or(&0);
+            *items.entry(line.item).or_default() += (units.get(&line.line).unwrap_or(&0) - allocated).max(0);
         }
     }
     for unreleased in orders.iter().filter(|one| one.node == node) {
