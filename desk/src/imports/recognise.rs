@@ -67,10 +67,12 @@ fn has_variants(opened: &Opened) -> bool {
     has_all(opened, &[NAME, OPTION]) || has_all(opened, &[NAME, "s", "m", "l"])
 }
 
-/// Whether a table is the product export of WooCommerce or Square.
+/// Whether a table is the product export of WooCommerce, Square, Xero or PrestaShop.
 fn is_shop_export(opened: &Opened) -> bool {
     has_all(opened, &["type", "sku", "name", "regular price"])
         || has_all(opened, &["item name", "variation name", "price"])
+        || has_all(opened, &["item code", "sales unit price"])
+        || has_all(opened, &["product id", "name", "reference"])
 }
 
 /// Whether a table names products with their suppliers.

@@ -67,6 +67,8 @@ fn a_list_with_names_and_vat_is_one_of_products() {
 #[test]
 fn exports_of_shops_and_lists_with_suppliers_are_products() {
     for heading in [
+        "*ItemCode,ItemName,SalesUnitPrice,SalesTaxRate",
+        "Product ID;Name *;Price tax excluded;Reference #",
         "ID,Type,SKU,Name,Published,Regular price",
         "Token,Item Name,Variation Name,SKU,Price",
         "SKU,Name,Price,Supplier",
