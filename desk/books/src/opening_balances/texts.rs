@@ -17,13 +17,8 @@ pub const FILE: &str = "Trial balance from your old books";
 pub const FILE_HINT: &str = "A workbook or CSV, as your old program exports it. Or add accounts by hand below.";
 pub const OTHER_FILE: &str = "Leave it empty to read the same file again, with the columns above.";
 pub const FILE_GONE: &str = "The file is no longer kept. Choose it again.";
-pub const FIELDS: [(&str, &str); 5] = [
-    ("account", "Account code"),
-    ("name", "Account name"),
-    ("debit", DEBIT),
-    ("credit", CREDIT),
-    ("balance", "Balance"),
-];
+pub const FIELDS: [(&str, &str); 5] =
+    [("account", "Account"), ("name", "Account name"), ("debit", DEBIT), ("credit", CREDIT), ("balance", "Balance")];
 pub const READ_FILE: &str = "Read file";
 pub const OLD_ACCOUNT: &str = "In the old books";
 pub const ACCOUNT: &str = "Account";
