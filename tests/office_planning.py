@@ -1,11 +1,13 @@
 """A planner goes from old sales to draft orders and transfers, by the planning pages: for office.py."""
 
 import base64
+import csv
 import datetime
 import json
 import math
 import random
 import re
+from decimal import Decimal
 from typing import Any
 
 from office_days import day
@@ -36,6 +38,7 @@ def history(today: datetime.date) -> str:
                 units = round(rate * (1 + math.sin(back / 30) / 4) * chance.uniform(0.4, 1.6))
                 units += 900 * ((back, site, item) == (10, "store-1", "PLATE-26"))
                 rows.append(f"{today - datetime.timedelta(back)},{site},phone,{item},{units},{units * 8}.00,{units * 3}.00,GBP")
+    rows.append(f"{today - datetime.timedelta(370)},store-1,phone,OLD-VASE,3,300.00,100.00,GBP")
     return "\n".join(rows) + "\n"
 
 
@@ -47,6 +50,16 @@ def prepare(office: Office) -> None:
     call(office, "bea", "SupplierService/SetSupplierItems", {"supplier_id": SUPPLIER, "items": items})
     file = base64.b64encode(history(day(office, 0)).encode()).decode()
     call(office, "pete", "SalesService/ImportSales", {"request_id": request_id(office), "name": "history.csv", "file": file})
+
+
+def sales_report(office: Office) -> None:
+    """The vase sold only last year."""
+    office.open("/sales?by=item")
+    office.sees("the report has what sold only last year", r"OLD-VASE.*£300\.00", "tbody")
+    with office.session("pete").opener.open(f"{office.base}/sales?by=item&export=csv") as answer:
+        rows = list(csv.DictReader(answer.read().decode("utf-8-sig").splitlines()))
+    net, last_year = (sum(Decimal(row[column]) for row in rows) for column in ("all_net", "last_year_net"))
+    office.sees("its totals are those of the export, with imported history", f"£{net:,} .*£{last_year:,}", "tfoot")
 
 
 def settle(office: Office) -> None:
@@ -135,6 +148,7 @@ def planning(office: Office) -> None:
     office.go_to("/planning")
     settings(office)
     settle(office)
+    sales_report(office)
     forecast(office)
     office.go_to("/planning")
     settle(office)

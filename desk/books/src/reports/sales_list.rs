@@ -110,8 +110,8 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize, has_fee
     let ((by, name, _, label), scope) = (DIMENSIONS[at], &summary.scope);
     let currency = summary.currency(&visitor.locale);
     let money = move |minor: i64| Cell::money(minor, currency);
-    // The journal knows no products.
-    let reads_books = visitor.client().may(journal::SHOW) && by != SalesBy::Product;
+    // The journal knows neither products nor imported history.
+    let reads_books = visitor.client().may(journal::SHOW) && by != SalesBy::Product && !summary.now.has_history;
     let is_combined = summary.now.has_history && matches!(ExportFormat::of(&visitor.query), Ok(None));
     let shown = move |line: &Line| if is_combined { line.all() } else { line.booked() };
     let sum = |label: &'static str, name: &'static str| Column::new(label, name).total();
@@ -139,7 +139,7 @@ fn table<'a>(visitor: &'a Visitor, summary: &'a SalesSummary, at: usize, has_fee
         .column(detail(say::COST, "cost"), move |line| money(-line.booked().cost_minor))
         .column(sum(say::MARGIN, "margin").sort("margin"), move |line| {
             let cell = money(shown(line).margin_minor);
-            if reads_books && line.booked() != SalesFigures::default() && line.imported().margin_minor == 0 { cell.link(entries(scope, by, &line.row.key)) } else { cell }
+            if reads_books && line.booked() != SalesFigures::default() { cell.link(entries(scope, by, &line.row.key)) } else { cell }
         })
         .column(Column::page_only(say::MARGIN_SHARE).total().class("number"), move |line| {
             let SalesFigures { margin_minor, net_minor, uncosted_minor, .. } = shown(line);
@@ -327,7 +327,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         (tabs(say::GROUPING, &links, at))
         @if by == SalesBy::Day { (summary.card(&visitor, true)) }
         (rows)
-        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) && by != SalesBy::Product { " " (say::MARGIN_OPENS) } @if has_fees { " " (say::FEES_BASIS) } }
+        p.quiet { (say::SALES_BASIS) @if visitor.client().may(journal::SHOW) && by != SalesBy::Product && !summary.now.has_history { " " (say::MARGIN_OPENS) } @if has_fees { " " (say::FEES_BASIS) } }
     };
     Ok(visitor.page(Head::new(say::SALES).line(summary.line(&visitor)).actions(actions), main))
 }
