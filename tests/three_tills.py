@@ -354,6 +354,7 @@ def main() -> int:
         account = "Expenses:TillDifferences"
         eventually("the cash difference", lambda: (booked := balances(shop)(account) - opening(account)) != LOST and f"is {booked}")
         eventually("its exception", lambda: "Till 3 was" not in Office(shop).send("/today"))
+        eventually("the VAT of the milk", lambda: (tax := balances(shop)("Assets:InputTax") - opening("Assets:InputTax")) != 70 and f"is {tax}")
         eventually("the books", lambda: "agree" not in (said := shop.run("status", "--check")) and said)
     wrong = sum(len(one.checks.wrong) for one in [*tills, day.other_store])
     print(f"{wrong} wrong" if wrong else "all as it should be")
