@@ -109,7 +109,7 @@ async fn page(visitor: &Visitor, stock: &StockRow, site: &str, editor: Editor, a
     };
     let button = if asked.is_some() { say::CONFIRM_ADJUSTMENT } else { say::ADJUST_STOCK };
     let content = html! {
-        div.narrow { @if let Some(effects) = asked { (notice(Tone::Care, effects)) } (card(item::title(stock), fields)) }
+        div.narrow.stack { @if let Some(effects) = asked { (notice(Tone::Care, effects)) } (card(item::title(stock), fields)) }
         (editor.savebar(say::ADJUST_EFFECT, button))
     };
     Ok(visitor.page(Head::new(say::ADJUST_STOCK), editor.form(&link(&stock.item, site), content)))

@@ -49,7 +49,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         }
     };
     let effects = notice(Tone::Care, adjust::effects(&visitor, &stock, site, &correction, value_minor));
-    Ok(visitor.page(Head::new(say::ADJUST_STOCK), html! { div.narrow { (effects) (card(&summary, details)) } }))
+    Ok(visitor.page(Head::new(say::ADJUST_STOCK), html! { div.narrow.stack { (effects) (card(&summary, details)) } }))
 }
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
