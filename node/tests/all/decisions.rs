@@ -76,7 +76,7 @@ fn run(facts: Vec<Fact>, test: impl AsyncFnOnce(Site)) {
 
 impl Site {
     async fn decide_as(&self, person: &Arc<Credentials>, request_id: &str, about: About) -> Result<Executed, Reason> {
-        let answer = self.local.execute(person, request_id, Some(about)).await;
+        let answer = self.local.execute(person, request_id, Some(about), NOON).await;
         answer.map_err(|status| known_reason(&status).unwrap_or_else(|| panic!("{status}")))
     }
 
@@ -333,7 +333,7 @@ fn a_short_pick_beyond_the_limit_is_a_loss_to_decide_and_no_held_stock() {
 #[test]
 fn a_kind_of_a_later_release_is_refused() {
     run(Vec::new(), async |site| {
-        let refused = site.local.execute(&manager(), &fresh_id(), None).await.unwrap_err();
+        let refused = site.local.execute(&manager(), &fresh_id(), None, NOON).await.unwrap_err();
         assert_eq!(known_reason(&refused), Some(Reason::UnknownFact));
     });
 }
