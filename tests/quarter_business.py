@@ -107,7 +107,7 @@ class Business:
 
     def enter_company(self) -> None:
         address = {"country_code": "United Kingdom", "lines": "1 Mill Lane", "city": "Leeds", "postal_code": "LS1 1AA"}
-        company = {"name": COMPANY, "vat_number": "GB123456789", "iban": IBAN} | {f"address.{name}": value for name, value in address.items()}
+        company = {"name": COMPANY, "vat_number": "GB999999973", "iban": IBAN} | {f"address.{name}": value for name, value in address.items()}
         self.owner.send("/setup/company", "Save", {f"company.{name}": value for name, value in company.items()})
         self.owner.send("/setup/approvals", "Save", {"approvals.style": "I work alone"})
         self.owner.send("/setup/tax", "Use these rates")

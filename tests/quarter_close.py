@@ -25,7 +25,7 @@ def stock_differences(business: Business) -> list[str]:
 def money_differences(business: Business, month: datetime.date, bank_balance: int) -> list[str]:
     pages, tally, income = Pages(business.owner), business.tally, f"/reports/income-statement?first={month:%Y-%m}&last={month:%Y-%m}"
     fees = sum(map(figures.number, re.findall(rf"\|Payment fees[^|]*\|({MONEY})", pages.text(income))))
-    losses = sum(map(figures.number, re.findall(rf"\|(?:Credit loss|Bad debts)[^|]*\|({MONEY})", pages.text(income))))
+    losses = sum(map(figures.number, re.findall(rf"\|Credit losses\|({MONEY})", pages.text(income))))
     compared = {
         "net sales": (pages.read("/sales?period=last-month", rf"\|Net sales\|({MONEY})"), tally.net_sales),
         "net revenue": (pages.read(income, rf"\|Net revenue\|({MONEY})"), tally.net_sales),
@@ -36,7 +36,7 @@ def money_differences(business: Business, month: datetime.date, bank_balance: in
         "bank": (pages.accounts("Bank"), bank_balance),
         "payables": (pages.accounts("Accounts payable"), tally.payables),
         "receivables": (pages.accounts("Accounts receivable"), tally.receivables + tally.old_debts),
-        "customers' credits": (pages.accounts("Unapplied"), tally.customer_credits),
+        "customers' credits": (pages.accounts("Unapplied cash"), tally.customer_credits),
         "gift cards": (pages.accounts("Gift cards") + pages.accounts("Store credit"), tally.gift_cards.total()),
         "money at Stripe": (pages.accounts("Payments in transit"), tally.at_stripe),
         "goods in transit": (pages.accounts("Goods in transit"), tally.stock_value(TRANSIT)),
