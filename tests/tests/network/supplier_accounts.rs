@@ -125,7 +125,8 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     assert_shows(&send(7).await, "At most 6 of this delivery");
     send(2).await;
     eventually("the supplier owes for two, and four are left", || async {
-        let found = (clerk.balance("Assets:SupplierClaims").await, buyer.get(&page).await.contains("4 received"));
+        let found =
+            (clerk.balance("Assets:SupplierClaims").await, buyer.get(&page).await.contains("4 of the delivery"));
         if found == (2_600, true) { Ok(()) } else { Err(format!("{found:?}")) }
     })
     .await;

@@ -25,7 +25,7 @@ use crate::cells::Taken;
 use crate::journal::{Posting, Stamp};
 use crate::layers::take_units;
 use crate::outcome::{Fault, Wait};
-use crate::records::{Billed, CellKey, Expense, Issue, Node, PurchaseLine, Slice, Stage, slice_key};
+use crate::records::{Billed, CellKey, Expense, Issue, IssueId, Node, Origin, PurchaseLine, Slice, Stage, slice_key};
 use crate::rules::{Amount, Line, Rule, cr, cr_general, dr, dr_expense, dr_general, rules};
 use crate::settings::practice::{REVERSALS_KEEP_COSTS, SUPPLIER_ACCOUNTS};
 use crate::tables::{Costs, Documents, Ledger, Posted, Read, Suppliers, Trails};
@@ -174,7 +174,8 @@ fn reverse_slice<B: Costs + Suppliers>(
         true => (0, 0),
         false => take_off(books, back.cell, (layer, whole), quantity, own_minor, mistake)?,
     };
-    let others = take_others(books, back, &format!("{}:{layer}", back.document), quantity - here)?;
+    let others_id = format!("{}:{layer}", back.document);
+    let others = take_others(books, back, &others_id, quantity - here)?;
     let not_expected = if mistake { expected_minor } else { 0 };
     let sides = [
         (Role::Grni, debts.owed_minor),
@@ -194,10 +195,14 @@ fn reverse_slice<B: Costs + Suppliers>(
         let goods = lines_of(back.cell, &[(Role::Grni, worth_minor)], taken);
         books.enter(&CONVERTED_REVERSED, entity, kept_in, stamp, about, &goods)?;
     }
-    if books.settings().practice >= REVERSALS_KEEP_COSTS && !is_gone && here < quantity && others.provisional_minor == 0
-    {
-        let late_minor = books.trail(&received, layer)?.part(0, quantity - here, 0);
-        let difference_minor = others.cost_minor - share(own_minor, here, quantity, quantity) - late_minor;
+    if books.settings().practice >= REVERSALS_KEEP_COSTS && !is_gone && here < quantity {
+        let difference_minor = if received == *back.cell {
+            dearer_purchases(books, back.cell, &others_id, id)?
+        } else if others.provisional_minor == 0 {
+            others.cost_minor - own_minor - books.trail(&received, layer)?.part(0, quantity, 0)
+        } else {
+            0
+        };
         let postings = keep_in_stock(books, back.cell, (id, &received, layer), difference_minor)?;
         books.enter_postings(
             COST_KEPT.name,
@@ -212,6 +217,25 @@ fn reverse_slice<B: Costs + Suppliers>(
     let (Some(worth_minor), Some(kept_before)) = (kept_minor, kept_before) else { return Ok(()) };
     let debt_minor = debts.owed_minor + debts.claimed_minor;
     books.note_goods_debt(entity, (order_currency, kept_before), stamp.posting, (-debt_minor, -worth_minor))
+}
+
+/// How much more an issue's purchased units cost than as many of a slice, at their orders' prices. Their other costs come by other feeds, and would
+/// make the books depend on which feed is first.
+fn dearer_purchases<B: Trails>(books: &mut B, cell: &CellKey, issue_id: &IssueId, slice_id: &str) -> Read<i64, B> {
+    let cost_of = |slice: &Slice, units: i64| {
+        let minor = slice.kept.as_ref().map_or(slice.cost_minor, |kept| kept.cost_minor);
+        share(minor, 0, units.min(slice.quantity), slice.quantity)
+    };
+    let (own, mut dearer_minor) = (books.slice(slice_id)?, 0);
+    for part in books.issue(issue_id)?.parts {
+        if let Some(Origin::Layer { number, .. }) = part.origin
+            && let Some(other) = books.known_slice(&slice_key(cell, number))?
+            && !other.purchase_line.is_empty()
+        {
+            dearer_minor += cost_of(&other, part.quantity) - cost_of(&own, part.quantity);
+        }
+    }
+    Ok(dearer_minor)
 }
 
 /// Takes the difference between the units that left and the receipt's own out of cost of sales, and returns the postings. At the site that received

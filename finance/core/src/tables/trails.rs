@@ -79,6 +79,11 @@ pub(crate) trait Trails: Stock {
         read(self, key)?.ok_or_else(|| Fault::Corrupt(format!("{key} is referred to, and is no receipt's slice")))
     }
 
+    /// The slice of a layer; `None`: the layer came by no purchase and no refurbishing.
+    fn known_slice(&mut self, key: &str) -> Read<Option<Slice>, Self> {
+        read(self, key)
+    }
+
     fn put_slice(&mut self, slice: Slice) {
         write(self, slice_key(&slice.cell, slice.layer), slice);
     }

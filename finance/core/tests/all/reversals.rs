@@ -91,7 +91,9 @@ fn goods_go_back_from_any_site_without_a_cost_of_sales() {
         desk.take(&mut ledger, "ann", received_invoice(invoiced("I-1", vec![goods("A", 10, 10_000)])));
         ledger.send("node/dc-1", transfer_shipped("S1", "T1", "st-1", &[(1, "A", 10)]));
         ledger.send("node/st-1", transfer_received("TR1", "T1", "dc-1", (1, "A"), [10, 0, 0], [0; 3]));
-        ledger.send("node/dc-1", opened("O2", "A", 10, 20_000));
+        let Fact::StockReceived(mut dearer) = received("R2", "A", 10, 20_000) else { unreachable!() };
+        dearer.reference = "PO-2".into();
+        ledger.send("node/dc-1", Fact::StockReceived(dearer));
         let back = |id, units| {
             let mut fact = taken_back(id, "R1", "A", units, units * 1_000, ToSupplier);
             let Fact::StockWrittenOff(off) = &mut fact else { unreachable!() };

@@ -28,7 +28,7 @@ mod say {
         &[("sellable", "Sellable"), ("damaged", "Damaged"), ("quarantined", "Quarantined")];
 
     kit::texts! {
-        delivery(item: &str, day: &str, units: i64) = "{item}: {units} received on {day}";
+        delivery(item: &str, day: &str, units: i64) = "{item}: {units} of the delivery on {day}";
         at_most(units: i64) = "At most {units} of this delivery can go back.";
     }
 }
