@@ -189,8 +189,8 @@ impl Business {
             self.happens(ended, "node/dc-1", shipped(&format!("S{n}"), &id, &lines));
         }
         for (item, line) in (0..3).zip(1..) {
-            // The tax point is dispatch, or an earlier payment of VAT.
-            let paid = paid.filter(|_| market.rates[item] > 0);
+            // The tax point is dispatch, or an earlier payment of a sale that states its VAT, be it at a rate of 0.
+            let paid = paid.filter(|_| market.rates[0] > 0);
             let point = paid.into_iter().chain(is_shipped.then_some(ended)).min();
             let sale = (market, item, nets[item]);
             point.inspect(|on| self.counts_sale(*on, sale, None));
