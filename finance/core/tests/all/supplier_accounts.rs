@@ -76,7 +76,7 @@ impl Account {
         invoice.clone()
     }
 
-    fn enter(&mut self, lines: Vec<SupplierInvoiceLine>, corrects: &str, has_tax: bool) -> String {
+    fn enter(&mut self, lines: Vec<SupplierInvoiceLine>, corrects: &str, deposit_tax_minor: i64) -> String {
         let (id, is_cost) = (self.id(), !lines[0].deposit);
         let net_minor: i64 = lines.iter().map(|line| line.net_minor).sum();
         let paper = SupplierInvoiceReceived {
@@ -85,7 +85,8 @@ impl Account {
             ..invoiced(&id, lines)
         };
         // A rate of 100 % has no rounding, so the tax must equal the cost.
-        let paper = if has_tax { with_tax(paper, ("GB", 1_000_000, net_minor), false) } else { paper };
+        let tax_minor = if is_cost { net_minor } else { deposit_tax_minor };
+        let paper = if tax_minor > 0 { with_tax(paper, ("GB", 1_000_000, tax_minor), false) } else { paper };
         self.billed_minor +=
             i64::from(is_cost) * if corrects.is_empty() { paper.total_minor } else { -paper.total_minor };
         self.desk.take(&mut self.ledger, "ann", received_invoice(paper));
@@ -96,7 +97,7 @@ impl Account {
     fn credit(&mut self, at: usize, units: i64, minor: i64) {
         let id = self.bills[at].0.clone();
         self.has_credited_units |= units > 0;
-        self.enter(vec![goods("A", units, minor)], &id, true);
+        self.enter(vec![goods("A", units, minor)], &id, 0);
         self.bills[at] = (id, self.bills[at].1 - units, self.bills[at].2 - minor);
     }
 
@@ -174,7 +175,7 @@ impl Account {
                 let lines = [goods("A", units, units * (price + above)), carriage]
                     .into_iter()
                     .filter(|line| line.net_minor > 0);
-                let id = self.enter(lines.collect(), "", true);
+                let id = self.enter(lines.collect(), "", 0);
                 self.bills.push((id, units, units * (price + above)));
             }
             Step::CreditUnits(units, at) => {
@@ -185,7 +186,9 @@ impl Account {
                 self.credit(at, 0, minor)
             }
             Step::CreditPrice(..) => {}
-            Step::Deposit(net_minor, has_tax) => drop(self.enter(vec![deposit(net_minor)], "", has_tax)),
+            Step::Deposit(net_minor, has_tax) => {
+                drop(self.enter(vec![deposit(net_minor)], "", i64::from(has_tax) * net_minor))
+            }
             Step::Release(at) => self.documents.get(at).cloned().into_iter().for_each(|id| self.release(&id)),
             Step::Settle(quarters, at) => {
                 self.documents.get(at).cloned().into_iter().for_each(|id| self.settle(&id, quarters))
@@ -219,7 +222,7 @@ impl Account {
             if record.lines[0].deposit && record.total_minor > record.deposit_minor {
                 let tax_minor = record.taxes.first().map_or(0, |tax| tax.tax_minor) - record.deposit_tax.used_minor;
                 let net_minor = record.total_minor - record.deposit_minor - tax_minor;
-                self.enter(vec![deposit(net_minor)], &id, !record.taxes.is_empty());
+                self.enter(vec![deposit(net_minor)], &id, tax_minor);
             }
         }
         self.release_all();

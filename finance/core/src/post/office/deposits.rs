@@ -60,7 +60,10 @@ fn deduct<B: Ledger + Suppliers>(
     if minor <= 0 {
         return Ok(());
     }
-    let tax_minor = share(deposit.unused_deposit().1, 0, minor, unused_minor(deposit));
+    // The VAT that stays is rounded down, so none is left without a net amount that a credit note could take.
+    let stays = i128::from(deposit.tax_minor()) * i128::from(unused_minor(deposit) - minor);
+    let stays_minor = i64::try_from(stays / i128::from(deposit.total_minor)).unwrap_or(0);
+    let tax_minor = (deposit.unused_deposit().1 - stays_minor).clamp(0, minor);
     let net_minor = minor - tax_minor;
     bill.settle(minor);
     bill.deposit_minor += minor;
