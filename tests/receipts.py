@@ -270,6 +270,12 @@ class Day:
         self.has("its return names the debt, and is no exchange", till.text(), "£300.00 of this order is unpaid", "Refund", without="Exchange")
         self.checks.page("return-unpaid")
         self.has("nor on a stale page", self.post("/till/swaps", "order=OWES-1"), "take the payment first")
+        (desk,) = self.shop.services("desk")
+        os.kill(desk, signal.SIGSTOP)
+        try:
+            self.has("nor while the office is away", self.post("/till/swaps", "order=OWES-1"), "may be unpaid")
+        finally:
+            os.kill(desk, signal.SIGCONT)
 
     def lost_journal(self) -> None:
         self.shop.kill_node()
