@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::records::{Issuer, Party};
 use stockmesh_proto::common::v1::{LinePrice, PaymentTerms, TaxRegime, Tender};
+use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
-use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, InvoiceRequested};
+use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, InvoiceRequested, PaymentMove, PaymentMoved};
 use stockmesh_types::LegalEntity;
 
 use crate::common::facts::{
@@ -184,6 +185,14 @@ fn customers_get_invoices_of_paid_sales_on_request() {
     let asked = InvoiceRequested { sale_id: "O1".into(), customer: "jo".into(), ..Default::default() };
     keeper.hand("ann", Document::InvoiceRequested(asked));
     keeper.send("node/st-1", returned_order("R2", "O1", 1, "A", 1), "2026-01-20");
+    // The desk tracks this order's payments, and it has none.
+    keeper.send("coordinator/1", ordered("O2", PaymentTerms::Prepaid, &lines), "2026-01-21");
+    let (move_id, r#move) = (crate::common::request_id(9_000), PaymentMove::Followed.into());
+    let followed = PaymentMoved { move_id, order_id: "O2".into(), r#move, ..Default::default() };
+    keeper.send("desk/main", Fact::PaymentMoved(followed), "2026-01-21");
+    keeper.send("node/st-1", shipped("S2", "O2", &[(1, "A", 3), (2, "A", 1)]), "2026-01-21");
+    let asked = InvoiceRequested { sale_id: "O2".into(), customer: "jo".into(), ..Default::default() };
+    keeper.hand("ann", Document::InvoiceRequested(asked));
     keeper.end();
     let config = format!("listen = \"127.0.0.1:0\"\ndata_dir = {books_dir:?}\n{CONFIG}");
     std::fs::write(dir.path().join("finance.toml"), config).unwrap();
@@ -191,13 +200,16 @@ fn customers_get_invoices_of_paid_sales_on_request() {
     let by_receipt = r#"{"sale_id": "2-0001", "node": "st-1", "customer": "jo", "person": "ann"}"#;
     let issued = finance.json(&["call", "BillingService/IssueInvoice", "--json", by_receipt]);
     assert_eq!(issued["bills"][0]["order_id"], TILL_SALE, "{issued}");
-    for (number, total) in [("1", "17.81"), ("2", "3.60"), ("3", "10.81")] {
+    for (number, total, due) in
+        [("1", "17.81", "0.00"), ("2", "3.60", "0.00"), ("3", "17.81", "17.81"), ("4", "10.81", "0.00")]
+    {
         let file = out(dir.path()).join(format!("paid-{number}.xml"));
         let (code, text) = finance.run(&["billing", "get", "uk", number, "--xml", file.to_str().unwrap()]);
         assert_eq!(code, Some(0), "{text}");
         let xml = std::fs::read_to_string(file).unwrap();
-        for part in [format!("<ram:GrandTotalAmount>{total}<"), "<ram:DuePayableAmount>0.00<".to_owned()] {
+        for part in [format!("<ram:GrandTotalAmount>{total}<"), format!("<ram:DuePayableAmount>{due}<")] {
             assert!(xml.contains(&part), "{part}: {xml}");
         }
+        assert_eq!(xml.contains("<ram:IBANID>"), due != "0.00", "{xml}");
     }
 }
