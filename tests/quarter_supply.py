@@ -131,8 +131,9 @@ class Supply:
         """A supplier has paid the VAT on imported samples at the border, and bills it with the freight. Amounts differ, or it is a duplicate."""
         import_vat = IMPORT_VAT + self.random.randrange(IMPORT_VAT)
         owed = FREIGHT + FREIGHT_VAT + import_vat
-        bill = {"supplier": next(iter(SUPPLIERS)), "number": self.document_number("C"), "lines[0].key": "Expenses:Freight", "lines[0].net": pounds(FREIGHT)}
-        self.owner.send("/payables/new", "Enter bill", bill | {"rate": "20", "import_vat": pounds(import_vat), "total": pounds(owed)})
+        self.owner.send("/payables/new", "Find", {"supplier": next(iter(SUPPLIERS)), "number": self.document_number("C"), "find": "freight"})
+        self.owner.press("Add Freight")
+        self.owner.press("Enter bill", {"lines[0].net": pounds(FREIGHT), "rate": "20", "import_vat": pounds(import_vat), "total": pounds(owed)})
         self.tally.payables += owed
         self.tally.inputs += FREIGHT
         self.tally.input_vat += FREIGHT_VAT + import_vat
