@@ -109,11 +109,14 @@ fn on_account(line: &BankItem, items: &[&OpenItem]) -> Option<Proposal> {
     let said = squeezed(&text_of(line));
     let says = |text: &str| squeezed(text).len() > 2 && said.contains(&squeezed(text));
     let of_customers = || items.iter().filter(|item| !item.customer.is_empty());
-    let named = of_customers().filter(|item| says(&item.number) || says(&short_name(&item.party)));
+    // An invoice from before these books has its old number as its id.
+    let says_number =
+        |item: &OpenItem| says(&item.number) || (item.part.kind == PartKind::Invoice && says(&item.part.id));
+    let named = of_customers().filter(|item| says_number(item) || says(&short_name(&item.party)));
     let customers = Vec::from_iter(named.map(|item| item.customer.as_str()).collect::<BTreeSet<_>>());
     let ([customer], 1..) = (customers.as_slice(), line.amount_minor) else { return None };
     let mut debts: Vec<_> = of_customers().filter(|item| item.customer == *customer).collect();
-    debts.sort_by_key(|item| (!says(&item.number), item.date));
+    debts.sort_by_key(|item| (!says_number(item), item.date));
     let (mut parts, mut rest_minor) = (Vec::new(), line.amount_minor);
     for OpenItem { part, .. } in debts {
         let amount_minor = part.amount_minor.clamp(0, rest_minor);
@@ -416,7 +419,7 @@ mod tests {
 
     #[test]
     fn a_customers_overpayment_is_proposed_as_their_credit() {
-        let (part, date) = (BankPart::new(PartKind::Invoice, "O1", 42_000), BusinessDate::from_days(20_000));
+        let (part, date) = (BankPart::new(PartKind::Invoice, "OLD-1", 42_000), BusinessDate::from_days(20_000));
         let [document_kind, party, number, customer] = ["", "Meadow Florists Ltd", "UK-7", "c-1"].map(String::from);
         let items = [OpenItem { part: part.clone(), document_kind, party, number, date, customer }];
         let proposed = |text: &str| {
@@ -425,6 +428,7 @@ mod tests {
             propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap()).remove(0).parts
         };
         assert_eq!(proposed("MEADOW FLORISTS"), [part, BankPart::new(PartKind::Customer, "c-1", 8_000)]);
+        assert_eq!(proposed("M F OLD-1"), proposed("MEADOW FLORISTS"));
         assert_eq!(proposed("SOMEBODY ELSE"), []);
     }
 
