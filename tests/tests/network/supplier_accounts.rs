@@ -61,7 +61,7 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     let (number, mut delivery) = (id.as_str().unwrap(), receipt("dc-1", MUG, 6, 1_000));
     (delivery.inbound_id, delivery.reference, delivery.lines[0].inbound_line) =
         (format!("po/{number}"), number.to_owned(), 1);
-    let receipt_id = delivery.receipt_id.clone();
+    delivery.receipt_id = "r-1".into();
     world.clients.receive_stock(delivery).await.unwrap();
     world.settle().await;
     let of_order = format!("purchase_order={number}");
@@ -118,7 +118,7 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     world.receive("store-1", MUG, 5, 900).await;
     world.settle().await;
     let page = format!("/purchase-orders/return?id={number}");
-    let goods = format!("delivery={receipt_id}+{MUG}&site=store-1&condition=sellable&do=save");
+    let goods = format!("delivery=r-1+{MUG}&site=store-1&condition=sellable&do=save");
     let send = async |quantity: i64| {
         buyer.post(&page, &format!("request={}&{goods}&quantity={quantity}", new_request_id())).await
     };
