@@ -178,6 +178,58 @@ fn receivables_are_paid_deducted_and_lost() {
     );
 }
 
+/// An old invoice of 12.00 with VAT of 2.00 is seven months overdue.
+#[test]
+fn payments_credits_and_write_offs_can_be_taken_back() {
+    let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
+    let mut issuer = stockmesh_finance_core::settings::Issuer::default();
+    issuer.party.country_code = "GB".into();
+    let invoicing = [(stockmesh_types::LegalEntity::new("uk").unwrap(), issuer)].into();
+    ledger.books.keep_by(stockmesh_finance_core::Settings { invoicing, ..Default::default() });
+    let mut post = |id, bank, line: VoucherLine| {
+        posted(&mut ledger, &mut desk, id, bank, vec![VoucherLine { customer: "K-7".into(), ..line }])
+    };
+    post("P1", "", VoucherLine { due_date: "2025-06-01".into(), ..order_line(ReceivableOpening, "OLD-1", 1_200) });
+    post("P2", "Main", order_line(CustomerPaid, "OLD-1", 1_200));
+    expect(
+        post("P3", "Main", order_line(PaymentReturned, "OLD-1", 1_200)),
+        "receivable.returned/1 uk 2026-01-12/2026-01-12
+         Assets:AccountsReceivable 1200
+         Assets:Bank:Main -1200",
+    );
+    let lost = order_line(ReceivableWrittenOff, "OLD-1", 1_200);
+    expect(
+        post("P4", "", VoucherLine { jurisdiction: "GB".into(), tax_rate_ppm: 200_000, tax_minor: 200, ..lost }),
+        "receivable.written-off/2 uk 2026-01-12/2026-01-12
+         Expenses:CreditLoss 1200
+         Assets:AccountsReceivable -1200
+         bad-debt.relieved/1 uk 2026-01-12/2026-01-12
+         Assets:InputTax:GB 200
+         Expenses:CreditLoss -200",
+    );
+    expect(
+        post("P5", "", order_line(WriteOffReversed, "OLD-1", 300)),
+        "bad-debt.reversed/1 uk 2026-01-12/2026-01-12
+         Assets:AccountsReceivable 300
+         Expenses:CreditLoss -300
+         bad-debt.relief-repaid/1 uk 2026-01-12/2026-01-12
+         Expenses:CreditLoss 50
+         Liabilities:TaxPayable:GB -50",
+    );
+    expect(
+        post("P6", "", voucher_line(CreditOpening, 80)),
+        "receivable.opening-credit/1 uk 2026-01-12/2026-01-12
+         Equity:OpeningBalances 80
+         Liabilities:UnappliedCash -80",
+    );
+    expect(
+        post("P7", "Main", voucher_line(CustomerRefunded, 80)),
+        "receivable.refunded/1 uk 2026-01-12/2026-01-12
+         Liabilities:UnappliedCash 80
+         Assets:Bank:Main -80",
+    );
+}
+
 #[test]
 fn an_earlier_practice_writes_off_against_the_allowance_alone() {
     let (mut ledger, mut desk) = (invoiced_order(), Desk::default());

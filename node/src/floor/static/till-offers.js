@@ -61,7 +61,7 @@ function withOffer(offer, rows, lines, plan) {
   const listed = rows.map((at) => lines[at].each * lines[at].quantity);
   const due = rows.map((at, n) => listed[n] - minorOf(plan[at]));
   const [spend, units] = [sum(offer.after_discounts ? due : listed, (one) => one), sum(rows, (at) => lines[at].quantity)];
-  const [, ppm, minor] = offer.tiers.findLast(([threshold]) => threshold <= (offer.by_quantity ? units : spend)) ?? [];
+  const [, ppm, minor] = offer.tiers.filter(([threshold]) => threshold <= (offer.by_quantity ? units : spend)).at(-1) ?? [];
   if (minor === undefined || spend < offer.min_spend || units < offer.min_quantity) return plan;
   // An item discount is taken off the price of a single unit, and has to beat the quantity break.
   const breaks = rows.map((at) => (offer.order || plan[at].length ? 0 : Math.max(0, lines[at].single - lines[at].each) * lines[at].quantity));
