@@ -182,7 +182,7 @@ fn receivables_are_paid_deducted_and_lost() {
 #[test]
 fn payments_credits_and_write_offs_can_be_taken_back() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
-    let mut issuer = stockmesh_finance_core::settings::Issuer::default();
+    let mut issuer = stockmesh_finance_core::records::Issuer::default();
     issuer.party.country_code = "GB".into();
     let invoicing = [(stockmesh_types::LegalEntity::new("uk").unwrap(), issuer)].into();
     ledger.books.keep_by(stockmesh_finance_core::Settings { invoicing, ..Default::default() });
