@@ -74,7 +74,7 @@ def fill(database: Path, items: int, days: int) -> int:
                 0, 0, 0, 0, 0 FROM sale ORDER BY period, node, item;
             {index};
             INSERT INTO stock_day SELECT item, node, {today} - 1 - age, -sold, 0, 0, 0, 0, 0, 0, 0 FROM sale;
-            INSERT INTO stock_level SELECT node, item, units, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, units, units, 0, {UNKNOWN}, 'fine', 0
+            INSERT INTO stock_level SELECT node, item, units, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, units, units, 0, {UNKNOWN}, 'fine', 0, 0
                 FROM (SELECT node, item, units FROM series UNION ALL SELECT '', item, sum(units) FROM series GROUP BY item);
             PRAGMA journal_mode = WAL;
         """)

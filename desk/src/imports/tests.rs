@@ -99,7 +99,7 @@ fn a_column_that_is_not_mapped_is_not_read_whatever_its_heading() {
     assert_eq!(matched.columns, [("item", "Part".to_owned()), ("price", "Buy".to_owned())]);
     let mut outcome = Outcome::default();
     outcome.add_table(&matched, &[]);
-    assert_eq!(outcome.notes, Vec::<String>::new());
+    assert_eq!(outcome.notes, ["columns that look like tax, price or balance, and are not read: Price"]);
 }
 
 fn person(name: &str) -> Principal {

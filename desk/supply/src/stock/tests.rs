@@ -470,7 +470,7 @@ fn figures_say_that_they_are_incomplete_during_a_backfill() {
 #[test]
 fn a_page_of_a_large_catalog_reads_little() {
     let rows = "INSERT INTO stock_level SELECT '', 'I-' || n, n, 0, 0, 0, 0, 0, 0, 0, n / 49995, 1, NULL, 0, n, n, 7, n, \
-                CASE WHEN n > 49995 THEN 'low' ELSE 'fine' END, 0 FROM series;";
+                CASE WHEN n > 49995 THEN 'low' ELSE 'fine' END, 0, 0 FROM series;";
     let file = History::of(ALONE, &format!("{OTHERS} {rows}"));
     for view in [StockView::Unspecified, StockView::Low, StockView::LowOrOut, StockView::Incoming] {
         for sort in [StockSort::Unspecified, StockSort::Available, StockSort::Cover, StockSort::OnHand] {
