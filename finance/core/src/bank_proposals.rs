@@ -171,8 +171,11 @@ fn document(line: &BankItem, items: &[&OpenItem], currency: Currency) -> Option<
         date: if item.part.kind == PartKind::Document { item.date } else { line.date },
         amount_minor: item.part.amount_minor,
     });
-    let best = candidates(line, &documents.collect::<Vec<_>>(), currency).into_iter().next()?;
-    let item = items[best.document.kind.parse::<usize>().ok()?];
+    let found = candidates(line, &documents.collect::<Vec<_>>(), currency);
+    let found = found.iter().filter_map(|one| Some((one, items[one.document.kind.parse::<usize>().ok()?])));
+    // On a tie, money that is known to have moved comes before somebody else's invoice of that amount.
+    let (best, item) =
+        found.min_by_key(|(one, item)| (std::cmp::Reverse(one.points), item.part.kind != PartKind::Document))?;
     proposal(vec![item.part.clone()], best.is_clear || item.document_kind == "transfer")
 }
 
@@ -430,6 +433,19 @@ mod tests {
         assert_eq!(proposed("MEADOW FLORISTS"), [part, BankPart::new(PartKind::Customer, "c-1", 8_000)]);
         assert_eq!(proposed("M F OLD-1"), proposed("MEADOW FLORISTS"));
         assert_eq!(proposed("SOMEBODY ELSE"), []);
+    }
+
+    #[test]
+    fn a_recorded_payment_comes_before_an_invoice_of_its_amount() {
+        let date = BusinessDate::from_days(20_000);
+        let items = [(PartKind::Invoice, "A-1"), (PartKind::Document, "P-1")].map(|(kind, id)| {
+            let (document_kind, party, number, customer) = Default::default();
+            OpenItem { part: BankPart::new(kind, id, 42_000), document_kind, party, number, date, customer }
+        });
+        let (reference, document) = Default::default();
+        let line = BankItem { date, amount_minor: 42_000, reference, text: "CHEQUE".into(), document, matched: None };
+        let proposed = propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap()).remove(0);
+        assert_eq!((proposed.parts, proposed.is_clear), (vec![items[1].part.clone()], false));
     }
 
     #[test]
