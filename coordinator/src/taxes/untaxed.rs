@@ -69,7 +69,7 @@ pub(super) fn unrated(
         |site: &Place| rates.taxes(site, "", day).is_ok_and(|taxes| taxes.iter().any(|tax| tax.rate_ppm > 0));
     let Some(home) = sites.filter(|_| is_inside(to)).filter(is_inside).find(is_levied) else { return (None, None) };
     // Below the threshold for distance sales, consumers pay the seller's VAT. Prices without tax are for businesses, who may owe it themselves.
-    let home = Some(home).filter(|_| computes && prices(order).all(|price| price.taxes_inside));
+    let home = (computes && prices(order).all(|price| price.taxes_inside)).then_some(home);
     let tax = home.as_ref().map_or_else(|| "no VAT".to_owned(), |home| format!("the VAT of {}", home.country_code));
     (
         home,

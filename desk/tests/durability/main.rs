@@ -7,6 +7,7 @@ mod facts;
 #[path = "../../base/src/mail/fake.rs"]
 mod fake_mail;
 #[path = "../../orders/src/payments/provider/fake.rs"]
+#[expect(dead_code, reason = "the tests of payments use the rest")]
 mod fake_stripe;
 mod killed;
 mod messages;
