@@ -211,7 +211,7 @@ def check_books(office: Owner, lines: list[Line], fees: int, order: str) -> None
     office.press("Matched")
     office.inspect("matched")
     office.browser.hit(row(office, "C CALLER", "button"))
-    office.told("still counts as paid")
+    office.told("Match undone")
     office.press("To match")
     office.browser.hit(row(office, "C CALLER", "button"))
     office.told("1 bank line matched")
