@@ -2,8 +2,7 @@
 //!
 //! They take the cost of the site's last goods receipt. A site that never had one uses the cost of the last transfer that it received. That cost
 //! comes from the sender's feed, so it may not be final yet. The units are then worth 0 until it is, which makes their value independent of the
-//! order in which feeds reach finance. A site with neither takes its company's cost, as the books have it at that moment: waiting for the site's
-//! own first cost would leave most such units at 0 for ever.
+//! order in which feeds reach finance.
 //!
 //! Must not know: facts.
 
@@ -14,7 +13,6 @@ use crate::late::{Place, issue_changed, pass_on};
 use crate::late_steps::Late;
 use crate::records::{Cell, CellKey, Estimate, Estimated, IssueId, ReturnId, TransferCost, UnitCost};
 use crate::rules::{Line, STOCK_FOUND};
-use crate::settings::practice::FOUND_AT_COMPANY_COST;
 use crate::tables::{Costs, Read};
 
 pub(crate) fn issue_of_return(id: &ReturnId) -> IssueId {
@@ -54,34 +52,6 @@ impl Cell {
     }
 }
 
-/// The cost of units at a site that has none: the mean of the last receipts at its company's other sites. Stock without a currency takes theirs.
-pub(crate) fn company_cost<B: Costs>(books: &mut B, key: &CellKey, entity: &LegalEntity) -> Read<Option<UnitCost>, B> {
-    let (has_cost, mut currency) =
-        books.read_cell(key, |cell| (cell.last_cost.is_some() || cell.last_transfer.is_some(), cell.currency))?;
-    if has_cost || books.settings().practice < FOUND_AT_COMPANY_COST || !books.supplier_of(key)?.is_empty() {
-        return Ok(None);
-    }
-    let mut sum = UnitCost { quantity: 0, value_minor: 0 };
-    for node in books.node_ids()? {
-        if books.node(&node)?.is_none_or(|known| known.entity != *entity) {
-            continue;
-        }
-        let other = CellKey { node, stock_key: key.stock_key.clone() };
-        let last =
-            books.read_cell(&other, |cell| cell.last_cost.filter(|_| cell.supplier.is_empty()).zip(cell.currency))?;
-        if let Some((last, kept_in)) = last.filter(|(last, _)| last.value_minor > 0)
-            && *currency.get_or_insert(kept_in) == kept_in
-        {
-            sum = UnitCost { quantity: sum.quantity + last.quantity, value_minor: sum.value_minor + last.value_minor };
-        }
-    }
-    if sum.quantity == 0 {
-        return Ok(None);
-    }
-    books.edit_cell(key, |cell| cell.currency = currency)?;
-    Ok(Some(sum))
-}
-
 /// Values a new layer of found units, at once or when the cost of the last transfer is final.
 pub(crate) fn value_found<B: Costs>(
     books: &mut B,
@@ -91,8 +61,7 @@ pub(crate) fn value_found<B: Costs>(
     stamp: &Stamp,
 ) -> Read<(), B> {
     let units = Estimated::Found { layer, entity: entity.clone(), about };
-    let borrowed = company_cost(books, key, entity)?.map(|cost| cost.of(quantity));
-    let Some(value_minor) = borrowed.or(books.read_cell(key, |cell| cell.estimate(quantity))?) else {
+    let Some(value_minor) = books.read_cell(key, |cell| cell.estimate(quantity))? else {
         return books.edit_cell(key, |cell| cell.await_transfer(quantity, units));
     };
     let mut work = Vec::new();

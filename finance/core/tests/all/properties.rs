@@ -7,12 +7,12 @@ use proptest::prelude::*;
 use stockmesh_finance_core::accounts::{is_eliminated, part};
 use stockmesh_finance_core::memory::MemoryRecords;
 use stockmesh_finance_core::records::{Expense, Issuer, OfficeRecord, PassageKind};
-use stockmesh_finance_core::settings::{GroupTax, practice};
+use stockmesh_finance_core::settings::GroupTax;
 use stockmesh_finance_core::taxes::TaxKind;
 use stockmesh_finance_core::{Offered, Settings, Source};
 use stockmesh_proto::common::v1::{PaymentTerms, Tender};
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{AdjustReason, LandedCost, LandedCostBasis, LandedReceipt, SupplierInvoiceLine};
+use stockmesh_proto::feed::v1::{LandedCost, LandedCostBasis, LandedReceipt, SupplierInvoiceLine};
 use stockmesh_types::{ChainHash, FeedId, LegalEntity, Reason, share};
 
 use crate::common::*;
@@ -126,21 +126,6 @@ fn check_custody(records: &MemoryRecords, balances: &BTreeMap<String, i64>) {
     }
 }
 
-/// Whether a site of the company with two sites finds units of an item before its first receipt of that item.
-fn may_borrow_a_cost(world: &World) -> bool {
-    world::NODES[..2].iter().filter_map(|node| world.feeds.get(&format!("node/{node}"))).any(|feed| {
-        let mut received = Vec::new();
-        feed.iter().any(|sent| match &sent.body.fact {
-            Some(Fact::StockReceived(receipt)) => {
-                received.extend(receipt.lines.iter().filter(|line| line.quantity > 0).map(|line| &line.stock_key));
-                false
-            }
-            Some(Fact::StockAdjusted(of)) => of.reason() == AdjustReason::Found && !received.contains(&&of.stock_key),
-            _ => false,
-        })
-    })
-}
-
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
 
@@ -227,11 +212,8 @@ proptest! {
         others in proptest::collection::vec(0_usize..4, 0..150),
     ) {
         let world = World::of(&steps, false);
-        // A company's cost is the one known at the moment. Without that one rule, such a history too gives the same books.
-        let practice = if may_borrow_a_cost(&world) { practice::FOUND_AT_COMPANY_COST - 1 } else { practice::PRESENT };
-        let settings = || Settings { practice, ..Settings::default() };
-        let mut one = ledger_by(settings(), &world.interleaved(&choices), 1);
-        let mut other = ledger_by(settings(), &world.interleaved(&others), 7);
+        let mut one = ledger_of(&world.interleaved(&choices), 1);
+        let mut other = ledger_of(&world.interleaved(&others), 7);
         prop_assert_eq!(one.balances(), other.balances());
         prop_assert_eq!(stock(one.books.records()), stock(other.books.records()));
     }
