@@ -122,6 +122,11 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     let send = async |quantity: i64| {
         buyer.post(&page, &format!("request={}&{goods}&quantity={quantity}", new_request_id())).await
     };
+    eventually("the desk has the delivery", || async {
+        let form = buyer.get(&page).await;
+        if form.contains("6 of the delivery") { Ok(()) } else { Err(form) }
+    })
+    .await;
     assert_shows(&send(7).await, "At most 6 of this delivery");
     send(2).await;
     eventually("the supplier owes for two, and four are left", || async {
