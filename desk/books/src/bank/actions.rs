@@ -2,6 +2,7 @@
 
 use desk_orders::payments::transfers::{self, Matched};
 use kit::keys::hex;
+use kit::store::Connection;
 use kit::web::flash::{Flash, Undo};
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
@@ -10,6 +11,7 @@ use kit::web::{Editor, Field, Reply, Tone};
 use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::cases::nth_request;
 use stockmesh_proto::common::v1::Money;
+use stockmesh_proto::feed::v1::BankPartKind;
 use stockmesh_proto::feed::v1::{
     BankLineMatched, BankLineUnmatched, BankOpeningBooked, BankRule, BankRuleSet, BankStatementWithdrawn,
 };
@@ -51,7 +53,15 @@ async fn pay_order(
     let (statement, request) = (matched.statement.clone(), request.to_owned());
     let by = visitor.credentials.caller.principal().clone();
     let amount = Money { currency_code: key.currency.clone(), minor: part.minor };
-    visitor.desk.writer.run(move |connection| order.add(connection, (&statement, &request), amount, &by)).await
+    let pays_order = part.pays_order;
+    let pay = move |connection: &Connection| {
+        // Finance can't tell a payment that was taken back from a refunded one, and offers it as if the order had it.
+        if pays_order || order.lacks_transfer(connection, amount.minor)? {
+            order.add(connection, (&statement, &request), amount, &by)?;
+        }
+        Ok(())
+    };
+    visitor.desk.writer.run(pay).await
 }
 
 async fn set_rule(visitor: &Visitor, key: &Key, rule: BankRule) -> Result<(), Reject> {
@@ -80,7 +90,7 @@ pub async fn match_lines(
     let mut troubles =
         Vec::from_iter((!answer.refusal.is_empty()).then(|| finding(&visitor.locale, &answer.refusal, "")));
     for matched in matches.iter().take(answer.matched as usize) {
-        for part in matched.parts.iter().filter(|part| part.pays_order) {
+        for part in matched.parts.iter().filter(|part| part.kind() == BankPartKind::Prepayment && part.minor > 0) {
             let refusal = pay_order(visitor, (&key, request), matched, part).await.err();
             troubles.extend(refusal.map(|reject| say::order_not_paid(&part.id, &for_people(&reject.message))));
         }

@@ -69,6 +69,13 @@ impl Matched {
         Ok(payments)
     }
 
+    /// Whether a transfer of the order was taken back, and its other transfers don't explain a line of this amount.
+    pub fn lacks_transfer(&self, connection: &Connection, minor: i64) -> Result<bool, StoreError> {
+        let payments = tables::of_order(connection, &self.order_id)?;
+        let paid = || payments.iter().filter(|one| one.kind == Kind::Transfer).map(|one| one.amounts.captured_minor);
+        Ok(paid().any(|paid_minor| paid_minor == 0) && paid().sum::<i64>() < minor)
+    }
+
     /// Adds the payment that the line shows. Finance has judged the person who matched it. A repeat of `request` adds nothing, even after an undo.
     pub fn add(
         &self,
