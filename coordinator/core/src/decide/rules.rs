@@ -115,7 +115,7 @@ pub(super) fn rule_of<'s>(state: &'s State, order: &Order, now_ms: i64) -> Optio
     terms.rules.iter().enumerate().find(|(_, rule)| rule.fits(order, day, has_category))
 }
 
-/// What the rules take from all lines of an order.
+/// The input of the rules, from all lines of an order.
 pub(super) struct Goods {
     hazardous: bool,
     /// Place of the routing rule that fits.

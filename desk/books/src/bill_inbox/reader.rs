@@ -60,7 +60,7 @@ impl Extraction {
         paid.filter(|_| reading.kind != Kind::CreditNote).map(Amount)
     }
 
-    /// Who pays the VAT of a document that has none.
+    /// The payer of the VAT of a document that has none.
     pub fn tax_payer(&self) -> TaxPayer {
         let has = |category: &str| self.tax_categories.iter().any(|one| one == category);
         match self.reading.tax {

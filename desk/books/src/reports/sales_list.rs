@@ -240,7 +240,7 @@ async fn load(
         let is_part = is_paged && !(selection.page_token.is_empty() && answer.next_page_token.is_empty());
         before = last_year(visitor, &summary.scope, by, is_part.then_some(answer.rows.as_slice())).await?;
     }
-    // What has only fees, or sold only last year, is part of those totals.
+    // Rows with only fees, or only last year's sales, are part of those totals.
     let sold: BTreeSet<&String> = answer.rows.iter().map(|row| &row.key).collect();
     let unsold: BTreeSet<&String> = before.keys().chain(fees.keys()).filter(|key| !sold.contains(key)).collect();
     let mut unsold = Vec::from_iter(unsold.into_iter().map(|key| SalesRow { key: key.clone(), ..SalesRow::default() }));

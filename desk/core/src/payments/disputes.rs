@@ -120,7 +120,7 @@ impl Answer {
     }
 }
 
-/// What disputes and refunds at the provider take of an amount owed.
+/// The part of an amount owed that disputes and refunds at the provider take.
 #[derive(Default)]
 pub(super) struct Taken {
     pub settled: Vec<Wanted>,

@@ -11,7 +11,7 @@ use super::provider_refunds::unassigned_minor;
 fn state(payment: &Payment) -> &'static str {
     let amounts = &payment.amounts;
     match () {
-        // What is set off against a waiver goes back to nobody.
+        // An amount set off against a waiver goes back to nobody.
         () if amounts.captured_minor > 0 && payment.kind == Kind::Waived => "captured",
         () if amounts.captured_minor > 0 && amounts.refunded_minor == amounts.captured_minor => "refunded",
         () if amounts.captured_minor > 0 => "captured",

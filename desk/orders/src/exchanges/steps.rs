@@ -77,7 +77,7 @@ async fn arranged(
         costs_as_before(client, old.channel, currency_code, [item, wish.item.clone()]).await?;
     }
     let mut exchange = Exchange::of(&standing, &wish, new_order_id)?;
-    // What was sold may be sent again, whatever became of the item.
+    // Sold goods may be sent again, whatever became of the item.
     if !wish.item.is_empty() {
         let empty = Order { lines: Vec::new(), ..exchange.order.clone() };
         discontinued::check_added(client, &empty, &exchange.order.lines)
