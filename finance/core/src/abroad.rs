@@ -116,7 +116,7 @@ pub(crate) fn begin_stock<B: Currencies + Stock>(
 }
 
 /// Converts an amount to `wanted`, for comparison. Without a known rate the amount is unchanged.
-pub(super) fn compared_in<B: Currencies>(
+pub(crate) fn compared_in<B: Currencies>(
     books: &mut B,
     wanted: Option<Currency>,
     (minor, currency): (i64, Option<Currency>),

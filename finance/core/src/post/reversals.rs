@@ -11,25 +11,27 @@
 //! supplier.
 //!
 //! Goods may go back from a site that they were transferred to. There, and wherever the receipt's own units have moved on, other units leave at
-//! another cost. That difference stays in stock as far as the goods do.
+//! another cost. That difference stays in the site's remaining stock.
 
 use stockmesh_proto::convert::currency;
 use stockmesh_proto::feed::v1::{ReversalReason, ReversedReceipt, StockWrittenOff};
 use stockmesh_types::{Currency, NodeId, Reason, Reject, share};
 
 use super::incoming::units;
-use super::purchases::{add_to_layer, kept_currency, next_units, spread_over};
+use super::purchases::{add_to_layer, kept_currency, next_units};
+use crate::abroad::compared_in;
 use crate::accounts::{CURRENCY_EXCHANGE, Role};
 use crate::averages::follow_valuation;
 use crate::cells::Taken;
-use crate::journal::{Posting, Stamp};
+use crate::journal::Stamp;
 use crate::layers::take_units;
 use crate::outcome::{Fault, Wait};
-use crate::records::{Billed, CellKey, Expense, Issue, IssueId, Node, Origin, PurchaseLine, Slice, Stage, slice_key};
+use crate::records::{
+    Billed, CellKey, Expense, Issue, IssueId, IssuePart, Node, Origin, PurchaseLine, Slice, Stage, slice_key,
+};
 use crate::rules::{Amount, Line, Rule, cr, cr_general, dr, dr_expense, dr_general, rules};
 use crate::settings::practice::{REVERSALS_KEEP_COSTS, SUPPLIER_ACCOUNTS};
 use crate::tables::{Costs, Documents, Ledger, Posted, Read, Suppliers, Trails};
-use crate::trails::{CostShare, follow_costs};
 
 rules! {
     REVERSAL_RULES;
@@ -49,14 +51,11 @@ rules! {
         cr(Role::CostOfGoodsSold, Amount::WrittenDown),
         dr(Role::CostOfGoodsSold, Amount::Provisional), cr(Role::UnreceivedStock, Amount::Provisional),
     ];
+    /// Other units left in place of the receipt's, and the goods that stay bear the difference.
+    COST_KEPT "receipt.cost-kept/1" "Cost stays in stock:" [
+        dr(Role::Inventory, Amount::Cost), cr(Role::CostOfGoodsSold, Amount::Cost),
+    ];
 }
-
-/// Other units left in place of the receipt's, and the goods that stay bear the difference.
-static COST_KEPT: Rule = Rule {
-    name: "receipt.cost-kept/1",
-    title: "Cost stays in stock:",
-    lines: &[dr_expense(Amount::Cost), cr(Role::CostOfGoodsSold, Amount::Cost)],
-};
 
 /// Units that leave, and why.
 pub(super) struct Back<'a> {
@@ -161,7 +160,8 @@ fn reverse_slice<B: Costs + Suppliers>(
     let part = |minor: i64| share(minor, there - quantity, there, slice.quantity);
     let expected_minor: i64 = slice.expected.values().map(|minor| share(*minor, 0, quantity, there)).sum();
     let kept_minor = slice.kept.as_ref().map(|kept| part(kept.cost_minor));
-    let own_minor = kept_minor.unwrap_or_else(|| part(slice.cost_minor)) + part(slice.replaced_minor) + expected_minor;
+    let bought_minor = kept_minor.unwrap_or_else(|| part(slice.cost_minor));
+    let own_minor = bought_minor + part(slice.replaced_minor) + expected_minor;
     slice.reverse(quantity, mistake);
     let (layer, received) = (slice.layer, slice.cell.clone());
     let (whole, order_currency) = (slice.quantity, purchase.currency);
@@ -174,6 +174,7 @@ fn reverse_slice<B: Costs + Suppliers>(
         true => (0, 0),
         false => take_off(books, back.cell, (layer, whole), quantity, own_minor, mistake)?,
     };
+    let keeps_costs = books.settings().practice >= REVERSALS_KEEP_COSTS;
     let others_id = format!("{}:{layer}", back.document);
     let others = take_others(books, back, &others_id, quantity - here)?;
     let not_expected = if mistake { expected_minor } else { 0 };
@@ -191,81 +192,69 @@ fn reverse_slice<B: Costs + Suppliers>(
         // The debt is in the order's currency, and the goods are in that of their stock.
         let owed = lines_of(back.cell, &sides, Taken::default());
         books.enter(&OWED_REVERSED, entity, order_currency, stamp, about, &owed)?;
-        let worth_minor = kept_minor.filter(|_| !is_gone).unwrap_or(taken.cost_minor);
+        let worth_minor = match keeps_costs {
+            true => compared_in(books, Some(kept_in), (bought_minor, kept_before), stamp.effective)?,
+            false => kept_minor.filter(|_| !is_gone).unwrap_or(taken.cost_minor),
+        };
         let goods = lines_of(back.cell, &[(Role::Grni, worth_minor)], taken);
         books.enter(&CONVERTED_REVERSED, entity, kept_in, stamp, about, &goods)?;
     }
-    if books.settings().practice >= REVERSALS_KEEP_COSTS && !is_gone && here < quantity {
-        let difference_minor = if received == *back.cell {
-            dearer_purchases(books, back.cell, &others_id, id)?
-        } else if others.provisional_minor == 0 {
-            others.cost_minor - own_minor - books.trail(&received, layer)?.part(0, quantity, 0)
-        } else {
-            0
-        };
-        let postings = keep_in_stock(books, back.cell, (id, &received, layer), difference_minor)?;
-        books.enter_postings(
-            COST_KEPT.name,
-            entity,
-            kept_in,
-            stamp,
-            format!("{} {about}", COST_KEPT.title),
-            postings,
-        )?;
-        follow_costs(books, stamp)?;
+    if keeps_costs && here < quantity {
+        let own_minor = own_minor + books.trail(&received, layer)?.part(0, quantity, 0);
+        let own_minor = compared_in(books, Some(kept_in), (own_minor, kept_before), stamp.effective)?;
+        let own_layer = (received == *back.cell).then_some(layer);
+        let cost_minor = keep_in_stock(books, back.cell, &others_id, (quantity, own_minor), own_layer)?;
+        let line = Line { node: Some(&back.cell.node), item: Some(back.cell.item()), cost_minor, ..Line::new() };
+        books.enter(&COST_KEPT, entity, kept_in, stamp, about, &[line])?;
     }
     let (Some(worth_minor), Some(kept_before)) = (kept_minor, kept_before) else { return Ok(()) };
     let debt_minor = debts.owed_minor + debts.claimed_minor;
     books.note_goods_debt(entity, (order_currency, kept_before), stamp.posting, (-debt_minor, -worth_minor))
 }
 
-/// How much more an issue's purchased units cost than as many of a slice, at their orders' prices. Their other costs come by other feeds, and would
-/// make the books depend on which feed is first.
-fn dearer_purchases<B: Trails>(books: &mut B, cell: &CellKey, issue_id: &IssueId, slice_id: &str) -> Read<i64, B> {
-    let cost_of = |slice: &Slice, units: i64| {
-        let minor = slice.kept.as_ref().map_or(slice.cost_minor, |kept| kept.cost_minor);
-        share(minor, 0, units.min(slice.quantity), slice.quantity)
-    };
-    let (own, mut dearer_minor) = (books.slice(slice_id)?, 0);
-    for part in books.issue(issue_id)?.parts {
-        if let Some(Origin::Layer { number, .. }) = part.origin
-            && let Some(other) = books.known_slice(&slice_key(cell, number))?
-            && !other.purchase_line.is_empty()
-        {
-            dearer_minor += cost_of(&other, part.quantity) - cost_of(&own, part.quantity);
-        }
-    }
-    Ok(dearer_minor)
-}
-
-/// Takes the difference between the units that left and the receipt's own out of cost of sales, and returns the postings. At the site that received
-/// them, the receipt's other units now stand for those that left, wherever they are. At another site, its remaining stock does.
+/// Adds to the site's newest stock how much more an issue's units cost than the receipt's own, and returns the amount.
+///
+/// `own_layer`: the receipt's layer, if it is at this site. Then the share of its units that were sold stays in cost of sales, and only the site's
+/// own purchases count, whose cost no other site's feed can change.
 fn keep_in_stock<B: Trails>(
     books: &mut B,
     cell: &CellKey,
-    (slice_id, received, layer): (&str, &CellKey, u64),
-    difference_minor: i64,
-) -> Read<Vec<Posting>, B> {
-    let shares = if received == cell {
-        // A late cost is spread over all units that came, and those that went back take none of this one.
-        let trail = books.trail(cell, layer)?;
-        let scaled = i128::from(difference_minor) * i128::from(trail.quantity - trail.never_came);
-        let scaled = scaled.checked_div(trail.end().into()).and_then(|minor| i64::try_from(minor).ok());
-        spread_over(books, slice_id, scaled.unwrap_or(0))?
-    } else {
-        let newest =
-            books.read_cell(cell, |cell| cell.layers.iter().rev().find(|one| one.is_open()).map(|one| one.number))?;
-        let Some(newest) = newest else { return Ok(Vec::new()) };
-        let amount_minor = add_to_layer(books, cell, newest, difference_minor)?;
-        vec![CostShare { role: Role::Inventory, cell: cell.clone(), lane: String::new(), amount_minor }]
+    issue_id: &IssueId,
+    (quantity, own_minor): (i64, i64),
+    own_layer: Option<u64>,
+) -> Read<i64, B> {
+    let counts = |books: &mut B, layer: Option<u64>| -> Read<bool, B> {
+        let Some(layer) = own_layer.and(layer) else { return Ok(own_layer.is_none()) };
+        Ok(books.known_slice(&slice_key(cell, layer))?.is_some_and(|slice| !slice.purchase_line.is_empty()))
     };
-    let mut postings = Vec::new();
-    for one in shares.iter().filter(|one| one.role != Role::CostOfGoodsSold) {
-        let (node, item, lane) = (Some(&one.cell.node), Some(one.cell.item()), one.lane.as_str());
-        Line { node, item, lane, expense: one.role, cost_minor: one.amount_minor, ..Line::new() }
-            .post(&COST_KEPT, &mut postings);
+    let (mut units, mut cost_minor) = (0, 0);
+    for part in books.issue(issue_id)?.parts {
+        if part.settled && counts(books, layer_of(&part))? {
+            (units, cost_minor) = (units + part.quantity, cost_minor + part.value_minor);
+        }
     }
-    Ok(postings)
+    let mut difference_minor = cost_minor - share(own_minor, 0, units, quantity);
+    if let Some(layer) = own_layer {
+        let (trail, mut transferred) = (books.trail(cell, layer)?, 0);
+        for id in &trail.issues {
+            let issue = books.issue(id)?;
+            let parts = issue.parts.iter().filter(|part| layer_of(part) == own_layer);
+            transferred += parts.filter(|_| issue.expense == Expense::InTransit).map(|part| part.quantity).sum::<i64>();
+        }
+        difference_minor = share(difference_minor, 0, transferred, trail.end().max(transferred).max(1));
+    }
+    let open: Vec<u64> =
+        books.read_cell(cell, |cell| cell.layers.iter().filter(|one| one.is_open()).map(|one| one.number).collect())?;
+    for layer in open.into_iter().rev() {
+        if counts(books, Some(layer))? {
+            return add_to_layer(books, cell, layer, difference_minor);
+        }
+    }
+    Ok(0)
+}
+
+fn layer_of(part: &IssuePart) -> Option<u64> {
+    if let Some(Origin::Layer { number, .. }) = part.origin { Some(number) } else { None }
 }
 
 /// Cancels the debt for unbilled units: the slice's units first, then others of the same purchase line. For the remaining units, the supplier owes

@@ -100,7 +100,19 @@ fn goods_go_back_from_any_site_without_a_cost_of_sales() {
             off.reversed.as_mut().unwrap().receipt_node = receipt_node.into();
             fact
         };
-        ledger.send(site, back("V1", 3));
+        let posted = ledger.send(site, back("V1", 3));
+        if receipt_node.is_empty() {
+            expect(
+                posted,
+                "receipt.reversed/1 uk 2026-01-07/2026-01-07
+                 Assets:SupplierClaims 3000
+                 Assets:Inventory:Dc-1 -6000
+                 Expenses:CostOfGoodsSold 3000
+                 receipt.cost-kept/1 uk 2026-01-07/2026-01-07
+                 Assets:Inventory:Dc-1 3000
+                 Expenses:CostOfGoodsSold -3000",
+            );
+        }
         let stock = of(&mut ledger, "Assets:Inventory:Dc-1") + of(&mut ledger, "Assets:Inventory:St-1");
         let others = ["Assets:SupplierClaims", "Expenses:CostOfGoodsSold"].map(|account| of(&mut ledger, account));
         assert_eq!((stock, others), (29_000, [3_000, 0]), "{site}");
