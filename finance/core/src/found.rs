@@ -4,15 +4,20 @@
 //! comes from the sender's feed, so it may not be final yet. The units are then worth 0 until it is, which makes their value independent of the
 //! order in which feeds reach finance.
 //!
+//! A site with neither takes its company's cost as the books know it at that moment, like an average does. Waiting for the site's own first cost
+//! would leave most such units at 0 for ever.
+//!
 //! Must not know: facts.
 
 use stockmesh_types::LegalEntity;
 
+use crate::abroad::compared_in;
 use crate::journal::Stamp;
 use crate::late::{Place, issue_changed, pass_on};
 use crate::late_steps::Late;
 use crate::records::{Cell, CellKey, Estimate, Estimated, IssueId, ReturnId, TransferCost, UnitCost};
 use crate::rules::{Line, STOCK_FOUND};
+use crate::settings::practice::FOUND_AT_COMPANY_COST;
 use crate::tables::{Costs, Read};
 
 pub(crate) fn issue_of_return(id: &ReturnId) -> IssueId {
@@ -50,6 +55,41 @@ impl Cell {
             Estimated::Returned(id) => Place::Follower(id.clone()),
         })
     }
+}
+
+/// Value of units at a site that has no cost: at the mean of the last receipts of its company's other sites. Stock without a currency takes theirs.
+pub(crate) fn company_cost<B: Costs>(
+    books: &mut B,
+    (key, entity): (&CellKey, &LegalEntity),
+    quantity: i64,
+    stamp: &Stamp,
+) -> Read<Option<i64>, B> {
+    let (has_cost, mut currency) =
+        books.read_cell(key, |cell| (cell.last_cost.is_some() || cell.last_transfer.is_some(), cell.currency))?;
+    if has_cost || books.settings().practice < FOUND_AT_COMPANY_COST || !books.supplier_of(key)?.is_empty() {
+        return Ok(None);
+    }
+    let mut sum = UnitCost { quantity: 0, value_minor: 0 };
+    for node in books.node_ids()? {
+        if books.node(&node)?.is_none_or(|known| known.entity != *entity) {
+            continue;
+        }
+        let other = CellKey { node, stock_key: key.stock_key.clone() };
+        let last =
+            books.read_cell(&other, |cell| cell.last_cost.filter(|_| cell.supplier.is_empty()).zip(cell.currency))?;
+        if let Some((last, kept_in)) = last.filter(|(last, _)| last.value_minor > 0) {
+            currency.get_or_insert(kept_in);
+            let value_minor = compared_in(books, currency, (last.value_minor, Some(kept_in)), stamp.effective)?;
+            sum.quantity = sum.quantity.saturating_add(last.quantity);
+            sum.value_minor = sum.value_minor.saturating_add(value_minor);
+        }
+    }
+    let value_minor = sum.of(quantity);
+    if value_minor == 0 {
+        return Ok(None);
+    }
+    books.edit_cell(key, |cell| cell.currency = currency)?;
+    Ok(Some(value_minor))
 }
 
 /// Values a new layer of found units, at once or when the cost of the last transfer is final.

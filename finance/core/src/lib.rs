@@ -29,7 +29,8 @@
 //!   writer. The posting date is the writer's business date.
 //! - **Cost** is first in, first out per *cell* (node and stock key), or the weighted average for item classes named in the settings. Each cell has
 //!   one currency (see `layers`). With the average, the cost of a unit depends on the facts known when it leaves. Another order of arrival gives the
-//!   same total, but may divide it differently between sold units and stock.
+//!   same total, but may divide it differently between sold units and stock. Units found at a site that never had a cost take that of
+//!   other sites, also as far as it is known (see `found`).
 //! - **Foreign currencies.** Every entry has one currency. Stock keeps one currency until it is empty. Goods costed in another currency get an entry
 //!   in each currency. Foreign debts and claims are valued at the end of a month (see [`currencies`]). Consolidated statements are in the group's
 //!   currency (see [`translation`]).

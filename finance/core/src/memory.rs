@@ -135,6 +135,9 @@ impl Records for MemoryRecords {
     fn node(&self, node: &NodeId) -> Result<Option<Node>, Infallible> {
         Ok(self.nodes.get(node).cloned())
     }
+    fn node_ids(&self) -> Result<Vec<NodeId>, Infallible> {
+        Ok(self.nodes.keys().cloned().collect())
+    }
     fn sale(&self, id: &SaleId) -> Result<Option<Sale>, Infallible> {
         Ok(self.sales.get(id).cloned())
     }

@@ -123,6 +123,8 @@ pub mod practice {
     pub const REFUNDS_BY_ACCOUNT: u32 = 11;
     /// A voucher lowers its charge at once, and a refund of nothing closes returned units whose price went back earlier.
     pub const REFUNDS_COUNT_ONCE: u32 = 14;
+    /// A site without any cost of an item values its found units, and returns without a receipt, at the cost of its company's other sites.
+    pub const FOUND_AT_COMPANY_COST: u32 = 14;
     /// Order payments are posted as a desk reports them, and payouts are matched against these reports.
     pub const PAYMENTS_AT_DESK: u32 = 11;
     /// The desk's report overrides an order's terms: unpaid amounts are set off, gift cards are booked, and cash is compared with the drawers.

@@ -43,6 +43,12 @@ impl Records for Store {
         self.state("SELECT state FROM node WHERE id = ?1", [node.as_str()])
     }
 
+    fn node_ids(&self) -> Result<Vec<NodeId>, StoreError> {
+        let mut statement = self.statement("SELECT id FROM node")?;
+        let ids = statement.query_map([], |row| row.get(0))?.collect::<Result<Vec<String>, _>>()?;
+        Ok(ids.iter().flat_map(|id| NodeId::new(id)).collect())
+    }
+
     fn sale(&self, id: &SaleId) -> Result<Option<Sale>, StoreError> {
         self.state("SELECT state FROM sale WHERE id = ?1", [id])
     }

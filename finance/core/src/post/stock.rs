@@ -15,7 +15,7 @@ use stockmesh_types::{LegalEntity, NodeId, OrderId, Reason, Reject, StockKey};
 use super::incoming::{Incoming, check_coordinator, fingerprint, is_new_document, posted_key, units, writer};
 use super::reversals::{Back, receipt_reversed};
 use super::shipments::{Leave, Leaving, take_out};
-use crate::found::{post_found, value_found};
+use crate::found::{company_cost, post_found, value_found};
 use crate::journal::Stamp;
 use crate::layers::{arrive_units, receive_units};
 use crate::records::{CellKey, Expense, Node};
@@ -180,6 +180,10 @@ fn find<B: Costs>(
         let layer = arrive_units(books, &key, quantity, &record.entity, stamp)?;
         return Ok(value_found(books, (&key, &record.entity), (layer, quantity), about, stamp)?);
     }
+    let (cost_minor, about) = match company_cost(books, (&key, &record.entity), quantity, stamp)? {
+        Some(cost_minor) => (cost_minor, format!("{about}, at the cost of other sites")),
+        None => (cost_minor, about),
+    };
     post_found(books, (&key, &record.entity), cost_minor, &about, stamp)?;
     receive_units(books, &key, quantity, cost_minor, &record.entity, stamp)?;
     Ok(())

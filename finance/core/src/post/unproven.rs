@@ -6,7 +6,7 @@ use stockmesh_proto::feed::v1::ReturnReceived;
 use stockmesh_types::Currency;
 
 use super::return_cost::return_cost;
-use crate::found::issue_of_return;
+use crate::found::{company_cost, issue_of_return};
 use crate::journal::Stamp;
 use crate::outcome::Wait;
 use crate::records::{CellKey, Estimated, Expense, Issue, IssuePart, ReturnId, Segment, Stage};
@@ -21,6 +21,8 @@ pub(super) fn return_unproven<B: Costs>(
 ) -> Posted<(), B> {
     let record = books.known_return(id)?;
     let key = CellKey { node: record.node, stock_key: record.stock_key };
+    // It may give the stock its currency.
+    company_cost(books, (&key, &record.entity), record.quantity, stamp)?;
     let known = books.read_cell(&key, |cell| cell.currency)?;
     let own = books.settings().functional_currencies.get(&record.entity).copied();
     let Some(currency) = known.or(own).or_else(|| Currency::new(&fact.currency_code).ok()) else {
@@ -42,7 +44,8 @@ pub(in crate::post) fn take_at_last_cost<B: Costs>(
     let mut record = books.known_return(id)?;
     let key = record.cell();
     let quantity = record.quantity;
-    let value = books.read_cell(&key, |cell| cell.estimate(quantity))?;
+    let borrowed = company_cost(books, (&key, &record.entity), quantity, stamp)?;
+    let value = borrowed.or(books.read_cell(&key, |cell| cell.estimate(quantity))?);
     if value.is_none() {
         books.edit_cell(&key, |cell| cell.await_transfer(quantity, Estimated::Returned(id.clone())))?;
     }

@@ -96,6 +96,8 @@ pub trait Records {
     fn meta(&self) -> Result<Meta, Self::Error>;
     /// A node.
     fn node(&self, node: &NodeId) -> Result<Option<Node>, Self::Error>;
+    /// Ids of all nodes.
+    fn node_ids(&self) -> Result<Vec<NodeId>, Self::Error>;
     /// A sale.
     fn sale(&self, id: &SaleId) -> Result<Option<Sale>, Self::Error>;
     /// A line of one.

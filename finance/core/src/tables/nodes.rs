@@ -1,14 +1,23 @@
 //! Nodes, as the coordinator registered them.
 
+use std::collections::BTreeSet;
+
 use stockmesh_types::{BusinessDate, LegalEntity, NodeId};
 
 use super::{Keeper, Read};
+use crate::outcome::Fault;
 use crate::records::{Node, Records, Sealed};
 
 pub(crate) trait Nodes: Keeper {
     fn node(&mut self, id: &NodeId) -> Read<Option<Node>, Self> {
         let (rows, store) = self.rows_mut();
         Ok(rows.nodes.get(id, || store.node(id))?.cloned())
+    }
+
+    fn node_ids(&self) -> Read<BTreeSet<NodeId>, Self> {
+        let (rows, store) = self.rows();
+        let stored = store.node_ids().map_err(Fault::Records)?;
+        Ok(stored.into_iter().chain(rows.nodes.unwritten().iter().cloned()).collect())
     }
 
     /// Entity of the first node that was registered: it holds deposits, unless the settings name another.

@@ -50,6 +50,11 @@ impl<K: Ord + Clone, V: Clone> Shelf<K, V> {
         self.slots.range(first..).map(|(key, _)| key)
     }
 
+    /// Keys of the records that the store does not have in this state yet.
+    pub(super) fn unwritten(&self) -> &[K] {
+        &self.dirty
+    }
+
     pub(super) fn put(&mut self, key: K, value: V) {
         match self.slots.entry(key) {
             Entry::Vacant(vacant) => {

@@ -4,8 +4,10 @@ use std::collections::VecDeque;
 
 use proptest::prelude::*;
 use stockmesh_finance_core::Settings;
-use stockmesh_finance_core::settings::{ItemClass, Valuation};
+use stockmesh_finance_core::settings::{ItemClass, Valuation, practice};
 use stockmesh_proto::common::v1::Tender;
+use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{AdjustReason, ReturnReceived};
 use stockmesh_types::share;
 
 use crate::common::*;
@@ -143,5 +145,31 @@ proptest! {
             let on_hand = ledger.balances().get("uk Assets:Inventory:St-1 GBP").copied().unwrap_or(0);
             prop_assert_eq!((on_hand, cost_in), (value, cost_out + value));
         }
+    }
+}
+
+/// The warehouse bought 4 units for 2.80. The store never had any.
+#[test]
+fn a_site_without_a_cost_values_units_at_that_of_its_company() {
+    for (practice, expected) in [(practice::PRESENT, [140, 70]), (practice::FOUND_AT_COMPANY_COST - 1, [0, 0])] {
+        let mut ledger = Ledger::empty();
+        ledger.books.keep_by(Settings { practice, ..Settings::default() });
+        for (node, entity) in [("dc-1", "uk"), ("st-1", "uk"), ("st-2", "ie")] {
+            ledger.send("coordinator/1", registered(node, entity));
+        }
+        ledger.send("node/dc-1", received("R1", "A", 4, 280));
+        ledger.send("node/st-2", received("R2", "A", 1, 999));
+        let back = ReturnReceived {
+            return_id: "T1".into(),
+            stock_key: key("A"),
+            quantity: 1,
+            without_receipt: true,
+            ..Default::default()
+        };
+        ledger.send("node/st-1", Fact::ReturnReceived(back));
+        ledger.send("node/st-1", adjusted("F1", "A", 2, AdjustReason::Found));
+        let balances = ledger.balances();
+        let booked = |name: &str| balances.get(&format!("uk Assets:{name}:St-1 GBP")).copied().unwrap_or(0);
+        assert_eq!(["Inventory", "ReturnsPending"].map(booked), expected, "practice {practice}");
     }
 }
