@@ -278,7 +278,7 @@ impl Command {
             Self::RequestCount(command) => command.execute(context, draft),
             Self::StartCount(command) => command.execute(draft),
             Self::RecordCount(command) => command.execute(context, draft),
-            Self::FinishCount(command) => command.execute(draft),
+            Self::FinishCount(command) => command.execute(context, draft),
             Self::ReviewCount(command) => command.execute(context, draft),
             Self::CancelCount(command) => command.execute(context, draft),
             Self::CloseInbound(command) => command.execute(context, draft),

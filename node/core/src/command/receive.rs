@@ -4,6 +4,8 @@
 //! A receipt takes effect once. A repeat with the same number and content is answered without effect. Different content
 //! under that number is refused.
 
+use std::collections::BTreeSet;
+
 use prost::Message;
 use sha2::{Digest, Sha256};
 use stockmesh_proto::common::v1 as common;
@@ -12,6 +14,7 @@ use stockmesh_proto::feed::v1::{ReceiptKind, ReceiptLine as WireLine, StockRecei
 use stockmesh_proto::node::v1::ReceiveStockResponse;
 use stockmesh_types::{Money, OrderId, Quantity, Reason, Reject, StockKey, share};
 
+use super::counts::ask_for_count;
 use super::expected::{Came, book_against, came_by_reference, hold};
 use crate::documents::{Document, DocumentKind, ReceiptDocument};
 use crate::draft::Draft;
@@ -126,7 +129,10 @@ impl ReceiveStock {
         let document = Document::Receipt(ReceiptDocument::booked(content, &fact));
         draft.put_document(DocumentKind::Receipt, &receipt_id, document);
         draft.say(Fact::StockReceived(fact));
+        let mut in_doubt = BTreeSet::from_iter(&keys);
+        in_doubt.retain(|key| draft.offset_recent_gains(key));
         draft.settle();
+        in_doubt.into_iter().for_each(|key| ask_for_count(context, draft, key));
         exception_ids.extend(draft.expiry_exceptions());
         let levels = draft.levels(keys.iter());
         let receipt_id = receipt_id.to_string();

@@ -37,4 +37,7 @@ pub struct BookedDifference {
     /// Bin; empty: none.
     #[prost(string, tag = "6")]
     pub bin: String,
+    /// Until this time, found units may be a delivery that is still to be received; 0: they are none.
+    #[prost(int64, tag = "7")]
+    pub recent_until_ms: i64,
 }

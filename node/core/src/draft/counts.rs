@@ -81,13 +81,15 @@ impl Draft<'_> {
             let Some(subject) = CountedLine::of(&line) else { continue };
             let expected = self.expected_now(&subject);
             let delta = line.timeline.as_mut().map_or(0, |timeline| timeline.note(expected, self.happened_ms));
-            let variance = line.variance();
             if let Some(figure) = line.figure.as_mut().filter(|_| !line.booked) {
                 let is_earlier = self.happened_ms < self.meta.time.0 && self.happened_ms <= figure.time_ms;
-                let seen =
-                    if is_earlier { delta } else { self.correction.map_or(0, |kind| kind.explains(delta, variance)) };
-                if seen != 0 {
-                    figure.expected += seen;
+                let before = figure.expected;
+                if is_earlier {
+                    figure.expected += delta;
+                } else if let Some(kind) = self.correction {
+                    kind.restate(figure, delta);
+                }
+                if figure.expected != before {
                     self.say(Fact::StockCounted(StockCounted { restated: true, ..count_views::counted(at, &line) }));
                 }
             }
@@ -110,11 +112,37 @@ impl Draft<'_> {
     /// Reverses the booked differences that this command's movements explain. Idempotent, because a reversal offsets its movement.
     pub(super) fn offset_late_movements(&mut self, keys: &[StockKey]) {
         for key in keys {
-            let moved = recorded(self.cell(key)) - self.state.cell(key).map_or(0, recorded);
+            let moved = self.moved(key);
             if moved != 0 {
                 self.offset(key, moved, self.happened_ms, None);
             }
         }
+    }
+
+    /// This command's change of the record so far.
+    fn moved(&mut self, key: &StockKey) -> Quantity {
+        recorded(self.cell(key)) - self.state.cell(key).map_or(0, recorded)
+    }
+
+    /// Whether the goods that this command receives may be a recent count's gain. If they are exactly as many, the gain is reversed.
+    pub(crate) fn offset_recent_gains(&mut self, key: &StockKey) -> bool {
+        let (wire, came, came_ms) = (Some(key.into()), self.moved(key), self.happened_ms);
+        let is_recent = |of: &&mut BookedDifference| {
+            came > 0 && of.stock_key == wire && of.time_ms < came_ms && came_ms < of.recent_until_ms
+        };
+        let mut is_in_doubt = false;
+        self.edit_notes(&key.item, |draft, notes| {
+            let gains: Vec<_> = notes.differences.iter_mut().filter(is_recent).collect();
+            let is_same = gains.iter().map(|gain| -gain.lost).sum::<Quantity>() == came;
+            for gain in gains {
+                (is_in_doubt, gain.recent_until_ms) = (true, 0);
+                if is_same && draft.reverse_difference(key, gain, gain.lost, None).is_some() {
+                    gain.lost = 0;
+                }
+            }
+            notes.differences.retain(|booked| booked.lost != 0);
+        });
+        is_in_doubt
     }
 
     /// Reverses the differences that were counted since a time, as far as a movement explains them. Units for a `sale`, which is still to be

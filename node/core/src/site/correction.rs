@@ -4,6 +4,8 @@
 
 use stockmesh_types::Quantity;
 
+use super::records::Figure;
+
 /// What a change of the record says about the shelf.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, prost::Enumeration)]
 #[repr(i32)]
@@ -12,7 +14,8 @@ pub enum Correction {
     Difference = 0,
     /// The quantity is another. As a difference; but if the count says the opposite, only one of both can be right.
     Quantity = 1,
-    /// Goods are booked in, set aside or restocked. They may have moved since the count, so only an exact match is taken for its difference.
+    /// Goods are booked in, set aside or restocked. They may have moved since the count, so only an exact match is taken for its difference, and
+    /// another count decides.
     Goods = 2,
 }
 
@@ -34,12 +37,14 @@ pub struct Corrected {
 }
 
 impl Correction {
-    /// The part of a change that was true already when a count found this variance.
-    pub(crate) fn explains(self, delta: Quantity, variance: Quantity) -> Quantity {
-        match self {
+    /// Leaves out of a figure's difference the part of a change that was true already when it was counted.
+    pub(crate) fn restate(self, figure: &mut Figure, delta: Quantity) {
+        let variance = figure.counted - figure.expected;
+        figure.is_in_doubt |= self == Self::Goods && delta.signum() * variance.signum() > 0;
+        figure.expected += match self {
             Self::Goods if delta != variance => 0,
             Self::Quantity if delta.signum() == -variance.signum() => delta,
             Self::Difference | Self::Quantity | Self::Goods => delta.clamp(variance.min(0), variance.max(0)),
-        }
+        };
     }
 }

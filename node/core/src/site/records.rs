@@ -247,6 +247,9 @@ pub struct Figure {
     /// Time at which the shelf was counted, milliseconds since 1970-01-01T00:00:00Z; 0: not known.
     #[prost(int64, tag = "7")]
     pub time_ms: i64,
+    /// Goods were booked since that may or may not be those of its difference.
+    #[prost(bool, tag = "8")]
+    pub is_in_doubt: bool,
 }
 
 /// The recorded quantity as of a feed entry.

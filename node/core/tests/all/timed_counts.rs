@@ -171,6 +171,29 @@ fn a_difference_that_somebody_else_books_too_takes_effect_once() {
 }
 
 #[test]
+fn a_delivery_that_a_count_may_have_seen_is_counted_again() {
+    const WEEK_MS: i64 = 7 * 86_400_000;
+    let arrival = |id| receipt(id, &[("A", 5, ReceivedCondition::Sellable)]);
+    let is_counted = |node: &TestNode| node.state.site().lines_counting(&key("A")).count() > 0;
+    for (counted, stock, is_in_doubt) in [(26, 26, true), (25, 30, true), (21, 26, false), (19, 24, false)] {
+        // Before the figure reaches the node, before the count is finished, in review, and after the approval.
+        for at in 1..=4 {
+            let (mut node, count) = requested(&["A", "B"]);
+            let mut commands = vec![seen(count, 2, 0, COUNTED), seen(count, 1, counted, COUNTED), finish(count)];
+            commands.push(approve_but(count, &[]));
+            commands.insert(at, arrival("delivery"));
+            run(&mut node, [start(count)].into_iter().chain(commands));
+            assert_eq!((node.cell("A").on_hand, is_counted(&node)), (stock, is_in_doubt), "{counted} at {at}");
+        }
+    }
+    let (mut node, count) = requested(&["A"]);
+    run(&mut node, [start(count), seen(count, 1, 26, COUNTED), finish(count), approve_but(count, &[])]);
+    node.now += WEEK_MS;
+    run(&mut node, [arrival("next-week")]);
+    assert_eq!((node.cell("A").on_hand, is_counted(&node)), (31, false));
+}
+
+#[test]
 fn a_step_from_before_a_booked_count_reverses_the_difference_that_it_explains() {
     for (case, counted, step) in [
         ("a parcel", 19, ship("parcel", &[(1, 2)])),

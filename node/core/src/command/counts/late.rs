@@ -12,13 +12,17 @@ use crate::site::{CountId, CountLine};
 
 /// Differences that are remembered for one item.
 const MAX_DIFFERENCES: usize = 16;
+/// How long a delivery may stand in the stockroom before it is received: a weekend.
+const UNRECEIVED_MS: i64 = 3 * 86_400_000;
 
 /// Remembers the difference of a line that is booked now. Serial numbers say by themselves which units came or went.
 pub(super) fn remember(draft: &mut Draft<'_>, id: CountId, key: &StockKey, line: &CountLine, delta: Quantity) {
-    let timed = line.figure.as_ref().filter(|figure| figure.time_ms > 0);
-    let Some(figure) = timed.filter(|figure| figure.missing.is_empty() && figure.extra.is_empty()) else { return };
+    let explicable = line.figure.as_ref().filter(|figure| figure.time_ms > 0 || delta > 0);
+    let Some(figure) = explicable.filter(|figure| figure.missing.is_empty() && figure.extra.is_empty()) else { return };
     let (count_id, stock_key, lot, bin) = (id.to_string(), line.stock_key.clone(), line.lot.clone(), line.bin.clone());
-    let booked = BookedDifference { count_id, stock_key, lot, time_ms: figure.time_ms, lost: -delta, bin };
+    let recent_until_ms = if delta > 0 { draft.meta.time.0 + UNRECEIVED_MS } else { 0 };
+    let booked =
+        BookedDifference { count_id, stock_key, lot, time_ms: figure.time_ms, lost: -delta, bin, recent_until_ms };
     draft.edit_notes(&key.item, |_, notes| {
         if notes.differences.len() == MAX_DIFFERENCES {
             notes.differences.remove(0);

@@ -110,15 +110,15 @@ fn enter(
     }
     // Others may have booked the difference between the count and the arrival of its figure.
     let later = line.corrections.iter().filter(|made| time_ms.map_or(made.seq > position_seq, |at| made.time_ms > at));
-    let expected =
-        later.fold(expected, |expected, made| expected + made.kind().explains(made.delta, counted - expected));
+    let time_ms = time_ms.unwrap_or(0);
+    let mut figure = Figure { counted, expected, position_seq, entered, missing, extra, time_ms, is_in_doubt: false };
+    later.for_each(|made| made.kind().restate(&mut figure, made.delta));
     let counter = (&context.principal).into();
     if !line.counters.contains(&counter) {
         line.counters.push(counter);
     }
     line.attempts += 1;
-    line.figure =
-        Some(Figure { counted, expected, position_seq, entered, missing, extra, time_ms: time_ms.unwrap_or(0) });
+    line.figure = Some(figure);
     let serials = serials.iter().map(ToString::to_string).collect();
     draft.say(Fact::StockCounted(StockCounted { serials, ..count_views::counted((id, n), &line) }));
     draft.site.count_lines.put((id, n), line);

@@ -65,7 +65,7 @@ pub struct FinishCount {
 }
 
 impl FinishCount {
-    pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
+    pub(super) fn execute(self, context: &Context, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
         let Self { count: id } = self;
         in_state(draft, id, &[CountState::Counting, CountState::Recount])?;
         let lines = lines_of(draft, id);
@@ -94,7 +94,7 @@ impl FinishCount {
             }
             shown(draft, id)?
         } else {
-            close(draft, id, CountState::Approved, "within the threshold")?
+            close(context, draft, id, CountState::Approved, "within the threshold")?
         };
         Ok(Answer::CountFinished(Box::new(api::FinishCountResponse { count: Some(response) })))
     }
@@ -136,7 +136,7 @@ impl ReviewCount {
                 shown(draft, id)?
             }
             api::CountDecision::Approve | api::CountDecision::ApproveOthers => {
-                close(draft, id, CountState::Approved, &note)?
+                close(context, draft, id, CountState::Approved, &note)?
             }
         };
         Ok(Answer::CountReviewed(Box::new(api::ReviewCountResponse { count: Some(count) })))
@@ -189,13 +189,20 @@ impl CancelCount {
             );
             return Err(Reject::new(Reason::ReviewerCounted, message).field("count_id"));
         }
-        let count = Some(close(draft, id, CountState::Cancelled, &note)?);
+        let count = Some(close(context, draft, id, CountState::Cancelled, &note)?);
         Ok(Answer::CountCancelled(Box::new(api::CancelCountResponse { count })))
     }
 }
 
-/// Closes a count, and books its differences if it is approved. The count leaves memory; the store keeps its API view.
-fn close(draft: &mut Draft<'_>, id: CountId, state: CountState, note: &str) -> Result<api::Count, Reject> {
+/// Closes a count, and books its differences if it is approved. The count leaves memory; the store keeps its API view. Figures in doubt
+/// get a new count.
+fn close(
+    context: &Context,
+    draft: &mut Draft<'_>,
+    id: CountId,
+    state: CountState,
+    note: &str,
+) -> Result<api::Count, Reject> {
     if state == CountState::Approved {
         book::differences(draft, id)?;
     }
@@ -204,12 +211,17 @@ fn close(draft: &mut Draft<'_>, id: CountId, state: CountState, note: &str) -> R
     super::missing::end_holds(draft, id);
     go_on(draft, id, state, note)?;
     let closed = shown(draft, id)?;
-    for (at, _) in lines_of(draft, id) {
+    let mut in_doubt = Vec::new();
+    for (at, line) in lines_of(draft, id) {
+        if state == CountState::Approved && line.figure.is_some_and(|figure| figure.is_in_doubt) {
+            in_doubt.extend(crate::site::key_of(&line.stock_key));
+        }
         draft.site.count_lines.remove(at);
     }
     draft.site.counts.remove(id);
     draft.site.closed_counts.push((id, closed.clone()));
     draft.settle();
+    in_doubt.iter().for_each(|key| ask_for_count(context, draft, key));
     Ok(closed)
 }
 

@@ -29,6 +29,15 @@ pub struct Figure {
     expected: i64,
     missing: Vec<String>,
     extra: Vec<String>,
+    is_in_doubt: bool,
+}
+
+/// Units that a count found, which a delivery may explain for three days.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Gain {
+    subject: Subject,
+    units: i64,
+    until_ms: i64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -54,6 +63,7 @@ impl Figure {
     /// Leaves out of the difference what a correction has booked of it.
     fn correct(&mut self, claim: Claim, units: i64) {
         let apart = self.counted - self.expected;
+        self.is_in_doubt |= claim == Claim::Moved && units * apart > 0;
         self.expected += match claim {
             Claim::Moved if units != apart => 0,
             Claim::OtherQuantity if units * apart < 0 => units,
@@ -306,7 +316,7 @@ impl Notebook {
         } else if !seen.is_empty() && key.item.as_str() != "S" {
             return Err(No);
         }
-        let mut figure = Figure { counted, expected, missing, extra };
+        let mut figure = Figure { counted, expected, missing, extra, is_in_doubt: false };
         for (_, claim, units) in line.corrections.iter().filter(|(seq, ..)| *seq > position) {
             figure.correct(*claim, *units);
         }
@@ -326,12 +336,34 @@ impl Notebook {
         self.serials.iter().filter(here).map(|((_, serial), _)| serial.clone()).collect()
     }
 
+    /// A delivery of as many units as counts have just found is those units.
+    pub(super) fn doubt_gains(&mut self, key: &StockKey, came: i64) -> Done {
+        let now = self.now;
+        let is_recent = |gain: &mut Gain| came > 0 && gain.subject.0 == *key && now < gain.until_ms;
+        let gains: Vec<_> = self.gains.extract_if(.., is_recent).collect();
+        self.in_doubt.extend(gains.first().map(|_| key.clone()));
+        if gains.iter().map(|gain| gain.units).sum::<i64>() != came {
+            return Ok(());
+        }
+        for Gain { subject: (_, _, lot), units, .. } in gains {
+            let in_lot = self.on_record(&(key.clone(), String::new(), lot.clone())).clamp(0, units);
+            for (lot, units) in [(lot.as_str(), in_lot), ("", units - in_lot)].into_iter().filter(|part| part.1 > 0) {
+                let named = UnitGroup { lot: Label::new(lot, "lot").unwrap(), ..UnitGroup::plain(units) };
+                self.take(key, Condition::Sellable, units, &[named], For::Record)?;
+            }
+            // The reversal has a number.
+            self.issued += 1;
+        }
+        Ok(())
+    }
+
     /// Books the differences, line by line.
     fn approve(&mut self, n: u64) -> Done {
         let count = self.counts.remove(&n).ok_or(No)?;
         for line in &count.lines {
             let Some(figure) = &line.figure else { continue };
             let (key, bin, lot) = &line.subject;
+            self.in_doubt.extend(figure.is_in_doubt.then(|| key.clone()));
             if bin.is_empty() {
                 let answered = self.short.extract_if(.., |_, short| short == key);
                 answered.for_each(|(n, _)| _ = self.exceptions.remove(&n));
@@ -372,7 +404,8 @@ impl Notebook {
             let apart = line.apart();
             if apart > 0 {
                 self.put(key, sellable, &[Bunch::of(&group(apart, &[]))])?;
-                self.receive_found(key, apart);
+                let (units, until_ms) = (self.receive_found(key, apart), self.now + 3 * 86_400_000);
+                self.gains.extend((units > 0).then(|| Gain { subject: line.subject.clone(), units, until_ms }));
             } else if apart < 0 {
                 let here = self.on_record(&line.subject).clamp(0, -apart);
                 if here > 0 {

@@ -230,9 +230,12 @@ impl Notebook {
                 }
                 self.take_number(Doc::Receipt, &id)?;
                 self.receipts.insert(id, command.clone());
-                command.lines.iter().try_for_each(|line| {
-                    self.receive(command.receipt_id.as_str(), line, command.inbound.as_ref().map(|id| id.as_str()))
-                })
+                let keys = command.lines.iter().map(|line| &line.stock_key);
+                let before: BTreeMap<_, _> = keys.map(|key| (key, self.shelf(key).sellable)).collect();
+                for line in &command.lines {
+                    self.receive(command.receipt_id.as_str(), line, command.inbound.as_ref().map(|id| id.as_str()))?;
+                }
+                before.into_iter().try_for_each(|(key, had)| self.doubt_gains(key, self.shelf(key).sellable - had))
             }
             Command::AdjustStock(command) => {
                 let (key, sellable) = (&command.stock_key, Condition::Sellable);
@@ -380,8 +383,8 @@ impl Notebook {
         Ok(())
     }
 
-    /// Counts a surplus against the transfers that owe such units. All are announced as coming from dc-2, and with one line.
-    pub(super) fn receive_found(&mut self, key: &StockKey, mut units: i64) {
+    /// Counts a surplus against the transfers that owe such units, and returns the rest. All are announced as coming from dc-2, and with one line.
+    pub(super) fn receive_found(&mut self, key: &StockKey, mut units: i64) -> i64 {
         for id in self.inbounds.keys().cloned().collect::<Vec<_>>() {
             let Some(transfer) = id.strip_prefix("transfer/") else { continue };
             let came = self.on_the_way(transfer, 1, key).min(units);
@@ -397,6 +400,7 @@ impl Notebook {
                 self.fill_claim(&id, 1, key, came);
             }
         }
+        units
     }
 
     fn receive(&mut self, receipt: &str, line: &ReceiptLine, inbound: Option<&str>) -> Done {

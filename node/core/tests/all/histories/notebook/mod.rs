@@ -146,6 +146,9 @@ pub struct Notebook {
     reviewed: BTreeSet<StockKey>,
     /// What the current command says about counted shelves.
     claim: Option<counts::Claim>,
+    gains: Vec<counts::Gain>,
+    /// Goods to count again after the current command.
+    in_doubt: Vec<StockKey>,
 }
 
 impl Notebook {
@@ -185,6 +188,8 @@ impl Notebook {
             ahead: BTreeMap::new(),
             reviewed: BTreeSet::new(),
             claim: None,
+            gains: Vec::new(),
+            in_doubt: Vec::new(),
         }
     }
 
@@ -212,6 +217,7 @@ impl Notebook {
         after.claim = after.claim_of(command);
         after.perform(command).ok()?;
         after.settle(self);
+        std::mem::take(&mut after.in_doubt).iter().for_each(|key| after.ask_for_count(key));
         after.tell_planner(self, !matches!(command, Command::PickWeighed(_)));
         Some(after)
     }
