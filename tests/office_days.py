@@ -194,6 +194,24 @@ def planner(office: Office) -> None:
     office.search("mug-blue")
     office.press("Stock and movements")
     office.sees("the store has 24 mugs more", "Leeds 48 ", "tbody tr")
+    lost_transfer(office)
+
+
+def lost_transfer(office: Office) -> None:
+    """Nothing of a transfer arrives, and the store's manager reports that."""
+    office.open("/transfers/new")
+    office.fill({"source_node": "Daventry", "destination_node": "Leeds", "transfer_id": "TR-LOST"})
+    office.add_line("mug", "MUG-BLUE")
+    office.fill({"lines[0].quantity": "2"})
+    office.save()
+    office.press("Release")
+    ship(office, "TR-LOST")
+    office.become("sam")
+    office.open("/transfers/transfer?id=TR-LOST")
+    office.sees("the manager may report it", "Report shortage", ".action")
+    office.act("Report shortage", {})
+    office.sees("the site writes the mugs off", "TR-LOST Lost in transit", ".head")
+    office.inspect("lost")
 
 
 def buyer(office: Office) -> None:

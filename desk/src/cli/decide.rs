@@ -117,6 +117,7 @@ fn words(decision: &Decision) -> (String, String) {
         Some(about @ About::Receiving(of)) => (format!("exception {}", of.exception_id), summary(about)),
         Some(about @ About::Exception(of)) => (format!("exception {}", of.exception_id), summary(about)),
         Some(about @ About::SupplierReturn(of)) => (format!("purchase order {}", of.purchase_order), summary(about)),
+        Some(about @ About::TransferShortage(of)) => (format!("transfer {}", of.transfer_id), summary(about)),
         Some(about @ About::HeldStock(_)) => ("held goods".to_owned(), summary(about)),
         Some(about @ About::Correction(of)) => {
             (format!("item {}", of.stock_key.as_ref().map_or("", |key| key.item.as_str())), summary(about))

@@ -12,7 +12,7 @@ use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{
     CheckedCountReview, CountCancellation, CountRequest, CountReview, ExceptionResolution, HeldStock, HeldStockAction,
     HeldStockDecision, LossDecision, MoveReason, OpeningStock, OpeningStockLine, ReceiptKind, ReceiptLine,
-    ReceivingDecision, RefundDecision, ReversalReason, SupplierReturn,
+    ReceivingDecision, RefundDecision, ReversalReason, SupplierReturn, TransferShortage, TransferShortageLine,
 };
 use stockmesh_proto::node::v1::AdjustStockRequest;
 use stockmesh_proto::node::v1::count_service_server::CountService;
@@ -21,10 +21,11 @@ use stockmesh_proto::node::v1::inbound_service_server::InboundService;
 use stockmesh_proto::node::v1::node_service_server::NodeService;
 use stockmesh_proto::node::v1::return_service_server::ReturnService;
 use stockmesh_proto::node::v1::stock_service_server::StockService;
+use stockmesh_proto::node::v1::transfer_service_server::TransferService;
 use stockmesh_proto::node::v1::{
     ApproveRefundRequest, CancelCountRequest, CountDecision, MoveStockRequest, ReceiveStockRequest,
-    RejectRefundRequest, RequestCountRequest, ResolveExceptionRequest, ResolveReceiptDifferenceRequest,
-    ReverseReceiptRequest, ReversedLine, ReviewCountRequest,
+    ReceiveTransferRequest, RejectRefundRequest, RequestCountRequest, ResolveExceptionRequest,
+    ResolveReceiptDifferenceRequest, ReverseReceiptRequest, ReversedLine, ReviewCountRequest, TransferReceiptLine,
 };
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::to_status;
@@ -95,6 +96,18 @@ fn supplier_return(node: String, request_id: String, goods: SupplierReturn) -> R
         receipt_node,
         purchase_order,
     }
+}
+
+fn transfer_shortage(node: String, request_id: String, shortage: TransferShortage) -> ReceiveTransferRequest {
+    let TransferShortage { transfer_id, source_node, lines } = shortage;
+    let lost = |TransferShortageLine { line, stock_key, quantity }| TransferReceiptLine {
+        line,
+        stock_key,
+        short: quantity,
+        ..TransferReceiptLine::default()
+    };
+    let lines = lines.into_iter().map(lost).collect();
+    ReceiveTransferRequest { node, request_id, receipt_id: String::new(), transfer_id, source_node, lines }
 }
 
 pub(crate) fn movement(
@@ -195,6 +208,11 @@ impl LocalNode {
             About::SupplierReturn(goods) => {
                 let path = "stockmesh.node.v1.InboundService/ReverseReceipt";
                 api.reverse_receipt(request(credentials, path, supplier_return(node, request_id, goods))?).await?;
+            }
+            About::TransferShortage(shortage) => {
+                let path = "stockmesh.node.v1.TransferService/ReceiveTransfer";
+                api.receive_transfer(request(credentials, path, transfer_shortage(node, request_id, shortage))?)
+                    .await?;
             }
             About::HeldStock(decision) => {
                 let message = movement(node, request_id, decision).map_err(refused)?;

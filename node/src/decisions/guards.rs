@@ -41,7 +41,7 @@ pub(crate) fn check(view: &View<'_>, about: &About) -> Result<(), Reject> {
             }
             Ok(())
         }
-        // Refunds and reported losses don't change while they wait, and the others depend on nothing that was seen.
+        // Refunds and reported losses don't change while they wait, a shortage is checked by its method, and the others depend on nothing that was seen.
         About::Refund(_)
         | About::Loss(_)
         | About::Count(_)
@@ -49,6 +49,7 @@ pub(crate) fn check(view: &View<'_>, about: &About) -> Result<(), Reject> {
         | About::CountCancellation(_)
         | About::Stock(_)
         | About::SupplierReturn(_)
+        | About::TransferShortage(_)
         | About::Hold(_)
         | About::Cash(_) => Ok(()),
     }

@@ -18,6 +18,7 @@ pub const REVIEW_COUNT: &str = "stockmesh.node.v1.CountService/ReviewCount";
 pub const RESOLVE_EXCEPTION: &str = "stockmesh.node.v1.ExceptionService/ResolveException";
 pub(crate) const RESOLVE_RECEIVING: &str = "stockmesh.node.v1.InboundService/ResolveReceiptDifference";
 pub const REVERSE_RECEIPT: &str = "stockmesh.node.v1.InboundService/ReverseReceipt";
+pub const RECEIVE_TRANSFER: &str = "stockmesh.node.v1.TransferService/ReceiveTransfer";
 pub const ADJUST_STOCK: &str = "stockmesh.node.v1.NodeService/AdjustStock";
 pub(crate) const MOVE_STOCK: &str = "stockmesh.node.v1.StockService/MoveStock";
 
@@ -41,6 +42,7 @@ pub enum Subject<'a> {
     Item(&'a str),
     /// The goods of a purchase order.
     Purchase(&'a str),
+    Transfer(&'a str),
 }
 
 impl fmt::Display for Subject<'_> {
@@ -51,6 +53,7 @@ impl fmt::Display for Subject<'_> {
             Self::NewCount(id) => write!(formatter, "new-count/{id}"),
             Self::Item(id) => write!(formatter, "item/{id}"),
             Self::Purchase(id) => write!(formatter, "purchase/{id}"),
+            Self::Transfer(id) => write!(formatter, "transfer/{id}"),
             Self::Exception(id) => write!(formatter, "exception/{id}"),
             Self::Stock(HeldStock { stock_key, condition, lot, bin, serial, quantity: _ }) => {
                 let key = convert::stock_key(stock_key, "stock_key").map(|key| key.to_string()).unwrap_or_default();
@@ -75,6 +78,7 @@ pub(super) fn subject<'a>(about: &'a About, decision_id: &'a str) -> Option<Subj
         About::HeldStock(decision) => Subject::Stock(decision.stock.as_ref()?),
         About::Correction(correction) => Subject::Item(&correction.stock_key.as_ref()?.item),
         About::SupplierReturn(goods) => Subject::Purchase(&goods.purchase_order),
+        About::TransferShortage(shortage) => Subject::Transfer(&shortage.transfer_id),
         About::Stock(_) | About::Cash(_) | About::Hold(_) => return None,
     })
 }
@@ -90,6 +94,7 @@ pub(super) fn method(about: &About) -> Option<&'static str> {
         About::Loss(_) | About::Exception(_) => RESOLVE_EXCEPTION,
         About::Receiving(_) => RESOLVE_RECEIVING,
         About::SupplierReturn(_) => REVERSE_RECEIPT,
+        About::TransferShortage(_) => RECEIVE_TRANSFER,
         About::HeldStock(_) => MOVE_STOCK,
         About::Correction(_) => ADJUST_STOCK,
         About::Stock(_) => "stockmesh.node.v1.NodeService/ReceiveStock",
@@ -110,7 +115,7 @@ pub(super) fn level(about: &About) -> u32 {
         | About::Exception(_) => 1,
         About::Correction(_) => 2,
         About::Hold(_) => 3,
-        About::SupplierReturn(_) => 4,
+        About::SupplierReturn(_) | About::TransferShortage(_) => 4,
     }
 }
 
@@ -152,6 +157,7 @@ pub(super) fn check(about: &About) -> Result<(), Reject> {
             stockmesh_types::quantity::positive(goods.quantity, "quantity")?;
             short_text(&goods.reference, MAX_NOTE, "reference")
         }
+        About::TransferShortage(shortage) => given(&shortage.transfer_id, "transfer_id"),
         About::Exception(resolution) => {
             given(&resolution.exception_id, "exception_id")?;
             given(&resolution.resolution, "resolution")?;

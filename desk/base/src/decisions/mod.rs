@@ -184,7 +184,8 @@ pub async fn decide(desk: &Arc<Desk>, credentials: &Credentials, request: Decide
     judge(method, credentials)?.check(&node)?;
     kinds::check(&about)?;
     let bytes = decision.encoded_len();
-    let has_list = matches!(about, About::Stock(_) | About::CountRequest(_) | About::Exception(_));
+    let has_list =
+        matches!(about, About::Stock(_) | About::CountRequest(_) | About::Exception(_) | About::TransferShortage(_));
     let most = if has_list { MAX_LIST_BYTES } else { MAX_BYTES };
     if bytes > most {
         let message = format!("the decision has {bytes} bytes, at most {most}: shorten its note");

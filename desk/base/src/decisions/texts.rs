@@ -21,6 +21,7 @@ const SIGN_IN_EXPIRED: &str = "The site could not confirm the person's sign-in. 
 const REFUSALS: &[(Reason, &str)] = &[
     (Reason::UnknownFact, "The site needs an upgrade before the office can do this."),
     (Reason::RevisionChanged, "It changed at the site meanwhile. Check it, and decide again."),
+    (Reason::ExceedsShipped, "The site misses fewer units than that. Check it, and decide again."),
     (Reason::DecisionTooLate, "It reached the site too late. Decide again."),
     (Reason::RequestExpired, "The site can't tell whether it carried this out. Check with the site."),
     (Reason::UnknownCount, "The count is no longer open at the site."),
@@ -97,6 +98,10 @@ pub fn summary(about: &About) -> String {
             format!("{verb} {} held in receiving", units(receiving.quantity))
         }
         About::SupplierReturn(goods) => format!("Return {} to the supplier", units(goods.quantity)),
+        About::TransferShortage(shortage) => {
+            let lost = shortage.lines.iter().fold(0_i64, |sum, line| sum.saturating_add(line.quantity));
+            format!("Write off {} as lost in transit", units(lost))
+        }
         About::HeldStock(decision) => held_stock(decision),
         About::Exception(resolution) => format!("Mark as resolved: {}", resolution.resolution),
         About::Correction(correction) => format!("Adjust from {} to {}", correction.seen, correction.quantity),

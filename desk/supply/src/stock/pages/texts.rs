@@ -51,6 +51,7 @@ pub const ITEM: &str = "Item";
 pub const ITEMS: &str = "Items";
 pub const LATE: &str = "Late";
 pub const LATEST_MOVEMENTS: &str = "Latest movements";
+pub const LOST_IN_TRANSIT: &str = "Lost in transit";
 pub const LOW: &str = "Low";
 pub const LOW_OR_OUT: &str = "Low or out";
 pub const MINIMUM: &str = "Minimum";
@@ -80,6 +81,7 @@ pub const QUANTITY: &str = "Quantity";
 pub const QUARANTINED: &str = "Quarantined";
 pub const READY_TO_SHIP: &str = "Ready to ship";
 pub const RECEIVED: &str = "Received";
+pub const REPORT_SHORTAGE: &str = "Report shortage";
 pub const REFERENCE: &str = "Reference";
 pub const REFURBISHED: &str = "Refurbished";
 pub const RELEASE: &str = "Release";
@@ -207,6 +209,7 @@ texts! {
     left_out(number: i64) = "Cancelled, because not free at the source: {}.", units(number);
     asked_back(number: i64) = "The source was asked to keep {}. Units that have left meanwhile stay in transit.", units(number);
     cancel_effect(site: &str, number: i64) = "{site} is asked to keep {}. Units that have left stay in transit.", units(number);
+    shortage_effect(site: &str, number: i64) = "{site} writes {} off as lost in transit. This can't be undone.", units(number);
     call_back_effect(site: &str, number: i64) = "{site} then expects {} back, and ships no more. This can't be undone.", units(number);
 }
 

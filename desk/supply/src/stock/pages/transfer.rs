@@ -1,5 +1,7 @@
-//! One transfer, line by line, with the actions that its state allows. The coordinator decides each of them.
+//! One transfer, line by line, with the actions that its state allows. The coordinator decides them, and the destination a shortage.
 
+use desk_base::decisions::kinds::{RECEIVE_TRANSFER, Subject};
+use desk_base::decisions::{self, statuses};
 use desk_base::sales::today;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
@@ -13,6 +15,8 @@ use stockmesh_proto::coordinator::v1::{
     CallBackTransferRequest, CancelTransferRequest, ChangeTransferDateRequest, ReleaseTransferRequest, Transfer,
     TransferLine, TransferState,
 };
+use stockmesh_proto::feed::v1::site_decision::About;
+use stockmesh_proto::feed::v1::{TransferShortage, TransferShortageLine};
 use stockmesh_types::{Reason, Reject};
 
 use super::components::{ItemFacts, coming_date, is_past, item_of};
@@ -23,6 +27,8 @@ pub const ADDRESS: &str = "/transfers/transfer";
 const GET: &str = "stockmesh.coordinator.v1.TransferService/GetTransfer";
 /// Its callers may also cancel, call back and change the date.
 pub const RELEASE: &str = "stockmesh.coordinator.v1.TransferService/ReleaseTransfer";
+/// Lines of one decision. The page offers any others afterwards.
+const MAX_SHORT_LINES: usize = 200;
 pub const EXPECTED: Field = Field::date("expected_date", say::EXPECTED_ON).optional();
 
 pub fn link(id: &str) -> String {
@@ -33,6 +39,7 @@ pub fn state(transfer: &Transfer) -> (Tone, &'static str) {
     match transfer.state() {
         TransferState::Draft | TransferState::Unspecified => (Tone::Care, say::REQUESTED),
         TransferState::Cancelled => (Tone::Neutral, say::CANCELLED),
+        TransferState::Received if is_lost(&total(transfer)) => (Tone::Stop, say::LOST_IN_TRANSIT),
         TransferState::Received if is_called_back(transfer) => (Tone::Neutral, say::RETURNED_TO_SOURCE),
         _ if is_called_back(transfer) => (Tone::Care, say::CALLED_BACK),
         TransferState::ReadyToShip => (Tone::Info, say::READY_TO_SHIP),
@@ -40,6 +47,10 @@ pub fn state(transfer: &Transfer) -> (Tone, &'static str) {
         TransferState::PartiallyReceived => (Tone::Info, say::PARTIALLY_RECEIVED),
         TransferState::Received => (Tone::Fine, say::RECEIVED),
     }
+}
+
+fn is_lost(total: &TransferLine) -> bool {
+    total.short > 0 && total.short == total.shipped
 }
 
 fn is_called_back(transfer: &Transfer) -> bool {
@@ -90,6 +101,32 @@ fn to_ship(line: &TransferLine) -> i64 {
 /// A receipt can be known before its shipment.
 fn in_transit(line: &TransferLine) -> i64 {
     (line.shipped - line.received - line.damaged - line.short - line.elsewhere).max(0)
+}
+
+/// The units in transit as a shortage, and their number.
+fn shortage(transfer: &Transfer) -> (TransferShortage, i64) {
+    let lost = |line: &TransferLine| TransferShortageLine {
+        line: line.line,
+        stock_key: line.stock_key.clone(),
+        quantity: in_transit(line),
+    };
+    let lines = Vec::from_iter(transfer.lines.iter().map(lost).filter(|line| line.quantity > 0).take(MAX_SHORT_LINES));
+    let units = lines.iter().map(|line| line.quantity).sum();
+    let (transfer_id, source_node) = (transfer.transfer_id.clone(), transfer.source_node.clone());
+    (TransferShortage { transfer_id, source_node, lines }, units)
+}
+
+/// Has the destination write off the units that the person saw in transit.
+async fn report_shortage(visitor: &Visitor, form: &Form, id: &str) -> Result<Flash, Reject> {
+    let key = id.to_owned();
+    let transfer = visitor.desk.readers.read(move |connection| Ok(stored_transfer(connection, &key)?)).await?;
+    let transfer = transfer.ok_or_else(|| Reject::new(Reason::UnknownTransfer, say::no_transfer(id)))?;
+    let ((shortage, units), site) = (shortage(&transfer), &transfer.destination_node);
+    if form.get("missing") != units.to_string() {
+        return Err(Reject::new(Reason::RevisionChanged, say::STATE_CHANGED));
+    }
+    decisions::send(&visitor.client(), site, &form.request()?, About::TransferShortage(shortage)).await?;
+    Ok(decisions::sent(&visitor.locale, site))
 }
 
 /// A change of a transfer.
@@ -167,8 +204,12 @@ pub async fn show(visitor: Visitor) -> Reply {
 }
 
 pub async fn submit(visitor: Visitor, form: Form) -> Reply {
-    visitor.may(RELEASE)?;
     let id = visitor.query.get("id").trim();
+    if form.get("do") == "shortage" {
+        visitor.may(RECEIVE_TRANSFER)?;
+        return Ok(visitor.finish(&link(id), report_shortage(&visitor, &form, id).await));
+    }
+    visitor.may(RELEASE)?;
     let act = match form.get("do") {
         "release" => Ok(Act::Release { allow_partial: false }),
         "release-available" => Ok(Act::Release { allow_partial: true }),
@@ -236,7 +277,7 @@ fn release_card(transfer: &Transfer, may_decide: bool) -> Html {
     card(say::WAITING_FOR_RELEASE, html! { footer { small { (say::RELEASE_EFFECT) } (form) } })
 }
 
-fn actions_card(locale: &Locale, transfer: &Transfer, refused: Option<(&Form, &Reject)>) -> Html {
+fn planner_actions(locale: &Locale, transfer: &Transfer, refused: Option<(&Form, &Reject)>) -> Html {
     let (target, source) = (link(&transfer.transfer_id), locale.site(&transfer.source_node));
     let confirm = |verb: &str, title: &str, effect: &str| {
         action(
@@ -253,13 +294,23 @@ fn actions_card(locale: &Locale, transfer: &Transfer, refused: Option<(&Form, &R
         editor.form(&target, html! { (editor.field(&EXPECTED)) button name="do" value="date" { (say::SAVE_DATE) } });
     let unshipped: i64 = transfer.lines.iter().map(to_ship).sum();
     let travelling: i64 = transfer.lines.iter().map(in_transit).sum();
-    let content = html! {
+    html! {
         (action(say::CHANGE_DATE, refused.is_some(), date))
         @if transfer.state() == TransferState::Draft { (confirm("cancel", say::CANCEL_TRANSFER, say::CANCEL_DRAFT)) }
         @else if unshipped > 0 { (confirm("cancel", say::CANCEL_UNSHIPPED_UNITS, &say::cancel_effect(&source, unshipped))) }
         @if travelling > 0 && !is_called_back(transfer) { (confirm("call-back", say::CALL_BACK, &say::call_back_effect(&source, travelling))) }
-    };
-    card(say::ACTIONS, content)
+    }
+}
+
+/// `None`: nothing is in transit, or the visitor does not answer for the destination.
+fn shortage_action(visitor: &Visitor, transfer: &Transfer) -> Option<Html> {
+    let ((_, units), site) = (shortage(transfer), &transfer.destination_node);
+    (units > 0 && decisions::may(&visitor.credentials, RECEIVE_TRANSFER, site)).then(|| {
+        let effect = say::shortage_effect(&visitor.locale.site(site), units);
+        let content = html! { p { (effect) } button name="do" value="shortage" { (say::REPORT_SHORTAGE) } };
+        let form = post_form(&link(&transfer.transfer_id), &[("missing", &units.to_string())], content);
+        action(say::REPORT_SHORTAGE, false, form)
+    })
 }
 
 async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
@@ -272,6 +323,7 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     };
     let items: Vec<String> = transfer.lines.iter().map(|line| item_of(line.stock_key.as_ref()).to_owned()).collect();
     let items = ItemFacts::read(&visitor.desk, items, vec![transfer.source_node.clone()]).await?;
+    let decided = statuses::load(visitor, "", Subject::Transfer(id).to_string()).await?;
     let (is_draft, may_decide) = (transfer.state() == TransferState::Draft, visitor.client().may(RELEASE));
     let ((tone, text), total) = (state(&transfer), total(&transfer));
     let is_late = is_late(&transfer, &today(&visitor.desk).to_string());
@@ -289,13 +341,18 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
         (say::BY, &by.map(|person| person.id).unwrap_or_default()),
         (say::CLOSED, &html! { @if transfer.closed_time_ms > 0 { (locale.time(transfer.closed_time_ms)) } }),
     ]);
+    let actions = [
+        (may_decide && (is_draft || is_under_way(&transfer))).then(|| planner_actions(locale, &transfer, refused)),
+        shortage_action(visitor, &transfer).filter(|_| !decided.iter().any(statuses::is_pending)),
+    ];
     let content = html! {
+        (statuses::notices(visitor, &decided))
         @if trouble.as_ref().is_some_and(is_down) { (notice(Tone::Care, say::TRANSFER_STALE)) }
         @if is_draft { (release_card(&transfer, may_decide)) }
         div.split {
             (card(say::ITEMS, lines_table(locale, &transfer, &items)))
             div.stack {
-                @if may_decide && (is_draft || is_under_way(&transfer)) { (actions_card(locale, &transfer, refused)) }
+                @if actions.iter().any(Option::is_some) { (card(say::ACTIONS, html! { @for one in actions.iter().flatten() { (one) } })) }
                 (card(say::DETAILS, details))
             }
         }
