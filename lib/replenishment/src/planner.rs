@@ -181,10 +181,10 @@ impl<'a> Planner<'a> {
         proposal.max_units = proposal.prices.round_down(most.min(bounds.most())).max(proposal.units);
         proposal.set_units(proposal.units);
         proposal.notes.extend(self.price_note(node.offer));
-        let donor = network.donor(at);
-        proposal
-            .notes
-            .extend(donor.map(|from| Note::Surplus(network.nodes[from].site.id.clone(), network.surplus(from))));
+        if let Some(from) = network.donor(at) {
+            let spare = self.transfer_pack.round_down(network.surplus(from));
+            proposal.notes.extend((spare > 0).then(|| Note::Surplus(network.nodes[from].site.id.clone(), spare)));
+        }
         self.proposals[at] = Some(proposal);
     }
 

@@ -49,8 +49,7 @@ pub struct Proposal {
 impl Proposal {
     /// Whether a person should look before it is accepted.
     pub fn needs_review(&self) -> bool {
-        let could_move = |note: &Note| matches!(note, Note::Surplus(_, spare) if *spare >= self.units);
-        self.notes.iter().any(|note| note.needs_review() || could_move(note))
+        self.notes.iter().any(Note::needs_review)
     }
 
     /// The cost of a purchase in the supplier's currency.
@@ -182,7 +181,6 @@ impl Note {
                 | Self::ToppedUp(_)
                 | Self::FairShare
                 | Self::Limited(_)
-                | Self::Surplus(..)
                 | Self::Overdue(_)
         )
     }

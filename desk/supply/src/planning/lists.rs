@@ -15,7 +15,7 @@ use stockmesh_office_proto::v1::{
     ListProposalsRequest, ListProposalsResponse, PlanRisk, Proposal, ProposalGroup, ProposalKind,
 };
 use stockmesh_proto::common::v1::Money;
-use stockmesh_replenishment::{Action, Risk, RiskKind, Source, Wording};
+use stockmesh_replenishment::{Action, Note, Risk, RiskKind, Source, Wording};
 use stockmesh_service::page::page_size;
 use stockmesh_types::{BusinessDate, ExceptionCode, ItemId, NodeId, Reject};
 
@@ -64,7 +64,14 @@ impl Presenter<'_> {
             (Source::Supplier { currency, .. }, Some(minor)) => Some(Money { currency_code: currency.clone(), minor }),
             _ => None,
         };
+        let surplus = proposal.notes.iter().find_map(|note| match note {
+            Note::Surplus(node, spare) => Some((node.clone(), proposal.units.min(*spare))),
+            _ => None,
+        });
+        let (surplus_node, surplus_quantity) = surplus.unwrap_or_default();
         Ok(Proposal {
+            surplus_node,
+            surplus_quantity,
             proposal_id: id,
             name: self.name(&proposal.item)?,
             kind: kind.into(),

@@ -45,7 +45,9 @@ fn surplus_moves_before_anything_is_bought() {
     let moved = only(&item([site("dc", 2.0, 4), site("north", 1.0, 100)]));
     assert_eq!((moved.source, moved.units, moved.arrives), (Source::Surplus("north".into()), 18, TODAY + 2));
     let bought = only(&item([site("dc", 2.0, 4), site("north", 1.0, 60)]));
-    assert_eq!(bought.notes, [Note::Surplus("north".into(), 4)]);
+    assert_eq!((bought.needs_review(), bought.notes), (true, vec![Note::Surplus("north".into(), 4)]));
+    let in_cases = Item { transfer_pack_units: 6, ..item([site("dc", 2.0, 4), site("north", 1.0, 60)]) };
+    assert!(!only(&in_cases).needs_review(), "less than a case can't be moved");
     let mut launch = item([site("dc", 2.0, 4), site("north", 0.0, 100)]);
     launch.sites[1].forecast.basis.pattern = stockmesh_forecast::Pattern::New;
     assert!(matches!(only(&launch).source, Source::Supplier { .. }), "a new item has no surplus");

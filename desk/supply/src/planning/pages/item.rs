@@ -158,7 +158,7 @@ async fn proposal_card(visitor: &Visitor, plan: &GetItemPlanResponse) -> Result<
         (say::ORDER_BY, &order_by(visitor, &proposal.order_by_date)),
         (say::ARRIVES, &locale.day(&proposal.due_date)),
     ]);
-    Ok(card_with(say::PROPOSAL, review, html! { (details) div.body { (proposals::reasons(proposal)) } }))
+    Ok(card_with(say::PROPOSAL, review, html! { (details) div.body { (proposals::reasons(visitor, proposal)) } }))
 }
 
 fn rule_card(visitor: &Visitor, item: &str, plan: &GetItemPlanResponse) -> Html {

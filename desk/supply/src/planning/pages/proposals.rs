@@ -13,6 +13,7 @@ use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
 use super::groups::{self, Sources, order_by};
 use super::{accepted, item, texts as say, value};
 use crate::planning::{self, CHANGE, READ, RELEASE_TRANSFER};
+use crate::stock::pages::new_transfer;
 
 pub const ADDRESS: &str = "/planning/proposals";
 
@@ -124,11 +125,16 @@ async fn render(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
 }
 
 /// The arithmetic and the notes, as small lines.
-pub fn reasons(proposal: &Proposal) -> Html {
+pub fn reasons(visitor: &Visitor, proposal: &Proposal) -> Html {
+    let route = (proposal.surplus_node.as_str(), proposal.node.as_str());
+    let transfer = new_transfer::link(visitor, &proposal.item, route, proposal.surplus_quantity);
     html! {
         small { (proposal.arithmetic) }
         @if !proposal.notes.is_empty() {
-            small { @if proposal.needs_review { (badge(Tone::Care, say::LOOK_FIRST)) " " } (proposal.notes.join(" ")) }
+            small {
+                @if proposal.needs_review { (badge(Tone::Care, say::LOOK_FIRST)) " " } (proposal.notes.join(" "))
+                @if let Some(href) = transfer { " " a href=(href) { (say::TRANSFER_FIRST) } }
+            }
         }
     }
 }
@@ -234,7 +240,7 @@ impl Sheet<'_> {
                 th scope="row" {
                     a href=(item::link(&proposal.item, &proposal.node)) { (title) }
                     @if title != proposal.item { " " span.quiet { (locale.sku(&proposal.item)) } }
-                    (reasons(proposal))
+                    (reasons(self.visitor, proposal))
                 }
                 td.wide-only { (weeks(proposal)) }
                 td data-label=(say::ORDER_BY) {

@@ -1,6 +1,6 @@
 //! The list of risks, the largest amount first.
 
-use kit::web::request::{Visitor, address};
+use kit::web::request::Visitor;
 use kit::web::{Batch, Cell, Column, Head, List, Reply, Selection, Table, Tone, badge, export_menu};
 use maud::{Html, html};
 use stockmesh_office_proto::v1::{ListPlanRisksRequest, PlanRisk};
@@ -33,14 +33,9 @@ fn kind_cell(risk: &PlanRisk) -> Cell {
 
 /// The button that opens a risk's transfer, filled in; empty if it has none.
 pub fn transfer_button(visitor: &Visitor, risk: &PlanRisk) -> Html {
-    let PlanRisk { item, transfer_from, transfer_to, transfer_quantity, .. } = risk;
-    let units = transfer_quantity.to_string();
-    let href = address(
-        new_transfer::ADDRESS,
-        &[("key", item), ("from", transfer_from), ("site", transfer_to), ("units", &units)],
-    );
-    let may = *transfer_quantity > 0 && visitor.client().may_at(new_transfer::CREATE, transfer_to);
-    html! { @if may { " " a.button href=(href) { (say::TRANSFER) } } }
+    let href =
+        new_transfer::link(visitor, &risk.item, (&risk.transfer_from, &risk.transfer_to), risk.transfer_quantity);
+    html! { @if let Some(href) = href { " " a.button href=(href) { (say::TRANSFER) } } }
 }
 
 pub async fn show(visitor: Visitor) -> Reply {

@@ -177,6 +177,7 @@ pub const WAREHOUSE_HINT: &str = "With Any, a store takes the nearest warehouse 
 pub const WEEKS: &str = "Sold and forecast";
 pub const WHAT_PLANNING_NEEDS: &str = "What planning needs";
 pub const TRANSFER: &str = "Transfer";
+pub const TRANSFER_FIRST: &str = "Transfer the surplus first";
 pub const WHAT_TO_DO: &str = "What to do";
 pub const WITH_DRAFTS: &str = "Drafts included";
 pub const ZERO_BUDGET: &str = "a budget must be above 0: leave it empty to have none";

@@ -3,7 +3,7 @@
 use desk_base::sales::today;
 use desk_catalog::items::catalog;
 use kit::web::flash::Flash;
-use kit::web::request::{Form, Visitor};
+use kit::web::request::{Form, Visitor, address};
 use kit::web::service_client::ask;
 use kit::web::{Column, Editor, Entries, Field, Head, Reply, Table, card, card_with};
 use maud::html;
@@ -36,6 +36,12 @@ const USUAL_DAYS: i64 = 2;
 fn suggested_number(visitor: &Visitor) -> String {
     let (date, random) = (today(&visitor.desk).to_string().replace('-', ""), new_request_id().to_uppercase());
     format!("TR-{}-{}", &date[2..], &random[random.len() - 5..])
+}
+
+/// The address of the form, filled in. `None`: there are no units, or the visitor may not request them.
+pub fn link(visitor: &Visitor, item: &str, (from, to): (&str, &str), units: i64) -> Option<String> {
+    let href = address(ADDRESS, &[("key", item), ("from", from), ("site", to), ("units", &units.to_string())]);
+    (units > 0 && visitor.client().may_at(CREATE, to)).then_some(href)
 }
 
 pub async fn show(visitor: Visitor) -> Reply {
