@@ -56,6 +56,8 @@ pub struct Query {
     pub limit: usize,
     /// For a list of all items or products: adds up only these, in this order, which spares the ranking.
     pub only_items: Option<Vec<String>>,
+    /// For a list of all items or products: those that sold only from the first of these days to the second are ranked too, at 0.
+    pub compared: Option<(BusinessDate, BusinessDate)>,
 }
 
 impl Query {
@@ -95,6 +97,7 @@ impl Query {
             offset: decode_token(PAGES, &request.page_token)?.unwrap_or(0),
             limit: page_size(request.page_size)?,
             only_items: None,
+            compared: None,
         })
     }
 
@@ -150,7 +153,13 @@ pub(super) fn read(connection: &Connection, query: &Query, link: LinkStatus) -> 
     let size = query.limit.saturating_add(1);
     let mut rows = if matches!(query.by, SalesBy::Item | SalesBy::Product) && query.item.is_none() && !state.is_clearing
     {
-        items(connection, query, &books, &state.windows, size)?
+        let rows = items(connection, query, &books, &state.windows, size, None)?;
+        // Rows at 0 move no page that ends above them, which spares most pages the other period.
+        let ends_above = rows.get(size - 1).is_some_and(|(key, sums)| !key.is_empty() && ranked_by(query, sums) > 0);
+        match query.compared.filter(|_| query.is_reversed || !ends_above) {
+            None => rows,
+            compared => items(connection, query, &books, &state.windows, size, compared)?,
+        }
     } else {
         sorted(groups.remove(&books).unwrap_or_default(), query).into_iter().skip(query.offset).take(size).collect()
     };
@@ -223,14 +232,18 @@ fn groups(connection: &Connection, query: &Query) -> Result<Groups, StoreError> 
     Ok(groups)
 }
 
-fn sorted(mut rows: Rows, query: &Query) -> Rows {
+fn ranked_by(query: &Query, sums: &Sums) -> i64 {
     let figure = |figures: &Figures| match query.sort {
         SalesSort::Unspecified | SalesSort::Net => figures.net_minor(),
         SalesSort::Margin => figures.margin_minor(),
         SalesSort::UnitsSold => figures.units_sold,
         SalesSort::UnitsReturned => figures.units_returned,
     };
-    let value = |sums: &Sums| figure(&sums.booked) + figure(&sums.imported);
+    figure(&sums.booked) + figure(&sums.imported)
+}
+
+fn sorted(mut rows: Rows, query: &Query) -> Rows {
+    let value = |sums: &Sums| ranked_by(query, sums);
     let is_by_date = query.by == SalesBy::Day && query.sort == SalesSort::Unspecified;
     rows.sort_by(|(key, sums), (other_key, other_sums)| {
         let order = if is_by_date { key.cmp(other_key) } else { value(other_sums).cmp(&value(sums)) };
@@ -274,11 +287,17 @@ fn items(
     books: &Books,
     windows: &[Window],
     size: usize,
+    compared: Option<(BusinessDate, BusinessDate)>,
 ) -> Result<Rows, StoreError> {
     let Query { from, to, offset, .. } = *query;
     // Items are rolled up by site or by channel, not by both.
     let has_rollups = query.nodes.is_none() || query.channel.is_none();
-    let cover = if has_rollups { item_cover(connection, from, to, windows)? } else { Cover::of_days(from, to) };
+    let cover_of = |(from, to)| {
+        if has_rollups { item_cover(connection, from, to, windows) } else { Ok(Cover::of_days(from, to)) }
+    };
+    let cover = cover_of((from, to))?;
+    let other = compared.map(cover_of).transpose()?.unwrap_or_default();
+    let (other_rollups, other_days) = (to_json(&other.rollups)?, to_json(&other.days)?);
     let figure = match query.sort {
         SalesSort::Unspecified | SalesSort::Net => {
             "sales_minor + deductions_minor + imported_sales_minor + imported_returns_minor"
@@ -305,7 +324,8 @@ fn items(
     } else {
         "item"
     };
-    let sql = if is_one_rollup && !is_by_product {
+    let is_ungrouped = is_one_rollup && !is_by_product && compared.is_none();
+    let sql = if is_ungrouped {
         format!(
             "SELECT item FROM sales_sum WHERE level = 2 AND period IN (SELECT value FROM json_each(?3)) \
              AND {LISTED_SITES} AND channel = ?2 AND entity = ?5 AND currency = ?6 \
@@ -319,13 +339,20 @@ fn items(
              AND entity = ?5 AND currency = ?6 UNION ALL \
              SELECT {key} AS item, {figure} AS figure FROM sales_sum WHERE level = 0 \
              AND period IN (SELECT value FROM json_each(?4)) AND {sites} AND ?2 IN ('*', channel) \
+             AND entity = ?5 AND currency = ?6 UNION ALL \
+             SELECT {key} AS item, 0 AS figure FROM sales_sum WHERE level = 2 \
+             AND period IN (SELECT value FROM json_each(?9)) AND {LISTED_SITES} AND channel = ?2 \
+             AND entity = ?5 AND currency = ?6 UNION ALL \
+             SELECT {key} AS item, 0 AS figure FROM sales_sum WHERE level = 0 \
+             AND period IN (SELECT value FROM json_each(?10)) AND {sites} AND ?2 IN ('*', channel) \
              AND entity = ?5 AND currency = ?6\
              ) AS found GROUP BY item ORDER BY item = '', sum(figure) {direction}, item LIMIT ?7 OFFSET ?8"
         )
     };
     let ranked: Vec<String> = match &query.only_items {
         Some(items) => items.iter().map(|item| if item == NONE { String::new() } else { item.clone() }).collect(),
-        None => connection.all(&sql, &[scope, params![size, offset]].concat())?,
+        None if is_ungrouped => connection.all(&sql, &[scope, params![size, offset]].concat())?,
+        None => connection.all(&sql, &[scope, params![size, offset, other_rollups, other_days]].concat())?,
     };
 
     // The days are scanned once more. Seeking them by item would take a look-up for each item and day.
@@ -346,7 +373,8 @@ fn items(
     for (item, sums) in found {
         by_key.entry(products.get(&item).cloned().unwrap_or(item)).or_default().add(&sums, 1);
     }
-    Ok(ranked.iter().filter_map(|key| by_key.remove_entry(key)).collect())
+    let unsold = |key: &String| compared.map(|_| (key.clone(), Sums::default()));
+    Ok(ranked.iter().filter_map(|key| by_key.remove_entry(key).or_else(|| unsold(key))).collect())
 }
 
 fn wire_figures(figures: Figures) -> SalesFigures {

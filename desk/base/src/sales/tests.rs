@@ -303,6 +303,28 @@ fn items_are_paged_in_the_order_of_any_figure_and_currencies_stay_apart() {
 }
 
 #[test]
+fn items_that_sold_only_in_the_compared_period_have_their_place_on_every_page() {
+    let shop = Shop::new();
+    let sales = [("A", 3), ("B", 2), ("C", 1), ("BACK", -1)].map(|(item, units)| sale(TODAY, "leeds", item, units));
+    shop.post(&sales);
+    shop.post(&["A", "OLD", "OLDER"].map(|item| sale("2025-12-11", "leeds", item, 9)));
+    for (reverse, expected) in [(false, "A B C OLD OLDER BACK"), (true, "BACK OLD OLDER C B A")] {
+        for (from, page_size) in [(TODAY, 1), ("2026-12-04", 2), ("2026-12-01", 4)] {
+            let mut request = ListSalesRequest { reverse, page_size, ..range(from, TODAY, SalesBy::Item) };
+            let mut keys = Vec::new();
+            while keys.is_empty() || !request.page_token.is_empty() {
+                let mut query = query("controller", &request).unwrap();
+                query.compared = Some((days_after(day(from), -364), day("2025-12-11")));
+                let page = report::read(shop.connection(), &query, LinkStatus::default()).unwrap();
+                keys.extend(page.rows.into_iter().map(|row| row.key));
+                request.page_token = page.next_page_token;
+            }
+            assert_eq!(keys.join(" "), expected, "{from}");
+        }
+    }
+}
+
+#[test]
 fn the_rate_has_28_days_is_never_negative_and_its_counter_outlives_a_rebuild() {
     let mut shop = Shop::new();
     let journal = [sale("2026-11-13", "leeds", "MUG", 5), sale("2026-11-14", "leeds", "MUG", -2)];

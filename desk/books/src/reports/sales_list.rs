@@ -233,19 +233,19 @@ async fn load(
     let request = ListSalesRequest { sort: sort.into(), reverse, page_token, ..summary.scope.request(by) };
     let mut query = Query::new(&visitor.credentials, &request)?;
     query.limit = if is_paged { selection.size } else { ALL_ROWS };
+    let earlier = summary.scope.period.last_year();
+    query.compared = summary.last_year.map(|_| (earlier.first, earlier.last));
     let mut answer = report::list(&visitor.desk, query).await?;
     let mut before = BTreeMap::new();
     if summary.last_year.is_some() {
-        // An item that one page of several lacks may be on another.
-        let is_part = is_paged && !(selection.page_token.is_empty() && answer.next_page_token.is_empty());
+        let is_part = is_paged && summary.scope.item.is_empty();
         before = last_year(visitor, &summary.scope, by, is_part.then_some(answer.rows.as_slice())).await?;
     }
-    // Rows with only fees, or only last year's sales, are part of those totals.
+    // Rows with only fees, or only last year's sales, are part of those totals. A ranking of items has them already.
     let sold: BTreeSet<&String> = answer.rows.iter().map(|row| &row.key).collect();
     let unsold: BTreeSet<&String> = before.keys().chain(fees.keys()).filter(|key| !sold.contains(key)).collect();
     let mut unsold = Vec::from_iter(unsold.into_iter().map(|key| SalesRow { key: key.clone(), ..SalesRow::default() }));
     unsold.sort_by_key(|row| Reverse(before.get(&row.key)));
-    unsold.truncate(if is_paged { selection.size } else { ALL_ROWS });
     answer.rows.extend(unsold);
     let [item_ids, product_ids] = [SalesBy::Item, SalesBy::Product]
         .map(|dimension| Vec::from_iter(answer.rows.iter().filter(|_| by == dimension).map(|row| row.key.clone())));
