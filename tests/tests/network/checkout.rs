@@ -364,3 +364,30 @@ async fn goods_that_are_added_to_an_order_get_its_promotions() {
         assert_eq!(order_total_minor(&shop.world.order("MORE").await.order.unwrap()), total_minor, "{item}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn list_prices_that_come_through_the_desk_are_never_held() {
+    let shop = Shop::open("").await;
+    let price = |sales_minor: i64| json!({ "sales_minor": sales_minor, "taxes_inside": true });
+    let order = |id, minor| {
+        order_of(
+            id,
+            &json!({ "lines": [{ "item": MUG, "quantity": 1, "price": price(minor) }], "price_signature": "" }),
+        )
+    };
+    let holds = |answer: Value| answer["status"]["holds"].as_array().map_or(0, Vec::len);
+    let once = |key| format!("{}idempotency-key: {key}\r\n", shop.key);
+    for _ in 0..2 {
+        assert_eq!(holds(shop.ok(&once(1), "OrderService/PlaceOrder", order("API", 1_200)).await), 0);
+    }
+    shop.ok(&shop.key, PLACE, order("DESK", 1_200)).await;
+    assert!(!shop.is_held("DESK").await);
+    for (line, minor, held) in [(2, 6_000, 0), (3, 1, 1)] {
+        let add = json!([{ "line": line, "stock_key": { "item": "HAT" }, "quantity": 1, "price": price(minor) }]);
+        let request = json!({ "order_id": "API", "add": add });
+        for _ in 0..2 {
+            assert_eq!(holds(shop.ok(&once(line), "AmendmentService/AmendOrder", request.clone()).await), held);
+        }
+    }
+    assert_eq!(holds(shop.ok(&shop.key, "OrderService/PlaceOrder", order("CHEAP", 1)).await), 1);
+}

@@ -1,7 +1,8 @@
 //! Orders that are on hold because of their prices. The desk compares each order with the price list. It then either lifts the hold, or adds a note
 //! that says why the hold stays.
 //!
-//! Orders that are left to a person are compared again when the list changes.
+//! Orders that are left to a person are compared again when the list changes. An order that passes the desk is compared first, so it is never
+//! held at list prices.
 
 use std::sync::Arc;
 
@@ -11,25 +12,28 @@ use kit::fleet::Lane;
 use kit::jobs::{Cause, Job, Next, Queue, Task};
 use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
-use stockmesh_desk_core::prices::quoted::country_of;
+use stockmesh_desk_core::prices::quoted::{country_of, customer_of};
 use stockmesh_pricing::Scope;
-use stockmesh_proto::common::v1::HoldReason;
+use stockmesh_proto::common::v1::{HoldReason, Order, OrderLine};
+use stockmesh_proto::convert::check_price;
 use stockmesh_proto::coordinator::v1::order_hold_service_client::OrderHoldServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
-use stockmesh_proto::coordinator::v1::{ApprovePricesRequest, GetOrderRequest, HoldOrderRequest};
+use stockmesh_proto::coordinator::v1::{AmendOrderRequest, ApprovePricesRequest, GetOrderRequest, HoldOrderRequest};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::Cluster;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::{known_reason, retry_delay};
-use stockmesh_types::Backoff;
-use stockmesh_types::Principal;
+use stockmesh_types::{Backoff, MAX_QUANTITY, Principal, Reject, RequestId};
 
-use super::{Settings, bundles, day_of, discounts, tables, tax_rates};
+use super::{Settings, basket, bundles, day_of, discounts, quote, tables, tax_rates};
 
 /// Delay after a verdict that did not reach the coordinator.
 const RETRY: Backoff = Backoff::constant(15_000);
 /// Orders compared at a time.
 const AT_ONCE: usize = 16;
+/// Life of the signatures that only the coordinator sees. A form's request id is as old as its page.
+const SIGNED_MS: i64 = 2 * 24 * 3_600_000;
 
 /// Comparisons with the list, by order id.
 pub fn checks() -> Queue {
@@ -103,7 +107,68 @@ fn deciding_owner(
     Ok(found)
 }
 
-/// Compares the lines that no quote explains with the list: with the prices of the customer's group and country, or with the general ones.
+/// Compares lines with the list: with the prices of the customer's group and country, or with the general ones.
+fn compare(desk: &Desk, connection: &Connection, mut held: HeldOrder, group: &str) -> Result<Verdict, StoreError> {
+    // The list has the price of a bundle, not the shares of its parts.
+    for bundle in bundles::attempted(connection, &held.order.order_id)? {
+        held.lines.values_mut().for_each(|lines| bundle.fold(lines));
+    }
+    let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
+    let list = tables::list_of(connection, items)?;
+    let discount_ppm = desk.config.get::<Settings>().discount_ppm();
+    let mut verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
+    if matches!(verdict, Verdict::Leave(_)) {
+        held.order.channel = Scope { channel: &held.order.channel, group, country: country_of(&held.order) }.key();
+        verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
+    }
+    Ok(verdict)
+}
+
+/// Whether the list has the prices of an order that is on its way to the coordinator, bundles expanded.
+async fn is_at_list(desk: &Arc<Desk>, order: &Order) -> Result<bool, Reject> {
+    // Nothing has checked these amounts yet.
+    let is_valid =
+        |line: &OrderLine| (1..=MAX_QUANTITY).contains(&line.quantity) && check_price(&line.price, "price").is_ok();
+    if order.lines.is_empty() || !order.lines.iter().all(is_valid) {
+        return Ok(false);
+    }
+    let (shared, held) = (Arc::clone(desk), HeldOrder::unplaced(order.clone(), now_ms()));
+    let read = move |connection: &Connection| {
+        let fits = |group: &str| {
+            compare(&shared, connection, held.clone(), group).map(|verdict| matches!(verdict, Verdict::Approve(_)))
+        };
+        Ok(fits("")? || fits(&basket::buyer(&shared, connection, customer_of(&held.order))?.group)?)
+    };
+    desk.readers.lookup(read).await
+}
+
+/// The signature that spares a new order its hold. Empty: a price is not the list's, or prices are not governed. It must not reach the caller,
+/// because it may be for a group's prices.
+pub async fn sign_listed(desk: &Arc<Desk>, order: &Order) -> Result<String, Reject> {
+    if desk.config.get::<Settings>().governed && is_at_list(desk, order).await? {
+        return quote::sign(&desk.keys, order, now_ms() + SIGNED_MS, &order.lines);
+    }
+    Ok(String::new())
+}
+
+/// Like [`sign_listed`], for lines that are added to an order. `is_due`: the caller has checked their prices. A repeat of the request gets the same
+/// signature, or the coordinator would take it for another request.
+pub async fn sign_added(
+    desk: &Arc<Desk>,
+    order: Order,
+    request: &AmendOrderRequest,
+    is_due: bool,
+) -> Result<String, Reject> {
+    let added = Order { lines: request.add.clone(), placed_time_ms: 0, ..order };
+    match RequestId::new(&request.request_id) {
+        Ok(id) if is_due || is_at_list(desk, &added).await? => {
+            quote::sign(&desk.keys, &added, id.time_ms() + SIGNED_MS, &added.lines)
+        }
+        _ => Ok(String::new()),
+    }
+}
+
+/// Compares the lines that no quote explains with the list.
 pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Verdict, StoreError> {
     let facts = order_facts::facts(connection, order_id)?;
     let Some(mut held) = HeldOrder::of(&facts) else {
@@ -114,19 +179,7 @@ pub fn judge(desk: &Desk, connection: &Connection, order_id: &str) -> Result<Ver
     let placed = discounts::Placed::load(desk, connection, order_id)?;
     let (quoted, group) = placed.map(|placed| (placed.quoted_lines(), placed.buyer.group)).unwrap_or_default();
     held.lines.values_mut().for_each(|lines| lines.retain(|line| !quoted.contains(&line.line)));
-    // The list has the price of a bundle, not the shares of its parts.
-    for bundle in bundles::attempted(connection, order_id)? {
-        held.lines.values_mut().for_each(|lines| bundle.fold(lines));
-    }
-    let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
-    let list = tables::list_of(connection, items)?;
-    let discount_ppm = desk.config.get::<Settings>().discount_ppm();
-    let mut verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
-    if matches!(verdict, Verdict::Leave(_)) {
-        held.order.channel =
-            Scope { channel: &held.order.channel, group: &group, country: country_of(&held.order) }.key();
-        verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
-    }
+    let verdict = compare(desk, connection, held, &group)?;
     Ok(if matches!(verdict, Verdict::Approve(_)) || deciding_owner(connection, &facts)?.is_some() {
         Verdict::Approve(placed_lines)
     } else {

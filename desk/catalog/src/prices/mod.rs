@@ -67,6 +67,7 @@ pub(crate) use change::MarginCheck;
 pub use change::change as change_list;
 pub use current::{CurrentPrices, usual_currency};
 pub use grpc::waiting;
+pub use holds::{sign_added, sign_listed};
 pub use pages::{currency, describe};
 pub use quote::public_key;
 pub use quote::{MAX_CODE_LENGTH, MAX_CODES, check_codes, price_order, sign, unpriced};

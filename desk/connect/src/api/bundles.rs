@@ -23,7 +23,7 @@ const GET: &str = "stockmesh.coordinator.v1.AvailabilityService.GetAvailability"
 const BATCH_GET: &str = "stockmesh.coordinator.v1.AvailabilityStreamService.BatchGetAvailability";
 
 /// The typed form of a message of that same type, which always decodes.
-fn typed<T: Message + Default>(message: &MessageType) -> T {
+pub fn typed<T: Message + Default>(message: &MessageType) -> T {
     T::decode(message.encode_to_vec().as_slice()).unwrap_or_default()
 }
 

@@ -25,10 +25,11 @@ use stockmesh_types::{Reason, Reject};
 use tonic::{Code, Status};
 
 use super::keys::{self, HEADER, hash};
-use super::{ApiState, bundles, places, shop, skus};
+use super::{ApiState, bundles, places, shop, signatures, skus};
 
 /// Field by which services recognise a repeated request.
 const REQUEST_ID: &str = "request_id";
+const PRICE_SIGNATURE: &str = "price_signature";
 
 /// Maximum bytes drained from an oversized body.
 const DRAINED: usize = 4 * MAX_MESSAGE_BYTES;
@@ -224,6 +225,11 @@ impl ApiState {
         };
         if given.is_some() {
             set_text(&mut message, REQUEST_ID, held.as_ref().map_or(&drawn, |held| &held.request_id));
+        }
+        // Only now: a repeat must have its key's body, and an amendment's signature follows from its request id.
+        if text_of(&message, PRICE_SIGNATURE).is_some_and(|given| given.is_empty()) {
+            let signature = Box::pin(signatures::listed(visitor, ready.method, &message)).await;
+            set_text(&mut message, PRICE_SIGNATURE, &signature.map_err(|reject| refused(&reject))?);
         }
         let request = Bytes::from(message.encode_to_vec());
         match self.0.services.call(&visitor.credentials, path, request).await {

@@ -18,6 +18,7 @@ mod keys;
 mod pages;
 mod places;
 mod shop;
+mod signatures;
 mod skus;
 
 use std::sync::{Arc, OnceLock};

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use desk_catalog::prices;
 use desk_orders::customers::{self, AddressChange};
 use desk_orders::orders::import::conversion::details;
 use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
@@ -54,14 +55,15 @@ fn amendment(order: &ShopOrderRow) -> AmendOrderRequest {
 
 /// Adds a line of the shop. Its number is stored first, and the coordinator refuses a number that the order has.
 pub(super) async fn add(
-    desk: &Desk,
+    desk: &Arc<Desk>,
     link: &ShopConnection,
     order: &mut ShopOrderRow,
     placed: &Placed,
     id: &str,
 ) -> Result<(), Failure> {
     let Some(goods) = placed.goods.iter().find(|goods| goods.id == id) else { return Ok(()) };
-    let known = current(desk, link, order).await?.order.unwrap_or_default().lines;
+    let mut head = current(desk, link, order).await?.order.unwrap_or_default();
+    let known = std::mem::take(&mut head.lines);
     if !order.lines.iter().any(|of| of == id) {
         let mut unmapped = known.iter().filter(|line| line.line as usize > order.lines.len());
         // A person may have added it here too, or this desk before it was restored.
@@ -77,7 +79,8 @@ pub(super) async fn add(
     let number = order.lines.iter().zip(1..).find(|(of, _)| *of == id).map_or(0, |(_, number)| number);
     if known.iter().all(|line| line.line != number) {
         let line = conversion::line(&placed.recipient, goods, number).map_err(Failure::Order)?;
-        let request = AmendOrderRequest { add: vec![line], ..amendment(order) };
+        let mut request = AmendOrderRequest { add: vec![line], ..amendment(order) };
+        request.price_signature = prices::sign_added(desk, head, &request, link.settings.own_prices).await?;
         let change = format!("the shop added {:?}, which can't be added here", goods.name);
         ask!(desk, link, AmendmentServiceClient, amend_order, request).map_err(|status| refusal(&change, status))?;
     }

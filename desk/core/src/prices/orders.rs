@@ -54,6 +54,14 @@ pub fn is_cancelled(facts: &[Told]) -> bool {
 }
 
 impl HeldOrder {
+    /// An order that is about to be placed.
+    #[must_use]
+    pub fn unplaced(mut order: Order, now_ms: i64) -> Self {
+        let said_ms = if order.placed_time_ms == 0 { now_ms } else { order.placed_time_ms };
+        let lines = BTreeMap::from([(said_ms.clamp(now_ms - LATE_MS, now_ms), std::mem::take(&mut order.lines))]);
+        Self { order, lines }
+    }
+
     /// Builds the order from its facts; `None`: no fact says that it was placed.
     #[must_use]
     pub fn of(facts: &[Told]) -> Option<Self> {

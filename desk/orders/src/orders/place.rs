@@ -7,7 +7,7 @@
 //! Both writes are keyed work. An order with a bound quote, or one that changes a known customer, falls back to the one writer.
 
 use desk_catalog::items::catalog;
-use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes, phasing_out};
+use desk_catalog::prices::{bundles, check_codes, discounts, order_quotes, phasing_out, sign_listed};
 use kit::Desk;
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, audit};
@@ -277,7 +277,10 @@ async fn place_with(
             if may_be_bound? { order_quotes::admit(&with, connection, &order, &price_signature)? } else { None };
         Ok((noted, order, admitted.is_some(), admitted.unwrap_or_else(|| price_signature.clone())))
     };
-    let (noted, order, is_bound, price_signature) = desk.writer.run_keyed(&keys, note).await.map_err(refused)?;
+    let (noted, order, is_bound, mut price_signature) = desk.writer.run_keyed(&keys, note).await.map_err(refused)?;
+    if !is_bound && price_signature.is_empty() {
+        price_signature = sign_listed(desk, &order).await.map_err(refused)?;
+    }
 
     let review = (!review_note.is_empty()).then_some(HoldReason::Review);
     let message = PlaceOrderRequest {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use desk_catalog::items::catalog;
 use desk_catalog::prices;
-use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::page::sentence;
@@ -15,7 +14,6 @@ use kit::web::service_client::{ask, is_down, soon};
 use kit::web::{Field, Reply};
 use maud::{Html, html};
 use stockmesh_desk_core::effects::Standing;
-use stockmesh_desk_core::prices::orders::{HeldOrder, Verdict};
 use stockmesh_office_proto::v1::ChangeOrderAddressRequest;
 use stockmesh_proto::common::v1::{DeliveryTerms, LinePrice, Order, OrderLine, StockKey, TaxLine};
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
@@ -341,25 +339,6 @@ pub async fn submit(visitor: Visitor, Path(id): Path<String>, form: Form) -> Rep
     })
 }
 
-/// The signature that spares lines a hold if their price `is_due` or is the list's; empty: they have another. It is the same all day, so that a
-/// repeated form is the same request.
-async fn listed_signature(
-    visitor: &Visitor,
-    order: &Order,
-    lines: &[OrderLine],
-    is_due: bool,
-) -> Result<String, Reject> {
-    const DAY_MS: i64 = 24 * 3_600_000;
-    let items: Vec<String> = lines.iter().filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
-    let read = move |connection: &Connection| Ok(prices::list_of(connection, items.iter().map(String::as_str))?);
-    let (list, today) = (visitor.desk.readers.read(read).await?, prices::today(&visitor.desk));
-    let added = HeldOrder { order: order.clone(), lines: BTreeMap::from([(0, lines.to_vec())]) };
-    if is_due || matches!(added.judge(&list, &|_| today, 0), Verdict::Approve(1..)) {
-        return prices::sign(&visitor.desk.keys, order, (today.days() + 2) * DAY_MS, lines);
-    }
-    Ok(String::new())
-}
-
 enum Outcome {
     /// Effects of an unconfirmed change.
     Effects(Vec<String>),
@@ -399,7 +378,7 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
         change_address(client, ChangeOrderAddressRequest { request_id, order_id, address }).await?.status
     } else {
         let mut message = change.message(request, id);
-        message.price_signature = listed_signature(visitor, &order, &message.add, is_due).await?;
+        message.price_signature = prices::sign_added(&visitor.desk, order.clone(), &message, is_due).await?;
         ask!(client, coordinator, AmendmentServiceClient::amend_order, message).await?.status
     };
     Ok(Outcome::Done { waits: status.is_some_and(|status| status.pending_change.is_some()) })
