@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import Any
 
 from office_days import day
-from office_staff import Office, Stuck
+from office_staff import OWNER, Office, Stuck
 
 # Units a day at each site.
 RATES = {"MUG-BLUE": 12, "PLATE-26": 9, "KETTLE-STEEL": 4}
@@ -60,6 +60,21 @@ def sales_report(office: Office) -> None:
         rows = list(csv.DictReader(answer.read().decode("utf-8-sig").splitlines()))
     net, last_year = (sum(Decimal(row[column]) for row in rows) for column in ("all_net", "last_year_net"))
     office.sees("its totals are those of the export, with imported history", f"£{net:,} .*£{last_year:,}", "tfoot")
+
+
+def stock_without_cost(office: Office) -> None:
+    """An import values it at the supplier's price, or leaves it out."""
+    change = {"request_id": request_id(office), "products": [{"product_id": "JUG", "edits": [
+        {"field": "name", "value": "Jug"}, {"item": "JUG", "field": "weight_grams", "value": "500"}, {"item": "JUG", "field": "status", "value": "active"},
+    ]}]}
+    call(office, OWNER, "ProductService/SubmitProductChange", change)
+    office.wait("the jug is an item", lambda: office.session(OWNER).request("/v1/items/JUG")[0] == 200)
+    offer = {"item": "JUG", "pack_units": 12, "prices": [{"from_units": 1, "pack_price_minor": 3600}]}
+    call(office, "bea", "SupplierService/SetSupplierItems", {"supplier_id": SUPPLIER, "items": [offer]})
+    office.become(OWNER)
+    office.upload("stock.csv", "Style,Product name,SKU,Price,dc-1\nJUG,Jug,JUG,9.00,7\nPAN,Pan,PAN,9.00,5\n")
+    office.sees("the jugs have the supplier's price", r"£21\.00")
+    office.sees("the pans have none", "left out, because they have no cost")
 
 
 def settle(office: Office) -> None:
@@ -158,3 +173,4 @@ def planning(office: Office) -> None:
     office.press("Proposals")
     office.inspect()
     proposals(office)
+    stock_without_cost(office)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use desk_catalog::items;
 use desk_catalog::prices::{self, CurrentPrices};
+use desk_catalog::promotions::SupplierCost;
 use kit::store::{Connection, Stop, StoreError, params};
 use kit::web::service_client::ServiceClient;
 use stockmesh_desk_core::items::{Format, Owner, Product, Status, field, name_key};
@@ -149,16 +150,23 @@ impl Planner {
 
     fn add_stock(&mut self, connection: &Connection, variant: &sheet::Variant, entry: &mut Entry) -> Result<(), Stop> {
         for (node, &units) in variant.stock.iter().filter(|(_, units)| **units > 0) {
+            let offered = match variant.cost {
+                None => (self.client.desk.get::<SupplierCost>().0)(connection, &variant.sku, self.currency.code())?,
+                Some(_) => None,
+            };
             if has_had_stock(connection, &variant.sku, node)? {
                 self.remark(say::HAS_STOCK);
             } else if !self.stock_sites.contains(node) {
                 self.remark(say::NOT_YOUR_STOCK);
-            } else if variant.cost.is_none() && !self.options.stock_without_cost {
+            } else if variant.cost.is_none() && offered.is_none() && !self.options.stock_without_cost {
                 self.remark(say::NO_COST);
             } else {
                 let value = variant.cost.unwrap_or_default().checked_mul(units.into());
-                let value_minor = value.and_then(|value| minor_of(value, self.currency));
+                let value_minor = offered.map(|cost| cost.of(units)).or_else(|| minor_of(value?, self.currency));
                 let value_minor = value_minor.ok_or_else(|| invalid(say::TOO_VALUABLE))?;
+                if offered.is_some() {
+                    self.remark(say::SUPPLIER_COST);
+                }
                 entry.stock.push(StockRow { node: node.clone(), item: variant.sku.clone(), units, value_minor });
             }
         }

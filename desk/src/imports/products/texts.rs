@@ -56,6 +56,7 @@ pub const NO_RATES: &str = "products whose tax class has no rate, because there 
 pub const HAS_STOCK: &str =
     "quantities left out, because the site has or had stock of the item (correct those by a count)";
 pub const NOT_YOUR_STOCK: &str = "quantities left out, because opening stock needs a controller who manages the site";
+pub const SUPPLIER_COST: &str = "quantities valued at their supplier's price, because they have no cost";
 pub const NO_COST: &str = "quantities left out, because they have no cost (add it, or import them at zero value)";
 pub const NOT_YOUR_PRICES: &str = "prices left out, because they need a merchandiser or a controller";
 pub const STILL_WITHOUT_TAX: &str =
