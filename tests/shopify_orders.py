@@ -204,6 +204,25 @@ def shop_changes_address(world: World) -> None:
     wait("the order's page has the new address", lambda: "9 New Street" in world.owner.request(f"/orders/{order.number}")[1])
 
 
+def shop_changes_prices(world: World) -> None:
+    cut = Order(world, {"CUP": 2}).taken()
+    cut.staff("discount", percentOff=10)
+    wait("a problem asks for the refund", lambda: "lowered the order's prices by 1.80" in cut.row()["trouble"])
+    cut.staff("refund", pence=180)
+    wait("the problem after the refund", lambda: cut.row()["trouble"], "")
+    cut.ship()
+    cut.books(2 * CUP + DELIVERY - 180, 180)
+
+    raised = Order(world, {"CUP": 1}, percentOff=10).taken()
+    raised.staff("discount", percentOff=0)
+    wait("a problem names the rise", lambda: "raised the order's prices by 0.90" in raised.row()["trouble"])
+    wait("the order is held", lambda: "The shop changed a price" in world.owner.request(f"/orders/{raised.number}")[1])
+    raised.staff("discount", percentOff=10)
+    wait("the problem after the change was undone", lambda: raised.row()["trouble"], "")
+    raised.staff("cancel")
+    raised.has_units(CUP=0)
+
+
 def shop_cancels(world: World) -> None:
     order = Order(world, {"CUP": 2}).taken()
     order.staff("cancel")
@@ -330,5 +349,5 @@ def erasure(world: World) -> None:
 SCENARIOS = [
     two_parcels, discounts_and_taxes, long_order, barcode, gift_card_and_tip, pickup, late_payment, authorised_payment, test_order, shop_removes_units,
     shop_adds_line, shop_swaps_line, shop_changes_address, shop_cancels, shop_refunds, network_cancels, network_removes_units, network_refunds,
-    failed_refund, erasure, shop_takes_return, shop_exchanges, order_of_another_app,
+    shop_changes_prices, failed_refund, erasure, shop_takes_return, shop_exchanges, order_of_another_app,
 ]

@@ -2,7 +2,7 @@
 import { bucket, counts, mistakes, tokens, writes } from "./admin.mjs";
 import { all, APP, DOMAIN, find, objects, refuse, restId, settings, sum } from "./common.mjs";
 import { adjust, activate, locationNamed, locations } from "./inventory.mjs";
-import { addLine, checkOut, currentTotal, netPayment, pay, route, share, touch } from "./orders.mjs";
+import { addLine, checkOut, currentTotal, netPayment, pay, priced, route, share, toPence, touch } from "./orders.mjs";
 import { roots as products, variantWith } from "./products.mjs";
 import { announceEdit, payments, processReturn, roots as refunds } from "./refunds.mjs";
 import { deliveries, post } from "./webhooks.mjs";
@@ -12,6 +12,7 @@ const HELP = {
   race: '{"sku": "JUG", "quantity": 1, "times": 1}: sells just before the next writes of that stock',
   pay: '{"id": ID}',
   edit: '{"id": ID, "units": {"MUG-BLUE": 1}}: lowers quantities, or adds lines',
+  discount: '{"id": ID, "percentOff": 10}: sets the discount of the first line',
   cancel: '{"id": ID}',
   refund: '{"id": ID, "units": {"MUG-BLUE": 1}, "restock": "CANCEL"} (or RETURN, NO_RESTOCK); also pence, shipping (true)',
   return: '{"id": ID, "units": {"MUG-BLUE": 1}}; also exchange, such as {"JUG": 1}',
@@ -63,6 +64,13 @@ export const control = {
     }
     if (edit.lines.some((one) => one.removed)) refunds.orderEditCommit(edit);
     else announceEdit(order);
+  },
+
+  discount({ id, percentOff }) {
+    const order = orderOf(id);
+    const [line] = order.lines;
+    Object.assign(line, priced(order, toPence(line.variant.price), line.quantity, percentOff, true), { currentQuantity: line.currentQuantity });
+    announceEdit(order);
   },
 
   refund({ id, units = {}, restock = "NO_RESTOCK", shipping = false, pence }) {

@@ -45,7 +45,7 @@ export function touch(order, ...topics) {
 }
 
 /** A line or a shipping line. Its discount and tax keep including removed and refunded units. */
-function priced(order, each, quantity, percentOff, isTaxed) {
+export function priced(order, each, quantity, percentOff, isTaxed) {
   const discount = Math.floor((each * quantity * percentOff) / 100);
   const subtotal = each * quantity - discount;
   const tax = isTaxed ? Math.round(subtotal / (order.taxesIncluded ? 6 : 5)) : 0;

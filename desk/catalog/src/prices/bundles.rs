@@ -231,7 +231,7 @@ pub async fn expand_reservation(desk: &Desk, request: &mut CreateReservationRequ
 }
 
 /// The bundles of all attempts to place an order, the latest first.
-pub(crate) fn attempted(connection: &Connection, order_id: &str) -> Result<Vec<Bundle>, StoreError> {
+pub fn attempted(connection: &Connection, order_id: &str) -> Result<Vec<Bundle>, StoreError> {
     let sql = "SELECT made_ms, bundles FROM bundle_expansion WHERE kind = ?1 AND id = ?2";
     // Sorted here: with `ORDER BY`, SQLite may prefer the index by age.
     let mut all: Vec<(i64, Expansion)> =

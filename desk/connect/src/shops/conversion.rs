@@ -1,18 +1,19 @@
 //! Converts a shop's order to a request of the network. The price of each line, and the delivery charge, are exactly what the customer paid. The
 //! taxes are the shop's.
 
-use desk_catalog::prices::{MAX_CODE_LENGTH, MAX_CODES};
+use desk_catalog::prices::{MAX_CODE_LENGTH, MAX_CODES, bundles};
 use desk_orders::customers;
 use desk_orders::orders::import::conversion::{details, price_of};
 use desk_orders::orders::shop_sync::tables::ShopOrderRow;
 use kit::keys::{Keys, hex};
 use kit::store::{Connection, StoreError};
 use prost::Message;
+use stockmesh_desk_core::prices::orders::HeldOrder;
 use stockmesh_formats::orders::{Paid, Person};
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::desk::v1::PlaceOrderForCustomerRequest;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_types::{ItemId, OrderId};
+use stockmesh_types::{Charge, ItemId, OrderId, share};
 
 use super::port::marketplace::MarketplaceOrder;
 use super::port::{Amount, Goods, Placed, Settings};
@@ -185,4 +186,25 @@ pub fn is_picked_up_elsewhere(connection: &Connection, order_id: &str, site: &st
         });
     let sites: Vec<String> = terms.map(|terms| terms.pickup_node).collect();
     Ok(sites.last().is_some_and(|last| !last.is_empty()) && sites.iter().all(|known| known != site))
+}
+
+/// The amount by which the shop has raised the prices of an order's remaining goods and of its delivery since it was placed; negative: lowered.
+/// Also returns whether the order is prepaid.
+pub fn price_change(connection: &Connection, order: &ShopOrderRow, placed: &Placed) -> Result<(i64, bool), StoreError> {
+    let facts = desk_base::order_facts::facts(connection, &order.order_id)?;
+    let Some(HeldOrder { order: known, lines }) = HeldOrder::of(&facts) else { return Ok((0, true)) };
+    let mut lines: Vec<wire::OrderLine> = lines.into_values().flatten().collect();
+    bundles::attempted(connection, &order.order_id)?.iter().for_each(|bundle| bundle.fold(&mut lines));
+    let owed = |price: &Option<wire::LinePrice>| price.as_ref().map_or(0, |price| Charge::from(price).owed_minor());
+    let changes = placed.goods.iter().filter_map(|goods| {
+        let (_, number) = order.lines.iter().zip(1..).find(|(id, _)| **id == goods.id)?;
+        let line = lines.iter().find(|line| line.line == number && (1..=line.quantity).contains(&goods.quantity))?;
+        let change = goods.amount.paid_minor - share(owed(&line.price), 0, goods.quantity, line.quantity);
+        // The two sides may round the share of some units differently.
+        (change.abs() > i64::from(goods.quantity < line.quantity)).then_some(change)
+    });
+    let delivery = known.charges.iter().filter(|charge| charge.kind() == wire::ChargeKind::Delivery);
+    let delivery_change = placed.delivery.paid_minor - delivery.map(|charge| owed(&charge.price)).sum::<i64>();
+    let change = changes.sum::<i64>() + if placed.goods.is_empty() { 0 } else { delivery_change };
+    Ok((change, known.payment_terms() == wire::PaymentTerms::Prepaid))
 }

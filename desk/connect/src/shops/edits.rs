@@ -1,4 +1,4 @@
-//! Applies a shop's changes to an order that the network has taken: added lines, another address, and refunds.
+//! Applies a shop's changes to an order that the network has taken: added lines, another address, and refunds. Changed prices are reported.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
 use kit::Desk;
 use kit::store::Connection;
 use stockmesh_desk_core::bundles::item_of;
-use stockmesh_desk_core::shops::Unbooked;
+use stockmesh_desk_core::shops::{InShop, Unbooked};
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
@@ -88,12 +88,18 @@ pub(super) async fn add(
 }
 
 /// Stops the work at sites. Holds that a person has lifted are not placed again: the address is then stored, or its problem is.
-async fn hold(desk: &Desk, link: &ShopConnection, order: &ShopOrderRow, note: &str) -> Result<(), Failure> {
-    let (request_id, order_id, reason) = (new_request_id(), order.order_id.clone(), HoldReason::Address.into());
+async fn hold(
+    desk: &Desk,
+    link: &ShopConnection,
+    order: &ShopOrderRow,
+    reason: HoldReason,
+    note: &str,
+) -> Result<(), Failure> {
+    let (request_id, order_id, reason) = (new_request_id(), order.order_id.clone(), reason.into());
     let request = HoldOrderRequest { request_id, order_id, reason, note: note.to_owned(), only_note: false };
     ask!(desk, link, OrderHoldServiceClient, hold_order, request)
         .map(drop)
-        .map_err(|status| refusal(READDRESSED, status))
+        .map_err(|status| refusal("the shop changed the order, which can't be held here", status))
 }
 
 /// Holds an open order whose pickup the shop has moved to another site.
@@ -112,9 +118,48 @@ pub(super) async fn check_pickup(
         return Ok(());
     }
     if order.trouble != OTHER_PICKUP {
-        hold(desk, link, order, "The shop changed the pickup location.").await?;
+        hold(desk, link, order, HoldReason::Address, "The shop changed the pickup location.").await?;
     }
     Err(Failure::Order(OTHER_PICKUP.to_owned()))
+}
+
+/// Reports prices that the shop has changed, because a placed order keeps its own. A cut that the shop refunds is booked as that refund. After any
+/// other change the books would differ from the payment, so an open order is held.
+pub(super) async fn check_prices(
+    desk: &Desk,
+    link: &ShopConnection,
+    order: &ShopOrderRow,
+    placed: &Placed,
+    shop: &InShop,
+) -> Result<(), Failure> {
+    let (known, now) = (order.clone(), placed.clone());
+    let read = move |connection: &Connection| {
+        let is_open = desk_base::order_facts::is_open(connection, &known.order_id)? == Some(true);
+        Ok((conversion::price_change(connection, &known, &now)?, is_open))
+    };
+    let ((change, is_prepaid), is_open) = desk.readers.read(read).await?;
+    let refunds = shop.details.iter().flat_map(|details| &details.refunds);
+    let of_amounts = refunds.filter(|refund| refund.name.is_empty() && refund.lines.iter().all(|line| line.units == 0));
+    if (-of_amounts.map(|refund| refund.minor).sum::<i64>()..=0).contains(&change) {
+        return Ok(());
+    }
+    let amount = money_text(change.abs(), placed.currency.code());
+    if change < 0 && is_prepaid {
+        return Err(Failure::Order(format!(
+            "the shop lowered the order's prices by {amount}: refund that amount there"
+        )));
+    }
+    let verb = if change < 0 { "lowered" } else { "raised" };
+    let remedy = if is_open {
+        "undo that there, or cancel the order and place a new one"
+    } else {
+        "book the difference by a journal"
+    };
+    let trouble = format!("the shop {verb} the order's prices by {amount}, which can't change here: {remedy}");
+    if is_open && order.trouble != trouble {
+        hold(desk, link, order, HoldReason::Review, "The shop changed a price.").await?;
+    }
+    Err(Failure::Order(trouble))
 }
 
 /// Sends an order to the shop's new address and name. If its sites can't follow any more, or can't deliver there, the order is held.
@@ -147,7 +192,7 @@ pub(super) async fn readdress(
                 _ => return Err(refusal(READDRESSED, status)),
             };
             if trouble != Some(order.trouble.as_str()) {
-                hold(desk, link, order, note).await?;
+                hold(desk, link, order, HoldReason::Address, note).await?;
             }
             if let Some(trouble) = trouble {
                 return Err(Failure::Order(trouble.to_owned()));

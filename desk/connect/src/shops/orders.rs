@@ -450,6 +450,9 @@ async fn step(
             added => return added.map(|()| Some(now_ms() + SOON_MS)),
         }
     }
+    if link.settings.kind == Kind::Shopify && edited.is_ok() && matches!(next, Next::Nothing) && !shop.cancelled {
+        edited = edits::check_prices(desk, link, order, placed, shop).await;
+    }
     match next {
         Next::Nothing | Next::Add(..) => edited.map(|()| Some(NEVER)),
         Next::Later(due_ms) => edited.map(|()| Some(due_ms)),
