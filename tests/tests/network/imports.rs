@@ -52,6 +52,16 @@ async fn orders_of_a_shop_are_placed_once_and_its_payout_clears_them() {
     let moved = write(&world, "moved.csv", &std::fs::read_to_string(&file).unwrap().replace("London", "Luton"));
     let looked = desk.office(&["import", &moved]).await;
     assert!(looked["orders"][0]["why"].as_str().unwrap().contains("another address"), "{looked:#}");
+    // The shop has shipped the tea, or some of it.
+    for sent in ["fulfilled", "partial"] {
+        let text = std::fs::read_to_string(&file)
+            .unwrap()
+            .replace("TEA-1,true,true,pending", &format!("TEA-1,true,true,{sent}"));
+        for town in ["London", "Luton"] {
+            let looked = desk.office(&["import", &write(&world, "part.csv", &text.replace("London", town))]).await;
+            assert_eq!(looked["orders"][0].to_string().contains("another address"), town == "Luton", "{looked:#}");
+        }
+    }
     assert_eq!(world.order("1001").await.holds, []);
     assert!(!desk.try_office(&["import", &moved, "--book"]).await.done);
     assert_eq!(world.order("1001").await.holds[0].note, "A later file has another address.");

@@ -44,6 +44,15 @@ impl ShownPrice {
     }
 }
 
+/// An order's destination, as the coordinator stores it.
+pub(super) fn place(order: &ShopOrder) -> wire::Place {
+    wire::Place {
+        country_code: order.recipient.country.clone(),
+        postal_code: order.recipient.postal_code.chars().take(MAX_POSTAL_CODE).collect(),
+        ..wire::Place::default()
+    }
+}
+
 /// An order with its customer, as the desk takes it.
 ///
 /// # Errors
@@ -86,11 +95,7 @@ pub(crate) fn request(order: &ShopOrder, channel: &str) -> Result<PlaceOrderForC
         channel: channel.to_owned(),
         placed_time_ms: order.placed_ms,
         customer: (!order.customer_id.is_empty()).then(|| wire::PartyRef { id: order.customer_id.clone() }),
-        ship_to: Some(wire::Place {
-            country_code: order.recipient.country.clone(),
-            postal_code: order.recipient.postal_code.chars().take(MAX_POSTAL_CODE).collect(),
-            ..wire::Place::default()
-        }),
+        ship_to: Some(place(order)),
         currency_code: order.currency.to_string(),
         lines: lines.collect(),
         shortage_policy: wire::ShortagePolicy::Backorder.into(),

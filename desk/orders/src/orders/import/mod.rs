@@ -130,7 +130,9 @@ impl OrderFileService for Handler {
             let filed = request.order.clone().unwrap_or_default();
             if !filed.order_id.is_empty() && self.has_order(&credentials, &filed.order_id).await? {
                 check_address(&self.0, &credentials, &request, hold_readdressed).await?;
-                self.check_repeat(filed).await.map_err(refused)?;
+                if !filed.lines.is_empty() {
+                    self.check_repeat(filed).await.map_err(refused)?;
+                }
             } else {
                 orders::check_placement(&self.0, &credentials, request).await?;
             }

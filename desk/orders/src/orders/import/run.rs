@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use futures::future::join_all;
 use kit::rpc::Link;
 use stockmesh_formats::orders::{Handling, Handlings, ShopOrder, State};
+use stockmesh_proto::common::v1::Order;
 use stockmesh_proto::desk::v1::{
     CheckOrdersRequest, CheckOrdersResponse, GetOrderStoryRequest, GetOrderStoryResponse, PlaceOrderForCustomerRequest,
     PlaceOrderForCustomerResponse,
@@ -12,7 +13,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::program::Failure;
 use stockmesh_service::status::{known_reason, retry_delay};
-use stockmesh_types::{LogTime, OrderId};
+use stockmesh_types::{LogTime, OrderId, Reason};
 use tonic::Status;
 
 use super::comparison::called_off;
@@ -144,9 +145,37 @@ fn refused(status: Status) -> Result<Fate, Failure> {
 
 /// Has the desk make the checks of [`place`], or compare the order with the one that was placed.
 async fn preview(link: &Link, row: &mut Row, hold_readdressed: bool) -> Result<(), Failure> {
-    let request = CheckOrdersRequest { order: row.request.clone(), hold_readdressed, ..CheckOrdersRequest::default() };
+    let mut order = row.request.clone();
+    // The file leaves out lines that were shipped, so only the address can be compared.
+    if let Some(placed) =
+        order.as_mut().and_then(|of| of.order.as_mut()).filter(|_| row.fate == Fate::There && row.order.sent > 0)
+    {
+        placed.lines.clear();
+    }
+    let request = CheckOrdersRequest { order, hold_readdressed, ..CheckOrdersRequest::default() };
     if let Err(status) = link.ask::<CheckOrdersResponse>("OrderFileService/CheckOrders", &request).await {
         row.fate = refused(status)?;
+    }
+    Ok(())
+}
+
+/// Compares the address of a placed order whose goods the file no longer tells, as after a part of a line was shipped or refunded.
+async fn check_address_alone(link: &Link, row: &mut Row, hold_readdressed: bool) -> Result<(), Failure> {
+    let order = Some(PlaceOrderForCustomerRequest {
+        order: Some(Order {
+            order_id: row.order.id.clone(),
+            ship_to: Some(conversion::place(&row.order)),
+            ..Order::default()
+        }),
+        recipient: Some(conversion::details(&row.order.recipient)),
+        ..PlaceOrderForCustomerRequest::default()
+    });
+    let request = CheckOrdersRequest { order, hold_readdressed, ..CheckOrdersRequest::default() };
+    match link.ask::<CheckOrdersResponse>("OrderFileService/CheckOrders", &request).await {
+        Err(status) if known_reason(&status) == Some(Reason::OrderIdReused) => row.fate = refused(status)?,
+        // An order that was never placed keeps its own problem.
+        Err(status) => drop(refused(status)?),
+        Ok(_) => {}
     }
     Ok(())
 }
@@ -174,10 +203,12 @@ pub fn rows(orders: Vec<ShopOrder>, mut handlings: Handlings, channel: &str) -> 
 pub async fn run(link: &Link, rows: &mut [Row], book: bool) -> Result<(), Failure> {
     check(link, rows).await?;
     for rows in rows.chunks_mut(TOGETHER) {
-        // The file leaves out lines that were shipped, so such an order can't be compared.
-        let is_compared = |row: &Row| row.fate == Fate::There && row.order.sent == 0;
-        let asked = rows.iter_mut().filter(|row| is_compared(row) || (row.fate == Fate::New && !book));
+        let asked = rows.iter_mut().filter(|row| row.fate == Fate::There || (row.fate == Fate::New && !book));
         join_all(asked.map(|row| preview(link, row, book))).await.into_iter().collect::<Result<(), _>>()?;
+    }
+    let is_unread = |order: &ShopOrder| matches!(order.state, State::Wrong(_)) && !order.recipient.lines.is_empty();
+    for row in rows.iter_mut().filter(|row| is_unread(&row.order)) {
+        check_address_alone(link, row, book).await?;
     }
     if book {
         for row in rows.iter_mut().filter(|row| row.fate == Fate::New) {
