@@ -18,8 +18,8 @@ use stockmesh_types::ExceptionCode;
 
 use super::ledger::{Amounts, Command, Payment, Step, Verb};
 use super::overpaid::OVERPAID;
+use super::planned::{PlannedCommand, Problem};
 use super::provider_refunds::unassigned_minor;
-use super::wanted::{Problem, Wanted};
 
 /// Key of the refund commands that a lost dispute settles. They are never sent.
 pub const SETTLED_BY_DISPUTE: &str = "lost-dispute";
@@ -88,9 +88,9 @@ pub struct Question {
     /// The refund.
     pub cause: String,
     /// The command if the goods are the same.
-    pub same: Wanted,
+    pub same: PlannedCommand,
     /// The command if they are others.
-    pub other: Wanted,
+    pub other: PlannedCommand,
 }
 
 /// The state of a [`Question`].
@@ -123,7 +123,7 @@ impl Answer {
 /// The part of an amount owed that disputes and refunds at the provider take.
 #[derive(Default)]
 pub(super) struct Taken {
-    pub settled: Vec<Wanted>,
+    pub settled: Vec<PlannedCommand>,
     /// Exceptions about the parts that wait.
     pub problems: Vec<Problem>,
     pub questions: Vec<Question>,
@@ -167,9 +167,9 @@ impl<'a> Share<'a> {
             }
             let (id, name) = (payment_id.clone(), cause.to_owned());
             let (same, way) = if is_dispute {
-                (Wanted::SettleByDispute { payment_id: id, minor, cause: name }, "through a lost dispute")
+                (PlannedCommand::SettleByDispute { payment_id: id, minor, cause: name }, "through a lost dispute")
             } else {
-                (Wanted::SettleAtProvider { payment_id: id, minor, cause: name }, "at the payment provider")
+                (PlannedCommand::SettleAtProvider { payment_id: id, minor, cause: name }, "at the payment provider")
             };
             if cause == OVERPAID || *rest_minor == *has_minor || *rest_minor > self.free_minor {
                 (*rest_minor, *has_minor) = (*rest_minor - minor, *has_minor - minor);
@@ -184,7 +184,7 @@ impl<'a> Share<'a> {
             let about = Answer::Open.about(cause);
             taken.problems.push(Problem { code: ExceptionCode::PaymentDisputed, about, description });
             let (payment_id, cause, minor) = (payment_id.clone(), cause.to_owned(), std::mem::take(rest_minor));
-            let other = Wanted::Refund { payment_id, minor, cause: cause.clone(), by_hand: false };
+            let other = PlannedCommand::Refund { payment_id, minor, cause: cause.clone(), by_hand: false };
             taken.questions.push(Question { cause, same, other });
         }
     }

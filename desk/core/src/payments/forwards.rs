@@ -6,7 +6,7 @@
 
 use super::claims::{Claims, Grant};
 use super::ledger::{Command, Step, Verb};
-use super::wanted::Wanted;
+use super::planned::PlannedCommand;
 
 /// Joins the cause of a forwarded refund and the order that forwarded it.
 const OF_ORDER: &str = " of order ";
@@ -86,7 +86,7 @@ impl<'a> Rooms<'a> {
     }
 
     /// Forwards as much of `left_minor` as there is room for, and subtracts the forwarded amount from it.
-    pub(super) fn forward(&mut self, cause: &str, left_minor: &mut i64) -> Vec<Wanted> {
+    pub(super) fn forward(&mut self, cause: &str, left_minor: &mut i64) -> Vec<PlannedCommand> {
         let mut wanted = Vec::new();
         if cause.matches(OF_ORDER).count() >= MOST_FORWARDS {
             return wanted;
@@ -96,7 +96,7 @@ impl<'a> Rooms<'a> {
             if minor > 0 {
                 (*left_minor, *room_minor) = (*left_minor - minor, *room_minor - minor);
                 let (order_id, cause) = (source.order_id.clone(), cause.to_owned());
-                wanted.push(Wanted::Forward { order_id, minor, cause, by_hand: source.needs_person() });
+                wanted.push(PlannedCommand::Forward { order_id, minor, cause, by_hand: source.needs_person() });
             }
         }
         wanted

@@ -19,9 +19,9 @@ mod moves;
 mod overpaid;
 mod place;
 mod plan;
+mod planned;
 mod provider_refunds;
 mod rise;
-mod wanted;
 
 pub use claims::{Claims, Grant, claims, named_refund, refund_cause};
 pub use credits::{Credit, credits};
@@ -33,6 +33,6 @@ pub use moves::{Refund, cards_totalled, drawer_cash, followed, forwarded, moves,
 pub use overpaid::{OVERPAID, overpaid_minor, pay_back};
 pub use place::RENEW_AHEAD_MS;
 pub use plan::{plan, waiver_refund};
+pub use planned::{Plan, PlannedCommand, Problem};
 pub use provider_refunds::{AT_PROVIDER, ProviderRefund, settled_at_provider};
 pub use rise::Rise;
-pub use wanted::{Plan, Problem, Wanted};

@@ -9,7 +9,7 @@ use super::disputes::Shares;
 use super::forwards::{Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Verb};
 use super::plan::REFUNDED_FIRST;
-use super::wanted::Wanted;
+use super::planned::PlannedCommand;
 
 /// Cause of the commands that refund an overpayment.
 pub const OVERPAID: &str = "payment beyond the price";
@@ -34,7 +34,7 @@ pub fn overpaid_minor(claims: &Claims, payments: &[Payment], commands: &[Command
     (captured_minor - returned_minor(commands) - due_minor).max(0)
 }
 
-impl Wanted {
+impl PlannedCommand {
     /// Amount that the command sends on its way to the customer, minor units.
     #[must_use]
     pub fn paid_back_minor(&self) -> i64 {
@@ -43,7 +43,12 @@ impl Wanted {
 }
 
 /// Refunds an overpayment that needs no person: a card was captured ahead of goods that were then cancelled.
-pub(super) fn shortfall(claims: &Claims, payments: &[Payment], commands: &[Command], minor: i64) -> Option<Wanted> {
+pub(super) fn shortfall(
+    claims: &Claims,
+    payments: &[Payment],
+    commands: &[Command],
+    minor: i64,
+) -> Option<PlannedCommand> {
     let capture = commands.iter().rfind(|command| command.verb == Verb::Capture)?;
     let card = payments.iter().find(|one| one.payment_id == capture.payment_id && one.captures_ahead())?;
     let is_explained = claims.terms == Terms::OnShipment
@@ -52,13 +57,13 @@ pub(super) fn shortfall(claims: &Claims, payments: &[Payment], commands: &[Comma
         && payments.iter().all(|payment| payment.created_ms <= capture.created_ms);
     let has_room = minor <= card.amounts.refundable_minor() - card.refunding_minor(commands);
     let (payment_id, cause) = (card.payment_id.clone(), OVERPAID.to_owned());
-    (is_explained && has_room).then_some(Wanted::Refund { payment_id, minor, cause, by_hand: false })
+    (is_explained && has_room).then_some(PlannedCommand::Refund { payment_id, minor, cause, by_hand: false })
 }
 
 /// Plans the refunds of an overpayment. The latest payment caused it, so that one is refunded first: otherwise a made-up payment would turn into
 /// money on a card. The rest goes to the orders whose goods paid for this order. The part that disputes take is left out.
 #[must_use]
-pub fn pay_back(claims: &Claims, payments: &[Payment], commands: &[Command]) -> Vec<Wanted> {
+pub fn pay_back(claims: &Claims, payments: &[Payment], commands: &[Command]) -> Vec<PlannedCommand> {
     let mut left_minor = overpaid_minor(claims, payments, commands);
     Shares::of(payments, commands).take(OVERPAID, &mut left_minor);
     let mut wanted = Vec::new();
@@ -67,7 +72,7 @@ pub fn pay_back(claims: &Claims, payments: &[Payment], commands: &[Command]) -> 
         if minor > 0 {
             left_minor -= minor;
             let (payment_id, cause) = (payment.payment_id.clone(), OVERPAID.to_owned());
-            wanted.push(Wanted::Refund { payment_id, minor, cause, by_hand: payment.kind != Kind::Card });
+            wanted.push(PlannedCommand::Refund { payment_id, minor, cause, by_hand: payment.kind != Kind::Card });
         }
     }
     wanted.extend(Rooms::of(claims, commands).forward(OVERPAID, &mut left_minor));

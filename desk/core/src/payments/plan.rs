@@ -11,8 +11,8 @@ use super::forwards::{self, Rooms, forwarded_minor};
 use super::ledger::{Command, Kind, Payment, Step, Verb};
 use super::overpaid::{OVERPAID, overpaid_minor, returned_minor, shortfall};
 use super::place::{Place, fades_ms};
+use super::planned::{Plan, PlannedCommand, Problem};
 use super::provider_refunds::{self, unassigned_minor};
-use super::wanted::{Plan, Problem, Wanted};
 
 /// How long an unneeded authorisation is kept, milliseconds. The lines that it is meant for may yet be added to the order.
 const GRACE_MS: i64 = 15 * 60_000;
@@ -51,7 +51,7 @@ pub fn plan(claims: Option<&Claims>, payments: &[Payment], commands: &[Command],
     let mut planner = Planner { commands, places, now_ms, due_minor: 0, most_minor: 0, returned_minor, plan };
     planner.release_ended();
     let overtaken = disputes::overtaken(payments, commands);
-    planner.plan.wanted.extend(overtaken.iter().map(|number| Wanted::Withdraw { number: *number }));
+    planner.plan.wanted.extend(overtaken.iter().map(|number| PlannedCommand::Withdraw { number: *number }));
     if let Some(claims) = claims {
         let cancelled = claims.grants.iter().filter(|grant| grant.cancelled);
         let given_minor: i64 = cancelled.map(|grant| planner.assigned_minor(&grant.cause)).sum();
@@ -114,7 +114,7 @@ impl Planner<'_> {
         let place = &mut self.places[at];
         place.free_minor = 0;
         let payment_id = place.payment.payment_id.clone();
-        self.plan.wanted.push(Wanted::Void { payment_id });
+        self.plan.wanted.push(PlannedCommand::Void { payment_id });
     }
 
     /// Releases payments that someone gave up, and records authorisations that the provider ended.
@@ -146,7 +146,7 @@ impl Planner<'_> {
             (place.is_capturing, place.is_filling) = (true, true);
             (place.free_minor, place.rest_minor) = if last { (0, left_minor) } else { (left_minor, 0) };
             let payment_id = place.payment.payment_id.clone();
-            self.plan.wanted.push(Wanted::Capture { payment_id, minor, last });
+            self.plan.wanted.push(PlannedCommand::Capture { payment_id, minor, last });
         }
     }
 
@@ -174,7 +174,7 @@ impl Planner<'_> {
                 |one: &Command| one.verb == Verb::Refund && one.cause == cause && one.payment_id == payment.payment_id;
             if payment.amounts.refundable_minor() > 0 && !self.commands.iter().any(is_asked) {
                 let (payment_id, cause) = (payment.payment_id.clone(), cause.to_owned());
-                self.plan.wanted.push(Wanted::Refund { payment_id, minor: 0, cause, by_hand: false });
+                self.plan.wanted.push(PlannedCommand::Refund { payment_id, minor: 0, cause, by_hand: false });
             }
         }
     }
@@ -236,9 +236,9 @@ impl Planner<'_> {
                         let (payment_id, cause) = (place.payment.payment_id.clone(), cause.clone());
                         let by_hand = *kind != Kind::Card;
                         self.plan.wanted.push(if *kind == Kind::Waived {
-                            Wanted::SetOff { payment_id, minor, cause }
+                            PlannedCommand::SetOff { payment_id, minor, cause }
                         } else {
-                            Wanted::Refund { payment_id, minor, cause, by_hand }
+                            PlannedCommand::Refund { payment_id, minor, cause, by_hand }
                         });
                     }
                     // The rest waits for this card: a desk that was restored may have refunded it there already.
@@ -296,7 +296,7 @@ impl Planner<'_> {
             let (code, about) = (ExceptionCode::RefundNotPaid, format!("command {}", command.number));
             match forwards::waits_for(claims, command, &amount) {
                 Some(description) => self.plan.problems.push(Problem { code, about, description }),
-                None => self.plan.wanted.push(Wanted::LetGo { number: command.number }),
+                None => self.plan.wanted.push(PlannedCommand::LetGo { number: command.number }),
             }
         }
     }
@@ -312,7 +312,7 @@ impl Planner<'_> {
             let mut allowed = self.commands.iter().filter(|command| command.verb == Verb::Allow);
             let minor = place.payment.amounts.refundable_minor() - place.refunding_minor;
             if minor > 0 && allowed.all(|command| command.payment_id != *payment_id) {
-                self.plan.wanted.push(Wanted::Allow { payment_id: payment_id.clone(), minor });
+                self.plan.wanted.push(PlannedCommand::Allow { payment_id: payment_id.clone(), minor });
             }
         }
     }
@@ -334,7 +334,7 @@ impl Planner<'_> {
             if minor > place.payment.amounts.rejected_minor {
                 missing_minor -= minor;
                 let payment_id = place.payment.payment_id.clone();
-                self.plan.wanted.push(Wanted::Renew { payment_id, minor });
+                self.plan.wanted.push(PlannedCommand::Renew { payment_id, minor });
             }
         }
         missing_minor
@@ -423,7 +423,7 @@ impl Planner<'_> {
         });
         let has_cause = is_lost || gone_minor > 0 || claims.rise.open_minor > 0;
         if lacking_minor > 0 && has_cause && claims.is_open && claims.payment_hold.is_none() && is_news {
-            self.plan.wanted.push(Wanted::Hold { note: uncovered(lacking_minor), minor: lacking_minor });
+            self.plan.wanted.push(PlannedCommand::Hold { note: uncovered(lacking_minor), minor: lacking_minor });
         }
         if missing_minor > 0 && (is_lost || self.is_left_unpaid(claims)) {
             let mut description = uncovered(missing_minor);
@@ -444,7 +444,7 @@ impl Planner<'_> {
         let risen_minor = claims.rise.total_minor;
         let is_lifted = last.is_some_and(|command| (command.verb, command.amount_minor) == (Verb::Lift, risen_minor));
         if is_covered && claims.payment_hold.as_ref().is_some_and(is_ours) && !is_lifted {
-            self.plan.wanted.push(Wanted::Lift { risen_minor });
+            self.plan.wanted.push(PlannedCommand::Lift { risen_minor });
         }
     }
 

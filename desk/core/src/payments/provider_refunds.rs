@@ -7,7 +7,7 @@ use stockmesh_proto::convert::money_text;
 use stockmesh_types::ExceptionCode;
 
 use super::ledger::{Command, Payment, Step};
-use super::wanted::Problem;
+use super::planned::Problem;
 
 /// Cause of a refund at the provider, as far as no grant has taken it over. Also the key of its commands, which are never sent.
 pub const AT_PROVIDER: &str = "a refund at the provider";

@@ -6,7 +6,7 @@
 use desk_base::sites;
 use kit::store::{Connection, Stop, StoreError, params};
 use kit::web::service_client::{ServiceClient, ask, is_down, soon};
-use stockmesh_desk_core::payments::{Command, OVERPAID, Step, Verb, Wanted};
+use stockmesh_desk_core::payments::{Command, OVERPAID, PlannedCommand, Step, Verb};
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{CountDisbursementRequest, ListNodesRequest};
@@ -49,7 +49,7 @@ fn check_payment_site(connection: &Connection, payment_id: &str, reach: &Site) -
 pub(super) fn of_pay_back(connection: &Connection, order_id: &str, reach: &Site) -> Result<Option<Disbursement>, Stop> {
     let mut new_minor = 0;
     for wanted in plan_pay_back(connection, order_id)? {
-        if let Wanted::Refund { payment_id, .. } = &wanted {
+        if let PlannedCommand::Refund { payment_id, .. } = &wanted {
             check_payment_site(connection, payment_id, reach)?;
         }
         new_minor += wanted.paid_back_minor();

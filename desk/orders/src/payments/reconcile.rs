@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use desk_base::order_facts;
 use kit::store::{Connection, StoreError, from_row, params};
 use stockmesh_desk_core::payments::{
-    Amounts, Answer, Claims, Command, Kind, Payment, Plan, Problem, Refund, Step, Verb, Wanted, claims as claims_from,
-    forwarded, money, pay_back, plan,
+    Amounts, Answer, Claims, Command, Kind, Payment, Plan, PlannedCommand, Problem, Refund, Step, Verb,
+    claims as claims_from, forwarded, money, pay_back, plan,
 };
 use stockmesh_proto::desk::v1::{OrderMoney, PaymentProblem};
 use stockmesh_types::{ExceptionCode, Terms};
@@ -91,15 +91,15 @@ fn look_at(connection: &Connection, order_id: &str, now_ms: i64) -> Result<(), S
     }
     keep_problems(connection, order_id, &[problems, gift_card::unknown(connection, &payments)?].concat(), now_ms)?;
     // Work of people is an exception, which the next look finds. An amount that was set off or withdrawn changes the account at once.
-    let is_news = |one: &Wanted| {
+    let is_news = |one: &PlannedCommand| {
         matches!(
             one,
-            Wanted::Refund { by_hand: true, .. }
-                | Wanted::Forward { .. }
-                | Wanted::SetOff { .. }
-                | Wanted::SettleByDispute { .. }
-                | Wanted::SettleAtProvider { .. }
-                | Wanted::Withdraw { .. }
+            PlannedCommand::Refund { by_hand: true, .. }
+                | PlannedCommand::Forward { .. }
+                | PlannedCommand::SetOff { .. }
+                | PlannedCommand::SettleByDispute { .. }
+                | PlannedCommand::SettleAtProvider { .. }
+                | PlannedCommand::Withdraw { .. }
         )
     };
     let next_ms = if wanted.iter().any(is_news) { 0 } else { look_ms };
@@ -122,7 +122,13 @@ pub fn answer(
 }
 
 /// Stores a planned command.
-fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, now_ms: i64) -> Result<(), StoreError> {
+fn add(
+    connection: &Connection,
+    order_id: &str,
+    wanted: &PlannedCommand,
+    cause: &str,
+    now_ms: i64,
+) -> Result<(), StoreError> {
     let new = New {
         order_id,
         payment_id: "",
@@ -134,11 +140,11 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
         now_ms,
     };
     let new = match wanted {
-        Wanted::Capture { payment_id, minor, last } => {
+        PlannedCommand::Capture { payment_id, minor, last } => {
             New { payment_id, verb: Verb::Capture, amount_minor: *minor, last: *last, cause, ..new }
         }
-        Wanted::Void { payment_id } => New { payment_id, verb: Verb::Void, ..new },
-        Wanted::Refund { payment_id, minor, cause, by_hand } => {
+        PlannedCommand::Void { payment_id } => New { payment_id, verb: Verb::Void, ..new },
+        PlannedCommand::Refund { payment_id, minor, cause, by_hand } => {
             let step = if *by_hand { Step::ByHand } else { Step::Waiting };
             let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new };
             if *by_hand && gift_card::refund(connection, payment_id, *minor)? {
@@ -146,36 +152,38 @@ fn add(connection: &Connection, order_id: &str, wanted: &Wanted, cause: &str, no
             }
             new
         }
-        Wanted::Forward { order_id: old, minor, cause, by_hand } => {
+        PlannedCommand::Forward { order_id: old, minor, cause, by_hand } => {
             let step = if *by_hand { Step::ByHand } else { Step::Done };
             let new = New { payment_id: old, verb: Verb::Forward, amount_minor: *minor, cause, step, ..new };
             add_command(connection, &new)?;
             let done = commands_of(connection, order_id)?.pop().filter(|command| command.step == Step::Done);
             return done.map_or(Ok(()), |command| forward(connection, &command));
         }
-        Wanted::LetGo { number } => {
+        PlannedCommand::LetGo { number } => {
             let Some(waiting) = tables::command_numbered(connection, *number)? else { return Ok(()) };
             let command = Command { step: Step::Done, ..waiting };
             tables::update_command(connection, &command)?;
             return forward(connection, &command);
         }
-        Wanted::SetOff { payment_id, minor, cause } => {
+        PlannedCommand::SetOff { payment_id, minor, cause } => {
             let new = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
             return refund_at_once(connection, new);
         }
-        Wanted::SettleByDispute { payment_id, minor, cause } => {
+        PlannedCommand::SettleByDispute { payment_id, minor, cause } => {
             let refund = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
             return disputes::settle(connection, refund);
         }
-        Wanted::SettleAtProvider { payment_id, minor, cause } => {
+        PlannedCommand::SettleAtProvider { payment_id, minor, cause } => {
             let refund = New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, ..new };
             return provider_refunds::settle(connection, &refund);
         }
-        Wanted::Withdraw { number } => return disputes::withdraw(connection, *number),
-        Wanted::Allow { payment_id, minor } => New { payment_id, verb: Verb::Allow, amount_minor: *minor, ..new },
-        Wanted::Renew { payment_id, minor } => return renew(connection, payment_id, *minor, now_ms),
-        Wanted::Hold { note, minor } => New { verb: Verb::Hold, amount_minor: *minor, cause: note, ..new },
-        Wanted::Lift { risen_minor } => New { amount_minor: *risen_minor, ..new },
+        PlannedCommand::Withdraw { number } => return disputes::withdraw(connection, *number),
+        PlannedCommand::Allow { payment_id, minor } => {
+            New { payment_id, verb: Verb::Allow, amount_minor: *minor, ..new }
+        }
+        PlannedCommand::Renew { payment_id, minor } => return renew(connection, payment_id, *minor, now_ms),
+        PlannedCommand::Hold { note, minor } => New { verb: Verb::Hold, amount_minor: *minor, cause: note, ..new },
+        PlannedCommand::Lift { risen_minor } => New { amount_minor: *risen_minor, ..new },
     };
     add_command(connection, &new)
 }
@@ -203,7 +211,7 @@ fn refund_at_once(connection: &Connection, new: New<'_>) -> Result<(), StoreErro
 }
 
 /// The commands that would refund an order's overpayment.
-pub fn plan_pay_back(connection: &Connection, order_id: &str) -> Result<Vec<Wanted>, StoreError> {
+pub fn plan_pay_back(connection: &Connection, order_id: &str) -> Result<Vec<PlannedCommand>, StoreError> {
     let Some(claims) = claims_of(connection, order_id)? else { return Ok(Vec::new()) };
     let payments = payments_for(connection, order_id, Some(&claims))?;
     Ok(pay_back(&claims, &payments, &commands_of(connection, order_id)?))
@@ -214,7 +222,7 @@ pub fn pay_back_overpaid(connection: &Connection, order_id: &str, now_ms: i64) -
     let wanted = plan_pay_back(connection, order_id)?;
     wanted.iter().try_for_each(|one| add(connection, order_id, one, "", now_ms))?;
     tables::note_news(connection, order_id)?;
-    Ok(wanted.iter().map(Wanted::paid_back_minor).sum())
+    Ok(wanted.iter().map(PlannedCommand::paid_back_minor).sum())
 }
 
 /// Adds a payment that renews another payment with the same card.

@@ -18,8 +18,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use stockmesh_desk_core::memory::MemoryDesk;
 use stockmesh_desk_core::payments::{
-    Amounts, Claims, Command, Grant, Kind, Outcome, Payment, Plan, Refund, Step, Verb, Wanted, followed, forwarded,
-    money, moves, pay_back, plan, restated,
+    Amounts, Claims, Command, Grant, Kind, Outcome, Payment, Plan, PlannedCommand, Refund, Step, Verb, followed,
+    forwarded, money, moves, pay_back, plan, restated,
 };
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
 use stockmesh_proto::desk::v1::OrderMoney;
@@ -265,18 +265,18 @@ impl Payments {
         is_news
     }
 
-    fn want(&mut self, order_id: &str, wanted: &Wanted, now_ms: i64) {
+    fn want(&mut self, order_id: &str, wanted: &PlannedCommand, now_ms: i64) {
         let new = New::LIFT;
         let new = match wanted {
-            Wanted::Capture { payment_id, minor, last } => {
+            PlannedCommand::Capture { payment_id, minor, last } => {
                 New { payment_id, verb: Verb::Capture, amount_minor: *minor, last: *last, ..new }
             }
-            Wanted::Void { payment_id } => New { payment_id, verb: Verb::Void, ..new },
-            Wanted::Refund { payment_id, minor, cause, by_hand } => {
+            PlannedCommand::Void { payment_id } => New { payment_id, verb: Verb::Void, ..new },
+            PlannedCommand::Refund { payment_id, minor, cause, by_hand } => {
                 let step = if *by_hand { Step::ByHand } else { Step::Waiting };
                 New { payment_id, verb: Verb::Refund, amount_minor: *minor, cause, step, ..new }
             }
-            Wanted::Forward { order_id: old, minor, cause, by_hand } => {
+            PlannedCommand::Forward { order_id: old, minor, cause, by_hand } => {
                 let new = New {
                     payment_id: old,
                     verb: Verb::Forward,
@@ -291,17 +291,21 @@ impl Payments {
                 }
                 return;
             }
-            Wanted::LetGo { number } => return self.forward(order_id, *number as usize - 1, now_ms),
-            Wanted::SettleByDispute { payment_id, minor, cause } => {
+            PlannedCommand::LetGo { number } => return self.forward(order_id, *number as usize - 1, now_ms),
+            PlannedCommand::SettleByDispute { payment_id, minor, cause } => {
                 return self.settle_by_dispute(order_id, (payment_id, cause), *minor, now_ms);
             }
-            Wanted::Withdraw { number } => return self.withdraw(order_id, *number as usize - 1, now_ms),
-            Wanted::Renew { payment_id, minor } => return self.renew(order_id, payment_id, *minor, now_ms),
+            PlannedCommand::Withdraw { number } => return self.withdraw(order_id, *number as usize - 1, now_ms),
+            PlannedCommand::Renew { payment_id, minor } => return self.renew(order_id, payment_id, *minor, now_ms),
             // The coordinator's: they are in `workload::holds`.
-            Wanted::Hold { minor, .. } => New { verb: Verb::Hold, amount_minor: *minor, step: Step::Done, ..new },
-            Wanted::Lift { risen_minor } => New { amount_minor: *risen_minor, step: Step::Done, ..new },
+            PlannedCommand::Hold { minor, .. } => {
+                New { verb: Verb::Hold, amount_minor: *minor, step: Step::Done, ..new }
+            }
+            PlannedCommand::Lift { risen_minor } => New { amount_minor: *risen_minor, step: Step::Done, ..new },
             // Nobody waives an amount here, or refunds at the provider.
-            Wanted::SetOff { .. } | Wanted::Allow { .. } | Wanted::SettleAtProvider { .. } => return,
+            PlannedCommand::SetOff { .. } | PlannedCommand::Allow { .. } | PlannedCommand::SettleAtProvider { .. } => {
+                return;
+            }
         };
         self.command(order_id, &new, now_ms);
     }

@@ -7,7 +7,7 @@ mod disputes;
 mod world;
 
 use stockmesh_desk_core::payments::{
-    Amounts, Claims, Kind, OVERPAID, Payment, Step, Verb, Wanted, money, pay_back, plan, unpaid_minor,
+    Amounts, Claims, Kind, OVERPAID, Payment, PlannedCommand, Step, Verb, money, pay_back, plan, unpaid_minor,
 };
 use stockmesh_proto::common::v1::{ChargeKind, HoldReason, Order, OrderCharge, OrderLine, PaymentTerms};
 use stockmesh_proto::feed::v1::entry_body::Fact;
@@ -121,7 +121,7 @@ fn a_second_payment_is_told_and_goes_back() {
     assert_eq!((world.problems.as_slice(), owed(&world)), (&[ExceptionCode::Overpaid][..], -total));
     let legs = |world: &World| -> Vec<(String, i64, bool)> {
         let leg = |wanted| match wanted {
-            Wanted::Refund { payment_id, minor, by_hand, .. } => (payment_id, minor, by_hand),
+            PlannedCommand::Refund { payment_id, minor, by_hand, .. } => (payment_id, minor, by_hand),
             other => panic!("{other:?}"),
         };
         pay_back(&world.claims(), &world.payments, &world.commands).into_iter().map(leg).collect()
@@ -154,7 +154,7 @@ fn money_that_went_back_for_a_cancelled_unit_is_not_taken_again() {
     world.settle();
     assert_eq!(world.problems, [ExceptionCode::Overpaid]);
     for wanted in pay_back(&world.claims(), &world.payments, &world.commands) {
-        let Wanted::Refund { payment_id, minor, cause, .. } = wanted else { panic!("{wanted:?}") };
+        let PlannedCommand::Refund { payment_id, minor, cause, .. } = wanted else { panic!("{wanted:?}") };
         world.command(&payment_id, Verb::Refund, minor, false, &cause, Step::Waiting);
     }
     world.settle();

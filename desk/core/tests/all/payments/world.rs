@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use stockmesh_desk_core::payments::{
-    Amounts, Authorised, Claims, Command, Disputes, Kind, Outcome, Payment, Plan, SETTLED_BY_DISPUTE, Step, Verb,
-    Wanted, claims, plan, waiver_refund,
+    Amounts, Authorised, Claims, Command, Disputes, Kind, Outcome, Payment, Plan, PlannedCommand, SETTLED_BY_DISPUTE,
+    Step, Verb, claims, plan, waiver_refund,
 };
 use stockmesh_desk_core::story::Told;
 use stockmesh_proto::common::v1::{
@@ -182,37 +182,41 @@ impl World {
         }
         for one in &wanted {
             match one {
-                Wanted::Capture { payment_id, minor, last } => {
+                PlannedCommand::Capture { payment_id, minor, last } => {
                     self.command(payment_id, Verb::Capture, *minor, *last, "", Step::Waiting);
                 }
-                Wanted::Void { payment_id } => self.command(payment_id, Verb::Void, 0, false, "", Step::Waiting),
-                Wanted::Refund { payment_id, minor, cause, by_hand } => {
+                PlannedCommand::Void { payment_id } => {
+                    self.command(payment_id, Verb::Void, 0, false, "", Step::Waiting)
+                }
+                PlannedCommand::Refund { payment_id, minor, cause, by_hand } => {
                     let step = if *by_hand { Step::ByHand } else { Step::Waiting };
                     self.command(payment_id, Verb::Refund, *minor, false, cause, step);
                 }
-                Wanted::SetOff { payment_id, minor, cause } => {
+                PlannedCommand::SetOff { payment_id, minor, cause } => {
                     self.command(payment_id, Verb::Refund, *minor, false, cause, Step::Done);
                     let mut payments = self.payments.iter_mut();
                     payments.find(|payment| payment.payment_id == *payment_id).unwrap().set_off(*minor);
                 }
-                Wanted::SettleByDispute { payment_id, minor, cause } => {
+                PlannedCommand::SettleByDispute { payment_id, minor, cause } => {
                     self.command(payment_id, Verb::Refund, *minor, false, cause, Step::Done);
                     self.commands.last_mut().unwrap().key = SETTLED_BY_DISPUTE.to_owned();
                     let mut payments = self.payments.iter_mut();
                     payments.find(|payment| payment.payment_id == *payment_id).unwrap().settle_by_dispute(*minor);
                 }
-                Wanted::Withdraw { number } => {
+                PlannedCommand::Withdraw { number } => {
                     let command = self.commands.iter_mut().find(|command| command.number == *number).unwrap();
                     let mut payments = self.payments.iter_mut();
                     payments.find(|payment| payment.payment_id == command.payment_id).unwrap().withdraw(command);
                 }
-                Wanted::Allow { payment_id, minor } => {
+                PlannedCommand::Allow { payment_id, minor } => {
                     self.command(payment_id, Verb::Allow, *minor, false, "", Step::Waiting);
                 }
-                Wanted::Forward { .. } | Wanted::LetGo { .. } | Wanted::SettleAtProvider { .. } => {
+                PlannedCommand::Forward { .. }
+                | PlannedCommand::LetGo { .. }
+                | PlannedCommand::SettleAtProvider { .. } => {
                     panic!("{one:?}, though nobody else moves this order's money")
                 }
-                Wanted::Renew { payment_id, minor } => {
+                PlannedCommand::Renew { payment_id, minor } => {
                     let old = self.payments.iter().find(|payment| payment.payment_id == *payment_id).unwrap();
                     let renewal = Payment {
                         payment_id: format!("{payment_id}+{}", self.payments.len()),
@@ -224,8 +228,12 @@ impl World {
                     };
                     self.add(renewal);
                 }
-                Wanted::Hold { note, minor } => self.command("", Verb::Hold, *minor, false, note, Step::Waiting),
-                Wanted::Lift { risen_minor } => self.command("", Verb::Lift, *risen_minor, false, "", Step::Waiting),
+                PlannedCommand::Hold { note, minor } => {
+                    self.command("", Verb::Hold, *minor, false, note, Step::Waiting)
+                }
+                PlannedCommand::Lift { risen_minor } => {
+                    self.command("", Verb::Lift, *risen_minor, false, "", Step::Waiting)
+                }
             }
         }
         !wanted.is_empty()

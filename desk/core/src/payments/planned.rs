@@ -6,7 +6,7 @@ use super::disputes::Question;
 
 /// A planned command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum PlannedCommand {
     /// Captures a part of a payment.
     Capture {
         /// Payment.
@@ -123,7 +123,7 @@ pub struct Problem {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     /// Commands.
-    pub wanted: Vec<Wanted>,
+    pub wanted: Vec<PlannedCommand>,
     /// All open exceptions.
     pub problems: Vec<Problem>,
     /// Refunds that wait for a person's answer. Each is among the exceptions too.
