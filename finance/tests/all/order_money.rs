@@ -8,7 +8,7 @@ use stockmesh_finance::store::FILE_NAME;
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::settings::practice;
 use stockmesh_proto::common::v1::PaymentTerms::Prepaid;
-use stockmesh_proto::feed::v1::PaymentMove::{Captured, CardsTotalled, Followed};
+use stockmesh_proto::feed::v1::PaymentMove::{Captured, CardsTotalled, Followed, Refunded};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{
     CashMoved, CashReason, PaymentMove, PaymentMoved, PaymentTender, VoucherLine, VoucherLineKind, VoucherTender,
@@ -94,5 +94,28 @@ fn the_close_compares_the_books_with_cards_drawers_providers_and_order_pages() {
     assert_eq!(file.execute(damage, []).unwrap(), 1);
     let transit = "PROVIDER_CLEARING order O1: the books have 10.00, its payments and payouts leave 9.00; the difference: 1.00 GBP";
     assert_eq!(faults(&keeper), [transit]);
+    keeper.end();
+}
+
+#[test]
+fn a_refund_at_the_provider_keeps_the_checks_of_tax_and_refunds_right() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut keeper = Keeper::new(dir.path(), Settings::default());
+    keeper.send("coordinator/1", registered("st-1", "uk"), DAY);
+    keeper.send("node/st-1", received("R1", "A", 2, 200), DAY);
+    keeper.send("coordinator/1", ordered("O1", Prepaid, &[("A", 2, vat_price(2_000, 0, 0))]), DAY);
+    keeper.send("node/st-1", shipped("S1", "O1", &[(1, "A", 2)]), DAY);
+    tell(&mut keeper, told(0, Followed, 0));
+    let card = |moved| PaymentMoved { tender: PaymentTender::Card.into(), payment_id: "p-1".into(), ..moved };
+    tell(&mut keeper, card(told(1, Captured, 2_400)));
+    let before = keeper.failing("uk", "2026-01").len();
+    let state = |keeper: &Keeper| {
+        let vat = keeper.reader().balance_of("uk", "Liabilities:TaxPayable").unwrap();
+        (vat["GBP"], keeper.failing("uk", "2026-01").len())
+    };
+    tell(&mut keeper, PaymentMoved { at_provider: true, ..card(told(2, Refunded, 1_200)) });
+    assert_eq!(state(&keeper), (-200, before));
+    keeper.send("node/st-1", returned_order("T1", "O1", 1, "A", 1), DAY);
+    assert_eq!(state(&keeper), (-200, before));
     keeper.end();
 }

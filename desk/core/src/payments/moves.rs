@@ -6,6 +6,7 @@ use stockmesh_proto::feed::v1::{OrderCash, PaymentMove, PaymentMoved, PaymentTen
 use super::forwards::arrived_minor;
 use super::ledger::{Amounts, Command, Kind, Outcome, Payment, Verb};
 use super::overpaid::OVERPAID;
+use super::provider_refunds::AT_PROVIDER;
 
 /// Refund that changed a payment.
 #[derive(Clone, Copy, Debug, Default)]
@@ -77,6 +78,7 @@ pub fn moves(before: &Amounts, payment: &Payment, refund: Refund<'_>) -> Vec<Pay
             amount_minor: total_minor - before_minor,
             total_minor,
             for_drawer: payment.kind == Kind::Cash,
+            at_provider: what == back && refund.cause == AT_PROVIDER,
             ..PaymentMoved::default()
         })
         .collect()

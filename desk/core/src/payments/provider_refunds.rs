@@ -53,7 +53,7 @@ pub(super) fn problem(payment: &Payment, commands: &[Command]) -> Option<Problem
         about: format!("provider {}", payment.payment_id),
         description: format!(
             "{} went back to the card at the payment provider, which names no items. Refund or cancel them on the \
-             order too, so that sales and tax follow. Nothing is paid twice",
+             order too: until then it lowers the sales and tax of all its items. Nothing is paid twice",
             money_text(minor, &payment.currency_code)
         ),
     })

@@ -3,7 +3,7 @@
 //! Must not know: the kind of fact that changed the sale.
 
 use super::incoming::Incoming;
-use super::order_payments::set_order_off;
+use super::order_payments::{follow_unassigned, set_order_off};
 use super::requested_invoices::bill_changes;
 use super::unpaid::follow_unpaid;
 use crate::tables::{Banking, Currencies, Customers, Documents, Ledger, Read, Sales, Stock};
@@ -20,6 +20,7 @@ pub(super) fn follow_changed_sales<B: Banking + Currencies + Customers + Documen
         if let Some(order_id) = key.strip_prefix("order:") {
             follow_unpaid(books, order_id, &mut sale, &stamp)?;
             if sale.money.at_desk.is_some() {
+                follow_unassigned(books, order_id, &mut sale, &stamp)?;
                 set_order_off(books, incoming, (order_id, &sale), &stamp)?;
             }
         }

@@ -64,6 +64,7 @@ pub use drawers::DRAWER_RULES;
 use incoming::Incoming;
 use office::Standing;
 pub use office::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED, CORRECTION_RULES, Offered};
+pub use order_payments::UNASSIGNED_RULES;
 pub use readers::READER_RULES;
 pub use refunds::COUNTER_RULES;
 pub use reversals::REVERSAL_RULES;

@@ -14,6 +14,7 @@
 mod gift_cards;
 mod restated;
 mod set_off;
+mod unassigned;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +34,8 @@ use crate::settings::practice;
 use crate::tables::{Banking, Documents, Ledger, Nodes, Pools, Posted, Read, Sales, Stock};
 
 pub(super) use set_off::set_order_off;
+pub use unassigned::UNASSIGNED_RULES;
+pub(super) use unassigned::follow_unassigned;
 
 /// A desk begins to track an order's payments: earlier payouts are moved to payments in transit.
 static FOLLOWED: Rule = Rule { name: "payment.followed/1", title: "Paid out before its capture was told:", lines: &[] };
@@ -64,7 +67,13 @@ pub(super) fn payment_moved<B: Banking + Documents + Ledger + Nodes + Pools + Sa
     RequestId::new(&fact.move_id).map_err(|reject| reject.field("move_id"))?;
     let document = format!("payment-move:{}", fact.move_id);
     // Practice 11 did not know these fields. A movement that it posted must be recognised when it comes again.
-    let plain = &PaymentMoved { gift_card_program: String::new(), for_drawer: false, restated: false, ..fact.clone() };
+    let plain = &PaymentMoved {
+        gift_card_program: String::new(),
+        for_drawer: false,
+        restated: false,
+        at_provider: false,
+        ..fact.clone()
+    };
     let believes_desk = books.settings().practice >= practice::DESK_BELIEVED;
     let fact = if believes_desk { fact } else { plain };
     if believes_desk && fact.r#move() == PaymentMove::CardsTotalled {
@@ -214,6 +223,9 @@ fn take<B: Banking + Ledger + Nodes + Pools + Sales + Stock>(
     if tender == PaymentTender::Waived && books.settings().practice >= practice::ONE_PAID_FIGURE {
         // Earlier practices did not count their waivers.
         sale.money.waived_minor = (sale.money.waived_minor + in_minor).max(0);
+    }
+    if fact.at_provider && books.settings().practice >= practice::ONE_PAID_FIGURE {
+        sale.money.at_provider_minor = (sale.money.at_provider_minor - in_minor).max(0);
     }
     if !provider.is_empty() && !reference.is_empty() {
         books.put_payment_reference(&provider, &reference, &payments.order_id);

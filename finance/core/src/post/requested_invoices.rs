@@ -82,7 +82,9 @@ pub(super) fn bill_changes<B: Customers + Documents + Ledger + Sales + Stock>(
     let is_known = sale.settlement == Settlement::Deposit || is_requested;
     let mut unpaid_minor = 0;
     if is_known && books.settings().practice >= practice::ONE_PAID_FIGURE {
-        unpaid_minor = unpaid_shipped_minor(&sale, &books.sale_lines(key, &sale)?);
+        // Nobody is asked to pay again what went back at the provider.
+        let refunded_minor: i64 = sale.money.unassigned.iter().map(|(_, price)| price.owed_minor()).sum();
+        unpaid_minor = (unpaid_shipped_minor(&sale, &books.sale_lines(key, &sale)?) - refunded_minor).max(0);
     }
     for ((is_credit, entity), lines) in documents {
         let Some(issuer) = books.settings().invoicing.get(&entity).cloned() else { continue };

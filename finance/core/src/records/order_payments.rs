@@ -50,6 +50,12 @@ pub struct SaleMoney {
     /// Part of that amount which no refund can lower the price by.
     #[serde(skip_serializing_if = "is_zero")]
     pub written_off_minor: i64,
+    /// Refunded by people at the payment provider.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub at_provider_minor: i64,
+    /// Part of that amount which lowers sales although it names no goods: a share of each line and charge, with its seller.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unassigned: Vec<(LegalEntity, Price)>,
 }
 
 /// Added goods or a higher tax. While a hold for payment follows them, they alone are unpaid.

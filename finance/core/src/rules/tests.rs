@@ -21,6 +21,7 @@ fn all() -> impl Iterator<Item = &'static &'static Rule> {
         TENDER_RULES,
         READER_RULES,
         UNPAID_RULES,
+        UNASSIGNED_RULES,
     ];
     RULES.iter().chain(others.into_iter().flatten())
 }

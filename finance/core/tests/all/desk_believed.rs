@@ -434,3 +434,46 @@ fn the_rest_of_a_waiver_is_written_off() {
     ledger.send("node/st-1", paid_offline("F1", "O1", 5_400, Tender::Cash));
     assert_eq!((&open(&mut ledger)[..2], on(&ledger.balances(), "uk", "Expenses:CreditLoss")), (&[0, 0][..], 5_400));
 }
+
+#[test]
+fn a_refund_at_the_provider_lowers_sales_and_vat_at_once_and_only_once() {
+    let card = |n, what, minor| told(n, PaymentTender::Card, what, minor);
+    let refunded = PaymentMoved { at_provider: true, ..card(2, Refunded, 1_200) };
+    let zero_rated = price(2_400, 0, 0, &[("GB", TaxRegime::Vat, 0)]);
+    let order = |terms| ordered("O1", terms, &[("A", 2, vat_price(2_000, 0, 0)), ("A", 1, zero_rated.clone())]);
+    let parcel = shipped("S1", "O1", &[(1, "A", 2), (2, "A", 1)]);
+    let grant = committed("F1", "O1", 1, 1, (1_000, 200), false);
+    let (mut ledger, _) = books(practice::PRESENT, "uk");
+    ledger.send("coordinator/1", order(Prepaid));
+    ledger.send("node/dc-1", parcel.clone());
+    tell(&mut ledger, followed());
+    tell(&mut ledger, card(1, Captured, 4_800));
+    expect(
+        tell(&mut ledger, refunded.clone())[3..8].to_vec(),
+        "refund.unassigned/1 uk 2026-01-07/2026-01-07
+         Income:SalesAllowances:Web 500
+         Liabilities:TaxPayable:GB 100
+         Assets:PspClearing -600
+         Income:SalesAllowances:Web 600",
+    );
+    expect(
+        ledger.send("coordinator/1", grant.clone())[4..8].to_vec(),
+        "refund.unassigned-reversed/1 uk 2026-01-07/2026-01-07
+         Assets:PspClearing 600
+         Income:SalesAllowances:Web -500
+         Liabilities:TaxPayable:GB -100",
+    );
+    let back = returned_order("T1", "O1", 1, "A", 1);
+    for terms in [Prepaid, OnShipment] {
+        for (grants, returns, vat_minor) in [(None, None, -300), (Some(&grant), None, -200), (None, Some(&back), -200)]
+        {
+            let balances = in_any_order(&[
+                ("coordinator/1", [order(terms)].into_iter().chain(grants.cloned()).collect()),
+                ("node/dc-1", [&parcel].into_iter().chain(returns).cloned().collect()),
+                from_desk(&[card(1, Captured, 4_800), refunded.clone()]),
+            ]);
+            let found = [DEBT, REFUNDS, "Liabilities:TaxPayable:GB"].map(|account| on(&balances, "uk", account));
+            assert_eq!(found, [0, 0, vat_minor], "{terms:?} {balances:?}");
+        }
+    }
+}

@@ -436,6 +436,7 @@ fn every_rule_has_a_golden_journal() {
         .chain(stockmesh_finance_core::post::DRAWER_RULES)
         .chain(stockmesh_finance_core::post::TENDER_RULES)
         .chain(stockmesh_finance_core::post::READER_RULES)
+        .chain(stockmesh_finance_core::post::UNASSIGNED_RULES)
         .map(|rule| rule.name)
         .filter(|name| !tests.iter().any(|text| text.contains(name)))
         .collect();

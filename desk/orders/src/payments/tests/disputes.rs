@@ -169,6 +169,7 @@ async fn a_refund_in_the_dashboard_is_booked_and_never_paid_again() {
             (0..2).for_each(|_| hear(sale.shop.connection(), "stripe", &news, sale.shop.now_ms).unwrap());
             sale.work().await;
             assert_eq!((sale.booked(), sale.shop.figures("o-1")), ([REFUND, 0], [PRICE, 0, PRICE, REFUND, 0]));
+            assert!(sale.shop.moves().iter().all(|one| one.at_provider == (one.r#move() == PaymentMove::Refunded)));
             assert!(
                 sale.shop.problems("o-1")[0].starts_with("20.00 GBP went back to the card at the payment provider")
             );
