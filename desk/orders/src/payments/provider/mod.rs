@@ -28,6 +28,7 @@ use stockmesh_types::{Reason, Reject};
 pub(super) use amounts::with_rounding;
 use simulated::Simulated;
 use stripe::Stripe;
+pub(super) use stripe_refunds::names_refund;
 
 /// A command with everything that a provider needs for it.
 #[derive(Clone, Debug)]

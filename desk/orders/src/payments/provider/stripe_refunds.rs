@@ -10,6 +10,11 @@ use super::stripe::{LISTED, Refusal, Reply, Stripe, has_failed};
 /// A refund within so many seconds of a capture may be a part of it.
 const WITH_CAPTURE_S: i64 = 5;
 
+/// Whether a reference is Stripe's id of a refund, and not a person's note.
+pub fn names_refund(reference: &str) -> bool {
+    reference.starts_with("re_") || reference.starts_with("pyr_")
+}
+
 impl Stripe {
     pub(super) async fn refunds(&self, reference: &str) -> Reply<Vec<Refund>> {
         let list = self.get::<List<Refund>>("/v1/refunds", &[("payment_intent", reference), ("limit", LISTED)]).await?;

@@ -204,3 +204,20 @@ async fn a_person_says_whether_a_refund_of_another_amount_is_for_the_same_goods(
         assert_eq!((sale.refunded_at_stripe(), sale.booked()), (refunded, [refunded, 0]));
     }
 }
+
+#[tokio::test]
+async fn a_refund_in_the_dashboard_that_a_person_confirmed_counts_once() {
+    let mut sale = Sale::new().await;
+    sale.shop.tell(Fact::RefundCommitted(refund("o-1", "r-1", REFUND)));
+    let (connection, now_ms) = (sale.shop.connection(), sale.shop.now_ms);
+    look(connection, now_ms).unwrap();
+    let number = commands_of(connection, "o-1").unwrap().pop().unwrap().number;
+    finish(connection, number, &Ok(Outcome::Refused { why: "the key may not refund".to_owned() }), now_ms).unwrap();
+    let dana = Principal { kind: PrincipalKind::User, id: "dana".to_owned() };
+    grpc::confirm(connection, number, "done at Stripe", &dana).unwrap();
+    sale.fake.lock().unwrap().refund_by_hand("pi_1", REFUND, 60);
+    sale.shop.tell(Fact::RefundCommitted(refund("o-1", "r-2", REFUND)));
+    sale.work().await;
+    assert_eq!((sale.refunded_at_stripe(), sale.booked()), (2 * REFUND, [2 * REFUND, 0]));
+    assert_eq!(sale.shop.problems("o-1"), [""; 0]);
+}
