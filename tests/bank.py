@@ -18,6 +18,7 @@ from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
+from callers import request_id
 from driver import ELEMENT, Checks, Refused
 from first_day import OWNER, CountingBrowser, Owner, company, review, start, tax
 from office_import import accept, wait_for
@@ -234,6 +235,19 @@ def check_books(office: Owner, lines: list[Line], fees: int, order: str) -> None
     office.inspect()
 
 
+def undo_by_api(office: Owner, order: str) -> None:
+    session = Session(office.base)
+    session.submit("/sign-in", {"name": OWNER, "password": PASSWORD})
+    lines = session.call("BankService/GetBankAccount", {"entity": "MAIN", "bank": "Main", "currency_code": "GBP", "matched": True})["lines"]
+    line = next({name: one[name] for name in ("statement_id", "line")} for one in lines if order in one["text"])
+    session.call("BankService/UnmatchBankLine", {"request_id": request_id(), "line": line})
+    office.open(f"/orders/{order}")
+    office.sees("an undo at finance holds the order", "On hold", ".head")
+    office.open("/bank")
+    office.browser.hit(row(office, "C CALLER", "button"))
+    office.told("1 bank line matched")
+
+
 def second_account(office: Owner, folder: Path) -> None:
     """The transfer arrives three days later, as the first line of the other account."""
     office.open("/imports?kind=statements&bank=savings")
@@ -312,6 +326,7 @@ def month(office: Owner, browser: CountingBrowser, program: str, folder: Path) -
     reconcile(office, browser)
     print(f"60 lines reconciled with {browser.clicks} clicks")
     check_books(office, lines, fees, order)
+    undo_by_api(office, order)
     second_account(office, folder)
     paid_in_euros(office, folder)
 

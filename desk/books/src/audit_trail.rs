@@ -1,4 +1,5 @@
-//! Enters finance's documents in the audit log, from the feed in which finance keeps them.
+//! Enters finance's documents in the audit log, from the feed in which finance keeps them. Bank hears of them too: a program may
+//! have undone a match at finance.
 //!
 //! The log gets who did what, with numbers and amounts, and never a customer's details.
 //! Must not know: what a document posts.
@@ -273,6 +274,7 @@ fn log(connection: &Connection, body: &EntryBody, fact: &OfficeFact) -> Result<(
     let (Some(document), Some(by)) = (&fact.document, body.principal.as_ref().and_then(principal)) else {
         return Ok(());
     };
+    crate::bank::take_back_payments(connection, document, body.time_ms, &by)?;
     for (action, subject, mut values) in describe(connection, document, &by.to_string())? {
         if fact.authority() == ApprovalAuthority::Owner
             && is_alone(connection, document, (action, &subject), &by.to_string())?

@@ -2,7 +2,7 @@
 
 use desk_orders::payments::transfers::{self, Matched};
 use kit::keys::hex;
-use kit::store::Connection;
+use kit::store::{Connection, StoreError};
 use kit::web::flash::{Flash, Undo};
 use kit::web::problem::for_people;
 use kit::web::request::{Form, Visitor};
@@ -10,8 +10,10 @@ use kit::web::service_client::ask;
 use kit::web::{Editor, Field, Reply, Tone};
 use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::cases::nth_request;
+use stockmesh_desk_core::payments::Payment;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::feed::v1::BankPartKind;
+use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
     BankLineMatched, BankLineUnmatched, BankOpeningBooked, BankRule, BankRuleSet, BankStatementWithdrawn,
 };
@@ -21,10 +23,10 @@ use stockmesh_proto::finance::v1::{
     WithdrawBankStatementRequest,
 };
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Principal, Reason, Reject};
 
 use super::account::{Key, REASON};
-use super::parts::{Match, Part, orders};
+use super::parts::{Match, Part};
 use super::{SHOW, texts as say};
 use crate::bookkeeping::{admit, finding, plain, read_rate};
 
@@ -64,6 +66,33 @@ async fn pay_order(
     visitor.desk.writer.run(pay).await
 }
 
+/// Takes back the payments of the matches that a document undoes. Those that were added after `until_ms` belong to a later match.
+pub fn take_back_payments(
+    connection: &Connection,
+    document: &Document,
+    until_ms: i64,
+    by: &Principal,
+) -> Result<(), StoreError> {
+    let (statement, line) = match document {
+        Document::BankLineUnmatched(undone) => (&undone.statement_id, Some(undone.line)),
+        Document::BankStatementWithdrawn(withdrawn) => (&withdrawn.statement_id, None),
+        _ => return Ok(()),
+    };
+    let line = line.map(|line| Match { statement: statement.clone(), line, parts: Vec::new() });
+    let is_undone = |payment: &Payment| {
+        let is_of_line = |line: &Match| payment.payment_id.starts_with(&id_of(line, &payment.order_id));
+        payment.created_ms <= until_ms && line.as_ref().map_or(payment.method == *statement, is_of_line)
+    };
+    transfers::take_back_matched(connection, is_undone, by)
+}
+
+/// Does that at once: finance's feed brings the document seconds later, and the line may be matched again by then.
+async fn take_back_now(visitor: &Visitor, document: Document) -> Result<(), Reject> {
+    let by = visitor.credentials.caller.principal().clone();
+    let take_back = move |connection: &Connection| Ok(take_back_payments(connection, &document, i64::MAX, &by)?);
+    visitor.desk.writer.run(take_back).await
+}
+
 async fn set_rule(visitor: &Visitor, key: &Key, rule: BankRule) -> Result<(), Reject> {
     let (client, rule) = (visitor.client(), Some(BankRuleSet { entity: key.entity.clone(), rule: Some(rule) }));
     let message = SetBankRuleRequest { request_id: new_request_id(), rule, person: client.person() };
@@ -101,7 +130,6 @@ pub async fn match_lines(
             ("do", "undo"),
             ("statement", &only.statement),
             ("line", &only.line.to_string()),
-            ("orders", &orders(&only.parts)),
             ("request", &new_request_id()),
         ];
         flash.undo = Some(Undo {
@@ -128,7 +156,6 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
     let (client, editor, request_id) = (visitor.client(), Editor::submitted(&visitor.locale, form), form.request()?);
     let (person, statement_id) = (client.person(), form.get("statement").to_owned());
     let mut matches: Vec<Match> = form.all("match").filter_map(|text| serde_json::from_str(text).ok()).collect();
-    let by = visitor.credentials.caller.principal().clone();
     let done = match form.get("do") {
         "match" => return match_lines(visitor, &request_id, &matches, ("", "")).await,
         "post" => {
@@ -139,20 +166,10 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
             return match_lines(visitor, &request_id, &matches, ("", form.get("rule"))).await;
         }
         "undo" => {
-            let undone =
-                Match { statement: statement_id.clone(), line: form.number("line").unwrap_or(0), parts: Vec::new() };
-            let line = Some(BankLineUnmatched { statement_id, line: undone.line });
-            ask!(
-                client,
-                finance,
-                BankServiceClient::unmatch_bank_line,
-                UnmatchBankLineRequest { request_id, line, person }
-            )
-            .await?;
-            for id in form.get("orders").split(", ").filter(|id| !id.is_empty()) {
-                let (order, by) = (Matched { order_id: id.to_owned(), prefix: id_of(&undone, id) }, by.clone());
-                visitor.desk.writer.run(move |connection| Ok(order.take_back(connection, &by)?)).await?;
-            }
+            let undone = BankLineUnmatched { statement_id, line: form.number("line").unwrap_or(0) };
+            let message = UnmatchBankLineRequest { request_id, line: Some(undone.clone()), person };
+            ask!(client, finance, BankServiceClient::unmatch_bank_line, message).await?;
+            take_back_now(visitor, Document::BankLineUnmatched(undone)).await?;
             say::UNDONE
         }
         "opening" => {
@@ -167,15 +184,10 @@ async fn act(visitor: &Visitor, key: &Key, form: &Form) -> Result<Flash, Reject>
             say::OPENING_BOOKED
         }
         "withdraw" => {
-            let statement = statement_id.clone();
-            let withdrawal = Some(BankStatementWithdrawn { statement_id, reason: editor.text(&REASON)? });
-            let message = WithdrawBankStatementRequest { request_id, withdrawal, person };
+            let withdrawn = BankStatementWithdrawn { statement_id, reason: editor.text(&REASON)? };
+            let message = WithdrawBankStatementRequest { request_id, withdrawal: Some(withdrawn.clone()), person };
             ask!(client, finance, BankServiceClient::withdraw_bank_statement, message).await?;
-            visitor
-                .desk
-                .writer
-                .run(move |connection| Ok(transfers::take_back_statement(connection, &statement, &by)?))
-                .await?;
+            take_back_now(visitor, Document::BankStatementWithdrawn(withdrawn)).await?;
             say::WITHDRAWN
         }
         "forget" => {

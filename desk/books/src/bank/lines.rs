@@ -124,7 +124,7 @@ pub fn matched(visitor: &Visitor, key: &Key, lines: &[BankAccountLine]) -> Html 
                 @if visitor.client().may(MATCH) { button aria-label=(say::of_line(say::UNDO, text(line))) { (say::UNDO) } }
             }
         };
-        Cell::markup(form(visitor, &[("do", "undo"), ("statement", &line.statement_id), ("line", &line.line.to_string()), ("orders", &parts::orders(&Vec::from_iter(line.items.iter().map(Part::of))))], content))
+        Cell::markup(form(visitor, &[("do", "undo"), ("statement", &line.statement_id), ("line", &line.line.to_string())], content))
     });
     html! { div.card { @if lines.is_empty() { p.empty { (say::NONE_MATCHED) } } @else { (table.render(&visitor.locale, lines)) } } }
 }

@@ -21,6 +21,7 @@ use kit::web::Icon;
 use kit::web::page::Destination;
 use kit::{Capability, Desk};
 
+pub(crate) use actions::take_back_payments;
 pub use list::cash_card;
 pub use texts::CASH;
 

@@ -95,14 +95,6 @@ impl Match {
     }
 }
 
-/// The orders among a match's parts, for the form that undoes it.
-pub fn orders(parts: &[Part]) -> String {
-    Vec::from_iter(
-        parts.iter().filter(|part| part.kind() == Kind::Prepayment && part.minor > 0).map(|part| part.id.as_str()),
-    )
-    .join(", ")
-}
-
 pub fn encoded(value: &impl Serialize) -> String {
     serde_json::to_string(value).unwrap_or_default()
 }

@@ -56,7 +56,7 @@ pub fn unpaid_orders(
 /// A bank line's match with an order.
 pub struct Matched {
     pub order_id: String,
-    /// Beginning of the ids of the payments that this line gave the order.
+    /// Beginning of the ids of the payments that this line gave the order. It starts with `bank-`.
     pub prefix: String,
 }
 
@@ -94,18 +94,18 @@ impl Matched {
         grpc::add(connection, Payment { method: statement.to_owned(), ..grpc::read(&request, "", now_ms())? }, by)
             .map(drop)
     }
-
-    /// Takes that payment back. The order goes on hold, as after any payment that failed.
-    pub fn take_back(&self, connection: &Connection, by: &Principal) -> Result<(), StoreError> {
-        self.standing(connection)?.into_iter().try_for_each(|payment| take_back(connection, payment, by))
-    }
 }
 
-/// Takes back the payments that a withdrawn statement showed. Scans the table.
-pub fn take_back_statement(connection: &Connection, statement: &str, by: &Principal) -> Result<(), StoreError> {
-    let sql = "SELECT * FROM payment WHERE kind = 'transfer' AND method = ?1 AND method != '' AND captured_minor > 0";
-    let payments: Vec<Payment> = connection.all(sql, params![statement])?;
-    payments.into_iter().try_for_each(|payment| take_back(connection, payment, by))
+/// Takes back those payments of bank lines that a test selects. Their orders go on hold, as after any payment that failed.
+pub fn take_back_matched(
+    connection: &Connection,
+    is_undone: impl Fn(&Payment) -> bool,
+    by: &Principal,
+) -> Result<(), StoreError> {
+    let sql = "SELECT * FROM payment WHERE payment_id > 'bank' AND payment_id < 'banl' AND kind = 'transfer' \
+               AND captured_minor > 0";
+    let payments: Vec<Payment> = connection.all(sql, params![])?;
+    payments.into_iter().filter(is_undone).try_for_each(|payment| take_back(connection, payment, by))
 }
 
 fn take_back(connection: &Connection, mut payment: Payment, by: &Principal) -> Result<(), StoreError> {

@@ -4,7 +4,7 @@ use serde_json::json;
 use stockmesh_proto::feed::v1::{OrderHoldLifted, OrderTaxChanged};
 
 use super::super::provider::tests::event;
-use super::super::transfers::{Matched, take_back_statement};
+use super::super::transfers::{Matched, take_back_matched};
 use super::super::{UNCOLLECTED, close_problem};
 use super::*;
 
@@ -69,13 +69,13 @@ fn a_transfer_whose_match_is_undone_or_withdrawn_pays_nothing() {
     let paid = || (shop.moves().pop().unwrap().total_minor, shop.money("o-1").owed_minor);
     pay("r-1");
     assert_eq!(paid(), (5_000, 0));
-    matched.take_back(shop.connection(), &dana()).unwrap();
+    take_back_matched(shop.connection(), |_| true, &dana()).unwrap();
     pay("r-1");
     assert_eq!((paid(), shop.verbs("o-1")), ((0, 5_000), vec![(Verb::Hold, 5_000)]));
     pay("r-2");
     pay("r-3");
     assert_eq!(paid(), (5_000, 0));
-    take_back_statement(shop.connection(), "s-1", &dana()).unwrap();
+    take_back_matched(shop.connection(), |payment| payment.method == "s-1", &dana()).unwrap();
     assert_eq!(paid(), (0, 5_000));
 }
 
