@@ -61,7 +61,8 @@ fn wire(bill: &Kept) -> Bill {
         corrects: bill.corrects.clone(),
         customer_name: bill.buyer.as_ref().map(|buyer| buyer.party.name.clone()).unwrap_or_default(),
         is_erased: bill.is_erased(),
-        is_paid_with_sale: bill.is_paid_with_sale && (bill.unpaid_minor == 0 || bill.unpaid_minor < bill.owed_minor()),
+        is_paid_with_sale: bill.is_paid_with_sale && bill.unpaid_minor == 0,
+        unpaid_minor: bill.unpaid_minor,
         node: bill.node.clone(),
     }
 }

@@ -242,7 +242,11 @@ async fn compose(desk: &Desk, letter: &Letter, shop: String) -> Result<(String, 
             let mut lines =
                 vec![say::attached(&say::title(&bill), &locale.money(bill.owed_minor, &bill.currency_code))];
             if bill.kind() == BillKind::Invoice && !bill.is_paid_with_sale {
-                lines.push(say::pay(&day(&bill.due_date, &locale), &bill.bill_id));
+                let is_partly_paid = (1..bill.owed_minor).contains(&bill.unpaid_minor);
+                lines.extend(
+                    is_partly_paid.then(|| say::still_due(&locale.money(bill.unpaid_minor, &bill.currency_code))),
+                );
+                lines.push(say::pay(&day(&bill.due_date, &locale), say::payment_reference(&bill)));
                 lines.extend(say::bank_details(&issuer));
             }
             let subject = say::mail_subject(&say::title(&bill), &issuer.name);

@@ -175,7 +175,12 @@ impl Invoice<'_> {
         } else {
             say::AMOUNT_DUE
         };
-        rows.push((last.to_owned(), self.bill.owed_minor));
+        let paid_minor = if self.bill.unpaid_minor > 0 { self.bill.owed_minor - self.bill.unpaid_minor } else { 0 };
+        if paid_minor != 0 {
+            rows.extend((coupons_minor == 0).then(|| (say::TOTAL.to_owned(), self.bill.owed_minor)));
+            rows.push((say::PAID.to_owned(), -paid_minor));
+        }
+        rows.push((last.to_owned(), self.bill.owed_minor - paid_minor));
         rows.into_iter().map(|(label, minor)| Labelled::new(label, self.money(minor))).collect()
     }
 
@@ -192,7 +197,7 @@ impl Invoice<'_> {
             notes.push(say::PAID_WITH_ORDER.to_owned());
             notes.extend(answer.issuer.iter().flat_map(say::bank_details));
         } else {
-            notes.push(say::pay(&day(&bill.due_date, locale), &bill.bill_id));
+            notes.push(say::pay(&day(&bill.due_date, locale), say::payment_reference(bill)));
             notes.extend(answer.issuer.iter().flat_map(say::bank_details));
         }
         notes.join("\n")

@@ -90,6 +90,14 @@ fn an_invoice_names_its_parties_dates_and_lines_and_sums_its_tax_by_rate() {
 }
 
 #[test]
+fn a_partly_paid_invoice_asks_for_the_rest() {
+    let mut answer = invoice(vec![line("MUG-1", 1, 1_000, 0, 200_000)]);
+    answer.bill.as_mut().unwrap().unpaid_minor = 200;
+    let expected = ["|Total|£12.00|Paid with the order|-£10.00|Amount due|£2.00|", "quoting TRADE-1002.|IBAN"];
+    assert_has(&printed(&answer), &expected);
+}
+
+#[test]
 fn a_long_invoice_has_every_line_once_and_numbers_its_pages() {
     let text = printed(&invoice((0..120).map(|n| line(&format!("ITEM-{n}"), 1, 100, 0, 200_000)).collect()));
     assert!((0..120).all(|n| text.matches(&format!("|ITEM-{n}|")).count() == 1), "{text}");

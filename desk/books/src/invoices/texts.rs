@@ -33,6 +33,7 @@ pub const NET: &str = "Net amount";
 pub const NET_TOTAL: &str = "Total excluding tax";
 pub const TOTAL: &str = "Total";
 pub const COUPONS: &str = "Paid by manufacturers' coupons";
+pub const PAID: &str = "Paid with the order";
 pub const AMOUNT_DUE: &str = "Amount due";
 pub const AMOUNT_CREDITED: &str = "Amount credited";
 pub const SET_OFF: &str = "Unless it paid for an exchange, this credit is set off against what is owed for the order. Any remainder is refunded.";
@@ -57,6 +58,7 @@ kit::texts! {
     tax_on(tax: &str, base: &str) = "{tax} on {base}";
     no_tax_on(base: &str) = "No tax on {base}";
     pay(due: &str, number: &str) = "Please pay by {due}, quoting {number}.";
+    still_due(amount: &str) = "{amount} of it is still due.";
     corrects(invoices: &str) = "This credit note corrects invoice {invoices}.";
     iban(iban: &str) = "IBAN {iban}";
     mail_subject(title: &str, seller: &str) = "{title} from {seller}";
@@ -74,6 +76,11 @@ pub fn kind(bill: &Bill) -> &'static str {
 
 pub fn title(bill: &Bill) -> String {
     format!("{} {}", kind(bill), bill.bill_id)
+}
+
+/// The number that a payer quotes. A bank line pays an order that is not on account by naming it.
+pub fn payment_reference(bill: &Bill) -> &str {
+    if bill.unpaid_minor > 0 { &bill.order_id } else { &bill.bill_id }
 }
 
 /// The name of an order's charge, which a line has in place of an item.
