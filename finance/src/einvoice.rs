@@ -12,6 +12,7 @@ use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, BytesText, Event};
 use rust_decimal::Decimal;
 use stockmesh_finance_core::records::{Bill, BillKind, BillLine, Buyer, Party, Price, Tax, Untaxed};
+use stockmesh_proto::bills::subject;
 use stockmesh_service::text::blanked;
 use stockmesh_types::{BusinessDate, country_code};
 
@@ -227,7 +228,11 @@ pub fn cross_industry_invoice(
     header(&mut xml, bill)?;
     xml.group("rsm:SupplyChainTradeTransaction", |xml| {
         for (n, (line, category)) in lines.iter().enumerate() {
-            let name = if line.item.is_empty() { &bill.about } else { names.get(&line.item).unwrap_or(&line.item) };
+            let name = if line.item.is_empty() {
+                subject(&bill.about)
+            } else {
+                names.get(&line.item).unwrap_or(&line.item).as_str()
+            };
             write_line(xml, bill, n + 1, (line, name), *category)?;
         }
         agreement(xml, bill, buyer)?;
@@ -257,7 +262,7 @@ fn header(xml: &mut Xml, bill: &Bill) -> io::Result<()> {
         // UNTDID 1001.
         xml.text("ram:TypeCode", if bill.kind == BillKind::Invoice { "380" } else { "381" })?;
         xml.day("ram:IssueDateTime", bill.date)?;
-        xml.group("ram:IncludedNote", |xml| xml.text("ram:Content", &bill.about))
+        xml.group("ram:IncludedNote", |xml| xml.text("ram:Content", subject(&bill.about)))
     })
 }
 

@@ -21,6 +21,7 @@
 #![warn(missing_docs)]
 
 pub mod address;
+pub mod bills;
 mod cash;
 pub mod convert;
 pub mod entry;

@@ -46,7 +46,7 @@ pub(crate) struct RestoreArgs {
     /// Accept the loss of work and erasures since the backup, without being asked
     #[arg(long)]
     pub(super) yes: bool,
-    /// Last invoice or credit note number that a customer got, such as INV-1204; 0: none. Without it or the restore log, numbers skip ahead
+    /// Highest invoice or credit note number that a customer got, such as INV-1204; 0: none. Without it or the restore log, numbers skip ahead
     #[arg(long, value_name = "[ENTITY=]NUMBER")]
     pub(super) last_invoice: Vec<String>,
     /// Set finance's arrivals log aside, because it is damaged or begins after this backup

@@ -239,7 +239,7 @@ fn invoice_numbers(
         let given = match answer_for(entity).or(answer_for("")) {
             Some((_, given)) => (*given).to_owned(),
             None if !asks => continue,
-            None => prompt(&format!("Last invoice or credit note number of {entity}; empty skips ahead"), "--yes")?,
+            None => prompt(&format!("Highest invoice or credit note number of {entity}; empty skips ahead"), "--yes")?,
         };
         if given.trim().is_empty() {
             continue;

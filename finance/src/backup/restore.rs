@@ -101,7 +101,7 @@ pub struct Restored {
     pub is_complete: bool,
     /// Time of the last submitted document in the books, milliseconds since 1970-01-01T00:00:00Z; 0: there is none.
     pub last_document_ms: i64,
-    /// Last numbers of invoices, by legal entity.
+    /// Highest numbers of invoices and credit notes, by legal entity.
     pub invoices: BTreeMap<String, u64>,
 }
 
@@ -228,14 +228,16 @@ fn copy(backup: &Path, to: &Path) -> Result<(), RestoreError> {
     }
 }
 
-/// Last numbers of invoices, by legal entity.
+/// Highest numbers of invoices and credit notes, by legal entity.
 fn invoices(reader: &Reader) -> Result<BTreeMap<String, u64>, StoreError> {
     let (mut found, mut after) = (BTreeMap::new(), (0, String::new()));
     loop {
         let page = reader.office_list("series", &after, PAGE, &Among::All)?;
         for row in &page.rows {
-            if let (Some(entity), OfficeRecord::Series(series)) = (row.id.strip_prefix("series:bill:"), &row.record) {
-                found.insert(entity.to_owned(), series.last);
+            let entity = row.id.strip_prefix("series:bill:").or(row.id.strip_prefix("series:credit-note:"));
+            if let (Some(entity), OfficeRecord::Series(series)) = (entity, &row.record) {
+                let highest: &mut u64 = found.entry(entity.to_owned()).or_default();
+                *highest = series.last.max(*highest);
             }
             after = (row.seq, row.id.clone());
         }

@@ -50,7 +50,7 @@ pub(super) struct RestoreArgs {
     /// Restore without the second place of arrivals, because it is lost
     #[arg(long)]
     without_arrivals: bool,
-    /// Last invoice or credit note number issued to customers, without its prefix; may be given for several entities
+    /// Highest invoice or credit note number issued to customers, without its prefix; may be given for several entities
     #[arg(long, value_name = "ENTITY=NUMBER", value_parser = number)]
     last_invoice: Vec<(String, u64)>,
     /// Skip this many invoice numbers for each entity that --last-invoice does not name

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
 use serde_json::{Value, json};
+use stockmesh_proto::bills::{CREDIT_NOTE_MARK, CREDIT_NOTES_AFTER};
 use stockmesh_proto::feed::v1::{CustomerDetails, UntaxedReason};
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
@@ -14,6 +15,13 @@ use super::client::{Failure, gather};
 use super::desk::{Listing, Once};
 use super::show::{more, note};
 use crate::money::decimal_of;
+
+fn document_number(text: &str) -> Result<u64, std::num::ParseIntError> {
+    match text.strip_prefix(CREDIT_NOTE_MARK) {
+        Some(place) => place.parse().map(|place| CREDIT_NOTES_AFTER.saturating_add(place)),
+        None => text.parse(),
+    }
+}
 
 /// Invoices to customers
 #[derive(Subcommand, Debug)]
@@ -39,7 +47,8 @@ pub(super) enum BillingCommand {
     Get {
         /// Legal entity that issued it
         entity: String,
-        /// Its number, without the entity's prefix
+        /// Its number, without the entity's prefix: 12, or CN-12
+        #[arg(value_parser = document_number)]
         number: u64,
         /// Write it as an electronic invoice (EN 16931, as in Factur-X and ZUGFeRD) to this file; `-`: to standard output
         #[arg(long, value_name = "FILE")]

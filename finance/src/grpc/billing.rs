@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use stockmesh_finance_core::records::{
     Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key, bill_series_key,
+    credit_note_series_key,
 };
 use stockmesh_finance_core::vat::is_in_eu;
+use stockmesh_proto::bills::CREDIT_NOTES_AFTER;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, InvoiceRequested, UntaxedReason};
 use stockmesh_proto::finance::v1::billing_service_server::BillingService;
@@ -148,11 +150,15 @@ impl Billing {
     async fn numbered_after(&self, entity: &str, after: u64, size: usize) -> Result<Vec<Bill>, Status> {
         let entity = LegalEntity::new(entity).map_err(|reject| refused(reject.field("entity")))?;
         let read = move |reader: &Reader| {
-            let Some(OfficeRecord::Series(series)) = reader.office(&bill_series_key(&entity))? else {
+            let (key, base) = match after {
+                CREDIT_NOTES_AFTER.. => (credit_note_series_key(&entity), CREDIT_NOTES_AFTER),
+                _ => (bill_series_key(&entity), 0),
+            };
+            let Some(OfficeRecord::Series(series)) = reader.office(&key)? else {
                 return Ok(Vec::new());
             };
             let mut bills = Vec::new();
-            for number in after.saturating_add(1)..=series.last {
+            for number in after.saturating_add(1)..=base + series.last {
                 if let Some(OfficeRecord::Bill(bill)) = reader.office(&bill_key(&entity, number))? {
                     bills.push(wire(&bill));
                 }

@@ -53,7 +53,8 @@ impl Reader {
         let orders = select.query_map([customer, &format!("order-bills:{entity}:{currency}:")], |row| row.get(0))?;
         let orders: Vec<String> = orders.collect::<Result<_, _>>()?;
         let mut select = connection.prepare_cached(
-            "SELECT state ->> 'entry_number', (state ->> '$.issuer.prefix') || (state ->> 'number') FROM office \
+            "SELECT state ->> 'entry_number', \
+             coalesce(state ->> 'invoice_number', (state ->> '$.issuer.prefix') || (state ->> 'number')) FROM office \
              INDEXED BY bill_of_customer WHERE kind = 'bill' AND state ->> 'customer' = ?1",
         )?;
         let bills = select.query_map([customer], |row| Ok((row.get(0)?, row.get(1)?)))?;

@@ -110,7 +110,11 @@ fn customers_get_invoices_that_other_programs_read() {
         .collect();
     // 10.00 - 0.99 + 1.80 - 1.00, and 15.00 + 0.75. One unit of the first line comes back: a third of it.
     assert_eq!((shown.len(), shown[0].as_str()), (10, "UK-1 invoice taxed 2556"));
-    assert_eq!(shown[9], "UK-10 credit note taxed 327");
+    assert_eq!(shown[9], "UK-CN-1 credit note taxed 327");
+    for request in [r#"{"entity": "uk", "after_number": 1000000000000}"#, r#"{"number_contains": "cn-1"}"#] {
+        let found = finance.json(&["call", "BillingService/ListBills", "--json", request]);
+        assert_eq!(found["bills"][0]["bill_id"], "UK-CN-1", "{found}");
+    }
     assert!(done(&["billing", "list", "--customer", "taxed"]).contains("(no details)"));
     let of_order = finance.json(&["billing", "list", "--order", "zero", "--from", "2026-01-05"]);
     assert_eq!(of_order["bills"].as_array().unwrap().len(), 1);
@@ -119,11 +123,11 @@ fn customers_get_invoices_that_other_programs_read() {
 
     // Nobody has said who that is.
     let out = out(dir.path());
-    let get = |number: usize| {
+    let get = |number: &str| {
         let file = out.join(format!("UK-{number}.xml"));
-        finance.run(&["billing", "get", "uk", &number.to_string(), "--xml", file.to_str().unwrap()])
+        finance.run(&["billing", "get", "uk", number, "--xml", file.to_str().unwrap()])
     };
-    let (code, text) = get(1);
+    let (code, text) = get("1");
     assert!(code == Some(1) && text.contains("BILL_NOT_ELECTRONIC") && text.contains("billing customer set"), "{text}");
     let customers = [
         ("taxed", "GB", "GB987654321", ""),
@@ -146,17 +150,19 @@ fn customers_get_invoices_that_other_programs_read() {
     }
     assert!(done(&["billing", "customer", "get", "unknown"]).contains("billing customer set"));
     assert_eq!(finance.json(&["billing", "customer", "get", "reverse"])["details"]["untaxed"], "reverse-charge");
-    for (number, code) in [(1, "S"), (2, "Z"), (3, "AE"), (4, "K"), (5, "G"), (6, "E"), (9, "S"), (10, "S")] {
+    for (number, code) in
+        [("1", "S"), ("2", "Z"), ("3", "AE"), ("4", "K"), ("5", "G"), ("6", "E"), ("9", "S"), ("CN-1", "S")]
+    {
         let (exit, text) = get(number);
         assert_eq!(exit, Some(0), "{number}: {text}");
         let xml = std::fs::read_to_string(out.join(format!("UK-{number}.xml"))).unwrap();
         assert!(xml.contains(&format!("<ram:CategoryCode>{code}</ram:CategoryCode>")), "{number}: {xml}");
         assert!(xml.contains("&lt;&amp; Sons&gt;"), "{xml}");
     }
-    let (code, text) = get(7);
+    let (code, text) = get("7");
     assert!(code == Some(1) && text.contains("EN 16931 knows no other"), "{text}");
-    assert!(get(11).1.contains("UNKNOWN_BILL"));
-    let text = done(&["billing", "get", "uk", "10"]);
+    assert!(get("10").1.contains("UNKNOWN_BILL"));
+    let text = done(&["billing", "get", "uk", "CN-1"]);
     assert!(text.contains("credit note") && text.contains("of UK-1") && text.contains("3.27"), "{text}");
     assert!(done(&["verify", "--data-dir", books_dir.to_str().unwrap()]).contains("facts posted anew"));
 }
@@ -193,6 +199,10 @@ fn customers_get_invoices_of_paid_sales_on_request() {
     keeper.send("node/st-1", shipped("S2", "O2", &[(1, "A", 3), (2, "A", 1)]), "2026-01-21");
     let asked = InvoiceRequested { sale_id: "O2".into(), customer: "jo".into(), ..Default::default() };
     keeper.hand("ann", Document::InvoiceRequested(asked));
+    let on_account = for_customer(ordered("O3", PaymentTerms::OnAccount, &lines[..1]), "jo");
+    keeper.send("coordinator/1", on_account, "2026-01-22");
+    keeper.send("node/st-1", shipped("S3", "O3", &[(1, "A", 3)]), "2026-01-22");
+    keeper.send("coordinator/1", committed("desk-01a2", "O3", 1, 1, (100, 20), false), "2026-01-22");
     keeper.end();
     let config = format!("listen = \"127.0.0.1:0\"\ndata_dir = {books_dir:?}\n{CONFIG}");
     std::fs::write(dir.path().join("finance.toml"), config).unwrap();
@@ -201,7 +211,7 @@ fn customers_get_invoices_of_paid_sales_on_request() {
     let issued = finance.json(&["call", "BillingService/IssueInvoice", "--json", by_receipt]);
     assert_eq!(issued["bills"][0]["order_id"], TILL_SALE, "{issued}");
     for (number, total, due) in
-        [("1", "17.81", "0.00"), ("2", "3.60", "0.00"), ("3", "17.81", "17.81"), ("4", "10.81", "0.00")]
+        [("1", "17.81", "0.00"), ("CN-1", "3.60", "0.00"), ("2", "17.81", "17.81"), ("4", "10.81", "0.00")]
     {
         let file = out(dir.path()).join(format!("paid-{number}.xml"));
         let (code, text) = finance.run(&["billing", "get", "uk", number, "--xml", file.to_str().unwrap()]);
@@ -212,4 +222,6 @@ fn customers_get_invoices_of_paid_sales_on_request() {
         }
         assert_eq!(xml.contains("<ram:IBANID>"), due != "0.00", "{xml}");
     }
+    let (_, xml) = finance.run(&["billing", "get", "uk", "CN-2", "--xml", "-"]);
+    assert!(xml.contains("<ram:Content>Price reduction<") && !xml.contains("desk-01a2"), "{xml}");
 }

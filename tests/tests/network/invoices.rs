@@ -136,6 +136,10 @@ async fn an_invoice_on_request_is_mailed_once_and_its_sale_is_in_the_vat_return(
     world.network.restart(DESK_PROCESS).await.unwrap();
     issue(&world, "WEB-2").await;
     mail(&world, "Invoice R-2 from Retail Ltd").await;
+    let request_id = new_request_id();
+    let refund = json!({ "request_id": request_id, "refund_id": "r-1", "order_id": "WEB-2", "line": 1, "quantity": 1 });
+    Person::new(&world, "cleo", "customer-service").await.call("RefundService/RequestRefund", refund).await;
+    mail(&world, "Credit note R-CN-1 from Retail Ltd").await;
     let mails = std::fs::read_dir(world.network.dir().join(MAILS)).unwrap().flatten();
     let mails = mails.filter_map(|file| std::fs::read_to_string(file.path()).ok());
     assert_eq!(mails.filter(|text| text.contains("Subject: Invoice")).count(), 2);

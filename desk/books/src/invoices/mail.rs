@@ -16,6 +16,7 @@ use kit::store::{Connection, StoreError, from_row, params};
 use kit::web::service_client::refusal;
 use maud::html;
 use serde::{Deserialize, Serialize};
+use stockmesh_proto::bills::CREDIT_NOTES_AFTER;
 use stockmesh_proto::feed::v1::CustomerDetails;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::{
@@ -39,6 +40,8 @@ CREATE TABLE invoice_mail (id TEXT PRIMARY KEY, sent_ms INTEGER NOT NULL) STRICT
 const INTERVAL: Duration = Duration::from_secs(5);
 const RETRY: Backoff = Backoff::constant(30_000);
 const PAGE_SIZE: i32 = 200;
+/// Follows an entity's name in the cursor of its credit notes.
+const OF_CREDIT_NOTES: &str = " credit notes";
 /// Most invoices that are attached to a reminder.
 const MAX_ATTACHED: usize = 10;
 
@@ -164,13 +167,14 @@ async fn follow(desk: &Arc<Desk>) -> Result<Pace, Cause> {
     };
     let mut cursors: BTreeMap<_, _> =
         desk.readers.read(read).await?.into_iter().map(|one| (one.entity, one.number)).collect();
-    let advance = |entity: String, number: i64, due: Vec<u64>| {
+    let advance = |series: String, number: i64, due: Vec<u64>| {
         desk.writer.run(move |connection: &Connection| {
+            let entity = series.trim_end_matches(OF_CREDIT_NOTES).to_owned();
             for number in due {
                 queue().enqueue(connection, &document_key(&entity, number), &Letter::Document { entity: entity.clone(), number })?;
             }
             let sql = "INSERT INTO invoice_cursor VALUES (?1, ?2) ON CONFLICT (entity) DO UPDATE SET number = excluded.number";
-            Ok(connection.execute(sql, params![entity, number])?)
+            Ok(connection.execute(sql, params![series, number])?)
         })
     };
     let Some(since) = cursors.remove("") else {
@@ -183,14 +187,16 @@ async fn follow(desk: &Arc<Desk>) -> Result<Pace, Cause> {
     for bill in latest.bills {
         cursors.entry(bill.entity).or_default();
     }
+    for entity in Vec::from_iter(cursors.keys().filter(|series| !series.ends_with(OF_CREDIT_NOTES)).cloned()) {
+        cursors.entry(entity + OF_CREDIT_NOTES).or_insert(CREDIT_NOTES_AFTER.cast_signed());
+    }
     let (since, mut pace) = (stockmesh_types::BusinessDate::from_days(since).to_string(), Pace::Interval);
-    for (entity, number) in cursors {
-        let after_number = u64::try_from(number).ok();
-        let request =
-            ListBillsRequest { page_size: PAGE_SIZE, entity: entity.clone(), after_number, ..Default::default() };
+    for (series, number) in cursors {
+        let (entity, after_number) = (series.trim_end_matches(OF_CREDIT_NOTES).to_owned(), u64::try_from(number).ok());
+        let request = ListBillsRequest { page_size: PAGE_SIZE, entity, after_number, ..Default::default() };
         let bills = billing!(desk, list_bills, request).map(|answer| answer.bills).unwrap_or_default();
         let Some(last) = bills.last().and_then(|bill| i64::try_from(bill.number).ok()) else { continue };
-        advance(entity, last, bills.iter().filter(|bill| bill.date >= since).map(|bill| bill.number).collect()).await?;
+        advance(series, last, bills.iter().filter(|bill| bill.date >= since).map(|bill| bill.number).collect()).await?;
         pace = Pace::Now;
     }
     Ok(pace)

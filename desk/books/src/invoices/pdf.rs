@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use kit::web::locale::Locale;
 use stockmesh_pdf::is_printable;
 use stockmesh_proto::address;
+use stockmesh_proto::bills::subject;
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_proto::finance::v1::{Bill, BillKind, BillLine, GetBillResponse};
 use stockmesh_service::text::sentence;
@@ -46,16 +47,6 @@ fn party_lines(parts: [&String; 6]) -> Vec<String> {
     lines.extend((!vat_id.is_empty()).then(|| say::vat_number(&vat_id)));
     lines.extend((!company_id.is_empty()).then(|| say::company_number(&company_id)));
     lines
-}
-
-/// A document's subject without the ids of refunds and vouchers, which mean nothing to its recipient.
-fn without_ids(about: &str) -> String {
-    match about.split_once("refund ") {
-        Some(("kept of ", _)) => say::KEPT_OF_REFUND.to_owned(),
-        Some(_) => say::PRICE_REDUCTION.to_owned(),
-        None if about.starts_with("voucher ") => say::PRICE_CORRECTION.to_owned(),
-        None => about.to_owned(),
-    }
 }
 
 struct Invoice<'a> {
@@ -124,7 +115,7 @@ impl Invoice<'_> {
     fn describe<'a>(&'a self, line: &'a BillLine) -> (String, &'a str) {
         match self.names.get(&line.item).filter(|name| !name.trim().is_empty()) {
             Some(name) => (name.clone(), line.item.as_str()),
-            None if line.item.is_empty() => (sentence(&without_ids(&self.bill.about)), ""),
+            None if line.item.is_empty() => (sentence(subject(&self.bill.about)), ""),
             None => (say::charge(&line.item).unwrap_or(&line.item).to_owned(), ""),
         }
     }

@@ -4,6 +4,7 @@
 //! A refund to such a customer is set off against the customer's debt for the order. The refund is owed to the customer only if the order is already
 //! paid.
 
+use stockmesh_proto::bills::{CREDIT_NOTE_MARK, CREDIT_NOTES_AFTER};
 use stockmesh_types::{BusinessDate, Currency, LegalEntity};
 
 use super::bad_debts::reverse_for_credits;
@@ -11,7 +12,8 @@ use crate::accounts::{Role, chart_line};
 use crate::journal::{Posting, Source, Stamp};
 use crate::open_items::OfOrder;
 use crate::records::{
-    Bill, BillKind, BillLine, Invoiced, Issuer, Price, Sale, Settlement, Terms, Unbilled, bill_series_key, order_key,
+    Bill, BillKind, BillLine, Invoiced, Issuer, Price, Sale, Settlement, Terms, Unbilled, bill_series_key,
+    credit_note_series_key, order_key,
 };
 use crate::rules::{Line, REFUND_SET_OFF};
 use crate::settings::practice;
@@ -83,9 +85,17 @@ pub(super) fn write_bill<B: Customers + Documents>(
     let sale_id = &if node.is_empty() { order_id.to_owned() } else { format!("{node} {order_id}") };
     let mut bills = books.order_bills(entity, sale.currency, sale_id)?;
     let corrects = bills.invoices.iter().filter(|_| kind == BillKind::CreditNote);
+    let (number, printed_number) =
+        if kind == BillKind::CreditNote && books.settings().practice >= practice::CUSTOMER_ACCOUNTS {
+            let place = books.next_number(credit_note_series_key(entity))?;
+            (CREDIT_NOTES_AFTER + place, format!("{}{CREDIT_NOTE_MARK}{place}", issuer.prefix))
+        } else {
+            (books.next_number(bill_series_key(entity))?, String::new())
+        };
     let bill = Bill {
         kind,
-        number: books.next_number(bill_series_key(entity))?,
+        number,
+        printed_number,
         entity: entity.clone(),
         customer: sale.customer.clone(),
         currency: sale.currency,

@@ -220,8 +220,12 @@ pub struct Bill {
     /// Invoice, or credit note. Its record has a `kind` already.
     #[serde(rename = "document")]
     pub kind: BillKind,
-    /// Number within its entity, from 1, gapless. Invoices and credit notes share one series.
+    /// Number within its entity, from 1, gapless. Credit notes with a `printed_number` count from [`stockmesh_proto::bills::CREDIT_NOTES_AFTER`].
     pub number: u64,
+    /// Number of a credit note in the series of credit notes, as people write it; empty: it is in the series of invoices. Searches read it under
+    /// its stored name.
+    #[serde(default, rename = "invoice_number", skip_serializing_if = "String::is_empty")]
+    pub printed_number: String,
     /// Legal entity that sold.
     pub entity: LegalEntity,
     /// Customer, as orders name them.
@@ -263,7 +267,11 @@ impl Bill {
     /// Its number, as people write it.
     #[must_use]
     pub fn id(&self) -> String {
-        format!("{}{}", self.issuer.prefix, self.number)
+        if self.printed_number.is_empty() {
+            format!("{}{}", self.issuer.prefix, self.number)
+        } else {
+            self.printed_number.clone()
+        }
     }
 
     /// Amount that the customer owes or is credited, minor units.
@@ -339,6 +347,12 @@ pub fn bill_key(entity: &LegalEntity, number: u64) -> String {
 #[must_use]
 pub fn bill_series_key(entity: &LegalEntity) -> String {
     format!("series:bill:{entity}")
+}
+
+/// Record key of the series of an entity's credit notes.
+#[must_use]
+pub fn credit_note_series_key(entity: &LegalEntity) -> String {
+    format!("series:credit-note:{entity}")
 }
 
 /// Record key of a customer's details.

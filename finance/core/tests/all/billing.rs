@@ -45,7 +45,7 @@ fn bills(ledger: &mut Ledger) -> Vec<Bill> {
             _ => None,
         })
         .collect();
-    bills.sort_by_key(|bill| bill.number);
+    bills.sort_by_key(|bill| (bill.entry_number, bill.number));
     bills
 }
 
@@ -94,7 +94,7 @@ fn each_parcel_has_an_invoice_and_each_return_a_credit_note() {
             "UK-1 invoice O1: 4 A 1200-200+200 = 1200",
             "UK-2 invoice O4: 2 A 600-100+100 = 600",
             "UK-3 invoice O1: 3 A 900-150+150 = 900",
-            "UK-4 credit O1: 1 A 300-50+50 = 300 of UK-1 UK-3",
+            "UK-CN-1 credit O1: 1 A 300-50+50 = 300 of UK-1 UK-3",
         ]
     );
     let first = bills(&mut ledger).remove(0);
@@ -165,9 +165,9 @@ fn what_is_refunded_for_other_reasons_is_documented_and_set_off_too() {
         shown(&mut ledger),
         [
             "UK-1 invoice O1: 2 A 600-100+100 = 600",
-            "UK-2 credit O1: 1 A 300-50+50 = 300 of UK-1",
-            "UK-3 credit O1: 1  50-0+10 = 60 of UK-1",
-            "UK-4 invoice O1: 1  250-0+50 = 300",
+            "UK-CN-1 credit O1: 1 A 300-50+50 = 300 of UK-1",
+            "UK-CN-2 credit O1: 1  50-0+10 = 60 of UK-1",
+            "UK-2 invoice O1: 1  250-0+50 = 300",
         ]
     );
     // As the order has it: electronic invoices know no other tax.
@@ -184,7 +184,7 @@ fn what_moves_no_money_has_no_document() {
     assert_eq!(ledger.send("coordinator/1", committed("F1", "O1", 1, 1, (250, 50), true)), [""; 0]);
     ledger.send("coordinator/1", committed("F2", "O1", 1, 2, (200, 40), true));
     let shown = shown(&mut ledger);
-    assert_eq!(shown[2..], ["UK-3 invoice O1: 1  50-0+10 = 60"]);
+    assert_eq!(shown[2..], ["UK-2 invoice O1: 1  50-0+10 = 60"]);
     assert_eq!(owed(&mut ledger), (60, 0));
 }
 
@@ -194,7 +194,7 @@ fn a_credit_note_without_a_return_names_its_goods() {
     ledger.send("coordinator/1", order("O1", OnAccount));
     ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 10)]));
     ledger.send("coordinator/1", committed("F1", "O1", 5, 5, (1_250, 250), false));
-    assert_eq!(shown(&mut ledger)[1..], ["UK-2 credit O1: 5 A 1250-0+250 = 1500 of UK-1"]);
+    assert_eq!(shown(&mut ledger)[1..], ["UK-CN-1 credit O1: 5 A 1250-0+250 = 1500 of UK-1"]);
 }
 
 #[test]
@@ -236,7 +236,10 @@ fn a_voucher_may_come_before_its_order() {
     ledger.send("coordinator/1", order("O1", OnAccount));
     ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 1)]));
     assert_eq!(owed(&mut ledger), (260, 0));
-    assert_eq!(shown(&mut ledger), ["UK-1 invoice O1: 1 A 300-50+50 = 300", "UK-2 credit O1: 1  40-0+0 = 40 of UK-1"]);
+    assert_eq!(
+        shown(&mut ledger),
+        ["UK-CN-1 credit O1: 1  40-0+0 = 40 of UK-1", "UK-1 invoice O1: 1 A 300-50+50 = 300"]
+    );
     let refused = desk.offer(&mut ledger, "ann", adjusted("V2", "EUR")).unwrap_err();
     assert_eq!((refused.reason, refused.field.as_str()), (Reason::CurrencyMismatch, "voucher.lines[0].order_id"));
 }
@@ -331,8 +334,22 @@ fn after_a_restore_numbers_go_on_behind_those_that_customers_have() {
     let refused = desk.offer(&mut ledger, "ann", continued(9, 99_999_999_999)).unwrap_err();
     assert_eq!((refused.reason, refused.field.as_str()), (Reason::InvalidValue, "last_journal"));
     ledger.send("node/dc-1", shipped("S3", "O1", &[(1, "A", 2)]));
-    let numbers: Vec<_> = bills(&mut ledger).iter().map(|bill| bill.number).collect();
-    assert_eq!(numbers, [1, 8, 9]);
+    ledger.send("node/dc-1", returned_order("T1", "O1", 1, "A", 1));
+    assert_eq!(Vec::from_iter(bills(&mut ledger).iter().map(Bill::id)), ["UK-1", "UK-8", "UK-9", "UK-CN-8"]);
+}
+
+#[test]
+fn credit_notes_of_an_earlier_practice_are_numbered_among_the_invoices() {
+    let mut ledger = ledger();
+    let present = ledger.books.settings().clone();
+    ledger.books.keep_by(Settings { practice: 13, ..present.clone() });
+    ledger.send("coordinator/1", order("O1", OnAccount));
+    ledger.send("node/dc-1", shipped("S1", "O1", &[(1, "A", 2)]));
+    ledger.send("node/dc-1", returned_order("T1", "O1", 1, "A", 1));
+    ledger.books.keep_by(present);
+    ledger.send("node/dc-1", returned_order("T2", "O1", 1, "A", 1));
+    ledger.send("node/dc-1", shipped("S2", "O1", &[(1, "A", 2)]));
+    assert_eq!(Vec::from_iter(bills(&mut ledger).iter().map(Bill::id)), ["UK-1", "UK-2", "UK-CN-1", "UK-3"]);
 }
 
 #[test]
@@ -399,9 +416,9 @@ fn a_paid_order_or_a_till_sale_gets_an_invoice_on_request_and_later_changes_foll
             "UK-2 invoice T1: 2 A 1000-0+200 = 1200",
             "UK-3 invoice T2: 2 A 1000-0+200 = 1200",
             "UK-4 invoice O1: 6 A 1800-300+300 = 1800",
-            "UK-5 credit O1: 1 A 300-50+50 = 300 of UK-1 UK-4",
-            "UK-6 credit T1: 1 A 500-0+100 = 600 of UK-2",
-            "UK-7 credit T2: 2 A 1000-0+200 = 1200 of UK-3",
+            "UK-CN-1 credit O1: 1 A 300-50+50 = 300 of UK-1 UK-4",
+            "UK-CN-2 credit T1: 1 A 500-0+100 = 600 of UK-2",
+            "UK-CN-3 credit T2: 2 A 1000-0+200 = 1200 of UK-3",
         ]
     );
     assert!(bills(&mut ledger).iter().all(|bill| bill.is_paid_with_sale));

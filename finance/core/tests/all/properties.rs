@@ -192,7 +192,11 @@ proptest! {
         });
         let mut numbers: Vec<u64> = bills.collect();
         numbers.sort_unstable();
-        prop_assert!(numbers.iter().copied().eq(1..=numbers.len() as u64), "{:?}", numbers);
+        let first_credit_note = stockmesh_proto::bills::CREDIT_NOTES_AFTER + 1;
+        let (invoices, credit_notes) = numbers.split_at(numbers.partition_point(|number| *number < first_credit_note));
+        for (series, first) in [(invoices, 1), (credit_notes, first_credit_note)] {
+            prop_assert!(series.iter().copied().eq((first..).take(series.len())), "{:?}", numbers);
+        }
         let mut held: BTreeMap<String, i64> = BTreeMap::new();
         for record in ledger.books.records().office.values() {
             if let OfficeRecord::GroupStock(stock) = record {

@@ -9,6 +9,7 @@ use stockmesh_finance_core::Books;
 use stockmesh_finance_core::accounts::part;
 use stockmesh_finance_core::memory::MemoryRecords;
 use stockmesh_finance_core::records::OfficeRecord;
+use stockmesh_proto::bills::CREDIT_NOTES_AFTER;
 use stockmesh_types::{ChainHash, LegalEntity};
 
 use super::super::ledger::settings;
@@ -20,17 +21,20 @@ fn broken(what: impl Into<String>) -> Broken {
 }
 
 fn check_bills(records: &MemoryRecords) -> Checked {
-    let mut numbers: BTreeMap<&LegalEntity, BTreeSet<u64>> = BTreeMap::new();
+    let mut numbers: BTreeMap<(&LegalEntity, u64), BTreeSet<u64>> = BTreeMap::new();
     let mut entries = BTreeSet::new();
     for record in records.office.values() {
         let OfficeRecord::Bill(bill) = record else { continue };
-        numbers.entry(&bill.entity).or_default().insert(bill.number);
+        let series = (&bill.entity, bill.number / CREDIT_NOTES_AFTER);
+        numbers.entry(series).or_default().insert(bill.number % CREDIT_NOTES_AFTER);
         if !entries.insert(bill.entry_number) {
             return Err(broken(format!("entry {} has two invoices, one of them {}", bill.entry_number, bill.id())));
         }
     }
     match numbers.iter().find(|(_, numbers)| numbers.last() != Some(&(numbers.len() as u64))) {
-        Some((entity, numbers)) => Err(broken(format!("of {entity}'s invoices there are only {numbers:?}"))),
+        Some(((entity, _), numbers)) => {
+            Err(broken(format!("of a series of {entity}'s documents there are only {numbers:?}")))
+        }
         None => Ok(()),
     }
 }

@@ -5,7 +5,8 @@ use stockmesh_proto::feed::v1::NumbersContinued;
 use stockmesh_types::{LegalEntity, Reason, Reject};
 
 use super::handed::Offered;
-use crate::records::{bill_series_key, journal_series_key};
+use crate::records::{bill_series_key, credit_note_series_key, journal_series_key};
+use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::{Documents, Posted};
 
 /// Most numbers that one restore may skip, so that a typo is refused instead of shifting the series for ever.
@@ -14,8 +15,11 @@ const MAX_PASSED_OVER: u64 = 10_000_000;
 pub(super) fn numbers_continued<B: Documents>(books: &mut B, fact: &NumbersContinued) -> Posted<Offered, B> {
     let NumbersContinued { entity, last_invoice, last_journal } = fact;
     let entity = LegalEntity::new(entity).map_err(|reject| reject.field("entity"))?;
+    // One number stands for the highest invoice and the highest credit note.
+    let last_credit_note = if books.settings().practice >= CUSTOMER_ACCOUNTS { *last_invoice } else { 0 };
     let series = [
         (bill_series_key(&entity), *last_invoice, "last_invoice"),
+        (credit_note_series_key(&entity), last_credit_note, "last_invoice"),
         (journal_series_key(&entity), *last_journal, "last_journal"),
     ];
     let mut moved = Vec::new();
