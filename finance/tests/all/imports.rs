@@ -94,6 +94,12 @@ fn files_of_other_systems_are_taken_once() {
     let may = file("may.csv", "Day;Sum;Words\n02.04.2026;12,50;one\n04.05.2026;-2,50;two\n");
     let taken = import(&[&[may.as_str(), "--book"], &account[..]].concat());
     assert_eq!(states(&taken), [("us.Second.EUR.2026-05-04", "taken")], "{taken:#}");
+    let stranger = file("stranger.csv", "Day;Sum;Words\n15.06.2026;7,00;three\n");
+    let held = import(&[&[stranger.as_str(), "--book"], &account[..]].concat());
+    assert!(
+        held["documents"][0]["why"].as_str().unwrap().contains("nothing shows that this file is of Second"),
+        "{held:#}"
+    );
     let (code, text) = finance.run(&["import", &sample("own-shopify-orders-79-columns.csv")]);
     assert!(code == Some(2) && text.contains("stockmesh-desk import"), "{text}");
 }

@@ -1,7 +1,7 @@
 //! Recognises a statement that is booked already, with day and month swapped or under another bank account, and one whose account
-//! number is another account's.
+//! number or whose payers and payees are another account's.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::feed::v1::BankStatementReceived;
 
@@ -53,6 +53,34 @@ fn other_account(new: &BankStatementReceived, booked: &[BankStatementReceived]) 
         (None, None, Some(BankStatementReceived { bank, account_number, .. })) => {
             Some(format!("this file is of account {number}, and {bank} is {account_number}: name another bank account"))
         }
+    }
+}
+
+/// The texts of a statement's lines without the words that have digits, which change from one payment to the next.
+fn parties(statement: &BankStatementReceived) -> impl Iterator<Item = String> {
+    let texts = statement.lines.iter().map(|line| if line.text.is_empty() { &line.reference } else { &line.text });
+    let party = |text: &String| text.split_whitespace().filter(|word| !word.contains(char::is_numeric)).collect();
+    texts.map(party).map(|party: String| party.to_uppercase()).filter(|party| !party.is_empty())
+}
+
+/// Says why `new` may be another account's, if no number, balance or booked entry ties it to its account. Its payers and payees must do that.
+pub(super) fn unfamiliar(new: &BankStatementReceived, booked: &[BankStatementReceived]) -> Option<String> {
+    let named: BTreeSet<String> = parties(new).collect();
+    let mut known: BTreeMap<(&String, &String), BTreeSet<String>> = BTreeMap::new();
+    for old in booked.iter().filter(|old| old.currency_code == new.currency_code && !old.lines.is_empty()) {
+        known.entry((&old.entity, &old.bank)).or_default().extend(parties(old).filter(|party| named.contains(party)));
+    }
+    let own = known.remove(&(&new.entity, &new.bank)).filter(|_| !new.lines.is_empty())?.len();
+    match known.into_iter().max_by_key(|(_, parties)| parties.len()).filter(|(_, parties)| parties.len() > own) {
+        Some(((entity, bank), _)) => Some(format!(
+            "this file's payers and payees are those of {bank}: if it is that account's, import it with --entity {entity} --bank {bank}"
+        )),
+        None => (own == 0).then(|| {
+            format!(
+                "nothing shows that this file is of {}: export it with balances, or from a day that is booked",
+                new.bank
+            )
+        }),
     }
 }
 
@@ -126,6 +154,25 @@ mod tests {
         ] {
             let new = numbered(bank, number, ["05-05", "06-06"]);
             assert_eq!(reason(&new, true, &booked).is_some(), is_held, "{bank} {number}");
+        }
+    }
+
+    #[test]
+    fn a_statement_without_number_and_balances_needs_its_accounts_parties() {
+        let with = |bank, texts: [&str; 2]| {
+            let mut statement = statement(bank, 0, ["01-01", "02-02"]);
+            statement.lines.iter_mut().zip(texts).for_each(|(line, text)| line.text = text.into());
+            statement
+        };
+        let booked = [with("Main", ["STRIPE po_1", "FEE"]), with("Savings", ["INTEREST 01/26", "FEE"])];
+        for (bank, texts, why) in [
+            ("Main", ["Stripe po_2", "NEW SUPPLIER"], None),
+            ("Main", ["INTEREST 02/26", "FEE"], Some("this file's payers and payees are those of Savings")),
+            ("Main", ["LOAN", "0042"], Some("nothing shows that this file is of Main")),
+            ("Loan", ["LOAN", "FEE"], None),
+        ] {
+            let said = unfamiliar(&with(bank, texts), &booked);
+            assert_eq!(said.as_deref().and_then(|said| said.split(':').next()), why, "{texts:?}");
         }
     }
 

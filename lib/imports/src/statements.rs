@@ -356,7 +356,9 @@ pub(super) async fn found(
             closing_minor: opening_minor.saturating_add(sum),
             lines: lines.collect(),
         };
-        let held = duplicate_statements::reason(&fact, statement.opening_minor.is_some(), &in_books);
+        let is_tied = !statement.account.is_empty() || statement.opening_minor.is_some() || there > 0;
+        let held = duplicate_statements::reason(&fact, statement.opening_minor.is_some(), &in_books)
+            .or_else(|| if is_tied { None } else { duplicate_statements::unfamiliar(&fact, &in_books) });
         all.push(Found {
             id: fact.statement_id.clone(),
             fate: if is_there { Fate::There } else { Fate::New },
