@@ -122,6 +122,12 @@ impl Currency {
         if KEPT_IN_HUNDREDTHS.contains(&self.code()) { 2 } else { self.digits() }
     }
 
+    /// The part of an amount that a card reader charges or refunds, minor units. Card payments have no third decimal.
+    #[must_use]
+    pub fn by_card_minor(&self, minor: i64) -> i64 {
+        minor - minor % 10_i64.pow(self.exponent().saturating_sub(2))
+    }
+
     /// The currency's smallest real amount, in stored minor units. It is 1, except for currencies that are stored in smaller units.
     #[must_use]
     pub fn step_minor(&self) -> i64 {

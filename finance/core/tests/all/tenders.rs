@@ -69,6 +69,25 @@ fn a_payout_clears_a_readers_payment_and_its_refund_by_their_reference() {
 }
 
 #[test]
+fn the_third_decimal_that_a_reader_leaves_out_is_a_fee() {
+    let (mut ledger, mut sale) = (Ledger::new(), SoldAtCounter { currency_code: "KWD".into(), ..split(695) });
+    let card = &mut sale.details.as_mut().unwrap().tenders[1];
+    (card.reference, card.amount_minor) = ("pi_1".into(), 305);
+    let charged = ledger.send(STORE, Fact::SoldAtCounter(sale.clone()));
+    expect(
+        charged[charged.len() - 3..].to_vec(),
+        "counter.reader-rounding/1 uk 2026-01-05/2026-01-07
+         Expenses:PaymentFees 5
+         Assets:PspClearing -5",
+    );
+    let void = SaleVoided { void_id: "V1".into(), sale: Some(sale), reason: String::new() };
+    let refunded = ledger.send(STORE, Fact::SaleVoided(void));
+    assert!(refunded.iter().any(|line| line.starts_with("counter.reader-refund-rounding/1")), "{refunded:?}");
+    let open = [("uk Assets:PspClearing KWD".to_owned(), 300), ("uk Liabilities:RefundsPayable KWD".to_owned(), -300)];
+    assert_eq!(ledger.balances(), open.into());
+}
+
+#[test]
 fn a_marketplaces_sale_has_its_channel_and_its_settlement_clears_it() {
     let (mut ledger, mut desk) = (Ledger::new(), Desk::default());
     let tenders = vec![TenderPart { reference: "C1".into(), ..TenderPart::new(TenderKind::Card, 1_200) }];

@@ -112,7 +112,7 @@ impl FakeStripe {
         let refund = json!({
             "id": id, "object": "refund", "amount": amount, "status": "succeeded",
             "payment_intent": fields["payment_intent"],
-            "metadata": { "command": fields["metadata[command]"], "cause": fields["metadata[cause]"] },
+            "metadata": { "command": fields["metadata[command]"], "cause": fields.get("metadata[cause]").map_or("", String::as_str) },
         });
         self.refunds.insert(id, refund.clone());
         (200, refund)
@@ -131,7 +131,7 @@ impl FakeStripe {
                 let intent = Intent {
                     amount: fields["amount"].parse().unwrap(),
                     status: "requires_confirmation".to_owned(),
-                    payment_id: fields["metadata[payment_id]"].clone(),
+                    payment_id: fields.get("metadata[payment_id]").cloned().unwrap_or_default(),
                     fields: fields.clone(),
                     ..Intent::default()
                 };

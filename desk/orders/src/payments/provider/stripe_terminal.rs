@@ -3,6 +3,7 @@
 use kit::web::request::encoded;
 use stockmesh_proto::desk::v1::CardReader;
 use stockmesh_service::request::new_request_id;
+use stockmesh_types::Currency;
 
 use super::amounts::theirs;
 use super::objects::{Action, Intent, List, Reader, Refund};
@@ -20,7 +21,9 @@ fn intent_path(reference: &str, action: &str) -> String {
     format!("/v1/payment_intents/{}{action}", encoded(reference))
 }
 
+/// Refunds are rounded down like their charge, so that together they never exceed it.
 fn amount(currency_code: &str, minor: i64) -> Result<i64, String> {
+    let minor = Currency::new(currency_code).map_or(minor, |currency| currency.by_card_minor(minor));
     theirs(currency_code, minor).ok_or_else(|| format!("Stripe has no such fractions of {currency_code}"))
 }
 
@@ -182,6 +185,7 @@ impl CardReaders for Stripe {
             (Err(refusal), _) => Err(refusal),
             (_, Err(why)) => Err(Refusal { why }),
             (Ok(Some(refund)), _) => Ok(refund),
+            (Ok(None), Ok(0)) => return Ok(Settled::Done),
             (Ok(None), Ok(amount)) => {
                 let amount = amount.to_string();
                 let fields = [("payment_intent", reference.as_str()), ("amount", &amount), ("metadata[command]", key)];

@@ -10,6 +10,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::fake::{FakeStripe, Intent, MULTICAPTURE, Shared, router};
+use super::readers::{Attempt, CardReaders, Movement, Settled};
 use super::signature::sign;
 use super::stripe::Stripe;
 use super::{Name, News, PaymentProvider, Settings, Task};
@@ -171,6 +172,21 @@ async fn dinars_are_rounded_for_the_customer_and_the_difference_is_a_fee() {
     }
     let Amounts { captured_minor, refunded_minor, failed_minor, .. } = payment.amounts;
     assert_eq!((captured_minor, refunded_minor, failed_minor), (12_345, 12_345, 0));
+}
+
+#[tokio::test]
+async fn a_reader_charges_and_refunds_dinars_without_their_third_decimal() {
+    let (fake, stripe, _stop) = open().await;
+    let attempt = Attempt { currency_code: "KWD".to_owned(), minor: 12_345, ..Attempt::default() };
+    let reference = CardReaders::prepare(&stripe, &attempt).await.unwrap().unwrap();
+    with(&fake, |fake| fake.intents.get_mut(&reference).unwrap().captured = 12_340);
+    for minor in [4_113, 5] {
+        let (key, reference, currency_code) = (minor.to_string(), reference.clone(), "KWD".to_owned());
+        let refund = Movement { key, site: String::new(), reference, currency_code, minor };
+        assert_eq!(CardReaders::pay_back(&stripe, &refund).await, Ok(Settled::Done));
+    }
+    let intent = with(&fake, |fake| fake.intents[&reference].clone());
+    assert_eq!((intent.amount, intent.refunded), (12_340, 4_110));
 }
 
 #[tokio::test]
