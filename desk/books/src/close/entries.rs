@@ -6,14 +6,13 @@ use kit::web::request::Visitor;
 use kit::web::service_client::{ServiceClient, ask, soon};
 use kit::web::{Batch, Cell, Column, Field, Head, List, Reply, Selection, Table, export_menu};
 use maud::html;
-use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
 use stockmesh_proto::finance::v1::{GetPeriodBalancesRequest, JournalEntry, ListJournalEntriesRequest, Posting};
 use stockmesh_types::Reject;
 
 use super::books::MonthQuery;
 use super::{SHOW, texts as say};
-use crate::reports::{account_name, entry_description};
+use crate::reports::{account_name, entry_description, journal_entries};
 
 pub const ENTRIES: &str = "/books/entries";
 pub const ACCOUNTS: &str = "/books/accounts";
@@ -62,9 +61,9 @@ async fn load(client: &ServiceClient, selection: Selection) -> Result<Batch<(Jou
         number: selection.get(&NUMBER).parse().unwrap_or(0),
         ..ListJournalEntriesRequest::default()
     };
-    let found = soon(ask!(client, finance, LedgerServiceClient::list_journal_entries, message)).await?;
+    let found = journal_entries(client, message).await?;
     let mut rows = Vec::new();
-    for mut entry in found.entries {
+    for mut entry in found.rows {
         let postings = std::mem::take(&mut entry.postings);
         rows.extend(postings.into_iter().map(|posting| (entry.clone(), posting)));
     }

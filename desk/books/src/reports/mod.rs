@@ -33,7 +33,7 @@ use maud::html;
 use stockmesh_types::Reject;
 
 pub(crate) use self::accounts::account_name;
-pub(crate) use self::journal::description as entry_description;
+pub(crate) use self::journal::{description as entry_description, entries as journal_entries};
 pub use self::sales_scope::SalesScope;
 pub use self::sales_summary::SalesSummary;
 pub use self::stock_value::{ADDRESS as STOCK_VALUE, SHOW as GET_STOCK_VALUE, values as stock_values};

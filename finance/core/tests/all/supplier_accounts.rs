@@ -267,6 +267,10 @@ fn a_prepaid_part_is_never_paid_again() {
         let is_paid = desk.offer(&mut ledger, "ann", payment("P-2", &[("I-1", 0)])).is_ok();
         ledger.write();
         let OfficeRecord::Invoice(bill) = &ledger.books.records().office[&invoice_key("I-1")] else { unreachable!() };
+        for entry in &ledger.books.records().entries {
+            let is_payable = entry.postings.iter().any(|posting| posting.account == "Liabilities:AccountsPayable");
+            assert!(!is_payable || entry.description.contains(&format!("supplier {}", bill.supplier)), "{entry:?}");
+        }
         let unmatched_minor = if ["deposit", "card"].contains(&found_by) { 0 } else { 100_000 };
         assert_eq!((is_paid, bill.open_minor()), (found_by != "rest", unmatched_minor), "{found_by}");
     }

@@ -14,6 +14,7 @@ use stockmesh_types::{BusinessDate, LegalEntity, Money, Reason, Reject};
 use super::bank::{document_of, known_statement};
 use super::bank_parts::{Reconciling, apply, check_account, check_part, check_takings, check_undo};
 use super::handed::{Handed, Offered, check_may_post, check_open, note, reason};
+use super::invoices::known_invoice;
 use super::payments::may_pay_alone;
 use crate::accounts::{BANK, Role, VAT_DUE, chart_line};
 use crate::journal::Posting;
@@ -22,6 +23,7 @@ use crate::records::{
     BankItem, BankMatch, BankPart, BankRule, Exception, Mismatch, PartKind, Resolution, Statement, banked_document,
     judged_minor,
 };
+use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::Posted;
 use crate::unbanked::squeezed;
 
@@ -42,9 +44,20 @@ fn line_of(statement: &Statement, line: u32, is_open: bool) -> Result<BankItem, 
     Ok(found.ok_or_else(|| Reject::new(Reason::NothingToResolve, message).field("line"))?.1.clone())
 }
 
-fn described(prefix: &str, item: &BankItem, note: &str) -> String {
-    let text = if item.text.is_empty() { &item.reference } else { &item.text };
-    format!("{prefix} {text}{}{note}", if note.is_empty() { "" } else { ": " })
+/// The description of a line's entry. It names the supplier of each bill, in the order of their postings.
+fn described<B: Reconciling>(
+    books: &mut B,
+    prefix: &str,
+    (item, parts): (&BankItem, &[BankPart]),
+    note: &str,
+) -> Posted<String, B> {
+    let mut text = format!("{prefix} {}", if item.text.is_empty() { &item.reference } else { &item.text });
+    let names_bills = books.settings().practice >= CUSTOMER_ACCOUNTS;
+    for part in parts.iter().filter(|part| names_bills && part.kind == PartKind::Bill) {
+        let bill = known_invoice(books, &part.id, "id")?;
+        text += &format!(", bill {} of supplier {}", bill.invoice_number, bill.supplier);
+    }
+    Ok(if note.is_empty() { text } else { format!("{text}: {note}") })
 }
 
 pub(super) fn line_matched<B: Reconciling>(
@@ -104,7 +117,7 @@ pub(super) fn match_line<B: Reconciling>(
     }
     let matched = BankMatch { seq: handed.seq(), parts, decision: handed.decision(note.clone()) };
     let postings = apply(books, &statement, (&matched, item.date), 1)?;
-    let (stamp, about) = (handed.stamp_on(item.date), described("Bank line", &item, &note));
+    let (stamp, about) = (handed.stamp_on(item.date), described(books, "Bank line", (&item, &matched.parts), &note)?);
     books.enter_postings(BANK_MATCHED, &statement.entity, statement.currency, &stamp, about, postings)?;
     let resolution =
         Resolution { by: handed.author.name.clone(), time_ms: handed.time_ms(), note, account: String::new() };
@@ -149,7 +162,8 @@ fn undo<B: Reconciling>(
     if let Some(BankPart { id, amount_minor, .. }) = plain {
         postings.extend(pair(statement, -amount_minor, id));
     }
-    let (stamp, about) = (handed.stamp_on(item.date), described("Undone: bank line", &item, ""));
+    let (stamp, about) =
+        (handed.stamp_on(item.date), described(books, "Undone: bank line", (&item, &matched.parts), "")?);
     books.enter_postings(BANK_UNMATCHED, &statement.entity, statement.currency, &stamp, about, postings)?;
     let (amount_minor, detail) = (item.amount_minor, format!("{:?} {:?} is not matched", item.reference, item.text));
     statement.exceptions.retain(|one| one.line != line);

@@ -9,6 +9,7 @@ use crate::accounts::{Role, chart_line};
 use crate::journal::{Posting, Stamp};
 use crate::records::{Invoice, Price, Tax};
 use crate::rules::{INVOICE_MATCHED, Line};
+use crate::settings::practice::CUSTOMER_ACCOUNTS;
 use crate::tables::{Ledger, Read, Suppliers};
 
 const DEPOSIT_USED: &str = "supplier.deposit-used/1";
@@ -84,7 +85,10 @@ fn deduct<B: Ledger + Suppliers>(
         line.post(&INVOICE_MATCHED, &mut postings);
         books.note_taxes(&INVOICE_MATCHED, &line);
     }
-    let about = format!("Deposit {} deducted from invoice {}", deposit.invoice_number, bill.invoice_number);
+    let mut about = format!("Deposit {} deducted from invoice {}", deposit.invoice_number, bill.invoice_number);
+    if books.settings().practice >= CUSTOMER_ACCOUNTS {
+        about += &format!(" of supplier {}", bill.supplier);
+    }
     books.enter_postings(DEPOSIT_USED, &bill.entity, bill.currency, stamp, about, postings)?;
     books.put_invoice(bill.clone());
     books.put_invoice(deposit.clone());
