@@ -27,8 +27,12 @@ pub struct Entry {
     pub number: i64,
     pub state: String,
     pub time_ms: i64,
+    pub happened_on: String,
     pub moved: CardMove,
 }
+
+/// A movement for finance, and the day that it is booked on; empty: today.
+pub type Report = (PaymentMoved, String);
 
 fn select(connection: &Connection, sql: &str, key: &dyn kit::store::ToValue) -> Result<Vec<Entry>, StoreError> {
     connection.all_with(sql, params![key, AT_ONCE], |row| {
@@ -43,7 +47,8 @@ fn select(connection: &Connection, sql: &str, key: &dyn kit::store::ToValue) -> 
             currency: row.get("currency")?,
             amount_minor: row.get("amount_minor")?,
         };
-        Ok(Entry { number: row.get("number")?, state: row.get("state")?, time_ms: row.get("time_ms")?, moved })
+        let (time_ms, happened_on) = (row.get("time_ms")?, row.get("happened_on")?);
+        Ok(Entry { number: row.get("number")?, state: row.get("state")?, time_ms, happened_on, moved })
     })
 }
 
@@ -127,20 +132,20 @@ pub fn settle(
     keys: &Keys,
     settings: &Settings,
     day_of: impl Fn(i64) -> String,
-) -> Result<Vec<PaymentMoved>, StoreError> {
+) -> Result<Vec<Report>, StoreError> {
     let mut reports = Vec::new();
-    for Entry { number, state, time_ms, moved } in
+    for Entry { number, state, time_ms, happened_on, moved } in
         in_state(connection, "writing-off")?.into_iter().chain(in_state(connection, "new")?)
     {
         let card = holds::card_of(keys, &moved.sealed);
         holds::end(connection, &moved, number, card.as_deref())?;
         let state = if state == "writing-off" || reverses_write_off(connection, &moved)? {
-            reports.push(moved.report(PaymentMove::CardWrittenOff, ""));
+            reports.push((moved.report(PaymentMove::CardWrittenOff, ""), String::new()));
             "written-off"
         } else if let Some(card) = &card
             && let Some(program) = book(connection, settings, card, &moved, &day_of(time_ms))?
         {
-            reports.push(moved.report(PaymentMove::CardAtTill, &program));
+            reports.push((moved.report(PaymentMove::CardAtTill, &program), happened_on));
             "booked"
         } else {
             "uncovered"
@@ -167,7 +172,7 @@ pub fn is_due(connection: &Connection, today: &str) -> Result<bool, StoreError> 
 }
 
 /// Empties the next lapsed cards, once all known amounts are booked. Returns the reports, as [`settle`] does.
-pub fn expire(connection: &Connection, today: &str) -> Result<Vec<PaymentMoved>, StoreError> {
+pub fn expire(connection: &Connection, today: &str) -> Result<Vec<Report>, StoreError> {
     let mut reports = Vec::new();
     if has_unsettled(connection)? {
         return Ok(reports);
@@ -185,7 +190,7 @@ pub fn expire(connection: &Connection, today: &str) -> Result<Vec<PaymentMoved>,
                 ..CardMove::default()
             };
             add(connection, &moved, Some(&card), now_ms())?;
-            reports.push(moved.report(PaymentMove::CardExpired, &known.program));
+            reports.push((moved.report(PaymentMove::CardExpired, &known.program), String::new()));
         }
         connection
             .execute("UPDATE gift_card SET balance_minor = 0, expires_on = '' WHERE number = ?1", params![card])?;
@@ -209,7 +214,7 @@ pub fn write_off(connection: &Connection, number: i64, by: &Principal) -> Result
 }
 
 pub fn problems(connection: &Connection, _limit: usize) -> Result<Vec<Problem>, StoreError> {
-    let problem = |Entry { number, time_ms, moved, state: _ }| {
+    let problem = |Entry { number, time_ms, moved, .. }| {
         let amount = money_text(moved.amount_minor.saturating_abs(), &moved.currency);
         let fault = if moved.amount_minor < 0 { "does not have" } else { "can't take" };
         let text =

@@ -94,6 +94,10 @@ CREATE INDEX gift_card_hold_card ON gift_card_hold (card);
 ALTER TABLE gift_card ADD COLUMN from_till INTEGER NOT NULL DEFAULT 0;
 ",
     freezes::MIGRATION,
+    "
+-- Business date of a till's fact; empty: none is known.
+ALTER TABLE gift_card_entry ADD COLUMN happened_on TEXT NOT NULL DEFAULT '';
+",
 ];
 
 /// Kind of an order's payment or refund in the restore log.
@@ -168,12 +172,14 @@ impl Capability for GiftCards {
 
     fn apply(&self, connection: &Connection, arrived: &Arrived<'_>) -> Result<(), StoreError> {
         let Some(node) = arrived.participant.strip_prefix("node/") else { return Ok(()) };
+        let body = arrived.body;
+        let happened_on = if body.happened_date.is_empty() { &body.business_date } else { &body.happened_date };
         for moved in card_moves(node, arrived.fact) {
             entries::add(connection, &moved, None, arrived.body.time_ms)?;
             connection.update(
                 "gift_card_entry",
                 &["id"],
-                kit::store::columns! { id: moved.id, request_id: arrived.body.request_id },
+                kit::store::columns! { id: moved.id, request_id: body.request_id, happened_on },
             )?;
         }
         freezes::apply(connection, node, arrived)

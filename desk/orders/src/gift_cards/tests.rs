@@ -5,7 +5,7 @@ use kit::store::Store;
 use stockmesh_desk_core::gift_cards::{LOADED, SPEND_VOIDED, SPENT};
 use stockmesh_proto::desk::v1::{CardAmount, CardHold, HoldCardsRequest};
 use stockmesh_proto::feed::v1::PaymentMove::{self, CardAtTill, CardExpired, CardWrittenOff};
-use stockmesh_proto::feed::v1::PaymentMoved;
+use stockmesh_proto::feed::v1::{EntryBody, GiftCardLoad, GiftCardRef, SaleDetails, SoldAtCounter};
 use stockmesh_types::{Principal, PrincipalKind};
 
 use super::*;
@@ -19,8 +19,8 @@ struct Cards {
     _dir: tempfile::TempDir,
 }
 
-fn amounts(reports: &[PaymentMoved]) -> Vec<(PaymentMove, i64)> {
-    reports.iter().map(|report| (report.r#move(), report.amount_minor)).collect()
+fn amounts(reports: &[entries::Report]) -> Vec<(PaymentMove, i64)> {
+    reports.iter().map(|(report, _)| (report.r#move(), report.amount_minor)).collect()
 }
 
 fn reason(outcome: Result<(), Stop>) -> Option<Reason> {
@@ -171,4 +171,19 @@ fn a_balance_expires_once_after_its_last_day_and_its_last_sale() {
     cards.hear("s-2", SPENT, -3_000);
     assert_eq!([expire("2028-02-01"), expire("2028-02-02")], [vec![(CardExpired, -2_000)], vec![]]);
     assert_eq!(cards.hold("s-3", 1), Some(Reason::GiftCardShort));
+}
+
+#[test]
+fn a_late_sale_moves_its_card_on_the_day_of_the_sale() {
+    let cards = Cards::new();
+    let card = Some(GiftCardRef { sealed: cards.sealed(), ..Default::default() });
+    let gift_cards = vec![GiftCardLoad { card, amount_minor: 5_000, store_credit: false }];
+    let details = Some(SaleDetails { gift_cards, ..Default::default() });
+    let fact = Fact::SoldAtCounter(SoldAtCounter { currency_code: "GBP".into(), details, ..Default::default() });
+    let body =
+        EntryBody { business_date: "2027-02-01".into(), happened_date: "2027-01-31".into(), ..Default::default() };
+    let connection = cards.store.connection();
+    GiftCards.apply(connection, &Arrived { id: 1, participant: "node/store-1", body: &body, fact: &fact }).unwrap();
+    let reports = entries::settle(connection, &cards.keys, &Settings::default(), |_| String::new()).unwrap();
+    assert_eq!((amounts(&reports), reports[0].1.as_str()), (vec![(CardAtTill, 5_000)], "2027-01-31"));
 }

@@ -107,7 +107,7 @@ async fn book(desk: &Arc<Desk>) -> Result<Pace, Cause> {
         let locale = with.locale();
         let mut reports = entries::settle(connection, &with.keys, with.config.get(), |time_ms| locale.date(time_ms))?;
         reports.extend(entries::expire(connection, &today)?);
-        Ok(reports.into_iter().try_for_each(|moved| movements::keep(connection, moved))?)
+        Ok(reports.into_iter().try_for_each(|(moved, day)| movements::keep_on(connection, moved, day))?)
     };
     desk.writer.run(book).await?;
     Ok(Pace::Now)

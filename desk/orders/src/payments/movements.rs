@@ -23,13 +23,18 @@ const AT_ONCE: usize = 500;
 
 /// Stores a movement for finance.
 pub fn keep(connection: &Connection, moved: PaymentMoved) -> Result<(), StoreError> {
-    keep_dated(connection, moved, now_ms())
+    keep_on(connection, moved, String::new())
 }
 
 fn keep_dated(connection: &Connection, moved: PaymentMoved, moved_ms: i64) -> Result<(), StoreError> {
+    keep_on(connection, moved, LogTime(moved_ms.min(now_ms())).date().to_string())
+}
+
+/// Stores a movement that belongs to a business date; empty: today.
+pub fn keep_on(connection: &Connection, moved: PaymentMoved, day: String) -> Result<(), StoreError> {
     let time_ms = now_ms();
     let fact = Fact::PaymentMoved(PaymentMoved { move_id: new_request_id(), ..moved });
-    let business_date = LogTime(moved_ms.min(time_ms)).date().to_string();
+    let business_date = if day.is_empty() { LogTime(time_ms).date().to_string() } else { day };
     let body = EntryBody { time_ms, business_date, fact: Some(fact), ..EntryBody::default() };
     connection.execute("INSERT INTO payment_move (body) VALUES (?1)", params![body.encode_to_vec()])
 }
