@@ -357,12 +357,18 @@ impl Return {
     }
 
     /// An amount in the return's currency. The OSS takes the rate of the quarter's last day (Directive 2006/112/EC, article 369h).
-    fn worth(&self, rates: &RateTable, stored: &TaxLine, today: BusinessDate, minor: i64) -> Result<i64, Reject> {
-        let (from, to) = (stored.currency, self.currency);
+    fn worth(
+        &self,
+        rates: &RateTable,
+        (from, taxed_on): (Currency, BusinessDate),
+        today: BusinessDate,
+        minor: i64,
+    ) -> Result<i64, Reject> {
+        let to = self.currency;
         if from == to {
             return Ok(minor);
         }
-        let day = if self.scheme == Scheme::Oss { self.span.1.last_day().min(today) } else { stored.date.min(today) };
+        let day = if self.scheme == Scheme::Oss { self.span.1.last_day().min(today) } else { taxed_on.min(today) };
         let rate = rates.latest(from, to, day).ok_or_else(|| {
             Reject::new(
                 Reason::UnknownExchangeRate,
@@ -400,9 +406,10 @@ impl Return {
         let ((from, to), until) = (self.span, filed.map_or(ledger_number, |filed| filed.ledger_number));
         let (mut month, covered) = self.earlier.unwrap_or((from, 0));
         let mut refusal = Ok(());
-        let mut emit = |stored: TaxLine, (key, sign): (RowKey, i64)| {
+        let mut emit = |stored: TaxLine, supplied: Option<BusinessDate>, (key, sign): (RowKey, i64)| {
+            let taxed = (stored.currency, supplied.unwrap_or(stored.date));
             let [base, tax] =
-                [stored.base_minor, stored.tax_minor].map(|minor| self.worth(&rates, &stored, today, sign * minor));
+                [stored.base_minor, stored.tax_minor].map(|minor| self.worth(&rates, taxed, today, sign * minor));
             match base.and_then(|base_minor| Ok(Row { key, base_minor, tax_minor: tax? })) {
                 Ok(row) => visit(Sorted { is_late: stored.line.period < from, stored, row }),
                 Err(reject) => {
@@ -421,14 +428,17 @@ impl Return {
                     self.sort_sums(reader, &sorter, (month, until), detail)?
                 };
                 for (total, row) in sums {
-                    if emit(total, row).is_break() {
+                    if emit(total, None, row).is_break() {
                         break 'months;
                     }
                 }
                 let groups = (month >= from).then_some(groups.as_slice());
                 let flow = reader.visit_tax_lines(&self.entity, (start, until), groups, &mut |stored| {
                     let row = sorter.sort(&lookups, (self.scheme, from), &stored.line)?;
-                    Ok(row.map_or(ControlFlow::Continue(()), |row| emit(stored, row)))
+                    // Relief gives back the VAT that was paid, so it has the supply's exchange rate.
+                    let is_relief = stored.line.rule.starts_with("bad-debt.") && stored.currency != self.currency;
+                    let supplied = if is_relief { reader.supply_day(&stored.line.order_id)? } else { None };
+                    Ok(row.map_or(ControlFlow::Continue(()), |row| emit(stored, supplied, row)))
                 })?;
                 if flow.is_break() {
                     break;

@@ -230,6 +230,16 @@ impl Reader {
         Ok(months)
     }
 
+    /// The day on which an order's last supply was posted; for a debt from before these books, that of its first entry.
+    pub(crate) fn supply_day(&self, order_id: &str) -> Result<Option<BusinessDate>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT coalesce(max(iif(rule GLOB 'shipment.revenue/*', posting_date, NULL)), min(posting_date)) \
+             FROM order_entry CROSS JOIN entry ON entry.number = order_entry.entry WHERE order_id = ?1",
+        )?;
+        let day: Option<String> = select.query_row([order_id], |row| row.get(0))?;
+        day.as_deref().map(super::read::date).transpose()
+    }
+
     /// The accounts of an entry.
     pub(crate) fn accounts_of_entry(&self, entry: u64) -> Result<Vec<String>, StoreError> {
         let sql = "SELECT name FROM posting CROSS JOIN account ON account.id = posting.account WHERE entry = ?1";

@@ -8,6 +8,7 @@ use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::vat::boxes::uk_boxes;
 use stockmesh_proto::common::v1::{PaymentTerms, Tender};
 use stockmesh_proto::feed::v1::VoucherLineKind::*;
+use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
     BankLineUnmatched, BankPartKind, BankStatementReceived, BankStatementWithdrawn, VoucherLine, VoucherRecorded,
@@ -182,6 +183,24 @@ fn a_late_write_off_claims_at_once_and_returned_goods_are_neither_refunded_nor_r
     assert_eq!(trade.on([DEBTS, "Liabilities:RefundsPayable", LOSS]), [0, 0, 28_000]);
     assert_eq!(trade.boxes("VAT-2026-12"), [0, 0, -7_000, 0]);
     trade.verify();
+}
+
+#[test]
+fn relief_on_a_debt_in_euros_has_the_exchange_rate_of_its_supply() {
+    let mut trade = Trade::new();
+    let mut order = for_customer(ordered("O2", PaymentTerms::OnAccount, &[("A", 1, vat_price(50_000, 0, 0))]), "acme");
+    let Fact::OrderPlaced(placed) = &mut order else { unreachable!("an order") };
+    placed.order.as_mut().unwrap().currency_code = "EUR".into();
+    for (date, rate) in [("2026-01-07", "0.80"), ("2026-08-06", "0.90")] {
+        trade.keeper.hand("ann", euro_rates(date, &[("GBP", rate)]));
+    }
+    trade.keeper.send("coordinator/1", order, "2026-01-07");
+    trade.keeper.send("node/dc-1", shipped("S2", "O2", &[(1, "A", 1)]), "2026-01-07");
+    let lost = voucher("V", "", vec![order_line(ReceivableWrittenOff, "O2", 60_000)]);
+    let lost = VoucherRecorded { date: "2026-08-06".into(), currency_code: "EUR".into(), ..lost };
+    trade.keeper.hand("ann", Document::VoucherRecorded(lost));
+    trade.keeper.hand("bob", approved_voucher("V"));
+    assert_eq!((trade.boxes("VAT-2026-03")[0], trade.boxes("VAT-2026-09")[1]), (7_000 + 8_000, 8_000));
 }
 
 #[test]
