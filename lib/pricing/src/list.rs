@@ -15,7 +15,7 @@ use std::fmt;
 
 use stockmesh_types::{BusinessDate, Currency};
 
-use crate::price::{Price, Step};
+use crate::price::{Price, Step, WHOLE_PPM};
 use crate::scope::Scope;
 
 /// Place and day of a sale.
@@ -124,6 +124,11 @@ impl PriceList {
         Some(withdrawn)
     }
 
+    /// Gives an item's prices the tax rate of a sale, by which [`Self::charged`] compares those with and without tax.
+    pub fn set_tax_rate(&mut self, item: &str, tax_ppm: u32) {
+        self.0.get_mut(item).into_iter().flatten().for_each(|price| price.tax_ppm = Some(tax_ppm));
+    }
+
     /// Prices of an item.
     #[must_use]
     pub fn of_item(&self, item: &str) -> &[Price] {
@@ -167,8 +172,8 @@ impl PriceList {
     /// An offer is a price with a last day that asks no more for a single unit than a price that it displaces. The quantity breaks of the
     /// displaced prices stay in force where they are lower than the offer. Prices with and without tax are not compared.
     ///
-    /// A customer group pays the public's amounts where those are lower. If only one of the two prices includes tax, the public's counts where it
-    /// is lower whatever the rate.
+    /// A customer group pays the public's amounts where those are lower. If only one of the two prices includes tax, the public's is converted at
+    /// their tax rate, and rounded down. Without a rate, it counts where it is lower whatever the rate.
     #[must_use]
     pub fn charged(&self, item: &str, market: &Market<'_>) -> Option<Cow<'_, Price>> {
         let own = self.with_breaks(item, market)?;
@@ -177,12 +182,16 @@ impl PriceList {
         }
         let channel = Scope { group: "", ..Scope::of(market.channel) }.key();
         let Some(public) = self.with_breaks(item, &Market { channel: &channel, ..*market }) else { return Some(own) };
-        if public.taxes_inside != own.taxes_inside {
+        let tax_ppm = if public.taxes_inside == own.taxes_inside { Some(0) } else { public.tax_ppm.or(own.tax_ppm) };
+        let Some(tax_ppm) = tax_ppm else {
             let is_lower = |step: &Step| public.each_minor(step.from_quantity) <= step.each_minor;
             let is_cheaper = public.taxes_inside && own.steps.iter().all(is_lower);
             return Some(if is_cheaper { public } else { own });
-        }
-        let steps = lowest(own.steps.iter().chain(&public.steps).copied().collect());
+        };
+        let (net, gross) = (i64::from(WHOLE_PPM), i64::from(WHOLE_PPM) + i64::from(tax_ppm));
+        let (to, from) = if own.taxes_inside { (gross, net) } else { (net, gross) };
+        let converted = |step: &Step| Step { each_minor: step.each_minor.saturating_mul(to) / from, ..*step };
+        let steps = lowest(own.steps.iter().copied().chain(public.steps.iter().map(converted)).collect());
         Some(Cow::Owned(Price { steps, ..own.into_owned() }))
     }
 
@@ -316,6 +325,17 @@ mod tests {
             let list: PriceList = [price("", "2026-01-01", "", 1_000), offer, own].into_iter().collect();
             let charged = list.charged("MUG-1", &market).unwrap();
             assert_eq!((charged.each_minor(1), charged.taxes_inside), paid, "{offer_minor} {has_tax}");
+        }
+        // At 20 %, 8.00 without tax are 9.60.
+        for (offer_minor, has_tax, paid_minor) in
+            [(900, false, 750), (959, false, 799), (990, false, 800), (650, true, 780), (700, true, 800)]
+        {
+            let own = Price { taxes_inside: has_tax, ..price("/trade/", "2026-01-01", "", 800) };
+            let offer = Price { taxes_inside: !has_tax, ..price("", "2026-12-01", "2026-12-31", offer_minor) };
+            let mut list: PriceList = [offer, own].into_iter().collect();
+            list.set_tax_rate("MUG-1", 200_000);
+            let charged = list.charged("MUG-1", &market).unwrap();
+            assert_eq!((charged.each_minor(1), charged.taxes_inside), (paid_minor, has_tax), "{offer_minor}");
         }
     }
 }

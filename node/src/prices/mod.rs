@@ -265,12 +265,23 @@ impl SitePrices {
         self.taxed(kept.counter_price(&charged), item, class, day)
     }
 
-    /// Price of an item for a customer group, perhaps without taxes yet; `None` also for no group.
-    fn of_group(&self, item: &str, group: &str, day: BusinessDate) -> Option<CounterPrice> {
+    /// Price of an item for a customer group, perhaps without taxes yet; `None` also for no group. `rates` gives the item's taxes at this counter.
+    fn of_group(
+        &self,
+        item: &str,
+        group: &str,
+        day: BusinessDate,
+        rates: impl FnOnce() -> Option<Vec<TaxLine>>,
+    ) -> Option<CounterPrice> {
         let kept = self.0.as_ref().filter(|_| !group.is_empty())?;
         let (listed, scope) = (kept.listed(), kept.terms.scope(group));
-        let charged = listed.list.charged(item, &Market { channel: &scope, ..kept.market(day) })?;
-        Some(kept.counter_price(&charged))
+        let market = Market { channel: &scope, ..kept.market(day) };
+        let mut list: PriceList = listed.list.of_item(item).iter().cloned().collect();
+        if let Some(rates) = rates() {
+            list.set_tax_rate(item, rates.iter().map(|tax| tax.rate_ppm).sum());
+        }
+        let tax_ppm = listed.list.find(item, &market)?.price.tax_ppm;
+        Some(kept.counter_price(&Price { tax_ppm, ..list.charged(item, &market)?.into_owned() }))
     }
 
     /// A price without steps, for goods that `list` lacks. It includes tax if the list's prices do.

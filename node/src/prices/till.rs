@@ -214,7 +214,9 @@ impl Hosted {
         };
         let mut prices = Vec::new();
         for (at, item) in items.iter().enumerate() {
-            let listed = self.prices.of_group(item, &shopper.group, day).or_else(|| list.get(item).cloned());
+            let of_parts = || bundles.price(item, &parts).map(|bundle| bundle.taxes);
+            let rates = || of_parts().or_else(|| self.prices.rates_of(item, &classes[at], day));
+            let listed = self.prices.of_group(item, &shopper.group, day, rates).or_else(|| list.get(item).cloned());
             let price = match (listed, bundles.price(item, &parts)) {
                 // A bundle is taxed like its parts, whatever its own class is.
                 (Some(listed), Some(bundle)) if !bundle.taxes.is_empty() => {

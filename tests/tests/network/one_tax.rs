@@ -197,3 +197,26 @@ async fn tills_follow_the_class_and_a_price_s_rate_proposes_one() {
     post(&shop.world, &shop.mia, "/prices/tax", &format!("request={}&all=yes&right=class", new_request_id())).await;
     shop.sees(&shop.mia, "/prices/tax", "Every price agrees").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_group_with_prices_without_tax_pays_no_more_than_the_public() {
+    let (shop, _) = open(&mut StdRng::seed_from_u64(79)).await;
+    // I0 bears 20 %, and I1 bears 5 %.
+    let public = |item| with(listed(item, 900), json!({ "tax_ppm": null }));
+    let trade =
+        |item| with(listed(item, 800), json!({ "tax_ppm": null, "taxes_inside": false, "customer_group": "trade" }));
+    shop.set_prices(&[public("I0"), public("I1"), trade("I0"), trade("I1")]).await;
+    post(&shop.world, &shop.sam, "/customers/c-1/group", "group=trade").await;
+    let nets = |priced: &Value| {
+        Value::from_iter(rows(priced, "lines").iter().map(|line| line["price"]["sales_minor"].clone()))
+    };
+    let quote = shop.quote(&[("I0", 1), ("I1", 1)], json!({ "customer_id": "c-1", "country_code": "GB" })).await;
+    assert_eq!(nets(&quote), json!([750, 800]), "{quote}");
+    eventually("the till charges the same", || async {
+        let lines = ["I0", "I1"].map(|item| json!({ "stock_key": { "item": item }, "quantity": 1 }));
+        let request = json!({ "sale_id": new_request_id(), "customer_id": "c-1", "lines": lines });
+        let priced = till(&Desk::of(&shop.world), "PriceSale", request).await?;
+        if nets(&priced) == json!([750, 800]) { Ok(()) } else { Err(priced.to_string()) }
+    })
+    .await;
+}

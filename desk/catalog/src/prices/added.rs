@@ -15,7 +15,7 @@ use super::{bundles, discounts, is_listed, quote, tax_rates, today};
 /// The amount by which a line raises an order's total, with tax, by today's list and the promotions without a limit. `order` has the units that
 /// are not cancelled. `None`: the list has no price for the item, or one without tax.
 pub async fn added_minor(desk: &Arc<Desk>, order: Order, added: &OrderLine) -> Result<Option<i64>, Reject> {
-    tax_rates::refresh(desk).await?;
+    tax_rates::refresh(desk, "").await?;
     let (shared, added) = (Arc::clone(desk), OrderLine { price: None, ..added.clone() });
     let read = move |connection: &Connection| {
         let mut lines = Vec::new();

@@ -183,10 +183,11 @@ pub fn price(
 ) -> Result<(PricedOrder, bool), Stop> {
     let parts = bundles::parts_of(connection, order.lines.iter().map(item_of))?;
     let items: BTreeSet<&str> = order.lines.iter().map(item_of).chain(bundles::items_in(&parts)).collect();
-    let list = tables::list_of(connection, items)?;
+    let mut list = tables::list_of(connection, items)?;
     let (currency, day) = (Currency::entered(&order.currency_code)?, day_of(desk, terms.time_ms));
     let (channel, country) = (order.channel.clone(), country_of(&order));
     let scope = Scope { channel: &channel, group: &terms.buyer.group, country }.key();
+    tax_rates::set_in(desk, connection, &mut list, Scope::of(&scope))?;
     let market = Market { channel: &channel, currency, day };
     let unpriced = order.lines.iter().filter(|line| line.price.is_none());
     let wanted: Vec<_> = unpriced.map(|line| Wanted { item: item_of(line), quantity: line.quantity }).collect();

@@ -1,6 +1,7 @@
 //! gRPC methods for the price list.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use kit::Desk;
 use kit::grpc::{Context, Reply, cut_page, paging, refused, reply};
@@ -22,7 +23,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{BusinessDate, ItemId, Reason, Reject};
 use tonic::Request;
 
-use super::{catalog, change, quote, rule, sites, tables, today};
+use super::{catalog, change, quote, rule, sites, tables, tax_rates, today};
 
 const PLACE: &str = "stockmesh.desk.v1.CustomerService/PlaceOrderForCustomer";
 /// Kinds of the lists' page tokens.
@@ -38,7 +39,7 @@ pub struct Handlers(pub Context);
 ///
 /// # Errors
 /// An invalid field.
-pub async fn list(desk: &Desk, request: ListPricesRequest) -> Result<ListPricesResponse, Reject> {
+pub async fn list(desk: &Arc<Desk>, request: ListPricesRequest) -> Result<ListPricesResponse, Reject> {
     let ListPricesRequest {
         query,
         channel,
@@ -57,11 +58,16 @@ pub async fn list(desk: &Desk, request: ListPricesRequest) -> Result<ListPricesR
     };
     let size = page_size(size)?;
     let after = decode_token::<String>(ITEMS, &page_token)?.unwrap_or_default();
+    if !customer_group.is_empty() {
+        tax_rates::fetch(desk).await;
+    }
+    let shared = Arc::clone(desk);
     let read = move |connection: &Connection| {
         let mut items = tables::items(connection, &query, &after, size + 1)?;
         let next_page_token = cut_page(ITEMS, &mut items, size, String::clone);
-        let list = tables::list_of(connection, items.iter().map(String::as_str))?;
+        let mut list = tables::list_of(connection, items.iter().map(String::as_str))?;
         let scope = Scope { channel: &channel, group: &customer_group, country: &country_code };
+        tax_rates::set_in(&shared, connection, &mut list, scope)?;
         let prices = items.iter().flat_map(|item| paid_by(&list, item, scope, &currency_code, day)).collect();
         Ok(ListPricesResponse { prices, next_page_token })
     };

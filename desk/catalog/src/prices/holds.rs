@@ -114,11 +114,12 @@ fn compare(desk: &Desk, connection: &Connection, mut held: HeldOrder, group: &st
         held.lines.values_mut().for_each(|lines| bundle.fold(lines));
     }
     let items = held.lines.values().flatten().filter_map(|line| line.stock_key.as_ref()).map(|key| key.item.as_str());
-    let list = tables::list_of(connection, items)?;
+    let mut list = tables::list_of(connection, items)?;
     let discount_ppm = desk.config.get::<Settings>().discount_ppm();
     let mut verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
     if matches!(verdict, Verdict::Leave(_)) {
         held.order.channel = Scope { channel: &held.order.channel, group, country: country_of(&held.order) }.key();
+        tax_rates::set_in(desk, connection, &mut list, Scope::of(&held.order.channel))?;
         verdict = held.judge(&list, &|time_ms| day_of(desk, time_ms), discount_ppm);
     }
     Ok(verdict)
@@ -243,7 +244,7 @@ async fn tell(coordinator: &Cluster, id: &str, verdict: Verdict) -> Result<Told,
 }
 
 async fn check(desk: Arc<Desk>, job: Job) -> Result<Next, Cause> {
-    tax_rates::refresh(&desk).await?;
+    tax_rates::refresh(&desk, "").await?;
     let (shared, order_id) = (Arc::clone(&desk), job.key.clone());
     let read = move |connection: &Connection| {
         let Some(last_note) = note_of(connection, &order_id)? else { return Ok(None) };

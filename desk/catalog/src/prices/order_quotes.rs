@@ -235,7 +235,7 @@ fn lapse(connection: &Connection, job: &Job, until_ms: i64) -> Result<Next, Stor
 }
 
 async fn settle(desk: Arc<Desk>, job: Job) -> Result<Next, Cause> {
-    tax_rates::refresh(&desk).await?;
+    tax_rates::refresh(&desk, "").await?;
     let (shared, id) = (Arc::clone(&desk), job.key.clone());
     let read =
         move |connection: &Connection| Ok((discounts::Placed::load(&shared, connection, &id)?, get(connection, &id)?));

@@ -170,7 +170,7 @@ pub fn add_prior_prices(priced: &mut PricedOrder, prior: Vec<PriorPrice>) {
 /// [`Reason::NoPrice`] for goods without a price, goods that are not for sale, and the faults of a line, each with its field.
 pub async fn quote(desk: &Arc<Desk>, request: QuotePricesRequest) -> Result<QuotePricesResponse, Reject> {
     let (order, codes) = (order_of(&request)?, request.codes);
-    tax_rates::refresh(desk).await?;
+    tax_rates::refresh(desk, customer_of(&order)).await?;
     let scope = Scope { channel: &order.channel, group: "", country: country_of(&order) }.key();
     let items: BTreeSet<String> = request.lines.into_iter().map(|line| line.item).collect();
     let (shared, currency) = (Arc::clone(desk), Currency::new(&order.currency_code)?);
@@ -205,7 +205,7 @@ pub async fn quote(desk: &Arc<Desk>, request: QuotePricesRequest) -> Result<Quot
 
 /// Prices the lines of an entered order that have no price, and reserves nothing. Offers that are reserved for its id count as free.
 pub async fn price_order(desk: &Arc<Desk>, order: &mut Order, codes: &[String]) -> Result<QuotePricesResponse, Reject> {
-    tax_rates::refresh(desk).await?;
+    tax_rates::refresh(desk, customer_of(order)).await?;
     let (priced, _) = preview(desk, order.clone(), codes.to_vec()).await?;
     (order.lines, order.charges) = (priced.order.lines, priced.order.charges);
     Ok(priced.answer)

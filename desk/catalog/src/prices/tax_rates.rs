@@ -1,14 +1,16 @@
-//! The tax within a price that names no rate. Only offers of an amount before tax need it, so other quotes never wait for the coordinator.
+//! The tax within a price that names no rate. Only offers of an amount before tax and the prices of customer groups need it, so other quotes never
+//! wait for the coordinator.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kit::Desk;
 use kit::store::{Connection, StoreError, params};
-use stockmesh_pricing::Price;
+use stockmesh_pricing::{Price, PriceList, Scope};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
+use super::basket::buyer;
 use super::today;
 use crate::promotions::{self, TaxRates};
 
@@ -20,19 +22,41 @@ pub struct Cache {
     asked_ms: AtomicI64,
 }
 
-/// Call it before pricing. While the coordinator is down, the last rates stay.
-pub async fn refresh(desk: &Arc<Desk>) -> Result<(), Reject> {
-    let (cache, shared) = (desk.get::<Cache>(), Arc::clone(desk));
+/// Call it before pricing. `customer` may be empty.
+pub async fn refresh(desk: &Arc<Desk>, customer: &str) -> Result<(), Reject> {
+    let (shared, customer) = (Arc::clone(desk), customer.to_owned());
     let is_needed = move |connection: &Connection| {
-        Ok(promotions::live(&shared, connection)?.rules.iter().any(|rule| rule.amount_before_tax))
+        Ok(promotions::live(&shared, connection)?.rules.iter().any(|rule| rule.amount_before_tax)
+            || !buyer(&shared, connection, &customer)?.group.is_empty())
     };
-    if now_ms() - cache.asked_ms.load(Ordering::Acquire) > MAX_AGE_MS && desk.readers.read(is_needed).await? {
+    if is_old(desk) && desk.readers.read(is_needed).await? {
+        fetch(desk).await;
+    }
+    Ok(())
+}
+
+fn is_old(desk: &Desk) -> bool {
+    now_ms() - desk.get::<Cache>().asked_ms.load(Ordering::Acquire) > MAX_AGE_MS
+}
+
+/// Renews old rates. While the coordinator is down, the last ones stay.
+pub async fn fetch(desk: &Desk) {
+    if is_old(desk) {
+        let cache = desk.get::<Cache>();
         if let Ok(rates) = Box::pin(TaxRates::load(desk, &[], today(desk))).await {
             *cache.rates.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(rates));
         }
         cache.asked_ms.store(now_ms(), Ordering::Release);
     }
-    Ok(())
+}
+
+fn cached(desk: &Desk) -> Option<Arc<TaxRates>> {
+    desk.get::<Cache>().rates.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// See [`TaxRates::set_in`].
+pub fn set_in(desk: &Desk, connection: &Connection, list: &mut PriceList, scope: Scope<'_>) -> Result<(), StoreError> {
+    cached(desk).map_or(Ok(()), |rates| rates.set_in(connection, list, scope))
 }
 
 pub fn tax_class(connection: &Connection, item: &str) -> Result<String, StoreError> {
@@ -41,7 +65,6 @@ pub fn tax_class(connection: &Connection, item: &str) -> Result<String, StoreErr
 
 /// The tax within a price, for the customers of a scope.
 pub fn included_ppm(desk: &Desk, connection: &Connection, price: &Price, scope: &str) -> Result<u32, StoreError> {
-    let rates = desk.get::<Cache>().rates.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    let Some(rates) = rates else { return Ok(price.tax_ppm.filter(|_| price.taxes_inside).unwrap_or(0)) };
+    let Some(rates) = cached(desk) else { return Ok(price.tax_ppm.filter(|_| price.taxes_inside).unwrap_or(0)) };
     Ok(rates.included_ppm(&Price { channel: scope.to_owned(), ..price.clone() }, &tax_class(connection, &price.item)?))
 }

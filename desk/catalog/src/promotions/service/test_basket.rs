@@ -59,7 +59,8 @@ pub async fn run(
         scope.check()?;
         let wanted: Vec<_> =
             request.lines.iter().map(|line| Wanted { item: &line.item, quantity: line.quantity }).collect();
-        let list = prices::list_of(connection, wanted.iter().map(|line| line.item))?;
+        let mut list = prices::list_of(connection, wanted.iter().map(|line| line.item))?;
+        rates.set_in(connection, &mut list, scope)?;
         let priced = price_basket(&list, &Market { channel: &scope.key(), currency, day }, &wanted)?;
         let targets =
             wanted.iter().map(|line| targets::target(connection, line.item)).collect::<Result<Vec<_>, _>>()?;
