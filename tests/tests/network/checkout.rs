@@ -391,3 +391,25 @@ async fn list_prices_that_come_through_the_desk_are_never_held() {
     }
     assert_eq!(holds(shop.ok(&shop.key, "OrderService/PlaceOrder", order("CHEAP", 1)).await), 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn added_goods_get_an_offer_with_limits_while_its_budget_lasts() {
+    let shop = Shop::open("").await;
+    let quarter = json!({
+        "kind": "percent", "percent_ppm": 250_000, "needs_code": true, "first_order_only": true, "channels": ["web"],
+    });
+    shop.promote("WELCOME", quarter, json!({ "budget_minor": 1_000, "uses": 1, "uses_per_customer": 1 })).await;
+    let quote =
+        shop.quote(&[(MUG, 2)], json!({ "order_id": "MORE", "codes": ["WELCOME"], "customer_id": "c-1" })).await;
+    shop.ok(&shop.key, PLACE, order_of("MORE", &quote)).await;
+    shop.sees(&shop.sam, "/orders/MORE", "Offer WELCOME").await;
+    // The third mug saves 3.00 too. The budget has no room for the fourth, which costs its list price.
+    for total_minor in [2_700, 3_900] {
+        let form = format!("change=add&item={MUG}&units=1&price=&sure=1&request={}", new_request_id());
+        let page = post(&shop.world, &shop.sam, "/orders/MORE/amend", &form).await;
+        assert!(page.starts_with("HTTP/1.1 303"), "{page}");
+        assert_eq!(order_total_minor(&shop.world.order("MORE").await.order.unwrap()), total_minor);
+        let status = shop.ok(&shop.mia, "PromotionService/GetPromotion", json!({ "promotion_id": "WELCOME" })).await;
+        assert_eq!([&status["spent_minor"], &status["uses"]], [900, 1], "{status}");
+    }
+}

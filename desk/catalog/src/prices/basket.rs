@@ -35,13 +35,15 @@ pub fn buyer(desk: &Desk, connection: &Connection, reference: &str) -> Result<Bu
 }
 
 /// The treatment of offers with a budget or a limit of uses.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub enum Limited<'a> {
     LeaveOut,
     /// Collects the claims for which loans must be recalled.
     Check(&'a RefCell<Vec<Claim>>),
     /// Only on the writer's connection.
     Reserve,
+    /// Refuses those that a limit refused in these verdicts.
+    As(&'a [OfferVerdict]),
 }
 
 pub struct Terms<'a> {
@@ -95,6 +97,13 @@ impl<'a> Terms<'a> {
                 refused
             }
             Limited::Reserve => budgets::reserve(connection, order_id, claims, self.time_ms)?,
+            Limited::As(verdicts) => {
+                let limits = [OfferOutcome::BudgetSpent, OfferOutcome::UsedUp, OfferOutcome::OtherCustomers];
+                let claimed =
+                    verdicts.iter().filter(|one| claims.iter().any(|claim| claim.promotion_id == one.promotion_id));
+                let refused = claimed.filter(|one| limits.contains(&one.outcome()));
+                return Ok(refused.map(|one| (one.promotion_id.clone(), one.outcome())).collect());
+            }
             Limited::LeaveOut => {
                 let mut refused = Vec::new();
                 for Claim { promotion_id, .. } in claims {

@@ -13,14 +13,15 @@ use stockmesh_desk_core::prices::orders::{is_cancelled, placement};
 use stockmesh_desk_core::prices::quoted::{PricedOrder, customer_of, delivery_of, seen_discount_minor};
 use stockmesh_pricing::promotions::{Promotions, Rule};
 use stockmesh_pricing::seen_minor;
-use stockmesh_proto::common::v1::{LinePrice, Order};
-use stockmesh_proto::desk::v1::PromotionShare;
+use stockmesh_proto::common::v1::{LinePrice, Order, OrderLine};
+use stockmesh_proto::desk::v1::{OfferVerdict, PromotionShare};
 use stockmesh_proto::feed::v1::OrderPlaced;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
 use super::basket::{self, Buyer, Limited, Terms};
 use super::{Settings, bundles, order_quotes, quote};
-use crate::promotions::{self, budgets};
+use crate::promotions;
+use crate::promotions::budgets::{self, Claim};
 
 pub(crate) const MIGRATION: &str = "
 CREATE TABLE order_discount (
@@ -63,6 +64,42 @@ from_row! { OrderDiscount { line, item, name, code, discount_minor } }
 
 pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<OrderDiscount>, StoreError> {
     connection.all("SELECT * FROM order_discount WHERE order_id = ?1 ORDER BY line, number", params![order_id])
+}
+
+/// Replaces the discounts of a line that is added to an order, and counts all of the order's against their limits.
+pub(super) fn set_added(
+    desk: &Desk,
+    connection: &Connection,
+    order: &Order,
+    added: &OrderLine,
+    offers: &[OfferVerdict],
+) -> Result<(), StoreError> {
+    let (order_id, line) = (order.order_id.as_str(), added.line);
+    let sql = "DELETE FROM order_discount WHERE order_id = ?1 AND line = ?2";
+    if connection.execute_count(sql, params![order_id, line])? == 0 && offers.is_empty() {
+        return Ok(());
+    }
+    let net_minor = added.price.as_ref().map_or(0, |price| price.sales_minor - price.discount_minor);
+    for offer in offers {
+        let row = columns! {
+            order_id, line, promotion_id: offer.promotion_id, code: offer.code, name: offer.name, item: item_of(added),
+            quantity: added.quantity, currency: order.currency_code, discount_minor: offer.discount_minor, net_minor,
+            channel: order.channel, placed_ms: order.placed_time_ms, cancelled: false,
+        };
+        connection.insert("order_discount", row)?;
+    }
+    let customer_id = basket::buyer(desk, connection, customer_of(order))?.id;
+    let sql = "SELECT promotion_id, max(code) AS code, CAST(sum(discount_minor) AS BIGINT) AS amount_minor \
+               FROM order_discount WHERE order_id = ?1 AND promotion_id <> '' GROUP BY promotion_id";
+    let claims: Vec<Claim> = connection.all_with(sql, params![order_id], |row| {
+        Ok(Claim {
+            promotion_id: row.get("promotion_id")?,
+            code: row.get("code")?,
+            customer_id: customer_id.clone(),
+            amount_minor: row.get("amount_minor")?,
+        })
+    })?;
+    budgets::commit(connection, order_id, &claims)
 }
 
 /// Keeps the shop's own codes of an order that is about to be placed.

@@ -61,7 +61,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{BusinessDate, Currency, LogTime};
 use tonic::service::RoutesBuilder;
 
-pub use added::added_minor;
+pub use added::{added_minor, not_added};
 pub use basket::{Buyer, Buyers};
 pub(crate) use change::MarginCheck;
 pub use change::change as change_list;

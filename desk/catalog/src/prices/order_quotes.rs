@@ -105,6 +105,12 @@ pub(crate) fn has_first_order(connection: &Connection, customer: &str, order_id:
     Ok(false)
 }
 
+/// Whether an order was placed with an offer for a first order.
+pub(crate) fn was_first_order(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM order_quote WHERE order_id = ?1 AND first_order_of <> ''";
+    Ok(connection.exists(sql, params![order_id])? && is_placed(connection, order_id)?)
+}
+
 fn is_placed(connection: &Connection, order_id: &str) -> Result<bool, StoreError> {
     Ok(order_facts::customer_of(connection, order_id)?.is_some())
 }

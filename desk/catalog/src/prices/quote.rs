@@ -127,6 +127,8 @@ pub fn price_now(
     }
     let mut buyer = basket::buyer(desk, connection, customer_of(&order))?;
     buyer.is_new = buyer.is_new && !order_quotes::has_first_order(connection, &buyer.id, &order.order_id)?;
+    buyer.is_new =
+        buyer.is_new || (!buyer.id.is_empty() && order_quotes::was_first_order(connection, &order.order_id)?);
     let (live, time_ms) = (promotions::live(desk, connection)?, now_ms());
     // A stored quote must hold no address.
     let ship_to = Some(Place { country_code: country_of(&order).to_owned(), ..Place::default() });

@@ -278,7 +278,7 @@ pub fn forms(forms: &Forms<'_>, standing: &Standing, address: PostalAddress, ser
     }
 }
 
-/// The price that the list and the promotions give a line, after the order's earlier lines.
+/// The price that the list and the promotions give a line, after the order's earlier lines. A line that has this price spends its offers.
 async fn due_minor(visitor: &Visitor, standing: &Standing, added: &OrderLine) -> Result<Option<i64>, Reject> {
     let mut order = standing.status.order.clone().unwrap_or_default();
     order.lines.retain(|line| line.line < added.line);
@@ -365,10 +365,13 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
         let quote = ask!(client, coordinator, OrderStreamServiceClient::quote_order, message).await?;
         return Ok(Outcome::Effects(change.effects(&quote, standing, by_terms, &visitor.locale)));
     }
-    let mut is_due = false;
+    let (mut is_due, mut is_new) = (false, false);
     if let Change::Add(line) = &change {
+        // A repeated or outdated form must leave the discounts of the order's line with its number alone.
+        is_new = order.lines.iter().all(|known| known.line != line.line);
+        let asked = OrderLine { price: line.price.clone().filter(|_| is_new), ..line.clone() };
         let typed_minor = line.price.as_ref().map(|price| stockmesh_types::Charge::from(price).owed_minor());
-        is_due = due_minor(visitor, standing, line).await? == typed_minor;
+        is_due = due_minor(visitor, standing, &asked).await? == typed_minor;
         if !is_due {
             payments::count_markdown(client, &format!("line-{}", line.line), &order, line, None).await?;
         }
@@ -379,7 +382,14 @@ async fn amend(visitor: &Visitor, standing: &Standing, form: &Form, request: &st
     } else {
         let mut message = change.message(request, id);
         message.price_signature = prices::sign_added(&visitor.desk, order.clone(), &message, is_due).await?;
-        ask!(client, coordinator, AmendmentServiceClient::amend_order, message).await?.status
+        let answer = ask!(client, coordinator, AmendmentServiceClient::amend_order, message).await;
+        if let (Err(reject), Change::Add(line)) = (&answer, change)
+            && is_new
+            && !is_down(reject)
+        {
+            prices::not_added(&visitor.desk, order.clone(), line).await?;
+        }
+        answer?.status
     };
     Ok(Outcome::Done { waits: status.is_some_and(|status| status.pending_change.is_some()) })
 }
