@@ -27,7 +27,7 @@ from stripe_terminal import DECLINED_CARD, Double, Relay
 
 TEE, LARGER, BUNDLE, HAT, SCARF = "TEE-NAVY-M", "TEE-NAVY-L", "SET-WINTER", "HAT-NAVY", "SCARF-NAVY"
 POLICY, FLOAT, LOST = "Returns within 30 days, with this receipt.", 10_000, 1_000
-BASKETS = 300
+PARKA, BASKETS = "PARKA-NAVY-L", 300
 
 
 class Till(Cashier):
@@ -248,7 +248,7 @@ def without_wifi(day: Day) -> None:
         {"name": "Big baskets", "kind": "tiers", "order_discount": True, "tiers": [{"threshold": 15_000, "percent_ppm": 150_000}, {"threshold": 30_000, "percent_ppm": 250_000}]},
         {"name": "£7 off £60", "kind": "amount", "amount_minor": 700, "order_discount": True, "min_spend_minor": 6000, "combines_with_items": True},
     ]
-    capped = {"currency_code": "GBP", "name": "Parka days", "kind": "percent", "percent_ppm": 50_000, "targets": {"items": ["PARKA-NAVY-L"]}}
+    capped = {"currency_code": "GBP", "name": "Parka days", "kind": "percent", "percent_ppm": 50_000, "targets": {"items": [PARKA]}}
     day.owner.do("PromotionService/SavePromotion", plan={"rule": capped, "budget_minor": 50_000}, start=True)
     for rule in offers:
         day.owner.do("PromotionService/SavePromotion", plan={"rule": {"currency_code": "GBP", **rule}}, start=True)
@@ -268,11 +268,19 @@ def without_wifi(day: Day) -> None:
     })"""
     differ = [third.call("till-basket.js", compare % json.dumps(baskets[at : at + 50])) for at in range(0, BASKETS, 50)]
     third.checks.that(all(one == [] for one in differ), f"tablet and node price {BASKETS} baskets alike: {str(differ)[:900]}")
+    eventually("the offer with a budget", lambda: not third.opened().call("till-catalog.js", f"it.lookUp('{PARKA}')")[0].get("online_offers"))
     third.wifi.cut()
+    third.scan(PARKA)
+    third.sees("need Wi-Fi: Parka days", "the till names the offer that it can't give")
+    third.tap("Cash")
+    third.sees("Tell the customer", "and takes no money before the customer knows")
+    third.page("offer-offline")
+    third.tap("Customer pays without them")
+    third.sees("Exact", "the payment then goes on")
+    third.opened().tap("Clear", "Clear")
     third.scan(TEE, TEE, LARGER)
     third.sees("To pay £36.00", "3 for 2 needs no Wi-Fi")
-    third.sees("need Wi-Fi: Parka days", "the till names the offer that it can't give")
-    third.checks.that("Any 2" not in third.text(), "and no multi-buy")
+    third.checks.that("need Wi-Fi" not in third.text(), "the till names no offer on other goods")
     third.sell()
     third.sees("Includes 20% VAT £6.00", "the slip has the VAT")
     third.page("offline")

@@ -98,7 +98,7 @@ def cash_and_split(day: Day) -> None:
 
     def has_offers() -> bool:
         till.open()
-        return bool(till.call("till-screen.js", "it.terms.offers.length > 1"))
+        return bool(till.call("till-screen.js", "it.request('/code.json?code=SCARF').then((goods) => goods?.offer)"))
 
     until(has_offers, 60)
     day.page("empty")

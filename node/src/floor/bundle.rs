@@ -72,6 +72,9 @@ pub(super) struct CodeEntry {
     multibuy: Option<crate::promotions::Multibuy>,
     #[serde(skip_serializing_if = "Option::is_none")]
     basket: Option<crate::promotions::BasketOffers>,
+    /// Names of its offers that need Wi-Fi.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    online_offers: Vec<String>,
     /// Items and units of a bundle.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     parts: Vec<(String, i64)>,
@@ -140,6 +143,7 @@ impl CodeEntry {
             taxes_ppm: rates(false),
             included_ppm: rates(true),
             basket: price.and_then(|_| prices.basket_offers(sku, view.now.0)),
+            online_offers: price.map(|price| prices.online_offers(sku, price, view.now.0)).unwrap_or_default(),
             multibuy: price.and_then(|price| prices.multibuy(sku, price, view.now.0)),
             ..Self::default()
         }

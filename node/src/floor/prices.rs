@@ -66,6 +66,10 @@ impl DayList {
         self.desk.multibuy(item, price, now_ms)
     }
 
+    pub(super) fn online_offers(&self, item: &str, price: &CounterPrice, now_ms: i64) -> Vec<String> {
+        self.desk.online_offers(item, price, now_ms)
+    }
+
     /// Whether the counter has a tax rate for goods of a class that have no price.
     pub(super) fn has_rate(&self, class: &str) -> bool {
         self.desk.taxed(self.desk.unlisted(&self.prices), "", class, self.day).is_ok()

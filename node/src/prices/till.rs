@@ -162,9 +162,10 @@ impl SitePrices {
         multibuy(self.promotions()?, item, price, now_ms)
     }
 
-    /// Names of today's promotions for everybody.
-    pub(crate) fn offer_names(&self, now_ms: i64) -> Vec<String> {
-        self.promotions().map(|promotions| promotions.names(now_ms)).unwrap_or_default()
+    /// Names of the offers on an item that a tablet can't give without asking the node.
+    pub(crate) fn online_offers(&self, item: &str, price: &CounterPrice, now_ms: i64) -> Vec<String> {
+        let Some(promotions) = self.promotions() else { return Vec::new() };
+        promotions.online_offers(&unit(item, price), multibuy(promotions, item, price, now_ms).as_ref(), now_ms)
     }
 
     /// Gives a voided sale's discounts back to their budgets.

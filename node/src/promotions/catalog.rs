@@ -314,11 +314,30 @@ impl SitePromotions {
         self.catalog().items.get(item).map(|item| item.prior_each_minor).filter(|minor| *minor > 0)
     }
 
-    /// Names of the day's promotions that need neither a code nor a customer group.
-    pub fn names(&self, time_ms: i64) -> Vec<String> {
-        let (catalog, day) = (self.catalog(), self.counter.basket(&[], time_ms).market.day);
-        let running = catalog.rules.iter().filter(|rule| self.counter.offers(rule) && rule.runs_on(day));
-        let public = running.map(Rule::terms).filter(|terms| !terms.needs_code && terms.customer_groups.is_empty());
-        public.map(|terms| terms.name.clone()).collect()
+    /// Names of the day's offers for everybody on a line's item that a tablet can't give. It gives only the `multibuy` that it was sent.
+    pub fn online_offers(&self, unit: &Line<'_>, multibuy: Option<&Multibuy>, time_ms: i64) -> Vec<String> {
+        let catalog = self.catalog();
+        let lines = [catalog.categorised(unit)];
+        let basket = self.counter.basket(&lines, time_ms);
+        let is_due = |rule: &&Rule| {
+            rule.targets(unit.item, lines[0].categories)
+                && self.counter.offers(rule)
+                && rule.runs_on(basket.market.day)
+                && !rule.terms().needs_code
+                && rule.terms().customer_groups.is_empty()
+        };
+        let is_given = |rule: &Rule| {
+            let is_plain = rule.is_price_reduction()
+                || (is_plain_basket_offer(rule) && self.counter.currency.step_minor() == 1)
+                || multibuy.is_some_and(|multibuy| multibuy.id == rule.id());
+            is_plain && catalog.limits(rule.id()) == Limits::default() && rule.admits(&basket).is_ok()
+        };
+        catalog
+            .rules
+            .iter()
+            .filter(is_due)
+            .filter(|rule| !is_given(rule))
+            .map(|rule| rule.terms().name.clone())
+            .collect()
     }
 }

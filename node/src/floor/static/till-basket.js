@@ -23,6 +23,10 @@ export const due = (basket) => total(basket) - sum(basket.payments, (one) => one
 /** Prices must not move once the customer has begun to pay. @param {Basket} basket */
 export const isLocked = (basket) => Boolean(basket.attempt) || basket.payments.some((one) => one.kind !== 'exchange');
 
+/** The codes and offers that the device could not give a basket. @param {Basket} basket */
+export const missedOffers = ({ online, codes, lines }) => (
+  online || !lines.length ? [] : [...new Set([...codes, ...lines.flatMap((line) => (line.typed === undefined && line.goods.online_offers) || [])])]);
+
 /** A typed decimal number, scaled by 10^digits; null: it is none. @param {string} text @param {number} digits */
 export function decimal(text, digits) {
   const [, whole, fraction = ''] = /^(\d{1,7})(?:[.,](\d*))?$/.exec(text.trim().replace(/^[.,](?=\d)/, '0.')) ?? [];

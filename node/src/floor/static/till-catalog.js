@@ -17,9 +17,6 @@ const PAUSE = 150;
 const PAGE_AGE = 60000;
 const MOST_PAGES_AGE = 60;
 
-/** Names of the offers that need no Wi-Fi. @type {Set<string>} */
-export const knownOffers = new Set();
-
 /** @type {Record<string, Goods> | undefined} */
 let codes;
 addEventListener('bundle', () => { codes = undefined; });
@@ -30,7 +27,6 @@ async function cached() {
   const all = (await store.get('catalog'))?.goods ?? [];
   // The bundle is newer, and knows the barcodes that several items share.
   codes = { ...Object.fromEntries(all.flatMap((goods) => Object.keys(goods.codes ?? {}).map((code) => [code, goods]))), ...(await store.get('bundle'))?.codes };
-  for (const goods of Object.values(codes ?? {})) for (const offer of [goods?.multibuy ?? [], goods?.basket?.offers ?? []].flat()) knownOffers.add(offer.name);
   return codes ?? {};
 }
 

@@ -5,14 +5,14 @@ import { answer } from './scan.js';
 import { isReached, look } from './send.js';
 import * as store from './store.js';
 import t from './texts.js';
-import { due, emptyBasket, isEmpty, paymentFields, saleFields, total } from './till-basket.js';
+import { due, emptyBasket, isEmpty, isLocked, missedOffers, paymentFields, saleFields, total } from './till-basket.js';
 import * as reader from './till-card.js';
 import { confirmGoods } from './till-edit.js';
 import { chooseRefund, tenderName, withDrawerFor } from './till-refund.js';
 import {
   MAIN, Refusal, amount, amountInput, amountOf, askManager, askText, button, cardNumber, choices, close, labelled, need, newCardNumber, open, terms, withDrawer,
 } from './till-screen.js';
-import { commit, replace, reprice, save, state } from './till-state.js';
+import { commit, park, replace, reprice, save, state } from './till-state.js';
 
 /** @import { Fields, Payment } from './till-types.js' */
 
@@ -20,12 +20,18 @@ const MOST_PAYMENTS = 16;
 /** A customer looks for their card, and types a PIN. */
 const TERMINAL_TIMEOUT = 120000;
 
-/** Settles every question before money changes hands. @param {() => unknown} then */
+/** Settles every question before money changes hands. @param {() => unknown} then @returns {Promise<unknown>} */
 async function checked(then) {
   const { basket } = state;
   if (isEmpty(basket)) return undefined;
   await reprice();
   if (basket.problem) throw new Refusal(basket.problem);
+  const missed = isLocked(basket) ? [] : missedOffers(basket);
+  if (missed.some((name) => !basket.forgone?.includes(name))) {
+    const forgo = async () => { basket.forgone = missed; close(); await save(); return checked(then); };
+    const content = [el('p', {}, t('till_offers_offline_why')), button(t('till_park'), () => park())];
+    return open(t('till_offers_offline', { names: missed.join(', ') }), content, { submit: [t('till_pay_without'), forgo], quiet: true });
+  }
   return confirmGoods(() => {
     const { approval } = basket.quote;
     if (!approval) return then();

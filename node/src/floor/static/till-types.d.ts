@@ -10,14 +10,14 @@ export interface Terms {
   site: string; currency: string; digits: number; notes: number[]; seller: string[];
   policy: string; terminal: boolean; reader: boolean; seat: string; drawer: string; drawer_open: boolean;
   manager: boolean; limit_minor: number | null; limit_ppm: number | null; gift_cards_minor: number;
-  price_reasons: string[]; keys: Goods[]; offers: string[]; returnable: Returnable | null;
+  price_reasons: string[]; keys: Goods[]; returnable: Returnable | null;
 }
 
 /** `CodeEntry` in bundle.rs. */
 export interface Goods extends Looks {
   item: string; name: string; contents?: string; codes?: Record<string, number>; shared?: boolean;
   price_minor?: number; steps?: [number, number][]; taxes_ppm?: number[]; included_ppm?: number[]; parts?: [string, number][]; multibuy?: Multibuy;
-  basket?: { offers: BasketOffer[]; with_items: boolean; with_order: boolean };
+  basket?: { offers: BasketOffer[]; with_items: boolean; with_order: boolean }; online_offers?: string[];
   offer?: { name: string; each_minor: number; prior_minor?: number | null; until_ms: number };
   age?: number; serials?: boolean; tracked?: boolean; ended?: boolean; pinned?: boolean; needs_rate?: boolean;
 }
@@ -64,6 +64,8 @@ export interface Basket {
   id: string; lines: Line[]; loads: Load[]; codes: string[]; discount?: Discount; why: string; customer: string;
   /** Age that the cashier has checked. */
   age: number;
+  /** Offers that need Wi-Fi, and that the customer agreed to do without. */
+  forgone?: string[];
   agreed?: { proof: string; cut: number };
   quote: Quote;
   /** The node priced it, or else the device. */

@@ -7,9 +7,9 @@ import { isBadge } from './scan.js';
 import { isReached } from './send.js';
 import * as store from './store.js';
 import t from './texts.js';
-import { due, emptyBasket, includedTaxes, isEmpty, isLocked, sum, total, unitOf } from './till-basket.js';
+import { due, emptyBasket, includedTaxes, isEmpty, isLocked, missedOffers, sum, total, unitOf } from './till-basket.js';
 import { changeCashier } from './till-cashier.js';
-import { finder, knownOffers, lookUp, renewCatalog, tiles } from './till-catalog.js';
+import { finder, lookUp, renewCatalog, tiles } from './till-catalog.js';
 import * as edit from './till-edit.js';
 import * as pay from './till-pay.js';
 import { refundName, tenderName } from './till-refund.js';
@@ -84,9 +84,9 @@ function rows(basket) {
 }
 
 /** Offers that did not apply, and anything else that the cashier should know before the payment. @param {Basket} basket */
-function hints({ quote, online, problem, codes, lines }) {
-  const applied = [...quote.lines.flatMap((line) => line.offers.map(([name]) => name)), ...lines.map((line) => line.goods.multibuy?.name), ...knownOffers];
-  const missed = online || problem || !lines.length ? [] : [...codes, ...terms.offers.filter((name) => !applied.includes(name))];
+function hints(basket) {
+  const { quote, problem } = basket;
+  const missed = problem ? [] : missedOffers(basket);
   const names = missed.slice(0, 5).join(', ') + (missed.length > 5 ? ' …' : '');
   const warnings = [problem, quote.approval && t('till_manager_later'), names && t('till_offers_offline', { names })];
   return [...warnings.map((text) => text && el('p', { class: 'care' }, text)), ...quote.verdicts.map((text) => el('p', {}, text))];
@@ -177,11 +177,11 @@ async function watch() {
   else if (wasUnsent !== isUnsent || (isFree() && !basket.online && !basket.problem && isReached())) inTurn(() => isFree() && reprice());
 }
 
-/** Quick keys and offers change while the page stays open. */
+/** Quick keys change while the page stays open. */
 async function renewTerms() {
   const html = await fetch('/sell').then((answer) => answer.text()).catch(() => '');
-  const { keys, offers, reader, policy } = JSON.parse(new DOMParser().parseFromString(html, 'text/html').getElementById('terms')?.textContent ?? '{}');
-  if (keys) Object.assign(terms, { keys, offers, reader, policy });
+  const { keys, reader, policy } = JSON.parse(new DOMParser().parseFromString(html, 'text/html').getElementById('terms')?.textContent ?? '{}');
+  if (keys) Object.assign(terms, { keys, reader, policy });
 }
 
 export function start() {

@@ -155,6 +155,8 @@ area! {
         till_code: "Promo code", "Aktionscode";
         till_scan_code: "Scan or type the code", "Code scannen oder eintippen";
         till_offers_offline: "These offers need Wi-Fi: {names}", "Diese Angebote brauchen WLAN: {names}";
+        till_offers_offline_why: "The total is without them. Tell the customer. You can park the sale until the Wi-Fi is back, or go back and give a discount.", "Die Summe enthält sie nicht. Bitte der Kundschaft sagen. Der Verkauf lässt sich parken, bis das WLAN wieder da ist. Oder zurückgehen und Rabatt geben.";
+        till_pay_without: "Customer pays without them", "Ohne diese Angebote zahlen";
         till_say_why: "Choose the reason first.", "Zuerst den Grund wählen.";
         till_say_amount: "Type an amount, like {amount}.", "Einen Betrag eintippen, etwa {amount}.";
         till_say_percent: "Type a percentage from 0 to 100.", "Einen Prozentsatz von 0 bis 100 eintippen.";

@@ -29,7 +29,6 @@ use axum::routing::{get, post};
 use maud::{Html, html};
 use serde::Serialize;
 use serde_json::{Value, json};
-use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Currency, Reject};
 
 use super::bundle::CodeEntry;
@@ -69,8 +68,6 @@ struct Terms {
     gift_cards_minor: i64,
     price_reasons: [&'static str; 6],
     keys: Vec<CodeEntry>,
-    /// Names of the running promotions.
-    offers: Vec<String>,
     returnable: Option<returns::Returnable>,
 }
 
@@ -149,8 +146,7 @@ async fn sell(State(floor): State<Arc<Floor>>, person: Person, headers: HeaderMa
     }
     let terms = async {
         let terms = Terms::new(&floor, &person, &headers, Some(floor.prices(&person.node).currency()?)).await?;
-        let offers = floor.hosted(&person.node)?.prices.offer_names(now_ms());
-        Ok::<_, Reject>(Terms { keys: catalog::quick_keys(&floor, &person).await?, offers, ..terms })
+        Ok::<_, Reject>(Terms { keys: catalog::quick_keys(&floor, &person).await?, ..terms })
     };
     match terms.await {
         Ok(terms) => terms.page(&floor, &person, &html! { h1 { (person.texts.till.needs_script) } }),
