@@ -172,7 +172,7 @@ impl Taxes {
         // An order that was placed before gets its first answer, whatever the rates are by now.
         let known = state.order_totals(&order.order_id).is_some();
         let corrects = self.differences == Differences::Correct && level >= NOTED_LEVEL;
-        let corrected = if corrects { stated::correct(&self.rates, order, class_of, day) } else { None };
+        let mut corrected = if corrects { stated::correct(&self.rates, order, class_of, day) } else { None };
         let mut judged = Judged { is_changed: compute || corrected.is_some(), difference: String::new() };
         let taxed = match self.untaxed {
             _ if compute && self.rates.is_empty() => {
@@ -185,7 +185,10 @@ impl Taxes {
             Untaxed::Accept => Ok(()),
             Untaxed::Flag | Untaxed::Compute => {
                 match untaxed::taxed(&self.rates, order, class_of, day) {
-                    Ok(Some(taxed)) if self.untaxed == Untaxed::Compute => (*order, judged.is_changed) = (taxed, true),
+                    Ok(Some(taxed)) if self.untaxed == Untaxed::Compute => {
+                        corrected.get_or_insert_default().extend(untaxed::cases(order, &taxed));
+                        (*order, judged.is_changed) = (taxed, true);
+                    }
                     Ok(Some(taxed)) => judged.difference = untaxed::missing(order, &taxed),
                     Ok(None) => {}
                     // Nobody asked for taxes, so an order that may be paid already is not refused.
@@ -333,10 +336,11 @@ mod tests {
 
     #[test]
     fn a_destination_without_rates_is_untaxed_without_a_word_only_if_it_is_an_export() {
-        let place = |country: &str| Place { country_code: country.into(), ..Place::default() };
+        let place = |at: &str| Place { country_code: at[..2].into(), postal_code: at[2..].into(), ..Place::default() };
         for (site, to, taxes_inside, taxed_in, is_case) in [
             ("DE", "FR", true, "DE", true),
-            ("DE", "FR", false, "", true),
+            ("DE", "FR", false, "DE", true),
+            ("GB BT1", "FR", false, "GB", true),
             ("DE", "CH", true, "", false),
             ("GB", "FR", true, "", false),
             ("GB", "ZZ", true, "", true),
@@ -348,6 +352,19 @@ mod tests {
             let found = (home.unwrap_or_default().country_code, case.map(|case| case.id));
             assert_eq!(found, (taxed_in.to_owned(), is_case.then(|| to.to_owned())), "{site} to {to}");
         }
+    }
+
+    #[test]
+    fn an_item_without_tax_is_a_case_only_among_goods_that_state_theirs() {
+        let cases = |mut order: Order| {
+            let price = Some(LinePrice { sales_minor: 1_200, taxes_inside: true, ..LinePrice::default() });
+            let stock_key = Some(StockKey { item: "HAT".into(), ..StockKey::default() });
+            order.lines.push(OrderLine { line: 2, stock_key, quantity: 1, price, ..OrderLine::default() });
+            let taxed = untaxed::taxed(&packaged(), &order, |_| "", BusinessDate::parse("2026-12-24").unwrap());
+            Vec::from_iter(untaxed::cases(&order, &taxed.unwrap().unwrap()).into_iter().map(|case| case.id))
+        };
+        assert_eq!(cases(order()), ["HAT"]);
+        assert!(cases(Order { lines: Vec::new(), ..order() }).is_empty());
     }
 
     #[test]

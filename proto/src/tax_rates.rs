@@ -38,6 +38,12 @@ pub fn is_in_eu(country: &str) -> bool {
     EU.contains(&country)
 }
 
+/// Whether an address is in Northern Ireland, whose goods stay in the EU's VAT area.
+#[must_use]
+pub fn is_in_northern_ireland(country: &str, postal_code: &str) -> bool {
+    country_code(country) == "GB" && compact(postal_code).starts_with("BT")
+}
+
 /// The territory of an address that lies outside its country's VAT area, such as `JE`.
 #[must_use]
 pub fn territory(country: &str, postal_code: &str) -> Option<&'static str> {

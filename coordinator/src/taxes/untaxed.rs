@@ -2,9 +2,11 @@
 //!
 //! Must not know: the settings, the state.
 
+use std::collections::BTreeSet;
+
 use stockmesh_coordinator_core::{TaxCase, validate};
-use stockmesh_proto::common::v1::{LinePrice, Order, Place, TaxRegime};
-use stockmesh_proto::tax_rates::{TaxRates, is_in_eu, territory};
+use stockmesh_proto::common::v1::{LinePrice, Order, OrderLine, Place, TaxRegime};
+use stockmesh_proto::tax_rates::{TaxRates, is_in_eu, is_in_northern_ireland, territory};
 use stockmesh_types::{BusinessDate, Country, Reject, country_code};
 
 pub(super) fn prices(order: &Order) -> impl Iterator<Item = &LinePrice> {
@@ -48,6 +50,19 @@ pub(super) fn missing(order: &Order, taxed: &Order) -> String {
     }
 }
 
+/// A case for each item that got tax although its order states VAT on other goods: the shop takes it for free of tax.
+pub(super) fn cases(order: &Order, taxed: &Order) -> Vec<TaxCase> {
+    let has_tax = |line: &OrderLine| line.price.iter().flat_map(|price| &price.taxes).any(|tax| tax.tax_minor > 0);
+    if !order.lines.iter().any(has_tax) {
+        return Vec::new();
+    }
+    let lines = order.lines.iter().zip(&taxed.lines).filter(|(sent, taxed)| !has_tax(sent) && has_tax(taxed));
+    let items: BTreeSet<&String> = lines.filter_map(|(sent, _)| Some(&sent.stock_key.as_ref()?.item)).collect();
+    let text =
+        format!("order {} stated no VAT for this item, and is booked with that of its tax class", order.order_id);
+    items.into_iter().map(|item| TaxCase { kind: "item", id: item.clone(), text: text.clone() }).collect()
+}
+
 /// For an order without tax to a country without rates: the place at whose rates it is taxed instead, and its case. An export has neither.
 pub(super) fn unrated(
     rates: &TaxRates,
@@ -67,9 +82,13 @@ pub(super) fn unrated(
     };
     let is_levied =
         |site: &Place| rates.taxes(site, "", day).is_ok_and(|taxes| taxes.iter().any(|tax| tax.rate_ppm > 0));
-    let Some(home) = sites.filter(|_| is_inside(to)).filter(is_inside).find(is_levied) else { return (None, None) };
-    // Below the threshold for distance sales, consumers pay the seller's VAT. Prices without tax are for businesses, who may owe it themselves.
-    let home = (computes && prices(order).all(|price| price.taxes_inside)).then_some(home);
+    // Goods that can leave only from Northern Ireland move within the EU's VAT area too.
+    let sites: Vec<Place> = sites.filter(|_| is_inside(to)).collect();
+    let are_northern_irish = sites.iter().all(|site| is_in_northern_ireland(&site.country_code, &site.postal_code));
+    let home = sites.into_iter().filter(|site| are_northern_irish || is_inside(site)).find(is_levied);
+    let Some(home) = home else { return (None, None) };
+    // Below the threshold for distance sales, consumers pay the seller's VAT. A sale to a business that owes it itself states a rate of 0.
+    let home = computes.then_some(home);
     let tax = home.as_ref().map_or_else(|| "no VAT".to_owned(), |home| format!("the VAT of {}", home.country_code));
     (
         home,

@@ -9,6 +9,7 @@ pub mod sorting;
 use serde::{Deserialize, Serialize};
 use stockmesh_proto::feed::v1::{VatRow, VatScheme, VatSection};
 pub use stockmesh_proto::tax_rates::is_in_eu;
+use stockmesh_proto::tax_rates::is_in_northern_ireland;
 use stockmesh_types::{BusinessDate, Reason, Reject};
 
 use crate::accounts::VAT_DUE;
@@ -21,8 +22,7 @@ pub const NORTHERN_IRELAND: &str = "XI";
 /// The country of an address, or [`NORTHERN_IRELAND`].
 #[must_use]
 pub fn territory<'a>(country: &'a str, postal_code: &str) -> &'a str {
-    let is_belfast = postal_code.trim().get(..2).is_some_and(|area| area.eq_ignore_ascii_case("BT"));
-    if country == "GB" && is_belfast { NORTHERN_IRELAND } else { country }
+    if is_in_northern_ireland(country, postal_code) { NORTHERN_IRELAND } else { country }
 }
 
 /// Kind of a return.
