@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use stockmesh_types::{BusinessDate, Reason, Reject, country_code};
+use stockmesh_types::{BusinessDate, Reason, Reject, country_code, levied_by};
 
 use crate::common::v1 as wire;
 use crate::coordinator::v1::{TaxRateRow, TaxRateTable};
@@ -128,6 +128,12 @@ fn compact(postal_code: &str) -> String {
     postal_code.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 
+/// Whether a price states VAT above 0, and no other tax.
+#[must_use]
+pub fn states_vat(price: &wire::LinePrice) -> bool {
+    price.taxes.iter().any(|tax| tax.rate_ppm > 0) && price.taxes.iter().all(|tax| tax.regime() == wire::TaxRegime::Vat)
+}
+
 impl TaxRates {
     /// There are none.
     #[must_use]
@@ -170,6 +176,26 @@ impl TaxRates {
             tax => tax,
         };
         Ok(best.into_values().map(tax).collect())
+    }
+
+    /// The VAT of a class in the country whose VAT a price states; `None`: it states none, or the rates don't say.
+    #[must_use]
+    pub fn vat_due(
+        &self,
+        price: &wire::LinePrice,
+        ship_to: &wire::Place,
+        class: &str,
+        day: BusinessDate,
+    ) -> Option<Vec<wire::TaxLine>> {
+        // Below the threshold for distance sales, a seller charges its own country's VAT.
+        let first = price.taxes.first().filter(|_| states_vat(price))?;
+        let stated: String = levied_by(&first.jurisdiction).chars().take(2).collect();
+        let country = wire::Place { country_code: stated, ..wire::Place::default() };
+        let place = if country.country_code == country_code(&ship_to.country_code) { ship_to } else { &country };
+        // VAT that was charged is owed, even by a business whose rates are all 0.
+        let is_levied = self.taxes(&country, "", day).ok()?.iter().any(|tax| tax.rate_ppm > 0);
+        let due = self.taxes(place, class, day).ok()?;
+        (is_levied && due.iter().all(|tax| tax.regime() == wire::TaxRegime::Vat)).then_some(due)
     }
 
     /// Taxes those lines and charges of an order that have no tax yet. Charges are taxed like the goods. `class_of` gives the class of an item.

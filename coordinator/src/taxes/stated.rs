@@ -6,18 +6,14 @@
 //! Must not know: the settings, the state.
 
 use stockmesh_coordinator_core::TaxCase;
-use stockmesh_proto::common::v1::{LinePrice, Order, Place, TaxLine, TaxRegime};
+use stockmesh_proto::common::v1::{LinePrice, Order, TaxLine};
 use stockmesh_proto::convert::{check_price, money_text};
 use stockmesh_proto::prices::{set_taxes, tax_like_goods};
-use stockmesh_proto::tax_rates::TaxRates;
-use stockmesh_types::{BusinessDate, Charge, Reject, country_code, levied_by};
+use stockmesh_proto::tax_rates::{TaxRates, states_vat};
+use stockmesh_types::{BusinessDate, Charge, Reject};
 
 use super::amendments::{are_taxed_alike, rates_of, untaxed_as_seen};
 use super::untaxed::{prices, tax_minor};
-
-fn states_vat(price: &LinePrice) -> bool {
-    price.taxes.iter().any(|tax| tax.rate_ppm > 0) && price.taxes.iter().all(|tax| tax.regime() == TaxRegime::Vat)
-}
 
 fn percent(taxes: &[TaxLine]) -> String {
     let each = taxes.iter().map(|tax| format!("{}%", f64::from(tax.rate_ppm) / 10_000.0));
@@ -32,18 +28,6 @@ fn retaxed(price: &LinePrice, tax: impl Fn(&mut LinePrice) -> Result<(), Reject>
     check_price(&new, "price").ok().and(new)
 }
 
-/// The VAT of a class in the country whose VAT a price states; `None`: the rates don't say.
-fn due(rates: &TaxRates, price: &LinePrice, ship_to: &Place, class: &str, day: BusinessDate) -> Option<Vec<TaxLine>> {
-    // Below the threshold for distance sales, a seller charges its own country's VAT.
-    let stated: String = levied_by(&price.taxes.first()?.jurisdiction).chars().take(2).collect();
-    let country = Place { country_code: stated, ..Place::default() };
-    let place = if country.country_code == country_code(&ship_to.country_code) { ship_to } else { &country };
-    // VAT that was charged is owed, even by a business whose rates are all 0.
-    let is_levied = rates.taxes(&country, "", day).ok()?.iter().any(|tax| tax.rate_ppm > 0);
-    let due = rates.taxes(place, class, day).ok()?;
-    (is_levied && due.iter().all(|tax| tax.regime() == TaxRegime::Vat)).then_some(due)
-}
-
 /// Corrects an order. Returns the cases for the controller; `None`: the order is unchanged.
 pub(super) fn correct<'a>(
     rates: &TaxRates,
@@ -55,8 +39,8 @@ pub(super) fn correct<'a>(
     let (mut cases, mut is_changed, mut is_spread) = (Vec::<TaxCase>::new(), false, false);
     for line in &mut order.lines {
         let item = line.stock_key.as_ref().map_or("", |key| key.item.as_str());
-        let Some(price) = line.price.as_mut().filter(|price| states_vat(price)) else { continue };
-        let Some(due) = due(rates, price, &ship_to, class_of(item), day) else { continue };
+        let Some(price) = line.price.as_mut() else { continue };
+        let Some(due) = rates.vat_due(price, &ship_to, class_of(item), day) else { continue };
         let Some(new) = retaxed(price, |price| set_taxes(price, &due)) else { continue };
         let net_minor = price.sales_minor - price.discount_minor;
         is_spread |= price.taxes.iter().any(|tax| tax.taxable_minor != net_minor);
@@ -97,7 +81,7 @@ pub(super) fn correct<'a>(
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::common::v1::{ChargeKind, OrderCharge, OrderLine, StockKey};
+    use stockmesh_proto::common::v1::{ChargeKind, OrderCharge, OrderLine, Place, StockKey, TaxRegime};
     use stockmesh_proto::prices::order_total_minor;
 
     use super::super::tests::packaged;

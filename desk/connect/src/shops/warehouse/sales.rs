@@ -5,17 +5,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use desk_catalog::items::{catalog, tax_table};
+use desk_catalog::items::{catalog, tax_country, tax_table};
 use desk_catalog::prices::bundles;
 use desk_orders::orders::shop_sync::tables::{self, ShopOrderRow};
 use kit::Desk;
 use kit::store::Connection;
-use stockmesh_proto::common::v1::{Money, Order, OrderLine, TaxLine, TaxRegime, Tender};
+use stockmesh_proto::common::v1::{Money, Order, OrderLine, Place, TaxLine, TaxRegime, Tender};
 use stockmesh_proto::feed::v1::{CounterSaleLine, RefundDetails, SaleDetails, TenderKind, TenderPart};
 use stockmesh_proto::node::v1::counter_service_client::CounterServiceClient;
 use stockmesh_proto::node::v1::{CounterReturnLine, RecordSaleRequest, ReturnAtCounterRequest};
 use stockmesh_proto::prices::{order_total_minor, set_taxes};
-use stockmesh_proto::tax_rates::TaxRates;
+use stockmesh_proto::tax_rates::{TaxRates, is_in_eu, territory};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{BusinessDate, LogTime, Reason, Reject};
 
@@ -34,18 +34,36 @@ fn item_of(line: &OrderLine) -> &str {
     line.stock_key.as_ref().map_or("", |key| &key.item)
 }
 
-/// Taxes the lines for which the marketplace states no tax. A country that the table lacks gets a rate of 0, which shows the VAT return an export.
+/// Gives each line the VAT of its class, out of its price. A member state that the table lacks gets that of the `home` country in the EU. Any other
+/// gets a rate of 0, which shows the VAT return an export.
 fn add_taxes(
     order: &mut Order,
-    rates: &TaxRates,
+    (rates, home): (&TaxRates, &str),
     classes: &BTreeMap<String, String>,
     day: BusinessDate,
 ) -> Result<(), Reject> {
-    let place = order.ship_to.clone().unwrap_or_default();
+    let (place, class_of) =
+        (order.ship_to.clone().unwrap_or_default(), |item: &str| classes.get(item).map_or("", String::as_str));
     if rates.is_empty() {
         return Ok(());
-    } else if rates.taxes(&place, "", day).is_ok() {
-        return rates.tax(order, |item| classes.get(item).map_or("", String::as_str), day);
+    }
+    for line in &mut order.lines {
+        let class = class_of(item_of(line));
+        let Some(price) = line.price.as_mut() else { continue };
+        let Some(due) = rates.vat_due(price, &place, class, day) else { continue };
+        if !due.iter().map(|tax| tax.rate_ppm).eq(price.taxes.iter().map(|tax| tax.rate_ppm)) {
+            price.taxes_inside = true;
+            set_taxes(price, &due)?;
+        }
+    }
+    let is_within_eu =
+        is_in_eu(home) && is_in_eu(&place.country_code) && territory(&place.country_code, &place.postal_code).is_none();
+    let at_home = is_within_eu.then(|| Place { country_code: home.to_owned(), ..Place::default() });
+    if let Some(rated) =
+        [Some(place.clone()), at_home].into_iter().flatten().find(|at| rates.taxes(at, "", day).is_ok())
+    {
+        order.ship_to = Some(rated);
+        return rates.tax(order, class_of, day);
     }
     let export = [TaxLine { jurisdiction: place.country_code, regime: TaxRegime::Vat.into(), ..TaxLine::default() }];
     let prices = order.lines.iter_mut().filter_map(|line| line.price.as_mut());
@@ -83,8 +101,9 @@ async fn sell(desk: &Arc<Desk>, link: &ShopConnection, placed: &Placed, sold_ms:
         items.into_iter().map(class).collect()
     };
     let classes = desk.readers.read(read).await.map_err(failure)?;
-    let rates = TaxRates::from(&tax_table(desk).await?);
-    add_taxes(&mut order, &rates, &classes, LogTime(sold_ms).date()).map_err(failure)?;
+    let table = tax_table(desk).await?;
+    let (rates, home) = (TaxRates::from(&table), tax_country(desk, &table).await?);
+    add_taxes(&mut order, (&rates, &home), &classes, LogTime(sold_ms).date()).map_err(failure)?;
 
     let site = site(desk, link).await.map_err(failure)?;
     let tenders = tenders(link, &order, order_total_minor(&order));
@@ -187,7 +206,7 @@ pub(in crate::shops) async fn settle(
 
 #[cfg(test)]
 mod tests {
-    use stockmesh_proto::common::v1::{LinePrice, Place, StockKey};
+    use stockmesh_proto::common::v1::{LinePrice, StockKey};
     use stockmesh_proto::coordinator::v1::{TaxRateRow, TaxRateTable};
 
     use super::*;
@@ -195,29 +214,46 @@ mod tests {
     #[test]
     fn vat_comes_out_of_the_price_at_home_and_an_export_names_its_country() {
         let row = |tax_class: &str, rate_ppm| TaxRateRow {
-            country_code: "GB".into(),
+            country_code: "FR".into(),
             tax_class: tax_class.into(),
             rate_ppm,
             ..TaxRateRow::default()
         };
         let rates = TaxRates::from(&TaxRateTable { rows: vec![row("", 200_000), row("zero", 0)] });
-        let taxed = |country: &str, class: &str| {
-            let price = Some(LinePrice { sales_minor: 1_200, taxes_inside: true, ..LinePrice::default() });
+        let taxed = |country: &str, class: &str, stated_ppm: Option<u32>| {
+            let mut price = LinePrice { sales_minor: 1_200, taxes_inside: true, ..LinePrice::default() };
+            let (jurisdiction, regime) = (country.to_owned(), TaxRegime::Vat.into());
+            let stated = stated_ppm.map(|rate_ppm| TaxLine { jurisdiction, regime, rate_ppm, ..TaxLine::default() });
+            set_taxes(&mut price, stated.as_slice()).unwrap();
             let stock_key = Some(StockKey { item: "MUG".into(), ..StockKey::default() });
             let ship_to = Some(Place { country_code: country.into(), ..Place::default() });
             let mut order = Order {
                 ship_to,
-                lines: vec![OrderLine { stock_key, price, ..OrderLine::default() }],
+                lines: vec![OrderLine { stock_key, price: Some(price), ..OrderLine::default() }],
                 ..Order::default()
             };
-            add_taxes(&mut order, &rates, &[("MUG".to_owned(), class.to_owned())].into(), BusinessDate::from_days(1))
-                .ok()?;
+            add_taxes(
+                &mut order,
+                (&rates, "FR"),
+                &[("MUG".to_owned(), class.to_owned())].into(),
+                BusinessDate::from_days(1),
+            )
+            .ok()?;
             assert_eq!(order_total_minor(&order), 1_200);
             let tax = order.lines[0].price.clone()?.taxes.pop()?;
             Some(format!("{} {}", tax.jurisdiction, tax.tax_minor))
         };
-        let found =
-            [("GB", ""), ("GB", "zero"), ("NO", ""), ("GB", "misspelt")].map(|(country, class)| taxed(country, class));
-        assert_eq!(found, [Some("GB 200".into()), Some("GB 0".into()), Some("NO 0".into()), None]);
+        for (country, class, stated_ppm, expected) in [
+            ("FR", "", None, Some("FR 200")),
+            ("FR", "zero", None, Some("FR 0")),
+            ("FR", "zero", Some(200_000), Some("FR 0")),
+            ("FR", "", Some(55_000), Some("FR 200")),
+            ("FR", "", Some(0), Some("FR 0")),
+            ("BE", "", None, Some("FR 200")),
+            ("NO", "", None, Some("NO 0")),
+            ("FR", "misspelt", None, None),
+        ] {
+            assert_eq!(taxed(country, class, stated_ppm).as_deref(), expected, "{country} {class} {stated_ppm:?}");
+        }
     }
 }
