@@ -68,6 +68,19 @@ pub fn set_taxes(price: &mut wire::LinePrice, rates: &[wire::TaxLine]) -> Result
     Ok(())
 }
 
+/// A price as it was before it was taxed. One with taxes inside is what the customer saw.
+#[must_use]
+pub fn untaxed_as_seen(price: &wire::LinePrice) -> wire::LinePrice {
+    let mut new = wire::LinePrice { taxes: Vec::new(), ..price.clone() };
+    let (net_minor, tax_minor) = (price.sales_minor - price.discount_minor, Charge::from(price).tax_minor());
+    if price.taxes_inside && net_minor > 0 {
+        let in_discount = i128::from(price.discount_minor) * i128::from(tax_minor) / i128::from(net_minor);
+        new.discount_minor += i64::try_from(in_discount).unwrap_or(0);
+        new.sales_minor = net_minor + tax_minor + new.discount_minor;
+    }
+    new
+}
+
 /// A tax apart from its amounts.
 type Rate = (String, i32, u32);
 

@@ -15,7 +15,7 @@ use stockmesh_coordinator_core::{State, TAX_CHANGE_LEVEL, TaxCase, tax_basis};
 use stockmesh_proto::common::v1::{LinePrice, Order, OrderCharge, OrderLine, Place, TaxLine};
 use stockmesh_proto::convert::check_price;
 use stockmesh_proto::coordinator::v1::{AmendOrderRequest, OrderStatus};
-use stockmesh_proto::prices::{set_taxes, tax_like_goods};
+use stockmesh_proto::prices::{set_taxes, tax_like_goods, untaxed_as_seen};
 use stockmesh_proto::raft::v1::TaxChange;
 use stockmesh_types::{BusinessDate, Charge, LogTime, OrderId, Quantity, Reason, Reject, levied_by, share};
 
@@ -84,18 +84,6 @@ fn goods(lines: &[OrderLine], of: &Units) -> Vec<OrderLine> {
         (units > 0).then(|| OrderLine { price, ..OrderLine::default() })
     };
     lines.iter().filter_map(part).collect()
-}
-
-/// A price as it was before it was taxed. One with taxes inside is what the customer saw.
-pub(super) fn untaxed_as_seen(price: &LinePrice) -> LinePrice {
-    let mut new = LinePrice { taxes: Vec::new(), ..price.clone() };
-    let (net_minor, tax_minor) = (price.sales_minor - price.discount_minor, Charge::from(price).tax_minor());
-    if price.taxes_inside && net_minor > 0 {
-        let in_discount = i128::from(price.discount_minor) * i128::from(tax_minor) / i128::from(net_minor);
-        new.discount_minor += i64::try_from(in_discount).unwrap_or(0);
-        new.sales_minor = net_minor + tax_minor + new.discount_minor;
-    }
-    new
 }
 
 /// The price of a charge, taxed like these goods.
@@ -220,7 +208,7 @@ impl Taxes {
         let left = goods(&lines, &after);
         let changes_goods = !request.add.is_empty() || !request.lower.is_empty() || !changed.is_empty();
         if follows && changes_goods && !left.is_empty() && status.lines.iter().all(|line| line.shipped == 0) {
-            // Units that were cancelled for a shortage left the charges as they were.
+            // At earlier feature levels, a shortage left the charges as they were.
             let bases = [&goods(&order.lines, &before)[..], &order.lines[..]];
             change.charges = retax_charges(order, changed.is_empty().then_some(&bases[..]), &left)?;
             for new in &change.charges {

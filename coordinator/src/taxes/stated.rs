@@ -8,11 +8,11 @@
 use stockmesh_coordinator_core::TaxCase;
 use stockmesh_proto::common::v1::{LinePrice, Order, TaxLine};
 use stockmesh_proto::convert::{check_price, money_text};
-use stockmesh_proto::prices::{set_taxes, tax_like_goods};
+use stockmesh_proto::prices::{set_taxes, tax_like_goods, untaxed_as_seen};
 use stockmesh_proto::tax_rates::{TaxRates, states_vat};
 use stockmesh_types::{BusinessDate, Charge, Reject};
 
-use super::amendments::{are_taxed_alike, rates_of, untaxed_as_seen};
+use super::amendments::{are_taxed_alike, rates_of};
 use super::untaxed::{prices, tax_minor};
 
 fn percent(taxes: &[TaxLine]) -> String {

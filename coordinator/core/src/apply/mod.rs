@@ -112,6 +112,8 @@ pub(crate) struct Tx<'a> {
     pub closed: Vec<u32>,
     /// Orders whose last open units were cancelled.
     pub emptied: Vec<u32>,
+    /// Orders that lost units to a shortage.
+    pub short_orders: std::collections::BTreeSet<u32>,
     /// The document being announced. Its claims go out with the announcement, not one by one.
     pub announcing: u64,
     /// Orders whose shipping changed, and of which desks were not told yet.
@@ -188,6 +190,7 @@ impl State {
             transfers: Vec::new(),
             closed: Vec::new(),
             emptied: Vec::new(),
+            short_orders: std::collections::BTreeSet::new(),
             announcing: 0,
             promised: Vec::new(),
             rerouted: Vec::new(),
@@ -248,6 +251,7 @@ impl Tx<'_> {
             }
         }
         self.cancel_charges();
+        self.split_charges();
         self.refresh_claims();
         self.tell_promised();
         Ok(())

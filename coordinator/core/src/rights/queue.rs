@@ -198,6 +198,8 @@ impl Tx<'_> {
         self.close_units(order, units);
         if self.state.orders[order].open_units == 0 {
             self.emptied.push(order);
+        } else if reason != CancelReason::Customer {
+            self.short_orders.insert(order);
         }
         self.promise_changed(order);
         // Finance knows orders of customers; a transfer's goods stay where they are.

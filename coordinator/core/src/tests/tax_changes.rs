@@ -1,10 +1,10 @@
 //! Tests amendments that change taxes: the order's account, the fact for finance, and taxes that were computed from an older order.
 
-use stockmesh_proto::common::v1::ShortagePolicy::Backorder;
+use stockmesh_proto::common::v1::ShortagePolicy::{Backorder, Cancel};
 use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order, OrderCharge, Place, TaxLine, TaxRegime};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{OrderTaxChanged, ShipmentDispatched, ShipmentLine};
-use stockmesh_proto::prices::set_taxes;
+use stockmesh_proto::prices::{set_taxes, tax_like_goods};
 use stockmesh_proto::raft::v1::command::Kind;
 use stockmesh_proto::raft::v1::{AmendOrder, TaxChange};
 use stockmesh_types::{OrderId, Reason};
@@ -99,4 +99,20 @@ fn an_earned_charge_keeps_its_taxes_and_a_doubt_is_an_exception() {
     assert_eq!((world.order("o").order.unwrap().charges, told(&world)), (british("o", "A").charges, Vec::new()));
     let exceptions = world.state.list_exceptions(0, 10, &ExceptionFilter::default()).0.items;
     assert_eq!(exceptions.iter().map(|one| one.description.as_str()).collect::<Vec<_>>(), ["line 2 has no tax"]);
+}
+
+#[test]
+fn a_shortage_splits_the_delivery_like_the_goods_that_are_left() {
+    // Half of the goods bear 20 %, so 5.00 of delivery bear 0.50. Without the other half, 5.50 have 0.92 in them.
+    for (level, tax_minor, changes) in [(7, 92, 1), (6, 50, 0)] {
+        let mut world = World::of_level(level, 2, 1);
+        world.grant("n0", "A", 10);
+        let mut mixed = Order { shortage_policy: Cancel.into(), ..british("o", "A") };
+        mixed.lines.push(taxed(order("o", Cancel, &[("A", 10), ("B", 10)]), "GB", 0).lines.remove(1));
+        tax_like_goods(mixed.charges[0].price.as_mut().unwrap(), &mixed.lines).unwrap();
+        let delivery = world.place(&mixed).unwrap().order.unwrap().charges.remove(0).price.unwrap();
+        let found_minor: i64 = delivery.taxes.iter().map(|tax| tax.tax_minor).sum();
+        assert_eq!((found_minor, delivery.sales_minor + found_minor, told(&world).len()), (tax_minor, 550, changes));
+        audit(&world.state);
+    }
 }
