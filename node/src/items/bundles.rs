@@ -96,6 +96,24 @@ fn evened(line: PartLine<'_>) -> impl Iterator<Item = PartLine<'_>> {
     groups.map(move |(quantity, each)| PartLine { quantity, share_minor: quantity * each, ..line })
 }
 
+/// Rounds the taxes of a part's second line so that both lines have those of the part's whole share, as an order has.
+fn round_with(own: &mut LinePrice, first_minor: i64, rates: &[TaxLine]) -> Result<(), Reject> {
+    let taxed = |sales_minor| {
+        let mut price = LinePrice { sales_minor, taxes_inside: true, ..LinePrice::default() };
+        set_taxes(&mut price, rates).map(|()| price)
+    };
+    let (first, mut rest) = (taxed(first_minor)?, taxed(first_minor + seen_minor(own, true))?);
+    rest.sales_minor -= first.sales_minor;
+    for (tax, of_first) in rest.taxes.iter_mut().zip(first.taxes) {
+        tax.taxable_minor -= of_first.taxable_minor;
+        tax.tax_minor -= of_first.tax_minor;
+    }
+    if check_price(&Some(rest.clone()), "price").is_ok() {
+        *own = rest;
+    }
+    Ok(())
+}
+
 fn part_lines(bundle: &SiteItem, line: &CounterSaleLine, prices: &DayPrices) -> Result<Vec<CounterSaleLine>, Reject> {
     check_price(&line.price, "price")?;
     let price = required(&line.price, "price")?;
@@ -105,11 +123,15 @@ fn part_lines(bundle: &SiteItem, line: &CounterSaleLine, prices: &DayPrices) -> 
     let weight = |part: &PartLine<'_>| if total > 0 { part.share_minor } else { part.quantity };
     let (mut from, whole) = (0, shares.iter().map(weight).sum::<i64>());
     let mut lines = Vec::with_capacity(shares.len());
-    for part in &shares {
+    for (at, part) in shares.iter().enumerate() {
         let mut own = LinePrice { sales_minor: part.share_minor, taxes_inside: true, ..LinePrice::default() };
         // A sale without taxes stays so.
         let listed = prices.get(part.item).or_else(|| prices.get(&bundle.sku)).filter(|_| !price.taxes.is_empty());
-        set_taxes(&mut own, listed.map_or(&price.taxes, |listed| &listed.taxes))?;
+        let rates = listed.map_or(&price.taxes, |listed| &listed.taxes);
+        set_taxes(&mut own, rates)?;
+        if let Some(first) = shares[..at].last().filter(|first| first.item == part.item) {
+            round_with(&mut own, first.share_minor, rates)?;
+        }
         let to = from + weight(part);
         own.discount_minor = share(price.discount_minor, from, to, whole);
         own.sales_minor += own.discount_minor;
@@ -261,6 +283,21 @@ mod tests {
         let price = listed.line(1, 1_600).unwrap();
         assert_eq!(seen_minor(&price, true), 1_680);
         assert_eq!(expanded(price), [[800, 0, 0, 80], [800, 0, 0, 0]]);
+    }
+
+    #[test]
+    fn a_part_in_two_lines_has_the_tax_of_its_whole_share() {
+        let set = SiteItem { parts: vec![SiteItemPart { item: "MUG".into(), units: 2 }], ..bundle("SET", "1") };
+        for total_minor in 1_000..1_050 {
+            let price = prices()["MUG"].line(1, total_minor).unwrap();
+            let line = CounterSaleLine { quantity: 1, price: Some(price.clone()), ..Default::default() };
+            let parts = part_lines(&set, &line, &prices()).unwrap().into_iter().filter_map(|part| part.price);
+            assert_eq!(
+                parts.map(|part| part.taxes[0].tax_minor).sum::<i64>(),
+                price.taxes[0].tax_minor,
+                "{total_minor}"
+            );
+        }
     }
 
     #[test]

@@ -165,8 +165,7 @@ async fn random_baskets_have_the_same_tax_at_the_till_and_as_orders() {
     // No order has shipped, so this account has only the till's tax.
     shop.world.settle().await;
     let till_tax_minor = -balance(&shop.world.trial_balance().await, "Liabilities:TaxPayable");
-    // A till rounds a bundle's shares by unit, and a quote by part.
-    assert!((till_tax_minor - ordered_tax_minor).abs() <= sets, "{till_tax_minor} and {ordered_tax_minor}");
+    assert_eq!(till_tax_minor, ordered_tax_minor);
     assert!(sets > 3 && to_return.len() > 3);
     // Each refund settles the network, which takes one of the few streams that finance may have.
     for (id, lines) in to_return.into_iter().take(3) {
