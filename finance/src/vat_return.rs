@@ -395,6 +395,11 @@ impl Return {
         let lookups = Lookups { reader, entity: &self.entity, vat_ids };
         let mut sites_abroad = sites.clone();
         sites_abroad.retain(|_, country| !country.is_empty() && *country != self.country);
+        // A return that was filed without box 8 lists its entries as they were sorted then.
+        let is_box_8 = |row: &Row| matches!(row.key.section(), VatSection::BusinessSales | VatSection::DistanceSales);
+        if self.has_boxes() && filed.is_some_and(|filed| !filed.rows.iter().any(is_box_8)) {
+            sites_abroad.clear();
+        }
         let sorter = Sorter {
             country: self.country.clone(),
             marketplaces: reader.present_settings()?.facilitated_channels,

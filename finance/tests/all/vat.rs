@@ -573,3 +573,22 @@ fn goods_from_northern_ireland_to_a_business_in_the_eu_are_in_box_8() {
     let sold_minor = business.tally(0)[&(S::BusinessSales, "IE", 0)].0;
     assert_eq!(["XI", "GB"].map(box_8), [sold_minor - sold_minor % 100, 0]);
 }
+
+#[test]
+fn goods_from_northern_ireland_to_a_consumer_in_the_eu_are_in_box_8() {
+    let mut business = Business::new(UK, "GBP");
+    let markets = [Market { section: S::SalesTaxedAbroad, country: "IE", rates: [230_000, 135_000, 0] }];
+    business.trade(&markets, (S::Acquisitions, TaxPayer::Acquisition));
+    let (found, _, last) = business.read("VAT-2026-03");
+    let [belfast, leeds] = ["XI", "GB"].map(|territory| {
+        let sites = [("dc-1".to_owned(), territory.to_owned())].into();
+        found.figures(&business.keeper.reader(), (&sites, day(TODAY)), last).unwrap().unwrap().rows
+    });
+    let [there, here] =
+        [&belfast, &leeds].map(|rows| Vec::from_iter(uk_boxes(rows).iter().map(|one| one.amount_minor)));
+    let rates = belfast.iter().filter(|row| row.key.section() == S::DistanceSales).map(|row| row.key.rate_ppm);
+    assert_eq!(Vec::from_iter(rates), [0, 135_000, 230_000]);
+    // Box 8 is a part of box 6, and no tax moves.
+    assert!((1..there[5]).contains(&there[7]), "{there:?}");
+    assert_eq!((&there[..7], here[7]), (&here[..7], 0));
+}

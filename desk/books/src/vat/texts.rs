@@ -121,6 +121,7 @@ pub fn section(section: VatSection) -> &'static str {
         VatSection::BusinessSales => "Sales to businesses in the EU",
         VatSection::Exports => "Exports",
         VatSection::SalesTaxedAbroad => "Sales taxed abroad, paid elsewhere",
+        VatSection::DistanceSales => "Sales from Northern Ireland to consumers in the EU, paid elsewhere",
         VatSection::MarketplaceSales => "Sales whose tax a marketplace remits",
         VatSection::UntaxedSales => "Sales that state no tax",
         VatSection::ReverseCharge => "Reverse charge, due and reclaimed",

@@ -17,6 +17,7 @@ const SALES: &[S] = &[
     S::BusinessSales,
     S::Exports,
     S::SalesTaxedAbroad,
+    S::DistanceSales,
     S::MarketplaceSales,
     S::UntaxedSales,
     S::ReverseCharge,
@@ -50,7 +51,7 @@ pub fn uk_boxes(rows: &[Row]) -> Vec<VatBox> {
         ("netVatDue", ((due_minor - tax(RECLAIMED).0).abs(), &[])),
         ("totalValueSalesExVAT", pounds(SALES)),
         ("totalValuePurchasesExVAT", pounds(PURCHASES)),
-        ("totalValueGoodsSuppliedExVAT", pounds(&[S::BusinessSales])),
+        ("totalValueGoodsSuppliedExVAT", pounds(&[S::BusinessSales, S::DistanceSales])),
         ("totalAcquisitionsExVAT", pounds(&[S::Acquisitions])),
     ];
     let of = |(number, (field, (amount_minor, sections))): (u32, (&str, (i64, &[S])))| VatBox {

@@ -214,6 +214,7 @@ impl RowKey {
             | S::BusinessSales
             | S::Exports
             | S::SalesTaxedAbroad
+            | S::DistanceSales
             | S::MarketplaceSales
             | S::UntaxedSales
             | S::UntaxedPurchases

@@ -129,6 +129,7 @@ impl Sorter {
             (K::Supplies | K::Returns | K::Prepayments, _) => match rate_ppm {
                 0 => self.sale_without_tax(context, line)?,
                 _ if is_own && distance_sale.is_none() => row(S::Sales, jurisdiction, rate_ppm),
+                _ if self.left_northern_ireland(context, line)? => row(S::DistanceSales, jurisdiction, rate_ppm),
                 _ => row(S::SalesTaxedAbroad, jurisdiction, rate_ppm),
             },
             (K::ExemptSupplies | K::ExemptReturns, _) => row(S::ExemptSales, "", 0),
@@ -174,11 +175,24 @@ impl Sorter {
                 Recipient { customer, vat_id } if !vat_id.is_empty() => {
                     RowKey { customer, vat_id, ..row(S::BusinessSales, abroad, 0) }
                 }
+                _ if !is_within_eu && is_in_eu(&line.jurisdiction) => row(S::DistanceSales, abroad, 0),
                 _ if !is_within_eu => row(S::Exports, abroad, 0),
                 _ if is_stated => row(S::SalesTaxedAbroad, abroad, 0),
                 _ => row(S::UntaxedSales, abroad, 0),
             },
         })
+    }
+
+    /// Whether a sale of a UK entity with a member state's VAT left from Northern Ireland. No site is chosen when an order is paid.
+    fn left_northern_ireland<C: Context>(&self, context: &C, line: &Line) -> Result<bool, C::Error> {
+        let is_there = |node: &String| self.sites_abroad.get(node).is_some_and(|site| site == NORTHERN_IRELAND);
+        let may_be = self.country == "GB" && line.kind != TaxKind::Prepayments && is_in_eu(&line.jurisdiction);
+        if !may_be || !self.sites_abroad.keys().any(is_there) {
+            return Ok(false);
+        }
+        // Goods may come back to another site.
+        let origin = if line.kind == TaxKind::Returns || line.node.is_empty() { context.origin(line)? } else { None };
+        Ok(is_there(origin.as_ref().map_or(&line.node, |(_, node)| node)))
     }
 
     /// The row in the OSS return of goods that went from one member state to a consumer in another, at the destination's VAT.
