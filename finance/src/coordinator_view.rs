@@ -8,25 +8,48 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stockmesh_finance_core::records::Bill;
+use stockmesh_finance_core::settings::{GroupTax, ItemTaxRates};
 use stockmesh_finance_core::vat::input_tax::{at_own_rates, difference, judged, lacks_rate};
 use stockmesh_finance_core::vat::{Scheme, territory};
+use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
+use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
 use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
-use stockmesh_proto::coordinator::v1::{GetBusinessSettingsRequest, GetItemRequest, ListNodesRequest, TaxRateTable};
+use stockmesh_proto::coordinator::v1::{
+    GetBusinessSettingsRequest, GetItemRequest, ListItemsRequest, ListNodesRequest, TaxRateTable,
+};
 use stockmesh_proto::feed::v1::SupplierInvoiceReceived;
+use stockmesh_proto::tax_rates::TaxRates;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::status::known_reason;
 use stockmesh_service::{Cluster, Dialer, Security};
-use stockmesh_types::{Reason, Reject, country_code};
+use stockmesh_types::{LogTime, Reason, Reject, country_code};
+
+use crate::writer::WriterHandle;
 
 /// Below the time that a page waits for finance.
 const TIMEOUT: Duration = Duration::from_secs(2);
+const RATES_INTERVAL: Duration = Duration::from_secs(10);
 const UNCHECKED: &str = "its VAT could not be checked, because the tax rates and classes were out of reach";
 
 #[derive(Default)]
 struct LastAnswers {
     rates: Option<TaxRateTable>,
     countries: Option<BTreeMap<String, String>>,
+}
+
+/// Today's rates of the items that have a class, in the country of each tax. Classes without a rate there are left out.
+fn item_rates(taxes: &[GroupTax], rates: &TaxRates, classes: &BTreeMap<String, String>) -> ItemTaxRates {
+    let day = LogTime(now_ms()).date();
+    let of_tax = |tax: &GroupTax| {
+        let place = Place { country_code: tax.jurisdiction.chars().take(2).collect(), ..Place::default() };
+        let rate = |(item, class): (&String, &String)| {
+            Some((item.clone(), rates.taxes(&place, class, day).ok()?.iter().map(|tax| tax.rate_ppm).sum::<u32>()))
+        };
+        (tax.jurisdiction.clone(), classes.iter().filter_map(rate).collect::<BTreeMap<_, _>>())
+    };
+    taxes.iter().map(of_tax).collect()
 }
 
 /// Cheap to clone.
@@ -119,6 +142,42 @@ impl CoordinatorView {
         }
         let Some(classes) = self.classes(invoice).await else { return UNCHECKED.to_owned() };
         difference(invoice, (&table, own_country), &classes).unwrap_or_default()
+    }
+
+    /// The items that have a tax class, with that class; `None`: the coordinator does not answer, or its count of `changes` is the same.
+    async fn all_classes(&self, changes: &mut Option<u64>) -> Option<BTreeMap<String, String>> {
+        let (mut classes, mut first) = (BTreeMap::new(), None);
+        let mut request = ListItemsRequest { page_size: 1, ..Default::default() };
+        loop {
+            let message = &request;
+            let list = |channel| async move { CatalogServiceClient::new(channel).list_items(message.clone()).await };
+            let page = self.coordinator.as_ref()?.call(list).await.ok()?;
+            if *changes == Some(*first.get_or_insert(page.changes)) {
+                return None;
+            }
+            let all = page.items.into_iter().filter_map(|item| Some((item.item, item.attributes?.tax_class)));
+            classes.extend(all.filter(|(_, class)| !class.is_empty()));
+            if page.next_page_token.is_empty() {
+                *changes = first;
+                return Some(classes);
+            }
+            (request.page_size, request.page_token) = (1_000, page.next_page_token);
+        }
+    }
+
+    /// Keeps the rates of items in sales within the group in step with their classes. It ends only if there are no such `taxes`.
+    pub(crate) async fn follow_item_rates(self, taxes: Vec<GroupTax>, writer: WriterHandle) {
+        if taxes.is_empty() {
+            return;
+        }
+        let (mut changes, mut classes) = (None, None);
+        loop {
+            classes = self.all_classes(&mut changes).await.or(classes);
+            if let (Some(table), Some(classes)) = (self.rates().await, &classes) {
+                writer.set_item_tax_rates(item_rates(&taxes, &TaxRates::from(&table), classes)).await;
+            }
+            tokio::time::sleep(RATES_INTERVAL).await;
+        }
     }
 
     /// The names of a document's items, as far as the coordinator answers.

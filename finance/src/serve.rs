@@ -109,7 +109,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
     let journals = JournalServiceServer::new(Journals::new(desk.clone()));
     let payables = PayableServiceServer::new(Payables::new(desk.clone(), view.clone()));
     let bank = BankServiceServer::new(crate::grpc::Bank::new(desk.clone(), view.clone()));
-    let vat = VatServiceServer::new(Vat::new(desk.clone(), view));
+    let vat = VatServiceServer::new(Vat::new(desk.clone(), view.clone()));
     let payment_runs = PaymentRunServiceServer::new(PaymentRuns::new(desk.clone()));
     let settlements = SettlementServiceServer::new(Settlements::new(desk.clone()));
     let vouchers = VoucherServiceServer::new(Vouchers::new(desk.clone()));
@@ -138,6 +138,7 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         .add_service(backups.max_decoding_message_size(MAX_MESSAGE_BYTES))
         .add_service(currencies.max_decoding_message_size(MAX_MESSAGE_BYTES));
     let signing = tokio::spawn(sign_daily(handle.clone(), config.data_dir.clone(), stopping.clone()));
+    let rating = tokio::spawn(view.follow_item_rates(config.accounting.settings().group_taxes, handle.clone()));
     let judging = tokio::spawn(judge_held_orders(config.clone(), security.clone(), stopping.clone()));
     let counting = tokio::spawn(tell_vouchers(config.clone(), security.clone(), stopping.clone()));
     let paying = tokio::spawn(follow_payments(config.clone(), security.clone(), Arc::clone(&sink), stopping.clone()));
@@ -180,8 +181,9 @@ pub async fn run(config: Config, security: Security) -> Result<(), ServeError> {
         tracing::info!("the link to the coordinator is cut off");
     }
     drop(handle);
-    // They wait for nothing but the stop; the first holds the writer's queue.
+    // They wait for nothing but the stop; the first two hold the writer's queue.
     signing.abort();
+    rating.abort();
     judging.abort();
     counting.abort();
     paying.abort();

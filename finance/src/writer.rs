@@ -10,6 +10,8 @@
 //!
 //! Must not know: gRPC, posting rules.
 
+mod item_tax_rates;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -17,6 +19,7 @@ use std::thread::JoinHandle;
 
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::records::OfficeRecord;
+use stockmesh_finance_core::settings::ItemTaxRates;
 use stockmesh_finance_core::{Books, Fault, PostError, Settings, Source};
 use stockmesh_proto::entry::{ChainError, Head};
 use stockmesh_proto::feed::v1::FeedEntry;
@@ -85,6 +88,8 @@ enum Request {
     Entries { feed: FeedId, entries: Vec<FeedEntry>, reply: oneshot::Sender<Result<Head, Reject>> },
     /// Begins a feed, and ends the feeds of the same writer's earlier epochs.
     Meet { feed: FeedId, reply: oneshot::Sender<Result<Head, Reject>> },
+    /// The present rates of items in sales within the group.
+    ItemTaxRates(ItemTaxRates),
     /// Sign the present head.
     Sign { reply: oneshot::Sender<SignedHead> },
 }
@@ -240,7 +245,7 @@ impl Writer {
 pub fn start(
     store: Store,
     finance_id: &str,
-    settings: Settings,
+    mut settings: Settings,
     signer: Signer,
     arrivals: Option<&Path>,
 ) -> Result<(WriterHandle, Writer), WriterFault> {
@@ -250,6 +255,10 @@ pub fn start(
     }
     let store = books.records();
     store.take_into_use()?;
+    if !settings.group_taxes.is_empty() {
+        // The last rates stand until the coordinator answers.
+        settings.item_tax_rates = store.reader()?.present_settings()?.item_tax_rates;
+    }
     store.note_settings(&settings)?;
     let second = arrivals.map(|dir| Keeper::start(dir, finance_id, store.path())).transpose()?;
     let office = OfficeFeed::open(store, finance_id)?;
@@ -370,7 +379,7 @@ impl State {
             }
             let mut batch = Batch { arrived_time_ms: now_ms(), ..Batch::default() };
             let (mut answers, mut signatures, mut documents) = (Vec::new(), Vec::new(), Vec::new());
-            let (mut drafts, mut dry_runs) = (Vec::new(), Vec::new());
+            let (mut drafts, mut dry_runs, mut rates) = (Vec::new(), Vec::new(), None);
             let mut posted = 0;
             let mut next = Some(first);
             self.books.records().begin_reads()?;
@@ -401,6 +410,7 @@ impl State {
                         batch.cursors.insert(feed, head);
                         answers.push((reply, Ok(head)));
                     }
+                    Some(Request::ItemTaxRates(new)) => rates = Some(new),
                     Some(Request::Sign { reply }) => signatures.push(reply),
                 }
                 next = if posted < MAX_BATCH { queue.try_recv().ok() } else { None };
@@ -419,6 +429,7 @@ impl State {
                 // An error means that the caller is gone: it repeats with the same request id.
                 let _ = reply.send(answer.and_then(|()| durable.clone()));
             }
+            rates.map(|rates| self.set_item_tax_rates(rates)).transpose()?;
             for (handed, key, reply) in dry_runs {
                 let head = self.head(self.office.feed(), &Batch::default());
                 // An error means that nobody waits any more.

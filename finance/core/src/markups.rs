@@ -127,7 +127,7 @@ pub(crate) fn sell_through<B: Stock>(
         segments: vec![Segment::new(issue_id.clone(), 0, whole)],
         markup_ppm: books.settings().transfer_markups.get(&issue.entity).copied().unwrap_or(0),
         markup_paid_minor: issue.markup_paid_minor,
-        group_tax: books.settings().group_tax(&issue.entity, seller),
+        group_tax: books.settings().group_tax(&issue.entity, seller, &issue.stock_key.item),
         ..Passage::new(PassageKind::Sale, (&issue.node, seller), whole, vec![part])
     };
     books.put_issue(issue_id, issue);

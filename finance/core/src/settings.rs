@@ -52,6 +52,9 @@ pub struct Settings {
     /// Tax on sales between entities of the group. Pairs that are not named owe none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub group_taxes: Vec<GroupTax>,
+    /// Rates of the items whose tax class lowers such a tax. The service keeps them in step with the coordinator.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub item_tax_rates: ItemTaxRates,
     /// Legal entity that sells on each channel, whichever entity ships. Another entity that ships for it is paid according to `transfer_markups`. On
     /// unlisted channels the entity of the shipping node sells.
     #[serde(default)]
@@ -394,6 +397,7 @@ impl Default for Settings {
             presentation_currency: None,
             transfer_markups: BTreeMap::new(),
             group_taxes: Vec::new(),
+            item_tax_rates: BTreeMap::new(),
             sellers: BTreeMap::new(),
             landed_costs: BTreeMap::new(),
             consignors: BTreeSet::new(),
@@ -424,9 +428,11 @@ impl Settings {
         Some(stockmesh_types::country_code(&issuer.party.country_code))
     }
 
-    /// The present tax on sales from one entity of the group to another.
-    pub(crate) fn group_tax(&self, from: &LegalEntity, to: &LegalEntity) -> Option<GroupTax> {
-        self.group_taxes.iter().find(|tax| tax.from == *from && tax.to == *to).cloned()
+    /// The present tax on an item that one entity of the group sells to another.
+    pub(crate) fn group_tax(&self, from: &LegalEntity, to: &LegalEntity, item: &ItemId) -> Option<GroupTax> {
+        let tax = self.group_taxes.iter().find(|tax| tax.from == *from && tax.to == *to)?;
+        let own_ppm = self.item_tax_rates.get(&tax.jurisdiction).and_then(|rates| rates.get(item.as_str()));
+        Some(GroupTax { rate_ppm: own_ppm.map_or(tax.rate_ppm, |ppm| tax.rate_ppm.min(*ppm)), ..tax.clone() })
     }
 
     /// Whether an item is valued at the weighted average.
@@ -470,6 +476,9 @@ fn names(names: &[String], item: &ItemId) -> bool {
         None => name == item.as_str(),
     })
 }
+
+/// Parts per million, by jurisdiction and item.
+pub type ItemTaxRates = BTreeMap<String, BTreeMap<String, u32>>;
 
 /// The tax on sales from one legal entity to another one of its group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

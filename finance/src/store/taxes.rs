@@ -159,7 +159,9 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn present_settings(&self) -> Result<Settings, StoreError> {
-        Ok(self.posting_settings()?.into_iter().last().map(|(_, settings)| settings).unwrap_or_default())
+        let sql = "SELECT settings FROM posting_settings ORDER BY from_archive DESC LIMIT 1";
+        let last: Option<String> = self.connection().query_row(sql, [], |row| row.get(0)).optional()?;
+        Ok(last.map(|text| serde_json::from_str(&text)).transpose()?.unwrap_or_default())
     }
 
     /// Arrival time of the last archive row before `row`, milliseconds since 1970-01-01T00:00:00Z; `None`: there is no such row.

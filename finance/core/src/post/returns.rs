@@ -134,7 +134,7 @@ fn return_origin<B: Costs + Customers + Documents + Pools + Sales>(
     let about = format!("{}, {}", spoken(id), spoken(&sale_id));
     let document = if fact.order_id.is_empty() { &fact.sale_id } else { &fact.order_id };
     for (seller, prices) in refunds {
-        record.group_taxes.extend(books.settings().group_tax(&seller, &record.entity));
+        record.group_taxes.extend(books.settings().group_tax(&seller, &record.entity, &record.stock_key.item));
         let refund: Vec<_> = prices
             .iter()
             .map(|(_, price)| Line {

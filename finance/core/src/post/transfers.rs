@@ -221,7 +221,7 @@ fn transfer_origin<B: Costs>(
         }
         let (owner, item, lost) = (&line.stock_key.owner, &line.stock_key.item, passage.whole - line.arrived);
         books.count_consigned(&sender.entity, owner, item, (stamp.posting, lost))?;
-        passage.group_tax = books.settings().group_tax(&sender.entity, &passage.entity);
+        passage.group_tax = books.settings().group_tax(&sender.entity, &passage.entity, item);
         passage.source_entity = sender.entity;
         for segment in &passage.segments {
             let mut issue = books.issue(&segment.issue)?;

@@ -162,3 +162,19 @@ fn a_reverse_charge_is_lowered_in_the_buyers_books() {
          Assets:InputTax:GB -10",
     );
 }
+
+#[test]
+fn an_item_bears_the_rate_of_its_class() {
+    // The goods are sold for 330.
+    for (item, tax_minor) in [("REDUCED", 33), ("ZERO", 0), ("OTHER", 66)] {
+        let mut ledger = Ledger::new();
+        let rates = [("REDUCED".to_owned(), 100_000), ("ZERO".to_owned(), 0)].into();
+        ledger.books.keep_by(Settings { item_tax_rates: [("GB".to_owned(), rates)].into(), ..settings() });
+        ledger.send("node/dc-1", received("R1", item, 4, 400));
+        ledger.send("node/dc-1", transfer_shipped("S1", "X1", "dc-2", &[(1, item, 3)]));
+        ledger.send("node/dc-2", transfer_received("B1", "X1", "dc-1", (1, item), [3, 0, 0], [0; 3]));
+        // The seller owes it, and the buyer reclaims it.
+        let found_minor: i64 = ledger.books.records().taxes.values().map(|sums| sums.tax_minor).sum();
+        assert_eq!(found_minor, 2 * tax_minor, "{item}");
+    }
+}
