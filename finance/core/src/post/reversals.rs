@@ -27,7 +27,7 @@ use crate::journal::Stamp;
 use crate::layers::take_units;
 use crate::outcome::{Fault, Wait};
 use crate::records::{
-    Billed, CellKey, Expense, Issue, IssueId, IssuePart, Node, Origin, PurchaseLine, Slice, Stage, slice_key,
+    Billed, CellKey, Expense, Issue, IssueId, IssuePart, Layer, Node, Origin, PurchaseLine, Slice, Stage, slice_key,
 };
 use crate::rules::{Amount, Line, Rule, cr, cr_general, dr, dr_expense, dr_general, rules};
 use crate::settings::practice::{REVERSALS_KEEP_COSTS, SUPPLIER_ACCOUNTS};
@@ -212,7 +212,7 @@ fn reverse_slice<B: Costs + Suppliers>(
     books.note_goods_debt(entity, (order_currency, kept_before), stamp.posting, (-debt_minor, -worth_minor))
 }
 
-/// Adds to the site's newest stock how much more an issue's units cost than the receipt's own, and returns the amount.
+/// Adds to the site's remaining stock how much more an issue's units cost than the receipt's own, and returns the amount.
 ///
 /// `own_layer`: the receipt's layer, if it is at this site. Then the share of its units that were sold stays in cost of sales, and only the site's
 /// own purchases count, whose cost no other site's feed can change.
@@ -243,14 +243,24 @@ fn keep_in_stock<B: Trails>(
         }
         difference_minor = share(difference_minor, 0, transferred, trail.end().max(transferred).max(1));
     }
-    let open: Vec<u64> =
-        books.read_cell(cell, |cell| cell.layers.iter().filter(|one| one.is_open()).map(|one| one.number).collect())?;
-    for layer in open.into_iter().rev() {
-        if counts(books, Some(layer))? {
-            return add_to_layer(books, cell, layer, difference_minor);
+    // A fall is shared by value, so that no layer would go below 0.
+    let weight = |one: &Layer| if difference_minor < 0 { one.left_minor() } else { one.left() };
+    let open: Vec<_> = books.read_cell(cell, |cell| {
+        cell.layers.iter().filter(|one| one.is_open()).map(|one| (one.number, weight(one))).collect()
+    })?;
+    let mut bearers = Vec::new();
+    for (layer, weight) in open {
+        if weight > 0 && counts(books, Some(layer))? {
+            bearers.push((layer, weight));
         }
     }
-    Ok(0)
+    let whole: i64 = bearers.iter().map(|(_, weight)| weight).sum();
+    let (mut at, mut kept_minor) = (0, 0);
+    for (layer, weight) in bearers {
+        kept_minor += add_to_layer(books, cell, layer, share(difference_minor, at, at + weight, whole))?;
+        at += weight;
+    }
+    Ok(kept_minor)
 }
 
 fn layer_of(part: &IssuePart) -> Option<u64> {

@@ -128,6 +128,21 @@ fn goods_go_back_from_any_site_without_a_cost_of_sales() {
     }
 }
 
+/// The store has 24 units at 10.00, and a later one. Ten go back as those of a receipt at 12.00: more than that one unit is worth.
+#[test]
+fn all_remaining_stock_bears_the_difference_of_a_return() {
+    let mut ledger = Ledger::new();
+    ledger.send("node/st-1", opened("O1", "A", 24, 24_000));
+    ledger.send("node/st-1", opened("O2", "A", 1, 1_000));
+    ledger.send("node/dc-1", received("R1", "A", 50, 60_000));
+    let mut fact = taken_back("V1", "R1", "A", 10, 12_000, ToSupplier);
+    let Fact::StockWrittenOff(off) = &mut fact else { unreachable!() };
+    off.reversed.as_mut().unwrap().receipt_node = "dc-1".into();
+    ledger.send("node/st-1", fact);
+    let booked = ["Assets:Inventory:St-1", "Expenses:CostOfGoodsSold"].map(|account| of(&mut ledger, account));
+    assert_eq!(booked, [13_000, 0]);
+}
+
 /// 10 units were billed at 10.10 in all: 4 that go back are worth 4.04, and the supplier owes as much.
 #[test]
 fn a_supplier_owes_for_goods_that_go_back_after_their_bill() {
