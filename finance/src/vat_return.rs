@@ -154,7 +154,7 @@ impl Lookups<'_> {
     /// The destination and the customer of a line's order.
     fn order(&self, line: &Line) -> Result<Option<(String, String)>, StoreError> {
         let is_order = !line.order_id.is_empty() && !line.rule.starts_with("counter.");
-        if is_order { self.reader.order_recipient(&line.order_id) } else { Ok(None) }
+        if is_order { self.reader.order_recipient(line) } else { Ok(None) }
     }
 }
 

@@ -185,6 +185,8 @@ pub mod practice {
     pub const MARKETPLACE_SALES: u32 = 13;
     /// An order to a place outside its country's VAT area, such as Jersey, is an export.
     pub const VAT_TERRITORIES: u32 = 14;
+    /// VAT returns follow an order to its new address.
+    pub const ADDRESSES_FOLLOWED: u32 = 14;
     /// A till sale's invoice has the restocking fees that were kept.
     pub const TILL_FEES_INVOICED: u32 = 14;
     /// A site that never had a goods receipt of an item values its found units, and returns without a receipt, at the cost of its last transfer.

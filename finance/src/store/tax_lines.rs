@@ -12,6 +12,7 @@ use stockmesh_finance_core::vat::sorting::Line;
 use stockmesh_types::{BusinessDate, Currency};
 
 use super::read::{Reader, currency};
+use super::tax_sums::DESTINATION;
 use super::values::{StoreError, signed, unsigned};
 
 /// The rows of `tax_period`, less those of `tax_line`.
@@ -206,12 +207,13 @@ impl Reader {
         Ok(lines)
     }
 
-    /// An order's destination and customer; `None`: the books have no such order.
-    pub(crate) fn order_recipient(&self, order_id: &str) -> Result<Option<(String, String)>, StoreError> {
-        let sql =
-            "SELECT coalesce(state ->> 'destination', ''), coalesce(state ->> 'customer', '') FROM sale WHERE id = ?1";
-        let mut select = self.connection().prepare_cached(sql)?;
-        Ok(select.query_row([order_key(order_id)], |row| Ok((row.get(0)?, row.get(1)?))).optional()?)
+    /// The destination that a line's order had then, and its customer; `None`: the books have no such order.
+    pub(crate) fn order_recipient(&self, line: &Line) -> Result<Option<(String, String)>, StoreError> {
+        let mut select = self.connection().prepare_cached(&format!(
+            "SELECT {DESTINATION}, coalesce(state ->> 'customer', '') FROM sale, (SELECT ?2 AS entry) AS t WHERE id = ?1"
+        ))?;
+        let key = params![order_key(&line.order_id), signed(line.entry)];
+        Ok(select.query_row(key, |row| Ok((row.get(0)?, row.get(1)?))).optional()?)
     }
 
     /// An order's tax of one jurisdiction by month, up to an entry, with a node that supplied in that month; empty: none did.

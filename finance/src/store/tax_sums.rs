@@ -14,10 +14,22 @@ use super::values::{StoreError, signed};
 /// Tax lines with their entries.
 pub(super) const TAX_LINES: &str = "tax_line AS t CROSS JOIN entry ON entry.number = t.entry";
 
-/// The columns of `tax_sum` from `kind` to `destination`, for a row of [`TAX_LINES`]. An order's destination never changes.
-pub(super) const TAX_DIMENSIONS: &str = "kind, jurisdiction, rate_ppm, t.currency, channel, node, iif(line < 0, '', rule), \
-     iif(rate_ppm <> 0 OR rule GLOB 'counter.*', '', \
-     coalesce((SELECT state ->> 'destination' FROM sale WHERE id = 'order:' || order_id), ''))";
+/// The destination that a row of `sale` had at the entry `t.entry`. No later change of address alters it.
+macro_rules! destination {
+    () => {
+        "coalesce((SELECT value ->> 1 FROM json_each(sale.state, '$.earlier_destinations') WHERE value ->> 0 >= t.entry \
+         ORDER BY key LIMIT 1), sale.state ->> 'destination', '')"
+    };
+}
+pub(super) const DESTINATION: &str = destination!();
+
+/// The columns of `tax_sum` from `kind` to `destination`, for a row of [`TAX_LINES`].
+pub(super) const TAX_DIMENSIONS: &str = concat!(
+    "kind, jurisdiction, rate_ppm, t.currency, channel, node, iif(line < 0, '', rule), \
+     iif(rate_ppm <> 0 OR rule GLOB 'counter.*', '', coalesce((SELECT ",
+    destination!(),
+    " FROM sale WHERE id = 'order:' || order_id), ''))"
+);
 
 /// Lines that differ only in their entries and orders.
 pub(crate) struct TaxSum {

@@ -1,5 +1,7 @@
 //! Tests VAT returns of a UK and a German business against a tally of their events. The tally knows the law, and nothing of the books.
 
+mod addresses;
+
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 

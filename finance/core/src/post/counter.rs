@@ -116,6 +116,7 @@ pub(super) fn sold_at_counter<B: Banking + Documents + Ledger + Pools + Sales + 
         cancelled_refunded_minor: 0,
         money: SaleMoney::default(),
         destination: String::new(),
+        earlier_destinations: Vec::new(),
         invoiced: None,
     };
     books.add_lines(&key, sale, (1..).zip(lines).collect());

@@ -182,6 +182,7 @@ impl<R: Records> Books<R> {
             Fact::OrderLineCancelled(fact) => orders::order_line_cancelled(self, incoming, fact),
             Fact::OrderChargesCancelled(fact) => charges::order_charges_cancelled(self, incoming, fact),
             Fact::OrderTaxChanged(fact) => tax_changes::order_tax_changed(self, incoming, fact),
+            Fact::OrderDeliveryChanged(fact) => tax_changes::order_delivery_changed(self, incoming, fact),
             Fact::PurchaseOrderPlaced(fact) => office::purchase_order_placed(self, incoming, fact),
             Fact::OrderHeld(fact) => {
                 let reason = fact.hold.as_ref().map_or(0, |hold| hold.reason);
@@ -221,7 +222,6 @@ impl<R: Records> Books<R> {
             | Fact::ItemRanged(_)
             | Fact::AllocationOpened(_)
             | Fact::CancellationRequested(_)
-            | Fact::OrderDeliveryChanged(_)
             | Fact::RightsReturned(_)
             | Fact::RecallRequested(_)
             | Fact::GrantPolicySet(_)

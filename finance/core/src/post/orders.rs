@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms};
+use stockmesh_proto::common::v1::{HoldReason, Order, PaymentTerms, Place};
 use stockmesh_proto::convert::{currency, required, specified};
 use stockmesh_proto::feed::v1::{OrderHoldLifted, OrderLineCancelled, OrderPlaced};
 use stockmesh_proto::tax_rates::territory;
@@ -64,11 +64,7 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
     let prices = lines.iter().map(|(_, line)| &line.price).chain(charges.iter().map(|charge| &charge.price));
     let money = SaleMoney { placed_minor: prices.clone().map(Price::owed_minor).sum(), ..SaleMoney::default() };
     let place = order.ship_to.as_ref().filter(|_| books.settings().practice >= practice::VAT_RETURNS);
-    let destination = place.map(|place| {
-        let apart = territory(&place.country_code, &place.postal_code);
-        let apart = apart.filter(|_| books.settings().practice >= practice::VAT_TERRITORIES);
-        apart.unwrap_or_else(|| country_code(&place.country_code)).to_owned()
-    });
+    let destination = place.map(|place| destination(books.settings(), place));
     let mut sale = Sale {
         entity,
         channel,
@@ -80,6 +76,7 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
         cancelled_refunded_minor: 0,
         money,
         destination: destination.unwrap_or_default(),
+        earlier_destinations: Vec::new(),
         invoiced: None,
     };
     note_prices(&mut sale, prices, None, books.settings().practice);
@@ -87,6 +84,13 @@ pub(super) fn order_placed<B: Currencies + Documents + Ledger + Nodes + Sales + 
     books.put_document(key.clone(), fingerprint(fact));
     books.wake(key);
     Ok(())
+}
+
+/// The country or territory by which VAT returns sort an order's untaxed goods.
+pub(super) fn destination(settings: &Settings, place: &Place) -> String {
+    let apart = territory(&place.country_code, &place.postal_code);
+    let apart = apart.filter(|_| settings.practice >= practice::VAT_TERRITORIES);
+    apart.unwrap_or_else(|| country_code(&place.country_code)).to_owned()
 }
 
 /// Prepayment for lines and charges of an order.

@@ -243,7 +243,8 @@ fn post_unpaid<B: Currencies + Ledger>(
     Ok(())
 }
 
-fn post_paid_ahead<B: Ledger>(
+/// Posts the change of the taxes and zero-rated amounts that are due ahead of dispatch.
+pub(super) fn post_paid_ahead<B: Ledger>(
     books: &mut B,
     order_id: &str,
     sale: &mut Sale,

@@ -68,6 +68,9 @@ pub struct Sale {
     /// Country that an order's goods go to; empty at counters, and where an earlier release did not keep it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub destination: String,
+    /// The destinations that it had before, the oldest first, each after the number of the last entry that it applies to.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_destinations: Vec<(u64, String)>,
     /// Set once a customer has asked for an invoice: what the documents add up to, by `line 1` or `charge 1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invoiced: Option<BTreeMap<String, BillLine>>,
