@@ -116,6 +116,13 @@ impl Standing {
         allocations.find(at_work).map(|allocation| allocation.node.as_str())
     }
 
+    /// A site that works on although the order is on hold: a hold that came with added goods keeps back only those.
+    #[must_use]
+    pub fn site_ahead_of_holds(&self) -> Option<&str> {
+        let holds = &self.status.holds;
+        self.site_at_work().filter(|_| !holds.is_empty() && holds.iter().all(|hold| hold.placed_by.is_empty()))
+    }
+
     /// The first site that has not answered a cancellation yet.
     #[must_use]
     pub fn site_cancelling(&self) -> Option<&str> {
@@ -215,6 +222,7 @@ impl Standing {
 
 #[cfg(test)]
 mod tests {
+    use stockmesh_proto::common::v1::OrderHold;
     use stockmesh_proto::common::v1::{ChargeKind, LinePrice, Order, OrderCharge, OrderLine, PaymentTerms, TaxLine};
 
     use super::*;
@@ -282,6 +290,11 @@ mod tests {
     fn a_site_is_at_work_once_it_has_heard_of_the_order() {
         let mut standing = three_mugs();
         assert_eq!(standing.site_at_work(), Some("store-1"));
+        assert_eq!(standing.site_ahead_of_holds(), None);
+        for (placed_by, site) in [("", Some("store-1")), ("user/ann", None)] {
+            standing.status.holds.push(OrderHold { placed_by: placed_by.into(), ..OrderHold::default() });
+            assert_eq!(standing.site_ahead_of_holds(), site);
+        }
         standing.status.lines[0].allocations[0].shipped = 1;
         assert_eq!(standing.site_at_work(), None);
         standing.status.lines[0].allocations[0] = allocation("store-1", 1, true);

@@ -24,8 +24,9 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_proto::desk::v1::PostalAddress;
 use stockmesh_proto::prices::set_taxes;
+use stockmesh_proto::tax_rates::territory;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{Reason, Reject, country_code};
 
 use super::actions::missing;
 use super::texts::amendments as say;
@@ -154,6 +155,12 @@ impl Change {
         message
     }
 
+    fn leaves_tax_area(&self, order: &Order) -> bool {
+        let (Self::Send(new), Some(old)) = (self, &order.ship_to) else { return false };
+        country_code(&new.country_code) != country_code(&old.country_code)
+            || territory(&new.country_code, &new.postal_code) != territory(&old.country_code, &old.postal_code)
+    }
+
     /// `by_terms`: the desk has no payments of the order.
     fn effects(&self, quote: &QuoteOrderResponse, standing: &Standing, by_terms: bool, locale: &Locale) -> Vec<String> {
         let mut nodes: Vec<&str> = quote.units.iter().map(|units| units.node.as_str()).collect();
@@ -172,14 +179,18 @@ impl Change {
             Self::Deliver(_) | Self::Send(_) => None,
         };
         let currency = standing.status.order.as_ref().map(|order| order.currency_code.as_str()).unwrap_or_default();
+        let at_work = standing.site_at_work().map(|site| locale.site(site));
+        let is_split = is_new && at_work.is_some();
         let money = match added.unwrap_or_default().owed_minor() + quote.tax_change_minor {
             0 => say::COSTS_NOTHING.to_owned(),
-            more @ 1.. => say::costs(standing.terms(), by_terms, &locale.money(more, currency)),
+            more @ 1.. => say::costs(standing.terms(), by_terms, is_split, &locale.money(more, currency)),
             less => say::costs_less(standing.terms(), by_terms, &locale.money(-less, currency)),
         };
         let mut effects = vec![locale.with_site_names(&say::leaves(&nodes, &day, is_short, is_new)), money];
         if quote.tax_change_minor != 0 {
             effects.insert(1, say::TAX_CHANGES.to_owned());
+        } else if standing.status.order.as_ref().is_some_and(|order| self.leaves_tax_area(order)) {
+            effects.push(say::OTHER_TAX_AREA.to_owned());
         }
         match self {
             Self::Add(line) => {
@@ -189,7 +200,7 @@ impl Change {
             Self::Send(address) => effects.insert(0, say::goes_to(address, locale)),
             Self::Deliver(_) => {}
         }
-        effects.extend(standing.site_at_work().filter(|_| !is_new).map(|site| say::gives_back(&locale.site(site))));
+        effects.extend(at_work.map(|site| if is_new { say::works_on(&site) } else { say::gives_back(&site) }));
         effects
     }
 }
@@ -440,6 +451,15 @@ mod tests {
         ] {
             assert_eq!(read(query).unwrap_err().field, field);
         }
+    }
+
+    #[test]
+    fn an_address_leaves_the_tax_area_with_its_country_or_territory() {
+        let jersey = Place { country_code: "GB".into(), postal_code: "JE2 3AB".into(), ..Place::default() };
+        let order = Order { ship_to: Some(jersey), ..order() };
+        let leaves = |to| read(&format!("/?change=address&city=X&{to}")).unwrap().leaves_tax_area(&order);
+        let addresses = ["country=gb&postal_code=JE3+1AA", "country=gb&postal_code=LS2+7EW", "country=fr"];
+        assert_eq!(addresses.map(leaves), [false, true, true]);
     }
 
     #[test]

@@ -209,6 +209,8 @@ fn warnings(visitor: &Visitor, view: &OrderView, subject: Option<&Subject<'_>>) 
         .collect();
     let mut short = BTreeSet::new();
     if let Some(subject) = subject {
+        let ahead = subject.standing.site_ahead_of_holds();
+        texts.extend(ahead.map(|site| say::amendments::works_on(&visitor.locale.site(site))));
         let mut owed_minor = 0;
         for leg in view.trail.legs.iter().filter(|leg| leg.command.step == Step::ByHand) {
             owed_minor += leg.command.amount_minor;
@@ -229,7 +231,7 @@ fn summary<'a>(story: &'a OrderStory, subject: Option<&Subject<'_>>) -> &'a str 
     let is_held = story.state == "held" && story.lines.iter().all(|line| line.left == 0);
     match subject.filter(|_| is_held).map(|subject| subject.standing) {
         Some(standing) if standing.status.holds.iter().any(|hold| hold.reason() == HoldReason::Payment) => {
-            say::AWAITS_PAYMENT
+            if standing.site_ahead_of_holds().is_some() { say::AWAITS_FURTHER_PAYMENT } else { say::AWAITS_PAYMENT }
         }
         // A hold does not stop work that a site already has.
         Some(standing) if standing.cancel(&[]).asked.is_empty() => say::AWAITS_CHECK,

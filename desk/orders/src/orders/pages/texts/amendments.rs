@@ -29,6 +29,7 @@ pub const CHANGE: &str = "Update order";
 pub const DONE: &str = "Order updated";
 pub const SENT: &str = "Change sent to the site";
 pub const TAX_CHANGES: &str = "The tax on the order changes.";
+pub const OTHER_TAX_AREA: &str = "The new address is in another tax area, so the tax within the price can change.";
 pub const COSTS_NOTHING: &str = "The price stays as it is.";
 
 kit::texts! {
@@ -36,6 +37,7 @@ kit::texts! {
     at_work(site: &str) = "{site} has the work already, as it was ordered: cancel what has not shipped, and order it again";
     packed(site: &str) = "{site} has packed the order: cancel it, and order it again";
     cancelling(site: &str) = "A cancellation waits for {site} to confirm. Until then the goods are shown as leaving, and they still may.";
+    works_on(site: &str) = "{site} has the earlier goods already, and ships them without waiting. The added goods may leave in a parcel of their own.";
     gives_back(site: &str) = "{site} has the order, and picks it again with the change. If the parcel leaves first, the order stays as it is, and you are told.";
 }
 
@@ -64,18 +66,17 @@ pub fn leaves(nodes: &[&str], day: &str, is_short: bool, is_new: bool) -> String
     }
 }
 
-/// How further goods are paid. `by_terms`: the desk has no payments of the order.
-pub fn costs(terms: Terms, by_terms: bool, amount: &str) -> String {
+/// How further goods are paid. `by_terms`: the desk has no payments of the order. `is_split`: a site ships the earlier goods meanwhile.
+pub fn costs(terms: Terms, by_terms: bool, is_split: bool, amount: &str) -> String {
+    let waits = if is_split { "the added goods wait" } else { "the order waits" };
     match terms {
         Terms::Prepaid | Terms::OnShipment if by_terms => {
             format!(
-                "{amount} more is due, and the order waits for it. Collect it where the order was paid, then mark it as collected."
+                "{amount} more is due, and {waits} for it. Collect it where the order was paid, then mark it as collected."
             )
         }
         Terms::Prepaid | Terms::OnShipment => {
-            format!(
-                "{amount} more is due, and the order waits for it. Record it on the order, or send the payment link."
-            )
+            format!("{amount} more is due, and {waits} for it. Record it on the order, or send the payment link.")
         }
         Terms::OnAccount => format!("{amount} more is invoiced."),
     }

@@ -37,6 +37,8 @@ pub(crate) const IOSS_NUMBER: &str = "IOSS number";
 pub(crate) const SAY: &str = "Tell the customer";
 pub(crate) const AWAITS_PAYMENT: &str =
     "We have your order, and are waiting for your payment. We prepare it once it is paid.";
+pub(crate) const AWAITS_FURTHER_PAYMENT: &str =
+    "We are preparing your order. The added goods follow once they are paid.";
 pub(crate) const AWAITS_CHECK: &str = "We have your order, and are checking it. We prepare it as soon as that is done.";
 pub(crate) const PAYMENT_LINK: &str = "Payment link";
 pub(crate) const AWAITING_PAYMENT: &str = "Awaiting payment";
