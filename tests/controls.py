@@ -100,7 +100,7 @@ def adjustments(office: Owner, staff: Staff) -> None:
         return stef.post(form, {"seen": settled(), "quantity": quantity, "reason": "count", "do": "save"} | more)[1]
 
     before = settled()
-    that("Stock falls by 2, worth £10." in adjust(before - 2), "a small adjustment says its amount")
+    that("Stock falls by 2, worth about £10." in adjust(before - 2), "a small adjustment says its amount")
     eventually("its effect", lambda: shop.level()["on_hand"] != before - 2)
     before = settled()
     for quantity in (before + 11_100, before - 100):
@@ -118,11 +118,11 @@ def adjustments(office: Owner, staff: Staff) -> None:
     office.open(form)
     office.fill({"quantity": "11111"})
     office.save()
-    office.sees("the form asks before a large gain", r"Stock rises by 10,\d+, worth £5\d,\d+.*waits for another manager")
+    office.sees("the form asks before a large gain", r"Stock rises by 10,\d+, worth about £5\d,\d+.*waits for another manager")
     office.inspect()
     office.open("/today")
     office.follow("/stock/adjustment")
-    office.sees("the second person sees the amount and the transfer", r"Stock falls by \d+, worth £2,\d+.*Orders and transfers hold \d+ of these")
+    office.sees("the second person sees the amount and the transfer", r"Stock falls by \d+, worth about £2,\d+.*Orders and transfers hold \d+ of these")
     office.inspect()
     office.press("Approve")
     eventually("the approved adjustment", lambda: shop.level()["on_hand"] != 15)

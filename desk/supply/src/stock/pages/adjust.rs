@@ -77,7 +77,8 @@ fn uncovered(stock: &StockRow, site: &str, correction: &StockCorrection) -> i64 
 
 fn booking(visitor: &Visitor, correction: &StockCorrection, value: Option<i64>) -> String {
     let (locale, delta) = (&visitor.locale, correction.quantity - correction.seen);
-    let value = value.map_or_else(|| say::UNKNOWN_VALUE.to_owned(), |minor| locale.money(minor, locale.currency()));
+    let value = value
+        .map_or_else(|| say::UNKNOWN_VALUE.to_owned(), |minor| say::about(&locale.money(minor, locale.currency())));
     say::adjust_value(delta > 0, &locale.number(delta.abs()), &value)
 }
 
@@ -104,7 +105,7 @@ async fn page(visitor: &Visitor, stock: &StockRow, site: &str, editor: Editor, a
     let each = cost(Arc::clone(&visitor.desk), stock.item.clone(), 1).await.ok().flatten();
     let each = each.map(|minor| locale.money(minor, locale.currency())).unwrap_or_default();
     let fields = html! {
-        (facts(&[(&say::sellable_at(&locale.site(site)), &locale.number(now)), (say::UNIT_COST, &each)]))
+        (facts(&[(&say::sellable_at(&locale.site(site)), &locale.number(now)), (say::AVERAGE_COST, &each)]))
         div.body { @for field in [SEEN, CONFIRMED, QUANTITY, REASON, NOTE] { (editor.field(&field)) } }
     };
     let button = if asked.is_some() { say::CONFIRM_ADJUSTMENT } else { say::ADJUST_STOCK };

@@ -225,8 +225,8 @@ pub const ADJUST_REASON: &str = "Reason";
 pub const ADJUST_REASONS: [(&str, &str); 4] =
     [("count", "Correction"), ("damage", "Damaged"), ("loss", "Lost or stolen"), ("found", "Found")];
 pub const ADJUST_NOTE: &str = "Note";
-pub const ADJUST_EFFECT: &str = "The difference is booked at cost. Damaged units move to Held goods.";
-pub const UNIT_COST: &str = "Cost of a unit";
+pub const ADJUST_EFFECT: &str = "The difference is booked at this site's own cost, which can differ from the average. Damaged units move to Held goods.";
+pub const AVERAGE_COST: &str = "Average cost, all sites";
 pub const UNKNOWN_VALUE: &str = "an unknown amount";
 pub const CONFIRM_ADJUSTMENT: &str = "Confirm adjustment";
 pub const WAITS_FOR_SECOND: &str = "It waits for another manager.";
@@ -246,6 +246,7 @@ kit::texts! {
     variants(number: usize) = "{number} variants";
     sellable_at(site: &str) = "At {site} now";
     adjust_value(rises: bool, units: &str, value: &str) = "Stock {} by {units}, worth {value}.", if rises { "rises" } else { "falls" };
+    about(amount: &str) = "about {amount}";
     takes_promised(units: &str) = "Orders and transfers hold {units} of these. Transfers lose their units; orders get them elsewhere, or wait.";
     adjustment(item: &str, site: &str, from: &str, to: &str) = "Adjust {item} at {site} from {from} to {to}";
     changed_meanwhile(units: i64) = "the quantity has changed to {units} meanwhile: check yours, and save again";
