@@ -164,7 +164,11 @@ pub async fn send(client: &ServiceClient, node: &str, decision_id: &str, about: 
 
 /// The outcome of a form whose decision is on its way.
 pub fn sent(locale: &Locale, node: &str) -> Flash {
-    Flash::done(format!("Sent to {}", locale.site(node))).with(texts::SITE_JUDGES)
+    // Not green: the site may still refuse.
+    Flash {
+        tone: kit::web::Tone::Info,
+        ..Flash::done(format!("Sent to {}", locale.site(node))).with(texts::SITE_JUDGES)
+    }
 }
 
 /// Sends a person's decision to a node.

@@ -220,13 +220,14 @@ fn free_of_promises(draft: &mut Draft<'_>, stock_key: &StockKey, quantity: Quant
     if quantity <= free {
         return Ok(());
     }
-    let figures = format!(
-        "{on_hand} units of {stock_key} are on hand, {free} of them free of promises, and {quantity} are asked"
-    );
     let reject = if quantity > on_hand {
-        Reject::new(Reason::InsufficientOnHand, format!("{figures}: the others have left since they came"))
+        let message = format!("only {on_hand} units of {stock_key} are on hand, and {quantity} are asked");
+        Reject::new(Reason::InsufficientOnHand, message)
     } else {
-        let message = format!("{figures}: take {free} back, and the others when their orders are cancelled or moved");
+        let message = format!(
+            "{on_hand} units of {stock_key} are on hand, {free} of them free of promises, and {quantity} are asked: \
+             take {free} back, and the others when their orders are cancelled or moved"
+        );
         Reject::new(Reason::InsufficientRetained, message)
     };
     Err(reject.field("quantity"))

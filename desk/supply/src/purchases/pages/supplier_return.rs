@@ -14,7 +14,7 @@ use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_types::{MAX_QUANTITY, Reason, Reject};
 
 use crate::purchases::{self, GET, commands};
-use crate::stock::pages::ItemFacts;
+use crate::stock::{self, pages::ItemFacts};
 
 pub const ADDRESS: &str = "/purchase-orders/return";
 
@@ -30,6 +30,7 @@ mod say {
     kit::texts! {
         delivery(item: &str, day: &str, units: i64) = "{item}: {units} of the delivery on {day}";
         at_most(units: i64) = "At most {units} of this delivery can go back.";
+        only(site: &str, units: i64, condition: &str) = "{site} has only {units} {condition}.";
     }
 }
 
@@ -153,6 +154,22 @@ fn goods_field<'a>(options: &'a [(&'a str, &'a str)]) -> Field<'a> {
     Field::choice("delivery", "Goods", options)
 }
 
+/// The site would refuse too, but only after the form is gone.
+async fn check_stock(visitor: &Visitor, editor: &Editor, site: &str, goods: &SupplierReturn) -> Result<(), Reject> {
+    let (item, node) = (goods.stock_key.clone().unwrap_or_default().item, site.to_owned());
+    let level = visitor.desk.readers.read(move |connection| Ok(stock::level(connection, &item, &node)?)).await?;
+    let there = level.map_or(0, |level| match goods.condition() {
+        Condition::Damaged => level.units.damaged,
+        Condition::Quarantined => level.units.quarantined,
+        _ => level.units.sellable.max(0),
+    });
+    if goods.quantity <= there {
+        return Ok(());
+    }
+    let message = say::only(&visitor.locale.site(site), there, editor.get(&CONDITION));
+    Err(editor.blame(&QUANTITY, Reject::new(Reason::InsufficientOnHand, message)))
+}
+
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(GET)?;
     visitor.may(REVERSE_RECEIPT)?;
@@ -168,6 +185,7 @@ pub async fn submit(visitor: Visitor, form: Form) -> Reply {
     let (choices, editor) = (Choices::load(&visitor).await?, Editor::submitted(&visitor.locale, &form));
     let send = async {
         let (site, goods) = choices.read(&editor)?;
+        check_stock(&visitor, &editor, &site, &goods).await?;
         decisions::send(&visitor.client(), &site, &form.request()?, About::SupplierReturn(goods)).await?;
         Ok::<_, Reject>(decisions::sent(&visitor.locale, &site))
     };
