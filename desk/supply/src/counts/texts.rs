@@ -66,6 +66,12 @@ kit::texts! {
     before(counted: i64) = "Before: {counted}";
 }
 
+/// Documents with their units; empty: there are none.
+pub fn not_received(owed: &[(String, i64)]) -> String {
+    let parts = Vec::from_iter(owed.iter().map(|(document, units)| format!("{units} of {document}")));
+    if parts.is_empty() { String::new() } else { format!("Not received yet: {}", parts.join(", ")) }
+}
+
 pub fn standing(open: usize, in_review: usize) -> String {
     match (open, in_review) {
         (0, _) => "No count is open".to_owned(),

@@ -126,6 +126,23 @@ pub fn replace(connection: &Connection, kind: &str, document: &str, lines: &[Inc
     Ok(())
 }
 
+/// The documents that owe a site units of an item, with those units: transfers, and purchase orders that are due by a day.
+pub fn owed(
+    connection: &Connection,
+    item: &str,
+    node: &str,
+    day: BusinessDate,
+) -> Result<Vec<(String, Quantity)>, StoreError> {
+    let sql = "SELECT document, quantity FROM stock_incoming INDEXED BY stock_incoming_item \
+               WHERE item = ?1 AND node = ?2 AND (kind <> ?3 OR due_day <= ?4) ORDER BY due_day, kind, document, line";
+    let mut owed = Vec::new();
+    connection.each(sql, params![item, node, PURCHASE_ORDER, day.days()], |row| {
+        owed.push((row.get("document")?, row.get("quantity")?));
+        Ok(())
+    })?;
+    Ok(owed)
+}
+
 /// Adds the last sample to emptied levels.
 pub fn restore(connection: &Connection) -> Result<(), StoreError> {
     connection.each("SELECT * FROM stock_incoming", params![], |row| {

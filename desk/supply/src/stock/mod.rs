@@ -46,7 +46,7 @@ use tonic::service::RoutesBuilder;
 
 pub(crate) use documents::{TRANSFERS, stored_transfer, transfer_counts};
 pub use grpc::{get_history, list_incoming, list_levels, list_movements, list_transfers};
-pub(crate) use incoming::{OrderSamples, order_samples};
+pub(crate) use incoming::{OrderSamples, order_samples, owed};
 pub(crate) use levels::get as level;
 pub(crate) use levels::{ALL_SITES, counts};
 pub use minimums::set_minimums;

@@ -17,7 +17,7 @@ use stockmesh_proto::coordinator::v1::{
 };
 use stockmesh_proto::feed::v1::{self as feed, EntryBody};
 use stockmesh_service::access::Site;
-use stockmesh_types::{DAY_MS, NodeId, Principal, Reason};
+use stockmesh_types::{BusinessDate, DAY_MS, NodeId, Principal, Reason};
 
 use super::transfers::FetchedTransfer;
 use super::*;
@@ -363,6 +363,9 @@ fn incoming_goods_follow_their_documents_and_show_costs_only_on_request() {
     put(TransferState::Draft, 1);
     let total = tables.position("MUG", ALL_SITES);
     assert_eq!((total.incoming, total.next_due_date.as_str()), (10, "2026-12-14"));
+    let owed = |node, day| incoming::owed(&tables.0, "MUG", node, BusinessDate::parse(day).unwrap()).unwrap();
+    assert_eq!(owed("shop", "2026-12-13"), [("T-1".to_owned(), 4)]);
+    assert_eq!(["2026-12-13", "2026-12-14"].map(|day| owed("dc", day).len()), [0, 1]);
 
     let mut request = ListIncomingStockRequest { item: "MUG".into(), page_size: 1, ..Default::default() };
     assert_eq!(documents::incoming(&tables.0, &request, false).unwrap().lines[0].cost, None);

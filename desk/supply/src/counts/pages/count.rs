@@ -1,9 +1,10 @@
 //! The page of one count: its progress and lines, its review, and its cancellation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use desk_base::decisions::kinds::{MAX_NOTE, Subject};
 use desk_base::decisions::{self, statuses};
+use desk_base::sales::today;
 use desk_catalog::items::catalog::names;
 use kit::store::Connection;
 use kit::web::request::{Form, Visitor, address};
@@ -19,6 +20,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::{count_address, unless_hidden};
 use crate::counts::{texts as say, views};
+use crate::stock;
 
 const NOTE: Field = Field::text("note", say::NOTE).optional().max_length(MAX_NOTE).path("review.note");
 /// Field of the lines that are ticked for a recount.
@@ -41,10 +43,32 @@ async fn load(visitor: &Visitor) -> Result<(GetStockCountResponse, BTreeMap<Stri
     visitor.desk.readers.read(read).await
 }
 
+/// For each item with a surplus that is not booked yet, the transfers and due deliveries that may explain it.
+async fn owed_goods(
+    visitor: &Visitor,
+    count: &StockCount,
+    lines: &[StockCountLine],
+) -> Result<BTreeMap<String, String>, Reject> {
+    let is_reviewed = count.state() == CountState::InReview && !count.hides_expected;
+    let over = lines.iter().filter(|line| is_reviewed && line.difference > 0 && !line.booked);
+    let items: BTreeSet<String> = over.map(|line| item_of(line).to_owned()).collect();
+    let (node, day) = (count.node.clone(), today(&visitor.desk));
+    let read = move |connection: &Connection| {
+        let mut notes = BTreeMap::new();
+        for item in items {
+            let note = say::not_received(&stock::owed(connection, &item, &node, day)?);
+            notes.insert(item, note);
+        }
+        Ok(notes)
+    };
+    visitor.desk.readers.read(read).await
+}
+
 fn table<'a>(
     visitor: &Visitor,
     count: &'a StockCount,
     names: &'a BTreeMap<String, String>,
+    owed: &'a BTreeMap<String, String>,
 ) -> Table<'a, StockCountLine> {
     let sees_stock = visitor.client().may(SHOW_STOCK);
     Table::<StockCountLine>::new()
@@ -63,7 +87,8 @@ fn table<'a>(
             if line.attempts > 1 { cell.note(say::before(line.previous_counted)) } else { cell }
         })
         .column(Column::new(say::DIFFERENCE, "difference"), move |line| {
-            let cell = unless_hidden(count, line.difference);
+            let note = owed.get(item_of(line)).filter(|_| line.difference > 0).cloned();
+            let cell = unless_hidden(count, line.difference).note(note.unwrap_or_default());
             if line.difference == 0 { cell } else { cell.shown(badge(Tone::Care, &format!("{:+}", line.difference))) }
         })
         .column(Column::new(say::COUNTER, "counted_by"), |line| Cell::text(line.counter.trim_start_matches("system/")))
@@ -104,7 +129,8 @@ fn sidebar(visitor: &Visitor, count: &StockCount, may_cancel: bool) -> Html {
 async fn page(visitor: &Visitor, refused: Option<(&Form, &Reject)>) -> Reply {
     let (GetStockCountResponse { count, mut lines, site_problem, .. }, names) = load(visitor).await?;
     let (count, locale) = (count.unwrap_or_default(), &visitor.locale);
-    let mut table = table(visitor, &count, &names);
+    let owed = owed_goods(visitor, &count, &lines).await?;
+    let mut table = table(visitor, &count, &names, &owed);
     if let Some(format) = ExportFormat::of(&visitor.query)? {
         return table.export(locale, format, "count", &lines).await;
     }
