@@ -81,6 +81,7 @@ pub const QUANTITY: &str = "Quantity";
 pub const QUARANTINED: &str = "Quarantined";
 pub const READY_TO_SHIP: &str = "Ready to ship";
 pub const RECEIVED: &str = "Received";
+pub const RECEIVED_SHORT: &str = "Received short";
 pub const REPORT_SHORTAGE: &str = "Report shortage";
 pub const REFERENCE: &str = "Reference";
 pub const REFURBISHED: &str = "Refurbished";

@@ -45,6 +45,7 @@ pub fn state(transfer: &Transfer) -> (Tone, &'static str) {
         TransferState::ReadyToShip => (Tone::Info, say::READY_TO_SHIP),
         TransferState::InTransit => (Tone::Info, say::IN_TRANSIT),
         TransferState::PartiallyReceived => (Tone::Info, say::PARTIALLY_RECEIVED),
+        TransferState::Received if total(transfer).short > 0 => (Tone::Care, say::RECEIVED_SHORT),
         TransferState::Received => (Tone::Fine, say::RECEIVED),
     }
 }
@@ -372,6 +373,15 @@ mod tests {
         assert!(late(TransferState::ReadyToShip, "2026-12-13") && late(TransferState::PartiallyReceived, "2026-12-13"));
         assert!(!late(TransferState::Draft, "2026-12-13") && !late(TransferState::Received, "2026-12-13"));
         assert!(!late(TransferState::InTransit, "2026-12-14") && !late(TransferState::InTransit, ""));
+    }
+
+    #[test]
+    fn a_closed_transfer_says_whether_units_are_missing() {
+        let status = |short| {
+            let line = TransferLine { quantity: 4, shipped: 4, received: 4 - short, short, ..Default::default() };
+            state(&Transfer { state: TransferState::Received.into(), lines: vec![line], ..Default::default() }).1
+        };
+        assert_eq!([0, 1, 4].map(status), [say::RECEIVED, say::RECEIVED_SHORT, say::LOST_IN_TRANSIT]);
     }
 
     #[test]
