@@ -31,8 +31,6 @@ use super::texts::{Texts, preferred};
 
 /// First word of a proof of approval.
 const AGREEMENT: &str = "prices";
-/// Cookie of the ticket for pages.
-const SESSION: &str = "floor_session";
 /// How long a person stays signed in: a shift.
 const SHIFT_MS: i64 = 12 * 3_600_000;
 /// How long after a shift its steps are still accepted.
@@ -135,11 +133,19 @@ impl Tickets {
         self.signed(&[purpose.word(), person.name(), &roles, node, &since_ms, tag, &person.badge])
     }
 
+    /// The cookie of the ticket for pages. Browsers share cookies between the ports of a host, so each key has a name of its own.
+    #[must_use]
+    pub fn cookie_name(&self) -> String {
+        format!("floor_session_{:.8}", self.signature("cookie"))
+    }
+
+    fn signature(&self, text: &str) -> String {
+        hmac::sign(&self.0, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+
     fn signed(&self, parts: &[&str]) -> String {
         let text = parts.iter().map(|part| encoded(part)).collect::<Vec<_>>().join("|");
-        let signature: String =
-            hmac::sign(&self.0, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-        format!("{text}|{signature}")
+        format!("{text}|{}", self.signature(&text))
     }
 
     /// Verifies this node's signature on a ticket, and returns the ticket's parts.
@@ -195,7 +201,7 @@ impl Tickets {
 
 /// The person who is signed in at a browser.
 pub fn signed_in(floor: &Floor, headers: &HeaderMap) -> Option<Person> {
-    let person = floor.tickets.read(Purpose::Pages, &cookie(headers, SESSION)?)?;
+    let person = floor.tickets.read(Purpose::Pages, &cookie(headers, &floor.tickets.cookie_name())?)?;
     let lasts = (person.since_ms - CLOCKS_MS..person.since_ms + SHIFT_MS).contains(&now_ms());
     (lasts && !floor.api.nodes().get(&person.node)?.badges.is_gone(&person.badge)).then_some(person)
 }
@@ -341,7 +347,8 @@ pub async fn leave(State(floor): State<Arc<Floor>>, _: Form) -> Response {
 
 fn kept(floor: &Floor, ticket: &str, seconds: i64) -> (&'static str, String) {
     let secure = if floor.settings.cert.is_some() { "; Secure" } else { "" };
-    ("set-cookie", format!("{SESSION}={ticket}; Path=/; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}"))
+    let name = floor.tickets.cookie_name();
+    ("set-cookie", format!("{name}={ticket}; Path=/; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}"))
 }
 
 #[cfg(test)]
@@ -376,6 +383,7 @@ mod tests {
         assert_eq!(restarted.read(Purpose::Steps, &ticket), Some(person()));
         let other = Tickets::open(&dir.path().join("other")).unwrap();
         assert_eq!(other.read(Purpose::Steps, &ticket), None);
+        assert_eq!([&restarted, &other].map(|one| one.cookie_name() == tickets.cookie_name()), [true, false]);
         for wrong in
             ["", "|", &ticket.replace("dana", "ben"), &ticket[..ticket.len() - 1], &format!("{ticket}00"), "é|é"]
         {

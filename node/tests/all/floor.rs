@@ -66,7 +66,7 @@ impl Pages {
     /// Sends a form, and returns the response's status and text. `sender`: the signed-in person.
     pub(crate) async fn send(&mut self, sender: Option<&Person>, form: &str) -> (StatusCode, String) {
         let session = sender.map(|sender| self.floor.tickets.issue(Purpose::Pages, sender)).unwrap_or_default();
-        let request = Request::post("/do").header("cookie", format!("floor_session={session}"));
+        let request = Request::post("/do").header("cookie", format!("{}={session}", self.floor.tickets.cookie_name()));
         let request = request.body(Body::from(form.to_owned())).unwrap();
         let answer = Service::<Request<Body>>::call(&mut self.router, request).await.unwrap();
         let status = answer.status();
@@ -75,7 +75,8 @@ impl Pages {
     }
 
     pub(crate) async fn get(&mut self, person: &Person, path: &str) -> Vec<u8> {
-        let cookie = format!("floor_session={}", self.floor.tickets.issue(Purpose::Pages, person));
+        let cookie =
+            format!("{}={}", self.floor.tickets.cookie_name(), self.floor.tickets.issue(Purpose::Pages, person));
         let request = Request::get(path).header("cookie", cookie);
         let answer = Service::<Request<Body>>::call(&mut self.router, request.body(Body::empty()).unwrap()).await;
         to_bytes(answer.unwrap().into_body(), usize::MAX).await.unwrap().to_vec()
