@@ -9,6 +9,7 @@ use kit::web::request::{Form, Visitor};
 use kit::web::service_client::ask;
 use kit::web::{Editor, Field, Head, Reply};
 use maud::html;
+use stockmesh_desk_core::suppliers::vat_number;
 use stockmesh_proto::feed::v1::CustomerDetails;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceClient;
@@ -97,13 +98,15 @@ pub(super) async fn details_editor(
 }
 
 pub(super) fn read_details(editor: &Editor) -> Result<CustomerDetails, Reject> {
+    let (name, country_code) = (editor.text(&NAME)?, editor.text(&COUNTRY)?);
+    let vat_id = vat_number(&editor.text(&VAT)?, &country_code).map_err(|reject| editor.blame(&VAT, reject))?;
     Ok(CustomerDetails {
-        name: editor.text(&NAME)?,
+        name,
         street: editor.text(&STREET)?,
         city: editor.text(&CITY)?,
         postal_code: editor.text(&POSTCODE)?,
-        country_code: editor.text(&COUNTRY)?,
-        vat_id: editor.text(&VAT)?.replace([' ', '.', '-'], "").to_uppercase(),
+        country_code,
+        vat_id,
         company_id: editor.text(&COMPANY)?,
         email: editor.text(&EMAIL)?,
         reference: editor.text(&REFERENCE)?,

@@ -215,6 +215,9 @@ impl Locale {
             self.terms.signs.iter().find(|(code, _)| *code == currency_code).map_or(currency_code, |(_, sign)| *sign);
         let digits = text.trim();
         let digits = digits.strip_prefix(sign).unwrap_or(digits).trim();
+        if digits.starts_with(['-', '−']) {
+            return Err(Reject::new(Reason::InvalidValue, "the amount can't be negative").field("amount"));
+        }
         let (whole, fraction) = digits.split_once(self.terms.point).unwrap_or((digits, ""));
         let mut groups = whole.split(self.terms.group);
         let first = groups.next().unwrap_or_default();
@@ -423,6 +426,9 @@ mod tests {
         }
         for wrong in ["", "£", "5,00", "1,2345", "5.001", "-5", "five", "1,23,456", "5.0.0", "99999999999999999999"] {
             assert_eq!(british.read_money(wrong, "GBP").unwrap_err().field, "amount", "{wrong}");
+        }
+        for negative in ["-5", "£-5", "−£5.00"] {
+            assert_eq!(british.read_money(negative, "GBP").unwrap_err().message, "the amount can't be negative");
         }
     }
 

@@ -200,6 +200,7 @@ area! {
         pay_in: "Pay in", "Einzahlen";
         pay_out: "Pay out", "Auszahlen";
         amount: "Amount", "Betrag";
+        negative_amount: "The amount can't be negative", "Der Betrag darf nicht negativ sein";
         reason: "Reason", "Grund";
         purpose: "Note", "Notiz";
         from_safe: "From the safe", "Aus dem Tresor";

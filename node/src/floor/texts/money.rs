@@ -57,6 +57,9 @@ impl Texts {
             let message = format!("{shown:?} is no amount: write it like {}", self.money(1_250, currency.code()));
             Reject::new(Reason::InvalidValue, message).field("amount")
         };
+        if text.trim_start().starts_with(['-', '−']) {
+            return Err(Reject::new(Reason::InvalidValue, self.negative_amount).field("amount"));
+        }
         let places = usize::try_from(currency.exponent()).unwrap_or(0);
         let (whole, fraction) = text.trim().split_once(['.', ',']).unwrap_or((text.trim(), ""));
         let digits = format!("{whole}{fraction:0<places$}");
@@ -86,6 +89,7 @@ mod tests {
         {
             assert_eq!(de.read_money(text, euro).ok(), minor, "{text}");
         }
+        assert_eq!(de.read_money("-100", euro).unwrap_err().message, de.negative_amount);
         assert_eq!(en.read_money("1200", Currency::new("JPY").unwrap()), Ok(1_200));
     }
 }
