@@ -28,7 +28,8 @@ pub const NO_COST: Field = Field::checkbox("no_cost", "Import stock without a co
 pub const COUNTRY: Field = Field::country("country", "Country").optional().hint("For addresses that name none.");
 pub const REASON: Field = Field::text("reason", "Reason").optional().max_length(200);
 pub const CHANNEL: Field = Field::text("channel", "Channel").optional().hint("For rows that name none, such as web.");
-pub const TAX_INCLUDED: Field = Field::checkbox("tax_included", "Prices include tax");
+pub const TAX_INCLUDED: Field =
+    Field::checkbox("tax_included", "Prices include tax").hint("Unless the file says otherwise.");
 pub const DEFAULT_SITE: Field = Field::site("site", "Site").optional().hint("For a file without a column of sites.");
 pub const SITE_NAMES: Field =
     Field::area("site_names", "Other names of sites", 2).optional().hint("One on each line: High Street = Leeds");

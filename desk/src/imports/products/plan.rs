@@ -456,6 +456,9 @@ pub async fn plan(
     }
     faults.sort();
     outcome.add_faults(&table, &faults);
+    if let Some(is_included) = prices_include_tax.filter(|is_included| *is_included == options.prices_exclude_tax) {
+        outcome.note((if is_included { say::HEADING_WITH_TAX } else { say::HEADING_WITHOUT_TAX }).to_owned());
+    }
     taxes.notes().for_each(|note| outcome.note(note));
     remarks.into_iter().for_each(|(remark, count)| outcome.note(say::counted(remark, count)));
     let Tally { mut preview, mut work, stock, categories, .. } = tally;

@@ -59,6 +59,9 @@ pub const NOT_YOUR_STOCK: &str = "quantities left out, because opening stock nee
 pub const SUPPLIER_COST: &str = "quantities valued at their supplier's price, because they have no cost";
 pub const NO_COST: &str = "quantities left out, because they have no cost (add it, or import them at zero value)";
 pub const NOT_YOUR_PRICES: &str = "prices left out, because they need a merchandiser or a controller";
+pub const HEADING_WITH_TAX: &str = "The heading of the price column says that prices include tax, so none is added.";
+pub const HEADING_WITHOUT_TAX: &str =
+    "The heading of the price column says that prices exclude tax, so tax is added on top.";
 pub const STILL_WITHOUT_TAX: &str =
     "prices taken without tax, like the item’s present price (if they include it, head the column “Price incl. tax”)";
 pub const NO_WEIGHT: &str =
