@@ -235,6 +235,12 @@ def buyer(office: Office) -> None:
     office.sees("the warehouse has the good units only", "Daventry 22 ", "tbody tr")
     office.search("PO-1001")
     office.sees("the purchase order expects the refused units again", "Received 10 of 40")
+    office.become(OWNER)
+    office.open("/purchase-orders/return?id=PO-1001")
+    office.fill({"site": "Leeds", "quantity": "10", "condition": "Quarantined"})
+    office.browser.click("main button.main")
+    kept = office.browser.run("return document.querySelector('main [name=quantity]').value")
+    office.checks.that("Leeds has only 0 quarantined" in office.text() and kept == "10", "a return of more than a site has stays in its form")
 
 
 def merchandiser(office: Office) -> None:
@@ -265,6 +271,10 @@ def receivables(office: Office) -> None:
     account = office.browser.here()
     office.follow("/receivables/details")
     office.fill({"name": "Model Cafe Ltd", "street": "7 Model Lane", "city": "Leeds", "postal_code": "LS1 1AA", "country_code": "United Kingdom"})
+    office.fill({"vat_id": "GB123456789"})
+    office.press("Save details")
+    office.checks.that("check digits" in office.text(), "a mistyped VAT number is refused")
+    office.fill({"vat_id": "GB999999973"})
     office.save()
     office.follow("/receivables/terms")
     office.fill({"limit": "500.00", "reason": "Two good references"})
