@@ -180,10 +180,12 @@ pub(crate) fn named(
         number: String::new(),
         date,
         customer: String::new(),
+        prepaid_minor: 0,
     };
     match item.part.kind {
         PartKind::Bill => {
             if let Some(OfficeRecord::Invoice(invoice)) = reader.office(&invoice_key(&id))? {
+                item.prepaid_minor = -invoice.unmatched_prepaid_minor();
                 item.document_kind = match (invoice.reserved_minor, &invoice.hold) {
                     (0, None) => String::new(),
                     (0, Some(_)) => "on-hold".to_owned(),

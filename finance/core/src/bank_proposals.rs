@@ -11,7 +11,7 @@ use stockmesh_types::{BusinessDate, Currency};
 
 use crate::accounts::{PAYMENT_FEES, VAT_DUE};
 use crate::records::{BankItem, BankPart, BankRule, MAX_CARD_FEE_PERCENT, PartKind};
-use crate::unbanked::{Unbanked, candidates, squeezed};
+use crate::unbanked::{Unbanked, candidates, squeezed, words};
 
 /// Longest run of days in one payout, and longest wait for it after its last day.
 const MAX_RUN_DAYS: usize = 7;
@@ -43,6 +43,16 @@ pub struct OpenItem {
     pub date: BusinessDate,
     /// Customer of an invoice or of unapplied money, as orders name them; may be empty.
     pub customer: String,
+    /// The share of `part` that a bill states as already paid, minor units with the same sign.
+    pub prepaid_minor: i64,
+}
+
+impl OpenItem {
+    /// Whether an amount is all of it, its prepaid share, or the rest.
+    fn has_amount(&self, minor: i64) -> bool {
+        let whole_minor = self.part.amount_minor;
+        minor != 0 && [whole_minor, self.prepaid_minor, whole_minor - self.prepaid_minor].contains(&minor)
+    }
 }
 
 /// The best match of a line.
@@ -83,7 +93,11 @@ fn several(line: &BankItem, items: &[&OpenItem]) -> Option<Proposal> {
     let of_parties = items.iter().filter(|item| matches!(item.part.kind, PartKind::Bill | PartKind::Invoice));
     let mut of_party: Vec<_> = of_parties.clone().filter(|item| says(&short_name(&item.party))).collect();
     of_party.sort_by_key(|item| item.date);
-    let named: Vec<_> = of_parties.filter(|item| says(&item.number)).collect();
+    // A number as short as `A-1` needs its party's name beside it.
+    let says_short = |item: &OpenItem| {
+        words(&text_of(line)).any(|word| word.eq_ignore_ascii_case(&item.number)) && says(&short_name(&item.party))
+    };
+    let named: Vec<_> = of_parties.filter(|item| says(&item.number) || says_short(item)).collect();
     let parts = |items: &[&&OpenItem]| items.iter().map(|item| item.part.clone()).collect::<Vec<_>>();
     let fits = |items: &[&&OpenItem]| items.iter().map(|item| item.part.amount_minor).sum::<i64>() == line.amount_minor;
     if fits(&named) {
@@ -155,9 +169,16 @@ fn named_orders(line: &BankItem, orders: &BTreeMap<&str, Vec<&OpenItem>>) -> Opt
     }
 }
 
-fn document(line: &BankItem, items: &[&OpenItem], currency: Currency) -> Option<Proposal> {
+/// A document with the line's amount. A line that names one of `parties` pays nobody else, unless it has their document's number.
+fn document(line: &BankItem, items: &[&OpenItem], parties: &BTreeSet<String>, currency: Currency) -> Option<Proposal> {
     let said = squeezed(&text_of(line));
-    let same = items.iter().enumerate().filter(|(_, item)| item.part.amount_minor == line.amount_minor);
+    let says = |text: &str| squeezed(text).len() > 2 && said.contains(&squeezed(text));
+    let names_nobody = !parties.iter().any(|party| said.contains(party));
+    let may_be_meant = |item: &OpenItem| {
+        let is_named = || says(&short_name(&item.party)) || says(&item.number) || says(&item.part.id);
+        names_nobody || item.party.is_empty() || is_named()
+    };
+    let same = items.iter().enumerate().filter(|(_, item)| item.has_amount(line.amount_minor) && may_be_meant(item));
     let documents = same.map(|(at, item)| Unbanked {
         kind: at.to_string(),
         id: if item.number.is_empty() || said.contains(&squeezed(&item.part.id)) {
@@ -169,14 +190,17 @@ fn document(line: &BankItem, items: &[&OpenItem], currency: Currency) -> Option<
         party: short_name(&item.party),
         // Bills and invoices may be paid at any age.
         date: if item.part.kind == PartKind::Document { item.date } else { line.date },
-        amount_minor: item.part.amount_minor,
+        amount_minor: line.amount_minor,
     });
     let found = candidates(line, &documents.collect::<Vec<_>>(), currency);
     let found = found.iter().filter_map(|one| Some((one, items[one.document.kind.parse::<usize>().ok()?])));
     // On a tie, money that is known to have moved comes before somebody else's invoice of that amount.
     let (best, item) =
         found.min_by_key(|(one, item)| (std::cmp::Reverse(one.points), item.part.kind != PartKind::Document))?;
-    proposal(vec![item.part.clone()], best.is_clear || item.document_kind == "transfer")
+    proposal(
+        vec![BankPart { amount_minor: line.amount_minor, ..item.part.clone() }],
+        best.is_clear || item.document_kind == "transfer",
+    )
 }
 
 /// A line that names a party with open documents may pay those, whatever the rule says.
@@ -320,6 +344,8 @@ pub fn propose(
 ) -> Vec<Proposal> {
     let of = |wanted: fn(PartKind) -> bool| items.iter().filter(|item| wanted(item.part.kind)).collect::<Vec<_>>();
     let mut documents = of(|kind| !matches!(kind, PartKind::CardTakings | PartKind::Cash | PartKind::Order));
+    let names = documents.iter().map(|item| squeezed(&short_name(&item.party)));
+    let parties: BTreeSet<String> = names.filter(|name| name.len() > 2).collect();
     let mut orders = BTreeMap::<&str, Vec<&OpenItem>>::new();
     for item in of(|kind| kind == PartKind::Order) {
         orders.entry(order_number(&item.part.id)).or_default().push(item);
@@ -337,13 +363,13 @@ pub fn propose(
     let (mut found, mut banked): (Vec<Option<Proposal>>, _) = (vec![None; lines.len()], BTreeMap::new());
     // Clear matches come first, so that a mere equal amount takes no document from the line that names it.
     for (line, found) in lines.iter().zip(&mut found) {
-        *found = document(line, &documents, currency).filter(|found| found.is_clear);
+        *found = document(line, &documents, &parties, currency).filter(|found| found.is_clear);
         take(&mut documents, found);
     }
     for (line, found) in lines.iter().zip(&mut found).filter(|(_, found)| found.is_none()) {
         *found = several(line, &documents)
             .or_else(|| named_orders(line, &orders))
-            .or_else(|| document(line, &documents, currency))
+            .or_else(|| document(line, &documents, &parties, currency))
             .or_else(|| by_rule(line, rules, &documents));
         take(&mut documents, found);
         for part in found.iter().flat_map(|found| &found.parts) {
@@ -379,6 +405,7 @@ mod tests {
             number: String::new(),
             date,
             customer: String::new(),
+            prepaid_minor: 0,
         };
         let items = [item(PartKind::Cash, 40_000), item(PartKind::CardTakings, 4_498)];
         for (text, kind) in [
@@ -407,6 +434,7 @@ mod tests {
                 number: String::new(),
                 date,
                 customer: String::new(),
+                prepaid_minor: 0,
             }
         });
         let proposed = |amount_minor| -> Vec<String> {
@@ -424,7 +452,7 @@ mod tests {
     fn a_customers_overpayment_is_proposed_as_their_credit() {
         let (part, date) = (BankPart::new(PartKind::Invoice, "OLD-1", 42_000), BusinessDate::from_days(20_000));
         let [document_kind, party, number, customer] = ["", "Meadow Florists Ltd", "UK-7", "c-1"].map(String::from);
-        let items = [OpenItem { part: part.clone(), document_kind, party, number, date, customer }];
+        let items = [OpenItem { part: part.clone(), document_kind, party, number, date, customer, prepaid_minor: 0 }];
         let proposed = |text: &str| {
             let (reference, document) = Default::default();
             let line = BankItem { date, amount_minor: 50_000, reference, text: text.into(), document, matched: None };
@@ -440,12 +468,45 @@ mod tests {
         let date = BusinessDate::from_days(20_000);
         let items = [(PartKind::Invoice, "A-1"), (PartKind::Document, "P-1")].map(|(kind, id)| {
             let (document_kind, party, number, customer) = Default::default();
-            OpenItem { part: BankPart::new(kind, id, 42_000), document_kind, party, number, date, customer }
+            OpenItem {
+                part: BankPart::new(kind, id, 42_000),
+                document_kind,
+                party,
+                number,
+                date,
+                customer,
+                prepaid_minor: 0,
+            }
         });
         let (reference, document) = Default::default();
         let line = BankItem { date, amount_minor: 42_000, reference, text: "CHEQUE".into(), document, matched: None };
         let proposed = propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap()).remove(0);
         assert_eq!((proposed.parts, proposed.is_clear), (vec![items[1].part.clone()], false));
+    }
+
+    #[test]
+    fn a_line_pays_the_supplier_that_it_names_and_may_be_the_prepaid_share_of_a_bill() {
+        let date = BusinessDate::from_days(20_000);
+        let bills =
+            [("Ads Ireland", "AD-1", -20_000, 0), ("Acme Ltd", "A-1", -72_000, -20_000), ("Swift", "S-1", -5_700, 0)];
+        let items = bills.map(|(party, number, minor, prepaid_minor)| {
+            let (part, (document_kind, customer)) = (BankPart::new(PartKind::Bill, number, minor), Default::default());
+            OpenItem { part, document_kind, party: party.into(), number: number.into(), date, customer, prepaid_minor }
+        });
+        for (text, amount_minor, bill, is_clear) in [
+            ("ACME LTD A-1", -20_000, Some("A-1"), true),
+            ("CARD ACME", -20_000, Some("A-1"), true),
+            ("ACME LTD A-1", -52_000, Some("A-1"), true),
+            ("ACME LTD A-1", -5_700, Some("A-1"), false),
+            ("ACME LTD", -5_700, None, false),
+            ("FASTER PAYMENT", -5_700, Some("S-1"), false),
+        ] {
+            let (reference, document) = Default::default();
+            let line = BankItem { date, amount_minor, reference, text: text.into(), document, matched: None };
+            let found = propose(&[&line], &items, &[], &[], Currency::new("GBP").unwrap()).remove(0);
+            let parts = Vec::from_iter(bill.map(|id| BankPart::new(PartKind::Bill, id, amount_minor)));
+            assert_eq!((found.parts, found.is_clear), (parts, is_clear), "{text} {amount_minor}");
+        }
     }
 
     #[test]
@@ -462,6 +523,7 @@ mod tests {
                         number,
                         date,
                         customer,
+                        prepaid_minor: 0,
                     }
                 },
             );

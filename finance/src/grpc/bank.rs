@@ -43,7 +43,7 @@ fn account_of(reader: &Reader, statement_id: &str) -> Result<Option<Account>, St
         .map(Some)
 }
 
-fn wire_item(OpenItem { part, document_kind, party, number, date, customer }: OpenItem) -> wire::BankItem {
+fn wire_item(OpenItem { part, document_kind, party, number, date, customer, .. }: OpenItem) -> wire::BankItem {
     wire::BankItem { part: Some(part.into()), document_kind, party, number, date: date.to_string(), customer }
 }
 
