@@ -17,7 +17,7 @@ use stockmesh_types::{BusinessDate, LegalEntity};
 
 use crate::money::decimal_of;
 use crate::store::{Amounts, LastDay, OpenItem, Reader, StoreError, TaxAccount};
-use crate::tax_report::{RowKey, Treatment, tax_report};
+use crate::tax_report::{RowKey, TaxReport, Treatment, tax_report};
 use crate::vat_return::visit_untaxed;
 
 /// The close keeps its details for ever, and a shop that states no tax has one for each order.
@@ -151,8 +151,9 @@ fn tax_item(reader: &Reader, entity: &str, period: Period) -> Result<Checked, St
             faults.push(format!("{account} has {has} {currency}, the tax report {says}"));
         }
     }
-    let report = tax_report(reader, entity, period, period)?;
-    for (RowKey { currency, jurisdiction, rate_ppm, treatment, .. }, row) in &report.rows {
+    // The report drops the bases of tax that is due on purchases.
+    let ledger = TaxReport::of(&reader.taxes(entity, period, period)?, &reader.present_settings()?);
+    for (RowKey { currency, jurisdiction, rate_ppm, treatment, .. }, row) in &ledger.rows {
         for (what, sums) in [("supplies", row.supplies), ("returns", row.returns)] {
             // The base of an earlier release's postings may not be known.
             let beyond = if sums.lines == 0 { 0 } else { sums.beyond_rounding(*rate_ppm) };
@@ -166,7 +167,7 @@ fn tax_item(reader: &Reader, entity: &str, period: Period) -> Result<Checked, St
             }
         }
     }
-    for ((_, currency, jurisdiction), total) in &report.totals {
+    for ((_, currency, jurisdiction), total) in &tax_report(reader, entity, period, period)?.totals {
         let [output, input, owed] =
             [total.output_minor, total.input_minor, total.owed_minor()].map(|minor| decimal_of(minor, currency));
         notes.push(format!("{jurisdiction}: output tax {output} less input tax {input} is {owed} {currency} to remit"));

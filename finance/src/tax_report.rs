@@ -3,15 +3,17 @@
 //! Must not know: gRPC, where books are kept.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::accounts::part;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::taxes::{TaxKey, TaxKind, TaxSums, tax_account};
 use stockmesh_finance_core::vat::Scheme;
+use stockmesh_finance_core::vat::sorting::{Sorter, self_accounted};
 
 use crate::store::{Reader, StoreError, TaxLine};
-use crate::vat_return::visit_untaxed;
+use crate::vat_return::{LAST_ENTRY, Lookups, visit_untaxed};
 
 /// Tax treatment of goods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +28,12 @@ pub enum Treatment {
     Marketplace,
     /// The lines state no tax.
     NotStated,
+    /// At the seller's rate of 0, to the row's country.
+    SentAbroad,
+    /// Tax that the business owes on its own purchases. It has no base, because nothing was sold.
+    DueOnPurchases,
+    /// VAT that a return takes from import VAT paid, bad debts and journals.
+    Adjusted,
 }
 
 /// Key of a row.
@@ -56,6 +64,28 @@ pub struct Row {
     pub purchases: TaxSums,
 }
 
+impl Row {
+    /// The column of a kind; `None`: it has none.
+    fn column(kind: TaxKind) -> Option<fn(&mut Self) -> &mut TaxSums> {
+        match kind {
+            TaxKind::Supplies | TaxKind::ExemptSupplies => Some(|row| &mut row.supplies),
+            TaxKind::Returns | TaxKind::ExemptReturns => Some(|row| &mut row.returns),
+            TaxKind::Prepayments => Some(|row| &mut row.prepayments),
+            TaxKind::Purchases => Some(|row| &mut row.purchases),
+            TaxKind::OutputAdjustments
+            | TaxKind::InputAdjustments
+            | TaxKind::LeviedAgain
+            | TaxKind::OutsideRevenue
+            | TaxKind::UntaxedRevenue => None,
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        let columns = [self.supplies, self.returns, self.prepayments, self.purchases];
+        columns.iter().all(|sums| (sums.base_minor, sums.tax_minor) == (0, 0))
+    }
+}
+
 /// Tax owed to the authorities of one jurisdiction, minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Total {
@@ -63,7 +93,7 @@ pub struct Total {
     pub output_minor: i64,
     /// Input tax.
     pub input_minor: i64,
-    /// Manual postings on the accounts: credits positive.
+    /// Postings on the accounts that are in no row, such as payments: credits positive.
     pub adjustments_minor: i64,
     /// Movement of the accounts: credits positive.
     pub accounts_minor: i64,
@@ -136,18 +166,9 @@ impl TaxReport {
                 rate_ppm: key.rate_ppm,
                 treatment: treatment(key, settings),
             };
-            let column: fn(&mut Row) -> &mut TaxSums = match key.kind {
-                TaxKind::Supplies | TaxKind::ExemptSupplies => |row| &mut row.supplies,
-                TaxKind::Returns | TaxKind::ExemptReturns => |row| &mut row.returns,
-                TaxKind::Prepayments => |row| &mut row.prepayments,
-                TaxKind::Purchases => |row| &mut row.purchases,
-                TaxKind::OutputAdjustments
-                | TaxKind::InputAdjustments
-                | TaxKind::LeviedAgain
-                | TaxKind::OutsideRevenue
-                | TaxKind::UntaxedRevenue => continue,
-            };
-            column(report.rows.entry(row_key).or_default()).add(sums);
+            if let Some(column) = Row::column(key.kind) {
+                column(report.rows.entry(row_key).or_default()).add(sums);
+            }
         }
         report
     }
@@ -162,6 +183,77 @@ impl TaxReport {
             let sums = if stored.line.kind == TaxKind::Returns { &mut row.returns } else { &mut row.supplies };
             sums.base_minor += sign * stored.base_minor;
         }
+    }
+
+    /// Moves lines from the row of their rate to one with another jurisdiction and treatment.
+    fn set_apart(&mut self, entity: &str, stored: &TaxLine, jurisdiction: &str, treatment: Treatment) {
+        let TaxLine { line, base_minor, tax_minor, .. } = stored;
+        let Some(column) = Row::column(line.kind) else { return };
+        let usual = RowKey {
+            entity: entity.to_owned(),
+            currency: stored.currency.to_string(),
+            jurisdiction: line.jurisdiction.clone(),
+            rate_ppm: line.rate_ppm,
+            treatment: if line.rate_ppm > 0 { Treatment::Taxed } else { Treatment::ZeroRated },
+        };
+        let row = self.rows.entry(usual.clone()).or_default();
+        column(row).add(&TaxSums { base_minor: -base_minor, tax_minor: -tax_minor, lines: 0 });
+        if row.is_empty() {
+            self.rows.remove(&usual);
+        }
+        let base_minor = if treatment == Treatment::DueOnPurchases { 0 } else { *base_minor };
+        let key = RowKey { jurisdiction: jurisdiction.to_owned(), treatment, ..usual };
+        column(self.rows.entry(key).or_default()).add(&TaxSums { base_minor, tax_minor: *tax_minor, lines: 0 });
+    }
+
+    /// Counts an adjustment as tax of the period.
+    fn declare(&mut self, entity: &str, stored: &TaxLine) {
+        let (TaxLine { line, tax_minor, .. }, currency) = (stored, stored.currency.to_string());
+        let total = self.total(entity, &currency, &tax_account(line.kind, &line.jurisdiction));
+        let (own, sign) =
+            if line.kind.is_output() { (&mut total.output_minor, 1) } else { (&mut total.input_minor, -1) };
+        *own += tax_minor;
+        total.adjustments_minor -= sign * tax_minor;
+        let (entity, jurisdiction) = (entity.to_owned(), line.jurisdiction.clone());
+        let key = RowKey { entity, currency, jurisdiction, rate_ppm: 0, treatment: Treatment::Adjusted };
+        let row = self.rows.entry(key).or_default();
+        let sums = if line.kind.is_output() { &mut row.supplies } else { &mut row.purchases };
+        sums.tax_minor += tax_minor;
+    }
+
+    /// Tells a month's lines apart as the VAT return does, by their rules and destinations.
+    fn follow_return(
+        &mut self,
+        reader: &Reader,
+        sorter: &Sorter,
+        entity: &str,
+        month: Period,
+    ) -> Result<(), StoreError> {
+        let mut adjustments = Vec::new();
+        for (group, sums) in reader.tax_sums(entity, month, LAST_ENTRY)? {
+            match group.kind {
+                TaxKind::OutputAdjustments | TaxKind::InputAdjustments => adjustments.push(group),
+                TaxKind::Supplies | TaxKind::Returns | TaxKind::Prepayments => {
+                    for sum in sums {
+                        let is_abroad = !sum.destination.is_empty() && sum.destination != sorter.country;
+                        if self_accounted(&sum.total.line.rule).is_some() {
+                            self.set_apart(entity, &sum.total, &group.jurisdiction, Treatment::DueOnPurchases);
+                        } else if is_abroad && group.jurisdiction == sorter.country {
+                            self.set_apart(entity, &sum.total, &sum.destination, Treatment::SentAbroad);
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        let (lookups, start) = (Lookups { reader, entity, vat_ids: None }, (month, 0, i64::MIN));
+        let _ = reader.visit_tax_lines(entity, (start, LAST_ENTRY), Some(&adjustments), &mut |stored| {
+            if stored.tax_minor != 0 && sorter.sort(&lookups, (Scheme::Domestic, month), &stored.line)?.is_some() {
+                self.declare(entity, &stored);
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(())
     }
 
     fn total(&mut self, entity: &str, currency: &str, account: &str) -> &mut Total {
@@ -188,7 +280,8 @@ impl TaxReport {
 /// See [`StoreError`].
 pub fn tax_report(reader: &Reader, entity: &str, from: Period, to: Period) -> Result<TaxReport, StoreError> {
     let settings = reader.present_settings()?;
-    let mut report = TaxReport::of(&reader.taxes(entity, from, to)?, &settings);
+    let taxes = reader.taxes(entity, from, to)?;
+    let mut report = TaxReport::of(&taxes, &settings);
     // The sums don't tell where untaxed goods went. Sales taxes are remitted by marketplaces at home too.
     let is_vat = |name: &&String| settings.country_of(name).is_some_and(|own| !Scheme::all_of(own).is_empty());
     let sellers =
@@ -200,6 +293,12 @@ pub fn tax_report(reader: &Reader, entity: &str, from: Period, to: Period) -> Re
                 report.take_from_marketplace(&seller, &stored);
             }
         })?;
+    }
+    let months: BTreeSet<_> = taxes.keys().map(|key| (&key.entity, key.period)).collect();
+    for (seller, month) in months.into_iter().filter(|(seller, _)| is_vat(seller)) {
+        let country = settings.country_of(seller).unwrap_or_default().to_owned();
+        let sorter = Sorter { country, marketplaces: BTreeSet::new(), sites_abroad: BTreeMap::new() };
+        report.follow_return(reader, &sorter, seller, month)?;
     }
     for ((entity, currency), rows) in reader.moved(entity, from, to)? {
         for row in rows {

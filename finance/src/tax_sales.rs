@@ -8,10 +8,12 @@ use std::collections::BTreeMap;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::settings::practice::SALES_RECONCILED;
 use stockmesh_finance_core::taxes::{TaxKind, is_revenue};
+use stockmesh_finance_core::vat::sorting::self_accounted;
 use stockmesh_types::LogTime;
 
 use crate::money::decimal_of;
 use crate::store::{Reader, StoreError};
+use crate::vat_return::LAST_ENTRY;
 
 /// Differences between the two figures, as people read them.
 const EXPLAINED: [(TaxKind, &str); 3] = [
@@ -43,6 +45,12 @@ pub(crate) fn compare(reader: &Reader, entity: &str, period: Period) -> Result<(
     let mut all: BTreeMap<String, Figures> = BTreeMap::new();
     for (key, sums) in reader.taxes(entity, period, period)?.iter().filter(|(key, _)| key.kind.in_revenue() != 0) {
         *all.entry(key.currency.to_string()).or_default().bases.entry(key.kind).or_default() += sums.base_minor;
+    }
+    // A purchase under the reverse charge is no sale in the report, and so no difference either.
+    for sum in reader.tax_sums(entity, period, LAST_ENTRY)?.into_values().flatten().map(|sum| sum.total) {
+        if self_accounted(&sum.line.rule).is_some() {
+            *all.entry(sum.currency.to_string()).or_default().bases.entry(sum.line.kind).or_default() -= sum.base_minor;
+        }
     }
     for ((_, currency), rows) in reader.moved(entity, period, period)? {
         for row in rows.iter().filter(|row| row.within_minor != 0 && is_revenue(&row.account)) {

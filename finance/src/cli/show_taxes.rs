@@ -20,6 +20,9 @@ fn treatment(row: &wire::TaxRow) -> &'static str {
         wire::TaxTreatment::Exempt => "exempt",
         wire::TaxTreatment::Marketplace => "marketplace",
         wire::TaxTreatment::NotStated => "not stated",
+        wire::TaxTreatment::SentAbroad => "sent abroad",
+        wire::TaxTreatment::DueOnPurchases => "due on purchases",
+        wire::TaxTreatment::Adjusted => "adjusted",
         wire::TaxTreatment::Unspecified => "unknown",
     }
 }

@@ -20,6 +20,9 @@ fn wire_row((key, row): (RowKey, Row)) -> TaxRow {
         Treatment::Exempt => TaxTreatment::Exempt,
         Treatment::Marketplace => TaxTreatment::Marketplace,
         Treatment::NotStated => TaxTreatment::NotStated,
+        Treatment::SentAbroad => TaxTreatment::SentAbroad,
+        Treatment::DueOnPurchases => TaxTreatment::DueOnPurchases,
+        Treatment::Adjusted => TaxTreatment::Adjusted,
     };
     let Row { supplies, returns, prepayments, purchases } = row;
     TaxRow {

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use stockmesh_finance::store::FILE_NAME;
+use stockmesh_finance::tax_report::{Total, tax_report};
 use stockmesh_finance::vat_return::find;
 use stockmesh_finance_core::Settings;
+use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::vat::boxes::uk_boxes;
 use stockmesh_proto::common::v1::{PaymentTerms, Tender};
 use stockmesh_proto::feed::v1::VoucherLineKind::*;
@@ -160,6 +162,9 @@ fn a_bad_debt_is_a_loss_whose_vat_comes_back_after_six_months_until_it_is_paid()
     trade.post("2026-08-06", relief(5_000)).unwrap();
     assert_eq!(trade.post("2026-08-07", relief(1)), Err(Reason::MoreThanOpen));
     assert_eq!((trade.on([LOSS]), trade.boxes("VAT-2026-09")), ([25_000], [0, 5_000, 0, 0]));
+    let august = Period::parse("2026-08").unwrap();
+    let report = tax_report(&trade.keeper.reader(), "uk", august, august).unwrap();
+    assert_eq!(Vec::from_iter(report.totals.values().map(Total::owed_minor)), [-5_000]);
 
     // The liquidator pays a fifth. While that lies unapplied, the relief is too high.
     trade.post("2026-10-05", of_acme(voucher_line(CustomerPaidOnAccount, 6_000))).unwrap();

@@ -22,6 +22,7 @@ mod reports;
 mod sales;
 mod service;
 mod settlements;
+mod tax_report;
 mod throughput;
 mod vat;
 mod vouchers;

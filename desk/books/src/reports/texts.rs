@@ -81,7 +81,7 @@ pub const PURCHASES: &str = "Purchases";
 pub const OUTPUT_TAX: &str = "Tax charged";
 pub const INPUT_TAX: &str = "Tax to reclaim";
 pub const TAX_OWED: &str = "Owed for the period";
-pub const TAX_ADJUSTMENTS: &str = "Payments and corrections";
+pub const TAX_ADJUSTMENTS: &str = "Payments and other postings";
 pub const NO_TAX: &str = "These months have no sales or purchases.";
 pub const TAX_BASIS: &str =
     "Net sales are after returns. The entries behind them leave out items with more than one tax.";
@@ -230,6 +230,9 @@ pub fn treatment(treatment: TaxTreatment, ppm: u32) -> String {
         TaxTreatment::Exempt => "Exempt".to_owned(),
         TaxTreatment::NotStated => "No tax stated".to_owned(),
         TaxTreatment::ZeroRated => "Zero-rated".to_owned(),
+        TaxTreatment::SentAbroad => "Zero-rated, sent abroad".to_owned(),
+        TaxTreatment::DueOnPurchases => format!("{}, due on our own purchases", rate(ppm)),
+        TaxTreatment::Adjusted => "Import VAT paid, bad debts and journals".to_owned(),
     }
 }
 

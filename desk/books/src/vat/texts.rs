@@ -131,8 +131,8 @@ pub fn section(section: VatSection) -> &'static str {
         VatSection::Purchases => "Purchases",
         VatSection::UntaxedPurchases => "Purchases without VAT",
         VatSection::PurchasesTaxedAbroad => "Purchases taxed abroad, not reclaimed here",
-        VatSection::OutputAdjustments => "VAT due by journal",
-        VatSection::InputAdjustments => "VAT reclaimed by journal",
+        VatSection::OutputAdjustments => "VAT due on recovered bad debts, or by journal",
+        VatSection::InputAdjustments => "VAT reclaimed on bad debts, or by journal",
         VatSection::OssSales => "Sales to consumers",
         VatSection::OssCorrections => "Corrections",
     }

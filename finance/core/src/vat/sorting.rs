@@ -90,7 +90,9 @@ fn row(section: S, country: &str, rate_ppm: u32) -> RowKey {
     RowKey { section: section.into(), country: country.to_owned(), rate_ppm, ..RowKey::default() }
 }
 
-fn self_accounted(rule: &str) -> Option<S> {
+/// The section of an entry whose VAT the buyer both owes and reclaims; `None`: the rule is another.
+#[must_use]
+pub fn self_accounted(rule: &str) -> Option<S> {
     match rule {
         _ if rule == SelfAccounted::ReverseCharge.rule() => Some(S::ReverseCharge),
         _ if rule == SelfAccounted::Import.rule() => Some(S::Imports),
