@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use rusqlite::{Connection, params};
+use stockmesh_finance_core::BANK_UNMATCHED;
 use stockmesh_finance_core::accounts::{Role, UNAPPLIED_CASH, chart_line};
 use stockmesh_finance_core::open_items::{Movement, line_kind};
 use stockmesh_finance_core::records::{BadDebt, OfficeRecord};
-use stockmesh_proto::finance::v1::AccountLine;
+use stockmesh_proto::finance::v1::{AccountLine, AccountLineKind};
 
 use super::read::{Reader, date};
-use super::values::StoreError;
+use super::values::{StoreError, unsigned};
 use crate::receivables::CustomerId;
 
 /// Postings of an order on an account of a legal entity and currency, each with the number of its entry.
@@ -64,14 +65,25 @@ impl Reader {
             orders.iter().flat_map(|order| accounts.map(|account| (account, order.as_str(), order.as_str())));
         // Both sides of a set-off are one line, which comes to nothing.
         let mut lines = BTreeMap::new();
+        // A voucher has an entry for each of its lines.
+        let mut first_of_fact = connection.prepare_cached(
+            "SELECT min(other.number) FROM entry CROSS JOIN entry AS other \
+             ON other.feed = entry.feed AND other.source_seq = entry.source_seq WHERE entry.number = ?1",
+        )?;
         for (account, named, order_id) in of_orders.chain([(UNAPPLIED_CASH, customer.as_str(), "")]) {
             for (entry, one) in order_postings(connection, (entity, currency), account, named)? {
+                let kind = line_kind(&one.rule);
+                let is_payment = kind == AccountLineKind::Payment;
+                let payment =
+                    if is_payment { unsigned(first_of_fact.query_row([entry], |row| row.get(0))?) } else { 0 };
                 let line = lines.entry((one.date, entry, order_id)).or_insert_with(|| AccountLine {
                     date: one.date.to_string(),
-                    kind: line_kind(&one.rule).into(),
+                    kind: kind.into(),
                     order_id: order_id.to_owned(),
                     bill_id: bills.get(&entry).cloned().unwrap_or_default(),
                     amount_minor: 0,
+                    payment,
+                    is_reversal: one.rule == BANK_UNMATCHED || one.rule.starts_with("receivable.returned/"),
                 });
                 line.amount_minor += one.amount_minor;
             }

@@ -172,7 +172,13 @@ async fn take_a_customers_payment_back(clerk: &Person<'_>, controller: &Person<'
     assert_shows(&send("", "received=5").await, "Bad debts");
     assert_eq!(balances().await, [0, 0, 1_500]);
     let statement = clerk.get(&format!("/receivables/statement{CUSTOMER}&export=csv")).await;
-    for line in ["Invoice,,TRADE-1,24.00,24.00", "Paid back,,,2.00,-4.00", "Written off,,TRADE-1,-20.00,0.00"] {
+    for line in [
+        "Invoice,,TRADE-1,24.00,24.00",
+        "Payment,,TRADE-1,-30.00,-6.00",
+        "Paid back,,,2.00,-4.00",
+        "Payment reversed,,TRADE-1,28.00,24.00",
+        "Written off,,TRADE-1,-20.00,0.00",
+    ] {
         assert_shows(&statement, line);
     }
     let lines = "lines[0].account=Assets:AccountsReceivable&lines[0].debit=1&lines[1].account=Income:Other";

@@ -1,5 +1,7 @@
 //! A customer's statement: their invoices, credits and payments with the running balance, to print or to export.
 
+use std::collections::BTreeMap;
+
 use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Editor, Field, Head, KeyFigure, List, Reply, Table, export_menu, figures};
 use maud::html;
@@ -28,12 +30,32 @@ fn what(line: &AccountLine) -> &'static str {
     match (line.kind(), line.amount_minor > 0) {
         (Kind::Sale | Kind::Unspecified, true) => say::INVOICE,
         (Kind::Sale | Kind::Unspecified, false) => say::CREDIT_NOTE,
+        (Kind::Payment, true) if line.is_reversal => say::PAYMENT_REVERSED,
+        (Kind::Payment, false) if line.is_reversal => say::REFUND_REVERSED,
         (Kind::Payment | Kind::Applied, true) => say::PAID_BACK,
         (Kind::Payment | Kind::Applied, false) => say::PAYMENT,
         (Kind::WriteOff, true) => say::WRITE_OFF_REVERSED,
         (Kind::WriteOff, false) => say::WRITTEN_OFF,
         (Kind::Opening, _) => say::OPENING_BALANCE,
     }
+}
+
+/// The lines as the customer knows them: a payment is one line, however many orders it pays.
+fn as_paid(lines: Vec<AccountLine>) -> Vec<AccountLine> {
+    let (mut shown, mut payments) = (Vec::<AccountLine>::new(), BTreeMap::new());
+    // Applying unapplied money leaves the balance as it was.
+    for line in lines.into_iter().filter(|line| line.kind() != Kind::Applied) {
+        let at = *payments.entry((line.payment, line.amount_minor > 0)).or_insert(shown.len());
+        let Some(first) = shown.get_mut(at).filter(|_| line.payment != 0) else {
+            shown.push(line);
+            continue;
+        };
+        first.amount_minor += line.amount_minor;
+        first.is_reversal |= line.is_reversal;
+        let orders = [first.order_id.as_str(), line.order_id.as_str()].into_iter().filter(|id| !id.is_empty());
+        first.order_id = orders.collect::<Vec<_>>().join(", ");
+    }
+    shown
 }
 
 pub(super) async fn show(visitor: Visitor) -> Reply {
@@ -47,8 +69,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let mut balance_minor = found.opening_minor;
     let line = AccountLine { date: from.clone(), ..Default::default() };
     let mut rows = vec![Row { line, what: say::BROUGHT_FORWARD, balance_minor }];
-    // Applying unapplied money leaves the balance as it was.
-    for line in found.lines.into_iter().filter(|line| line.kind() != Kind::Applied) {
+    for line in as_paid(found.lines) {
         balance_minor += line.amount_minor;
         rows.push(Row { what: what(&line), line, balance_minor });
     }

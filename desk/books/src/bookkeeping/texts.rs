@@ -272,6 +272,8 @@ pub(super) const OLD_VAT_HINT: &str =
     "For the relief on invoices from before these books. The VAT of the others is known.";
 pub(super) const OPENING_BALANCE: &str = "Opening balance";
 pub(super) const PAID_BACK: &str = "Paid back";
+pub(super) const PAYMENT_REVERSED: &str = "Payment reversed";
+pub(super) const REFUND_REVERSED: &str = "Refund reversed";
 pub(super) const PAID_ORDERS: &str = "Paid orders";
 pub(super) const RECORD_RETURNED: &str = "Record returned payment";
 pub(super) const RETURNED: &str = "Returned";
