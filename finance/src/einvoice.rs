@@ -12,6 +12,7 @@ use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesEnd, BytesStart, BytesText, Event};
 use rust_decimal::Decimal;
 use stockmesh_finance_core::records::{Bill, BillKind, BillLine, Buyer, Party, Price, Tax, Untaxed};
+use stockmesh_finance_core::taxes::exempt_minor;
 use stockmesh_proto::bills::subject;
 use stockmesh_service::text::blanked;
 use stockmesh_types::{BusinessDate, country_code};
@@ -97,13 +98,22 @@ pub(crate) fn untaxed_reason(bill: &Bill, buyer: &Buyer) -> Option<Untaxed> {
     })
 }
 
-/// The standard allows one VAT for a line. So a delivery that is taxed like goods of two rates becomes a line for each.
+/// The standard allows one VAT for a line. So a delivery that is taxed like goods of two rates becomes a line for each,
+/// and one for its exempt part.
 fn by_rate(line: &BillLine) -> Vec<BillLine> {
     let Price { taxes, sales_minor, discount_minor, coupon_minor, .. } = &line.price;
-    let is_divided = taxes.len() > 1 && taxes.iter().all(|tax| tax.vat && tax.jurisdiction == taxes[0].jurisdiction);
+    let (exempt_minor, levied) = (exempt_minor(&line.price), taxes.iter().filter(|tax| tax.taxable_minor != 0));
+    let is_partly_exempt = exempt_minor > 0 && levied.clone().next().is_some();
+    let is_divided = (taxes.len() > 1 || is_partly_exempt)
+        && taxes.iter().all(|tax| tax.vat && tax.jurisdiction == taxes[0].jurisdiction);
     // Parts of a line are rounded by themselves.
-    let mut rest_minor = sales_minor - discount_minor - taxes.iter().map(|tax| tax.taxable_minor).sum::<i64>();
-    if !is_divided || *coupon_minor != 0 || rest_minor.unsigned_abs() > taxes.len() as u64 {
+    let mut rest_minor =
+        sales_minor - discount_minor - exempt_minor - taxes.iter().map(|tax| tax.taxable_minor).sum::<i64>();
+    if !is_divided
+        || (exempt_minor != 0 && !is_partly_exempt)
+        || *coupon_minor != 0
+        || rest_minor.unsigned_abs() > taxes.len() as u64
+    {
         return vec![line.clone()];
     }
     let part = |tax: &Tax| {
@@ -114,7 +124,12 @@ fn by_rate(line: &BillLine) -> Vec<BillLine> {
             price: Price { sales_minor, taxes: vec![tax.clone()], ..Price::default() },
         }
     };
-    taxes.iter().filter(|tax| tax.taxable_minor != 0).map(part).collect()
+    let exempt = is_partly_exempt.then(|| {
+        let taxes = vec![Tax { jurisdiction: taxes[0].jurisdiction.clone(), vat: true, ..Tax::default() }];
+        let price = Price { sales_minor: exempt_minor, taxes, ..Price::default() };
+        BillLine { item: line.item.clone(), quantity: 1, price }
+    });
+    levied.map(part).chain(exempt).collect()
 }
 
 /// Sums of a category's lines, minor units.

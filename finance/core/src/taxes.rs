@@ -13,7 +13,7 @@ use stockmesh_types::Currency;
 use crate::accounts::{BANK, PAYMENT_FEES, Role, chart_line, part, section_of};
 use crate::journal::{Entry, Posting};
 use crate::period::Period;
-use crate::records::Tax;
+use crate::records::{Price, Tax};
 use crate::rules::{Account, Amount, JOURNAL_MANUAL, Line, Rule};
 use crate::sections::Section;
 use crate::settings::practice::SALES_RECONCILED;
@@ -236,6 +236,17 @@ fn is_untaxed_gift_card(rule: &Rule, line: &Line<'_>) -> bool {
 /// Taxable amount of a tax. Lines that an earlier release kept do not say it: they were taxed as a whole.
 fn taxable_minor(tax: &Tax, net_minor: i64) -> i64 {
     if tax.taxable_minor != 0 || tax.tax_minor == 0 { tax.taxable_minor } else { net_minor }
+}
+
+/// The part of a price's net that is exempt from its VAT, as the tax ledger counts it, minor units.
+#[must_use]
+pub fn exempt_minor(price: &Price) -> i64 {
+    let net_minor = price.sales_minor - price.discount_minor;
+    let rest_minor = net_minor - price.taxes.iter().map(|tax| taxable_minor(tax, net_minor)).sum::<i64>();
+    let is_vat = !price.taxes.is_empty() && price.taxes.iter().all(|tax| tax.vat);
+    let rounded_minor: i64 = price.taxes.iter().map(|_| ROUNDED_MINOR).sum();
+    let is_exempt = is_vat && rest_minor.abs() > rounded_minor && rest_minor.signum() == net_minor.signum();
+    if is_exempt { rest_minor } else { 0 }
 }
 
 /// Kinds and directions of a rule's taxes. A rule has one tax; a reverse charge has two, for the supply and the purchase.

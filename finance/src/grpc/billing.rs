@@ -7,6 +7,7 @@ use stockmesh_finance_core::records::{
     Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key, bill_series_key,
     credit_note_series_key,
 };
+use stockmesh_finance_core::taxes::exempt_minor;
 use stockmesh_finance_core::vat::is_in_eu;
 use stockmesh_proto::bills::CREDIT_NOTES_AFTER;
 use stockmesh_proto::feed::v1::office_fact::Document;
@@ -101,6 +102,7 @@ fn wire_untaxed(untaxed: Option<Untaxed>) -> UntaxedReason {
 
 fn wire_lines(bill: Kept) -> Vec<BillLine> {
     let line = |line: stockmesh_finance_core::records::BillLine| BillLine {
+        exempt_minor: exempt_minor(&line.price),
         item: line.item,
         quantity: line.quantity,
         sales_minor: line.price.sales_minor,

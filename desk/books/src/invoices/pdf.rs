@@ -10,7 +10,7 @@ use stockmesh_pdf::is_printable;
 use stockmesh_proto::address;
 use stockmesh_proto::bills::subject;
 use stockmesh_proto::desk::v1::PostalAddress;
-use stockmesh_proto::finance::v1::{Bill, BillKind, BillLine, GetBillResponse};
+use stockmesh_proto::finance::v1::{Bill, BillKind, BillLine, BillTax, GetBillResponse};
 use stockmesh_service::text::sentence;
 use stockmesh_types::Currency;
 use stockmesh_typeset::{Address, Cell, Column, Error, Fonts, Labelled, Letter};
@@ -47,6 +47,11 @@ fn party_lines(parts: [&String; 6]) -> Vec<String> {
     lines.extend((!vat_id.is_empty()).then(|| say::vat_number(&vat_id)));
     lines.extend((!company_id.is_empty()).then(|| say::company_number(&company_id)));
     lines
+}
+
+/// A line's taxes, without the empty one that an exempt item has.
+fn levied(line: &BillLine) -> impl Iterator<Item = &BillTax> {
+    line.taxes.iter().filter(|tax| line.exempt_minor == 0 || tax.taxable_minor != 0)
 }
 
 struct Invoice<'a> {
@@ -122,11 +127,12 @@ impl Invoice<'_> {
 
     fn row(&self, line: &BillLine) -> Vec<Cell> {
         let (text, item) = self.describe(line);
+        let exempt = (line.exempt_minor != 0).then(|| say::EXEMPT.to_owned());
         let figures = [
             self.locale.number(line.quantity),
             self.locale.decimal(&unit_price(line, &self.bill.currency_code)),
             if line.discount_minor == 0 { String::new() } else { self.figure(line.discount_minor) },
-            line.taxes.iter().map(|tax| say::rate(tax.rate_ppm)).collect::<Vec<_>>().join("\n"),
+            levied(line).map(|tax| say::rate(tax.rate_ppm)).chain(exempt).collect::<Vec<_>>().join("\n"),
             self.figure(line.sales_minor - line.discount_minor),
         ];
         [Cell { text, note: item.to_owned() }].into_iter().chain(figures.map(Cell::from)).collect()
@@ -141,16 +147,20 @@ impl Invoice<'_> {
             net_minor += line_minor;
             coupons_minor += line.coupon_minor;
             untaxed_minor += if line.taxes.is_empty() { line_minor } else { 0 };
-            for tax in &line.taxes {
-                let (base, levied) = taxes.entry((&tax.jurisdiction, tax.rate_ppm, say::tax(tax))).or_default();
+            for tax in levied(line) {
+                let (base, sum) = taxes.entry((&tax.jurisdiction, tax.rate_ppm, say::tax(tax))).or_default();
                 // Early releases kept no taxable amount, and taxed whole lines.
                 *base += if tax.taxable_minor == 0 && tax.tax_minor != 0 { line_minor } else { tax.taxable_minor };
-                *levied += tax.tax_minor;
+                *sum += tax.tax_minor;
             }
         }
         let mut rows = vec![(say::NET_TOTAL.to_owned(), net_minor)];
-        for ((_, _, name), (base, levied)) in taxes {
-            rows.push((say::tax_on(&name, &self.money(base)), levied));
+        for ((_, _, name), (base, sum)) in taxes {
+            rows.push((say::tax_on(&name, &self.money(base)), sum));
+        }
+        let exempt_minor: i64 = self.answer.lines.iter().map(|line| line.exempt_minor).sum();
+        if exempt_minor != 0 {
+            rows.push((say::exempt(&self.money(exempt_minor)), 0));
         }
         if untaxed_minor != 0 {
             rows.push((say::no_tax_on(&self.money(untaxed_minor)), 0));

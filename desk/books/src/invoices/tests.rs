@@ -12,7 +12,7 @@ fn line(item: &str, quantity: i64, sales_minor: i64, discount_minor: i64, rate_p
     let taxable_minor = sales_minor - discount_minor;
     let tax_minor = taxable_minor * i64::from(rate_ppm) / 1_000_000;
     let taxes = vec![BillTax { jurisdiction: "GB".into(), vat: true, rate_ppm, taxable_minor, tax_minor }];
-    BillLine { item: item.into(), quantity, sales_minor, discount_minor, coupon_minor: 0, taxes }
+    BillLine { item: item.into(), quantity, sales_minor, discount_minor, coupon_minor: 0, taxes, exempt_minor: 0 }
 }
 
 fn invoice(lines: Vec<BillLine>) -> GetBillResponse {
@@ -87,6 +87,18 @@ fn an_invoice_names_its_parties_dates_and_lines_and_sums_its_tax_by_rate() {
     ];
     assert_has(&text, &expected);
     assert!(!text.contains('?'), "{text}");
+}
+
+#[test]
+fn exempt_lines_are_told_from_zero_rated_ones_and_have_a_sum() {
+    let mut permit = BillLine { exempt_minor: 1_000, ..line("PERMIT", 1, 1_000, 0, 0) };
+    permit.taxes[0].taxable_minor = 0;
+    let delivery = BillLine { sales_minor: 600, exempt_minor: 100, ..line("delivery", 1, 500, 0, 200_000) };
+    let expected = [
+        "|MAP|1|50.00|0%|50.00|PERMIT|1|10.00|Exempt|10.00|Delivery|1|6.00|20%|",
+        "|VAT 0% (GB) on £50.00|£0.00|VAT 20% (GB) on £5.00|£1.00|Exempt from VAT: £11.00|£0.00|",
+    ];
+    assert_has(&printed(&invoice(vec![line("MAP", 1, 5_000, 0, 0), permit, delivery])), &expected);
 }
 
 #[test]

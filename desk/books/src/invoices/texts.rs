@@ -26,6 +26,7 @@ pub const QUANTITY: &str = "Quantity";
 pub const UNIT_PRICE: &str = "Unit price";
 pub const DISCOUNT: &str = "Discount";
 pub const TAX: &str = "Tax";
+pub const EXEMPT: &str = "Exempt";
 pub const NET: &str = "Net amount";
 pub const NET_TOTAL: &str = "Total excluding tax";
 pub const TOTAL: &str = "Total";
@@ -54,6 +55,7 @@ kit::texts! {
     amounts_in(currency: &str) = "Amounts are in {currency}. Prices exclude tax.";
     tax_on(tax: &str, base: &str) = "{tax} on {base}";
     no_tax_on(base: &str) = "No tax on {base}";
+    exempt(base: &str) = "Exempt from VAT: {base}";
     pay(due: &str, number: &str) = "Please pay by {due}, quoting {number}.";
     still_due(amount: &str) = "{amount} of it is still due.";
     corrects(invoices: &str) = "This credit note corrects invoice {invoices}.";
