@@ -99,5 +99,5 @@ mod wakes;
 pub use books::{Balance, Books, Changes, Fault};
 pub use journal::{Entry, LedgerHead, Posting, Source};
 pub use limits::MAX_ESTIMATE_MINOR;
-pub use post::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED, CLOCK_TOLERANCE_MS, Offered, PostError};
+pub use post::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED, CLOCK_TOLERANCE_MS, Offered, PostError, pro_forma};
 pub use settings::Settings;

@@ -144,7 +144,7 @@ pub(super) async fn call(cluster: &Cluster, command: BillingCommand, output: Out
             more(output, &next);
         }
         BillingCommand::Get { entity, number, xml } => {
-            let request = wire::GetBillRequest { entity, number, electronic: xml.is_some() };
+            let request = wire::GetBillRequest { entity, number, electronic: xml.is_some(), ..Default::default() };
             let answer = ask!(cluster, BillingServiceClient, get_bill, request)?;
             match xml {
                 None => show(output, &answer),
@@ -238,6 +238,7 @@ fn kind(bill: &wire::Bill) -> &'static str {
     match bill.kind() {
         wire::BillKind::Unspecified => "",
         wire::BillKind::Invoice => "invoice",
+        wire::BillKind::ProForma => "pro forma",
         wire::BillKind::CreditNote => "credit note",
     }
 }

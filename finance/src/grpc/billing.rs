@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use stockmesh_finance_core::pro_forma;
 use stockmesh_finance_core::records::{
     Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key, bill_series_key,
     credit_note_series_key,
@@ -47,6 +48,7 @@ fn wire(bill: &Kept) -> Bill {
         entity: bill.entity.to_string(),
         number: bill.number,
         kind: match bill.kind {
+            Kind::Invoice if bill.number == 0 => BillKind::ProForma,
             Kind::Invoice => BillKind::Invoice,
             Kind::CreditNote => BillKind::CreditNote,
         }
@@ -173,6 +175,48 @@ impl Billing {
         self.desk.readers.read_long(read).await
     }
 
+    async fn written(&self, entity: &str, number: u64) -> Result<Kept, Status> {
+        let entity = LegalEntity::new(entity).map_err(|reject| refused(reject.field("entity")))?;
+        let Some(OfficeRecord::Bill(bill)) = self.desk.record(bill_key(&entity, number)).await? else {
+            let message = format!("{entity} has written no invoice or credit note {number}");
+            return Err(refused(Reject::new(Reason::UnknownBill, message).field("number")));
+        };
+        Ok(bill)
+    }
+
+    /// An order as it stands today, as an invoice with the number 0.
+    async fn pro_forma(&self, order_id: String) -> Result<Kept, Status> {
+        let id = order_id.clone();
+        let order = self.desk.readers.read(move |reader| reader.order(&id)).await?;
+        let found =
+            order.and_then(|(sale, lines)| Some((pro_forma(&sale, &lines)?, self.issuers.get(&sale.entity)?, sale)));
+        let Some(((lines, unpaid_minor), issuer, sale)) = found else {
+            let message = "an order has a pro forma invoice from the request of its invoice until it ships";
+            return Err(refused(Reject::new(Reason::UnknownBill, message).field("pro_forma_order_id")));
+        };
+        Ok(Kept {
+            kind: Kind::Invoice,
+            number: 0,
+            printed_number: order_id.clone(),
+            buyer: self.buyer(&sale.customer).await?.map(|(_, present)| present),
+            entity: sale.entity,
+            customer: sale.customer,
+            currency: sale.currency,
+            order_id,
+            date: today(),
+            supplied: today(),
+            payment_days: 0,
+            entry_number: 0,
+            about: String::new(),
+            corrects: Vec::new(),
+            lines,
+            issuer: issuer.clone(),
+            is_paid_with_sale: true,
+            unpaid_minor,
+            node: String::new(),
+        })
+    }
+
     /// A customer's first and current details. The first details serve for documents issued before any were recorded.
     async fn buyer(&self, customer: &str) -> Result<Option<(Buyer, Buyer)>, Status> {
         let customer = customer.to_owned();
@@ -241,11 +285,11 @@ impl BillingService for Billing {
 
     async fn get_bill(&self, request: Request<GetBillRequest>) -> Result<Response<GetBillResponse>, Status> {
         self.desk.readers.allow_with_desk(&request)?;
-        let GetBillRequest { entity, number, electronic } = request.into_inner();
-        let entity = LegalEntity::new(&entity).map_err(|reject| refused(reject.field("entity")))?;
-        let Some(OfficeRecord::Bill(mut bill)) = self.desk.record(bill_key(&entity, number)).await? else {
-            let message = format!("{entity} has written no invoice or credit note {number}");
-            return Err(refused(Reject::new(Reason::UnknownBill, message).field("number")));
+        let GetBillRequest { entity, number, electronic, pro_forma_order_id } = request.into_inner();
+        let (mut bill, electronic) = if pro_forma_order_id.is_empty() {
+            (self.written(&entity, number).await?, electronic)
+        } else {
+            (self.pro_forma(pro_forma_order_id).await?, false)
         };
         // Details on the document stay. Missing ones may be given later: without them, some documents could never be
         // electronic.
@@ -255,7 +299,7 @@ impl BillingService for Billing {
             let known = self.buyer(&bill.customer).await?;
             known.map(|(first, present)| bill.buyer.get_or_insert(first).or(&present))
         };
-        if let Some(issuer) = self.issuers.get(&entity) {
+        if let Some(issuer) = self.issuers.get(&bill.entity) {
             bill.issuer = bill.issuer.or(issuer);
         }
         // A buyer outside the tax territory needs no other reason for lines without VAT.

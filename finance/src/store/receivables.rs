@@ -153,7 +153,7 @@ impl Reader {
     }
 
     /// An order with its lines.
-    pub(super) fn order(&self, order_id: &str) -> Result<Option<(Sale, Vec<SaleLine>)>, StoreError> {
+    pub(crate) fn order(&self, order_id: &str) -> Result<Option<(Sale, Vec<SaleLine>)>, StoreError> {
         let key = order_key(order_id);
         let mut statement = self.connection().prepare_cached("SELECT state FROM sale WHERE id = ?1")?;
         let state: Option<String> = statement.query_row([&key], |row| row.get(0)).optional()?;

@@ -240,7 +240,8 @@ async fn check_erasure(channel: &Channel) {
 
     // The reference comes back as a customer: the old invoice stays without a recipient.
     billing.set_customer_details(set("former")).await.unwrap();
-    let get = |electronic| wire::GetBillRequest { entity: "uk".to_owned(), number: 1, electronic };
+    let get =
+        |electronic| wire::GetBillRequest { entity: "uk".to_owned(), number: 1, electronic, ..Default::default() };
     let answer = billing.get_bill(get(false)).await.unwrap().into_inner();
     let bill = answer.bill.unwrap();
     assert_eq!((bill.is_erased, bill.customer_name.as_str(), bill.owed_minor), (true, "", 1_200));

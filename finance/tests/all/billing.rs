@@ -202,11 +202,25 @@ fn customers_get_invoices_of_paid_sales_on_request() {
     let on_account = for_customer(ordered("O3", PaymentTerms::OnAccount, &lines[..1]), "jo");
     keeper.send("coordinator/1", on_account, "2026-01-22");
     keeper.send("node/st-1", shipped("S3", "O3", &[(1, "A", 3)]), "2026-01-22");
+    keeper.send("coordinator/1", ordered("O4", PaymentTerms::Prepaid, &lines), "2026-01-22");
+    let (move_id, r#move) = (crate::common::request_id(9_001), PaymentMove::Followed.into());
+    let followed = PaymentMoved { move_id, order_id: "O4".into(), r#move, ..Default::default() };
+    keeper.send("desk/main", Fact::PaymentMoved(followed), "2026-01-22");
+    let asked = InvoiceRequested { sale_id: "O4".into(), customer: "jo".into(), ..Default::default() };
+    keeper.hand("ann", Document::InvoiceRequested(asked));
     keeper.send("coordinator/1", committed("desk-01a2", "O3", 1, 1, (100, 20), false), "2026-01-22");
     keeper.end();
     let config = format!("listen = \"127.0.0.1:0\"\ndata_dir = {books_dir:?}\n{CONFIG}");
     std::fs::write(dir.path().join("finance.toml"), config).unwrap();
     let finance = Finance::start(dir.path(), "127.0.0.1:0");
+    let ahead = finance.json(&["call", "BillingService/GetBill", "--json", r#"{"pro_forma_order_id": "O4"}"#]);
+    let (bill, iban) = (&ahead["bill"], &ahead["issuer"]["iban"]);
+    assert!(
+        bill["kind"] == "pro_forma" && bill["unpaid_minor"] == 1_781 && iban == "GB33BUKB20201555555555",
+        "{ahead}"
+    );
+    let shipped = finance.run(&["call", "BillingService/GetBill", "--json", r#"{"pro_forma_order_id": "O2"}"#]);
+    assert!(shipped.1.contains("until it ships"), "{shipped:?}");
     let by_receipt = r#"{"sale_id": "2-0001", "node": "st-1", "customer": "jo", "person": "ann"}"#;
     let issued = finance.json(&["call", "BillingService/IssueInvoice", "--json", by_receipt]);
     assert_eq!(issued["bills"][0]["order_id"], TILL_SALE, "{issued}");

@@ -204,7 +204,7 @@ async fn follow(desk: &Arc<Desk>) -> Result<Pace, Cause> {
 
 /// A document with its files. One that EN 16931 can't express has only the PDF.
 async fn files(desk: &Desk, entity: &str, number: u64) -> Result<(GetBillResponse, Vec<Attachment>), Reject> {
-    let request = |electronic| GetBillRequest { entity: entity.to_owned(), number, electronic };
+    let request = |electronic| GetBillRequest { entity: entity.to_owned(), number, electronic, ..Default::default() };
     let answer = match billing!(desk, get_bill, request(true)) {
         Err(reject) if reject.reason == Reason::BillNotElectronic => billing!(desk, get_bill, request(false))?,
         answer => answer?,
@@ -289,7 +289,7 @@ async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Caus
             match billing!(
                 desk,
                 get_bill,
-                GetBillRequest { entity: entity.clone(), number: *number, electronic: false }
+                GetBillRequest { entity: entity.clone(), number: *number, ..Default::default() }
             ) {
                 // A restore has lost it.
                 Err(reject) if reject.reason == Reason::UnknownBill => String::new(),

@@ -38,6 +38,7 @@ impl Capability for Invoices {
         Router::new()
             .route("/invoices/{entity}/{number}/pdf", get(pages::download))
             .route("/invoices/{entity}/{number}/xml", get(pages::download_xml))
+            .route(pages::PRO_FORMA_ADDRESS, get(pages::download_pro_forma))
             .with_state(Arc::clone(desk))
     }
 

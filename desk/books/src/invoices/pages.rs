@@ -24,6 +24,7 @@ const GET: &str = "stockmesh.finance.v1.BillingService/GetBill";
 const LIST: &str = "stockmesh.finance.v1.BillingService/ListBills";
 /// The method behind the list of invoices, to which the search leads.
 const LIST_OPEN: &str = "stockmesh.finance.v1.ReceivableService/ListOpenReceivables";
+pub(super) const PRO_FORMA_ADDRESS: &str = "/invoices/pro-forma";
 /// Most documents listed for an order: finance's largest page.
 const MOST: i32 = 1_000;
 /// Concurrent requests for items' names.
@@ -36,13 +37,30 @@ pub(crate) fn pdf_address(entity: &str, number: u64) -> String {
 
 pub(super) async fn download(visitor: Visitor, Path((entity, number)): Path<(String, String)>) -> Reply {
     visitor.may(GET)?;
-    let unknown = || Reject::new(Reason::UnknownBill, say::NO_SUCH_DOCUMENT);
-    let message = GetBillRequest { entity, number: number.parse().map_err(|_| unknown())?, electronic: false };
+    let number = number.parse().map_err(|_| unknown())?;
+    print(&visitor, GetBillRequest { entity, number, ..Default::default() }).await
+}
+
+pub(super) async fn download_pro_forma(visitor: Visitor) -> Reply {
+    visitor.may(GET)?;
+    print(&visitor, pro_forma(visitor.query.get("order"))).await
+}
+
+fn unknown() -> Reject {
+    Reject::new(Reason::UnknownBill, say::NO_SUCH_DOCUMENT)
+}
+
+fn pro_forma(order_id: &str) -> GetBillRequest {
+    GetBillRequest { pro_forma_order_id: order_id.to_owned(), ..Default::default() }
+}
+
+async fn print(visitor: &Visitor, message: GetBillRequest) -> Reply {
     let client = visitor.client();
     let answer = soon(ask!(client, finance, BillingServiceClient::get_bill, message)).await?;
     let bill = answer.bill.as_ref().ok_or_else(unknown)?;
+    let prefix = if bill.kind() == BillKind::ProForma { "pro-forma-" } else { "" };
     Ok(attachment(
-        &bill.bill_id,
+        &format!("{prefix}{}", bill.bill_id),
         "pdf",
         "application/pdf",
         render(&visitor.desk, &visitor.locale, bill, &answer).await?,
@@ -51,8 +69,9 @@ pub(super) async fn download(visitor: Visitor, Path((entity, number)): Path<(Str
 
 pub(super) async fn download_xml(visitor: Visitor, Path((entity, number)): Path<(String, String)>) -> Reply {
     visitor.may(GET)?;
-    let number = number.parse().map_err(|_| Reject::new(Reason::UnknownBill, say::NO_SUCH_DOCUMENT))?;
-    let (client, message) = (visitor.client(), GetBillRequest { entity, number, electronic: true });
+    let number = number.parse().map_err(|_| unknown())?;
+    let (client, message) =
+        (visitor.client(), GetBillRequest { entity, number, electronic: true, ..Default::default() });
     let answer = soon(ask!(client, finance, BillingServiceClient::get_bill, message)).await?;
     Ok(attachment(
         &answer.bill.unwrap_or_default().bill_id,
@@ -117,6 +136,14 @@ pub(crate) async fn of_order(visitor: &Visitor, order: &OrderInvoicesSlot) -> Ht
     };
     if bills.is_empty() && mail::is_buyer(&visitor.desk, customer).await.unwrap_or(false) {
         return html! {};
+    }
+    if bills.is_empty()
+        && !is_on_account
+        && soon(ask!(client, finance, BillingServiceClient::get_bill, pro_forma(order_id))).await.is_ok()
+    {
+        let href = address(PRO_FORMA_ADDRESS, &[("order", order_id.as_str())]);
+        let link = html! { a.button href=(href) { (say::as_pdf(say::PRO_FORMA)) } };
+        return card(say::INVOICES, html! { div.body { p { (say::REQUESTED) } p { (link) } } });
     }
     if bills.is_empty() && !is_on_account && client.may(ISSUE) {
         let href = address(ISSUE_ADDRESS, &[("order", order_id.as_str()), ("customer", customer)]);

@@ -113,7 +113,14 @@ impl Invoice<'_> {
             },
             (say::REFERENCE, reference.unwrap_or_default()),
         ];
-        facts.map(|(label, value)| Labelled::new(label, value)).into()
+        let is_shown = |label: &str| {
+            bill.kind() != BillKind::ProForma || ![say::NUMBER, say::SUPPLY_DATE, say::DUE_DATE].contains(&label)
+        };
+        facts
+            .into_iter()
+            .filter(|(label, _)| is_shown(label))
+            .map(|(label, value)| Labelled::new(label, value))
+            .collect()
     }
 
     /// A line's description, and the item's number if that is not the description.
@@ -192,6 +199,14 @@ impl Invoice<'_> {
         if self.is_credit() {
             notes.extend((!bill.corrects.is_empty()).then(|| say::corrects(&bill.corrects.join(", "))));
             notes.push(if bill.is_paid_with_sale { say::REFUNDED } else { say::SET_OFF }.to_owned());
+        } else if bill.kind() == BillKind::ProForma {
+            notes.push(say::NO_TAX_INVOICE.to_owned());
+            if bill.is_paid_with_sale {
+                notes.push(say::PAID_IN_FULL.to_owned());
+            } else {
+                notes.push(say::pay_ahead(&bill.order_id));
+                notes.extend(answer.issuer.iter().flat_map(say::bank_details));
+            }
         } else if !bill.node.is_empty() {
             notes.push(say::PAID_AT_TILL.to_owned());
         } else if bill.is_paid_with_sale {

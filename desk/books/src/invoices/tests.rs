@@ -110,6 +110,20 @@ fn a_partly_paid_invoice_asks_for_the_rest() {
 }
 
 #[test]
+fn a_pro_forma_asks_for_payment_and_has_no_number() {
+    let mut answer = invoice(vec![line("MUG-1", 1, 1_000, 0, 200_000)]);
+    let bill = answer.bill.as_mut().unwrap();
+    (bill.kind, bill.unpaid_minor) = (BillKind::ProForma.into(), 1_200);
+    let expected = [
+        "|Pro forma invoice|Date|5 January 2026|Order|TRADE-1002|",
+        "|Amount due|£12.00|",
+        "|This is not a tax invoice.",
+        "|Please pay in advance, quoting TRADE-1002.|IBAN GB33",
+    ];
+    assert_has(&printed(&answer), &expected);
+}
+
+#[test]
 fn a_long_invoice_has_every_line_once_and_numbers_its_pages() {
     let text = printed(&invoice((0..120).map(|n| line(&format!("ITEM-{n}"), 1, 100, 0, 200_000)).collect()));
     assert!((0..120).all(|n| text.matches(&format!("|ITEM-{n}|")).count() == 1), "{text}");

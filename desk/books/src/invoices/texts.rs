@@ -41,6 +41,10 @@ pub const PAID_WITH_ORDER: &str =
     "Your payments for the order settle this invoice. Pay only what is still open on the order.";
 pub const RECEIPT: &str = "Receipt";
 pub const ISSUE_INVOICE: &str = "Issue invoice";
+pub const REQUESTED: &str = "An invoice is requested, and is issued when the order ships. To ask for payment before then, send the pro forma invoice.";
+pub const PRO_FORMA: &str = "Pro forma invoice";
+pub const NO_TAX_INVOICE: &str = "This is not a tax invoice. The invoice follows when the order ships.";
+pub const PAID_IN_FULL: &str = "Paid in full.";
 pub const MAILED: &str = "Mailed";
 pub const ELECTRONIC: &str = "E-invoice";
 pub const XML: &str = "XML";
@@ -57,6 +61,7 @@ kit::texts! {
     no_tax_on(base: &str) = "No tax on {base}";
     exempt(base: &str) = "Exempt from VAT: {base}";
     pay(due: &str, number: &str) = "Please pay by {due}, quoting {number}.";
+    pay_ahead(order: &str) = "Please pay in advance, quoting {order}.";
     still_due(amount: &str) = "{amount} of it is still due.";
     corrects(invoices: &str) = "This credit note corrects invoice {invoices}.";
     iban(iban: &str) = "IBAN {iban}";
@@ -70,7 +75,11 @@ kit::texts! {
 }
 
 pub fn kind(bill: &Bill) -> &'static str {
-    if bill.kind() == BillKind::CreditNote { "Credit note" } else { "Invoice" }
+    match bill.kind() {
+        BillKind::CreditNote => "Credit note",
+        BillKind::ProForma => PRO_FORMA,
+        BillKind::Invoice | BillKind::Unspecified => "Invoice",
+    }
 }
 
 pub fn title(bill: &Bill) -> String {

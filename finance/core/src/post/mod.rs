@@ -67,6 +67,7 @@ pub use office::{BANK_MATCHED, BANK_OPENED, BANK_UNMATCHED, CORRECTION_RULES, Of
 pub use order_payments::UNASSIGNED_RULES;
 pub use readers::READER_RULES;
 pub use refunds::COUNTER_RULES;
+pub use requested_invoices::pro_forma;
 pub use reversals::REVERSAL_RULES;
 pub use tenders::TENDER_RULES;
 pub use unpaid::UNPAID_RULES;

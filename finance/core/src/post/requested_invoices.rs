@@ -11,11 +11,12 @@ use stockmesh_proto::feed::v1::InvoiceRequested;
 use stockmesh_types::{BusinessDate, LegalEntity, NodeId, OrderId, Reason, Reject};
 
 use super::billing::{Billed, write_bill};
+use super::charges::earned;
 use super::office::Offered;
-use super::unpaid::unpaid_shipped_minor;
+use super::unpaid::{open_minor, unpaid_shipped_minor};
 use crate::journal::Stamp;
 use crate::records::{
-    BillKind, BillLine, ChargeState, Price, Sale, SaleId, Settlement, counter_key, order_key, spoken,
+    BillKind, BillLine, ChargeState, Price, Sale, SaleId, SaleLine, Settlement, counter_key, order_key, spoken,
 };
 use crate::settings::practice;
 use crate::tables::{Customers, Documents, Ledger, Posted, Read, Sales, Stock};
@@ -99,6 +100,24 @@ pub(super) fn bill_changes<B: Customers + Documents + Ledger + Sales + Stock>(
     sale.invoiced = Some(invoiced);
     books.put_sale(key.clone(), sale);
     Ok(())
+}
+
+/// The lines of an order's pro forma invoice, and the amount that is left to pay. `None`: no invoice is requested, goods have shipped, or none are left.
+#[must_use]
+pub fn pro_forma(sale: &Sale, lines: &[SaleLine]) -> Option<(Vec<BillLine>, i64)> {
+    let goods = lines.iter().filter(|line| line.cancelled < line.quantity).map(|line| {
+        let quantity = line.quantity - line.cancelled;
+        BillLine { item: line.stock_key.item.to_string(), quantity, price: line.price.part(0, quantity, line.quantity) }
+    });
+    let mut all: Vec<BillLine> = goods.collect();
+    if sale.invoiced.is_none() || all.is_empty() || lines.iter().any(|line| line.shipped > 0) {
+        return None;
+    }
+    all.extend(earned(sale).into_iter().map(|(item, price)| BillLine { item, quantity: 1, price }));
+    let owed_minor: i64 = all.iter().map(|line| line.price.owed_minor()).sum();
+    let is_due_later = sale.settlement == Settlement::Psp && sale.money.at_desk.is_none();
+    let unpaid_minor = if is_due_later { owed_minor } else { open_minor(sale, lines, owed_minor) };
+    Some((all, unpaid_minor.min(owed_minor).max(0)))
 }
 
 pub(super) fn invoice_requested<B: Customers + Documents + Ledger + Sales + Stock>(

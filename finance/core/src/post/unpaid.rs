@@ -161,7 +161,7 @@ fn waiting(sale: &Sale, lines: &[SaleLine]) -> Vec<Price> {
 }
 
 /// The amount that an order's customer has yet to pay for its whole price. `waiting_minor`: the price of what has not shipped.
-fn open_minor(sale: &Sale, lines: &[SaleLine], waiting_minor: i64) -> i64 {
+pub(super) fn open_minor(sale: &Sale, lines: &[SaleLine], waiting_minor: i64) -> i64 {
     match (sale.money.at_desk, sale.money.rise) {
         (Some(_), _) => sale.account(lines).open_minor(),
         _ if !sale.money.awaits_payment => 0,
