@@ -166,6 +166,9 @@ async fn take_a_customers_payment_back(clerk: &Person<'_>, controller: &Person<'
     assert_eq!(balances().await, [2_400, 0, 0]);
     send("", "received=4").await;
     assert_eq!(balances().await, [2_000, 0, 0]);
+    let path = format!("/receivables/payment{CUSTOMER}&kind=write-off");
+    let too_much = filled(&clerk.get(&path).await, "reason=Insolvent&lines[0].part=21&do=save");
+    assert_shows(&clerk.post(&path, &too_much).await, "Only £20.00 of TRADE-1 is open.");
     assert_shows(&send("write-off", "reason=Insolvent").await, "awaits approval");
     controller.approve("voucher", value(&controller.get("/journal/manual").await, "id")).await;
     assert_eq!(balances().await, [0, 0, 2_000]);

@@ -202,16 +202,19 @@ pub(super) fn read_bill(
         return Err(Reject::new(Reason::MissingField, say::NO_BILL_LINES));
     }
     let authority = editor.text(&AUTHORITY)?.to_uppercase();
+    bill.total_minor = editor.money(&TOTAL, &bill.currency_code)?;
+    if prepaid_minor > bill.total_minor {
+        let message = say::prepaid_too_much(&visitor.locale.money(bill.total_minor, &bill.currency_code));
+        return Err(editor.blame(&PREPAID, Reject::new(Reason::InvalidValue, message)));
+    }
     let payer = editor.text(&PAYER.optional())?.parse::<i32>().ok().and_then(|number| TaxPayer::try_from(number).ok());
     if let Some(payer) = payer.filter(|payer| *payer != TaxPayer::Unspecified) {
         // The form starts with the supplier's country. Finance puts in the buyer's.
         let theirs = supplier.and_then(|supplier| supplier.address.as_ref()).map(|address| &address.country_code);
         let authority = if theirs == Some(&authority) { "" } else { &authority };
-        bill.total_minor = editor.money(&TOTAL, &bill.currency_code)?;
         bill.taxes = own_taxes(visitor, editor, &bill, rated, (payer, authority))?;
         return Ok(bill);
     }
-    bill.total_minor = editor.money(&TOTAL, &bill.currency_code)?;
     bill.taxes = taxes(&rated, bill.total_minor, &authority).map_err(|sum| {
         let message = say::adds_up_to(&visitor.locale.money(sum, &bill.currency_code));
         editor.blame(&TOTAL, Reject::new(Reason::InvalidValue, message))

@@ -26,7 +26,7 @@ use super::customer::{self, Account};
 use super::decisions::REASON;
 use super::finance::{admit, document_id, plain, read_date, today};
 use super::pay::{MAX_LINES, typed, with_line};
-use super::texts as say;
+use super::{texts as say, with_money};
 
 pub(super) const ADDRESS: &str = "/receivables/payment";
 pub(super) const METHOD: &str = "stockmesh.finance.v1.VoucherService/RecordCustomerPayment";
@@ -241,6 +241,11 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
     let (mut lines, mut sources) = (Vec::new(), Vec::new());
     for (entries, &part) in editor.lines().iter().zip(&parts).filter(|(_, part)| **part > 0) {
         let (order, lost_minor) = (entries.get(&ORDER), carried(entries, &LOST));
+        if part > carried(entries, &MOST) {
+            let most = money(carried(entries, &MOST));
+            let message = if way == Way::Return { say::only_paid(&most, order) } else { say::only_open(&most, order) };
+            return Err(entries.blame(&PART, Reject::new(Reason::MoreThanOpen, message)));
+        }
         let recovered_minor = (part - (carried(entries, &MOST) - lost_minor).max(0)).clamp(0, lost_minor);
         lines.extend((recovered_minor > 0).then(|| line(Kind::WriteOffReversed, recovered_minor, order)));
         let mut own = line(kind, part, order);
@@ -286,6 +291,7 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
         if matches!(reject.reason, Reason::RequestIdReused | Reason::DocumentIdReused) {
             return Err(Reject::new(reject.reason, say::RECORDED_BEFORE));
         }
+        let reject = Reject { message: with_money(&visitor.locale, &reject.message, &account.currency), ..reject };
         // Finance counts only the lines that have an amount.
         let source = sources.iter().enumerate().find(|(n, _)| reject.field.starts_with(&format!("lines[{n}]")));
         return Err(match source {
@@ -315,6 +321,7 @@ fn render(visitor: &Visitor, account: &Account, editor: &Editor, orders: &[Order
         Way::WriteOff => [say::OPEN_ORDERS, say::DUE, say::OPEN, say::WRITTEN_OFF],
         Way::Receive | Way::Apply | Way::Refund => [say::OPEN_ORDERS, say::DUE, say::OPEN, say::PART],
     };
+    let amount = if matches!(way, Way::Return | Way::WriteOff) { say::AMOUNT } else { say::PAYMENT };
     let cell = |line: &Entries, show: fn(&Order) -> Cell| {
         orders.iter().find(|order| order.id == line.get(&ORDER)).map_or_else(Cell::default, show)
     };
@@ -326,7 +333,9 @@ fn render(visitor: &Visitor, account: &Account, editor: &Editor, orders: &[Order
             let note = if carried(line, &LOST) > 0 { say::WRITTEN_OFF } else { "" };
             Cell::money(carried(line, &MOST), &account.currency).note(note)
         })
-        .column(Column::page_only(part).class("number short"), |line| line.cell(&PART));
+        .column(Column::page_only(part).class("number short"), |line| {
+            line.cell(&Field::money(PART.name, amount).optional().path("amount_minor"))
+        });
     let content = html! {
         div.card { div.body { div.fields { @for field in &fields { (editor.field(field)) } } (chart.datalists()) } }
         @if !editor.lines().is_empty() { (card(list, editor.lines_table(table))) }

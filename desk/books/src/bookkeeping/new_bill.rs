@@ -225,13 +225,17 @@ impl<'a> BillForm<'a> {
             href: String::new(),
         };
         let missing: Vec<Hit> = others.iter().map(hit).collect();
+        let name_unless_item = |line: &Entries| {
+            let key = line.get(&KEY);
+            let special = [CARRIAGE, DEPOSIT, CLAIM].into_iter().find(|(special, _)| *special == key);
+            special.map(|(_, name)| name.to_owned()).or_else(|| is_expense(line).then(|| locale.account(key)))
+        };
+        editor.name_lines(name_unless_item);
         let table = Table::<Entries>::new()
             .column(say::ITEM_OR_ACCOUNT, |line| {
                 let key = line.get(&KEY);
-                if let Some((_, name)) = [CARRIAGE, DEPOSIT, CLAIM].into_iter().find(|(special, _)| *special == key) {
+                if let Some(name) = name_unless_item(line) {
                     return Cell::text(name);
-                } else if is_expense(line) {
-                    return Cell::text(locale.account(key));
                 }
                 let shown = html! { (locale.sku(key)) @for field in [LINE_ORDER, ORDER_LINE, GRADE, OWNER, CLASS] { (line.field(&field)) } };
                 Cell::markup(shown).note(names.get(key).map_or("", String::as_str))

@@ -101,6 +101,7 @@ pub(super) async fn submit(visitor: Visitor, form: Form) -> Reply {
 
 fn render(visitor: &Visitor, editor: &Editor, chart: &Chart) -> Response {
     let (locale, currency) = (&visitor.locale, read_currency(editor).unwrap_or_default());
+    editor.name_lines(|line| Some(visitor.locale.account(line.get(&ACCOUNT))));
     let table = Table::<Entries>::new()
         .column(say::ACCOUNT, |line| Cell::text(locale.account(line.get(&ACCOUNT))))
         .column(Column::page_only(DEBIT.label).class("number short"), |line| line.cell(&DEBIT))

@@ -162,9 +162,9 @@ fn render(
     if editor.lines().is_empty() {
         return visitor.page(head, html! { div.card { div.empty { p { (say::NONE_TICKED) } a.button href=(bills::ADDRESS) { (say::OPEN_BILLS) } } } });
     }
-    let cell = |line: &Entries, show: &dyn Fn(&Bill) -> Cell| {
-        bills.iter().find(|bill| bill.document.invoice_id == line.get(&BILL)).map_or_else(Cell::default, show)
-    };
+    let bill_of = |line: &Entries| bills.iter().find(|bill| bill.document.invoice_id == line.get(&BILL));
+    let cell = |line: &Entries, show: &dyn Fn(&Bill) -> Cell| bill_of(line).map_or_else(Cell::default, show);
+    editor.name_lines(|line| bill_of(line).map(|bill| bill.title(names)));
     let table = Table::<Entries>::new()
         .column(say::BILL, |line| cell(line, &|bill: &Bill| Cell::text(bill.title(names))))
         .column(say::DUE, |line| cell(line, &|bill: &Bill| Cell::day(&bill.document.due_date)))

@@ -402,6 +402,9 @@ pub(super) const INVOICE_FOLLOWS: &str = "The invoice is issued when the order s
 kit::texts! {
     tax_on(rate: &str, base: &str, tax: &str) = "{rate} of {base} is {tax}";
     prepaid_unmatched(amount: &str) = "The supplier states {amount} as already paid, so no payment pays it. Under Bank, match its line with this bill.";
+    only_open(amount: &str, order: &str) = "Only {amount} of {order} is open.";
+    only_paid(amount: &str, order: &str) = "Only {amount} of {order} was paid.";
+    prepaid_too_much(total: &str) = "The amount already paid can't be more than the total, {total}.";
     receipt(number: &str) = "Receipt {number}";
     total_without_tax(net: &str) = "The supplier charges no VAT on this bill, so its total is {net}.";
     reminder_due(level: u32) = "Reminder {level} is due.";

@@ -45,8 +45,10 @@ pub struct Entries {
     values: Values,
     /// Path of a line, such as `prices[2]`; empty for the form itself.
     path: String,
-    /// The key of a line, for the labels of its inputs.
+    /// The key of a line.
     key: String,
+    /// A line's name in the labels of its inputs, if its key is no item's.
+    title: OnceLock<String>,
     /// The line was just added, and its first input gets the focus.
     is_new: bool,
 }
@@ -136,7 +138,7 @@ impl Entries {
     /// The input of a line, for a column of [`Editor::lines_table`].
     pub fn cell(&self, field: &Field<'_>) -> Cell {
         let described_by = self.error(field).map(|_| self.id("error"));
-        Cell::markup(self.input(field, Some(texts::of(field.label, &self.key)), described_by))
+        Cell::markup(self.input(field, Some(texts::of(field.label, &self.title())), described_by))
     }
 
     /// The refusal of one of a line's inputs, once they are rendered. For lines outside [`Editor::lines_table`], which shows it by itself.
@@ -152,6 +154,10 @@ impl Entries {
         let (value, is_invalid) = (self.raw(field.name), self.error(field).is_some());
         let has_focus = self.is_new && !field.is_optional;
         field.input(&Input { id, name, value, aria_label, described_by, is_invalid, has_focus }, &self.shared.locale)
+    }
+
+    fn title(&self) -> String {
+        self.title.get().cloned().unwrap_or_else(|| self.shared.locale.sku(&self.key))
     }
 
     fn raw(&self, name: &str) -> &str {
@@ -216,8 +222,14 @@ impl Editor {
         let number = FORMS.fetch_add(1, Ordering::Relaxed);
         let shared = Shared { locale: locale.clone(), number, reject: OnceLock::new(), marked: OnceLock::new() };
         let values = form.fields().map(|(name, value)| (name.to_owned(), value.replace("\r\n", "\n"))).collect();
-        let entries =
-            Entries { shared: Arc::new(shared), values, path: String::new(), key: String::new(), is_new: false };
+        let entries = Entries {
+            shared: Arc::new(shared),
+            values,
+            path: String::new(),
+            key: String::new(),
+            title: OnceLock::new(),
+            is_new: false,
+        };
         Self { entries, line_names: None, lines: Vec::new() }
     }
 
@@ -275,7 +287,14 @@ impl Editor {
         }
         let line = |(at, values): (usize, Values)| {
             let key = values.get(key.name).cloned().unwrap_or_default();
-            Entries { shared: Arc::clone(&self.shared), values, path: format!("{name}[{at}]"), key, is_new: at >= old }
+            Entries {
+                shared: Arc::clone(&self.shared),
+                values,
+                path: format!("{name}[{at}]"),
+                key,
+                title: OnceLock::new(),
+                is_new: at >= old,
+            }
         };
         self.lines = lines.into_iter().enumerate().map(line).collect();
         self.line_names = Some((name, key.name));
@@ -289,6 +308,13 @@ impl Editor {
             line.values.insert(field.name.to_owned(), value.to_owned());
         }
         self
+    }
+
+    /// Names lines for screen readers, where their keys mean nothing to people. Call it before [`Self::lines_table`].
+    pub fn name_lines(&self, name: impl Fn(&Entries) -> Option<String>) {
+        for (line, title) in self.lines.iter().filter_map(|line| Some((line, name(line)?))) {
+            line.title.get_or_init(|| title);
+        }
     }
 
     /// The lines, in their order.
@@ -322,7 +348,7 @@ impl Editor {
         for (at, (cells, line)) in grid.rows.iter_mut().zip(&self.lines).enumerate() {
             cells.push(Cell::markup(html! {
                 (hidden(&[(&line.name(key), &line.key)]))
-                button.bare.square name="remove" value=(at) aria-label=(texts::remove(&self.shared.locale.sku(&line.key))) { (Icon::CROSS) }
+                button.bare.square name="remove" value=(at) aria-label=(texts::remove(&line.title())) { (Icon::CROSS) }
             }));
             let Some(reject) = self.shared.reject.get().filter(|reject| is_within(&reject.field, &line.path)) else {
                 continue;

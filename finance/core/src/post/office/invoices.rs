@@ -290,7 +290,7 @@ fn read(handed: &Handed<'_>, fact: &SupplierInvoiceReceived, settings: &Settings
         return Err(within("total_minor")(Reject::new(Reason::Unbalanced, message)));
     }
     if !(0..=if fact.credit_note { 0 } else { sum }).contains(&fact.prepaid_minor) {
-        let message = "what is already paid is a part of a bill's total";
+        let message = "the amount already paid can't be more than the total, and a credit note has none";
         return Err(within("prepaid_minor")(Reject::new(Reason::InvalidValue, message)));
     }
     Ok(Invoice {
