@@ -16,10 +16,11 @@ use stockmesh_formats::{Content, Options, Understood, Unread, read_with_handling
 use stockmesh_imports::{Books, Choices, Fate, hold_back, look, take};
 use stockmesh_proto::coordinator::v1::ListNodesRequest;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::program::Failure;
 use stockmesh_service::{Security, ask};
-use stockmesh_tables::Faults;
-use stockmesh_types::{PartyId, Reject};
+use stockmesh_tables::{DateOrder, Faults};
+use stockmesh_types::{BusinessDate, PartyId, Reject};
 
 use super::columns::{self, Mapping};
 use super::job::Job;
@@ -36,19 +37,45 @@ fn bank_mapping(job: &Job<'_>) -> Option<Mapping> {
     job.draft.plan.mapping.clone().or_else(guess)
 }
 
+/// Reads a file. A statement whose dates have two meanings is read in the only order that puts none after `today`.
+fn read_past(
+    file: &[u8],
+    kept: &Kept,
+    options: &Options,
+    today: BusinessDate,
+) -> Result<(Understood, Handlings), Unread> {
+    let read = read_with_handling(file.to_vec(), kept, options);
+    if options.dates.is_some() || !matches!(read, Err(Unread::Wrong(_))) {
+        return read;
+    }
+    let past = |(order, note): (DateOrder, &str)| {
+        let mut options = options.clone();
+        options.dates = Some(order);
+        let (mut understood, handlings) = read_with_handling(file.to_vec(), kept, &options).ok()?;
+        let is_past = matches!(&understood.content, Content::Statements(all) if all.iter().all(|one| one.to <= today));
+        understood.notes.push(note.to_owned());
+        is_past.then_some((understood, handlings))
+    };
+    match [(DateOrder::DayFirst, say::DAY_FIRST), (DateOrder::MonthFirst, say::MONTH_FIRST)].map(past) {
+        [Some(only), None] | [None, Some(only)] => Ok(only),
+        _ => read,
+    }
+}
+
 fn read(job: &Job<'_>, kept: &Kept, outcome: &mut Outcome) -> Result<(Understood, Handlings), Failure> {
     let mut options = Options::default();
     options.currency = Some(job.currency()?);
     options.dates = job.dates();
     options.pickup_sites = job.site_pairs(&PICKUPS)?.into_iter().collect();
     options.on_account.extend(Some(job.get(&ON_ACCOUNT).to_owned()).filter(|method| !method.is_empty()));
-    let mut read = read_with_handling(job.draft.file.to_vec(), kept, &options);
+    let today = BusinessDate::parse(&job.visitor.locale.date(now_ms()))?;
+    let mut read = read_past(&job.draft.file, kept, &options, today);
     outcome.is_fixed = !matches!(read, Err(Unread::Unknown(_)));
     let is_own_layout = !outcome.is_fixed && job.kind.reader == Reader::Statements;
     if let Some(mapping) = is_own_layout.then(|| bank_mapping(job)).flatten() {
         let pairs = mapping.iter().map(|(field, heading)| (field.as_str(), heading.as_str()));
         options.table = Some((say::BANK_TABLE.to_owned(), BankTable::of(pairs).map_err(Failure::usage)?));
-        read = read_with_handling(job.draft.file.to_vec(), kept, &options);
+        read = read_past(&job.draft.file, kept, &options, today);
         outcome.mapping = Some(mapping);
     }
     read.map_err(|unread| match unread {
@@ -231,4 +258,26 @@ async fn finance(
         outcome.add_document(state, parts.join(" · "), why);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_is_not_of_the_future() {
+        let mut options = Options::default();
+        options.currency = stockmesh_types::Currency::new("GBP").ok();
+        let columns = [("date", "Day"), ("text", "Words"), ("amount", "Sum")];
+        options.table = Some(("bank".to_owned(), BankTable::of(columns).unwrap()));
+        let last_day = |today| {
+            let (file, today) = (b"Day,Words,Sum\n06/01/2027,CHARGE,-5.00\n", BusinessDate::parse(today).unwrap());
+            match read_past(file, &Kept::default(), &options, today).ok()?.0.content {
+                Content::Statements(all) => Some(all[0].to.to_string()),
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_eq!(last_day("2027-01-08").as_deref(), Some("2027-01-06"));
+        assert_eq!(last_day("2027-06-02"), None);
+    }
 }
