@@ -103,7 +103,9 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::TaxesDiffer => {
             ("Check the tax", "Mend the tax class, the rates or the shop's setting. Then mark it as resolved.")
         }
-        Code::PaymentMissing => ("Open the order", "Take the payment there, or cancel the order."),
+        Code::PaymentMissing => {
+            ("Open the order", "Take the payment there, or waive it. Goods that have not shipped can be cancelled.")
+        }
         Code::RefundNotPaid => (
             "Refund the customer",
             "The order's page says how. The case closes once the refund is both recorded and paid.",

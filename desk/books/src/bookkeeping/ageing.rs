@@ -1,8 +1,10 @@
 //! Payables and receivables by name and age. Each amount links to the documents that add up to it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use kit::web::request::{Visitor, address};
+use desk_orders::payments::transfers::{UnpaidOrder, orders_missing_payment};
+use kit::web::request::{Visitor, address, encoded};
 use kit::web::{Cell, Column, Editor, Field, Head, List, Reply, Table, Tone, export_menu, notice};
 use maud::{Html, html};
 use stockmesh_proto::finance::v1::payable_service_client::PayableServiceClient;
@@ -10,7 +12,7 @@ use stockmesh_proto::finance::v1::receivable_service_client::ReceivableServiceCl
 use stockmesh_proto::finance::v1::{
     CustomerBalance, GetPayablesAgeingRequest, GetReceivablesAgeingRequest, SupplierBalance,
 };
-use stockmesh_types::BusinessDate;
+use stockmesh_types::{BusinessDate, Reject};
 
 use super::finance::{admit, read, today};
 use super::lists::{self, CURRENCY, DueRange, ENTITY, SEARCH, Sums, admits, chosen, entity_column, sorted, summed};
@@ -213,6 +215,24 @@ pub(super) async fn payables(visitor: Visitor) -> Reply {
     page(&visitor, Side::Suppliers, debts, new_bill::button(&visitor), html! {}).await
 }
 
+/// Debts that are on no customer's account, and so in no column of ages.
+async fn missing_payments(visitor: &Visitor) -> Result<Html, Reject> {
+    let desk = Arc::clone(&visitor.desk);
+    let orders =
+        visitor.desk.readers.read(move |connection| Ok(orders_missing_payment(connection, &desk.keys)?)).await?;
+    let may_open = visitor.client().may(desk_orders::orders::pages::GET);
+    let table = Table::<UnpaidOrder>::new()
+        .column(say::ORDER, move |order| {
+            let cell = Cell::text(&order.id);
+            if may_open { cell.link(format!("/orders/{}", encoded(&order.id))) } else { cell }
+        })
+        .column(say::CUSTOMER, |order| Cell::text(&order.customer))
+        .column(say::OPEN, |order| Cell::money(order.minor, &order.currency_code));
+    Ok(
+        html! { @if !orders.is_empty() { (kit::web::card(say::MISSING_PAYMENTS, table.render(&visitor.locale, &orders))) } },
+    )
+}
+
 pub(super) async fn receivables(visitor: Visitor) -> Reply {
     admit(&visitor, OWING)?;
     let client = visitor.client();
@@ -238,7 +258,9 @@ pub(super) async fn receivables(visitor: Visitor) -> Reply {
         found.customers.iter().filter(|one| one.customer_name.is_empty()).map(|one| one.customer.clone()).collect();
     ids.extend(lost.iter().map(|debt| debt.customer.clone()));
     let names = CustomerNames::load(&client, ids).await?;
+    let missing = missing_payments(&visitor).await?;
     let below = html! {
+        (missing)
         @if !is_whole { (notice(Tone::Care, say::UNAPPLIED_MISSING)) }
         (bad_debts::card(&visitor, &lost, Some(&names)))
     };

@@ -271,6 +271,7 @@ pub(super) const OLD_VAT: &str = "VAT rate of old invoices, %";
 pub(super) const OLD_VAT_HINT: &str =
     "For the relief on invoices from before these books. The VAT of the others is known.";
 pub(super) const OPENING_BALANCE: &str = "Opening balance";
+pub(super) const MISSING_PAYMENTS: &str = "Unpaid orders that are not on account";
 pub(super) const PAID_BACK: &str = "Paid back";
 pub(super) const PAYMENT_REVERSED: &str = "Payment reversed";
 pub(super) const REFUND_REVERSED: &str = "Refund reversed";

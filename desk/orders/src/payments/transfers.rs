@@ -21,6 +21,32 @@ pub struct UnpaidOrder {
     /// The customer's name; may be empty.
     pub customer: String,
     pub minor: i64,
+    pub currency_code: String,
+}
+
+/// Orders with an open case of a missing payment.
+fn missing(connection: &Connection) -> Result<Vec<String>, StoreError> {
+    let sql = "SELECT DISTINCT order_id FROM payment_problem WHERE closed = 0 AND code = ?1 ORDER BY order_id LIMIT ?2";
+    connection.all(sql, params![ExceptionCode::PaymentMissing.code(), MAX_HELD])
+}
+
+fn with_amounts(connection: &Connection, keys: &Keys, ids: Vec<String>) -> Result<Vec<UnpaidOrder>, StoreError> {
+    let mut unpaid = Vec::new();
+    for id in ids {
+        // A first payment here would make the desk forget what such an order was paid elsewhere.
+        let money = reconcile::money_of(connection, &id)?;
+        let Some(money) = money.filter(|money| money.problems.iter().all(|problem| problem.about != UNCOLLECTED))
+        else {
+            continue;
+        };
+        if let minor @ 1.. = unpaid_minor(&money) {
+            let reference: Option<String> =
+                connection.optional("SELECT customer FROM order_row WHERE order_id = ?1", params![id])?;
+            let customer = customers::name(connection, keys, &reference.unwrap_or_default())?;
+            unpaid.push(UnpaidOrder { id, customer, minor, currency_code: money.currency_code });
+        }
+    }
+    Ok(unpaid)
 }
 
 pub fn unpaid_orders(
@@ -31,26 +57,17 @@ pub fn unpaid_orders(
     let sql = "SELECT order_id FROM order_view WHERE list_view = ?1 AND node = '' ORDER BY placed_ms DESC LIMIT ?2";
     let mut held: Vec<String> = connection.all(sql, params![i32::from(OrderListView::Held), MAX_HELD])?;
     // Somebody may have released an order unpaid.
-    let sql = "SELECT DISTINCT order_id FROM payment_problem WHERE closed = 0 AND code = ?1 ORDER BY order_id LIMIT ?2";
-    let mut released: Vec<String> = connection.all(sql, params![ExceptionCode::PaymentMissing.code(), MAX_HELD])?;
+    let mut released = missing(connection)?;
     released.retain(|id| !held.contains(id));
     held.extend(released);
-    let mut unpaid = Vec::new();
-    for id in held {
-        let money = reconcile::money_of(connection, &id)?.filter(|money| money.currency_code == currency_code);
-        // A first payment here would make the desk forget what such an order was paid elsewhere.
-        let money = money.filter(|money| money.problems.iter().all(|problem| problem.about != UNCOLLECTED));
-        if let Some(minor @ 1..) = money.as_ref().map(unpaid_minor) {
-            let reference: Option<String> =
-                connection.optional("SELECT customer FROM order_row WHERE order_id = ?1", params![id])?;
-            unpaid.push(UnpaidOrder {
-                customer: customers::name(connection, keys, &reference.unwrap_or_default())?,
-                id,
-                minor,
-            });
-        }
-    }
+    let mut unpaid = with_amounts(connection, keys, held)?;
+    unpaid.retain(|order| order.currency_code == currency_code);
     Ok(unpaid)
+}
+
+/// Orders that lost their payment, or were released without one.
+pub fn orders_missing_payment(connection: &Connection, keys: &Keys) -> Result<Vec<UnpaidOrder>, StoreError> {
+    with_amounts(connection, keys, missing(connection)?)
 }
 
 /// A bank line's match with an order.

@@ -119,7 +119,12 @@ pub fn cards(subject: &Subject<'_>, story: &OrderStory, money: Option<&OrderMone
     }
     for payment in money.iter().flat_map(|money| &money.payments) {
         let note = [&payment.trouble, &payment.reason].into_iter().find(|note| !note.is_empty());
-        let state = if payment.approved_by.is_empty() { say::payment_state(&payment.state) } else { say::APPROVED };
+        let state = match (payment.kind.as_str(), payment.state.as_str()) {
+            _ if !payment.approved_by.is_empty() => say::APPROVED,
+            // Nobody declines a transfer: its match with a bank line was undone.
+            ("transfer", "refused") => say::TAKEN_BACK,
+            (_, state) => say::payment_state(state),
+        };
         let status = Cell::text(state).note(note.unwrap_or(&payment.reference));
         add(Cell::text(say::payment(&payment.kind)), Some(payment.created_time_ms), status, payment.amount_minor);
     }

@@ -186,6 +186,8 @@ pub(crate) fn payment(kind: &str) -> &str {
     }
 }
 
+pub(crate) const TAKEN_BACK: &str = "Taken back";
+
 pub(crate) fn payment_state(state: &str) -> &str {
     match state {
         "waiting" => "Pending",
