@@ -8,7 +8,7 @@ use stockmesh_finance::vat_return::find;
 use stockmesh_finance_core::Settings;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::vat::boxes::uk_boxes;
-use stockmesh_proto::common::v1::{PaymentTerms, Tender};
+use stockmesh_proto::common::v1::{PaymentTerms, TaxRegime, Tender};
 use stockmesh_proto::feed::v1::VoucherLineKind::*;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
@@ -187,6 +187,23 @@ fn a_late_write_off_claims_at_once_and_returned_goods_are_neither_refunded_nor_r
     trade.keeper.send("node/dc-1", returned_order("T1", "O1", 1, "A", 2), "2026-10-05");
     assert_eq!(trade.on([DEBTS, "Liabilities:RefundsPayable", LOSS]), [0, 0, 28_000]);
     assert_eq!(trade.boxes("VAT-2026-12"), [0, 0, -7_000, 0]);
+    trade.verify();
+}
+
+#[test]
+fn a_return_takes_its_own_vat_out_of_the_relief() {
+    let mut trade = Trade::new();
+    let lines = [("A", 5, vat_price(10_000, 0, 0)), ("A", 3, price(3_000, 0, 0, &[("GB", TaxRegime::Vat, 0)]))];
+    let order = for_customer(ordered("O2", PaymentTerms::OnAccount, &lines), "acme");
+    trade.keeper.send("coordinator/1", order, "2026-01-07");
+    trade.keeper.send("node/dc-1", shipped("S2", "O2", &[(1, "A", 5), (2, "A", 3)]), "2026-01-07");
+    trade.post("2026-08-06", vec![order_line(ReceivableWrittenOff, "O2", 15_000)]).unwrap();
+    assert_eq!(trade.boxes("VAT-2026-09"), [0, 2_000, 0, 0]);
+    // The credit notes lower box 1 by 4.00 and by nothing, and as much relief is repaid.
+    for (id, line, loss_minor) in [("T1", 1, 11_000), ("T2", 2, 10_000)] {
+        trade.keeper.send("node/dc-1", returned_order(id, "O2", line, "A", 1), "2026-10-05");
+        assert_eq!((trade.boxes("VAT-2026-12")[0], trade.on([LOSS])), (0, [loss_minor]), "{id}");
+    }
     trade.verify();
 }
 

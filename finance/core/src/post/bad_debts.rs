@@ -1,7 +1,7 @@
 //! Debts that are written off, and the relief of their VAT.
 //!
 //! The UK gives the VAT back once the debt is written off and six months overdue (VAT Act 1994, section 36). Whatever settles the debt later, a
-//! payment or a credit note, reverses the write-off and repays the relief in proportion. Neither changes the value of sales, so both are adjustments
+//! payment or a credit note, reverses the write-off and repays that part's relief. Neither changes the value of sales, so both are adjustments
 //! in the tax ledger.
 //!
 //! Must not know: vouchers, how a return sorts its lines.
@@ -141,5 +141,13 @@ pub(super) fn reverse_for_credits<B: Customers + Ledger>(books: &mut B, of: OfOr
     let minor = (-open(Role::AccountsReceivable)? - open(Role::RefundsPayable)?).clamp(0, written_off_minor);
     let line = Line { order_id: of.order_id, price: Price { sales_minor: minor, ..Price::default() }, ..Line::new() };
     books.enter(&WRITE_OFF_REVERSED, of.entity, of.currency, stamp, &format!("order {}", of.order_id), &[line])?;
-    reversed(books, of, minor, stamp)
+    let debt = bad_debt(books, of)?;
+    let amount_minor = debt.amount_minor - minor;
+    // A credit has its own rate, so the relief is the VAT that is left, not a share of the earlier one.
+    let Some(vat_minor) = vat_in(books, of, amount_minor)?.filter(|_| debt.relief_from.is_some()) else {
+        return reversed(books, of, minor, stamp);
+    };
+    let relieved_minor = debt.relieved_minor.min(vat_minor);
+    adjust_vat(books, &RELIEF_REPAID, of, debt.relieved_minor - relieved_minor, stamp)?;
+    keep(books, of, BadDebt { amount_minor, vat_minor, relieved_minor, ..debt })
 }
