@@ -9,6 +9,8 @@ use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject};
 
 use crate::accounts::{Role, UNAPPLIED_CASH, chart_line};
 use crate::journal::Entry;
+use crate::post::BANK_UNMATCHED;
+use crate::voucher_rules::CUSTOMER_PAYMENT_RETURNED;
 
 /// Accounts that are cleared order by order.
 pub const OPEN_ITEM_ACCOUNTS: [Role; 7] = [
@@ -61,6 +63,19 @@ pub struct Movement {
     pub date: BusinessDate,
     /// Minor units; positive: a debit.
     pub amount_minor: i64,
+}
+
+impl Movement {
+    /// Whether it takes back a payment or a refund, which bounced or was matched wrongly.
+    #[must_use]
+    pub fn is_reversal(&self) -> bool {
+        self.rule == BANK_UNMATCHED || self.rule == CUSTOMER_PAYMENT_RETURNED.name
+    }
+
+    /// Whether it pays money back to a customer, or reverses that.
+    pub(crate) fn is_refund(&self) -> bool {
+        line_kind(&self.rule) == AccountLineKind::Payment && (self.amount_minor > 0) != self.is_reversal()
+    }
 }
 
 /// An order in the books of one legal entity and currency.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use rusqlite::{Connection, params};
-use stockmesh_finance_core::BANK_UNMATCHED;
 use stockmesh_finance_core::accounts::{Role, UNAPPLIED_CASH, chart_line};
 use stockmesh_finance_core::open_items::{Movement, line_kind};
 use stockmesh_finance_core::records::{BadDebt, OfficeRecord};
@@ -83,7 +82,7 @@ impl Reader {
                     bill_id: bills.get(&entry).cloned().unwrap_or_default(),
                     amount_minor: 0,
                     payment,
-                    is_reversal: one.rule == BANK_UNMATCHED || one.rule.starts_with("receivable.returned/"),
+                    is_reversal: one.is_reversal(),
                 });
                 line.amount_minor += one.amount_minor;
             }

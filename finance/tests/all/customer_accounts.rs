@@ -149,6 +149,20 @@ fn a_bounced_payment_reopens_its_invoice_less_the_refund_that_was_due() {
 }
 
 #[test]
+fn a_payment_bounces_whole_after_its_excess_was_refunded() {
+    let mut trade = Trade::new();
+    let paid = [vec![order_line(CustomerPaid, "O1", 42_000)], of_acme(voucher_line(CustomerPaidOnAccount, 8_000))];
+    trade.post("2026-01-12", paid.concat()).unwrap();
+    trade.post("2026-01-13", of_acme(voucher_line(CustomerRefunded, 8_000))).unwrap();
+    let bounce = |minor| of_acme(order_line(PaymentReturned, "O1", minor));
+    assert_eq!(trade.post("2026-01-14", bounce(50_001)), Err(Reason::MoreThanOpen));
+    trade.post("2026-01-14", bounce(50_000)).unwrap();
+    assert_eq!(trade.on([DEBTS, CREDIT, "Assets:Bank"]), [50_000, 0, -8_000]);
+    assert_eq!(trade.post("2026-01-15", bounce(1)), Err(Reason::MoreThanOpen));
+    trade.verify();
+}
+
+#[test]
 fn a_bad_debt_is_a_loss_whose_vat_comes_back_after_six_months_until_it_is_paid() {
     let mut trade = Trade::new();
     trade

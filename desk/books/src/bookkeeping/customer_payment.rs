@@ -43,6 +43,8 @@ const RATE: Field = Field::text("rate", say::OLD_VAT).optional().hint(say::OLD_V
 const MOST: Field = Field::hidden("most");
 const LOST: Field = Field::hidden("lost");
 const CREDIT: Field = Field::hidden("credit");
+/// Credit that went back to the customer. They owe it again if its payment is returned.
+const REFUNDED: Field = Field::hidden("refunded");
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Way {
@@ -126,10 +128,29 @@ fn with_orders(visitor: &Visitor, account: &Account, mut editor: Editor, orders:
     editor.with_lines("lines", &ORDER)
 }
 
-/// Orders with the amounts that were paid for them, the latest payment first.
+/// Whether a line pays money back to the customer, or reverses that.
+fn is_refund(line: &AccountLine) -> bool {
+    line.kind() == AccountLineKind::Payment && (line.amount_minor > 0) != line.is_reversal
+}
+
+/// Spreads a returned payment, less the customer's credit, over orders with what they were paid. An order that has its very amount takes it all.
+/// Refunded credit goes to the first order, once all are used up.
+fn spread_back(minor: i64, paid: &[i64], refunded_minor: i64) -> Vec<i64> {
+    if let Some(at) = paid.iter().position(|paid| [*paid, paid.saturating_add(refunded_minor)].contains(&minor)) {
+        return (0..paid.len()).map(|other| if other == at { minor } else { 0 }).collect();
+    }
+    let mut parts = spread(minor, paid.iter().copied());
+    let rest_minor = minor - parts.iter().sum::<i64>();
+    if let Some(first) = parts.first_mut() {
+        *first += rest_minor.clamp(0, refunded_minor);
+    }
+    parts
+}
+
+/// Orders with the amounts that were paid for them, before any refund, the latest payment first.
 fn paid(lines: Vec<AccountLine>) -> Vec<Order> {
     let mut orders: BTreeMap<String, (usize, Order)> = BTreeMap::new();
-    for (at, line) in lines.into_iter().enumerate().filter(|(_, line)| !line.order_id.is_empty()) {
+    for (at, line) in lines.into_iter().enumerate().filter(|(_, line)| !line.order_id.is_empty() && !is_refund(line)) {
         let (last, order) = orders.entry(line.order_id.clone()).or_default();
         if matches!(line.kind(), AccountLineKind::Payment | AccountLineKind::Applied) {
             (*last, order.id, order.day) = (at, line.order_id, line.date);
@@ -176,6 +197,11 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     let credit_minor = if way == Way::Receive { 0 } else { account.unapplied_minor(&visitor.client()).await? };
     let mut editor = Editor::new(&visitor.locale).with(&DATE, today(&visitor)).with(&BANK, chart.only_bank());
     editor = editor.with(&FORM_ID, new_request_id()).with(&CREDIT, credit_minor.to_string());
+    if way == Way::Return {
+        let lines = account.statement(&visitor.client(), ["", ""]).await?.lines;
+        let refunds = lines.iter().filter(|line| line.order_id.is_empty() && is_refund(line));
+        editor = editor.with(&REFUNDED, refunds.map(|line| line.amount_minor).sum::<i64>().to_string());
+    }
     if way == Way::Refund {
         editor = editor.with(&RECEIVED, typed(&visitor.locale, credit_minor.max(0), &account.currency));
     }
@@ -216,10 +242,14 @@ async fn is_known(visitor: &Visitor, account: &Account) -> Result<bool, Reject> 
 }
 
 /// Each order's part: as typed, or else spread. Money that goes back uses up the customer's credit first.
-fn parts(account: &Account, editor: &Editor, minor: i64) -> Result<Vec<i64>, Reject> {
+fn parts(account: &Account, editor: &Editor, way: Way, minor: i64) -> Result<Vec<i64>, Reject> {
     let is_empty = |entries: &Entries| entries.get(&PART).is_empty();
     if editor.lines().iter().all(is_empty) {
-        return Ok(spread(minor - carried(editor, &CREDIT), editor.lines().iter().map(|line| carried(line, &MOST))));
+        let (minor, most) = (minor - carried(editor, &CREDIT), editor.lines().iter().map(|line| carried(line, &MOST)));
+        if way == Way::Return {
+            return Ok(spread_back(minor, &most.collect::<Vec<_>>(), carried(editor, &REFUNDED)));
+        }
+        return Ok(spread(minor, most));
     }
     editor
         .lines()
@@ -237,12 +267,13 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
         VoucherLine { kind: kind.into(), amount_minor, order_id: order.to_owned(), customer, ..Default::default() }
     };
     let minor = if rest_kind.is_some() { editor.money(&RECEIVED, &account.currency)? } else { 0 };
-    let (parts, rate_ppm) = (parts(account, editor, minor)?, read_rate(editor, &RATE)?.unwrap_or(0));
+    let (parts, rate_ppm) = (parts(account, editor, way, minor)?, read_rate(editor, &RATE)?.unwrap_or(0));
     let (mut lines, mut sources) = (Vec::new(), Vec::new());
     for (entries, &part) in editor.lines().iter().zip(&parts).filter(|(_, part)| **part > 0) {
         let (order, lost_minor) = (entries.get(&ORDER), carried(entries, &LOST));
-        if part > carried(entries, &MOST) {
-            let most = money(carried(entries, &MOST));
+        let most_minor = carried(entries, &MOST).saturating_add(carried(editor, &REFUNDED));
+        if part > most_minor {
+            let most = money(most_minor);
             let message = if way == Way::Return { say::only_paid(&most, order) } else { say::only_open(&most, order) };
             return Err(entries.blame(&PART, Reject::new(Reason::MoreThanOpen, message)));
         }
@@ -341,6 +372,7 @@ fn render(visitor: &Visitor, account: &Account, editor: &Editor, orders: &[Order
         @if !editor.lines().is_empty() { (card(list, editor.lines_table(table))) }
         (editor.field(&FORM_ID))
         (editor.field(&CREDIT))
+        (editor.field(&REFUNDED))
         (editor.savebar(note, title))
     };
     let action = visitor.query.address_with(ADDRESS, &[("entity", &account.entity), ("currency", &account.currency)]);
@@ -355,5 +387,12 @@ mod tests {
     fn money_pays_the_oldest_debts_and_never_more_than_they_are() {
         assert_eq!(spread(250, [100, 200, 300].into_iter()), [100, 150, 0]);
         assert_eq!(spread(900, [100, 200].into_iter()), [100, 200]);
+    }
+
+    #[test]
+    fn a_returned_payment_reopens_its_own_order_and_what_was_refunded_of_it() {
+        for (minor, parts) in [(500, [0, 500]), (426, [0, 426]), (60, [50, 10]), (490, [64, 426]), (999, [124, 426])] {
+            assert_eq!(spread_back(minor, &[50, 426], 74), parts, "{minor}");
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use stockmesh_proto::finance::v1::AccountLineKind::{Applied, Payment};
 use stockmesh_types::{Money, Reason, Reject};
 
-use crate::accounts::{Role, chart_line};
+use crate::accounts::{Role, UNAPPLIED_CASH, chart_line};
 use crate::journal::Stamp;
 use crate::open_items::OfOrder;
 use crate::post::bad_debts::{RELIEF_COUNTRY, bad_debt, relieved, reversed, sum_of, written_off};
@@ -29,7 +29,14 @@ pub(super) fn check_customer_lines<B: Customers + Ledger>(books: &mut B, voucher
         let (most_minor, what) = match item.kind {
             Kind::PaymentReturned => {
                 let receivables = chart_line(Role::AccountsReceivable).name;
-                (-sum_of(books, of, receivables, &[Payment, Applied])?, "was paid".to_owned())
+                // A payment may bounce after a part of it was refunded. The order then owes that part too.
+                let mut movements = books.movements(of, receivables)?;
+                if !item.customer.is_empty() {
+                    movements.extend(books.movements(OfOrder { order_id: &item.customer, ..of }, UNAPPLIED_CASH)?);
+                }
+                let refunded_minor: i64 =
+                    movements.iter().filter(|one| one.is_refund()).map(|one| one.amount_minor).sum();
+                (refunded_minor - sum_of(books, of, receivables, &[Payment, Applied])?, "was paid".to_owned())
             }
             Kind::WriteOffReversed => (bad_debt(books, of)?.amount_minor, "is written off".to_owned()),
             Kind::BadDebtRelieved => {
