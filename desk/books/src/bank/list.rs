@@ -24,8 +24,12 @@ pub fn status(account: &BankAccountBalance) -> Html {
     match account {
         _ if account.first_statement_id.is_empty() => badge(Tone::Neutral, say::NO_STATEMENT),
         BankAccountBalance { open_lines: count @ 1.., .. } => badge(Tone::Care, &say::to_match(*count)),
-        BankAccountBalance { opening_difference_minor: 0, unexplained_minor: 0, .. } => {
-            badge(Tone::Fine, say::RECONCILED)
+        BankAccountBalance { opening_difference_minor: 0, unexplained_minor: 0, outstanding_minor, .. } => {
+            if *outstanding_minor == 0 {
+                badge(Tone::Fine, say::RECONCILED)
+            } else {
+                badge(Tone::Info, say::HAS_OUTSTANDING)
+            }
         }
         _ => badge(Tone::Stop, say::DIFFERS),
     }

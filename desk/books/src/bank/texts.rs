@@ -10,6 +10,7 @@ pub const IMPORT: &str = "Import statement";
 pub const ON_STATEMENT: &str = "Statement balance";
 pub const IN_BOOKS: &str = "Balance in the books";
 pub const STATUS: &str = "Status";
+pub const HAS_OUTSTANDING: &str = "Payments not on a statement yet";
 pub const RECONCILED: &str = "Reconciled";
 pub const DIFFERS: &str = "Balances differ";
 pub const NO_STATEMENT: &str = "No statement yet";
