@@ -266,8 +266,9 @@ fn a_prepaid_part_is_never_paid_again() {
         assert!(desk.offer(&mut ledger, "ann", payment("P-1", &[("I-1", 20_001)])).is_err(), "{found_by}");
         let is_paid = desk.offer(&mut ledger, "ann", payment("P-2", &[("I-1", 0)])).is_ok();
         ledger.write();
-        let OfficeRecord::Invoice(bill) = &ledger.books.records().office[&invoice_key("I-1")] else { unreachable!() };
-        for entry in &ledger.books.records().entries {
+        let records = ledger.books.records();
+        let OfficeRecord::Invoice(bill) = &records.office[&invoice_key("I-1")] else { unreachable!() };
+        for entry in &records.entries {
             let is_payable = entry.postings.iter().any(|posting| posting.account == "Liabilities:AccountsPayable");
             assert!(!is_payable || entry.description.contains(&format!("supplier {}", bill.supplier)), "{entry:?}");
         }
