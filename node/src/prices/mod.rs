@@ -434,7 +434,7 @@ mod tests {
         };
         assert_eq!([paid(&sold[0]), paid(&sold[1])], [(3_000, 600), (4_500, 900)], "ten mugs are cheaper");
         assert_eq!(prices.of_day(day)["MUG"].each_minor(1), 999);
-        assert_eq!(prices.of_group("MUG", "trade", day).unwrap().steps[0], (1, 700));
+        assert_eq!(prices.of_group("MUG", "trade", day, || None).unwrap().steps[0], (1, 700));
 
         let sale = |reason, lines| Sale {
             sale_id: "t-1",
