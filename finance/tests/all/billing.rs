@@ -13,7 +13,7 @@ use stockmesh_proto::feed::v1::{CustomerDetails, CustomerDetailsSet, InvoiceRequ
 use stockmesh_types::LegalEntity;
 
 use crate::common::facts::{
-    for_customer, ordered, price, received, registered, returned_order, shipped, sold, vat_price,
+    committed, for_customer, ordered, price, received, registered, returned_order, shipped, sold, vat_price,
 };
 use crate::common::keeper::Keeper;
 use crate::common::process::Finance;
