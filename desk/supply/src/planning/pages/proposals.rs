@@ -133,7 +133,7 @@ pub fn reasons(visitor: &Visitor, proposal: &Proposal) -> Html {
         @if !proposal.notes.is_empty() {
             small {
                 @if proposal.needs_review { (badge(Tone::Care, say::LOOK_FIRST)) " " } (proposal.notes.join(" "))
-                @if let Some(href) = transfer { " " a href=(href) { (say::TRANSFER_FIRST) } }
+                @if let Some(href) = transfer { " " a.button href=(href) { (say::TRANSFER_FIRST) } }
             }
         }
     }
