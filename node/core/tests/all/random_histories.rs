@@ -96,12 +96,12 @@ impl<'a> World<'a> {
         let Some(command) = draw_one_of(kinds, dice, &self.book, &mut self.numbers) else { return };
         self.give(&command, dice);
         let after = self.book.ask(self.node.now, &command);
-        let (outsider, worth) = (self.by_an_outsider(command.clone()), self.worth());
+        let (outsider, worth) = (self.by_an_outsider(command.clone()), self.worth(&self.book));
         let got = self.node.ask(command.clone());
         // A heavier piece goes to the customer: the weight tolerance bounds it.
         let guarded = outsider.is_err() || matches!(command, Command::PickWeighed(_));
         assert!(
-            guarded || self.worth() == worth,
+            guarded || self.worth(after.as_ref().unwrap_or(&self.book)) == worth,
             "{command:?} changes what stock is worth, and anybody may give it: say so in node/core/src/corrections/effect.rs"
         );
         self.tally.note(Kind::of(&command), got.as_ref().err().map(|reject| reject.reason.code()));
@@ -130,10 +130,14 @@ impl<'a> World<'a> {
         self.node.state.check(&context, command, &Kept(&self.node.stored))
     }
 
-    /// Units that came or went without a counterpart.
-    fn worth(&self) -> BTreeMap<StockKey, (i64, i64)> {
-        let totals =
-            self.node.state.cells().map(|(key, cell)| (key.clone(), (cell.adjusted_total, cell.disposed_total)));
+    /// Units that came or went without a counterpart when they were booked. Anybody's receipt may reverse a gain, but only as the notebook does.
+    fn worth(&self, book: &Notebook) -> BTreeMap<StockKey, (i64, i64)> {
+        let delivered = |key: &StockKey| book.delivered.get(key).copied().unwrap_or(0);
+        let totals = self
+            .node
+            .state
+            .cells()
+            .map(|(key, cell)| (key.clone(), (cell.adjusted_total + delivered(key), cell.disposed_total)));
         totals.filter(|(_, totals)| *totals != (0, 0)).collect()
     }
 

@@ -351,6 +351,7 @@ impl Notebook {
                 let named = UnitGroup { lot: Label::new(lot, "lot").unwrap(), ..UnitGroup::plain(units) };
                 self.take(key, Condition::Sellable, units, &[named], For::Record)?;
             }
+            *self.delivered.entry(key.clone()).or_default() += units;
             // The reversal has a number.
             self.issued += 1;
         }

@@ -147,6 +147,8 @@ pub struct Notebook {
     /// What the current command says about counted shelves.
     claim: Option<counts::Claim>,
     gains: Vec<counts::Gain>,
+    /// Gains of counts that turned out to be deliveries.
+    pub delivered: BTreeMap<StockKey, i64>,
     /// Goods to count again after the current command.
     in_doubt: Vec<StockKey>,
 }
@@ -189,6 +191,7 @@ impl Notebook {
             reviewed: BTreeSet::new(),
             claim: None,
             gains: Vec::new(),
+            delivered: BTreeMap::new(),
             in_doubt: Vec::new(),
         }
     }
