@@ -145,6 +145,10 @@ def phone_order(office: Owner) -> str:
     office.save()
     office.press("Open order")
     office.sees("the order waits for its transfer", "Record bank transfer: £23.88")
+    office.sees("an invoice can be requested", "Issue invoice")
+    office.press("Issue invoice")
+    office.save()
+    office.sees("it has a document to pay against", "(?s)An invoice is requested.*Pro forma invoice")
     return office.browser.here().split("/orders/")[1].split("?")[0]
 
 
@@ -243,6 +247,9 @@ def undo_by_api(office: Owner, order: str) -> None:
     session.call("BankService/UnmatchBankLine", {"request_id": request_id(), "line": line})
     office.open(f"/orders/{order}")
     office.sees("an undo at finance holds the order", "On hold", ".head")
+    office.sees("its transfer is not called declined", "Taken back")
+    office.open("/receivables")
+    office.sees("and its debt is listed", f"(?s)Unpaid orders that are not on account.*{order}.*£23.88")
     office.open("/bank")
     office.browser.hit(row(office, "C CALLER", "button"))
     office.told("1 bank line matched")
