@@ -251,6 +251,7 @@ def undo_by_api(office: Owner, order: str) -> None:
     office.open("/receivables")
     office.sees("and its debt is listed", f"(?s)Unpaid orders that are not on account.*{order}.*£23.88")
     office.open("/bank")
+    office.press("Main")
     office.browser.hit(row(office, "C CALLER", "button"))
     office.told("1 bank line matched")
 
