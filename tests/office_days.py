@@ -300,7 +300,7 @@ def receivables(office: Office) -> None:
     office.become("rita")
     office.browser.go(account)
     office.sees("the shipped order has an invoice", r"INV-.*£85\.00", "tbody tr")
-    office.follow("/receivables/payment")
+    office.press("Record payment")
     office.fill({"received": "30.00", "lines[0].part": "30.00"})
     office.save()
     office.go_to("/receivables")
