@@ -398,7 +398,7 @@ async fn added_goods_get_an_offer_with_limits_while_its_budget_lasts() {
     let quarter = json!({
         "kind": "percent", "percent_ppm": 250_000, "needs_code": true, "first_order_only": true, "channels": ["web"],
     });
-    shop.promote("WELCOME", quarter, json!({ "budget_minor": 1_000, "uses": 1, "uses_per_customer": 1 })).await;
+    shop.promote("WELCOME", quarter, json!({ "budget_minor": 1_000, "max_uses": 1, "max_uses_per_customer": 1 })).await;
     let quote =
         shop.quote(&[(MUG, 2)], json!({ "order_id": "MORE", "codes": ["WELCOME"], "customer_id": "c-1" })).await;
     shop.ok(&shop.key, PLACE, order_of("MORE", &quote)).await;
