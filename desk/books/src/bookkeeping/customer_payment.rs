@@ -133,6 +133,19 @@ fn is_refund(line: &AccountLine) -> bool {
     line.kind() == AccountLineKind::Payment && (line.amount_minor > 0) != line.is_reversal
 }
 
+/// Credit that went back to the customer, less the part that orders owe again since its payment was returned.
+fn refunded_credit_minor(lines: &[AccountLine]) -> i64 {
+    let (mut refunded_minor, mut returned) = (0, BTreeMap::<&str, i64>::new());
+    for line in lines.iter().filter(|line| matches!(line.kind(), AccountLineKind::Payment | AccountLineKind::Applied)) {
+        match (line.order_id.is_empty(), is_refund(line)) {
+            (true, true) => refunded_minor += line.amount_minor,
+            (false, false) => *returned.entry(&line.order_id).or_default() += line.amount_minor,
+            (true, false) | (false, true) => {}
+        }
+    }
+    (refunded_minor - returned.values().filter(|minor| **minor > 0).sum::<i64>()).max(0)
+}
+
 /// Spreads a returned payment, less the customer's credit, over orders with what they were paid. An order that has its very amount takes it all.
 /// Refunded credit goes to the first order, once all are used up.
 fn spread_back(minor: i64, paid: &[i64], refunded_minor: i64) -> Vec<i64> {
@@ -199,8 +212,7 @@ pub(super) async fn show(visitor: Visitor) -> Reply {
     editor = editor.with(&FORM_ID, new_request_id()).with(&CREDIT, credit_minor.to_string());
     if way == Way::Return {
         let lines = account.statement(&visitor.client(), ["", ""]).await?.lines;
-        let refunds = lines.iter().filter(|line| line.order_id.is_empty() && is_refund(line));
-        editor = editor.with(&REFUNDED, refunds.map(|line| line.amount_minor).sum::<i64>().to_string());
+        editor = editor.with(&REFUNDED, refunded_credit_minor(&lines).to_string());
     }
     if way == Way::Refund {
         editor = editor.with(&RECEIVED, typed(&visitor.locale, credit_minor.max(0), &account.currency));
@@ -268,10 +280,11 @@ async fn save(visitor: &Visitor, account: &Account, editor: &Editor, request_id:
     };
     let minor = if rest_kind.is_some() { editor.money(&RECEIVED, &account.currency)? } else { 0 };
     let (parts, rate_ppm) = (parts(account, editor, way, minor)?, read_rate(editor, &RATE)?.unwrap_or(0));
-    let (mut lines, mut sources) = (Vec::new(), Vec::new());
+    let (mut lines, mut sources, mut refunded_minor) = (Vec::new(), Vec::new(), carried(editor, &REFUNDED));
     for (entries, &part) in editor.lines().iter().zip(&parts).filter(|(_, part)| **part > 0) {
         let (order, lost_minor) = (entries.get(&ORDER), carried(entries, &LOST));
-        let most_minor = carried(entries, &MOST).saturating_add(carried(editor, &REFUNDED));
+        let most_minor = carried(entries, &MOST).saturating_add(refunded_minor);
+        refunded_minor = refunded_minor.min(most_minor.saturating_sub(part));
         if part > most_minor {
             let most = money(most_minor);
             let message = if way == Way::Return { say::only_paid(&most, order) } else { say::only_open(&most, order) };
@@ -387,6 +400,21 @@ mod tests {
     fn money_pays_the_oldest_debts_and_never_more_than_they_are() {
         assert_eq!(spread(250, [100, 200, 300].into_iter()), [100, 150, 0]);
         assert_eq!(spread(900, [100, 200].into_iter()), [100, 200]);
+    }
+
+    #[test]
+    fn refunded_credit_is_owed_again_only_once() {
+        let line = |order: &str, amount_minor, is_reversal| AccountLine {
+            kind: AccountLineKind::Payment.into(),
+            order_id: order.into(),
+            amount_minor,
+            is_reversal,
+            ..AccountLine::default()
+        };
+        let (paid, refund) =
+            ([line("O1", -426, false), line("", -74, false), line("O2", -50, false)], line("", 74, false));
+        let lines = [&paid[..], &[refund, line("O1", 500, true)]].concat();
+        assert_eq!([refunded_credit_minor(&lines[..4]), refunded_credit_minor(&lines)], [74, 0]);
     }
 
     #[test]
