@@ -108,7 +108,8 @@ fn sites() -> Vec<SiteTerms> {
     let london = SiteTerms {
         nodes: words(LONDON),
         kinds: Vec::new(),
-        collections: vec![collection(STANDARD, 17), collection(EXPRESS, 18)],
+        // Later than the warehouses, so that its rule applies at any time of day.
+        collections: vec![collection(STANDARD, 17), collection(EXPRESS, 21)],
         handling: Some(HandlingCosts { per_shipment_minor: 230, per_unit_minor: 35 }),
         ..store.clone()
     };
