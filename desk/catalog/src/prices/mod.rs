@@ -73,7 +73,6 @@ pub use quote::public_key;
 pub use quote::{MAX_CODE_LENGTH, MAX_CODES, check_codes, price_order, sign, unpriced};
 pub use settings::Settings;
 pub use tables::{find as find_change, list_of, markets};
-pub(crate) use tax_rates::tax_class;
 pub use texts::limit;
 
 pub struct Prices;

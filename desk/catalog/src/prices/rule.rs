@@ -17,7 +17,7 @@ use stockmesh_proto::desk::v1::{self as wire, ChangePricesRequest, PriceChange};
 use stockmesh_types::{BusinessDate, Reason, Reject, RequestId};
 
 use super::change::{self, SHOWN};
-use super::{tables, tax_rates, texts as say, today};
+use super::{tables, texts as say, today};
 use crate::items::{self, catalog};
 use crate::promotions::{self, TaxRates};
 
@@ -100,7 +100,7 @@ fn reprice(connection: &Connection, rule: &PriceRule, terms: &Price) -> Result<V
             .ok_or_else(|| invalid("rule", format!("{item} would cost nothing, or too much")))?;
         if steps != before.steps {
             let after = Price { channel: terms.channel.clone(), period: terms.period, steps, ..before.clone() };
-            repriced.push(Repriced { before, after, tax_class: tax_rates::tax_class(connection, &item)? });
+            repriced.push(Repriced { before, after, tax_class: catalog::tax_class(connection, &item)? });
         }
         if repriced.len() > MOST {
             return Err(Reject::new(Reason::TooManyLines, format!("a rule changes at most {MOST} prices"))

@@ -23,8 +23,8 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::{ExceptionCode, Reason, Reject};
 
-use super::tax_rates::tax_class;
 use super::{change_list, tables, texts as say, today};
+use crate::items::catalog::tax_class;
 use crate::items::{self, tax_country, tax_table};
 
 const INTERVAL: Duration = Duration::from_secs(10);

@@ -5,13 +5,14 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kit::Desk;
-use kit::store::{Connection, StoreError, params};
+use kit::store::{Connection, StoreError};
 use stockmesh_pricing::{Price, PriceList, Scope};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::Reject;
 
 use super::basket::buyer;
 use super::today;
+use crate::items::catalog::tax_class;
 use crate::promotions::{self, TaxRates};
 
 const MAX_AGE_MS: i64 = 60_000;
@@ -57,10 +58,6 @@ fn cached(desk: &Desk) -> Option<Arc<TaxRates>> {
 /// See [`TaxRates::set_in`].
 pub fn set_in(desk: &Desk, connection: &Connection, list: &mut PriceList, scope: Scope<'_>) -> Result<(), StoreError> {
     cached(desk).map_or(Ok(()), |rates| rates.set_in(connection, list, scope))
-}
-
-pub fn tax_class(connection: &Connection, item: &str) -> Result<String, StoreError> {
-    Ok(connection.optional("SELECT tax_class FROM catalog_item WHERE item = ?1", params![item])?.unwrap_or_default())
 }
 
 /// The tax within a price, for the customers of a scope.

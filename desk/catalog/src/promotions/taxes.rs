@@ -9,8 +9,8 @@ use stockmesh_proto::coordinator::v1::TaxRateRow;
 use stockmesh_proto::tax_rates::EXEMPT;
 use stockmesh_types::{BusinessDate, Reject};
 
+use crate::items::catalog::tax_class;
 use crate::items::tax_table;
-use crate::prices::tax_class;
 
 /// Rates for whole countries on a day, by country and tax class.
 pub struct TaxRates(BTreeMap<String, BTreeMap<String, u32>>);

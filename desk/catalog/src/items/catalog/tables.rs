@@ -205,3 +205,7 @@ fn put(connection: &Connection, given: &Item, page: Option<i64>) -> Result<(), S
     connection.upsert("catalog_item", &["item"], row)?;
     index(connection, given)
 }
+
+pub fn tax_class(connection: &Connection, item: &str) -> Result<String, StoreError> {
+    Ok(connection.optional("SELECT tax_class FROM catalog_item WHERE item = ?1", params![item])?.unwrap_or_default())
+}
