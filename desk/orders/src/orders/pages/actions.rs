@@ -120,6 +120,9 @@ impl Action {
             "confirm" => Self::Confirm(form.number("command").unwrap_or(0)),
             "till" => {
                 let (site, by_card) = (form.get("site").trim().to_owned(), form.get("way") == "terminal");
+                if site.is_empty() {
+                    return Err(missing("site", "choose the site that took the payment"));
+                }
                 Self::TakeAtTill { site, till: form.number("till"), by_card, minor: amount()? }
             }
             "transfer" => Self::TakeTransfer(amount()?),
