@@ -55,7 +55,7 @@ pub(crate) async fn replace(group: &mut Group, lost: usize, id: u64) -> usize {
     add(group, id, &address).await.unwrap();
     let lost_id = group.ids[lost];
     eventually("the new member to catch up and be promoted", || async {
-        promote(group, id, lost_id).await.ok().map(|_| ())
+        promote(group, id, lost_id).await.inspect_err(|refusal| eprintln!("{refusal}")).ok().map(|_| ())
     })
     .await;
     fresh
