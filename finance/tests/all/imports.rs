@@ -95,11 +95,8 @@ fn files_of_other_systems_are_taken_once() {
     let taken = import(&[&[may.as_str(), "--book"], &account[..]].concat());
     assert_eq!(states(&taken), [("us.Second.EUR.2026-05-04", "taken")], "{taken:#}");
     let stranger = file("stranger.csv", "Day;Sum;Words\n15.06.2026;7,00;three\n");
-    let held = import(&[&[stranger.as_str(), "--book"], &account[..]].concat());
-    assert!(
-        held["documents"][0]["why"].as_str().unwrap().contains("nothing shows that this file is of Second"),
-        "{held:#}"
-    );
+    let (code, text) = finance.run(&[&["import", &stranger, "--book", "--person", "ann"], &account[..]].concat());
+    assert!(code == Some(1) && text.contains("nothing shows that this file is of Second"), "{text}");
     let (code, text) = finance.run(&["import", &sample("own-shopify-orders-79-columns.csv")]);
     assert!(code == Some(2) && text.contains("stockmesh-desk import"), "{text}");
 }

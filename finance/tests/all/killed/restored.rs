@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use stockmesh_finance::store::open_reader;
 use stockmesh_finance_core::records::{Bill, OfficeRecord};
+use stockmesh_proto::bills::CREDIT_NOTES_AFTER;
 
 use super::stream::{Network, Step, history, insist};
 use super::{assert_undisturbed, configure, rounds};
@@ -130,7 +131,8 @@ async fn without_the_second_place_feeds_fill_in_and_no_number_comes_twice() {
     let before = balances(&finance);
     finance.kill();
     let given_out = bills(dir.path());
-    let last = *given_out.keys().last().unwrap();
+    let in_series = |number: &u64| number % CREDIT_NOTES_AFTER;
+    let last = given_out.keys().map(in_series).max().unwrap();
     std::fs::remove_dir_all(dir.path().join("books")).unwrap();
 
     let config = dir.path().join("finance.toml");
@@ -152,7 +154,7 @@ async fn without_the_second_place_feeds_fill_in_and_no_number_comes_twice() {
     network.end();
     assert_eq!(after, before);
     let written = bills(dir.path());
-    let (kept, new): (Vec<_>, Vec<_>) = written.iter().partition(|(number, _)| **number <= last);
+    let (kept, new): (Vec<_>, Vec<_>) = written.iter().partition(|(number, _)| in_series(number) <= last);
     assert!(!kept.is_empty() && !new.is_empty(), "{} and {} invoices", kept.len(), new.len());
     for (number, bill) in kept {
         assert_eq!(given_out.get(number), Some(bill));
