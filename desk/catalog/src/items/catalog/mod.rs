@@ -32,9 +32,9 @@ use tonic::service::RoutesBuilder;
 pub use skus::{given_skus, item_of_sku, resolve_skus};
 pub(crate) use skus::{refresh_skus, set_sku};
 pub use sync::{fetch_new, pause};
-pub use tables::{Among, INDEX, index_local, names, phasing_out, put_published, record, variant_names};
 #[cfg(test)]
-pub(crate) use tables::{put_page, tax_class};
+pub(crate) use tables::put_page;
+pub use tables::{Among, INDEX, index_local, names, phasing_out, put_published, record, tax_class, variant_names};
 pub use typed::{item_field, typed_item};
 pub use variants::{ProductLabel, ProductVariants, product_labels, variants_of};
 
