@@ -102,6 +102,8 @@ def end_today(business: Business) -> None:
             owner.open(shortages[0]["href"])
             if "/today/exception" not in owner.here:
                 owner.open(next(link["href"] for link in owner.main.all("a") if link["href"].startswith("/today/exception")))
+            if "Waiting for the site" in owner.text():
+                return owner.text()
             owner.press("Mark as resolved", {"resolution": "credited"})
             return waiting()
         return [link.text() for link in owner.main.all("a") if link["href"].startswith("/today/case")] and owner.text()
