@@ -128,7 +128,16 @@ async fn an_untidy_order_ends_at_zero_by_the_pages() {
     })
     .await;
     assert_shows(&send(7).await, "At most 6 of this delivery");
-    send(2).await;
+    // The form checks the desk's copy of the store's stock, which `settle` does not wait for.
+    eventually("the desk has the store's mugs, and sends the return", || async {
+        let answer = send(2).await;
+        if answer.starts_with("HTTP/1.1 30") {
+            return Ok(());
+        }
+        assert_shows(&answer, "has only 0 sellable");
+        Err(answer)
+    })
+    .await;
     eventually("the supplier owes for two, and four are left", || async {
         let found =
             (clerk.balance("Assets:SupplierClaims").await, buyer.get(&page).await.contains("4 of the delivery"));
