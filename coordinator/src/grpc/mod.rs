@@ -80,7 +80,7 @@ use stockmesh_service::access::approvals::ApprovalSettings;
 use stockmesh_service::access::owner_grants;
 use stockmesh_service::access::{Site, services_of};
 use stockmesh_service::principal::{Credentials, from_uri};
-use stockmesh_service::status::{explain, not_leader, reason_of, to_status};
+use stockmesh_service::status::{explain, is_unsent, not_leader, reason_of, to_status};
 use stockmesh_service::{Caller, Channels, Dialer, MAX_MESSAGE_BYTES, Security};
 use stockmesh_types::{NodeId, Principal, PrincipalKind, Reason, Reject, Role};
 use tokio::sync::watch;
@@ -439,7 +439,8 @@ impl ForwardedTo {
         if reason_of(status).is_some() {
             return Status::with_details(status.code(), status.message(), status.details().to_vec().into());
         }
-        self.silent(&explain(status))
+        // The leader is down, and never got the request.
+        if is_unsent(status) { not_leader(None) } else { self.silent(&explain(status)) }
     }
 }
 

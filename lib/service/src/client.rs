@@ -2,6 +2,7 @@
 //!
 //! A call is repeated with the same request until a deadline: requests carry ids, so a repeat takes effect once. A slow attempt is not cut off: the
 //! next address is asked beside it. The first success counts; a refusal waits for the other attempts, because one of them may still take effect.
+//! If one stays unanswered, or broke off on its way, the call ends with `OUTCOME_UNKNOWN` instead of the refusal.
 //! Must not know: the meaning of a call.
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use hyper_util::client::legacy::connect::HttpConnector;
+use stockmesh_types::{Reason, Reject};
 use tokio::time::Instant;
 use tonic::body::Body;
 use tonic::client::{Grpc, GrpcService};
@@ -21,7 +23,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
 
 use crate::batching::Batching;
-use crate::status::{explain, is_retryable, leader_of, reason_of};
+use crate::status::{explain, is_of_read, is_retryable, leader_of, may_take_effect, reason_of, to_status};
 use crate::tls::{Certificates, Connector, Security};
 use crate::{MAX_FRAME_BYTES, MAX_MESSAGE_BYTES};
 
@@ -231,8 +233,8 @@ impl Cluster {
     /// Calls until somebody gives a final answer. `f` sends the same request, with the same id, each time.
     ///
     /// # Errors
-    /// The final refusal. If the deadline passes first, the most informative failure, with the addresses that were tried. A reason given by the group
-    /// counts as more informative than an unreachable replica.
+    /// The final refusal, or `OUTCOME_UNKNOWN` if another attempt may still take effect. If the deadline passes first, the most informative failure,
+    /// with the addresses that were tried. A reason given by the group counts as more informative than an unreachable replica.
     pub async fn call<R, F, Fut>(&self, f: F) -> Result<R, Status>
     where
         F: Fn(Channel) -> Fut,
@@ -312,6 +314,8 @@ struct Tries<'a> {
     telling: Option<Status>,
     /// The call's result, unless a running attempt succeeds. No attempt begins after it.
     refusal: Option<Status>,
+    /// An attempt has ended that may take effect all the same.
+    is_in_doubt: bool,
 }
 
 impl<'a> Tries<'a> {
@@ -328,6 +332,7 @@ impl<'a> Tries<'a> {
             turns: 0,
             telling: None,
             refusal: None,
+            is_in_doubt: false,
         })
     }
 
@@ -360,6 +365,7 @@ impl<'a> Tries<'a> {
 
     /// Records the failure of an attempt, and schedules the next. Returns an error if the failure is final.
     fn failed(&mut self, at: usize, failure: Status) -> Result<(), Status> {
+        self.is_in_doubt |= may_take_effect(&failure);
         if !is_retryable(&failure) {
             // A business answer: this replica does answer.
             self.answered(at);
@@ -398,7 +404,10 @@ impl<'a> Tries<'a> {
     /// The failure of the whole call.
     fn give_up(&mut self) -> Status {
         if let Some(refusal) = self.refusal.take() {
-            return refusal;
+            let is_settled = !self.is_in_doubt && self.asked.is_empty();
+            // A fault says by itself that the outcome is unknown.
+            let stands = is_settled || is_of_read(&refusal) || may_take_effect(&refusal);
+            return if stands { refusal } else { outcome_unknown(&refusal) };
         }
         if !self.asked.is_empty() {
             self.note(Status::deadline_exceeded(format!("{} did not answer", self.asked.join(", "))));
@@ -407,6 +416,16 @@ impl<'a> Tries<'a> {
         let exhausted = |last| self.cluster.exhausted(&last, self.turns);
         self.telling.take().map_or_else(|| Status::deadline_exceeded(""), exhausted)
     }
+}
+
+/// The answer instead of a refusal that another attempt may overturn.
+fn outcome_unknown(refusal: &Status) -> Status {
+    let message = format!(
+        "the outcome is unknown: one try got no answer and may still take effect, so look it up, or repeat it with the same id. \
+         Another try was refused: {}",
+        explain(refusal)
+    );
+    to_status(&Reject::new(Reason::OutcomeUnknown, message))
 }
 
 /// Ranks a failure by how informative it is. From the highest: a reason given by the group, "not the leader", no answer at all.

@@ -16,6 +16,8 @@ use tonic_types::{ErrorDetails, StatusExt};
 pub const DOMAIN: &str = "stockmesh";
 /// Key of the leader's address in the metadata of `NOT_LEADER`.
 pub const LEADER_ADDRESS: &str = "leader_address";
+/// Header of the answers of methods that change nothing.
+pub(crate) const READ_HEADER: &str = "stockmesh-read";
 
 /// Retry delay suggested when a queue is full.
 const OVERLOAD_DELAY: Duration = Duration::from_millis(250);
@@ -159,6 +161,27 @@ pub fn is_retryable(status: &Status) -> bool {
         | Code::DataLoss
         | Code::Unauthenticated => false,
     }
+}
+
+/// Whether a request failed before any of it was sent: there was no connection.
+#[must_use]
+pub fn is_unsent(status: &Status) -> bool {
+    std::iter::successors(status.source(), |&error| error.source()).any(|error| {
+        error.is::<tonic::ConnectError>() || error.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_canceled)
+    })
+}
+
+/// Whether a request that failed with this status may have taken effect, or may yet.
+pub(crate) fn may_take_effect(status: &Status) -> bool {
+    match known_reason(status) {
+        Some(reason) => matches!(reason, Reason::OutcomeUnknown | Reason::NoAnswer | Reason::ShuttingDown),
+        None => (is_retryable(status) || status.code() == Code::Internal) && !is_unsent(status),
+    }
+}
+
+/// Whether the server says that the refused method changes nothing.
+pub(crate) fn is_of_read(status: &Status) -> bool {
+    status.metadata().contains_key(READ_HEADER)
 }
 
 #[cfg(test)]

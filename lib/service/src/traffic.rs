@@ -1,5 +1,7 @@
 //! Measures the number and duration of incoming calls, for monitoring. Refuses a call when its connection has too many calls in flight.
 //!
+//! It also marks the refusals of reads. They are final even if another attempt of the same call got no answer.
+//!
 //! Must not know: callers, the effect of a call.
 
 use std::collections::HashMap;
@@ -16,17 +18,19 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 use stockmesh_types::{Reason, Reject};
 use tonic::body::Body;
-use tonic::codegen::http::{Request, Response};
+use tonic::codegen::http::{HeaderValue, Request, Response};
 use tonic::transport::server::{TcpConnectInfo, TlsConnectInfo};
 use tonic::{Code, Status};
 use tower_layer::Layer;
 use tower_service::Service;
 
 use crate::access::known_path;
-use crate::status::to_status;
+use crate::status::{READ_HEADER, to_status};
 
 /// Shared name for all paths outside the contract, so that made-up paths can't fill memory.
 const UNKNOWN: &str = "unknown";
+/// First words of the methods that change nothing.
+const READS: [&str; 5] = ["Get", "List", "Find", "Search", "Export"];
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Method {
@@ -164,13 +168,25 @@ where
         };
         let answer = self.inner.call(request);
         async move {
-            let answer = answer.await?;
+            let mut answer = answer.await?;
             // Later failures stand in trailers, which nobody here waits for.
-            call.end(Status::from_header_map(answer.headers()).map_or(Code::Ok, |status| status.code()));
+            let code = Status::from_header_map(answer.headers()).map_or(Code::Ok, |status| status.code());
+            if code != Code::Ok {
+                // A handler may pass on the refusal of a read of its own.
+                answer.headers_mut().remove(READ_HEADER);
+                if is_read(call.method) {
+                    answer.headers_mut().insert(READ_HEADER, HeaderValue::from_static("1"));
+                }
+            }
+            call.end(code);
             Ok(answer)
         }
         .boxed()
     }
+}
+
+fn is_read(path: &str) -> bool {
+    path.rsplit_once('/').is_some_and(|(_, method)| READS.iter().any(|word| method.starts_with(word)))
 }
 
 fn caller<B>(request: &Request<B>) -> Option<SocketAddr> {

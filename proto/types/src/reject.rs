@@ -221,7 +221,7 @@ reasons! {
     // 350-399: load and leadership.
     350 Overloaded "OVERLOADED" ResourceExhausted "A bounded queue is full.",
     351 NotLeader "NOT_LEADER" Unavailable "Another replica leads.",
-    352 OutcomeUnknown "OUTCOME_UNKNOWN" Unavailable "Leadership was lost while this was in flight: repeat with the same id.",
+    352 OutcomeUnknown "OUTCOME_UNKNOWN" Unavailable "A try may have taken effect, or may yet: look it up, or repeat with the same id.",
     353 ShuttingDown "SHUTTING_DOWN" Unavailable "The process is going down: repeat elsewhere or later.",
     354 NotInThisRelease "NOT_IN_THIS_RELEASE" Unimplemented "Known, and not built yet.",
 

@@ -1,6 +1,6 @@
 //! A client that waits out overload and full disks. Without it, a machine that stalls for half a second would end a demo.
 //!
-//! An earlier attempt of a refused request may still take effect, so only a repeat with the same id tells the outcome.
+//! It also repeats a request whose outcome is unknown, with the same id, until it has an answer.
 
 use std::ops::Deref;
 use std::time::{Duration, Instant};
@@ -29,7 +29,7 @@ impl Patient {
         Self { cluster: self.cluster.with_deadline(deadline), patience: Duration::ZERO }
     }
 
-    /// As [`Cluster::call`], and retries `OVERLOADED` and `READ_ONLY` too.
+    /// As [`Cluster::call`], and retries `OVERLOADED`, `READ_ONLY` and `OUTCOME_UNKNOWN` too.
     ///
     /// # Errors
     /// Any other refusal, or the last failure at the deadline.
@@ -42,16 +42,26 @@ impl Patient {
     }
 }
 
-/// Repeats a request while it is refused for one of these reasons, for at most `patience`.
+/// Repeats a request while it is refused for one of these reasons, or its outcome is unknown, for at most `patience`.
 pub(super) async fn retry<T, Fut>(reasons: &[Reason], patience: Duration, ask: impl Fn() -> Fut) -> Result<T, Status>
 where
     Fut: Future<Output = Result<T, Status>>,
 {
     let end = Instant::now() + patience;
+    let mut unknown = None;
     loop {
-        match ask().await {
-            Err(status) if known_reason(&status).is_some_and(|why| reasons.contains(&why)) && Instant::now() < end => {}
+        let status = match ask().await {
+            Err(status) => status,
             answer => return answer,
+        };
+        match known_reason(&status) {
+            Some(Reason::OutcomeUnknown) => unknown = Some(status.clone()),
+            Some(why) if reasons.contains(&why) => {}
+            _ => return Err(status),
+        }
+        if Instant::now() >= end {
+            // A repeat that was put off tells nothing about the earlier one.
+            return Err(unknown.unwrap_or(status));
         }
         tokio::time::sleep(retry_delay(Reason::Overloaded).unwrap_or_default()).await;
     }
@@ -84,6 +94,17 @@ mod tests {
         });
         let is_done = answer.await.is_ok();
         (tries.get(), is_done)
+    }
+
+    #[tokio::test]
+    async fn an_unknown_outcome_is_asked_for_again() {
+        let answers = std::cell::RefCell::new(vec![Reason::UnknownItem, Reason::OutcomeUnknown]);
+        let ask = || {
+            let reason = answers.borrow_mut().pop().unwrap();
+            std::future::ready(Err::<(), _>(to_status(&Reject::new(reason, "no"))))
+        };
+        let answer = retry(&[], Duration::from_secs(3_600), ask).await;
+        assert_eq!(known_reason(&answer.unwrap_err()), Some(Reason::UnknownItem));
     }
 
     #[tokio::test]

@@ -63,7 +63,7 @@ pub fn document(contract: &Contract, version: &str) -> Value {
                 "IfMatch": { "name": "If-Match", "in": "header", "description": MATCH_ABOUT, "schema": { "type": "string" } },
             },
             "responses": { "Problem": {
-                "description": "The request is refused, and changed nothing; 503 and 504: repeat it.",
+                "description": "4xx: the request is refused, and changed nothing. 5xx: its outcome is unknown; repeat it.",
                 "content": { "application/problem+json": { "schema": { "$ref": "#/components/schemas/Problem" } } },
             } },
             "schemas": with_problem(writing.schemas),

@@ -29,6 +29,10 @@ const PHRASES: &[(&str, &str)] = &[
     ("stock key", "item"),
     ("nothing can be fetched at ", "customers can't pick up at "),
     ("no final answer from {*}", "a part of Stockmesh can't be reached just now: try again in a moment"),
+    (
+        "the outcome is unknown: one try {*}",
+        "it is not known yet whether this went through: send it again as it is, and it takes effect only once",
+    ),
     (" (os error {})", ""),
     ("request {} came before with another content", RESENT),
     ("request {} came before with another body: draw a new request id", RESENT),

@@ -3,10 +3,8 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use stockmesh_types::{Reason, Reject};
-
 use super::*;
-use crate::status::{not_leader, to_status};
+use crate::status::{READ_HEADER, known_reason, not_leader};
 
 fn cluster(addresses: &[&str], deadline_ms: u64) -> Cluster {
     let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
@@ -35,6 +33,13 @@ async fn scripted(cluster: &Cluster, script: Vec<Result<u32, Status>>) -> (Resul
     (answer, used.into_inner().unwrap())
 }
 
+/// The failure of a call to a port on which nothing listens.
+async fn unconnected() -> Status {
+    let channel = Dialer::new(Security::InsecureDev).channel("127.0.0.1:1").unwrap();
+    let mut client = tonic_health::pb::health_client::HealthClient::new(channel);
+    client.check(tonic_health::pb::HealthCheckRequest::default()).await.unwrap_err()
+}
+
 fn preferred(cluster: &Cluster) -> Option<String> {
     cluster.inner.preferred.lock().unwrap().clone()
 }
@@ -50,10 +55,32 @@ async fn a_named_leader_is_asked_and_remembered() {
 #[tokio::test]
 async fn unavailable_moves_on_and_business_answers_are_final() {
     let cluster = cluster(&["a:1", "b:1"], 5_000);
-    let script = vec![Err(Status::unavailable("down")), Err(Status::not_found("no such order"))];
+    let script = vec![Err(unconnected().await), Err(Status::not_found("no such order"))];
     let (answer, tries) = scripted(&cluster, script).await;
     assert_eq!((answer.unwrap_err().code(), tries), (Code::NotFound, 2));
     assert_eq!(preferred(&cluster).as_deref(), Some("b:1"));
+}
+
+#[tokio::test]
+async fn a_refusal_is_final_only_if_no_earlier_attempt_can_take_effect() {
+    let failure = |reason| to_status(&Reject::new(reason, "no"));
+    let mut of_read = failure(Reason::UnknownOrder);
+    of_read.metadata_mut().insert(READ_HEADER, "1".parse().unwrap());
+    let broken = || Status::unavailable("the connection broke");
+    for (first, second, expected) in [
+        (unconnected().await, failure(Reason::UnknownItem), Reason::UnknownItem),
+        (not_leader(None), failure(Reason::UnknownItem), Reason::UnknownItem),
+        (failure(Reason::Fenced), failure(Reason::UnknownItem), Reason::UnknownItem),
+        (broken(), of_read, Reason::UnknownOrder),
+        (broken(), failure(Reason::UnknownItem), Reason::OutcomeUnknown),
+        (broken(), failure(Reason::Overloaded), Reason::OutcomeUnknown),
+        (failure(Reason::OutcomeUnknown), failure(Reason::UnknownItem), Reason::OutcomeUnknown),
+        (failure(Reason::ShuttingDown), failure(Reason::UnknownItem), Reason::OutcomeUnknown),
+    ] {
+        let case = format!("{first:?}, then {second:?}");
+        let (answer, _) = scripted(&cluster(&["a:1", "b:1"], 60_000), vec![Err(first), Err(second)]).await;
+        assert_eq!(known_reason(&answer.unwrap_err()), Some(expected), "{case}");
+    }
 }
 
 #[tokio::test]
@@ -146,10 +173,11 @@ async fn overtaken_by_a_refusal(late: Option<Result<usize, Status>>) -> (Result<
 
 #[tokio::test]
 async fn a_refusal_counts_only_if_no_slower_attempt_succeeds() {
-    let refused = (Err(Code::FailedPrecondition), 2);
+    let (refused, unknown) = ((Err(Code::FailedPrecondition), 2), (Err(Code::Unavailable), 2));
     assert_eq!(overtaken_by_a_refusal(Some(Ok(7))).await, (Ok(7), 2));
-    assert_eq!(overtaken_by_a_refusal(Some(Err(Status::unavailable("down")))).await, refused);
-    assert_eq!(overtaken_by_a_refusal(None).await, refused);
+    assert_eq!(overtaken_by_a_refusal(Some(Err(not_leader(None)))).await, refused);
+    assert_eq!(overtaken_by_a_refusal(Some(Err(Status::unavailable("it broke")))).await, unknown);
+    assert_eq!(overtaken_by_a_refusal(None).await, unknown);
 }
 
 #[tokio::test]
