@@ -20,6 +20,7 @@ pub mod fleet;
 pub mod governed;
 pub mod grpc;
 pub mod http;
+pub mod intake;
 pub mod jobs;
 pub mod keys;
 pub mod problems;

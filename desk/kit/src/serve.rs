@@ -229,7 +229,7 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
     let names = services_of(&[&PACKAGES[..], &["stockmesh.feed.v1"]].concat());
     let mut faulty = false;
     let ended = {
-        let serving = serve(options, listener, routes.routes(), &names, async move {
+        let serving = serve(options, listener, crate::intake::guard(routes.routes()), &names, async move {
             // An error means that `stop` is gone, which is a stop as well.
             let _ = going_down.wait_for(|down| *down).await;
         });

@@ -54,6 +54,7 @@ pub mod tls;
 pub mod traffic;
 pub mod verb;
 pub mod web;
+pub mod weigh;
 
 pub use client::{Channels, Cluster, DialError, Dialer, sendable};
 pub use clock::Clock;

@@ -53,6 +53,7 @@ pub async fn call(State(state): State<ApiState>, mut visitor: Visitor, request: 
             return Err(refused(&Reject::new(Reason::NotAllowed, "this request comes from a page of another site")));
         }
         let body = bytes_of(body).await.map_err(|reject| refused(&reject))?;
+        let _share = kit::intake::admit_json(&body).await.map_err(|reject| refused(&reject))?;
         let mut message = message(&ready, &parts, &body).map_err(|reject| refused(&reject))?;
         skus::resolve(&visitor.desk, &mut message).await.map_err(|reject| refused(&reject))?;
         if let Some(admitted) = &admitted {

@@ -144,6 +144,14 @@ mod tests {
     }
 
     #[test]
+    fn the_lists_of_office_methods_are_counted_too() {
+        let (path, _) = Contract::path(CONTRACT.method("ProductService/SubmitProductChange").unwrap());
+        // Field 4, `products`, with an empty message.
+        let weigh = |products| stockmesh_service::weigh::message(&path, &[0x22_u8, 0].repeat(products));
+        assert!(weigh(100_000).is_ok() && weigh(100_001).is_err());
+    }
+
+    #[test]
     fn a_shop_may_call_only_what_an_order_router_may() {
         let of_shops: Vec<_> = CONTRACT.methods().filter(|(_, method)| ties(method).is_ok()).collect();
         assert!(of_shops.len() > 30);

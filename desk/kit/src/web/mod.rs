@@ -109,7 +109,8 @@ pub fn router(desk: &Arc<Desk>) -> Router {
         .route(&page::SCRIPT_PATH, get(|| async { (SCRIPT_HEADERS, page::SCRIPT) }))
         .fallback(problem::nothing_there);
     let all = desk.config.capabilities.iter().fold(own, |router, capability| router.merge(capability.pages(desk)));
-    let all = all.layer(from_fn(back_from_form)).layer(from_fn(problem::in_shell));
+    let all =
+        all.layer(from_fn(crate::intake::meter_http)).layer(from_fn(back_from_form)).layer(from_fn(problem::in_shell));
     let balancers: Arc<[_]> = desk.config.pages.iter().flat_map(|pages| pages.balancers.clone()).collect();
     if balancers.is_empty() { all } else { all.layer(map_request_with_state(balancers, balancer::name_client)) }
 }

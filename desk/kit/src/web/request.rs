@@ -131,7 +131,8 @@ impl<S: Sync> FromRequest<S> for Form {
             return Err(refused(Reject::new(Reason::NotAllowed, "this form comes from another site")));
         }
         let body = axum::body::to_bytes(request.into_body(), MAX_FORM).await;
-        let body = body.map_err(|_| refused(Reject::new(Reason::TextTooLong, "the form is too long, or broke off")))?;
+        let body =
+            body.map_err(|_| refused(Reject::new(Reason::TextTooLong, "the form has more than 64 KiB, or broke off")))?;
         Ok(Self(pairs(&String::from_utf8_lossy(&body)).collect()))
     }
 }

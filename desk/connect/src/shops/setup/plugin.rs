@@ -69,6 +69,7 @@ async fn answer(
     body: Bytes,
 ) -> Result<(), StatusCode> {
     let account = webhooks::signer(&desk, name, &headers, &body).await?;
+    let _share = webhooks::admit(&body).await?;
     let Checkout { reservation, country, postal_code, lines } = match action.as_str() {
         "ping" => return Ok(()),
         "reserve" | "release" => serde_json::from_slice(&body).map_err(|_| StatusCode::BAD_REQUEST)?,

@@ -11,11 +11,13 @@ use desk_orders::customers;
 use desk_orders::orders::shop_sync::tables;
 use kit::Desk;
 use kit::config::Config;
+use kit::intake::{Share, admit_json};
 use kit::jobs::{Cause, Next, Queue, Task};
 use kit::store::{Connection, Stop, params};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::web::problem::status_of;
 use stockmesh_types::{Backoff, Principal, PrincipalKind};
 
 use super::actions::{self, Command};
@@ -74,6 +76,11 @@ pub async fn signer(desk: &Desk, name: String, headers: &HeaderMap, body: &[u8])
     account.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?.filter(has_signed).ok_or(StatusCode::UNAUTHORIZED)
 }
 
+/// Admits a signed body to be parsed.
+pub async fn admit(body: &[u8]) -> Result<Share, StatusCode> {
+    admit_json(body).await.map_err(|reject| status_of(reject.reason))
+}
+
 async fn from_woocommerce(
     State(desk): State<Arc<Desk>>,
     Path(name): Path<String>,
@@ -85,6 +92,7 @@ async fn from_woocommerce(
         return Ok(());
     }
     let account = signer(&desk, name, &headers, &body).await?;
+    let _share = admit(&body).await?;
     let body: Value = serde_json::from_slice(&body).unwrap_or_default();
     let [id, parent] =
         ["id", "parent_id"].map(|field| body[field].as_u64().filter(|id| *id > 0).map(|id| id.to_string()));
@@ -132,6 +140,7 @@ async fn from_shopify(
     {
         return Err(StatusCode::UNAUTHORIZED);
     }
+    let _share = admit(&body).await?;
     let event = event(header("x-shopify-topic"), &account.domain, &body).ok_or(StatusCode::BAD_REQUEST)?;
     commit(desk, account.name, vec![event]).await
 }
