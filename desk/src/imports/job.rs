@@ -173,21 +173,17 @@ pub fn has_site_columns(kind: &Kind, mapping: &Mapping) -> bool {
 }
 
 async fn run(visitor: &Visitor, draft: &mut Draft, outcome: &mut Outcome) -> Result<(), Failure> {
-    let rows = recognise::count_rows(&draft.file).map_err(Failure::usage)?;
+    let sites: Vec<String> = visitor.desk.sites.all().into_iter().flat_map(|site| [site.name, site.id]).collect();
+    recognise::check_size(&draft.file, draft.plan.kind, &sites).map_err(Failure::usage)?;
     statements::recall(visitor, draft).await?;
     let kind = match draft.plan.kind {
         Some(kind) => kind,
         None => {
-            let sites: Vec<String> =
-                visitor.desk.sites.all().into_iter().flat_map(|site| [site.name, site.id]).collect();
             let currency = Currency::entered(draft.plan.get(&CURRENCY)).ok();
             recognise::kind(&draft.file, currency, &sites).map_err(Failure::usage)?
         }
     };
     draft.plan.kind = Some(kind);
-    if recognise::is_of_items(kind) {
-        recognise::check_item_rows(rows).map_err(Failure::usage)?;
-    }
     if !kind.is_open_to(&visitor.client()) {
         return Err(Failure::usage(say::not_yours(kind.name)));
     }

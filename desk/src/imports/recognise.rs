@@ -2,6 +2,8 @@
 //!
 //! Must not know: the file's name, the person's roles.
 
+use desk_base::sales::MAX_FILE_ROWS;
+use kit::web::upload::{MAX_ROWS, check_rows};
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of};
 use stockmesh_desk_core::suppliers::price_list::TELLING_HEADINGS;
 use stockmesh_formats::kept::Kept;
@@ -15,7 +17,6 @@ use super::kinds::{KINDS, Kind, Reader};
 use super::texts as say;
 
 const HEAD_BYTES: usize = 256 << 10;
-const MAX_ITEM_ROWS: usize = 200_000;
 const NAME: &str = "title|name|product name|item name|product|style name|description";
 const SITE_HEADINGS: &str = "site|site name|store name|branch name|location name|site type|store type|opening hours|dispatch days|cut-off|capacity|orders a day";
 const NO_SITE_HEADINGS: &str = "sku|item|barcode|quantity|on hand|minimum|customer|customer no|amount|date";
@@ -143,34 +144,15 @@ fn head(file: &[u8]) -> &[u8] {
     start.and_then(|start| start.iter().rposition(|byte| *byte == b'\n')).map_or(file, |end| &file[..=end])
 }
 
-/// Counts the rows of a table, and refuses one that has too many columns or too long a cell. Any other document has none.
-pub fn count_rows(file: &[u8]) -> Result<usize, String> {
-    let start = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file).trim_ascii_start();
-    if ["<", "{", "[", "ISA", "UNA", "UNB", "%PDF"].iter().any(|begins| start.starts_with(begins.as_bytes())) {
-        return Ok(0);
-    }
-    // The file's own reader names any other fault.
-    Opened::read(file.to_vec()).map_or(Ok(0), |opened| opened.count_rows().map_err(|fault| fault.to_string()))
-}
-
-pub fn is_of_items(kind: &Kind) -> bool {
-    matches!(
-        kind.reader,
-        Reader::Products
-            | Reader::Migration(MoveTable::Items)
-            | Reader::Prices
-            | Reader::Minimums
-            | Reader::SupplierPrices
-    )
-}
-
-/// Refuses a table that can't be within the limit of items. Exports add rows for pictures, so the items are counted again once they are read.
-pub fn check_item_rows(rows: usize) -> Result<(), String> {
-    if rows > MAX_ITEM_ROWS {
-        Err(format!("The file has {rows} rows, and may have 100,000 items. Import it in parts."))
-    } else {
-        Ok(())
-    }
+/// Refuses a table with more rows than its kind may have, before it is read. Only a history of sales may be long. `chosen`: the kind, if known.
+pub fn check_size(file: &[u8], chosen: Option<&Kind>, sites: &[String]) -> Result<(), String> {
+    let rows = stockmesh_formats::count_rows(file).map_err(|fault| fault.to_string())?;
+    let is_of_sales = || match chosen {
+        Some(kind) => kind.reader == Reader::Sales,
+        None => kind(head(file), None, sites).is_ok_and(|kind| kind.reader == Reader::Sales),
+    };
+    let max_rows = if rows > MAX_ROWS && is_of_sales() { MAX_FILE_ROWS } else { MAX_ROWS };
+    check_rows(rows, max_rows).map_err(|fault| fault.to_string())
 }
 
 /// The kind of a file, or why there is none. `sites` are their names and ids.

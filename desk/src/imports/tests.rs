@@ -23,6 +23,17 @@ fn each_sample_is_recognised_as_its_own_kind() {
 }
 
 #[test]
+fn only_a_history_of_sales_may_have_more_than_200_000_rows() {
+    let checked = |heading: &str, row: &str, rows: usize| {
+        recognise::check_size(format!("{heading}\n{}", format!("{row}\n").repeat(rows)).as_bytes(), None, &[])
+    };
+    let bank = |rows| checked("Date,Description,Amount", "2026-01-05,a,1", rows);
+    assert_eq!(bank(199_999), Ok(()));
+    assert!(bank(200_000).unwrap_err().contains("200001 rows, and may have 200000"));
+    assert_eq!(checked("date,site,item,units,net", "2026-01-05,a,A,1,1", 200_000), Ok(()));
+}
+
+#[test]
 fn tables_are_recognised_under_titles_and_with_a_column_for_each_site() {
     assert_eq!(recognised("Preisliste\n\nArtikelnummer;VK\nMUG-1;9,95\n"), Ok("prices"));
     assert_eq!(recognised("item,description,price\nTOWEL,Tea towel,7.50\n"), Ok("prices"));

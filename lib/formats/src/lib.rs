@@ -27,6 +27,7 @@ pub mod orders;
 pub mod payouts;
 #[cfg(test)]
 mod saved_again;
+mod size;
 mod unsupported;
 pub mod x12;
 mod xml;
@@ -42,6 +43,7 @@ use kept::Kept;
 pub use options::Options;
 use orders::{Handlings, ShopOrder};
 use payouts::Payout;
+pub use size::count_rows;
 
 /// The documents of a file.
 #[derive(Clone, Debug, PartialEq)]
@@ -172,7 +174,9 @@ pub fn read_with_handling(bytes: Vec<u8>, kept: &Kept, options: &Options) -> Res
 fn recognise(bytes: Vec<u8>, kept: &Kept, options: &Options, handlings: &mut Handlings) -> Result<Understood, Unread> {
     let currency = options.currency;
     if let Some(invoice) = invoices::embedded(&bytes)? {
-        return Ok(xml::read(&decode::text(invoice)?.text, "Factur-X")?);
+        let text = decode::text(invoice)?.text;
+        size::check_markup(&text)?;
+        return Ok(xml::read(&text, "Factur-X")?);
     }
     if bytes.starts_with(b"PK\x03\x04") {
         return table(Opened::read(bytes)?, kept, options, handlings);

@@ -111,7 +111,7 @@ impl Opened {
     /// Counts the rows of the text, or of the longest sheet, without reading any.
     ///
     /// # Errors
-    /// More than 2,000 filled columns, or a cell of more than 128 KiB.
+    /// More than 2,000 filled columns or 20 million cells, or a cell of more than 128 KiB.
     pub fn count_rows(&self) -> Result<usize, Fault> {
         match &self.cells {
             Cells::Text(text) => Size::of_text(text).check(),

@@ -35,7 +35,8 @@ impl SalesService for Handlers {
         let request_id = request_id.map_err(|reject| refused(reject.field("request_id")))?;
         let settings = imports::settings(&client, options.unwrap_or_default()).await.map_err(refused)?;
         let of_file = |message: String| refused(Reject::new(Reason::InvalidValue, message).field("file"));
-        let parsed = upload::parse(file, move |opened| history::read(opened, &settings)).await;
+        let parsed =
+            upload::parse_up_to(super::MAX_FILE_ROWS, file, move |opened| history::read(opened, &settings)).await;
         let history = Arc::new(parsed.map_err(|faults| of_file(faults.to_string()))?);
         if let Some(first) = history.faults.first().filter(|_| !check_only && !skip_bad_rows) {
             let count = history.bad_rows;

@@ -42,6 +42,8 @@ use tables::State;
 
 /// Largest request by gRPC: enough for a file of a million rows.
 const MAX_FILE_BYTES: usize = 16 * MAX_MESSAGE_BYTES;
+/// More rows of sales than a file of that size can hold.
+pub const MAX_FILE_ROWS: usize = 5_000_000;
 
 pub struct Sales;
 

@@ -17,9 +17,30 @@ use super::request::{Form, is_ours};
 
 /// Maximum size of a form with its file, bytes.
 const MAX_BYTES: usize = 32 * 1024 * 1024;
+/// Maximum fields of a form. The largest, an item's grid, has some thousands.
+const MAX_FIELDS: usize = 20_000;
+/// Maximum rows of a table. Importers handle 100,000, and exports add rows for pictures and totals.
+pub const MAX_ROWS: usize = 200_000;
+
+/// Refuses a table by its number of rows.
+pub fn check_rows(rows: usize, max_rows: usize) -> Result<(), Fault> {
+    if rows <= max_rows {
+        return Ok(());
+    }
+    Err(Fault::file(format!("it has {rows} rows, and may have {max_rows}: import it in parts")))
+}
 
 /// Opens an uploaded table and passes it to `read`, off the server's threads. Dropping the future, as a caller does by leaving, stops the unpacking.
 pub async fn parse<T: Send + 'static>(
+    file: Vec<u8>,
+    read: impl FnOnce(Opened) -> Result<T, Faults> + Send + 'static,
+) -> Result<T, Faults> {
+    parse_up_to(MAX_ROWS, file, read).await
+}
+
+/// Like [`parse`], with another limit on rows.
+pub async fn parse_up_to<T: Send + 'static>(
+    max_rows: usize,
     file: Vec<u8>,
     read: impl FnOnce(Opened) -> Result<T, Faults> + Send + 'static,
 ) -> Result<T, Faults> {
@@ -30,7 +51,8 @@ pub async fn parse<T: Send + 'static>(
     tokio::task::spawn_blocking(move || {
         let _turn = turn;
         let opened = Opened::read_until(file, &|| answer.is_closed());
-        let _ = answer.send(opened.map_err(Faults::from).and_then(read));
+        let counted = opened.and_then(|opened| check_rows(opened.count_rows()?, max_rows).map(|()| opened));
+        let _ = answer.send(counted.map_err(Faults::from).and_then(read));
     });
     answered.await.unwrap_or_else(|_| Err(Fault::file("it can't be read: save it anew, or as CSV").into()))
 }
@@ -50,7 +72,9 @@ impl Upload {
         let body = futures::stream::iter([Ok::<_, Infallible>(body)]);
         let mut parts = multer::Multipart::new(body, multer::parse_boundary(content_type)?);
         let mut upload = Self { file: Vec::new(), name: String::new(), form: Form::default() };
-        while let Some(part) = parts.next_field().await? {
+        while upload.form.0.len() <= MAX_FIELDS
+            && let Some(part) = parts.next_field().await?
+        {
             let (field, file_name) = (part.name().unwrap_or_default().to_owned(), part.file_name().map(str::to_owned));
             let content = part.bytes().await?;
             match file_name {
@@ -73,10 +97,17 @@ impl<S: Sync> FromRequest<S> for Upload {
         let kind = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let kind = kind.to_owned();
         let body = axum::body::to_bytes(request.into_body(), MAX_BYTES).await;
-        let body =
-            body.map_err(|_| refused(Reject::new(Reason::BodyTooLarge, "the file is too long, or broke off")))?;
+        let body = body
+            .map_err(|_| refused(Reject::new(Reason::BodyTooLarge, "the file has more than 32 MiB, or broke off")))?;
         let upload = Self::read(&kind, body).await;
-        upload.map_err(|_| refused(Reject::new(Reason::InvalidValue, "the form has no file")))
+        let upload = upload.map_err(|_| refused(Reject::new(Reason::InvalidValue, "the form has no file")))?;
+        if upload.form.0.len() > MAX_FIELDS {
+            return Err(refused(Reject::new(
+                Reason::TooManyLines,
+                format!("the form has more than {MAX_FIELDS} fields"),
+            )));
+        }
+        Ok(upload)
     }
 }
 
@@ -104,6 +135,13 @@ mod tests {
             ("new year", "", "a; b.csv")
         );
         assert_eq!(upload.file, b"item,price\r\nMUG,1\xff\r\n");
+    }
+
+    #[tokio::test]
+    async fn a_table_is_counted_before_it_is_read() {
+        let parsed = |text: &str| parse_up_to(2, text.into(), |_| Ok(()));
+        assert!(parsed("sku\nA\n").await.is_ok());
+        assert!(parsed("sku\nA\nB\n").await.unwrap_err().to_string().contains("3 rows, and may have 2"));
     }
 
     #[tokio::test]
