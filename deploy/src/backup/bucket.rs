@@ -1,7 +1,12 @@
 //! A client of S3-compatible storage: the few calls that backups need, signed by Signature Version 4.
 //!
+//! Every call may be repeated, so a request is sent again after a passing error.
 //! Must not know: what the objects hold.
 
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{Read as _, Write as _};
@@ -9,8 +14,11 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use axum::http::{Request, StatusCode, Uri};
-use kit::http::{Client, Response, is_secured};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use kit::http::{Client, FetchError, Response, is_secured};
 use kit::keys::hex;
+use md5::{Digest as _, Md5};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use stockmesh_service::clock::now_ms;
@@ -20,6 +28,14 @@ use super::utc;
 /// Bytes of a large file in one request. An upload has at most 10,000 parts.
 const PART: u64 = 16 << 20;
 const TIMEOUT: Duration = Duration::from_secs(600);
+/// Pause before a request is first repeated. It doubles each time.
+const PAUSE: Duration = Duration::from_millis(100);
+/// Repeats of a request while somebody waits, or another round follows: 1.5 s of pauses.
+const FEW_REPEATS: u32 = 4;
+/// Repeats within a long transfer, which would begin anew: 51 s of pauses.
+const MANY_REPEATS: u32 = 9;
+/// Most versions that one request may delete.
+const BATCH: usize = 1_000;
 
 /// An access key.
 pub(super) struct Access {
@@ -40,6 +56,16 @@ pub(super) struct Bucket {
     /// Empty, or ends with a slash.
     prefix: String,
     access: Access,
+    repeats: u32,
+}
+
+/// A state of an object in a bucket with versioning.
+struct Version {
+    key: String,
+    id: String,
+    is_latest: bool,
+    /// It only says that the object was deleted.
+    is_marker: bool,
 }
 
 fn escaped(text: &str, keeps_slash: bool) -> String {
@@ -74,6 +100,26 @@ fn elements(response: &Response, name: &str) -> Vec<String> {
     let Ok(document) = roxmltree::Document::parse(&text) else { return Vec::new() };
     let named = document.descendants().filter(|node| node.tag_name().name() == name);
     named.filter_map(|node| node.text().map(str::to_owned)).collect()
+}
+
+/// The end of an upload may fail after its status has gone out.
+fn has_failed(method: &str, response: &Response) -> bool {
+    let is_error =
+        |text: &str| roxmltree::Document::parse(text).is_ok_and(|xml| xml.root_element().has_tag_name("Error"));
+    !response.status.is_success() || (method == "POST" && is_error(String::from_utf8_lossy(&response.body).trim()))
+}
+
+fn has_code(response: &Response, codes: &[&str]) -> bool {
+    elements(response, "Code").iter().any(|code| codes.contains(&code.as_str()))
+}
+
+/// Whether the same request may succeed a moment later.
+fn is_passing(method: &str, response: &Response) -> bool {
+    match response.status.as_u16() {
+        501 => false,
+        408 | 429 | 500.. => true,
+        _ => has_failed(method, response) && has_code(response, &["InternalError", "RequestTimeout", "SlowDown"]),
+    }
 }
 
 fn complaint(response: &Response) -> anyhow::Error {
@@ -115,7 +161,12 @@ impl Bucket {
         let (origin, client) = Client::for_server(&format!("{scheme}://{host}"), &[], None, None)?;
         let client = client.with_timeout(TIMEOUT).with_max_bytes(2 * PART as usize);
         let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-        Ok(Self { client, origin, host: host.to_string(), root, prefix, access })
+        Ok(Self { client, origin, host: host.to_string(), root, prefix, access, repeats: FEW_REPEATS })
+    }
+
+    /// Outlasts an outage of nearly a minute.
+    pub(super) fn patient(self) -> Self {
+        Self { repeats: MANY_REPEATS, ..self }
     }
 
     /// `name`: `None` for the bucket itself. `query` is sorted.
@@ -126,22 +177,47 @@ impl Bucket {
         range: Option<String>,
         body: Vec<u8>,
     ) -> anyhow::Result<Response> {
+        let mut repeated = 0;
+        loop {
+            let answer = self.client.send(self.request((method, name), query, range.as_deref(), body.clone())?).await;
+            let may_pass = match &answer {
+                Ok(response) => is_passing(method, response),
+                Err(error) => matches!(error, FetchError::Connect(..) | FetchError::OutcomeUnknown(..)),
+            };
+            if !may_pass || repeated == self.repeats {
+                return Ok(answer?);
+            }
+            tokio::time::sleep(PAUSE * 2_u32.pow(repeated)).await;
+            repeated += 1;
+        }
+    }
+
+    fn request(
+        &self,
+        (method, name): (&str, Option<&str>),
+        query: &[(&str, &str)],
+        range: Option<&str>,
+        body: Vec<u8>,
+    ) -> anyhow::Result<Request<Vec<u8>>> {
         let key = name.map(|name| format!("{}{name}", self.prefix)).unwrap_or_default();
         let path = format!("{}/{}", self.root, escaped(&key, true));
         let query =
             query.iter().map(|(name, value)| format!("{name}={}", escaped(value, false))).collect::<Vec<_>>().join("&");
         let (hash, time) = (sha256(&body), utc(now_ms(), "%Y%m%dT%H%M%SZ"));
-        let headers = [("host", self.host.as_str()), ("x-amz-content-sha256", &hash), ("x-amz-date", &time)];
+        // Object lock demands a checksum, and this is the one that all servers know.
+        let checksum = (method == "PUT" || method == "POST").then(|| BASE64_STANDARD.encode(Md5::digest(&body)));
+        let mut headers = Vec::from_iter(checksum.as_deref().map(|checksum| ("content-md5", checksum)));
+        headers.extend([("host", self.host.as_str()), ("x-amz-content-sha256", &hash), ("x-amz-date", &time)]);
         let signed = authorization(&self.access, method, (&path, &query), &headers);
         let url = format!("{}{path}{}{query}", self.origin, if query.is_empty() { "" } else { "?" });
         let mut request = Request::builder().method(method).uri(url).header("authorization", signed);
-        for (name, value) in headers.into_iter().chain(range.as_deref().map(|range| ("range", range))) {
+        for (name, value) in headers.into_iter().chain(range.map(|range| ("range", range))) {
             request = request.header(name, value);
         }
-        if method == "PUT" || method == "POST" {
+        if checksum.is_some() {
             request = request.header("content-length", body.len());
         }
-        Ok(self.client.send(request.body(body).context("a key has a character that it can't have")?).await?)
+        request.body(body).context("a key has a character that it can't have")
     }
 
     async fn call(
@@ -151,10 +227,7 @@ impl Bucket {
         body: Vec<u8>,
     ) -> anyhow::Result<Response> {
         let response = self.send(target, query, None, body).await?;
-        // The end of an upload may fail after its status has gone out.
-        let has_failed =
-            !response.status.is_success() || (target.0 == "POST" && !elements(&response, "Code").is_empty());
-        if has_failed { Err(complaint(&response)) } else { Ok(response) }
+        if has_failed(target.0, &response) { Err(complaint(&response)) } else { Ok(response) }
     }
 
     pub(super) async fn put(&self, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
@@ -188,6 +261,64 @@ impl Bucket {
         }
     }
 
+    /// The versions of the objects whose names begin with `start`.
+    async fn versions(&self, start: &str) -> anyhow::Result<Vec<Version>> {
+        let (prefix, mut all, mut after) = (format!("{}{start}", self.prefix), Vec::new(), None::<(String, String)>);
+        loop {
+            let mut query = Vec::from_iter(after.as_ref().map(|(key, _)| ("key-marker", key.as_str())));
+            query.push(("prefix", prefix.as_str()));
+            query.extend(after.as_ref().map(|(_, id)| ("version-id-marker", id.as_str())));
+            query.push(("versions", ""));
+            let page = self.send(("GET", None), &query, None, Vec::new()).await?;
+            match page.status {
+                StatusCode::NOT_IMPLEMENTED => return Ok(all),
+                status if !status.is_success() => bail!(complaint(&page)),
+                _ => {}
+            }
+            let text = String::from_utf8_lossy(&page.body);
+            let document = roxmltree::Document::parse(&text)?;
+            for entry in document.root_element().children() {
+                let part = |name: &str| entry.children().find(|part| part.tag_name().name() == name)?.text();
+                if let (Some(key), Some(id)) = (part("Key").filter(|key| key.starts_with(&prefix)), part("VersionId")) {
+                    let (is_latest, is_marker) =
+                        (part("IsLatest") != Some("false"), entry.tag_name().name() == "DeleteMarker");
+                    all.push(Version { key: key.to_owned(), id: id.to_owned(), is_latest, is_marker });
+                }
+            }
+            after = elements(&page, "NextKeyMarker").pop().zip(elements(&page, "NextVersionIdMarker").pop());
+            if after.is_none() || elements(&page, "IsTruncated") != ["true"] {
+                return Ok(all);
+            }
+        }
+    }
+
+    /// Asks to delete versions. The server keeps those that are locked.
+    async fn delete_versions(&self, versions: &[&Version]) -> anyhow::Result<()> {
+        let xml = |text: &str| text.replace('&', "&amp;").replace('<', "&lt;");
+        for batch in versions.chunks(BATCH) {
+            let mut objects = String::new();
+            for Version { key, id, .. } in batch {
+                write!(objects, "<Object><Key>{}</Key><VersionId>{}</VersionId></Object>", xml(key), xml(id))?;
+            }
+            let body = format!("<Delete><Quiet>true</Quiet>{objects}</Delete>");
+            self.call(("POST", None), &[("delete", "")], body.into_bytes()).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes what versioning has kept of the replaced and deleted objects whose names begin with `start`. Returns how many versions stay.
+    pub(super) async fn purge(&self, start: &str) -> anyhow::Result<usize> {
+        let before = self.versions(start).await?;
+        self.delete_versions(&Vec::from_iter(before.iter().filter(|version| !version.is_latest))).await?;
+        let left = self.versions(start).await?;
+        // Without its marker, a locked version would be the object again.
+        let hidden: Vec<&Version> = left.iter().filter(|version| !version.is_latest).collect();
+        let hiding: BTreeSet<&str> = hidden.iter().map(|version| version.key.as_str()).collect();
+        let idle = left.iter().filter(|version| version.is_marker && !hiding.contains(version.key.as_str()));
+        self.delete_versions(&Vec::from_iter(idle)).await?;
+        Ok(hidden.len())
+    }
+
     /// Sends a file of any size. The object appears only once it is whole.
     pub(super) async fn upload(&self, name: &str, file: &File) -> anyhow::Result<()> {
         let begun = self.call(("POST", Some(name)), &[("uploads", "")], Vec::new()).await?;
@@ -207,7 +338,11 @@ impl Bucket {
                 write!(parts, "<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>")?;
             }
             let body = format!("<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>");
-            self.call(("POST", Some(name)), &[("uploadId", &id)], body.into_bytes()).await.map(drop)
+            let ended = self.send(("POST", Some(name)), &[("uploadId", &id)], None, body.into_bytes()).await?;
+            // If the answer to an earlier try was lost, the upload is gone because it has succeeded.
+            let was_ended =
+                has_code(&ended, &["NoSuchUpload"]) && self.list(name, false).await?.iter().any(|one| one == name);
+            if has_failed("POST", &ended) && !was_ended { Err(complaint(&ended)) } else { Ok(()) }
         };
         let outcome = sent.await;
         if outcome.is_err() {
@@ -233,45 +368,5 @@ impl Bucket {
             }
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn access() -> Access {
-        let (id, secret) = ("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY");
-        Access { id: id.into(), secret: secret.into(), region: String::new() }
-    }
-
-    #[test]
-    fn the_signature_is_that_of_amazons_example() {
-        let empty = sha256(b"");
-        let headers = [
-            ("host", "examplebucket.s3.amazonaws.com"),
-            ("x-amz-content-sha256", &empty),
-            ("x-amz-date", "20130524T000000Z"),
-        ];
-        let signed = authorization(
-            &Access { region: "us-east-1".into(), ..access() },
-            "GET",
-            ("/", "max-keys=2&prefix=J"),
-            &headers,
-        );
-        assert!(signed.ends_with("34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"), "{signed}");
-    }
-
-    #[test]
-    fn an_address_names_its_bucket_in_the_path_or_in_the_host() {
-        for (url, parts) in [
-            ("https://s3.eu-west-2.amazonaws.com/shop/a/b/", ["/shop", "a/b/", "eu-west-2"]),
-            ("https://shop.s3.eu-central-003.backblazeb2.com", ["", "", "eu-central-003"]),
-            ("http://127.0.0.1:8333/shop", ["/shop", "", "us-east-1"]),
-        ] {
-            let bucket = Bucket::new(url, access()).unwrap();
-            assert_eq!([bucket.root, bucket.prefix, bucket.access.region], parts);
-        }
-        assert!(Bucket::new("http://storage.example/shop", access()).is_err());
     }
 }

@@ -20,6 +20,7 @@ use super::policy::{self, ENDING, Outcome};
 use super::{nightly, remove};
 use crate::folder::{self, Folder};
 use crate::launcher::fault;
+use crate::tell;
 
 pub(super) const FILE: &str = "storage.json";
 /// Less than the desk waits for the launcher.
@@ -71,9 +72,10 @@ impl Storage {
         Ok(Self { url, region, access_key, secret_key, passphrase })
     }
 
-    async fn try_out(&self) -> anyhow::Result<()> {
+    async fn try_out(&self, folder: &Folder) -> anyhow::Result<()> {
         let (bucket, content) = (self.bucket()?, rand::random::<[u8; 16]>());
-        let name = format!("test-{}", kit::keys::hex(&content));
+        // Under the backups' prefix, so that a locked version of it is purged with theirs.
+        let name = format!("{}test-{}", policy::main_prefix(folder)?, kit::keys::hex(&content));
         // Some servers make a missing bucket when a file is written.
         bucket.list(&name, false).await?;
         bucket.put(&name, content.to_vec()).await?;
@@ -90,7 +92,7 @@ impl Storage {
         keep_days: u16,
     ) -> anyhow::Result<()> {
         let (bucket, (dir, name)) =
-            (self.bucket()?, file.parent().zip(file.file_name()).context("the backup has no name")?);
+            (self.bucket()?.patient(), file.parent().zip(file.file_name()).context("the backup has no name")?);
         let mut sealed = tempfile::tempfile_in(dir)?;
         let (mut input, mut output) = (File::open(file)?, Encryptor::new(BufWriter::new(&sealed), &self.passphrase)?);
         match sealed_by {
@@ -103,6 +105,14 @@ impl Storage {
         for name in policy::expired(&bucket.list(prefix, false).await?, prefix, keep_days) {
             bucket.delete(name).await?;
         }
+        // The backup is safe there, and a lock or a key's rights may be meant to keep the old ones. The next backup tries again.
+        match bucket.purge(prefix).await {
+            Ok(0) => {}
+            Ok(count) => tell(format!(
+                "The storage keeps {count} old versions: they are locked, or its key may not delete them."
+            )),
+            Err(error) => tell(format!("The storage's old versions, if it keeps any, were not deleted: {error:#}")),
+        }
         Ok(())
     }
 }
@@ -112,7 +122,8 @@ pub(crate) async fn set(folder: &Folder, entered: Option<BackupStorage>) -> Resu
     let (file, stored) = (folder.root().join(FILE), Storage::read(folder).ok().flatten().unwrap_or_default());
     let storage = entered.map(|entered| Storage::entered(entered, stored.clone())).transpose()?;
     if let Some(storage) = &storage {
-        let tried = tokio::time::timeout(TRIED_WITHIN, storage.try_out()).await.context("the storage does not answer");
+        let tried =
+            tokio::time::timeout(TRIED_WITHIN, storage.try_out(folder)).await.context("the storage does not answer");
         tried.flatten().map_err(|error| Reject::new(Reason::InvalidValue, error.to_string()))?;
     }
     let keep = || {
@@ -138,8 +149,8 @@ pub(super) async fn fetch(url: &str, access: Access, dir: &Path) -> anyhow::Resu
         "several businesses have backups there: add the name of one to the address. They are {}",
         names.join(", ")
     );
-    crate::tell(format!("Fetching {newest} ..."));
-    let file = dir.join(newest);
+    tell(format!("Fetching {newest} ..."));
+    let (file, bucket) = (dir.join(newest), bucket.patient());
     bucket.download(newest, &File::create(&file)?).await?;
     Ok((file, bucket))
 }
