@@ -71,7 +71,7 @@ def make(program: Path, image: Path, work: Path) -> None:
         office = Office(shop)
         eventually("the simulated carrier", office.undelivered)
         (image / "business-answers.json").write_text(json.dumps(answers(office), indent=1, sort_keys=True) + "\n")
-    shop.run("backup", str(image / "business.backup"))
+    shop.run("backup", str(image / "business.backup"), "--encrypt")
     shutil.copytree(shop.folder, image / "business", ignore=shutil.ignore_patterns(*LEFT_OUT))
     subprocess.run(["gzip", "-9nr", image / "business"], check=True)
     with postgres.temporary() as server:
@@ -143,8 +143,10 @@ def check_upgrade(program: Path, released: Path, image: Path, work: Path) -> Non
     backups = list(shop.folder.glob("backups/*-before-*.backup"))
     expect(len(backups) == 1, f"the upgrade took no backup: {said}")
     require_answers(shop, image, "the upgraded folder")
+    expect(backups[0].read_bytes().startswith(b"stockmesh-sealed"), "the earlier release's backup is readable")
+    key = shop.folder / "recovery/key"
     shop.program, shop.folder = released, work / "rolled-back"
-    shop.run("restore", str(backups[0]), "--yes", "--last-invoice", "500")
+    shop.run("restore", str(backups[0]), "--yes", "--last-invoice", "500", "--passphrase-file", str(key))
     require_answers(shop, image, "the upgrade's backup, in the earlier release,")
 
 

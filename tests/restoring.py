@@ -7,6 +7,7 @@
 """
 
 import argparse
+import os
 import re
 import shutil
 import tempfile
@@ -14,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from threading import Event
 
-from sample_business import HELD_ORDER, PASSPHRASE, Office, Shop, eventually, expect, lines, sample
+from sample_business import HELD_ORDER, PASSPHRASE, Office, Shop, eventually, expect, lines, run, sample
 
 
 def back_up_under_load(shop: Shop, file: Path) -> tuple[list[str], int]:
@@ -47,6 +48,33 @@ def back_up_under_load(shop: Shop, file: Path) -> tuple[list[str], int]:
 def restore(shop: Shop, file: Path) -> None:
     said = shop.run("restore", str(file), "--yes", "--last-invoice", "500")
     expect("Orders, stock and books agree" in said, said)
+
+
+def keep_the_key(shop: Shop) -> str:
+    office, reminder = Office(shop), "The recovery key is not confirmed"
+    expect(reminder in office.send("/today") and reminder in shop.run("status"), "Today or status hides that nobody has the key")
+    key = office.keep_recovery_key()
+    today = office.send("/today")
+    expect(reminder not in today + shop.run("status"), "Today or status still asks for the key")
+    expect("Set up off-site backups" in today, f"Today lacks the skipped storage: {lines(today)}")
+    return key
+
+
+def only_the_key_opens_it(shop: Shop, file: Path, key: str, moved: Path) -> None:
+    """As a user who has no spare of the key. A restore that has opened its file asks for --yes."""
+    expect(file.read_bytes().startswith(b"stockmesh-sealed") and key.encode() not in file.read_bytes(), "the backup is readable")
+    (moved / "backups").mkdir(exist_ok=True)
+    inside = shutil.copy(file, moved / "backups/copy.backup")
+    for words, arguments, typed in [
+        ("a recovery key or passphrase is needed", [str(file)], {}),
+        ("passphrase is wrong", [str(file)], {"STOCKMESH_PASSPHRASE": key[::-1]}),
+        ("give --yes", [str(file)], {"STOCKMESH_PASSPHRASE": key.lower()}),
+        ("give --yes", [str(file), "--survivor", str(moved)], {}),
+        ("give --yes", [str(inside)], {}),
+    ]:
+        command = [str(shop.program), "restore", *arguments, "--data", str(shop.folder)]
+        said = run(command, {"XDG_STATE_HOME": str(moved / "no-state"), **typed}, succeeds=False)
+        expect(words in said, f"{arguments} should get {words!r}: {said}")
 
 
 def refuse_bad_restores(shop: Shop, file: Path) -> None:
@@ -90,6 +118,7 @@ def upgrade(shop: Shop) -> None:
         said = shop.run("upgrade")
         back = re.search(r" restore (\S+) --data", said)
         expect(back and Path(back[1]).exists() and "The feature level is" in said, said)
+        expect(back and Path(back[1]).read_bytes().startswith(b"stockmesh-sealed"), "the backup before the upgrade is readable")
         expect(release.read_text().strip() == current, f"the folder's release is {release.read_text()}")
         Office(shop).order("UPGRADED-1")
         shop.run("status", "--check")
@@ -103,8 +132,12 @@ def restore_under_load(program: Path, work: Path) -> Shop:
     with sample(program, work / "shop") as shop:
         sites = shop.sites_of(HELD_ORDER)
         orders, sold = back_up_under_load(shop, loaded)
-    shutil.rmtree(shop.folder)
+        key = keep_the_key(shop)
+    moved = shop.folder.rename(work / "moved")
+    only_the_key_opens_it(shop, loaded, key, moved)
+    shutil.rmtree(moved)
     restore(shop, loaded)
+    expect((shop.folder / "recovery/key").read_text() == f"{key}\n", "the restored business lacks its confirmed key")
     with shop.up():
         office = Office(shop)
         for order_id in orders:
@@ -114,7 +147,7 @@ def restore_under_load(program: Path, work: Path) -> Shop:
         expect(shop.sites_of(HELD_ORDER) == sites, f"the held order moved from {sites} to {shop.sites_of(HELD_ORDER)}")
         office.order("RESTORED-1")
         shop.run("status", "--check")
-    print("ok: a backup under load has all that was acknowledged", flush=True)
+    print("ok: a backup under load is encrypted, and has all that was acknowledged", flush=True)
     return shop
 
 
@@ -147,6 +180,8 @@ def restore_at_rest(shop: Shop, work: Path) -> None:
     with shop.up():
         office = Office(shop)
         office.make_checks()
+        # A passphrase opened the backup, so the business has a new key.
+        office.keep_recovery_key()
         eventually("pages after the restore", lambda: office.differences(pages))
         print(f"ok: {len(pages)} pages say what they said", flush=True)
         office.order("AFTER-1")
@@ -197,6 +232,7 @@ def main() -> None:
     arguments = parser.parse_args()
     work = Path(tempfile.mkdtemp(prefix="stockmesh-restoring-"))
     print(f"After a failure, folders and logs stay in {work}", flush=True)
+    os.environ["XDG_STATE_HOME"] = str(work / "state")
     if arguments.released:
         taking_over(arguments.program.resolve(), arguments.released.resolve(), work)
     else:

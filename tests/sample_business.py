@@ -176,6 +176,18 @@ class Office:
         eventually("the backup", lambda: self.backups()["running"])
         return self.backups()
 
+    def keep_recovery_key(self) -> str:
+        """Writes the key down, and types it back."""
+
+        def submit(**fields: str) -> str:
+            return self.send("/settings/backups/key", urlencode(fields), "application/x-www-form-urlencoded")
+
+        key = str(re.findall(r'id="secret" value="([\w-]+)"', submit(do="show"))[0])
+        expect(key not in self.send("/settings/backups/key"), "the page for typing the key back shows it")
+        expect("not the recovery key" in (page := submit(key=key[::-1])), f"another key gets {lines(page)}")
+        expect("recovery key is right" in (page := submit(key=key.lower().replace("-", " "))), f"the key gets {lines(page)}")
+        return key
+
     def make_checks(self) -> None:
         for check in self.call("/v1/RestoreCheckService/ListRestoreChecks", {})["checks"]:
             self.call("/v1/RestoreCheckService/ConfirmRestoreCheck", {"number": check["number"]})

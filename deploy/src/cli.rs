@@ -17,7 +17,7 @@ use stockmesh_service::status::explain;
 use stockmesh_service::{Cluster, Dialer, program};
 
 use crate::backup::commands::{self, BackupArgs, RestoreArgs};
-use crate::backup::{nightly, require_restored, upgrade};
+use crate::backup::{key, nightly, require_restored, upgrade};
 use crate::business::Business;
 use crate::database::DatabaseArgs;
 use crate::folder::{self, Folder};
@@ -49,7 +49,7 @@ enum Command {
         #[arg(long)]
         check: bool,
     },
-    /// Write everything on this machine to one checked file, whether or not the business runs
+    /// Write everything on this machine to one checked, encrypted file, whether or not the business runs
     Backup(BackupArgs),
     /// Bring a business back from a backup; the exit code is 0 if orders, stock and books then agree
     Restore(RestoreArgs),
@@ -133,6 +133,10 @@ async fn up(options: UpOptions) -> anyhow::Result<()> {
     upgrade::before_up(&options.folder).await?;
     let launcher = Launcher::open(options).await?;
     upgrade::record(launcher.folder())?;
+    if let Err(error) = key::prepare(launcher.folder()) {
+        // Trade goes on. The next backup fails for the same cause, which Today then shows.
+        tell(format!("{error:#}"));
+    }
     let ended = tokio::select! {
         biased;
         () = shutdown_signal() => Ok(None),

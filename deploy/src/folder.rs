@@ -13,6 +13,7 @@ use stockmesh_service::{DataFolder, DataFolderError};
 pub(crate) const LOCK: &str = "launcher.lock";
 pub(crate) const OWNER_LINK: &str = "owner-link";
 pub(crate) const OVERRIDES: &str = "settings";
+pub(crate) const RECOVERY: &str = "recovery";
 pub(crate) const RESTORE_LOG: &str = "restore-log";
 
 /// Absolute path of a business's folder.

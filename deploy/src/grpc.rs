@@ -7,9 +7,9 @@ use std::sync::Arc;
 use stockmesh_office_proto::v1::launcher_service_server::{LauncherService, LauncherServiceServer};
 use stockmesh_office_proto::v1::{
     AddBusinessSiteRequest, AddBusinessSiteResponse, AddBusinessSitesRequest, AddBusinessSitesResponse,
-    BeginBackupRequest, BeginBackupResponse, BusinessProfile, BusinessSiteRefusal, GetBusinessRequest,
-    GetBusinessResponse, NewBusinessSite, StoreBackupsAtRequest, StoreBackupsAtResponse, UpdateBusinessRequest,
-    UpdateBusinessResponse,
+    BeginBackupRequest, BeginBackupResponse, BusinessProfile, BusinessSiteRefusal, ConfirmRecoveryKeyRequest,
+    ConfirmRecoveryKeyResponse, GetBusinessRequest, GetBusinessResponse, GetRecoveryKeyRequest, GetRecoveryKeyResponse,
+    NewBusinessSite, StoreBackupsAtRequest, StoreBackupsAtResponse, UpdateBusinessRequest, UpdateBusinessResponse,
 };
 use stockmesh_service::access::add_descriptors;
 use stockmesh_service::clock::now_ms;
@@ -21,6 +21,7 @@ use tokio::net::TcpListener;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
+use crate::backup::key::{self, RecoveryKey};
 use crate::backup::nightly;
 use crate::join::{self, Hub};
 use crate::launcher::{Launcher, fault};
@@ -114,6 +115,24 @@ impl LauncherService for Handlers {
         let storage = self.admit(request).map_err(refused)?.storage;
         crate::backup::storage::set(self.launcher.folder(), storage).await.map_err(refused)?;
         Ok(Response::new(StoreBackupsAtResponse {}))
+    }
+
+    async fn get_recovery_key(
+        &self,
+        request: Request<GetRecoveryKeyRequest>,
+    ) -> Result<Response<GetRecoveryKeyResponse>, Status> {
+        self.admit(request).map_err(refused)?;
+        let key = RecoveryKey::of(self.launcher.folder()).map_err(|error| refused(fault(&error)))?;
+        Ok(Response::new(GetRecoveryKeyResponse { key: key.text }))
+    }
+
+    async fn confirm_recovery_key(
+        &self,
+        request: Request<ConfirmRecoveryKeyRequest>,
+    ) -> Result<Response<ConfirmRecoveryKeyResponse>, Status> {
+        let typed = self.admit(request).map_err(refused)?.key;
+        key::confirm(self.launcher.folder(), &typed).map_err(refused)?;
+        Ok(Response::new(ConfirmRecoveryKeyResponse {}))
     }
 
     async fn update_business(

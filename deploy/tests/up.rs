@@ -16,7 +16,7 @@ use stockmesh_office_proto::v1::launcher_service_client::LauncherServiceClient;
 use stockmesh_office_proto::v1::site_directory_service_client::SiteDirectoryServiceClient;
 use stockmesh_office_proto::v1::{
     AddBusinessSiteRequest, AddBusinessSitesRequest, BusinessProfile, BusinessSite, GetBusinessRequest,
-    NewBusinessSite, SetSiteDetailsRequest, SiteDetails, SiteUpdate, UpdateBusinessRequest,
+    GetRecoveryKeyRequest, NewBusinessSite, SetSiteDetailsRequest, SiteDetails, SiteUpdate, UpdateBusinessRequest,
 };
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
@@ -38,6 +38,7 @@ use tonic::transport::Channel;
 
 fn stockmesh(verb: &str, dir: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_stockmesh"));
+    command.env("XDG_STATE_HOME", env!("CARGO_TARGET_TMPDIR"));
     command.arg(verb).arg("--data").arg(dir).kill_on_drop(true);
     command
 }
@@ -257,7 +258,9 @@ async fn scenario(dir: &Path) {
     up.says("node-leeds stopped").await;
     up.says("node-leeds is running again").await;
     let (is_well, said) = status(dir).await;
-    assert!(is_well && said.contains("failures: 1"), "{said}");
+    assert!(is_well && said.contains("failures: 1") && said.contains("recovery key is not confirmed"), "{said}");
+    let of_a_site = client(&folder, "node-leeds").get_recovery_key(GetRecoveryKeyRequest {}).await.unwrap_err();
+    assert_eq!(of_a_site.code(), Code::PermissionDenied);
     a_change_is_undone(&folder).await;
     ask_for_sites(&folder).await;
 

@@ -1,4 +1,4 @@
-//! The backup file: a ZIP archive, inside [`cipher`](super::cipher) if it is encrypted.
+//! The backup file: a ZIP archive, inside [`cipher`](super::cipher). Earlier releases also wrote it plain.
 //!
 //! It holds [`MANIFEST`], the folder's own files below `files/`, and each service's snapshot below `snapshots/`.
 //! Must not know: services.
@@ -50,18 +50,14 @@ pub(super) fn list(dir: &Path, prefix: &str, entries: &mut Vec<String>) -> anyho
 }
 
 /// Packs all files of `dir`.
-pub(super) fn pack(dir: &Path, root: &Path, time_ms: i64, to: &File, passphrase: Option<&str>) -> anyhow::Result<()> {
+pub(super) fn pack(dir: &Path, root: &Path, time_ms: i64, to: &File, passphrase: &str) -> anyhow::Result<()> {
     let (release, root) = (RELEASE.to_owned(), root.display().to_string());
     let mut manifest = Manifest { format: FORMAT, release, time_ms, root, entries: Vec::new() };
     list(dir, "", &mut manifest.entries)?;
     let mut output = BufWriter::new(to);
-    if let Some(passphrase) = passphrase {
-        let mut encryptor = Encryptor::new(&mut output, passphrase)?;
-        write_zip(dir, &manifest, &mut encryptor)?;
-        encryptor.finish()?;
-    } else {
-        write_zip(dir, &manifest, &mut output)?;
-    }
+    let mut encryptor = Encryptor::new(&mut output, passphrase)?;
+    write_zip(dir, &manifest, &mut encryptor)?;
+    encryptor.finish()?;
     output.flush()?;
     Ok(to.sync_all()?)
 }
@@ -79,6 +75,12 @@ fn write_zip(dir: &Path, manifest: &Manifest, output: &mut dyn Write) -> anyhow:
     }
     zip.finish()?;
     Ok(())
+}
+
+/// Whether a file is an unencrypted backup of an earlier release.
+pub(super) fn is_plain(path: &Path) -> bool {
+    let mut start = [0; 2];
+    File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"PK"
 }
 
 trait Input: Read + Seek {}
@@ -99,7 +101,7 @@ impl Archive {
         let input: Box<dyn Input> = if start == MAGIC {
             Box::new(Decryptor::new(file, &passphrase()?)?)
         } else {
-            ensure!(start.starts_with(b"PK"), "it is no backup of `stockmesh backup`");
+            ensure!(is_plain(path), "it is no backup of `stockmesh backup`");
             Box::new(BufReader::new(file))
         };
         let mut archive = Self { manifest: Manifest::default(), zip: ZipArchive::new(input).context(DAMAGED)? };
@@ -155,13 +157,18 @@ mod tests {
 
     #[test]
     fn files_come_back_unless_the_archive_is_cut_short() {
-        for passphrase in [None, Some("a passphrase")] {
+        for is_of_earlier_release in [false, true] {
             let dir = tempfile::tempdir().unwrap();
             let [parts, file, back] = ["parts", "file", "back"].map(|name| dir.path().join(name));
             folder::write(&parts.join("files/data/desk/customers.key"), "key").unwrap();
             let output = File::create(&file).unwrap();
-            pack(&parts, Path::new("/shop"), 7, &output, passphrase).unwrap();
-            let open = || Archive::open(&file, || Ok(passphrase.unwrap().to_owned()));
+            pack(&parts, Path::new("/shop"), 7, &output, "a passphrase").unwrap();
+            if is_of_earlier_release {
+                let mut zip = Vec::new();
+                Decryptor::new(File::open(&file).unwrap(), "a passphrase").unwrap().read_to_end(&mut zip).unwrap();
+                fs::write(&file, zip).unwrap();
+            }
+            let open = || Archive::open(&file, || Ok("a passphrase".to_owned()));
 
             let mut archive = open().unwrap();
             archive.unpack(&back).unwrap();

@@ -21,6 +21,7 @@ use stockmesh_service::access::secret::{Costs, hash};
 
 pub(super) const MAGIC: &[u8; 16] = b"stockmesh-sealed";
 pub(super) const DAMAGED: &str = "the file is damaged or cut short: use another backup";
+pub(super) const WRONG: &str = "the recovery key or passphrase is wrong";
 const VERSION: u8 = 1;
 const COSTS: Costs = Costs { memory_kib: 65_536, passes: 3 };
 const CHUNK: usize = 64 * 1024;
@@ -165,7 +166,7 @@ impl<R: Read + Seek> Decryptor<R> {
         let key = key(passphrase, &header[25..PARAMETERS], Costs { memory_kib: number(17), passes: number(21) })?;
         let mut tag = checked[PARAMETERS..].to_vec();
         let is_right = key.open_in_place(nonce(0, Part::Header), Aad::from(&checked[..PARAMETERS]), &mut tag).is_ok();
-        ensure!(is_right, "the passphrase is wrong");
+        ensure!(is_right, WRONG);
 
         let (body, sealed) = (input.seek(SeekFrom::End(0))? - HEADER as u64, (CHUNK + TAG) as u64);
         let rest = (body % sealed).checked_sub(TAG as u64).context(DAMAGED)?;
@@ -254,7 +255,7 @@ mod tests {
             file[at] ^= 2;
             file
         };
-        assert_eq!(said(&file, "wrong"), "the passphrase is wrong");
+        assert_eq!(said(&file, "wrong"), WRONG);
         assert!(said(&changed(16), "right").contains("later release"));
         let mut reordered = file.clone();
         reordered[HEADER..HEADER + 2 * sealed].rotate_left(sealed);

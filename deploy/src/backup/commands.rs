@@ -6,6 +6,7 @@ use super::bucket::Access;
 use super::log_copy::{self, Place};
 use super::restore::Source;
 use super::storage::{self, Storage};
+use std::fs::File;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
@@ -14,9 +15,11 @@ use clap::Args;
 use stockmesh_service::clock::now_ms;
 
 use super::archive::Archive;
+use super::cipher::{Decryptor, WRONG};
+use super::key::RecoveryKey;
 use super::policy::{self, ENDING, Outcome, Policy};
-use super::services::{Services, found, require_owner};
-use super::{check, stamp, take};
+use super::services::{Services, found, node_id, require_owner};
+use super::{SET_ASIDE, check, names, nightly, stamp, take};
 use crate::folder::{self, Folder};
 use crate::process::ServiceKind;
 use crate::tell;
@@ -28,10 +31,10 @@ pub(super) const MIN_PASSPHRASE: usize = 12;
 pub(crate) struct BackupArgs {
     /// New file to write; default: one in the folder of the nightly backups
     file: Option<PathBuf>,
-    /// Encrypt it by a passphrase of at least 12 characters, from STOCKMESH_PASSPHRASE or the terminal
+    /// Encrypt it by a passphrase in place of the recovery key: at least 12 characters, from STOCKMESH_PASSPHRASE or the terminal
     #[arg(long)]
     encrypt: bool,
-    /// Encrypt it by the first line of this file
+    /// Encrypt it by the first line of this file in place of the recovery key
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -40,7 +43,7 @@ pub(crate) struct BackupArgs {
 pub(crate) struct RestoreArgs {
     /// The backup, or the address of the storage that has it. Its keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the terminal
     pub(super) file: PathBuf,
-    /// File whose first line is the passphrase; default: STOCKMESH_PASSPHRASE, or the terminal
+    /// File whose first line is the recovery key or passphrase; default: STOCKMESH_PASSPHRASE, this machine's keys, or the terminal
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     /// Accept the loss of work and erasures since the backup, without being asked
@@ -83,21 +86,23 @@ pub(super) fn first_line(file: &Path) -> anyhow::Result<String> {
     Ok(text.lines().next().unwrap_or_default().to_owned())
 }
 
-fn passphrase(file: Option<&Path>, is_new: bool) -> anyhow::Result<String> {
-    let passphrase = if let Some(file) = file {
-        first_line(file)?
-    } else if let Ok(passphrase) = std::env::var(PASSPHRASE) {
-        passphrase
+fn given_passphrase(file: Option<&Path>) -> anyhow::Result<Option<String>> {
+    Ok(file.map(first_line).transpose()?.or_else(|| std::env::var(PASSPHRASE).ok()))
+}
+
+fn ask_passphrase(question: &str) -> anyhow::Result<String> {
+    prompt_unseen(question, &format!("--passphrase-file or {PASSPHRASE}"))
+}
+
+fn new_passphrase(file: Option<&Path>) -> anyhow::Result<String> {
+    let passphrase = if let Some(given) = given_passphrase(file)? {
+        given
     } else {
-        let instead = format!("--passphrase-file or {PASSPHRASE}");
-        let typed = prompt_unseen("Passphrase", &instead)?;
-        ensure!(!is_new || typed == prompt_unseen("Passphrase again", &instead)?, "the two passphrases differ");
+        let typed = ask_passphrase("Passphrase")?;
+        ensure!(typed == ask_passphrase("Passphrase again")?, "the two passphrases differ");
         typed
     };
-    ensure!(
-        !is_new || passphrase.chars().count() >= MIN_PASSPHRASE,
-        "a passphrase needs at least {MIN_PASSPHRASE} characters"
-    );
+    ensure!(passphrase.chars().count() >= MIN_PASSPHRASE, "a passphrase needs at least {MIN_PASSPHRASE} characters");
     Ok(passphrase)
 }
 
@@ -109,26 +114,29 @@ pub(crate) async fn backup(folder: &Folder, args: BackupArgs) -> anyhow::Result<
         return Outcome { since_ms: now_ms(), ..Outcome::default() }.save(folder).map(|()| true);
     }
     let source = args.passphrase_file.or_else(|| policy.passphrase_file.clone().filter(|_| !args.encrypt));
-    let secret = (args.encrypt || source.is_some()).then(|| passphrase(source.as_deref(), true)).transpose()?;
+    let key = RecoveryKey::of(folder)?;
+    let secret = if args.encrypt || source.is_some() { new_passphrase(source.as_deref())? } else { key.text.clone() };
     let (_alone, prefix) = (take::lock(folder)?, policy::prefix(&services)?);
     let file = match &args.file {
         Some(file) => std::path::absolute(file)?,
         None => policy.ready_dir(folder)?.join(format!("{prefix}{}{ENDING}", stamp(now_ms()))),
     };
-    let good_ms = take::take(&services, &file, secret.as_deref()).await?;
+    let good_ms = take::take(&services, &file, &secret).await?;
     let (bytes, file) = (file.metadata()?.len(), file.display().to_string());
     tell(format!("The backup is written and checked: {file} ({} MB)", bytes.div_ceil(1_000_000)));
-    tell(if secret.is_some() {
+    tell(if secret != key.text {
         "Nobody can restore it without the passphrase: keep that away from this machine."
+    } else if key.unconfirmed_since_ms.is_some() {
+        nightly::UNCONFIRMED
     } else {
-        "It holds the business's keys and customers, unencrypted: keep it safe."
+        "It is encrypted by the recovery key."
     });
     if args.file.is_none() {
         let stored_ms = Outcome::read(folder).stored_ms;
         Outcome { good_ms, file: file.clone(), bytes, stored_ms, ..Outcome::default() }.save(folder)?;
-        policy.prune(folder, &prefix)?;
+        policy.prune(folder, &prefix, &key)?;
         if let Some(storage) = Storage::read(folder)? {
-            let sent = storage.send(file.as_ref(), secret.as_deref(), &prefix, policy.keep_days).await;
+            let sent = storage.send(file.as_ref(), &secret, &key, &prefix, policy.keep_days).await;
             sent.context("it is on this machine, but was not sent to the storage")?;
             Outcome { stored_ms: good_ms, ..Outcome::read(folder) }.save(folder)?;
             tell(format!("It is sent to {}.", storage.url));
@@ -143,13 +151,50 @@ pub(crate) async fn restore(folder: &Folder, args: RestoreArgs) -> anyhow::Resul
     require_owner(folder)?;
     let parent = folder.root().ancestors().skip(1).find(|dir| dir.is_dir()).unwrap_or(folder.root());
     let fetched = tempfile::tempdir_in(parent).or_else(|_| tempfile::tempdir())?;
-    let source = read_source(&args, fetched.path()).await;
+    let source = read_source(folder, &args, fetched.path()).await;
     let source = source.with_context(|| format!("nothing was restored from {}", args.file.display()))?;
     super::restore::restore(folder, source, &args).await
 }
 
+/// Folders that may be the business's: the target, the survivor, the one whose `backups` has the file, and what restores have set aside in them.
+fn business_folders(folder: &Folder, args: &RestoreArgs, file: &Path) -> Vec<PathBuf> {
+    let mut all = Vec::new();
+    for root in [Some(folder.root()), args.survivor.as_deref(), file.ancestors().nth(2)].into_iter().flatten() {
+        let set_aside = names(root).unwrap_or_default().into_iter().filter(|name| name.starts_with(SET_ASIDE));
+        all.push(root.to_owned());
+        all.extend(set_aside.map(|name| root.join(name)));
+    }
+    all
+}
+
+/// The passphrases that a folder's settings have in place of the recovery key.
+fn own_passphrases(root: &Path) -> Vec<String> {
+    let Ok(folder) = Folder::new(root) else { return Vec::new() };
+    let of_folder = Policy::read(&folder).ok().and_then(|policy| first_line(&policy.passphrase_file?).ok());
+    let of_storage = Storage::read(&folder).ok().flatten().and_then(|storage| storage.passphrase);
+    of_folder.into_iter().chain(of_storage).collect()
+}
+
+/// What a person may mean: a passphrase, a recovery key, or on a joined machine the business's key, from which the site's follows.
+fn readings(given: &str, folder: &Folder) -> Vec<String> {
+    let (key, site) = (RecoveryKey::typed(given), crate::join::site_process(folder).ok().flatten());
+    let of_site = key.as_ref().zip(site).map(|(key, site)| key.for_site(node_id(&site)));
+    key.into_iter().chain(of_site).map(|key| key.text).chain([given.to_owned()]).collect()
+}
+
+fn first_that_opens(file: &Path, secrets: &[String]) -> anyhow::Result<Option<String>> {
+    for secret in secrets {
+        match Decryptor::new(File::open(file)?, secret) {
+            Ok(_) => return Ok(Some(secret.clone())),
+            Err(error) if error.to_string() == WRONG => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(None)
+}
+
 /// Opens the backup, and fetches the copy of the restore log that lies beside it. `dir` takes what is fetched.
-async fn read_source(args: &RestoreArgs, dir: &Path) -> anyhow::Result<Source> {
+async fn read_source(folder: &Folder, args: &RestoreArgs, dir: &Path) -> anyhow::Result<Source> {
     let given = args.file.to_string_lossy();
     let (file, name, place) = if given.starts_with("https://") || given.starts_with("http://") {
         let variable = |name: &str| std::env::var(name);
@@ -165,17 +210,32 @@ async fn read_source(args: &RestoreArgs, dir: &Path) -> anyhow::Result<Source> {
         let file = std::path::absolute(&args.file)?;
         (file.clone(), file.display().to_string(), Place::Folder(file.parent().unwrap_or(&file).to_owned()))
     };
+    let roots = business_folders(folder, args, &file);
+    let keys = RecoveryKey::on_this_machine(&roots);
+    let given = given_passphrase(args.passphrase_file.as_deref())?;
+    let mut secrets: Vec<String> = given.iter().flat_map(|given| readings(given, folder)).collect();
+    secrets.extend(keys.iter().map(|key| key.text.clone()).chain(roots.iter().flat_map(|root| own_passphrases(root))));
     let mut secret = None;
-    let mut archive =
-        Archive::open(&file, || Ok(secret.insert(passphrase(args.passphrase_file.as_deref(), false)?).clone()))?;
+    let mut archive = Archive::open(&file, || {
+        let mut found = first_that_opens(&file, &secrets)?;
+        if found.is_none() && given.is_none() {
+            found = first_that_opens(&file, &readings(&ask_passphrase("Recovery key or passphrase")?, folder))?;
+        }
+        Ok(secret.insert(found.context(WRONG)?).clone())
+    })?;
+    // A key that is not on this machine came from a person, so it needs no typing back.
+    let key = secret
+        .as_ref()
+        .and_then(|secret| keys.into_iter().chain(RecoveryKey::typed(secret)).find(|key| key.text == *secret));
+    let secrets: Vec<String> = secret.into_iter().chain(secrets).collect();
     let (prefix, copy) =
         (policy::prefix_of(archive.text("files/certificates/ca.pem")?.as_bytes(), "main"), dir.join("copy"));
-    let has_copy = log_copy::fetch(&place, &prefix, secret.as_deref(), &copy).await.unwrap_or_else(|error| {
+    let has_copy = log_copy::fetch(&place, &prefix, &secrets, &copy).await.unwrap_or_else(|error| {
         tell(format!("The copy of the restore log is of no use: {error:#}"));
         false
     });
     let is_stored = matches!(place, Place::Bucket(_));
-    Ok(Source { archive, name, bytes: file.metadata()?.len(), is_stored, log_copy: has_copy.then_some(copy) })
+    Ok(Source { archive, name, bytes: file.metadata()?.len(), is_stored, log_copy: has_copy.then_some(copy), key })
 }
 
 pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {

@@ -4,7 +4,7 @@
 //!
 //! | name | content |
 //! |---|---|
-//! | `PREFIXlog/GENERATION/PATH/BLOCK` | up to 256 KiB of a file. With a passphrase: a nonce, and the block sealed under its name |
+//! | `PREFIXlog/GENERATION/PATH/BLOCK` | up to 256 KiB of a file: a nonce, and the block sealed under its name. Earlier releases also wrote it plain |
 //! | `PREFIXlog/GENERATION/complete` | written once every file was sent |
 //!
 //! A restore begins a new generation, because it may rewrite files. Generations sort by age.
@@ -25,6 +25,7 @@ use stockmesh_service::clock::now_ms;
 
 use super::bucket::Bucket;
 use super::cipher::BlockKey;
+use super::key::RecoveryKey;
 use super::policy::{self, Outcome, Policy};
 use super::storage::Storage;
 use super::{SET_ASIDE, archive, names, remove, stamp};
@@ -108,7 +109,7 @@ struct Copy {
     place: Place,
     /// `PREFIXlog/GENERATION/`.
     base: String,
-    key: Option<BlockKey>,
+    key: BlockKey,
     progress: PathBuf,
     sent: Sent,
     is_complete: bool,
@@ -127,7 +128,7 @@ fn files(folder: &Folder) -> anyhow::Result<Vec<String>> {
 }
 
 impl Copy {
-    async fn open(folder: &Folder, (address, place): (&str, Place), passphrase: Option<&str>) -> anyhow::Result<Self> {
+    async fn open(folder: &Folder, (address, place): (&str, Place), passphrase: &str) -> anyhow::Result<Self> {
         let dir = folder.restore_log().join(PROGRESS);
         let generation = match folder::read(&dir.join("generation"))? {
             Some(generation) => generation,
@@ -135,18 +136,14 @@ impl Copy {
         };
         folder::write(&dir.join("generation"), &generation)?;
         // Another passphrase must not be mixed into a copy that exists.
-        let probe = passphrase.map(|passphrase| BlockKey::new(passphrase, &generation)).transpose()?;
-        let base = format!(
-            "{}log/{generation}-{}/",
-            policy::main_prefix(folder)?,
-            probe.as_ref().map_or("plain", BlockKey::id)
-        );
+        let key = BlockKey::new(passphrase, &generation)?;
+        let base = format!("{}log/{generation}-{}/", policy::main_prefix(folder)?, key.id());
         let progress = dir.join(hex(&digest(&SHA256, format!("{address} {base}").as_bytes()).as_ref()[..8]));
         let there = place.list(&base).await?;
         let sent =
             folder::read(&progress)?.filter(|_| !there.is_empty()).and_then(|text| serde_json::from_str(&text).ok());
         let is_complete = there.contains(&format!("{base}{COMPLETE}"));
-        Ok(Self { place, base, key: probe, progress, sent: sent.unwrap_or_default(), is_complete, is_tidy: false })
+        Ok(Self { place, base, key, progress, sent: sent.unwrap_or_default(), is_complete, is_tidy: false })
     }
 
     async fn forget(&mut self, path: &str) -> anyhow::Result<()> {
@@ -172,8 +169,7 @@ impl Copy {
             ensure!((&file).take(BLOCK).read_to_end(&mut block)? as u64 > length % BLOCK, "{path} has shrunk");
             let name = format!("{}{path}/{number:08}", self.base);
             length = number * BLOCK + block.len() as u64;
-            let content = if let Some(key) = &self.key { key.seal(&name, block)? } else { block };
-            self.place.put(&name, content).await?;
+            self.place.put(&name, self.key.seal(&name, block)?).await?;
             self.sent.insert(path.to_owned(), (identity.clone(), length));
         }
         Ok(())
@@ -214,8 +210,8 @@ impl Copy {
 /// The open copies, by the settings that they were opened with.
 #[derive(Default)]
 struct Copies {
-    of_folder: Option<((PathBuf, Option<String>), Copy)>,
-    of_storage: Option<(Storage, Copy)>,
+    of_folder: Option<((PathBuf, String), Copy)>,
+    of_storage: Option<((Storage, String), Copy)>,
 }
 
 impl Copies {
@@ -224,11 +220,10 @@ impl Copies {
         if !policy.has_own_folder() {
             return Ok(false);
         }
-        let secret = policy.passphrase_file.as_deref().map(super::commands::first_line).transpose()?;
-        let wanted = (policy.dir(folder), secret);
+        let wanted = (policy.dir(folder), policy.secret(folder)?);
         if self.of_folder.as_ref().is_none_or(|(known, _)| *known != wanted) {
             let place = (&*wanted.0.to_string_lossy(), Place::Folder(wanted.0.clone()));
-            self.of_folder = Some((wanted.clone(), Copy::open(folder, place, wanted.1.as_deref()).await?));
+            self.of_folder = Some((wanted.clone(), Copy::open(folder, place, &wanted.1).await?));
         }
         let Some((_, copy)) = &mut self.of_folder else { return Ok(false) };
         copy.follow(folder, true).await.map(|()| true)
@@ -236,10 +231,11 @@ impl Copies {
 
     async fn follow_storage(&mut self, folder: &Folder) -> anyhow::Result<bool> {
         let Some(storage) = Storage::read(folder)? else { return Ok(false) };
-        if self.of_storage.as_ref().is_none_or(|(known, _)| *known != storage) {
+        let secret = storage.secret(&RecoveryKey::of(folder)?).to_owned();
+        if self.of_storage.as_ref().is_none_or(|(known, _)| known.0 != storage || known.1 != secret) {
             let place = (storage.url.as_str(), Place::Bucket(Box::new(storage.bucket()?)));
-            let copy = Copy::open(folder, place, Some(&storage.passphrase)).await?;
-            self.of_storage = Some((storage, copy));
+            let copy = Copy::open(folder, place, &secret).await?;
+            self.of_storage = Some(((storage, secret), copy));
         }
         let (Some((_, copy)), outcome) = (&mut self.of_storage, Outcome::read(folder)) else { return Ok(false) };
         copy.follow(folder, outcome.stored_ms > 0 && outcome.stored_ms >= outcome.good_ms).await.map(|()| true)
@@ -269,15 +265,15 @@ pub(super) async fn follow(folder: &Folder) -> std::convert::Infallible {
     }
 }
 
-/// Writes the newest copy in a place into `dir`, laid out like the business's folder. Returns whether there is one.
-pub(super) async fn fetch(place: &Place, prefix: &str, passphrase: Option<&str>, dir: &Path) -> anyhow::Result<bool> {
+/// Writes the newest copy in a place that one of `secrets` opens into `dir`, laid out like the business's folder. Returns whether there is one.
+pub(super) async fn fetch(place: &Place, prefix: &str, secrets: &[String], dir: &Path) -> anyhow::Result<bool> {
     let log = format!("{prefix}log/");
     let all = place.list(&log).await?;
     for base in all.iter().rev().filter_map(|name| name.strip_suffix(COMPLETE)) {
         let Some((generation, id)) = base[log.len()..].trim_end_matches('/').rsplit_once('-') else { continue };
-        let key =
-            passphrase.filter(|_| id != "plain").map(|passphrase| BlockKey::new(passphrase, generation)).transpose()?;
-        if key.as_ref().map_or("plain", BlockKey::id) != id {
+        let mut keys = secrets.iter().filter_map(|secret| BlockKey::new(secret, generation).ok());
+        let key = if id == "plain" { None } else { keys.find(|key| key.id() == id) };
+        if key.is_none() && id != "plain" {
             continue;
         }
         for name in all.iter().filter(|name| name.starts_with(base)) {
@@ -306,33 +302,37 @@ mod tests {
 
     #[tokio::test]
     async fn a_copy_follows_files_that_grow_or_are_replaced_and_never_counts_as_whole() {
-        for passphrase in [None, Some("a passphrase")] {
-            let dir = tempfile::tempdir().unwrap();
-            let (folder, disk) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("disk"));
-            let [grows, replaced, whole] =
-                ["finance/1", "erased.txt", "desk-log/whole"].map(|name| folder.restore_log().join(name));
-            folder::write(&folder.certificates().join("ca.pem"), "ca").unwrap();
-            folder::make_private(&disk).unwrap();
-            for (file, content) in
-                [(&grows, "a".repeat(300_000)), (&replaced, "b".repeat(300_000)), (&whole, "x".to_owned())]
-            {
-                folder::write(file, &content).unwrap();
-            }
-            for _ in 0..2 {
-                let mut copy = Copy::open(&folder, ("disk", Place::Folder(disk.clone())), passphrase).await.unwrap();
-                copy.follow(&folder, true).await.unwrap();
-                fs::OpenOptions::new().append(true).open(&grows).unwrap().write_all(&vec![b'c'; 250_000]).unwrap();
-                folder::write(&replaced, "short").unwrap();
-                copy.follow(&folder, true).await.unwrap();
-            }
-            let (back, prefix) = (dir.path().join("back"), policy::main_prefix(&folder).unwrap());
-            assert!(fetch(&Place::Folder(disk.clone()), &prefix, passphrase, &back).await.unwrap());
-            let fetched = |file: &Path| fs::read(back.join(file.strip_prefix(folder.root()).unwrap())).ok();
-            assert!([&grows, &replaced].iter().all(|file| fetched(file) == fs::read(file).ok()));
-            assert_eq!(fetched(&whole), None);
-            let other =
-                fetch(&Place::Folder(disk), &prefix, Some("another one"), &dir.path().join("other")).await.unwrap();
-            assert_eq!(other, passphrase.is_none());
+        let [other, passphrase] = ["another one", "a passphrase"].map(str::to_owned);
+        let dir = tempfile::tempdir().unwrap();
+        let (folder, disk) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("disk"));
+        let [grows, replaced, whole] =
+            ["finance/1", "erased.txt", "desk-log/whole"].map(|name| folder.restore_log().join(name));
+        folder::write(&folder.certificates().join("ca.pem"), "ca").unwrap();
+        folder::make_private(&disk).unwrap();
+        for (file, content) in
+            [(&grows, "a".repeat(300_000)), (&replaced, "b".repeat(300_000)), (&whole, "x".to_owned())]
+        {
+            folder::write(file, &content).unwrap();
         }
+        for _ in 0..2 {
+            let mut copy = Copy::open(&folder, ("disk", Place::Folder(disk.clone())), &passphrase).await.unwrap();
+            copy.follow(&folder, true).await.unwrap();
+            fs::OpenOptions::new().append(true).open(&grows).unwrap().write_all(&vec![b'c'; 250_000]).unwrap();
+            folder::write(&replaced, "short").unwrap();
+            copy.follow(&folder, true).await.unwrap();
+        }
+        let (back, prefix) = (dir.path().join("back"), policy::main_prefix(&folder).unwrap());
+        assert!(fetch(&Place::Folder(disk.clone()), &prefix, &[other.clone(), passphrase], &back).await.unwrap());
+        let fetched = |file: &Path| fs::read(back.join(file.strip_prefix(folder.root()).unwrap())).ok();
+        assert!([&grows, &replaced].iter().all(|file| fetched(file) == fs::read(file).ok()));
+        assert_eq!(fetched(&whole), None);
+        let (place, old) = (Place::Folder(disk), dir.path().join("old"));
+        assert!(!fetch(&place, &prefix, &[other], &old).await.unwrap());
+
+        for (name, content) in [("restore-log/erased.txt/00000000", "of an earlier release"), (COMPLETE, "")] {
+            place.put(&format!("{prefix}log/20260101-000000-00-plain/{name}"), content.into()).await.unwrap();
+        }
+        assert!(fetch(&place, &prefix, &[], &old).await.unwrap());
+        assert_eq!(fs::read_to_string(old.join("restore-log/erased.txt")).unwrap(), "of an earlier release");
     }
 }

@@ -5,6 +5,7 @@
 //!            ── restore ─ recover┤
 //!            ── upgrade          ├── services      the processes found in the folder, their verbs and clients
 //!            ── check ───────────┘
+//!   key                                            the recovery key, by which all of it is encrypted
 //!   nightly ── policy                              schedule, retention, the last outcome
 //!           ── log_copy ── storage ── bucket       copies of backups and of the restore log, off the machine
 //! ```
@@ -17,6 +18,7 @@ mod bucket;
 mod check;
 mod cipher;
 pub(crate) mod commands;
+pub(crate) mod key;
 mod log_copy;
 pub(crate) mod nightly;
 mod policy;

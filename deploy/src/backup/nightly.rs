@@ -11,15 +11,18 @@ use stockmesh_office_proto::v1::BackupStatus;
 use stockmesh_service::clock::now_ms;
 use tokio::process::Command;
 
+use super::key::RecoveryKey;
 use super::policy::{HOUR_MS, Outcome, Policy};
 use super::services::{found, hosted, run, text};
 use super::storage::Storage;
-use super::{PROGRAM, log_copy, remove, shown_time, upgrade};
+use super::{PROGRAM, archive, log_copy, remove, shown_time, upgrade};
 use crate::folder::{self, Folder};
 use crate::tell;
 
 /// File that exists from the request for a backup to its end.
 pub(super) const REQUEST: &str = "backup-request";
+pub(super) const UNCONFIRMED: &str = "The recovery key is not confirmed. Without it, no backup opens once this machine is lost: \
+    an owner writes it down and types it back in Settings, Backups.";
 const POLL: Duration = Duration::from_secs(2);
 /// Time between looks at the schedule, and before the first.
 const SCHEDULE_MS: i64 = 60_000;
@@ -54,9 +57,11 @@ pub(crate) async fn attend(folder: &Folder) -> PathBuf {
 
 async fn take_when_due(folder: &Folder) -> PathBuf {
     let stored = Outcome::read(folder);
+    // Otherwise owners would download the earlier release's plain backup until tomorrow.
+    let renewed = if archive::is_plain(stored.file.as_ref()) { request(folder) } else { Ok(()) };
     let begun = if stored.covered_ms() == 0 { Outcome { since_ms: now_ms(), ..stored }.save(folder) } else { Ok(()) };
     // That tells a waiting `stockmesh upgrade` that the services have started.
-    if let Err(error) = remove(&folder.root().join(upgrade::REQUEST)).and(begun) {
+    if let Err(error) = remove(&folder.root().join(upgrade::REQUEST)).and(begun).and(renewed) {
         tell(format!("{error:#}"));
     }
     let (asked, mut looked_ms) = (folder.root().join(REQUEST), now_ms());
@@ -115,8 +120,12 @@ pub(crate) fn status(folder: &Folder) -> BackupStatus {
         Policy::default()
     });
     let (covered_ms, copies) = (outcome.covered_ms(), log_copy::status());
+    let storage = Storage::read(folder).ok().flatten();
     BackupStatus {
-        storage: Storage::read(folder).ok().flatten().map(Storage::without_secrets),
+        key_confirmed: RecoveryKey::read(folder).ok().flatten().is_some_and(|key| key.unconfirmed_since_ms.is_none()),
+        folder_has_passphrase: policy.passphrase_file.is_some(),
+        storage_has_passphrase: storage.as_ref().is_some_and(|storage| storage.passphrase.is_some()),
+        storage: storage.map(Storage::without_secrets),
         stored_time_ms: outcome.stored_ms,
         log_copied_time_ms: copies.copied_ms,
         copy_failure: copies.failure,
@@ -126,7 +135,7 @@ pub(crate) fn status(folder: &Folder) -> BackupStatus {
         keep_days: policy.keep_days.into(),
         folder: policy.dir(folder).display().to_string(),
         same_disk: policy.is_on_same_disk(folder),
-        encrypted: policy.passphrase_file.is_some(),
+        encrypted: true,
         running: folder.root().join(REQUEST).exists(),
         good_time_ms: outcome.good_ms,
         good_file: outcome.file,
@@ -148,6 +157,9 @@ pub(crate) fn report(status: &BackupStatus) -> bool {
     }
     if !status.copy_failure.is_empty() {
         tell(format!("The restore log is not being copied: {}", status.copy_failure));
+    }
+    if !status.key_confirmed {
+        tell(UNCONFIRMED);
     }
     if !status.nightly {
         tell("Nightly backups are off.");

@@ -13,8 +13,10 @@ use serde::{Deserialize, Serialize};
 use stockmesh_service::time_zones;
 use stockmesh_types::DAY_MS;
 
+use super::commands::first_line;
+use super::key::RecoveryKey;
 use super::services::Services;
-use super::{names, remove};
+use super::{names, remove, stamp};
 use crate::folder::{self, Folder};
 
 pub(super) const OUTCOME: &str = "backups.json";
@@ -32,6 +34,7 @@ pub(super) struct Policy {
     pub keep_days: u16,
     /// Relative paths begin in the business's folder.
     folder: Option<PathBuf>,
+    /// Takes the place of the recovery key.
     pub passphrase_file: Option<PathBuf>,
 }
 
@@ -54,6 +57,11 @@ impl Policy {
 
     pub(super) fn dir(&self, folder: &Folder) -> PathBuf {
         folder.root().join(self.folder.as_deref().unwrap_or("backups".as_ref()))
+    }
+
+    /// The passphrase of what goes into the backup folder.
+    pub(super) fn secret(&self, folder: &Folder) -> anyhow::Result<String> {
+        self.passphrase_file.as_deref().map_or_else(|| Ok(RecoveryKey::of(folder)?.text), first_line)
     }
 
     pub(super) fn has_own_folder(&self) -> bool {
@@ -86,9 +94,9 @@ impl Policy {
     }
 
     /// Deletes this machine's expired backups, and the remains of interrupted ones.
-    pub(super) fn prune(&self, folder: &Folder, prefix: &str) -> anyhow::Result<()> {
+    pub(super) fn prune(&self, folder: &Folder, prefix: &str, key: &RecoveryKey) -> anyhow::Result<()> {
         let dir = self.dir(folder);
-        expired(&names(&dir)?, prefix, self.keep_days).into_iter().try_for_each(|name| remove(&dir.join(name)))
+        expired(&names(&dir)?, prefix, self.keep_days, key).into_iter().try_for_each(|name| remove(&dir.join(name)))
     }
 }
 
@@ -108,7 +116,9 @@ pub(super) fn prefix_of(authority: &[u8], machine: &str) -> String {
 }
 
 /// Keeps the newest backups, and the last of each of the latest days that have one. So a long outage expires nothing.
-pub(super) fn expired<'a>(sorted: &'a [String], prefix: &str, keep_days: u16) -> Vec<&'a str> {
+/// While no owner has the key, the last backup from before it stays too.
+pub(super) fn expired<'a>(sorted: &'a [String], prefix: &str, keep_days: u16, key: &RecoveryKey) -> Vec<&'a str> {
+    let mut key_made = key.unconfirmed_since_ms.map(stamp);
     let (mut days, mut count, mut expired) = (BTreeSet::new(), 0, Vec::new());
     for name in sorted.iter().rev() {
         let Some((stamp, ending)) = name.strip_prefix(prefix).and_then(|rest| rest.split_at_checked(15)) else {
@@ -120,7 +130,8 @@ pub(super) fn expired<'a>(sorted: &'a [String], prefix: &str, keep_days: u16) ->
         if ending == ENDING {
             count += 1;
             let is_kept_day = days.insert(&stamp[..8]) && days.len() <= usize::from(keep_days);
-            if !is_kept_day && count > NEWEST {
+            let is_last_without_key = key_made.take_if(|made| stamp < made.as_str()).is_some();
+            if !is_kept_day && !is_last_without_key && count > NEWEST {
                 expired.push(name.as_str());
             }
         } else if ending.starts_with(ENDING) && ending.ends_with(".partial") {
@@ -181,7 +192,12 @@ mod tests {
             "b-20250101-030000.backup",
         ]
         .map(str::to_owned);
-        assert_eq!(expired(&names, "a-", 2), [&names[6], &names[2], &names[0]]);
+        let key = |unconfirmed_since_ms| RecoveryKey { text: String::new(), unconfirmed_since_ms };
+        assert_eq!(expired(&names, "a-", 2, &key(None)), [&names[6], &names[2], &names[0]]);
+
+        let made_ms = "2026-03-02T04:00:00Z".parse::<jiff::Timestamp>().unwrap().as_millisecond();
+        let until_typed_back = expired(&names, "a-", 1, &key(Some(made_ms)));
+        assert_eq!(until_typed_back, [&names[6], &names[1], &names[0]], "the last backup before the key stays");
     }
 
     #[test]

@@ -14,6 +14,7 @@ use toml::{Table, Value};
 
 use super::archive::Archive;
 use super::commands::{RestoreArgs, prompt};
+use super::key::RecoveryKey;
 use super::policy::Outcome;
 use super::services::{self, Services, node_id, text};
 use super::{
@@ -21,7 +22,7 @@ use super::{
     upgrade,
 };
 use crate::business::Business;
-use crate::folder::{self, Folder, OVERRIDES, OWNER_LINK, make_private};
+use crate::folder::{self, Folder, OVERRIDES, OWNER_LINK, RECOVERY, make_private};
 use crate::join::{is_joined, site_process};
 use crate::process::ServiceKind;
 use crate::settings::{ProcessSettings, lookup};
@@ -37,6 +38,8 @@ pub(super) struct Source {
     pub is_stored: bool,
     /// Folder with the copy of the restore log.
     pub log_copy: Option<PathBuf>,
+    /// The recovery key that opened it; `None`: it is plain, or has a passphrase.
+    pub key: Option<RecoveryKey>,
 }
 
 /// The answers about invoice numbers.
@@ -50,7 +53,7 @@ struct Numbers {
 
 /// Restores, and returns whether orders, stock and books agree.
 pub(super) async fn restore(folder: &Folder, source: Source, args: &RestoreArgs) -> anyhow::Result<bool> {
-    let Source { mut archive, name: file, bytes, is_stored, log_copy } = source;
+    let Source { mut archive, name: file, bytes, is_stored, log_copy, key } = source;
     let _alone = folder.lock().context("stop Stockmesh first")?;
     let (marker, time_ms) = (folder.root().join(RESTORING), archive.manifest.time_ms);
     let placed = format!("The stores are those of the backup of {time_ms}.\n");
@@ -76,7 +79,9 @@ pub(super) async fn restore(folder: &Folder, source: Source, args: &RestoreArgs)
         archive.unpack(&scratch).with_context(|| format!("{} can't be written", scratch.display()))?;
         folder::write(&marker, "The stores are not in place yet.\n")?;
         install(folder, &scratch.join("files"), is_survivor(folder.root(), &authority))?;
-        survivors::salvage(folder, &survivors::find(folder, &others, &authority)?, &authority)?;
+        let remains = survivors::find(folder, &others, &authority)?;
+        survivors::salvage(folder, &remains, &authority)?;
+        keep_key(folder, &remains, key)?;
         let services = configure(folder, processes)?;
         restore_stores(
             &services,
@@ -112,6 +117,12 @@ pub(super) async fn restore(folder: &Folder, source: Source, args: &RestoreArgs)
         folder.root().display()
     ));
     Ok(is_agreed)
+}
+
+/// The business goes on with its latest recovery key, so that the owner's copy stays good. Without one, its next start makes another.
+fn keep_key(folder: &Folder, survivors: &[PathBuf], opener: Option<RecoveryKey>) -> anyhow::Result<()> {
+    let survived = survivors.iter().find_map(|root| RecoveryKey::read(&Folder::new(root).ok()?).ok()?);
+    survived.or(opener).map_or(Ok(()), |key| key.save(folder))
 }
 
 /// The processes that the backup has a snapshot of, with their paths moved to this folder.
@@ -286,7 +297,7 @@ pub(super) fn set_aside(dir: &Path, entries: &[String]) -> anyhow::Result<()> {
     Ok(File::open(&aside)?.sync_all()?)
 }
 
-/// Replaces the launcher's files in the folder by the backup's. Backups, logs and mails stay, and the restore log unless it is another business's.
+/// Replaces the launcher's files in the folder by the backup's. Backups, logs and mails stay, and the restore log and the recovery key unless they are another business's.
 fn install(folder: &Folder, files: &Path, is_same_business: bool) -> anyhow::Result<()> {
     let (root, mut new) = (folder.root(), names(files)?);
     let mut old = names(root)?;
@@ -302,7 +313,7 @@ fn install(folder: &Folder, files: &Path, is_same_business: bool) -> anyhow::Res
         }
         old.retain(|name| {
             new.contains(name)
-                || (name == folder::RESTORE_LOG && !is_same_business)
+                || ([folder::RESTORE_LOG, RECOVERY].contains(&name.as_str()) && !is_same_business)
                 || KEPT_FOLDERS.contains(&name.as_str())
                 || ["data", "ports", OWNER_LINK].contains(&name.as_str())
                 || Path::new(name).extension().is_some_and(|ending| ending == "json" || ending == "partial")

@@ -1,6 +1,6 @@
 //! The storage off the machine: its stored settings, sending a backup there, and fetching one.
 //!
-//! All that goes there is encrypted by the storage's passphrase.
+//! All that goes there is encrypted by the recovery key, or by the storage's own passphrase if it has one.
 //! Must not know: the content of a backup.
 
 use std::fs::File;
@@ -16,6 +16,7 @@ use stockmesh_types::{Reason, Reject};
 use super::bucket::{Access, Bucket};
 use super::cipher::{Decryptor, Encryptor};
 use super::commands::MIN_PASSPHRASE;
+use super::key::RecoveryKey;
 use super::policy::{self, ENDING, Outcome};
 use super::{nightly, remove};
 use crate::folder::{self, Folder};
@@ -33,7 +34,8 @@ pub(super) struct Storage {
     region: String,
     access_key: String,
     secret_key: String,
-    pub passphrase: String,
+    /// `None`: the recovery key takes its place. After a rollback, an earlier release refuses that, whereas it would encrypt by an empty one.
+    pub passphrase: Option<String>,
 }
 
 impl Storage {
@@ -49,6 +51,11 @@ impl Storage {
         )
     }
 
+    /// The passphrase of all that is sent.
+    pub(super) fn secret<'a>(&'a self, key: &'a RecoveryKey) -> &'a str {
+        self.passphrase.as_deref().unwrap_or(&key.text)
+    }
+
     pub(super) fn without_secrets(self) -> BackupStorage {
         BackupStorage { url: self.url, region: self.region, access_key: self.access_key, ..BackupStorage::default() }
     }
@@ -58,15 +65,16 @@ impl Storage {
             [entered.url, entered.region, entered.access_key].map(|text| text.trim().to_owned());
         let is_same = (&url, &access_key) == (&stored.url, &stored.access_key);
         let secret_key = if entered.secret_key.is_empty() && is_same { stored.secret_key } else { entered.secret_key };
-        let passphrase = if entered.passphrase.is_empty() { stored.passphrase } else { entered.passphrase };
+        let passphrase = if entered.passphrase.is_empty() { stored.passphrase } else { Some(entered.passphrase) };
         let refuse = |field: &str, message: String| Err(Reject::new(Reason::InvalidValue, message).field(field));
         if secret_key.is_empty() {
             return refuse("secret_key", "enter the secret of this access key".to_owned());
         }
-        if passphrase.chars().count() < MIN_PASSPHRASE || passphrase.contains(char::is_control) {
+        if passphrase.as_ref().is_some_and(|own| own.chars().count() < MIN_PASSPHRASE || own.contains(char::is_control))
+        {
             return refuse("passphrase", format!("a passphrase is one line of at least {MIN_PASSPHRASE} characters"));
         }
-        if stockmesh_desk_core::common_passwords::is_common(&passphrase) {
+        if passphrase.as_deref().is_some_and(stockmesh_desk_core::common_passwords::is_common) {
             return refuse("passphrase", "anybody would try this one first: take four unrelated words".to_owned());
         }
         Ok(Self { url, region, access_key, secret_key, passphrase })
@@ -87,22 +95,24 @@ impl Storage {
     pub(super) async fn send(
         &self,
         file: &Path,
-        sealed_by: Option<&str>,
+        sealed_by: &str,
+        key: &RecoveryKey,
         prefix: &str,
         keep_days: u16,
     ) -> anyhow::Result<()> {
         let (bucket, (dir, name)) =
             (self.bucket()?.patient(), file.parent().zip(file.file_name()).context("the backup has no name")?);
-        let mut sealed = tempfile::tempfile_in(dir)?;
-        let (mut input, mut output) = (File::open(file)?, Encryptor::new(BufWriter::new(&sealed), &self.passphrase)?);
-        match sealed_by {
-            Some(passphrase) => io::copy(&mut Decryptor::new(input, passphrase)?, &mut output)?,
-            None => io::copy(&mut input, &mut output)?,
-        };
-        output.finish()?;
-        sealed.rewind()?;
+        let mut sealed = File::open(file)?;
+        if sealed_by != self.secret(key) {
+            let mut plain = Decryptor::new(sealed, sealed_by)?;
+            sealed = tempfile::tempfile_in(dir)?;
+            let mut output = Encryptor::new(BufWriter::new(&sealed), self.secret(key))?;
+            io::copy(&mut plain, &mut output)?;
+            output.finish()?;
+            sealed.rewind()?;
+        }
         bucket.upload(&name.to_string_lossy(), &sealed).await?;
-        for name in policy::expired(&bucket.list(prefix, false).await?, prefix, keep_days) {
+        for name in policy::expired(&bucket.list(prefix, false).await?, prefix, keep_days, key) {
             bucket.delete(name).await?;
         }
         // The backup is safe there, and a lock or a key's rights may be meant to keep the old ones. The next backup tries again.

@@ -40,7 +40,7 @@ pub(super) fn lock(folder: &Folder) -> anyhow::Result<File> {
 }
 
 /// Writes a backup to a new file, and returns the time that it holds everything up to. The caller holds [`lock`].
-pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&str>) -> anyhow::Result<i64> {
+pub(super) async fn take(services: &Services, file: &Path, passphrase: &str) -> anyhow::Result<i64> {
     let folder = &services.folder;
     require_restored(folder)?;
     require_all_stores(services)?;
@@ -64,8 +64,7 @@ pub(super) async fn take(services: &Services, file: &Path, passphrase: Option<&s
             .with_context(|| format!("{} can't be written", file.display()))
     });
     packed.and(remove(&scratch))?;
-    Archive::open(partial.path(), || Ok(passphrase.unwrap_or_default().to_owned()))
-        .context("the backup can't be read back")?;
+    Archive::open(partial.path(), || Ok(passphrase.to_owned())).context("the backup can't be read back")?;
     // Some file systems offer only a rename that replaces.
     if let Err(failed) = partial.persist_noclobber(file) {
         ensure!(!file.exists(), "{} was made meanwhile: give another name", file.display());

@@ -20,6 +20,7 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
+use super::key::RecoveryKey;
 use super::policy::{self, ENDING, Outcome, Policy};
 use super::services::{Services, found, run};
 use super::{PROGRAM, RELEASE, names, remove, require_restored};
@@ -101,12 +102,18 @@ async fn back_up(folder: &Folder, last: &str) -> anyhow::Result<()> {
     let services = Services::new(folder, found(folder)?)?;
     let program = if last == RELEASE { std::env::current_exe()? } else { kept_program(folder, last) };
     let name = format!("{}before-{RELEASE}-from-{last}{ENDING}", policy::prefix(&services)?);
-    let file = Policy::read(folder)?.ready_dir(folder)?.join(name);
+    let policy = Policy::read(folder)?;
+    let file = policy.ready_dir(folder)?.join(name);
+    // An earlier release knows no recovery key, but takes its file like any passphrase's.
+    RecoveryKey::of(folder)?;
+    let secret = policy.passphrase_file.unwrap_or_else(|| RecoveryKey::file(folder));
     // Repeated attempts share one name, so a start that keeps failing does not fill the disk.
     let new = file.with_added_extension("new");
     remove(&new)?;
     tell(format!("Backing up with Stockmesh {last} ..."));
-    run(Command::new(&program).arg("backup").arg(&new).arg("--data").arg(folder.root())).await.with_context(|| {
+    let mut command = Command::new(&program);
+    command.arg("backup").arg(&new).arg("--data").arg(folder.root()).arg("--passphrase-file").arg(&secret);
+    run(&mut command).await.with_context(|| {
         let release = folder.root().join(LAST_RELEASE);
         format!(
             "{} took no backup, so nothing was upgraded (to go on without one, delete {})",
@@ -119,7 +126,9 @@ async fn back_up(folder: &Folder, last: &str) -> anyhow::Result<()> {
         fs::rename(&new, &file)?;
         let install = if last == RELEASE { "" } else { " install the earlier release," };
         tell(format!("To go back, which loses all later work, stop Stockmesh,{install} and run:"));
-        tell(format!("  {} restore {} --data {}", program.display(), file.display(), folder.root().display()));
+        let [program, file, root, secret] =
+            [program.as_path(), file.as_path(), folder.root(), secret.as_path()].map(Path::display);
+        tell(format!("  {program} restore {file} --data {root} --passphrase-file {secret}"));
     }
     Ok(())
 }

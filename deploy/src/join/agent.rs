@@ -79,11 +79,15 @@ impl Membership {
         Ok((answer, link))
     }
 
-    /// Stores certificates and revocations, and returns the assignment; `None`: this machine is revoked.
+    /// Stores certificates, revocations and the recovery key, and returns the assignment; `None`: this machine is revoked.
     async fn poll(&self, folder: &Folder, report: Report) -> anyhow::Result<Option<Assignment>> {
         let (token, role, revocations) = (self.token.clone(), self.role.clone(), revocations::text(folder));
         match self.ask(folder, &Question::Poll { token, role, report, revocations }).await?.0 {
-            Answer::Assignment(assignment) => install(folder, &assignment).map(|()| Some(assignment)),
+            Answer::Assignment(mut assignment) => {
+                install(folder, &assignment)?;
+                assignment.recovery_key.take().map_or(Ok(()), |key| key.install(folder))?;
+                Ok(Some(assignment))
+            }
             Answer::Revoked => Ok(None),
             Answer::Files | Answer::Refused(_) => anyhow::bail!("the main machine answered another question"),
         }

@@ -24,6 +24,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 
 use super::fleet::Role;
+use crate::backup::key::RecoveryKey;
 use crate::certificates::{paths, principal};
 use crate::folder::{self, Folder};
 use crate::launcher::LAUNCHER;
@@ -99,6 +100,8 @@ pub(super) struct Assignment {
     pub settings: Option<String>,
     /// The site still belongs to the main machine, so its process must not start.
     pub is_moving: bool,
+    /// The key of its site's backups; `None`: it has no site, or the main machine runs an earlier release.
+    pub recovery_key: Option<RecoveryKey>,
 }
 
 pub(super) async fn send(stream: &mut (impl AsyncWrite + Unpin), message: &impl Serialize) -> anyhow::Result<()> {

@@ -29,6 +29,7 @@ use super::code::Guesses;
 use super::fleet::{JoinedMachine, Role};
 use super::hub::{Hub, certify, locked, needs_certificate};
 use super::{revocations, transfer};
+use crate::backup::key::RecoveryKey;
 use crate::business::{Business, Placement};
 use crate::settings::remote;
 use crate::tell;
@@ -214,6 +215,7 @@ impl Door {
             return Answer::Revoked;
         }
         let settings = remote::generate(&snapshot.business, &snapshot.surroundings, machine);
+        let key = RecoveryKey::read(self.hub.launcher.folder()).ok().flatten();
         Answer::Assignment(Assignment {
             role: machine.role.clone(),
             floor_url: machine.floor_url(),
@@ -222,6 +224,7 @@ impl Door {
             revocations: revocations::text(self.hub.launcher.folder()),
             settings: settings.map(|table| table.to_string()),
             is_moving: machine.moving_from.is_some(),
+            recovery_key: key.zip(machine.role.site()).map(|(key, site)| key.for_site(site)),
         })
     }
 }

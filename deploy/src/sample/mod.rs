@@ -68,7 +68,8 @@ const SEED: u64 = 1_066;
 const CURRENCY: &str = "GBP";
 const TIME_ZONE: &str = "Europe/London";
 /// Entries of the folder that a set-up makes.
-const GENERATED: [&str; 12] = [
+const GENERATED: [&str; 13] = [
+    folder::RECOVERY,
     folder::RESTORE_LOG,
     sign_in::FILE,
     "business.json",

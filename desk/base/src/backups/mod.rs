@@ -1,8 +1,9 @@
-//! The launcher's backups: their state and storage, a backup on request, an exception when one fails, and the checks after a restore.
+//! The launcher's backups: their state, recovery key and storage, a backup on request, an exception when one fails, and the checks after a restore.
 //!
 //! Must not know: how a backup is taken.
 
 pub mod checks;
+mod key;
 mod pages;
 mod storage;
 
@@ -40,10 +41,15 @@ pub const ADDRESS: &str = "/settings/backups";
 pub const SHOW: &str = "stockmesh.office.v1.BusinessBackupService/GetBackupStatus";
 const BACK_UP: &str = "stockmesh.office.v1.BusinessBackupService/BackUpNow";
 const INTERVAL: Duration = Duration::from_secs(60);
+const REMINDERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The launcher's last answer.
 #[derive(Default)]
 struct LastStatus(Mutex<Option<BackupStatus>>);
+
+fn last_status(desk: &Desk) -> Option<BackupStatus> {
+    desk.get::<LastStatus>().0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
 
 /// `None`: no launcher runs this desk.
 async fn status(desk: &Desk) -> Result<Option<BackupStatus>, Reject> {
@@ -75,7 +81,7 @@ fn copy_problem(status: &BackupStatus) -> Option<Problem> {
 }
 
 /// Whether no backup is anywhere but on the business's own disk.
-fn is_at_risk(status: &BackupStatus) -> bool {
+pub fn is_at_risk(status: &BackupStatus) -> bool {
     status.same_disk && status.stored_time_ms == 0
 }
 
@@ -89,6 +95,22 @@ pub async fn warning(visitor: &kit::web::request::Visitor) -> Result<maud::Html,
         Some((None, true)) => pages::at_risk(visitor),
         _ => maud::html! {},
     })
+}
+
+/// The steps of set-up that backups still wait for, on Today. They are no exceptions: nothing has failed, and nobody is mailed.
+pub async fn reminders(visitor: &kit::web::request::Visitor) -> maud::Html {
+    if !visitor.client().may(BACK_UP) {
+        return maud::html! {};
+    }
+    // If the launcher is slow, its last answer does.
+    let _ = tokio::time::timeout(REMINDERS_TIMEOUT, status(&visitor.desk)).await;
+    last_status(&visitor.desk).map_or_else(|| maud::html! {}, |status| pages::reminders(visitor, &status))
+}
+
+/// The page of the set-up step `recovery_key` or `storage`, if the visitor may open it.
+pub fn step_address(visitor: &kit::web::request::Visitor, step: &str) -> Option<&'static str> {
+    let address = if step == "storage" { storage::ADDRESS } else { key::ADDRESS };
+    storage::require_owner(&visitor.client()).is_ok().then_some(address)
 }
 
 fn problem(status: &BackupStatus) -> Option<Problem> {
@@ -142,10 +164,9 @@ impl Capability for Backups {
 
     /// No source until the launcher has answered, so that an open exception outlasts a restart.
     fn problems(&self, desk: &Desk) -> Vec<Source> {
-        let last = desk.get::<LastStatus>().0.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let source =
             |status: BackupStatus| Source::new("backups", SHOW, move |_, _| Ok(problem(&status).into_iter().collect()));
-        last.map(source).into_iter().chain([checks::source()]).collect()
+        last_status(desk).map(source).into_iter().chain([checks::source()]).collect()
     }
 
     fn pages(&self, desk: &Arc<Desk>) -> Router {

@@ -12,7 +12,7 @@ use kit::web::{Head, Reply, Tone, card, facts, notice, post_form};
 use maud::{Html, html};
 use stockmesh_office_proto::v1::BackupStatus;
 
-use super::{ADDRESS, BACK_UP, SHOW, back_up, checks, is_at_risk, problem, status, storage};
+use super::{ADDRESS, BACK_UP, SHOW, back_up, checks, is_at_risk, key, problem, status, storage};
 
 pub const BACKUPS: &str = "Backups";
 pub const BY_OPERATOR: &str = "The operator of this installation backs up each service separately.";
@@ -21,6 +21,7 @@ pub fn routes(desk: &Arc<Desk>) -> Router {
     Router::new()
         .route(ADDRESS, get(show).post(start))
         .route(storage::ADDRESS, get(storage::show).post(storage::save))
+        .route(key::ADDRESS, get(key::show).post(key::submit))
         .route(storage::DOWNLOAD, get(storage::download))
         .route(checks::ADDRESS, get(checks::show).post(checks::confirm))
         .with_state(Arc::clone(desk))
@@ -37,6 +38,26 @@ pub fn at_risk(visitor: &Visitor) -> Html {
     )
 }
 
+pub fn unconfirmed(visitor: &Visitor, status: &BackupStatus) -> Html {
+    let text = html! {
+        b { "The recovery key is not confirmed." } " Without it, no backup opens once this machine is lost. "
+        @if storage::require_owner(&visitor.client()).is_ok() { a href=(key::ADDRESS) { "Keep the recovery key" } }
+        @else { "An owner writes it down and types it back." }
+    };
+    html! { @if !status.key_confirmed { (notice(Tone::Care, text)) } }
+}
+
+pub fn reminders(visitor: &Visitor, status: &BackupStatus) -> Html {
+    html! {
+        (unconfirmed(visitor, status))
+        @if is_at_risk(status) && status.storage.is_none() { (at_risk(visitor)) }
+    }
+}
+
+fn secret(has_passphrase: bool) -> &'static str {
+    if has_passphrase { "Your passphrase" } else { "The recovery key" }
+}
+
 fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Html {
     let Some(saved) = &status.storage else { return html! {} };
     let time = |time_ms: i64| {
@@ -48,7 +69,7 @@ fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Html {
     };
     let details = facts(&[
         ("Address", &saved.url),
-        ("Encrypted", &"Yes, by your passphrase"),
+        ("Encrypted by", &secret(status.storage_has_passphrase)),
         ("Last backup sent", &time(status.stored_time_ms)),
         ("Payments, numbers and revoked access sent up to", &time(status.log_copied_time_ms)),
         ("Last error", &status.copy_failure),
@@ -57,7 +78,7 @@ fn storage_card(visitor: &Visitor, status: &BackupStatus) -> Html {
         "Off this machine",
         html! {
             (details)
-            p.body.quiet { "If this machine is lost, a restore on another one takes only the address, the two keys and the passphrase." }
+            p.body.quiet { "If this machine is lost, a restore on another one takes only the address, the storage's two keys, and " (secret(status.storage_has_passphrase).to_lowercase()) "." }
         },
     )
 }
@@ -81,12 +102,12 @@ async fn show(visitor: Visitor) -> Reply {
         ("Size", &size),
         ("New backups go to", &status.folder),
         ("Kept", &kept),
-        ("Encrypted on this machine", &if status.encrypted { "Yes" } else { "No" }),
+        ("Encrypted by", &secret(status.folder_has_passphrase)),
     ]);
     let main = html! {
         @if status.running { (notice(Tone::Info, html! { "A backup is being taken. " a href=(ADDRESS) { "Refresh" } })) }
         @else if let Some(problem) = problem(&status) { (notice(Tone::Stop, problem.text)) }
-        @if is_at_risk(&status) && status.storage.is_none() { (at_risk(&visitor)) }
+        (reminders(&visitor, &status))
         (card("Orders, stock, books, customers and keys", details))
         (storage_card(&visitor, &status))
     };
@@ -98,6 +119,7 @@ async fn show(visitor: Visitor) -> Reply {
     let button = html! {
         @if storage::require_owner(&visitor.client()).is_ok() {
             @if has_one { a.button href=(storage::DOWNLOAD) { "Download" } }
+            a.button href=(key::ADDRESS) { "Recovery key" }
             a.button href=(storage::ADDRESS) { "Storage" }
         }
         @if visitor.client().may(BACK_UP) && !status.running { (post_form(ADDRESS, &[], html! { button.main { "Back up now" } })) }

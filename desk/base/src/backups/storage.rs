@@ -27,10 +27,6 @@ const REGION: Field = Field::text("region", "Region").optional().hint("Only if t
 const KEY: Field = Field::text("access_key", "Access key ID").max_length(200);
 const SECRET: Field =
     Field::password("secret_key", "Secret access key").optional().hint("Leave it empty to keep the saved one.");
-const PASSPHRASE: Field = Field::password("passphrase", "Passphrase").optional();
-const NEW_PASSPHRASE: &str = "At least 12 characters. It encrypts all that is sent, and nobody can restore without it. Write it down, with the \
-    address and the keys, away from this machine.";
-const REPEATED: Field = Field::password("repeated", "Passphrase again").optional();
 
 pub fn require_owner(client: &ServiceClient) -> Result<(), Reject> {
     if is_person(client.credentials().caller.principal()) && crate::people::is_owner(client.credentials()) {
@@ -55,29 +51,22 @@ pub async fn set(client: &ServiceClient, storage: Option<BackupStorage>) -> Resu
 }
 
 async fn page(visitor: &Visitor, refused: Option<Editor>) -> Reply {
-    let saved = status(&visitor.desk).await?.and_then(|status| status.storage);
+    let status = status(&visitor.desk).await?;
+    let saved = status.as_ref().and_then(|status| status.storage.clone());
     let editor = refused.unwrap_or_else(|| {
         let BackupStorage { url, region, access_key, .. } = saved.clone().unwrap_or_default();
         Editor::new(&visitor.locale).with(&URL, url).with(&REGION, region).with(&KEY, access_key)
     });
-    let (secret, passphrase) = match saved {
-        Some(_) => (
-            SECRET,
-            PASSPHRASE.hint(
-                "Leave it empty to keep the saved one. Earlier backups keep the passphrase that they were sent with.",
-            ),
-        ),
-        None => (
-            Field::password(SECRET.name, SECRET.label),
-            Field::password(PASSPHRASE.name, PASSPHRASE.label).hint(NEW_PASSPHRASE),
-        ),
+    let secret = if saved.is_some() { SECRET } else { Field::password(SECRET.name, SECRET.label) };
+    let fields = html! { div.body { @for field in [URL, REGION, KEY, secret] { (editor.field(&field)) } } };
+    let content = html! {
+        @if let Some(status) = &status { (pages::unconfirmed(visitor, status)) }
+        div.narrow { (card("Bucket", fields)) }
+        (editor.savebar("A first backup is sent at once. Keep the address and both keys away from this machine.", "Test and save"))
     };
-    let repeated = if saved.is_some() { REPEATED } else { Field::password(REPEATED.name, REPEATED.label) };
-    let fields = html! { div.body { @for field in [URL, REGION, KEY, secret, passphrase, repeated] { (editor.field(&field)) } } };
-    let content = html! { div.narrow { (card("Bucket", fields)) } (editor.savebar("A first backup is sent at once.", "Test and save")) };
     let stop = html! { @if saved.is_some() { (post_form(ADDRESS, &[("do", "stop")], html! { button { "Stop sending backups" } })) } };
     let head = Head::new(TITLE)
-        .line("Each backup is sent there, and payments, numbers and revoked access follow within seconds.");
+        .line("Each backup is sent there encrypted, and payments, numbers and revoked access follow within seconds.");
     Ok(visitor.page(head.actions(stop), editor.form(ADDRESS, content)))
 }
 
@@ -86,16 +75,13 @@ pub async fn show(visitor: Visitor) -> Reply {
     page(&visitor, None).await
 }
 
-fn read(editor: &Editor, form: &Form) -> Result<BackupStorage, Reject> {
-    if form.get(PASSPHRASE.name) != form.get(REPEATED.name) {
-        return Err(Reject::new(Reason::InvalidValue, "the two passphrases differ").field(REPEATED.name));
-    }
+fn read(editor: &Editor) -> Result<BackupStorage, Reject> {
     Ok(BackupStorage {
         url: editor.text(&URL)?,
         region: editor.text(&REGION)?,
         access_key: editor.text(&KEY)?,
         secret_key: editor.text(&SECRET)?,
-        passphrase: form.get(PASSPHRASE.name).to_owned(),
+        passphrase: String::new(),
     })
 }
 
@@ -109,7 +95,7 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
             outcome.map(|()| Flash::done("Backups are no longer sent. Those in the storage stay.")),
         ));
     }
-    match async { set(&client, Some(read(&editor, &form)?)).await }.await {
+    match async { set(&client, Some(read(&editor)?)).await }.await {
         Ok(()) => Ok(visitor.finish(super::ADDRESS, Ok(Flash::done("The storage works, and is saved")))),
         Err(reject) => {
             editor.refuse(reject);
