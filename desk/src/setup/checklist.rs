@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use desk_base::{launcher, mail, people};
+use desk_base::{backups, launcher, mail, people};
 use desk_orders::payments::provider;
 use desk_orders::shipping::carrier;
 use kit::Desk;
@@ -42,7 +42,7 @@ fn stored(connection: &Connection) -> Result<Stored, StoreError> {
 
 /// A step with its note, which is `Ok` once the step is done.
 fn step(name: &str, state: Result<&str, &str>) -> SetupStep {
-    let skippable = matches!(name, "limits" | "mail" | "payments" | "carrier" | "shop");
+    let skippable = matches!(name, "storage" | "limits" | "mail" | "payments" | "carrier" | "shop");
     let (Ok(note) | Err(note)) = state;
     SetupStep { name: name.to_owned(), done: state.is_ok(), skippable, note: note.to_owned() }
 }
@@ -114,6 +114,8 @@ pub async fn get(client: &ServiceClient) -> Result<GetSetupResponse, Reject> {
     let shared = Arc::clone(desk);
     let shops = desk.readers.read(move |connection| Ok(desk_connect::shops::all(connection, &shared.config)?)).await?;
     let shops = kit::web::texts::names(shops.keys().map(String::as_str));
+    let status = business.backups.clone().unwrap_or_default();
+    let is_away = status.storage.is_some() || !backups::is_at_risk(&status);
     let mut steps = vec![
         step("company", if has_company { Ok(company.as_str()) } else { Err(say::NO_COMPANY) }),
         step("approvals", approvals),
@@ -122,6 +124,8 @@ pub async fn get(client: &ServiceClient) -> Result<GetSetupResponse, Reject> {
         step("dispatch", dispatch),
         step("items", lacks.map_or(Ok(say::HAS_ITEMS), Err)),
         step("staff", if has_badge { Ok(say::HAS_BADGE) } else { Err(say::NO_BADGE) }),
+        step("recovery_key", if status.key_confirmed { Ok(say::HAS_KEY) } else { Err(say::NO_KEY) }),
+        step("storage", if is_away { Ok(say::HAS_STORAGE) } else { Err(say::NO_STORAGE) }),
         limits,
     ];
     steps.extend(connections(desk));

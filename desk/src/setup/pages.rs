@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use desk_base::launcher;
+use desk_base::{backups, launcher};
 use desk_catalog::items;
 use kit::web::flash::Flash;
 use kit::web::page::bare;
@@ -38,6 +38,7 @@ fn link(visitor: &Visitor, step: &SetupStep) -> Option<String> {
     match step.name.as_str() {
         "items" => visitor.client().may(items::SUBMIT).then(|| "/items/import".to_owned()),
         "staff" => visitor.client().may(SHOW_PEOPLE).then(|| "/settings/people".to_owned()),
+        name @ ("recovery_key" | "storage") => backups::step_address(visitor, name).map(str::to_owned),
         "shop" => Some("/settings/connections".to_owned()),
         name => Some(format!("{ADDRESS}/{name}")),
     }

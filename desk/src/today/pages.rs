@@ -178,9 +178,11 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
         } }
         @if !open.is_empty() { (export_menu(&visitor)) }
     };
+    let reminders = desk_base::backups::reminders(&visitor).await;
     let main = html! {
         (shown.strip(locale, say::COORDINATOR))
         @if board.has_more { (notice(Tone::Care, say::MORE)) }
+        (reminders)
         fieldset disabled[shown.as_of_ms.is_some()] {
             div.split { (cases(&visitor, &board.names, &listed, &open, now)) div.stack { (sidebar(&visitor, board, now)) } }
         }
