@@ -8,6 +8,7 @@ The script plays the bank: it works the statement out from the sales that it rin
 
 import argparse
 import datetime
+import json
 import random
 import re
 import shutil
@@ -135,6 +136,12 @@ def trial_balance(office: Owner, folder: Path) -> None:
         office.told("Approved and posted")
 
 
+def signed_in(office: Owner) -> Session:
+    session = Session(office.base)
+    session.submit("/sign-in", {"name": OWNER, "password": PASSWORD})
+    return session
+
+
 def phone_order(office: Owner) -> str:
     office.go_to("/orders")
     office.press("New order")
@@ -145,11 +152,15 @@ def phone_order(office: Owner) -> str:
     office.save()
     office.press("Open order")
     office.sees("the order waits for its transfer", "Record bank transfer: £23.88")
+    order, session = office.browser.here().split("/orders/")[1].split("?")[0], signed_in(office)
+    # The page offers an invoice before finance has heard of the order. Until then, finance refuses both the invoice and this list.
+    of_order = json.dumps({"order_id": order}).encode()
+    office.wait("finance knows the order", lambda: session.request("/v1/BillingService/ListBills", of_order, "application/json")[0] == 200)
     office.sees("an invoice can be requested", "Issue invoice")
     office.press("Issue invoice")
     office.save()
     office.sees("it has a document to pay against", "(?s)An invoice is requested.*Pro forma invoice")
-    return office.browser.here().split("/orders/")[1].split("?")[0]
+    return order
 
 
 def open_invoice(office: Owner) -> None:
@@ -220,8 +231,7 @@ def check_books(office: Owner, lines: list[Line], fees: int, order: str) -> None
     office.press("To match")
     office.browser.hit(row(office, "C CALLER", "button"))
     office.told("1 bank line matched")
-    session = Session(office.base)
-    session.submit("/sign-in", {"name": OWNER, "password": PASSWORD})
+    session = signed_in(office)
     balances = session.call("LedgerService/GetTrialBalance", {})["balances"]
     books = {one["account"]: int(one.get("debit_minor", 0)) - int(one.get("credit_minor", 0)) for one in balances}
     vat = sum(-pence // 6 for _, _, pence, _, rate in COSTS if rate)
@@ -240,8 +250,7 @@ def check_books(office: Owner, lines: list[Line], fees: int, order: str) -> None
 
 
 def undo_by_api(office: Owner, order: str) -> None:
-    session = Session(office.base)
-    session.submit("/sign-in", {"name": OWNER, "password": PASSWORD})
+    session = signed_in(office)
     lines = session.call("BankService/GetBankAccount", {"entity": "MAIN", "bank": "Main", "currency_code": "GBP", "matched": True})["lines"]
     line = next({name: one[name] for name in ("statement_id", "line")} for one in lines if order in one["text"])
     session.call("BankService/UnmatchBankLine", {"request_id": request_id(), "line": line})
