@@ -30,6 +30,7 @@ use std::sync::Once;
 use std::time::Instant;
 
 use clients::Clients;
+use stockmesh_coordinator::replica::members::Change;
 use world::{Counts, Mutant, World};
 
 /// Seeds that once found a bug. 7: commands were held back until the clock had jumped, and were stamped by that clock. 9: a decision held units
@@ -168,6 +169,21 @@ fn a_starved_group_keeps_its_leader() {
     assert!(moved == 0 && answered > 20, "{moved} elections, {answered} answers");
     let (moved, _) = terms(Mutant::CountsStarvedTicks);
     assert!(moved > 0, "no election: it shows nothing");
+}
+
+/// Raft probes a peer that was reported unreachable until the peer acknowledges a new entry. An idle group writes none.
+#[test]
+fn an_idle_group_promotes_a_learner_that_was_briefly_unreachable() {
+    let (mut world, mut clients) = (World::new(1, 3, Mutant::None), Clients::default());
+    world.set_up(&mut clients);
+    let mut rest = |world: &mut World| (0..300).for_each(|_| world.advance(&mut clients));
+    rest(&mut world);
+    let id = nemesis::add_learner(&mut world).expect("the leader takes a learner");
+    rest(&mut world);
+    let leader = world.leader().unwrap();
+    world.nodes.get_mut(&leader).unwrap().replica.as_mut().unwrap().report_unreachable(id);
+    rest(&mut world);
+    assert!(world.change_members(&Change::Promote { id, instead_of: None }));
 }
 
 /// Silences the panics that are expected here. Panics of other tests are still printed.

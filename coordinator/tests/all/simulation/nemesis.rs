@@ -100,15 +100,22 @@ fn members(world: &mut World, ids: &[u64]) {
             world.counts.removed += 1;
         }
     } else if ids.len() < voters.len() + EXTRA {
-        let id = world.next_id;
-        if world.change_members(&Change::Add { id, address: address(id) }) {
-            world.next_id += 1;
-            world.counts.joined += 1;
-            let store = world.draw_store();
-            world.nodes.insert(id, Node::new(id, store, Disk::new(&[]), &[]));
-            world.start(id);
-        }
+        add_learner(world);
     }
+}
+
+/// Starts a new machine, if the leader takes it as a learner.
+pub fn add_learner(world: &mut World) -> Option<u64> {
+    let id = world.next_id;
+    if !world.change_members(&Change::Add { id, address: address(id) }) {
+        return None;
+    }
+    world.next_id += 1;
+    world.counts.joined += 1;
+    let store = world.draw_store();
+    world.nodes.insert(id, Node::new(id, store, Disk::new(&[]), &[]));
+    world.start(id);
+    Some(id)
 }
 
 /// Restarts a machine under its old id with an empty disk. Only one machine is wiped at a time, and only after a leader has applied the record of its
