@@ -143,7 +143,7 @@ def missing_last(shift: Shift, hand: Hand, job: Json, item: str) -> None:
         hand.scan(other)
         until(lambda: hand.see() != before)  # noqa: B023
     hand.command("Network.enable")
-    hand.command("Network.emulateNetworkConditions", offline=False, latency=1500, downloadThroughput=-1, uploadThroughput=-1)
+    hand.command("Network.emulateNetworkConditions", offline=False, latency=3000, downloadThroughput=-1, uploadThroughput=-1)
     tap(hand, "Missing")
     shift.sees(hand, "Not all picked yet", "the picker waits for the next bin")
     shift.checks.browser = hand.browser
