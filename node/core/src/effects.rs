@@ -31,7 +31,7 @@ pub struct Context {
 /// Findings about a command that need the price list, or the caller's way in.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checks {
-    /// The limit that a sale or a pay-out exceeds, in words. It is booked, and raises an exception.
+    /// The limit that a sale exceeds, in words. It is booked, and raises an exception.
     pub excess: Option<String>,
     /// The caller may not accept more than was ordered from a supplier.
     pub surplus_needs_office: bool,

@@ -43,6 +43,8 @@ pub struct Inside {
     pub(crate) excess: Option<crate::grpc::controls::Excess>,
     /// The request's refund pays for an exchange.
     pub(crate) is_exchange: bool,
+    /// The request's cash has not left the drawer yet.
+    pub(crate) is_refusable: bool,
 }
 
 impl Service<Request<Body>> for Inside {
@@ -75,6 +77,9 @@ impl Service<Request<Body>> for Inside {
         }
         if self.is_exchange {
             extensions.insert(crate::grpc::controls::ForExchange);
+        }
+        if self.is_refusable {
+            extensions.insert(crate::grpc::controls::Refusable);
         }
         Service::call(&mut self.routes, request).boxed()
     }

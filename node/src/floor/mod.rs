@@ -260,6 +260,7 @@ impl Floor {
             agreed: None,
             excess: None,
             is_exchange: false,
+            is_refusable: false,
         }
     }
 

@@ -124,6 +124,7 @@ async fn answered(
         agreed: None,
         excess: None,
         is_exchange: false,
+        is_refusable: false,
     };
     let answer = inside.forward(path, encode(&message)).await?;
     let answer = decode(&method.output(), &answer);

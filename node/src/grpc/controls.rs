@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use stockmesh_node_core::command::PayOutLimit;
 use stockmesh_node_core::{Checks, Standing};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::{SaleDetails, TenderKind};
@@ -28,6 +29,10 @@ pub(crate) struct FromOffice;
 /// Marks the floor's request to refund goods of an order as the credit of an exchange. The floor has the amount from the coordinator.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ForExchange;
+
+/// Marks the floor's pay-out whose cash has not left the drawer yet.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Refusable;
 
 /// The limit that a request exceeds, in words. The floor sets it for every sale, because only the floor knows a manager's approval.
 #[derive(Clone, Debug)]
@@ -63,11 +68,6 @@ pub(crate) fn sold_cards_minor(details: &SaleDetails) -> i64 {
     let is_exchange = details.tenders.iter().any(|part| part.kind() == TenderKind::Exchange);
     let sold = details.gift_cards.iter().filter(|load| !(load.store_credit && is_exchange));
     sold.map(|load| load.amount_minor).fold(0, i64::saturating_add)
-}
-
-fn note(extensions: &mut Extensions, findings: impl Iterator<Item = String>) {
-    let text = findings.collect::<Vec<_>>().join(". ");
-    extensions.insert(Excess((!text.is_empty()).then_some(text)));
 }
 
 impl NodeApi {
@@ -127,23 +127,18 @@ impl NodeApi {
                 money(most)
             )
         });
-        note(request.extensions_mut(), discount.into_iter().chain(cards));
+        let text = discount.into_iter().chain(cards).collect::<Vec<_>>().join(". ");
+        request.extensions_mut().insert(Excess((!text.is_empty()).then_some(text)));
         Ok(())
     }
 
-    /// Notes in a pay-out's request that it exceeds the caller's limit for kept goods.
-    pub(super) fn judge_pay_out(&self, request: &mut Request<MoveCashRequest>) -> Result<(), Status> {
+    /// The pay-outs that the caller may make in a day: their limit for kept goods. `None`: any.
+    pub(super) fn pay_out_limit(&self, request: &Request<MoveCashRequest>) -> Result<Option<PayOutLimit>, Status> {
         let MoveCashRequest { node, amount, .. } = request.get_ref();
-        let Some(amount) = amount.as_ref().filter(|_| self.controls.till.is_some()) else { return Ok(()) };
-        let (_, _, by) = self.admit(request, node).map_err(|reject| to_status(&reject))?;
-        let (roles, currency, out_minor) =
-            (self.roles(request, node)?, &amount.currency_code, amount.minor.saturating_neg());
+        let refuses = request.extensions().get::<Refusable>().is_some();
+        let Some(amount) = amount.as_ref().filter(|_| refuses || self.controls.till.is_some()) else { return Ok(None) };
+        let roles = self.roles(request, node)?;
         let limit = self.refund_limits().of(&roles, false).filter(|_| !roles.contains(&Role::StoreManager));
-        let excess = limit.map(|limit| limit.minor_in(currency)).filter(|limit| out_minor > *limit).map(|limit| {
-            let [out, limit] = [out_minor, limit].map(|minor| money_text(minor, currency));
-            format!("{} took {out} out of the drawer, and may take {limit} alone", by.principal.id)
-        });
-        note(request.extensions_mut(), excess.into_iter());
-        Ok(())
+        Ok(limit.map(|limit| PayOutLimit { minor: limit.minor_in(&amount.currency_code), refuses }))
     }
 }

@@ -70,6 +70,7 @@ fn move_cash(request: &MoveCashRequest, stamp: RequestId) -> Result<Command, Rej
         reason,
         note: note.trim().to_owned(),
         rates: Vec::new(),
+        limit: None,
     }))
 }
 
@@ -149,15 +150,15 @@ impl NodeApi {
 }
 
 impl DrawerService for NodeApi {
-    async fn move_cash(&self, mut r: Request<MoveCashRequest>) -> Result<Response<MoveCashResponse>, Status> {
-        self.judge_pay_out(&mut r)?;
+    async fn move_cash(&self, r: Request<MoveCashRequest>) -> Result<Response<MoveCashResponse>, Status> {
+        let limit = self.pay_out_limit(&r)?;
         let rates = if r.get_ref().has_vat_receipt { self.purchase_rates(&r).await? } else { Vec::new() };
-        let with_rates = |command: &mut Command| {
+        let complete = |command: &mut Command| {
             if let Command::MoveCash(cash) = command {
-                cash.rates = rates;
+                (cash.rates, cash.limit) = (rates, limit);
             }
         };
-        match self.change_with(&r, with_rates).await? {
+        match self.change_with(&r, complete).await? {
             Answer::CashMoved(response) => Ok(Response::new(*response)),
             other => Err(internal(&format!("an answer of another kind: {other:?}"))),
         }

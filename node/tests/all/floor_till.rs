@@ -6,6 +6,7 @@ use stockmesh_node::engine::handhelds::refused_steps;
 use stockmesh_node::floor::people::Purpose;
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
 use stockmesh_types::{ItemId, OrderId, StockKey};
 
@@ -98,5 +99,22 @@ fn a_site_without_a_counter_takes_returns_and_restocks_no_defective_goods() {
             let (status, page) = pages.send(Some(&dana), &form).await;
             assert_eq!((status, on_hand(&node).await), (StatusCode::SEE_OTHER, before + restocked), "{page}");
         }
+    });
+}
+
+#[test]
+fn an_associate_pays_out_up_to_their_limit_in_a_day() {
+    run_on(Pages::with_counter, async |mut pages, _| {
+        let dana = person("dana", now_ms());
+        let (status, page) = pages.send(Some(&dana), "do=cash-open&name=till-1&amount=900").await;
+        assert_eq!(status, StatusCode::SEE_OTHER, "{page}");
+        let out = || format!("do=cash-move&name=till-1&out=yes&reason=safe&amount=30&request={}", new_request_id());
+        let first = out();
+        for form in [&first, &first] {
+            let (status, page) = pages.send(Some(&dana), form).await;
+            assert_eq!(status, StatusCode::SEE_OTHER, "a repeat counts once: {page}");
+        }
+        let (_, page) = pages.send(Some(&dana), &out()).await;
+        assert!(page.contains("50.00 a day"), "{page}");
     });
 }

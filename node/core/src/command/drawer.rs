@@ -6,6 +6,7 @@
 //! Must not know: sales and refunds; drawers are updated from their facts ([`crate::documents::drawer`]).
 
 use stockmesh_proto::common::v1::{LinePrice, TaxLine};
+use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted};
 use stockmesh_proto::node::v1::{CountDrawerResponse, Drawer, MoveCashResponse, SignDrawerCountResponse};
@@ -13,9 +14,11 @@ use stockmesh_proto::prices::set_taxes;
 use stockmesh_types::person::{is_person, is_second_person};
 use stockmesh_types::{Money, OrderId, Reason, Reject};
 
+use super::refund_limits::{add_today, given_today};
 use crate::documents::{Document, DocumentKind, DrawerDocument};
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
+use crate::outbound::Given;
 
 /// Longest count. A form that is older was left open, and is filled in now.
 const LONGEST_COUNT_MS: i64 = 3_600_000;
@@ -35,6 +38,35 @@ pub struct MoveCash {
     pub note: String,
     /// Rates of the VAT that a purchase's receipt shows.
     pub rates: Vec<TaxLine>,
+    /// The caller's limit; `None`: no limit.
+    pub limit: Option<PayOutLimit>,
+}
+
+/// Cash that a caller may take out of all drawers of the site on one business date, for whatever reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PayOutLimit {
+    /// Minor units.
+    pub minor: i64,
+    /// The cash is still in the drawer, so more is refused. Otherwise it is booked, and raises an exception.
+    pub refuses: bool,
+}
+
+impl PayOutLimit {
+    /// Adds a pay-out to the caller's day. Returns the excess in words. Cash that is paid in takes nothing off: nobody saw it.
+    fn spend(self, context: &Context, draft: &mut Draft<'_>, amount: Money) -> Result<Option<String>, Reject> {
+        let (code, out_minor) = (amount.currency.code(), amount.minor.saturating_neg());
+        let before_minor = given_today(context, draft, Given::PayOuts, code).unwrap_or(self.minor);
+        let total_minor = before_minor.saturating_add(out_minor);
+        let [total, limit] = [total_minor, self.minor].map(|minor| money_text(minor, code));
+        let is_above = total_minor > self.minor;
+        if is_above && self.refuses {
+            let message = format!("this makes {total} of pay-outs today, and your limit is {limit}");
+            return Err(Reject::new(Reason::RefundLimitExceeded, message).field("amount"));
+        }
+        add_today(context, draft, Given::PayOuts, (code, out_minor));
+        let name = &context.principal.id;
+        Ok(is_above.then(|| format!("{name} took {total} out of drawers today, and may take {limit} alone")))
+    }
 }
 
 /// Makes a drawer expect cash that the desk recorded for an order.
@@ -99,8 +131,8 @@ fn with_open_drawers(draft: &Draft<'_>, amount: Money) -> i64 {
 }
 
 impl MoveCash {
-    pub(super) fn execute(self, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
-        let Self { movement_id, drawer, amount, reason, note, rates } = self;
+    pub(super) fn execute(self, context: &Context, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
+        let Self { movement_id, drawer, amount, reason, note, rates, limit } = self;
         let known = draft.drawer(&drawer).unwrap_or_default();
         check_currency(&known, amount, "amount")?;
         match reason {
@@ -115,6 +147,8 @@ impl MoveCash {
             }
             _ => {}
         }
+        let excess =
+            limit.filter(|_| amount.minor < 0).map_or(Ok(None), |limit| limit.spend(context, draft, amount))?;
         let mut price =
             LinePrice { sales_minor: amount.minor.saturating_abs(), taxes_inside: true, ..LinePrice::default() };
         set_taxes(&mut price, &rates)?;
@@ -130,6 +164,9 @@ impl MoveCash {
             note,
             payment_id: String::new(),
         }));
+        if let Some(excess) = excess {
+            draft.report_excess(&context.principal, &excess);
+        }
         draft.count_cash();
         Ok(Answer::CashMoved(Box::new(MoveCashResponse { drawer: seen(draft, &drawer) })))
     }

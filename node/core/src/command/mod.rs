@@ -71,7 +71,7 @@ pub use counts::{
 };
 pub use decline::DeclineAllocation;
 pub use disposition::FinishDisposition;
-pub use drawer::{CountDrawer, ExpectOrderCash, MoveCash, SignDrawerCount};
+pub use drawer::{CountDrawer, ExpectOrderCash, MoveCash, PayOutLimit, SignDrawerCount};
 pub use empty_bin::{EMPTY_BIN, EmptyBin};
 pub use end_day::EndBusinessDay;
 pub use exceptions::ResolveException;
@@ -315,7 +315,7 @@ impl Command {
             Self::RequestRefund(command) => command.execute(context, draft),
             Self::ApproveRefund(command) => command.execute(context, draft),
             Self::RejectRefund(command) => command.execute(context, draft),
-            Self::MoveCash(command) => command.execute(draft),
+            Self::MoveCash(command) => command.execute(context, draft),
             Self::ExpectOrderCash(command) => Ok(command.execute(draft)),
             Self::CountDrawer(command) => command.execute(context, draft),
             Self::SignDrawerCount(command) => command.execute(context, draft),

@@ -1,5 +1,5 @@
 //! Limits on refunds: the amount that the node may pay per day without asking the coordinator, the amounts that a caller may refund per order or
-//! sale and per day, and the number of pending refunds.
+//! sale and per day, and the number of pending refunds. A person's pay-outs of a day are added up in the same record.
 //!
 //! Must not know: the grounds for a refund.
 
@@ -10,13 +10,13 @@ use stockmesh_types::{ExceptionCode, Money, OrderId, Reason, Reject};
 use crate::documents::{AskedRefund, Document, DocumentKind, OrderRefunds, RefundDocument};
 use crate::draft::Draft;
 use crate::effects::Context;
-use crate::outbound::{OutboundKey, OutboundValue, RefundedBy, RefundsPaid};
+use crate::outbound::{Given, OutboundKey, OutboundValue, RefundedBy, RefundsPaid};
 
 /// Maximum pending refunds per node.
 pub const MAX_WAITING_REFUNDS: usize = 1_000;
 
-/// Maximum people whose day is counted: the record must fit into one value of the store. Any further person needs a second person.
-const MAX_PEOPLE: usize = 500;
+/// Maximum totals of a day: the record must fit into one value of the store. Any further person needs a second person.
+const MAX_TOTALS: usize = 500;
 
 fn paid_today(context: &Context, draft: &Draft<'_>) -> RefundsPaid {
     let date = context.business_date.to_string();
@@ -26,14 +26,30 @@ fn paid_today(context: &Context, draft: &Draft<'_>) -> RefundsPaid {
 }
 
 /// The caller's total in the day's record, which is added if missing; `None`: the record is full.
-fn total_of<'a>(paid: &'a mut RefundsPaid, context: &Context, currency_code: &str) -> Option<&'a mut i64> {
+fn total_of<'a>(paid: &'a mut RefundsPaid, context: &Context, kind: Given, currency_code: &str) -> Option<&'a mut i64> {
+    let kind = i32::from(kind);
     let person = Principal::from(&context.principal).limit_key();
-    let known = paid.by.iter().position(|by| by.person == person && by.currency_code == currency_code);
+    let known =
+        paid.by.iter().position(|by| by.kind == kind && by.person == person && by.currency_code == currency_code);
     let at = known.unwrap_or(paid.by.len());
-    if known.is_none() && at < MAX_PEOPLE {
-        paid.by.push(RefundedBy { person, currency_code: currency_code.to_owned(), minor: 0 });
+    if known.is_none() && at < MAX_TOTALS {
+        paid.by.push(RefundedBy { person, currency_code: currency_code.to_owned(), minor: 0, kind });
     }
     paid.by.get_mut(at).map(|by| &mut by.minor)
+}
+
+/// The caller's total of today, minor units; `None`: it can't be counted.
+pub(super) fn given_today(context: &Context, draft: &Draft<'_>, kind: Given, currency_code: &str) -> Option<i64> {
+    total_of(&mut paid_today(context, draft), context, kind, currency_code).copied()
+}
+
+/// Adds to the caller's total of today.
+pub(super) fn add_today(context: &Context, draft: &mut Draft<'_>, kind: Given, (currency_code, minor): (&str, i64)) {
+    let mut paid = paid_today(context, draft);
+    if let Some(total) = total_of(&mut paid, context, kind, currency_code) {
+        *total = total.saturating_add(minor);
+    }
+    draft.outbound.put(OutboundKey::RefundsPaid, OutboundValue::RefundsPaid(paid));
 }
 
 /// Whether an amount exceeds a limit of the caller: for the order or sale, which has `before_minor` refunded, or for the day.
@@ -47,8 +63,8 @@ pub(super) fn is_above(
     let Some(limit) = limit else { return false };
     limit.is_exceeded(currency_code, before_minor, minor)
         || limit.day.as_ref().is_some_and(|day| {
-            total_of(&mut paid_today(context, draft), context, currency_code)
-                .is_none_or(|total| day.is_exceeded(currency_code, *total, minor))
+            given_today(context, draft, Given::Refunds, currency_code)
+                .is_none_or(|total| day.is_exceeded(currency_code, total, minor))
         })
 }
 
@@ -57,14 +73,10 @@ pub(super) fn count_for_day(
     context: &Context,
     draft: &mut Draft<'_>,
     limit: Option<&RefundLimit>,
-    (currency_code, minor): (&str, i64),
+    amount: (&str, i64),
 ) -> Option<RefundLimit> {
     let day = limit?.day.as_deref()?;
-    let mut paid = paid_today(context, draft);
-    if let Some(total) = total_of(&mut paid, context, currency_code) {
-        *total = total.saturating_add(minor);
-    }
-    draft.outbound.put(OutboundKey::RefundsPaid, OutboundValue::RefundsPaid(paid));
+    add_today(context, draft, Given::Refunds, amount);
     Some(day.clone())
 }
 

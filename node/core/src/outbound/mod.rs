@@ -18,7 +18,7 @@ use prost::Message;
 use stockmesh_proto::feed::v1::CapacityReported;
 use stockmesh_types::OrderId;
 
-pub use records::{CorrectedBy, Corrections, Counters, Hold, Pickup, RefundedBy, RefundsPaid, Wave};
+pub use records::{CorrectedBy, Corrections, Counters, Given, Hold, Pickup, RefundedBy, RefundsPaid, Wave};
 pub use rules::Rules;
 
 /// Days that a capacity is kept for: yesterday, today, 30 ahead, and one that a clock in another zone may add.

@@ -94,9 +94,19 @@ pub struct RefundsPaid {
     /// Minor units of the currency of the node's limit.
     #[prost(int64, tag = "2")]
     pub paid_minor: i64,
-    /// Money that each person with a daily limit gave here, with or without the coordinator.
+    /// Money that each person with a limit gave here, with or without the coordinator.
     #[prost(message, repeated, tag = "3")]
     pub by: Vec<RefundedBy>,
+}
+
+/// What a person's total of a day adds up. The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+#[repr(i32)]
+pub enum Given {
+    /// All refunds.
+    Refunds = 0,
+    /// Cash taken out of drawers, other than refunds.
+    PayOuts = 1,
 }
 
 /// Money that one person gave in one currency.
@@ -111,6 +121,9 @@ pub struct RefundedBy {
     /// Minor units.
     #[prost(int64, tag = "3")]
     pub minor: i64,
+    /// Kind of the total.
+    #[prost(enumeration = "Given", tag = "4")]
+    pub kind: i32,
 }
 
 /// Units corrected on one business date without a manager.

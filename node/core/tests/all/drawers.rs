@@ -28,6 +28,7 @@ fn cash(drawer: &str, minor: i64, reason: CashReason) -> Command {
         reason,
         note: "stamps".into(),
         rates: Vec::new(),
+        limit: None,
     })
 }
 
@@ -158,6 +159,36 @@ fn a_count_that_waits_may_be_made_again() {
     sell(&mut node, "till-1.1", Tender::Cash);
     let again = seen(node.ask(count("till-1", 10_500)).unwrap());
     assert_eq!((again.waits, again.counted.unwrap().difference_minor()), (false, 0));
+}
+
+#[test]
+fn pay_outs_add_up_for_each_person_and_day_over_all_drawers() {
+    let mut node = store();
+    let moved = |drawer, minor, reason, refuses| {
+        let Command::MoveCash(moved) = cash(drawer, minor, reason) else { panic!("no cash") };
+        Command::MoveCash(MoveCash { limit: Some(PayOutLimit { minor: 5_000, refuses }), ..moved })
+    };
+    let excesses = |node: &TestNode| {
+        let open = node.state.site().list_exceptions(None, usize::MAX, None).entries;
+        open.into_iter().filter_map(|open| Some(open.raised?.description)).collect::<Vec<_>>()
+    };
+    for (drawer, minor, reason) in [
+        ("till-1", 90_000, CashReason::Float),
+        ("till-2", 90_000, CashReason::Float),
+        ("till-1", -3_000, CashReason::Other),
+        ("till-1", 3_000, CashReason::Other),
+        ("till-2", -2_000, CashReason::Safe),
+    ] {
+        node.ask(moved(drawer, minor, reason, true)).unwrap();
+    }
+    assert_eq!(node.reason(moved("till-1", -1, CashReason::Purchase, true)), Some(Reason::RefundLimitExceeded));
+    node.ask(moved("till-1", -100, CashReason::Purchase, false)).unwrap();
+    node.principal = person("ben");
+    node.ask(moved("till-1", -5_000, CashReason::Other, true)).unwrap();
+    assert_eq!(excesses(&node), ["ann took 51.00 EUR out of drawers today, and may take 50.00 EUR alone"]);
+    assert_eq!(node.reloaded(), node.state, "a restart keeps the totals");
+    node.now += 24 * HOUR_MS;
+    node.ask(moved("till-1", -5_000, CashReason::Other, true)).unwrap();
 }
 
 #[test]

@@ -32,6 +32,7 @@ fn store() -> TestNode {
     let (amount, reason) = (Money { currency: euro(), minor: 10_000 }, CashReason::Float);
     node.ask(Command::MoveCash(MoveCash {
         rates: Vec::new(),
+        limit: None,
         movement_id: doc("m"),
         drawer: doc("till-1"),
         amount,

@@ -7,6 +7,7 @@ use stockmesh_types::{Reason, Reject};
 
 use super::{Doing, Done};
 use crate::floor::counter::APPROVES;
+use crate::floor::inside::Inside;
 use crate::floor::texts::filled;
 
 /// Opens a drawer with its float, or books a pay-in or pay-out.
@@ -26,13 +27,7 @@ pub(super) async fn move_cash(doing: &Doing<'_>) -> Result<Done, Reject> {
     };
     // A comparison with the drawer's content would give the blind count away. Cash that left without Wi-Fi is gone.
     let is_asked = doing.step.is_none() || doing.form.get("waits") == "yes";
-    let is_limited = is_out && is_asked && !doing.floor.may(doing.person, APPROVES);
-    if let Some(limit) =
-        doing.floor.may_give(doing.person, currency.code()).filter(|limit| is_limited && minor > *limit)
-    {
-        let message = filled(t.till.pay_out_limit, &[("amount", &t.money(limit, currency.code()))]);
-        return Err(Reject::new(Reason::InvalidValue, message).field("amount"));
-    }
+    let is_refusable = is_asked && !doing.floor.may(doing.person, APPROVES);
     let request = MoveCashRequest {
         node: doing.site(),
         request_id: doing.request_id.clone(),
@@ -43,7 +38,15 @@ pub(super) async fn move_cash(doing: &Doing<'_>) -> Result<Done, Reject> {
         has_vat_receipt: tax_class.is_some(),
         tax_class: tax_class.unwrap_or_default().to_owned(),
     };
-    doing.node().call(request).await?;
+    let in_words = |reject: Reject| match doing.floor.may_give(doing.person, currency.code()) {
+        Some(limit) if reject.reason == Reason::RefundLimitExceeded => {
+            let message = filled(t.till.pay_out_limit, &[("amount", &t.money(limit, currency.code()))]);
+            Reject::new(Reason::InvalidValue, message).field("amount")
+        }
+        _ => reject,
+    };
+    let inside = Inside { is_refusable, ..doing.node() };
+    inside.call(request).await.map_err(in_words)?;
     Done::said(filled(said, &[("amount", &t.money(minor, currency.code()))]))
 }
 

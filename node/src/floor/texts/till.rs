@@ -8,7 +8,7 @@ area! {
         not_voidable: "This sale can no longer be voided: return its goods", "Dieser Verkauf lässt sich nicht mehr stornieren: die Ware zurücknehmen";
         cash_needs_manager: "Cash for these goods needs a reason and a manager",
             "Bargeld für diese Ware braucht einen Grund und die Leitung";
-        pay_out_limit: "Only a manager pays out more than {amount}", "Mehr als {amount} zahlt nur die Leitung aus";
+        pay_out_limit: "Only a manager pays out more than {amount} a day", "Mehr als {amount} am Tag zahlt nur die Leitung aus";
         vat_on_receipt: "receipt with {n} % VAT", "Beleg mit {n} % MwSt.";
         no_vat_on_receipt: "no VAT shown", "ohne MwSt.-Beleg";
         not_orderable: "{code} can’t be ordered: it is unknown, or has no price", "{code} ist nicht bestellbar: unbekannt oder ohne Preis";

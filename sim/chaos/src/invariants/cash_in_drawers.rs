@@ -34,7 +34,15 @@ fn count(world: &mut World, n: usize, held_minor: i64) -> Result<(), Reject> {
     let (drawer, currency) = (OrderId::new("till-1")?, Currency::new("GBP")?);
     let pounds = |minor| Money { currency, minor };
     let (movement_id, amount, reason) = (OrderId::new("float")?, pounds(FLOAT_MINOR), CashReason::Float);
-    let open = MoveCash { movement_id, drawer: drawer.clone(), amount, reason, note: String::new(), rates: Vec::new() };
+    let open = MoveCash {
+        movement_id,
+        drawer: drawer.clone(),
+        amount,
+        reason,
+        note: String::new(),
+        rates: Vec::new(),
+        limit: None,
+    };
     workload::ask_counted(world, n, Command::MoveCash(open))?;
     for (number, cash) in world.payments.drawer_messages(SITES[n].0).into_iter().enumerate() {
         let expect = ExpectOrderCash {

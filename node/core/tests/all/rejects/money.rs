@@ -247,6 +247,7 @@ fn cash(drawer: &str, reason: CashReason) -> Command {
         reason,
         note: String::new(),
         rates: Vec::new(),
+        limit: None,
     })
 }
 
