@@ -195,7 +195,10 @@ impl NodeApi {
         let shown = |limit: &RefundLimit| money_text(limit.minor_in(currency_code), currency_code);
         let unpriced = "nobody sold them here lately";
         let why = match limit.as_ref().map(|limit| (limit, limit.day.as_deref())) {
-            Some((limit, _)) if sum_minor > limit.minor_in(currency_code) => format!("your limit is {}", shown(limit)),
+            Some((limit, _)) if sum_minor > limit.minor_in(currency_code) => {
+                let adds_up = refund.without_receipt && *refunded_before_minor > 0;
+                format!("your limit is {}{}", shown(limit), if adds_up { " for all of today's" } else { "" })
+            }
             Some((_, Some(day))) if refund.without_receipt => {
                 format!("{unpriced}, or your limit of {} a day is used up", shown(day))
             }

@@ -11,16 +11,17 @@ use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{BoughtHere, CounterRefundPaid, RefundDetails};
 use stockmesh_proto::node::v1::{RefundState, ReturnAtCounterResponse};
-use stockmesh_types::{Currency, Money, NodeId, OrderId, Reason, Reject, StockKey};
+use stockmesh_types::{Currency, Money, NodeId, OrderId, PrincipalKind, Reason, Reject, StockKey};
 
 use super::counter_goods::{handed_in, take_all_back};
 use super::counter_return::pay_back;
-use super::refund_limits::{count_for_day, is_above, spend, wait_for_approval};
+use super::refund_limits::{add_today, count_for_day, given_today, is_above, spend, wait_for_approval};
 use super::returns::{BoughtOn, Origin, tell_unknown_sale};
 use super::tenders::spread;
 use crate::documents::{CounterRefund, Document, DocumentKind, RefundDocument};
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
+use crate::outbound::Given;
 use crate::outbound::views::refund_view;
 
 /// Longest record of a refund: it must fit into one value of the store.
@@ -100,7 +101,14 @@ pub(super) fn give_or_wait(
         let message = "the goods and their serial numbers are too many for one return: take them back in parts";
         return Err(Reject::new(Reason::TooManyLines, message).field("lines"));
     }
-    let before_minor = refund.counter.as_ref().map_or(0, |counter| given_before(draft, counter));
+    // Without a receipt there is no sale to add up, so a person's day stands in for it. A till's certificate serves many cashiers.
+    let is_unproven = refund.counter.as_ref().is_some_and(|counter| counter.sale_id.is_empty());
+    let day_limit = limit.filter(|_| is_unproven && context.principal.kind == PrincipalKind::User);
+    let before_minor = match day_limit {
+        Some(limit) => given_today(context, draft, Given::WithoutReceipt, &refund.currency_code)
+            .unwrap_or_else(|| limit.minor_in(&refund.currency_code)),
+        None => refund.counter.as_ref().map_or(0, |counter| given_before(draft, counter)),
+    };
     let mut answer = ReturnAtCounterResponse::default();
     if is_above(context, draft, limit, before_minor, (&refund.currency_code, refund.amount_minor)) {
         // Nobody could approve tenders that can't pay.
@@ -114,6 +122,9 @@ pub(super) fn give_or_wait(
         wait_for_approval(draft, id, &mut refund, before_minor)?;
     } else {
         answer = carry_out(context, draft, id, &mut refund, limit)?;
+        if day_limit.is_some() {
+            add_today(context, draft, Given::WithoutReceipt, (&refund.currency_code, refund.amount_minor));
+        }
     }
     answer.refund_id = id.to_string();
     answer.refund = Some(refund_view(id, &refund));

@@ -485,3 +485,18 @@ fn a_refund_without_a_receipt_includes_the_tax_of_each_line() {
     let parts: Vec<_> = paid(&node).prices.iter().map(|price| (price.sales_minor, price.taxes[0].tax_minor)).collect();
     assert_eq!(parts, [(400, 100), (300, 0)]);
 }
+
+#[test]
+fn a_person_s_returns_without_a_receipt_add_up_over_the_day() {
+    let mut node = sold(2);
+    let waits = |node: &mut TestNode, id: &str| {
+        let refund = answer(node, unproven(id, "A", None, limited(500))).refund.unwrap();
+        refund.state() == RefundState::WaitingForApproval
+    };
+    assert_eq!(["b-1", "b-2", "b-3"].map(|id| waits(&mut node, id)), [false, false, true], "2.50 each");
+    is(&mut node, "ben");
+    node.ask(approve("b-3")).unwrap();
+    assert_eq!(["b-4", "b-5"].map(|id| waits(&mut node, id)), [false, false], "an approval is not the approver's own");
+    node.now += 24 * HOUR;
+    assert!(!waits(&mut node, "b-6"));
+}
