@@ -315,6 +315,9 @@ def closing(day: Day) -> None:
     third.count()
     third.sees("Short £10.00", "till 3 lacks the note that was lost", ".plate")
     third.opened("/drawer?name=till-3&do=count").sees("First put back", "a recount asks for the cash that was kept apart")
+    first.opened("/report").sees("Drawer not signed", "a count is in the report before it is signed")
+    third.count()
+    third.sees("Earlier count by cem", "a recount keeps the count before it")
     third.opened("/drawer?name=till-3").scan(day.badges["mo"][0])
     third.hand.browser.keys(*PIN, pause=120)
     third.tap("Sign")
@@ -322,7 +325,7 @@ def closing(day: Day) -> None:
     day.other_store.count()
     day.other_store.sees("Balanced", "the other store has its cash", ".plate")
     first.open("/report")
-    for text in ("Float", "Paid out", "Cash for orders £35.00", "−£10.00"):
+    for text in ("Float", "Paid out", "Cash for orders £35.00", "−£10.00", "Earlier count by cem", "Signed by mo"):
         first.sees(text, f"the day report has {text}")
     first.sees("Payments for orders £70.00", "an order's exchange is no payment in the report")
     first.page("report")

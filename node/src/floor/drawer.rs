@@ -9,12 +9,13 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use maud::{Html, html};
+use stockmesh_node_core::documents::drawer::is_second_to;
 use stockmesh_proto::convert::principal_text;
-use stockmesh_proto::feed::v1::DrawerCounted;
+use stockmesh_proto::feed::v1::{DrawerCounted, ReplacedDrawerCount};
 use stockmesh_proto::node::v1::{Drawer, SignDrawerCountRequest};
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{Currency, Reason, Reject, same_person};
+use stockmesh_types::{Currency, Reason, Reject};
 
 use super::coins::pieces;
 use super::counter::{DRAWER, drawer as chosen};
@@ -237,6 +238,15 @@ pub(super) fn breakdown(t: &Texts, count: &DrawerCounted) -> Vec<(&'static str, 
     parts.into_iter().filter(|(_, minor)| *minor != 0).chain([(t.should_be, count.expected_minor())]).collect()
 }
 
+/// The counts that a recount replaced: who counted how much, and the difference.
+pub(super) fn replaced(t: &Texts, count: &DrawerCounted) -> Vec<(String, i64)> {
+    let row = |one: &ReplacedDrawerCount| {
+        let (by, amount) = (principal_text(one.counted_by.as_ref()), t.money(one.counted_minor, &count.currency_code));
+        (filled(t.till.counted_before, &[("person", &by), ("amount", &amount)]), one.difference_minor)
+    };
+    count.replaced.iter().map(row).collect()
+}
+
 fn sums(t: &Texts, count: &DrawerCounted) -> Html {
     let amount = |minor| t.money(minor, &count.currency_code);
     let [by, second] = [&count.counted_by, &count.signed_by].map(|person| principal_text(person.as_ref()));
@@ -245,6 +255,7 @@ fn sums(t: &Texts, count: &DrawerCounted) -> Html {
             @for (name, minor) in breakdown(t, count) { li { span { (name) } " " b { (amount(minor)) } } }
             li { span { (filled(t.was_counted, &[("person", &by)])) } " " b { (amount(count.counted_minor)) }
                 @if !second.is_empty() { " " small { (filled(t.signed_by, &[("person", &second)])) } } }
+            @for (name, minor) in replaced(t, count) { li { span { (name) } " " b { (amount(minor)) } } }
         }
     }
 }
@@ -253,12 +264,12 @@ fn sums(t: &Texts, count: &DrawerCounted) -> Html {
 fn differs(floor: &Floor, person: &Person, drawer: &Drawer, at: &str) -> (Html, Html) {
     let t = person.texts;
     let count = drawer.counted.clone().unwrap_or_default();
-    let by = principal_text(count.counted_by.as_ref());
-    let is_second =
-        floor.may(person, SIGNS) && (!same_person(&by, person.name()) || floor.api.decides_alone(&person.credentials));
+    let is_second = floor.may(person, SIGNS)
+        && (is_second_to(&count, person.credentials.caller.principal())
+            || floor.api.decides_alone(&person.credentials));
     let main = html! {
         (outcome(t, &count))
-        p { (t.second_signs) }
+        p { (if count.replaced.is_empty() { t.second_signs } else { t.till.recount_is_signed }) }
         (sums(t, &count))
         form #sign method="post" action="/drawer/sign" data-scan=[(!is_second).then_some("badge")] {
             input type="hidden" name="name" value=(drawer.drawer);

@@ -4,6 +4,7 @@ use kit::web::request::Visitor;
 use kit::web::{Cell, Column, Head, List, Reply, Table, Tone, badge, export_menu, period_picker};
 use maud::html;
 use stockmesh_office_proto::v1::SiteDrawerCount;
+use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::feed::v1::DrawerCounted;
 
 use super::list_page::{SITE, in_period, siblings};
@@ -56,6 +57,15 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
                     1.. => cell.shown(badge(Tone::Care, &format!("{size} over"))),
                     _ => cell.shown(badge(Tone::Stop, &format!("{size} short"))),
                 }
+            })
+        })
+        .column(Column::new("Earlier counts", "earlier_counts"), |row| {
+            of(row, |count| {
+                let earlier = count.replaced.iter().map(|one| {
+                    let amount = visitor.locale.money(one.counted_minor, &count.currency_code);
+                    say::counted_before(&principal_text(one.counted_by.as_ref()), &amount)
+                });
+                Cell::text(earlier.collect::<Vec<_>>().join("; "))
             })
         })
 }

@@ -21,6 +21,7 @@ kit::texts! {
     gift_card_sold(kind: &str, ending: &str) = "{kind} …{ending}";
     tax_at(percent: &str) = "Includes tax at {percent}";
     signed_by(person: &str) = "Signed by {person}";
+    counted_before(person: &str, amount: &str) = "{person} counted {amount} before";
 }
 
 /// `Till 1` for the drawer `till-1`.

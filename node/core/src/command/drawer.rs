@@ -1,20 +1,22 @@
 //! MoveCash, ExpectOrderCash, CountDrawer, SignDrawerCount: manage a till's drawer, from the opening float to the final count.
 //!
 //! A count is blind: the expected amount is revealed only in the reply. A difference above the node's limit waits for a second person, and the drawer
-//! may be recounted meanwhile. A count is reported to finance when it is final, and again if late cash restates it.
+//! may be recounted meanwhile. A recount is not blind, so it always waits, and lists the counts before it. A count is reported to finance when it is
+//! final, and again if late cash restates it.
 //!
 //! Must not know: sales and refunds; drawers are updated from their facts ([`crate::documents::drawer`]).
 
 use stockmesh_proto::common::v1::{LinePrice, TaxLine};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted};
+use stockmesh_proto::feed::v1::{CashMoved, CashPieces, CashReason, DrawerCounted, ReplacedDrawerCount};
 use stockmesh_proto::node::v1::{CountDrawerResponse, Drawer, MoveCashResponse, SignDrawerCountResponse};
 use stockmesh_proto::prices::set_taxes;
-use stockmesh_types::person::{is_person, is_second_person};
+use stockmesh_types::person::is_person;
 use stockmesh_types::{Money, OrderId, Reason, Reject};
 
 use super::refund_limits::{add_today, given_today};
+use crate::documents::drawer::is_second_to;
 use crate::documents::{Document, DocumentKind, DrawerDocument};
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
@@ -22,6 +24,8 @@ use crate::outbound::Given;
 
 /// Longest count. A form that is older was left open, and is filled in now.
 const LONGEST_COUNT_MS: i64 = 3_600_000;
+/// Most recounts of one session: the drawer's record must fit into one value of the store.
+const MAX_RECOUNTS: usize = 9;
 
 /// Puts cash into a drawer, or takes it out.
 #[derive(Clone, Debug, PartialEq)]
@@ -193,6 +197,21 @@ impl ExpectOrderCash {
     }
 }
 
+/// The counts that a recount replaces.
+fn replaced_by_recount(waiting: &DrawerCounted) -> Result<Vec<ReplacedDrawerCount>, Reject> {
+    if waiting.replaced.len() >= MAX_RECOUNTS {
+        let message = format!("the drawer was counted again {MAX_RECOUNTS} times: have the last count signed");
+        return Err(Reject::new(Reason::InvalidValue, message).field("drawer"));
+    }
+    let last = ReplacedDrawerCount {
+        counted_minor: waiting.counted_minor,
+        difference_minor: waiting.difference_minor(),
+        counted_by: waiting.counted_by.clone(),
+        counted_time_ms: waiting.counted_time_ms,
+    };
+    Ok(waiting.replaced.iter().cloned().chain([last]).collect())
+}
+
 impl CountDrawer {
     pub(super) fn execute(self, context: &Context, draft: &mut Draft<'_>) -> Result<Answer, Reject> {
         let Self { count_id, drawer, counted, pieces, begun_ms } = self;
@@ -206,9 +225,10 @@ impl CountDrawer {
             pieces,
             counted_by: Some((&context.principal).into()),
             revision: 1,
+            replaced: known.counted.as_ref().filter(|_| known.waits).map_or(Ok(Vec::new()), replaced_by_recount)?,
             ..known.until(if is_plausible { begun_ms } else { now_ms })
         };
-        if count.difference_minor().saturating_abs() > draft.state().rules().cash_difference_minor {
+        if known.waits || count.difference_minor().saturating_abs() > draft.state().rules().cash_difference_minor {
             let waiting = DrawerDocument { counted: Some(count), waits: true, ..known };
             draft.put_document(DocumentKind::Drawer, &drawer, Document::Drawer(Box::new(waiting)));
         } else {
@@ -227,10 +247,8 @@ impl SignDrawerCount {
             let message = format!("no count of drawer {drawer} waits for a second person");
             return Err(Reject::new(Reason::DrawerNotPending, message).field("drawer"));
         };
-        let first = count.counted_by.as_ref().and_then(stockmesh_proto::convert::principal);
         let second = &context.principal;
-        let is_first = first.is_some_and(|first| !is_second_person(&first, second));
-        if !is_person(second) || (is_first && context.standing != crate::Standing::Owner) {
+        if !is_person(second) || (!is_second_to(&count, second) && context.standing != crate::Standing::Owner) {
             let message =
                 format!("{} counted the drawer, or is no person: somebody else signs the difference", second.id);
             return Err(Reject::new(Reason::SamePerson, message));

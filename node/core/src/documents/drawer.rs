@@ -6,16 +6,17 @@
 //! Cash that moves during or after a count belongs to the next count. It lies in the drawer when the next float is counted, so it is taken off that
 //! float. Cash goes by the time at which it moved: if it is reported after its count, it restates that count.
 //!
-//! Must not know: limits, second persons.
+//! Must not know: limits.
 
 use std::collections::BTreeMap;
 
 use stockmesh_proto::common::v1::Tender;
+use stockmesh_proto::convert::principal;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{CashMoved, CashReason, DrawerCounted, SoldAtCounter, TenderKind};
 use stockmesh_proto::node::v1::Drawer;
 use stockmesh_proto::till::sum_of_kind;
-use stockmesh_types::{LogTime, OrderId, Reason, Reject};
+use stockmesh_types::{LogTime, OrderId, Principal, Reason, Reject, is_second_person};
 
 /// Longest name of a drawer.
 const MAX_NAME: usize = 16;
@@ -60,6 +61,14 @@ pub fn drawer_name(text: &str) -> Result<OrderId, Reject> {
         Reject::new(Reason::InvalidValue, message).field("drawer")
     };
     if is_sound { OrderId::new(text).map_err(|_| wrong()) } else { Err(wrong()) }
+}
+
+/// Whether a count has two people behind it if `signer` signs: somebody else counted, or the signer's recount of somebody else's count balances.
+#[must_use]
+pub fn is_second_to(count: &DrawerCounted, signer: &Principal) -> bool {
+    let mut before = count.replaced.iter().filter_map(|one| principal(one.counted_by.as_ref()?));
+    count.counted_by.as_ref().and_then(principal).is_none_or(|last| is_second_person(&last, signer))
+        || (count.difference_minor() == 0 && before.any(|one| is_second_person(&one, signer)))
 }
 
 /// Cash that a fact moved.

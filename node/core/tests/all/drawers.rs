@@ -152,13 +152,27 @@ fn a_day_of_a_drawer_ends_with_its_difference() {
 }
 
 #[test]
-fn a_count_that_waits_may_be_made_again() {
+fn a_recount_is_signed_and_keeps_the_counts_before_it() {
     let mut node = store();
     node.ask(cash("till-1", 10_000, CashReason::Float)).unwrap();
     assert!(seen(node.ask(count("till-1", 1_000)).unwrap()).waits);
     sell(&mut node, "till-1.1", Tender::Cash);
     let again = seen(node.ask(count("till-1", 10_500)).unwrap());
-    assert_eq!((again.waits, again.counted.unwrap().difference_minor()), (false, 0));
+    assert_eq!((again.waits, again.counted.unwrap().difference_minor()), (true, 0));
+    let sign = || Command::SignDrawerCount(SignDrawerCount { drawer: doc("till-1") });
+    assert_eq!(node.reason(sign()), Some(Reason::SamePerson));
+    // A manager signs their own recount only if it balances.
+    node.principal = person("mona");
+    for (minor, refusal) in [(10_400, Some(Reason::SamePerson)), (10_500, None)] {
+        node.ask(count("till-1", minor)).unwrap();
+        assert_eq!(node.reason(sign()), refusal);
+    }
+    let Some(Fact::DrawerCounted(told)) = node.facts().pop().cloned() else { panic!("no count") };
+    let before = told.replaced.into_iter().map(|one| (one.counted_by.unwrap().id, one.difference_minor));
+    assert_eq!(before.collect::<Vec<_>>(), [("ann".to_owned(), -9_000), ("ann".into(), 0), ("mona".into(), -100)]);
+    assert_follows_feed(&node);
+    node.ask(cash("till-1", 10_000, CashReason::Float)).unwrap();
+    assert!(!seen(node.ask(count("till-1", 10_000)).unwrap()).waits, "the next session begins anew");
 }
 
 #[test]

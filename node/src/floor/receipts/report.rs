@@ -19,7 +19,7 @@ use super::entry::{Entry, Kind, discounts};
 use super::journal::select;
 use super::layout::{TaxTable, long_date, tender_name, till_name};
 use super::{MANAGES, SELLS, letterhead};
-use crate::floor::drawer::breakdown;
+use crate::floor::drawer::{breakdown, replaced};
 use crate::floor::page::{Head, page, refused};
 use crate::floor::people::Person;
 use crate::floor::texts::{Texts, filled};
@@ -167,6 +167,8 @@ fn count_rows(t: &Texts, count: &DrawerCounted, time: &str) -> Vec<Row> {
         Row::Pair(by, money(count.counted_minor)),
         Row::Total(r.over_short.to_owned(), money(count.difference_minor())),
     ]);
+    rows.extend(replaced(t, count).into_iter().map(|(name, minor)| Row::Pair(name, money(minor))));
+    rows.extend(count.signed_by.as_ref().map(|second| Row::Centre(filled(t.signed_by, &[("person", &second.id)]))));
     rows
 }
 
@@ -181,6 +183,10 @@ pub(super) async fn of_day(floor: &Floor, person: &Person, day: &str) -> Result<
     let (entries, has_gap) = read.await?;
     let (counts, mut entries): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.kind() == Kind::Count);
     let mut drawers = floor.look(person, SELLS, |view| Ok(view.archive.drawers())).await?;
+    let clock = floor.clock(&person.node);
+    // The journal has a count only once it is signed.
+    let unsigned = drawers.iter().filter(|(_, drawer)| drawer.waits).filter_map(|(_, drawer)| drawer.counted.clone());
+    let unsigned: Vec<_> = unsigned.filter(|count| clock.business_day(count.counted_time_ms) == day).collect();
     drawers.retain(|(name, drawer)| {
         let counted_ms = drawer.counted.as_ref().map_or(0, |count| count.counted_time_ms);
         let from_ms = drawer.since.opened_time_ms.max(counted_ms);
@@ -202,7 +208,11 @@ pub(super) async fn of_day(floor: &Floor, person: &Person, day: &str) -> Result<
         }
     }
     for (count, ms) in counts.iter().filter_map(|entry| Some((entry.count.as_ref()?, entry.time_ms))) {
-        all.extend(count_rows(t, count, &floor.clock(&person.node).time(ms, ms, t)));
+        all.extend(count_rows(t, count, &clock.time(ms, ms, t)));
+    }
+    for count in &unsigned {
+        all.extend(count_rows(t, count, &clock.time(count.counted_time_ms, count.counted_time_ms, t)));
+        all.push(Row::Centre(t.drawer_unsigned.to_owned()));
     }
     Ok((format!("{}, {}", r.day_report, long_date(t, day)), all))
 }

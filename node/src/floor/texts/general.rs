@@ -224,7 +224,7 @@ area! {
         should_be: "Expected", "Soll";
         was_counted: "Counted by {person}", "Gezählt von {person}";
         signed_by: "Signed by {person}", "Bestätigt von {person}";
-        second_signs: "The difference is large: count again, or have a manager who did not count sign.", "Die Abweichung ist groß: noch einmal zählen, oder eine Leitung bestätigt, die nicht gezählt hat.";
+        second_signs: "The difference is large, so a manager who did not count signs. You may count again first.", "Die Abweichung ist groß: Eine Leitung bestätigt, die nicht gezählt hat. Vorher lässt sich noch einmal zählen.";
         count_it_again: "Count again", "Noch einmal zählen";
         sign: "Sign", "Bestätigen";
         use_here: "Use it on this handheld", "Auf diesem Gerät benutzen";
