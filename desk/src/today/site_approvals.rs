@@ -62,9 +62,13 @@ pub async fn show(visitor: Visitor) -> Reply {
     let references =
         Names::load(&client, vec![(topic.clone(), String::new())]).await?.references(locale, &node, &topic);
     // A count's description has the recorded units, which its counters must not know before a recount.
-    let details = if approval.is_own && matter.kind() == MatterKind::Count { "" } else { matter.description.as_str() };
+    let (title, details) = if approval.is_own && matter.kind() == MatterKind::Count {
+        (approval.summary.clone(), "")
+    } else {
+        (say::awaits_approval(&amount), matter.description.as_str())
+    };
     let change = Change {
-        title: &say::awaits_approval(&amount),
+        title: &title,
         by: html! { (approval.requester.trim_start_matches("system/")) @if matter.time_ms > 0 { " " (locale.time(matter.time_ms)) } },
         differences: facts(&[
             (say::SUBJECT, &links(&visitor, &references)),

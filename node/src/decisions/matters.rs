@@ -117,9 +117,9 @@ impl LocalNode {
             let count = self.api.get_count(get).await.ok().and_then(|answer| answer.into_inner().count);
             let lines = count.unwrap_or_default().lines;
             matter.counters = counters(&lines);
-            let told = differences(lines);
-            if !told.is_empty() {
-                matter.description = told;
+            let apart: i64 = lines.iter().map(|line| line.variance.abs()).sum();
+            if apart > 0 {
+                (matter.quantity, matter.description) = (apart, differences(lines));
             }
             matters.push(matter);
         }

@@ -78,8 +78,9 @@ pub(super) struct CodeEntry {
     /// Items and units of a bundle.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     parts: Vec<(String, i64)>,
-    /// Units that no order holds.
-    available: Quantity,
+    /// Units that no order holds; `None`: it is no item, or a blind count hides them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    available: Option<Quantity>,
     /// Lots or serial numbers are read from the scans.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     tracked: bool,
@@ -191,7 +192,7 @@ pub(super) fn known_bundle(view: &View<'_>, bundles: &Bundles, bundle: &SiteItem
 }
 
 pub(super) fn known(view: &View<'_>, key: &StockKey, prices: &DayList) -> CodeEntry {
-    let Line { name, item, key: text, codes, spare: available, tracked, .. } = line_of(view, key, String::new());
+    let Line { name, item, key: text, codes, spare, is_blind, tracked, .. } = line_of(view, key, String::new());
     let class = tax_class(view.state, &key.item);
     let price = prices.of(&key.item, class).ok();
     CodeEntry {
@@ -199,7 +200,7 @@ pub(super) fn known(view: &View<'_>, key: &StockKey, prices: &DayList) -> CodeEn
         item,
         key: text,
         codes,
-        available,
+        available: (!is_blind).then_some(spare),
         tracked,
         age: minimum_age(view, key.item.as_str()),
         serials: view

@@ -118,8 +118,11 @@ pub(super) fn part_names(view: &View<'_>, bundle: &SiteItem) -> Vec<String> {
 pub(super) async fn bundle_page(floor: &Floor, person: &Person, bundle: &SiteItem) -> Response {
     let of = bundle.clone();
     let look = move |view: &View<'_>| {
-        let on_hand = |sku: &str| Some(view.state.cell(&StockKey::of(ItemId::new(sku).ok()?))?.on_hand);
-        let stock = of.parts.iter().map(|part| (part.item.clone(), on_hand(&part.item).unwrap_or(0)));
+        let on_hand = |sku: &str| {
+            let key = StockKey::of(ItemId::new(sku).ok()?);
+            (!view.state.site().is_counted_blind(&key)).then(|| view.state.cell(&key).map_or(0, |cell| cell.on_hand))
+        };
+        let stock = of.parts.iter().map(|part| (part.item.clone(), on_hand(&part.item)));
         Ok((part_names(view, &of), stock.collect::<BTreeMap<_, _>>()))
     };
     let (names, stock) = match floor.look(person, "StockService/ListHoldings", look).await {
@@ -128,17 +131,18 @@ pub(super) async fn bundle_page(floor: &Floor, person: &Person, bundle: &SiteIte
     };
     let (mut name, mut appearance) = (full_name(bundle), Appearance::default());
     floor.describe(person, vec![(bundle.sku.as_str(), &mut name, &mut appearance)]).await;
-    let on_hand = |sku: &str| stock.get(sku).copied().unwrap_or(0);
+    let on_hand = |sku: &str| stock.get(sku).copied().flatten();
     let mut rows = Vec::new();
     for (part, name) in bundle.parts.iter().zip(names) {
         rows.push((
             format!("/item?item={}", encoded(&part.item)),
             name,
             String::new(),
-            on_hand(&part.item).to_string(),
+            on_hand(&part.item).map_or_else(|| "?".to_owned(), |units| units.to_string()),
         ));
     }
-    let bundles = availability(&parts_of(bundle, &DayPrices::default(), true), on_hand);
+    let bundles = availability(&parts_of(bundle, &DayPrices::default(), true), |sku: &str| on_hand(sku).unwrap_or(0));
+    let bundles = if stock.values().all(Option::is_some) { bundles.to_string() } else { "?".to_owned() };
     let main =
         html! { section.plate { h1 { (name) " " span.huge { (bundles) } } (appearance.markup()) } (links(&rows)) };
     let foot = html! { a.button href="/" { (person.texts.home) } };

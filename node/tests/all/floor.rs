@@ -291,7 +291,7 @@ fn a_till_charges_neither_item_for_a_barcode_that_two_share() {
             coordinator.say(Fact::ItemRanged(ranged));
         }
         node.follow(coordinator.feed.clone(), coordinator.entries.clone()).await.unwrap();
-        let (dana, shared) = (person("dana", now_ms()), json!({ "name": "A, B", "shared": true, "available": 0 }));
+        let (dana, shared) = (person("dana", now_ms()), json!({ "name": "A, B", "shared": true }));
         assert_eq!(pages.code(&dana, "036000291452").await, shared);
         let bundle: serde_json::Value = serde_json::from_slice(&pages.get(&dana, "/bundle.json").await).unwrap();
         assert_eq!(bundle["codes"]["00036000291452"], shared, "without Wi-Fi as well");

@@ -1,14 +1,17 @@
-//! Tests the till's steps where a browser's day does not reach: added taxes, bad forms, and a site without a counter.
+//! Tests the till's steps where a browser's day does not reach: added taxes, bad forms, limits, blind counts, and a site without a counter.
+
+use std::sync::Arc;
 
 use axum::http::StatusCode;
 use stockmesh_node::actor::NodeHandle;
 use stockmesh_node::engine::handhelds::refused_steps;
-use stockmesh_node::floor::people::Purpose;
+use stockmesh_node::floor::people::{Person, Purpose};
 use stockmesh_node_core::{Document, DocumentKind};
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::web::forms::encoded;
-use stockmesh_types::{ItemId, OrderId, StockKey};
+use stockmesh_types::{ItemId, OrderId, RoleGrant, StockKey};
 
 use crate::common::allocation;
 use crate::floor::{Pages, person, run, run_on};
@@ -116,5 +119,43 @@ fn an_associate_pays_out_up_to_their_limit_in_a_day() {
         }
         let (_, page) = pages.send(Some(&dana), &out()).await;
         assert!(page.contains("50.00 a day"), "{page}");
+    });
+}
+
+#[test]
+fn a_blind_count_hides_the_stock_and_its_difference_until_it_is_closed() {
+    async fn text(pages: &mut Pages, person: &Person, path: &str) -> String {
+        String::from_utf8(pages.get(person, path).await).unwrap()
+    }
+    run(async |mut pages, node| {
+        let manager = |name| {
+            let person = person(name, now_ms());
+            let roles = RoleGrant::parse("store-manager@dc-1").into_iter().collect();
+            let credentials = Arc::new(Credentials { caller: Arc::clone(&person.credentials.caller), roles });
+            Person { credentials, ..person }
+        };
+        let (mona, max) = (manager("mona"), manager("max"));
+        let shown = async |pages: &mut Pages| {
+            let (item, found) = (text(pages, &mona, "/item?item=A").await, text(pages, &mona, "/find?q=a").await);
+            let cached = pages.code(&mona, "A").await["available"] == 3;
+            [item.contains("3 available"), item.contains("<b>9</b>"), found.contains(">3</span>"), cached]
+        };
+        assert_eq!(shown(&mut pages).await, [true; 4]);
+        pages.send(Some(&mona), "do=count-new&items=A").await;
+        let counts = node.read(|view| Ok(view.state.site().list_counts(None, 1, None).entries)).await.unwrap();
+        let id = &counts[0].count_id;
+        for step in ["count&line.1=70", "count-finish"] {
+            assert_eq!(shown(&mut pages).await, [false; 4]);
+            let (status, page) = pages.send(Some(&mona), &format!("do={step}&count={id}")).await;
+            assert_eq!(status, StatusCode::SEE_OTHER, "{page}");
+        }
+        let review = format!("/count/review?id={id}");
+        assert!(!text(&mut pages, &mona, &review).await.contains("Expected 9"));
+        assert!(text(&mut pages, &max, &review).await.contains("Expected 9"));
+        let open = node.read(|view| Ok(view.state.site().list_exceptions(None, 1, None).entries)).await.unwrap();
+        let raised = open[0].raised.clone().unwrap();
+        assert_eq!((raised.quantity, raised.description.contains("61")), (0, false));
+        pages.send(Some(&max), &format!("do=count-review&count={id}&exception={}", raised.exception_id)).await;
+        assert!(text(&mut pages, &mona, "/item?item=A").await.contains("<b>70</b>"));
     });
 }

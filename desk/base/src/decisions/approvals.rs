@@ -46,15 +46,17 @@ pub fn approval(client: &ServiceClient, node: &str, matter: &SiteMatter) -> Appr
     };
     // Finishing a count is its counters' request for a review.
     let requesters: Vec<_> = matter.by.iter().chain(&matter.counters).collect();
+    let is_own = requesters.iter().copied().filter_map(principal).any(|by| !client.is_second_by_role(&by));
     Approval {
         subject: matter.id.clone(),
         summary,
         node: node.to_owned(),
         amount: matter.amount.clone(),
-        quantity: matter.quantity,
+        // The difference would tell a counter what to find in a recount.
+        quantity: if is_own && matter.kind() == MatterKind::Count { 0 } else { matter.quantity },
         requester: principal_text(requesters.first().copied()),
         requested_time_ms: matter.time_ms,
-        is_own: requesters.iter().copied().filter_map(principal).any(|by| !client.is_second_by_role(&by)),
+        is_own,
         link: format!("{PAGE}?node={}&kind={}&id={}", encoded(node), matter.kind, encoded(&matter.id)),
         ..Approval::default()
     }

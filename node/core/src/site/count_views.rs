@@ -6,6 +6,7 @@ use std::ops::Bound;
 
 use stockmesh_proto::feed::v1::{CountState, StockCounted};
 use stockmesh_proto::node::v1 as api;
+use stockmesh_types::StockKey;
 
 use super::Site;
 use super::change::CountId;
@@ -84,6 +85,12 @@ impl Site {
         let wanted = |record: &Count| state.is_none_or(|state| record.state() == state);
         let found = self.counts.range((start, Bound::Unbounded)).filter(|(_, record)| wanted(record));
         page(found.map(|(id, record)| (*id, count(*id, record, std::iter::empty()))), limit)
+    }
+
+    /// Whether an open blind count has a line of these goods. It lasts through its review, which may end in a recount.
+    #[must_use]
+    pub fn is_counted_blind(&self, key: &StockKey) -> bool {
+        self.lines_counting(key).any(|(id, _)| self.count(*id).is_some_and(|count| count.blind))
     }
 
     /// An open count with its lines.

@@ -100,7 +100,12 @@ pub fn count_lines(view: &View<'_>, t: &Texts, lines: &[CountLine]) -> Result<Ve
         let units = picked.get(&key).map(on_record).filter(|units| *units > 0);
         let picked = units.map(|units| t.n(t.inbound.include_picked, units));
         let notes: Vec<_> = lot.into_iter().chain(picked).chain(owed.take(2)).collect();
-        Ok(Line { place: line.bin.clone(), note: notes.join(" · "), ..line_of(view, &key, line.line.to_string()) })
+        Ok(Line {
+            place: line.bin.clone(),
+            note: notes.join(" · "),
+            spare: 0,
+            ..line_of(view, &key, line.line.to_string())
+        })
     };
     lines.iter().map(goods).collect()
 }

@@ -158,6 +158,9 @@ pub struct Line {
     pub parts: Vec<Part>,
     /// Spare units that may replace a damaged unit.
     pub spare: Quantity,
+    /// A blind count of the goods is open, so pages show none of their stock.
+    #[serde(skip)]
+    pub is_blind: bool,
     /// Lots or serial numbers are read from the scans.
     pub tracked: bool,
     /// Sold by weight.
@@ -169,6 +172,14 @@ pub struct Line {
     pub short: Short,
     /// Weight of a unit, grams; 0: not known.
     pub grams: i64,
+}
+
+impl Line {
+    /// A figure of the goods' stock, as a page shows it.
+    #[must_use]
+    pub fn shown(&self, units: Quantity) -> String {
+        if self.is_blind { "?".to_owned() } else { units.to_string() }
+    }
 }
 
 /// Units of a line that are for one piece of work.
@@ -229,6 +240,7 @@ pub fn line_of(view: &View<'_>, key: &StockKey, id: String) -> Line {
         item: key.item.to_string(),
         codes: unique_codes_of(view, key),
         spare: (cell.on_hand - cell.open).max(0),
+        is_blind: view.state.site().is_counted_blind(key),
         tracked: attributes.is_some_and(|attributes| attributes.track_serials || attributes.track_lots),
         weighed: attributes.is_some_and(|attributes| attributes.weighed),
         grams: item.map_or(0, |item| item.weight_grams),

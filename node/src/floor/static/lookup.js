@@ -6,7 +6,7 @@ import t from './texts.js';
 
 /**
  * @typedef {import('./parts.js').Looks & { name: string, item?: string, key?: string, codes?: Record<string, number>, contents?: string,
- *   shared?: boolean, available: number, price_minor?: number }} CodeEntry
+ *   shared?: boolean, available?: number, price_minor?: number }} CodeEntry
  * @typedef {{ url: string, title: string, taken: number, lines: { id: string, item: string, quantity?: number }[] }} Job
  * @typedef {{ jobs: Record<string, Job>, orders: string[], codes: Record<string, CodeEntry>, currency?: [string, number], got: number }} Bundle
  */
@@ -75,7 +75,7 @@ export async function drawCached({ pathname, searchParams }, bundle, main, foot)
     return true;
   }
   const price = goods.price_minor && bundle.currency ? `${money(goods.price_minor, { currency: bundle.currency[0], digits: bundle.currency[1] })} · ` : '';
-  const stock = goods.key && el('span', { class: 'huge long longer' }, t('n_available', { n: goods.available }));
+  const stock = goods.key && el('span', { class: 'huge long longer' }, goods.available === undefined ? t('being_counted') : t('n_available', { n: goods.available }));
   const jobs = (await wanting(item, bundle)).slice(0, MOST_JOBS).map((job) => [job.url, t(`to_${job.url.split(/[/?]/)[1]}_it`), job.title]);
   main.replaceChildren(el('section', { class: 'plate' }, el('h1', {}, `${goods.name} `, stock), el('p', {}, price, item), appearance(goods)), links(jobs));
   if (goods.key) foot.replaceChildren(el('a', { class: 'button', href: `${address(item)}&from=` }, t('put_there')));

@@ -55,7 +55,8 @@ pub(super) async fn loose(visit: Visit) -> Result<Response, Reject> {
         let row = |holding: &Holding| {
             let (of, bin) = (goods(view, &holding.stock_key), home_of(view, holding));
             let small = if bin.is_empty() { bin } else { filled(t.belongs_in, &[("bin", &bin)]) };
-            (move_address(&of.item, ""), of.name, small, holding.quantity.to_string())
+            let units = of.shown(holding.quantity);
+            (move_address(&of.item, ""), of.name, small, units)
         };
         Ok(waiting::loose(view).iter().take(MOST_ROWS).map(row).collect())
     };
@@ -79,12 +80,17 @@ pub(super) async fn put_away(visit: Visit, item: ItemId) -> Result<Response, Rej
         return Ok(nothing(&visit.floor, &visit.person, t.none_here, 0));
     };
     visit.describe(vec![&mut of]).await;
-    let refill = visit.query("refill").parse::<i64>().ok().map(|units| units.min(holding.quantity));
+    let refill = visit
+        .query("refill")
+        .parse::<i64>()
+        .ok()
+        .map(|units| if of.is_blind { units } else { units.min(holding.quantity) });
     let (units, home, then) =
         refill.map_or((holding.quantity, home, "/put-away"), |units| (units, visit.query("to"), "/refill"));
+    let units = Some(units).filter(|_| refill.is_some() || !of.is_blind);
     let main = html! {
         section.plate {
-            h1 { (of.name) " " span.huge { (units) } }
+            h1 { (of.name) " " @if let Some(units) = units { span.huge { (units) } } }
             p { @if holding.bin.is_empty() { (t.in_no_bin) } @else { (filled(t.lies_in, &[("bin", &holding.bin)])) } }
             @if refill.is_some() && !home.is_empty() { p { (filled(t.belongs_in, &[("bin", &home)])) } }
             (of.appearance.markup())
@@ -92,7 +98,7 @@ pub(super) async fn put_away(visit: Visit, item: ItemId) -> Result<Response, Rej
         form #put method="post" action="/do" data-scan="bin" {
             (fields("put", then, &[("item", &of.key), ("from", &holding.bin)]))
             label for="quantity" { (t.quantity) }
-            input id="quantity" name="quantity" inputmode="numeric" value=(units) required;
+            input id="quantity" name="quantity" inputmode="numeric" value=[units] required;
             label for="bin" { (t.scan_bin) }
             input id="bin" name="bin" autocomplete="off" placeholder=(home) data-takes="codes" required;
         }
@@ -109,7 +115,8 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
         let row = |holding: &Holding| {
             let of = goods(view, &holding.stock_key);
             let small = if holding.condition() == Condition::Sellable { "" } else { t.inbound.not_for_sale };
-            (item_address(&of.item), of.name, small.to_owned(), holding.quantity.to_string())
+            let units = of.shown(holding.quantity);
+            (item_address(&of.item), of.name, small.to_owned(), units)
         };
         Ok(view.state.holdings(None, MOST_ROWS, &HoldingFilter { item: None, bin }).entries.iter().map(row).collect())
     };

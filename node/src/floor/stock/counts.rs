@@ -62,13 +62,21 @@ pub(super) async fn review(visit: Visit) -> Result<Response, Reject> {
             count_title(view, t, &count),
             count_lines(view, t, &count.lines)?,
             record.exception_id.clone(),
+            count.blind,
             count.lines,
         ))
     };
-    let (title, mut goods, exception, lines) = visit.look(REVIEW, look).await?;
+    let (title, mut goods, exception, is_blind, lines) = visit.look(REVIEW, look).await?;
     visit.describe(goods.iter_mut().collect()).await;
     let is_own = !visit.floor.api.decides_alone(&visit.person.credentials)
         && lines.iter().filter_map(|line| line.counter.as_ref()).any(|counter| counter.id == visit.person.name());
+    if is_own && is_blind {
+        return Ok(visit.page(
+            &title,
+            &html! { section.plate { h1 { (title) } } p { (t.inbound.own_count) } },
+            &html! {},
+        ));
+    }
     let differing: Vec<_> = lines.iter().zip(&goods).filter(|(line, _)| line.variance != 0 && !line.booked).collect();
     let main = html! {
         section.plate { h1 { (title) } p { (t.n(t.inbound.differences, differing.len())) } }

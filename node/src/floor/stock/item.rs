@@ -109,15 +109,20 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
             move_address(&sku, &holding.bin),
             place(t, holding),
             t.inbound.move_it.to_owned(),
-            holding.quantity.to_string(),
+            goods.shown(holding.quantity),
         )
     };
     let (places, is_counted): (Vec<Link>, _) = (movable.iter().map(move_link).collect(), !counts.is_empty());
     let (work, sells) =
         ([orders, counts].concat(), visit.floor.settings.counter.is_some() && visit.may("CounterService/Sell"));
+    let figure = match (goods.is_blind, is_missing) {
+        (true, _) => t.inbound.being_counted.to_owned(),
+        (false, true) => t.n(t.inbound.n_on_record, goods.spare),
+        (false, false) => t.n(t.inbound.n_available, goods.spare),
+    };
     let main = html! {
         section.plate {
-            h1 { (goods.name) " " (huge(&t.n(if is_missing { t.inbound.n_on_record } else { t.inbound.n_available }, goods.spare))) }
+            h1 { (goods.name) " " (huge(&figure)) }
             p { @if let Some(price) = &price { b { (price) } " · " } (goods.appearance.sku_of(&sku)) }
             (goods.appearance.markup())
         }
@@ -125,7 +130,7 @@ pub(super) async fn show(visit: Visit) -> Result<Response, Reject> {
         @if !work.is_empty() { section { h2 { (t.to_do) } (links(&work)) } }
         section { h2 { (t.inbound.stock_here) }
             ol.lines {
-                li { span { (t.inbound.on_hand) } " " b { (cell.on_hand) } }
+                li { span { (t.inbound.on_hand) } " " b { (goods.shown(cell.on_hand)) } }
                 @if cell.open > 0 { li { span { (t.inbound.allocated) } " " b { (cell.open) } } }
             }
         }

@@ -44,7 +44,7 @@ fn results(visit: &Visit, title: &str, kept: &[&str], found: &[Line], address: i
         ul.work { @for goods in found {
             li { a href=(address(&goods.item)) {
                 b { @if !goods.appearance.picture.is_empty() { img src=(goods.appearance.picture) alt=""; } (goods.name) } " "
-                small { (goods.appearance.sku_of(&goods.item)) } " " span.count { (goods.spare) }
+                small { (goods.appearance.sku_of(&goods.item)) } " " span.count { (goods.shown(goods.spare)) }
             } }
         } }
         @if found.len() == MOST_FOUND { p { (t.inbound.more_found) } }

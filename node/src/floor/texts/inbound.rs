@@ -93,6 +93,7 @@ area! {
     }
     scripts {
         find_item: "Find an item", "Artikel suchen";
+        being_counted: "Being counted", "Wird gezählt";
         n_available: "{n} available", "{n} verfügbar";
         attach_barcode: "Attach barcode", "Barcode zuordnen";
         to_pick_it: "Pick", "Entnehmen";

@@ -77,14 +77,17 @@ impl FinishCount {
         go_on(draft, id, CountState::Counted, "")?;
         let apart: i64 = lines.iter().map(|(_, line)| line.variance().abs()).sum();
         let response = if apart > draft.state().site_policy().count_threshold {
+            // Its counters read the exception too, and may be sent to count again.
+            let (quantity, by) =
+                if open_count(draft, id)?.blind { (0, String::new()) } else { (apart, format!(" by {apart} units")) };
             let raise = Raise {
                 code: ExceptionCode::CountVariance,
                 stock_key: None,
-                quantity: apart,
+                quantity,
                 document_kind: "count",
                 document_id: &id.to_string(),
                 line: 0,
-                description: format!("count {id} differs from the records by {apart} units: somebody else must look"),
+                description: format!("count {id} differs from the records{by}: somebody else must look"),
             };
             let exception = draft.raise(raise, None);
             go_on(draft, id, CountState::InReview, "")?;
