@@ -19,6 +19,8 @@ use tonic::{Request, Status};
 use super::bundles::SaleRequest;
 use super::prices::Entered;
 use super::{Change, Hosted, NodeApi};
+use crate::actor::By;
+use crate::writer::View;
 
 /// How long to wait while a customer stands at the till. The coordinator usually answers in a tenth of this time.
 const PATIENCE: Duration = Duration::from_millis(1_500);
@@ -55,6 +57,39 @@ impl Hosted {
     async fn lacking(&self, wanted: &Wanted) -> Result<Vec<(StockKey, Quantity, bool)>, Reject> {
         let wanted = wanted.clone();
         self.node.read(move |view| Ok(lacking(&wanted, |key| view.state.cell(key).copied().unwrap_or_default()))).await
+    }
+
+    /// Asks the coordinator for the missing units. Returns whether they arrived in time.
+    async fn recall(&self, by: &By, wanted: &Wanted, what: &str) -> bool {
+        let lacks = self.lacking(wanted).await.unwrap_or_default();
+        if !self.has_coordinator() || lacks.iter().any(|(_, _, possible)| !possible) {
+            return false;
+        }
+        for (stock_key, quantity, _) in lacks {
+            let recall = Command::RecallUnits(RecallUnits { stock_key, quantity, reference: what.to_owned() });
+            if self.node.command(by.clone(), None, recall).await.is_err() {
+                return false;
+            }
+        }
+        let until = tokio::time::Instant::now() + PATIENCE;
+        while !self.lacking(wanted).await.is_ok_and(|lacks| lacks.is_empty()) {
+            if tokio::time::Instant::now() >= until {
+                return false;
+            }
+            tokio::time::sleep(LOOK).await;
+        }
+        true
+    }
+
+    /// Checks the goods of a sale that is not paid yet, with the recall that the sale would make.
+    pub(crate) async fn check_goods(&self, by: &By, lines: &[CounterSaleLine]) -> Result<(), Reject> {
+        let check = || {
+            let lines = lines.to_vec();
+            self.node.read(move |view: &View<'_>| view.state.check_goods(view.now, &lines, view.archive))
+        };
+        let checked = check().await;
+        let is_short = checked.as_ref().is_err_and(|reject| reject.reason == Reason::InsufficientRetained);
+        if is_short && self.recall(by, &wanted(lines)?, "sale").await { check().await } else { checked }
     }
 }
 
@@ -101,22 +136,8 @@ impl NodeApi {
         what: &str,
     ) -> Result<Answer, Status> {
         let Ok((hosted, _, by)) = self.admit(request, request.get_ref().node()) else { return Err(refused) };
-        let lacks = hosted.lacking(&wanted).await.unwrap_or_default();
-        if !hosted.has_coordinator() || lacks.iter().any(|(_, _, possible)| !possible) {
+        if !hosted.recall(&by, &wanted, what).await {
             return Err(refused);
-        }
-        for (stock_key, quantity, _) in lacks {
-            let recall = Command::RecallUnits(RecallUnits { stock_key, quantity, reference: what.to_owned() });
-            if hosted.node.command(by.clone(), None, recall).await.is_err() {
-                return Err(refused);
-            }
-        }
-        let until = tokio::time::Instant::now() + PATIENCE;
-        while !hosted.lacking(&wanted).await.is_ok_and(|lacks| lacks.is_empty()) {
-            if tokio::time::Instant::now() >= until {
-                return Err(refused);
-            }
-            tokio::time::sleep(LOOK).await;
         }
         self.change(request).await
     }

@@ -3,17 +3,22 @@
 //!
 //! Must not know: prices; they are only passed on.
 
+use stockmesh_proto::common::v1::LinePrice;
+use stockmesh_proto::convert;
+use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::node::v1::{SellOutcome, SellResponse};
-use stockmesh_types::{Reason, Reject};
+use stockmesh_types::{LogTime, Reason, Reject};
 
 use super::recall::recall_lacking;
 use super::sale::{CounterSale, SaleLine};
 use super::tenders::check_credit;
+use crate::archive::Archive;
 use crate::documents::{Document, DocumentKind, SaleDocument};
 use crate::draft::Draft;
 use crate::effects::{Answer, Context};
 use crate::site::{Condition, TakeRule, UnitGroup};
+use crate::state::NodeState;
 
 /// Sells at the counter, or asks for rights back.
 #[derive(Clone, Debug, PartialEq)]
@@ -44,6 +49,28 @@ impl Sell {
         };
         let levels = draft.levels(keys.iter());
         Ok(Answer::Sell(SellResponse { sale_id: sale_id.to_string(), outcome: outcome.into(), levels }))
+    }
+}
+
+impl NodeState {
+    /// Checks the goods of a sale as [`Sell`] does, and books nothing.
+    ///
+    /// # Errors
+    /// The reject of that sale.
+    pub fn check_goods(&self, now: LogTime, lines: &[CounterSaleLine], archive: &dyn Archive) -> Result<(), Reject> {
+        let mut draft = Draft::new(self, archive, self.meta().time.max(now));
+        for line in lines {
+            let line = SaleLine {
+                stock_key: convert::stock_key(&line.stock_key, "stock_key")?,
+                quantity: line.quantity,
+                price: LinePrice::default(),
+                units: UnitGroup::of_wire(&line.units, "units")?,
+                promotions: Vec::new(),
+                bundle: String::new(),
+            };
+            take(&mut draft, &line)?;
+        }
+        Ok(())
     }
 }
 

@@ -10,7 +10,7 @@ import * as reader from './till-card.js';
 import { confirmGoods } from './till-edit.js';
 import { chooseRefund, tenderName, withDrawerFor } from './till-refund.js';
 import {
-  MAIN, Refusal, amount, amountInput, amountOf, askManager, askText, button, cardNumber, choices, close, labelled, need, newCardNumber, open, terms, withDrawer,
+  MAIN, Refusal, amount, amountInput, amountOf, askManager, askText, button, cardNumber, choices, close, labelled, need, newCardNumber, open, request, terms, withDrawer,
 } from './till-screen.js';
 import { commit, park, replace, reprice, save, state } from './till-state.js';
 
@@ -46,6 +46,21 @@ async function checked(then) {
   });
 }
 
+/** @param {() => unknown} sell */
+function askShort(sell) {
+  answer('wrong');
+  return open(t('till_short_stock'), [el('p', {}, t('till_short_stock_why'))], { submit: [t('till_sell_anyway'), sell] });
+}
+
+/** Checks stock and serial numbers before a card or an exchange pays, after which the sale is always booked. @param {() => unknown} then */
+async function inStock(then) {
+  const { basket } = state;
+  const isChecked = !basket.lines.length || basket.payments.some((one) => one.kind === 'card');
+  const said = isChecked ? null : await request('/till/stock', saleFields({ ...basket, payments: [], loads: [] }));
+  if (said?.ok === false) throw new Refusal(said.said);
+  return said?.short ? askShort(then) : then();
+}
+
 /** Books a basket that is paid. A refusal leaves it as it is, with its payments. @param {Fields} more @returns {Promise<unknown>} */
 async function book(more = []) {
   const basket = { ...state.basket, at: Date.now() };
@@ -60,8 +75,7 @@ async function book(more = []) {
   const said = await commit([...saleFields(basket), ...more], (step) => ({ basket: emptyBasket(), sold: { basket, step } }));
   if (said.ok || said.later) return answer('done');
   if (!said.anyway) throw new Refusal(said.said);
-  answer('wrong');
-  return open(t('till_short_stock'), [el('p', {}, t('till_short_stock_why'))], { submit: [t('till_sell_anyway'), () => book([['anyway', 'yes']])] });
+  return askShort(() => book([['anyway', 'yes']]));
 }
 
 export const complete = () => checked(() => withDrawerFor(state.basket.payments, book));
@@ -97,7 +111,7 @@ export const payCash = paying((left) => withDrawer(() => {
 
 export const resumeCard = () => reader.watch(take);
 
-export const payCard = paying((left) => (terms.reader && isReached() ? payAtReader(left) : payAtTerminal(left)));
+export const payCard = paying((left) => inStock(() => (terms.reader && isReached() ? payAtReader(left) : payAtTerminal(left))));
 
 /** @param {number} left */
 function payAtReader(left) {
@@ -192,7 +206,9 @@ export const confirmExchange = () => checked(() => {
     if (!said.ok) throw new Refusal(said.said ?? t('needs_wifi'));
     return collectCredit();
   };
-  // The rest of an order's credit becomes store credit.
-  if (tradeIn.is_order || (tradeIn.minor !== null && due(basket) >= 0)) return send([], []);
-  return chooseRefund({ id, minor: tradeIn.minor === null ? null : -due(basket), original: tradeIn.original }, send);
+  return inStock(() => {
+    // The rest of an order's credit becomes store credit.
+    if (tradeIn.is_order || (tradeIn.minor !== null && due(basket) >= 0)) return send([], []);
+    return chooseRefund({ id, minor: tradeIn.minor === null ? null : -due(basket), original: tradeIn.original }, send);
+  });
 });

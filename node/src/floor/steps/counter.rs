@@ -73,7 +73,7 @@ pub(super) async fn sell(doing: &Doing<'_>) -> Result<Done, Reject> {
     } else {
         lines.iter_mut().zip(basket::keys(form)?).try_for_each(|(line, (key, _))| keep_amount_paid(form, key, line))?;
     }
-    // A card that was charged, or a return that was booked, outweighs the recorded stock.
+    // A card that was charged, or a return that was booked, outweighs the recorded stock. The page checked that before (`basket::check_stock`).
     let is_settled = tenders.iter().any(|part| matches!(part.kind(), TenderKind::Card | TenderKind::Exchange));
     let price_reason = match form.get("why") {
         "" if is_swap => SWAPPED,

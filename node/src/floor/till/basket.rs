@@ -8,12 +8,14 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::response::Response;
 use serde_json::json;
+use stockmesh_node_core::{Checks, Standing};
 use stockmesh_proto::desk::v1::{OfferOutcome, OfferVerdict};
 use stockmesh_proto::feed::v1::CounterSaleLine;
 use stockmesh_proto::till::paid_minor;
-use stockmesh_types::{BusinessDate, ItemId, Reason, Reject, StockKey};
+use stockmesh_types::{BusinessDate, ItemId, MAX_QUANTITY, Reason, Reject, StockKey};
 
 use super::{SELLS, catalog, reply, swaps, tenders};
+use crate::actor::By;
 use crate::floor::Floor;
 use crate::floor::bundle::CodeEntry;
 use crate::floor::counter::{APPROVES, agreed};
@@ -199,4 +201,44 @@ pub(super) async fn quote(State(floor): State<Arc<Floor>>, person: Person, form:
         }))
     };
     reply(&person, quoted.await)
+}
+
+/// The goods that a basket takes from the stock: bundles as their parts.
+fn goods(floor: &Floor, person: &Person, basket: Basket) -> Result<Vec<CounterSaleLine>, Reject> {
+    let (bundles, mut lines) = (floor.items(person).bundles(), Vec::new());
+    for BasketLine { line, .. } in basket.lines {
+        let Some(bundle) = bundles.find(sku(&line)) else {
+            lines.push(CounterSaleLine { quantity: line.quantity.min(MAX_QUANTITY), ..line });
+            continue;
+        };
+        for part in &bundle.parts {
+            let stock_key = Some((&StockKey::of(ItemId::new(&part.item)?)).into());
+            let quantity = part.units.saturating_mul(line.quantity).min(MAX_QUANTITY);
+            lines.push(CounterSaleLine { stock_key, quantity, ..CounterSaleLine::default() });
+        }
+    }
+    Ok(lines)
+}
+
+/// Checks a basket's stock and serial numbers before a card is charged or an exchange is booked. Its sale can't be refused afterwards.
+pub(super) async fn check_stock(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
+    let checked = async {
+        floor.judged(&person, SELLS)?;
+        let basket = entered(&floor, &form, floor.today(&person.node).await?)?;
+        let (lines, principal) = (goods(&floor, &person, basket)?, person.credentials.caller.principal().clone());
+        let standing = Standing::of(&principal, &person.roles());
+        let (hosted, by) =
+            (floor.hosted(&person.node)?, By { principal, standing, step: None, checks: Checks::default() });
+        let mut checked = hosted.check_goods(&by, &lines).await;
+        let is_short = |reject: &Reject| reject.reason == Reason::InsufficientRetained;
+        // A sale for cash tries twice too.
+        if checked.as_ref().is_err_and(is_short) {
+            checked = hosted.check_goods(&by, &lines).await;
+        }
+        match checked {
+            Err(reject) if is_short(&reject) => Ok(json!({ "short": true })),
+            checked => checked.map(|()| json!({ "short": false })),
+        }
+    };
+    reply(&person, checked.await)
 }

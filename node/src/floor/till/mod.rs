@@ -159,6 +159,7 @@ pub(super) fn routes() -> Router<Arc<Floor>> {
         .route("/sell", get(sell))
         .route("/return", get(returns::take_back))
         .route("/till/quote", post(basket::quote))
+        .route("/till/stock", post(basket::check_stock))
         .route("/till/goods.json", get(catalog::search))
         .route("/till/keys", post(catalog::pin))
         .route("/till/balance", post(tenders::balance))
