@@ -7,10 +7,10 @@
 //! Must not know: how returns are booked.
 
 use stockmesh_proto::common::v1 as common;
-use stockmesh_types::{AllocationId, ExceptionCode, OrderId, Quantity, Reason, Reject, StockKey};
+use stockmesh_types::{AllocationId, ExceptionCode, NodeId, OrderId, Quantity, Reason, Reject, StockKey};
 
 use crate::allocation::Allocation;
-use crate::documents::OrderLine;
+use crate::documents::{Document, DocumentKind, OrderLine};
 use crate::draft::Draft;
 use crate::site::{Exception, Topic, UnitGroup};
 
@@ -43,6 +43,21 @@ pub(super) fn stranger(draft: &Draft<'_>, bought_on: &OrderLine, named: &[UnitGr
     let other = named.iter().map(|group| &group.lot).filter(|lot| !lot.is_none() && lots == shipped);
     let mut other = other.filter(|lot| !left.iter().any(|group| group.lot == lot.as_str()));
     other.next().map(|lot| format!("lot {lot}"))
+}
+
+/// Describes a named serial number that did not leave on a counter sale of this node; `None`: no mismatch is known.
+pub(super) fn stranger_to_sale(
+    draft: &Draft<'_>,
+    (sale_id, node): (&OrderId, &NodeId),
+    stock_key: &StockKey,
+    named: &[common::UnitGroup],
+) -> Option<String> {
+    if node != draft.node() || named.is_empty() {
+        return None;
+    }
+    let Document::Sale(sale) = draft.document(DocumentKind::Sale, sale_id)? else { return None };
+    let serial = sale.other_serial(&Some(stock_key.into()), named)?;
+    Some(format!("serial number {serial} came back, and did not leave on sale {sale_id}"))
 }
 
 /// Raises an exception because the returned units differ from the shipped units. Returns its number.

@@ -14,6 +14,7 @@ use stockmesh_proto::node::v1 as api;
 use stockmesh_proto::node::v1::ReturnAtCounterResponse;
 use stockmesh_types::{Currency, Money, NodeId, OrderId, Reason, Reject, StockKey};
 
+use super::compare::stranger_to_sale;
 use super::counter_goods::{CounterReturnLine, kept_lines, take_all_back};
 use super::counter_refund::{CounterTerms, give_or_wait, given_before};
 use super::refund_limits::{count_for_day, is_above, spend};
@@ -49,6 +50,12 @@ impl ReturnAtCounter {
             let Self { return_id, sale_id, sale_node, lines, refund, terms } = self;
             let sale = Some((sale_id, sale_node));
             return ReportedReturn { return_id, sale, lines, refund, terms }.execute(context, draft);
+        }
+        for (n, line) in self.lines.iter().enumerate() {
+            if let Some(words) = stranger_to_sale(draft, (&self.sale_id, &self.sale_node), &line.stock_key, &line.units)
+            {
+                return Err(Reject::new(Reason::OtherUnits, words).field(format!("lines[{n}].units")));
+            }
         }
         let is_paid = self.refund.is_some() || self.terms.due.is_some();
         if is_paid && self.sale_node != *draft.node() {

@@ -128,6 +128,10 @@ pub(super) fn receive(draft: &mut Draft<'_>, command: ReceiveReturn) -> Result<(
         }
         BoughtOn::Sale { sale_id, node } => {
             bought_here = returned_of_sale(draft, (&sale_id, sale_line), &node, &stock_key, quantity)?;
+            if let Some(words) = compare::stranger_to_sale(draft, (&sale_id, &node), &stock_key, &units) {
+                let code = ExceptionCode::ReturnFraudSuspected;
+                exception_id = draft.except(code, Some(&stock_key), quantity, "sale", sale_id.as_str(), words);
+            }
             (String::new(), sale_line, sale_id.into(), node.into())
         }
         BoughtOn::Said { sale_id, node } => (String::new(), 0, sale_id.into(), node.into()),

@@ -243,6 +243,19 @@ impl SaleDocument {
         !self.lines.is_empty() || self.details.is_some()
     }
 
+    /// A returned serial number that did not leave on this sale. `None` also if the sale lacks the number of any unit of these goods.
+    #[must_use]
+    pub fn other_serial<'a>(
+        &self,
+        stock_key: &Option<common::StockKey>,
+        back: &'a [common::UnitGroup],
+    ) -> Option<&'a String> {
+        let lines = self.lines.iter().filter(|line| line.stock_key == *stock_key);
+        let sold: Vec<_> = lines.clone().flat_map(|line| &line.units).flat_map(|group| &group.serials).collect();
+        let is_known = !sold.is_empty() && i64::try_from(sold.len()) == Ok(lines.map(|line| line.quantity).sum());
+        back.iter().flat_map(|group| &group.serials).find(|serial| is_known && !sold.contains(serial))
+    }
+
     /// Records returned units of a line, from 1. With line 0, the most expensive line of the goods is used first.
     ///
     /// # Errors

@@ -49,13 +49,17 @@ fn lines_of(
 
 /// The lines and the refund for goods of a sale whose lines are known. `None`: the amount due, less the reason's fee.
 fn of_receipt(doing: &Doing<'_>, sale: &KnownSale) -> Result<(Vec<CounterReturnLine>, Option<Money>), Reject> {
-    let (form, mut lines, mut minor) = (doing.form, Vec::new(), 0);
+    let (form, mut lines, mut minor) = (doing.form, Vec::<CounterReturnLine>::new(), 0);
     let (good, bad) = (form.lines("line")?, form.lines("bad")?);
     for (n, sold) in sale.document.lines.iter().enumerate() {
         let id = n.to_string();
         let (good, bad) = units_of(&id, &good, &bad);
         lines.extend(lines_of(doing, &id, (&sold.stock_key, sale_line(form, n)), (good, bad))?);
         minor += sold.payable_minor(good.saturating_add(bad));
+    }
+    // The core compares only its own sales, and speaks English.
+    if let Some(serial) = lines.iter().find_map(|line| sale.document.other_serial(&line.stock_key, &line.units)) {
+        return Err(Reject::new(Reason::InvalidValue, doing.t().n(doing.t().till.other_serial, serial)).field("line"));
     }
     // A handheld of an earlier release has paid this amount without Wi-Fi. With a fee, the node books what it keeps.
     let is_paid = doing.step.is_some() && form.get("waits") != "yes" && !form.get("tender").is_empty();

@@ -50,6 +50,7 @@ area! {
         void_at_own_till: "This sale’s cash is in another till. Void it there, or refund its goods here", "Das Bargeld dieses Verkaufs liegt in einer anderen Kasse. Dort stornieren, oder die Ware hier erstatten";
         counted_before: "Earlier count by {person}: {amount}", "Frühere Zählung von {person}: {amount}";
         recount_is_signed: "The drawer was counted again, so a manager signs.", "Die Lade wurde noch einmal gezählt: Eine Leitung bestätigt.";
+        other_serial: "Serial number {n} was not sold on this receipt", "Die Seriennummer {n} wurde nicht mit diesem Beleg verkauft";
         manager_signs: "Not signed: only a manager who did not count can sign", "Nicht bestätigt: Das kann nur eine Leitung, die nicht gezählt hat";
         is_approved: "Approved: pay nothing here", "Genehmigt: hier nichts auszahlen";
         refund_to_finish: "Your refund to finish", "Eigene Erstattung abschließen";

@@ -46,6 +46,32 @@ fn inspect_named(id: &str, name: &str, disposition: Disposition) -> Command {
 }
 
 #[test]
+fn a_serial_number_that_did_not_leave_on_a_till_s_sale_is_refused_or_reported() {
+    let mut node = phones();
+    let Command::RecordSale(mut sold) = record("c-1", &[("S", 2)]) else { panic!("no sale") };
+    sold.sale.lines[0].units = vec![serials(&["s4", "s5"])];
+    node.ask(Command::RecordSale(sold)).unwrap();
+    let back = |name: &str, has_happened| {
+        let units = UnitGroup::to_wire(&[serials(&[name])]);
+        Command::ReturnAtCounter(ReturnAtCounter {
+            return_id: doc(name),
+            sale_id: doc("c-1"),
+            sale_node: stockmesh_types::NodeId::new("dc-1").unwrap(),
+            lines: vec![CounterReturnLine { stock_key: key("S"), quantity: 1, disposition: None, units, sale_line: 0 }],
+            refund: None,
+            terms: CounterTerms { has_happened, ..CounterTerms::default() },
+        })
+    };
+    let suspicions = |node: &TestNode| {
+        let is_one = |fact: &&Fact| matches!(fact, Fact::ExceptionRaised(raised) if raised.code() == wire::ExceptionCode::ReturnFraudSuspected);
+        node.facts().into_iter().filter(is_one).count()
+    };
+    assert_eq!(node.reason(back("brick", false)), Some(Reason::OtherUnits));
+    assert_eq!((node.reason(back("s5", false)), suspicions(&node)), (None, 0));
+    assert_eq!((node.reason(back("brick", true)), suspicions(&node)), (None, 1));
+}
+
+#[test]
 fn other_units_than_had_left_are_taken_and_not_sold_until_somebody_decides() {
     let mut node = phones();
     let Answer::ReturnReceived(answer) = node.ask(back_of("ret-1", "o-1", "S", &["fake-brick"])).unwrap() else {
