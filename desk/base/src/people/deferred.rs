@@ -4,11 +4,13 @@
 use std::sync::Arc;
 
 use kit::Desk;
-use kit::store::{Connection, StoreError};
+use kit::store::{Connection, StoreError, params};
+use stockmesh_service::access::judge;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::{Caller, Credentials};
 use stockmesh_types::{Principal, PrincipalKind, Reject, RoleGrant};
 
+use super::revoked::{self, Revocation};
 use super::{sessions, tables};
 
 /// Roles in the form that deferred work stores.
@@ -46,6 +48,37 @@ fn present_roles(
     }
     let signed_in = if is_system { None } else { tables::vouched_roles(connection, &principal.id, now_ms)? };
     Ok(signed_in.unwrap_or_else(|| then.split(',').filter_map(RoleGrant::parse).collect()))
+}
+
+/// Why work that an account set up by `method` must stop, in words that follow its name; `None`: it may go on, or the caller has no account.
+///
+/// A key that was revoked after `since_ms` may have leaked. One that was replaced with an overlap has not.
+pub fn lost_access(
+    connection: &Connection,
+    by: &Principal,
+    method: &str,
+    since_ms: i64,
+) -> Result<Option<&'static str>, StoreError> {
+    let Some(account) = tables::account(connection, &by.id)?.filter(|account| account.principal() == *by) else {
+        return Ok(None);
+    };
+    if account.closed {
+        return Ok(Some("is closed"));
+    }
+    let credentials =
+        Credentials { caller: Arc::new(Caller { principals: vec![by.clone()] }), roles: account.grants() };
+    if judge(method, &credentials).is_err() {
+        return Ok(Some("has lost its role"));
+    }
+    let times = |action: &str, subject: &str| -> Result<i64, StoreError> {
+        let sql = "SELECT count(*) FROM action INDEXED BY action_by_subject WHERE subject = ?1 AND time_ms > ?2 AND action = ?3";
+        connection.one(sql, params![subject, since_ms, action])
+    };
+    let revocations = |what: Revocation| times(revoked::ACTION, &what.subject(&by.id));
+    let is_revoked = account.system
+        && (revocations(Revocation::Temporary)? > 0
+            || revocations(Revocation::Password)? > times("key.overlap_began", &by.id)?);
+    Ok(is_revoked.then_some("had a key revoked"))
 }
 
 #[cfg(test)]

@@ -39,7 +39,7 @@ use tonic::service::RoutesBuilder;
 
 pub use accounts::is_owner;
 pub use approvers::{approvers, check_alone};
-pub use deferred::{present, words};
+pub use deferred::{lost_access, present, words};
 pub use pages::audit::{actor as audit_actor, changes as audit_changes};
 pub use tables::Shop;
 

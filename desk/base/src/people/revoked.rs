@@ -49,7 +49,7 @@ impl Revocation {
     }
 
     /// Subject in the list and in the log: `ann password`.
-    fn subject(&self, name: &str) -> String {
+    pub(super) fn subject(&self, name: &str) -> String {
         match self {
             Self::Account => format!("{name} account"),
             Self::Password => format!("{name} password"),

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use stockmesh_desk_core::webhooks::{Lane, Line};
+use stockmesh_types::Principal;
 
-use crate::people::Shop;
+use crate::people::{Shop, lost_access};
 
+const CREATE: &str = "stockmesh.desk.v1.WebhookService/CreateWebhook";
 const ROTATED: &str = "webhook secret";
 const REMOVED: &str = "webhook removed";
 
@@ -47,6 +49,15 @@ pub const OF_SHOPS: &str = "
 ALTER TABLE webhook ADD COLUMN shop TEXT NOT NULL DEFAULT '';
 ";
 
+pub const OWNERS: &str = "
+-- Caller whose access the endpoint lasts with, kind/id.
+ALTER TABLE webhook ADD COLUMN owner TEXT NOT NULL DEFAULT '';
+-- When it was created or last resumed. Keys that were revoked before don't stop it.
+ALTER TABLE webhook ADD COLUMN confirmed_ms INTEGER NOT NULL DEFAULT 0;
+UPDATE webhook SET confirmed_ms = (SELECT coalesce(max(time_ms), 0) FROM action), owner = coalesce(
+    (SELECT made.by FROM action AS made WHERE made.subject = webhook.id AND made.action = 'webhook.created' ORDER BY made.time_ms DESC LIMIT 1), '');
+";
+
 /// State of an endpoint.
 pub const ACTIVE: &str = "active";
 pub const PAUSED: &str = "paused";
@@ -68,6 +79,10 @@ pub struct Endpoint {
     pub revision: u64,
     /// Account of the shop that owns it; empty: none does.
     pub shop: String,
+    /// Its creator, or whoever resumed it after the creator had lost their access: `kind/id`.
+    pub owner: String,
+    /// When it was created or last resumed.
+    pub confirmed_ms: i64,
 }
 
 impl Endpoint {
@@ -81,6 +96,26 @@ impl Endpoint {
         shop.is_none_or(|shop| shop.name == self.shop)
     }
 
+    /// Why it must get no more events; `None`: its owner still has the access that it was created with.
+    pub fn lapse(&self, connection: &Connection) -> Result<Option<String>, StoreError> {
+        let Some(owner) = Principal::parse(&self.owner) else { return Ok(None) };
+        let is_new_shop = Shop::of(connection, &owner)?.is_some_and(|shop| shop.name != self.shop);
+        let why =
+            lost_access(connection, &owner, CREATE, self.confirmed_ms)?.or(is_new_shop.then_some("has become a shop"));
+        Ok(why.map(|why| {
+            format!("the account {} {why}. Remove the webhook, or resume it if you trust its address", owner.id)
+        }))
+    }
+
+    /// Makes it active. Its owner stays, unless their access is gone.
+    pub fn resume(&mut self, connection: &Connection, by: &Principal, now_ms: i64) -> Result<(), StoreError> {
+        (self.state, self.trouble, self.confirmed_ms) = (ACTIVE.to_owned(), String::new(), now_ms);
+        if self.lapse(connection)?.is_some() {
+            self.owner = by.to_string();
+        }
+        Ok(())
+    }
+
     /// The sales channel whose orders it hears of, by its shop's current role; empty: all.
     pub fn channel(&self, connection: &Connection) -> Result<String, StoreError> {
         Ok(Shop::named(connection, &self.shop)?.map(|shop| shop.channel).unwrap_or_default())
@@ -89,7 +124,7 @@ impl Endpoint {
 
 from_row! { Lane { event, tries, due_ms, failed_ms, more } }
 from_row! { |row| Endpoint {
-    id, url, state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms, created_ms, revision, shop,
+    id, url, state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms, created_ms, revision, shop, owner, confirmed_ms,
     types: row.get::<String>("types")?.split_whitespace().map(str::to_owned).collect(),
 } }
 
@@ -101,13 +136,26 @@ pub fn get(connection: &Connection, id: &str) -> Result<Option<Endpoint>, StoreE
     connection.optional("SELECT * FROM webhook WHERE id = ?1", params![id])
 }
 
+/// The active endpoints whose owners have lost their access, as they are once disabled.
+pub fn lapsed(connection: &Connection) -> Result<Vec<Endpoint>, StoreError> {
+    let mut lapsed = Vec::new();
+    for endpoint in all(connection)?.into_iter().filter(|endpoint| endpoint.state == ACTIVE) {
+        lapsed.extend(endpoint.lapse(connection)?.map(|trouble| Endpoint {
+            state: DISABLED.to_owned(),
+            trouble,
+            ..endpoint
+        }));
+    }
+    Ok(lapsed)
+}
+
 /// Writes an endpoint that people changed, which restarts its sender.
 pub fn put(connection: &Connection, endpoint: &Endpoint) -> Result<(), StoreError> {
     let Endpoint { id, url, types, state, trouble, secret, old_secret, .. } = endpoint;
-    let Endpoint { old_until_ms, cursor, delivered_ms, created_ms, revision, shop, .. } = endpoint;
+    let Endpoint { old_until_ms, cursor, delivered_ms, created_ms, revision, shop, owner, confirmed_ms, .. } = endpoint;
     let row = columns! {
         id, url, types: types.join(" "), state, trouble, secret, old_secret, old_until_ms, cursor, delivered_ms,
-        created_ms, revision: revision + 1, shop,
+        created_ms, revision: revision + 1, shop, owner, confirmed_ms,
     };
     connection.upsert("webhook", &["id"], row)
 }
@@ -162,4 +210,55 @@ pub fn keep(
     }
     put_lanes(connection, &endpoint.id, line.lanes())?;
     Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::store::audit;
+    use kit::testing::History;
+
+    use super::*;
+    use crate::CAPABILITIES;
+
+    #[test]
+    fn an_endpoint_of_an_earlier_release_lapses_with_its_creators_access_until_it_is_resumed() {
+        let log = |action: &str, subject: &str| {
+            format!(
+                "INSERT INTO action (time_ms, by, action, subject) VALUES (20, 'user/olga', '{action}', '{subject}');"
+            )
+        };
+        let replaced = log("access.revoked", "agency password");
+        let [agency, olga] = ["system/agency", "user/olga"].map(|name| Principal::parse(name).unwrap());
+        for (change, why, next_owner) in [
+            ("UPDATE account SET closed = 1".to_owned(), Some("is closed"), &olga),
+            ("UPDATE account SET roles = 'buyer'".to_owned(), Some("has lost its role"), &olga),
+            ("UPDATE account SET roles = 'shop@web'".to_owned(), Some("has become a shop"), &olga),
+            (replaced.clone(), Some("had a key revoked"), &agency),
+            (log("access.revoked", "agency link or old key"), Some("had a key revoked"), &agency),
+            (format!("{replaced}{}", log("key.overlap_began", "agency")), None, &agency),
+        ] {
+            let history = History::of(
+                CAPABILITIES,
+                "ALTER TABLE webhook DROP COLUMN owner; ALTER TABLE webhook DROP COLUMN confirmed_ms;
+                 INSERT INTO account (name, system, roles, salt, secret, closed, created_ms) VALUES ('agency', 1, 'order-router', x'', x'01', 0, 0);
+                 INSERT INTO webhook VALUES ('erp', '', '', 'active', '', x'', NULL, 0, 0, 0, 10, 1, '');",
+            );
+            let connection = history.open();
+            audit::record_at(&connection, 10, &agency, "webhook.created", "erp").unwrap();
+            connection.execute_batch(OWNERS).unwrap();
+            assert_eq!(lapsed(&connection).unwrap(), []);
+
+            connection.execute_batch(&change).unwrap();
+            let trouble = lapsed(&connection).unwrap().pop().map(|endpoint| endpoint.trouble);
+            let cause = trouble.as_deref().and_then(|text| text.strip_prefix("the account agency ")?.split('.').next());
+            assert_eq!(cause, why, "{change}");
+            let mut endpoint = get(&connection, "erp").unwrap().unwrap();
+            endpoint.resume(&connection, &olga, 30).unwrap();
+            assert_eq!(
+                (endpoint.lapse(&connection).unwrap(), endpoint.owner),
+                (None, next_owner.to_string()),
+                "{change}"
+            );
+        }
+    }
 }

@@ -223,6 +223,8 @@ impl WebhookService for Endpoints {
                 url,
                 types: types_for(shop.as_ref(), types)?,
                 shop: shop.map(|shop| shop.name).unwrap_or_default(),
+                owner: by.to_string(),
+                confirmed_ms: now_ms(),
                 state: ACTIVE.to_owned(),
                 trouble: String::new(),
                 secret,
@@ -267,6 +269,7 @@ impl WebhookService for Endpoints {
     async fn replay_webhook(&self, request: Request<ReplayWebhookRequest>) -> Reply<ReplayWebhookResponse> {
         let by = self.desk.by(&request)?;
         let ReplayWebhookRequest { webhook_id, after, since_time_ms } = request.into_inner();
+        let caller = by.clone();
         let replay = move |connection: &Connection, mut endpoint: Endpoint| {
             let lanes = match start(connection, &after, since_time_ms)? {
                 Some(cursor) => {
@@ -280,7 +283,7 @@ impl WebhookService for Endpoints {
                     line.lanes().clone()
                 }
             };
-            (endpoint.state, endpoint.trouble) = (ACTIVE.to_owned(), String::new());
+            endpoint.resume(connection, &caller, now_ms())?;
             endpoints::put(connection, &endpoint)?;
             endpoints::put_lanes(connection, &endpoint.id, &lanes)?;
             Ok(message(connection, endpoint)?)

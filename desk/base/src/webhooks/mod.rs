@@ -84,7 +84,14 @@ impl Capability for Webhooks {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[log::MIGRATION, endpoints::MIGRATION, availability::MIGRATION, items::MIGRATION, endpoints::OF_SHOPS]
+        &[
+            log::MIGRATION,
+            endpoints::MIGRATION,
+            availability::MIGRATION,
+            items::MIGRATION,
+            endpoints::OF_SHOPS,
+            endpoints::OWNERS,
+        ]
     }
 
     fn settings(&self) -> Option<Section> {

@@ -156,6 +156,14 @@ struct Dispatcher {
 impl Dispatcher {
     async fn turn(&mut self) -> Result<Pace, Cause> {
         let Self { sender, head, want_stock, want_items, senders, running } = self;
+        if !sender.desk.readers.read(|connection| Ok(endpoints::lapsed(connection)?)).await?.is_empty() {
+            let disable = |connection: &Connection| {
+                Ok(endpoints::lapsed(connection)?
+                    .iter()
+                    .try_for_each(|endpoint| endpoints::put(connection, endpoint))?)
+            };
+            sender.desk.writer.run(disable).await?;
+        }
         let read = |connection: &Connection| Ok((endpoints::all(connection)?, log::head(connection)?.number));
         let (mut all, last) = sender.desk.readers.read(read).await?;
         // One that is paused gets the changes of that time later.
@@ -269,10 +277,14 @@ impl Serving {
             }
             let (after, endpoint) = (self.line.cursor(), Arc::clone(&self.endpoint));
             let read = move |connection: &Connection| {
+                // The dispatcher disables it a moment later. No event since may leave meanwhile.
+                if endpoint.lapse(connection)?.is_some() {
+                    return Ok(None);
+                }
                 let page = log::after(connection, after, &endpoint.types, &endpoint.channel(connection)?, None, PAGE)?;
-                Ok((page, log::head(connection)?.number))
+                Ok(Some((page, log::head(connection)?.number)))
             };
-            let (page, head) = self.sender.desk.readers.read(read).await?;
+            let Some((page, head)) = self.sender.desk.readers.read(read).await? else { return Ok(()) };
             let end = head.min(log::horizon(after, None));
             self.read_to = page.get(PAGE - 1).map_or(end, |entry| entry.number);
             self.page = page.into();
