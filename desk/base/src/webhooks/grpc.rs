@@ -99,7 +99,8 @@ fn events(
     }
     let is_full = found.len() > size;
     found.truncate(size);
-    let events = found.iter().map(|entry| log::event(connection, entry, types)).collect::<Result<Vec<_>, _>>()?;
+    let events =
+        found.iter().map(|entry| log::event(connection, entry, types, channel)).collect::<Result<Vec<_>, _>>()?;
     // A page with room also covers the examined events of other types.
     let (head, horizon) = (log::head(connection)?, log::horizon(first, subject));
     let cursor = match events.last() {
@@ -132,7 +133,7 @@ fn message(connection: &Connection, endpoint: Endpoint) -> Result<Webhook, Store
     let mut late = Vec::new();
     for lane in lanes.values().filter(|lane| lane.tries > 0) {
         let Some(entry) = log::find(connection, lane.event)? else { continue };
-        let event = log::event(connection, &entry, &endpoint.types)?;
+        let event = log::event(connection, &entry, &endpoint.types, &endpoint.channel(connection)?)?;
         let (event_id, r#type, tries) = (event.id, event.r#type, lane.tries);
         late.push((lane.event, LateEvent { event_id, r#type, tries, next_time_ms: lane.due_ms }));
     }
@@ -328,7 +329,7 @@ mod tests {
         const RARE: [u64; 4] = [log::EXAMINED, log::EXAMINED + 1, log::EXAMINED + 2, ROWS - 1];
         let numbers = RARE.map(|number| number.to_string()).join(", ");
         let history = History::of(CAPABILITIES, &format!(
-            "INSERT INTO event SELECT n, NULL, iif(n IN ({numbers}), 'rare', 'usual'), 'item ' || n, n / 7, x'' FROM series;
+            "INSERT INTO event SELECT n, NULL, iif(n IN ({numbers}), 'rare', 'usual'), 'item ' || n, n / 7, x'', 0 FROM series;
              UPDATE event_head SET number = {ROWS}, heard_ms = {ROWS} / 7;"
         ));
         let (file, mut after, mut pages) = (history.open(), String::new(), Vec::new());

@@ -39,6 +39,20 @@ CREATE TABLE event_head (
 INSERT INTO event_head (id, number, heard_ms, fact) VALUES (1, 0, 0, 0);
 ";
 
+pub const AUDIENCES: &str = "
+-- 0: for all. 1: it came before its order, and is not for readers of one channel. 2: its copy for those, after the order's first event.
+ALTER TABLE event ADD COLUMN audience INTEGER NOT NULL DEFAULT 0;
+";
+
+/// Values of the column `audience`.
+const EARLY: i64 = 1;
+const COPY: i64 = 2;
+
+/// The audience that a reader of this channel (empty: all) does not belong to.
+fn hidden_from(channel: &str) -> i64 {
+    if channel.is_empty() { COPY } else { EARLY }
+}
+
 /// Most events that one read examines.
 pub const EXAMINED: u64 = 20_000;
 
@@ -106,7 +120,7 @@ fn add(
     let (fact, data) = content;
     let sql = "INSERT INTO event (number, fact, type, subject, heard_ms, data) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
     connection.execute(sql, params![number, fact, kind, subject, heard_ms, data])?;
-    let fact = fact.unwrap_or(head.fact);
+    let fact = fact.unwrap_or(0).max(head.fact);
     connection
         .execute("UPDATE event_head SET number = ?1, heard_ms = ?2, fact = ?3", params![number, heard_ms, fact])?;
     Ok(Head { number, heard_ms, fact })
@@ -133,23 +147,38 @@ pub fn add_facts(connection: &Connection, run: &[Arrived<'_>]) -> Result<(), Sto
         let Some(subject) = subject_of(connection, arrived)? else { return Ok(None) };
         let stored =
             if matches!(arrived.fact, Fact::OrderPromised(_)) { last_promise(connection, &subject)? } else { None };
-        Ok(Some((subject, stored)))
+        let is_placed = matches!(arrived.fact, Fact::OrderPlaced(placed) if !placed.adds);
+        let early = if is_placed { early_events(connection, &subject)? } else { Vec::new() };
+        Ok(Some((subject, stored, early)))
     })?;
     // Promises of this run that yielded an event.
     let mut told = BTreeMap::new();
     for (arrived, subject) in run.into_iter().zip(subjects) {
-        let Some((subject, stored)) = subject else { continue };
+        let Some((subject, stored, early)) = subject else { continue };
         let promise = match arrived.fact {
             Fact::OrderPromised(now) => TellsPromise::of(told.get(&subject).copied().or(stored.as_ref()), now),
             _ => TellsPromise::Nothing,
         };
         let Some(data) = data_of(arrived.participant, arrived.fact, order_of(&subject), promise) else { continue };
         head = add(connection, head, type_of(&data), &subject, (Some(arrived.id), None))?;
+        for entry in early {
+            head = add(connection, head, &entry.kind, &subject, (entry.fact, entry.data))?;
+            for (number, audience) in [(entry.number, EARLY), (head.number, COPY)] {
+                connection.execute("UPDATE event SET audience = ?2 WHERE number = ?1", params![number, audience])?;
+            }
+        }
         if let Fact::OrderPromised(now) = arrived.fact {
             told.insert(subject, now);
         }
     }
     Ok(())
+}
+
+/// The events of an order whose channel was not known so far. A restored coordinator may place an order again.
+fn early_events(connection: &Connection, order_id: &str) -> Result<Vec<Entry>, StoreError> {
+    let events: Vec<Entry> =
+        connection.all("SELECT * FROM event WHERE subject = ?1 ORDER BY number", params![order_id])?;
+    Ok(if events.iter().any(|entry| entry.kind == "order.placed") { Vec::new() } else { events })
 }
 
 /// The order that a subject names; empty: the subject is not an order.
@@ -215,10 +244,10 @@ pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data
 }
 
 /// An event's sequence number within its subject, counting only events of these types.
-fn sequence(connection: &Connection, entry: &Entry, types: &[String]) -> Result<u64, StoreError> {
-    let sql = "SELECT count(*) FROM event WHERE subject = ?1 AND number <= ?2 \
+fn sequence(connection: &Connection, entry: &Entry, types: &[String], channel: &str) -> Result<u64, StoreError> {
+    let sql = "SELECT count(*) FROM event WHERE subject = ?1 AND number <= ?2 AND audience <> ?4 \
                AND (?3 = '[]' OR type IN (SELECT value FROM json_each(?3)))";
-    connection.one(sql, params![entry.subject, entry.number, to_json(&types)?])
+    connection.one(sql, params![entry.subject, entry.number, to_json(&types)?, hidden_from(channel)])
 }
 
 /// The last number that [`after`] examines. A rare type must not make one read walk the whole log.
@@ -228,7 +257,8 @@ pub fn horizon(number: u64, subject: Option<&str>) -> u64 {
 
 /// Events after a number, up to its [`horizon`]: of these types (none: all), and of one subject where it is named.
 ///
-/// A `channel` leaves out the orders of other sales channels. An event that arrives before its order passes: skipping it would lose it for good.
+/// A `channel` leaves out the orders of other sales channels. An event that arrives before its order is left out too, and is copied
+/// behind the order's first event. So it is not lost, and an order that never arrives holds up no other.
 pub fn after(
     connection: &Connection,
     number: u64,
@@ -241,13 +271,16 @@ pub fn after(
     let in_channel = if channel.is_empty() {
         ""
     } else {
-        "AND NOT EXISTS (SELECT 1 FROM placed_order WHERE order_id = event.subject AND channel <> ?5)"
+        "AND (subject LIKE '% %' OR EXISTS (SELECT 1 FROM placed_order WHERE order_id = event.subject AND channel = ?5))"
     };
     let sql = format!(
-        "SELECT * FROM event WHERE {of} number > ?1 AND number <= ?6 {in_channel} \
+        "SELECT * FROM event WHERE {of} number > ?1 AND number <= ?6 AND audience <> ?7 {in_channel} \
          AND (?2 = '[]' OR type IN (SELECT value FROM json_each(?2))) ORDER BY number LIMIT ?3"
     );
-    connection.all(&sql, params![number, to_json(&types)?, size, subject, channel, horizon(number, subject)])
+    connection.all(
+        &sql,
+        params![number, to_json(&types)?, size, subject, channel, horizon(number, subject), hidden_from(channel)],
+    )
 }
 
 /// One event; `None`: a later event of its subject replaced it.
@@ -283,13 +316,13 @@ fn event_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> Strin
     format!("evt_{}_{epoch}_{seq}", feed.replace('/', "-"))
 }
 
-/// The event as sent to a subscriber of these types.
-pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result<Event, StoreError> {
+/// The event as sent to a subscriber of these types and this channel.
+pub fn event(connection: &Connection, entry: &Entry, types: &[String], channel: &str) -> Result<Event, StoreError> {
     let cursor = Cursor { heard_ms: entry.heard_ms, number: entry.number }.to_string();
     if let Some(data) = &entry.data {
         let event: Event = decode(data)?;
         // Of an item only the latest event is kept, with its number.
-        let sequence = if event.sequence == 0 { sequence(connection, entry, types)? } else { event.sequence };
+        let sequence = if event.sequence == 0 { sequence(connection, entry, types, channel)? } else { event.sequence };
         return Ok(Event { cursor, sequence, ..event });
     }
     let sql = "SELECT participant, destination, epoch, fact.seq AS seq, body FROM fact \
@@ -307,7 +340,7 @@ pub fn event(connection: &Connection, entry: &Entry, types: &[String]) -> Result
         id: event_id(&participant, &destination, epoch, seq),
         r#type: entry.kind.clone(),
         timestamp: moment::text(body.time_ms),
-        sequence: sequence(connection, entry, types)?,
+        sequence: sequence(connection, entry, types, channel)?,
         cursor,
         data,
     })
@@ -374,7 +407,7 @@ mod tests {
         let told = |types: &[&str]| -> Vec<Event> {
             let types: Vec<_> = types.iter().map(|name| (*name).to_owned()).collect();
             let entries = after(connection, 0, &types, "", Some("W-1"), 10).unwrap();
-            entries.iter().map(|entry| event(connection, entry, &types).unwrap()).collect()
+            entries.iter().map(|entry| event(connection, entry, &types, "").unwrap()).collect()
         };
         let all = told(&[]);
         let types: Vec<_> = all.iter().map(|event| event.r#type.as_str()).collect();
@@ -396,5 +429,30 @@ mod tests {
         }
         assert_eq!(waiting(connection, 1, &[], 10).unwrap(), 2);
         assert_eq!(["web", "trade"].map(|channel| after(connection, 0, &[], channel, None, 10).unwrap().len()), [3, 0]);
+    }
+
+    #[test]
+    fn an_event_before_its_order_waits_for_the_orders_channel() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        let feed = FeedId { participant: "coordinator/1".to_owned(), destination: "desk/main".to_owned(), epoch: 1 };
+        let mut head = FeedHead::START;
+        let mut hear = |fact| {
+            let entry = head.append(&feed, &EntryBody { fact: Some(fact), ..EntryBody::default() });
+            take_entries(connection, CAPABILITIES, &feed, &[entry]).unwrap();
+        };
+        let told = |channel: &str| -> Vec<String> {
+            let entries = after(connection, 0, &[], channel, None, 10).unwrap();
+            let events = entries.iter().map(|entry| event(connection, entry, &[], channel).unwrap());
+            events.map(|event| format!("{} {}", event.sequence, event.r#type)).collect()
+        };
+        let [placed, _, _, held] = facts();
+        hear(held);
+        assert_eq!(["", "web", "trade"].map(|channel| told(channel).len()), [1, 0, 0]);
+        hear(placed);
+        assert_eq!(told(""), ["1 order.held", "2 order.placed"]);
+        assert_eq!(told("web"), ["1 order.placed", "2 order.held"]);
+        assert!(told("trade").is_empty());
     }
 }

@@ -91,6 +91,7 @@ impl Capability for Webhooks {
             items::MIGRATION,
             endpoints::OF_SHOPS,
             endpoints::OWNERS,
+            log::AUDIENCES,
         ]
     }
 

@@ -299,7 +299,7 @@ impl Serving {
                 // Its secret may be a new one.
                 let (entry, to) = (log::find(connection, number)?, endpoints::get(connection, &to.id)?);
                 let (Some(entry), Some(to)) = (entry, to) else { return Ok(None) };
-                Ok(Some((log::event(connection, &entry, &to.types)?, to)))
+                Ok(Some((log::event(connection, &entry, &to.types, &to.channel(connection)?)?, to)))
             };
             let outcome = match sender.desk.readers.read(read).await {
                 Ok(Some((event, to))) => sender.deliver(&to, &event).await,
