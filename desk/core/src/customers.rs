@@ -161,6 +161,21 @@ pub fn updated(known: CustomerDetails, new: &CustomerDetails) -> CustomerDetails
     }
 }
 
+/// Applies the details of a guest's order, which only its e-mail address ties to a known customer. Returns the customer, and the order's own details.
+///
+/// Anybody can type that address, so the guest only fills blanks, and under another name not even those.
+#[must_use]
+pub fn with_guest(known: &CustomerDetails, given: &CustomerDetails) -> (CustomerDetails, CustomerDetails) {
+    let mut own = updated(known.clone(), given);
+    if email_of(&own) == email_of(known) {
+        own.email.clone_from(&known.email);
+    }
+    if known.name.is_empty() || squashed(&known.name) == squashed(&own.name) {
+        return (updated(own.clone(), known), own);
+    }
+    (known.clone(), CustomerDetails { phone: given.phone.clone(), ..own })
+}
+
 /// Whether both have an address, with the same country and postal code.
 #[must_use]
 pub fn is_same_place(one: &CustomerDetails, other: &CustomerDetails) -> bool {
@@ -294,5 +309,20 @@ mod tests {
         let known = details("J. Example", "j@example.com", "");
         let new = updated(known, &details("", "", "01632 960145"));
         assert_eq!(new, details("J. Example", "j@example.com", "01632 960145"));
+    }
+
+    #[test]
+    fn a_guest_fills_blanks_only_under_the_customers_name() {
+        let jo = |phone| details("Jo Example", "jo@example.com", phone);
+        let sam = |phone| details("Sam Other", "jo@example.com", phone);
+        for (known, given, customer, own) in [
+            (jo(""), details("Jo Example", "JO@example.com", "222222"), jo("222222"), jo("222222")),
+            (jo("111111"), jo("222222"), jo("111111"), jo("222222")),
+            (jo("111111"), details("", "jo@example.com", ""), jo("111111"), jo("111111")),
+            (jo(""), sam("222222"), jo(""), sam("222222")),
+            (jo("111111"), sam(""), jo("111111"), sam("")),
+        ] {
+            assert_eq!(with_guest(&known, &given), (customer, own), "{given:?}");
+        }
     }
 }

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use desk_base::order_facts;
 use kit::keys::Keys;
 use kit::store::{Connection, StoreError};
-use stockmesh_desk_core::customers::{is_same_place, updated};
+use stockmesh_desk_core::customers::{is_same_place, updated, with_guest};
 use stockmesh_proto::desk::v1::CustomerDetails;
 
 use super::changes::changed;
 use super::recipient;
-use super::tables::{CustomerRow, aliases, get, noted, noted_orders, put, set_recipient};
+use super::tables::{CustomerRow, aliases, get, noted, noted_orders, put, put_recipient, set_guest, set_recipient};
 use crate::shipping;
 
 /// Orders of a customer that were placed at the coordinator directly, and have no record here.
@@ -101,6 +101,38 @@ pub fn after_order(
     Ok(())
 }
 
+/// Records a guest's order for a known customer. Details that differ from the customer's stay with the order. `recipient`: somebody else who gets it.
+pub fn note_guest(
+    connection: &Connection,
+    keys: &Keys,
+    (order_id, named): (&str, &str),
+    known: &CustomerRow,
+    given: &CustomerDetails,
+    recipient: Option<&CustomerDetails>,
+) -> Result<(), StoreError> {
+    let (_, mut own) = with_guest(&known.details, given);
+    let differs = own != known.details;
+    put_recipient(connection, keys, order_id, named, recipient.or(differs.then_some(&own)), false)?;
+    if own.email == known.details.email {
+        // So that a correction of the customer's e-mail address reaches the order's mails.
+        own.email.clear();
+    }
+    if differs { set_guest(connection, keys, order_id, &known.reference, &own) } else { Ok(()) }
+}
+
+/// Like [`after_order`], for a guest's order.
+pub fn after_guest(
+    connection: &Connection,
+    keys: &Keys,
+    (order_id, for_customer): (&str, bool),
+    before: &CustomerRow,
+    given: &CustomerDetails,
+    now_ms: i64,
+) -> Result<(), StoreError> {
+    let (filled, own) = with_guest(&before.details, given);
+    after_order(connection, keys, (order_id, for_customer && own == filled), before, &filled, now_ms)
+}
+
 /// Orders of a customer that would lose their address by an erasure.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Undelivered {
@@ -137,7 +169,8 @@ mod tests {
     use stockmesh_proto::feed::v1::{EntryBody, OrderLineCancelled, OrderPlaced};
     use stockmesh_types::FeedId;
 
-    use super::super::tables::{merge, put_recipient};
+    use super::super::orderer;
+    use super::super::tables::merge;
     use super::*;
 
     struct Shop {
@@ -239,6 +272,25 @@ mod tests {
         let corrected = at("11 Dock Road", "L1 8JQ");
         shop.edit(&corrected);
         assert_eq!([shop.goes_to("first"), shop.goes_to("second")], [work(), corrected]);
+    }
+
+    #[test]
+    fn a_guests_details_stay_with_the_order_also_through_a_merge() {
+        let shop = Shop::new();
+        let (connection, keys) = (shop.store.connection(), &shop.keys);
+        let guest = CustomerDetails { name: "Sam Other".to_owned(), ..work() };
+        let friend = at("1 Dock Road", "L1 8JQ");
+        for (order_id, given, to) in [("own", &guest, None), ("gift", &guest, Some(&friend)), ("moved", &work(), None)]
+        {
+            note_guest(connection, keys, (order_id, "c-1"), &shop.known(), given, to).unwrap();
+            after_guest(connection, keys, (order_id, to.is_none()), &shop.known(), given, 20).unwrap();
+        }
+        assert_eq!((shop.known().details, shop.both_go_to()), (home(), [home(), home()]));
+        put(connection, keys, "c-2", &home(), 30).unwrap();
+        merge(connection, keys, "c-2", "c-1").unwrap();
+        assert_eq!(["own", "gift", "moved"].map(|order_id| shop.goes_to(order_id)), [guest, friend, work()]);
+        let greeted = |order_id: &str| orderer(connection, keys, order_id, "c-1").unwrap().unwrap().name;
+        assert_eq!(["here", "own", "gift"].map(greeted), ["J. Example", "Sam Other", "Sam Other"]);
     }
 
     #[test]

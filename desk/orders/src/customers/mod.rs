@@ -28,6 +28,7 @@ use kit::store::{Arrived, Connection, KeyedTables, StoreError, params};
 use kit::web::Search;
 use kit::web::request::Visitor;
 use kit::{Capability, Desk, StartError, TypeMap};
+use stockmesh_desk_core::customers::updated;
 use stockmesh_proto::desk::v1::{CustomerDetails, GetDeskStatusResponse};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
@@ -84,6 +85,7 @@ ALTER TABLE customer ADD COLUMN customer_group TEXT NOT NULL DEFAULT '';
 CREATE INDEX customer_by_group ON customer (customer_group);
 ",
     moves::MIGRATION,
+    "ALTER TABLE recipient ADD COLUMN guest BLOB; -- encrypted as `details`: who ordered; null: the customer as stored",
 ];
 
 impl Capability for Customers {
@@ -206,6 +208,19 @@ pub(crate) fn name(connection: &Connection, keys: &Keys, reference: &str) -> Res
 /// A customer's name, address, e-mail address and phone number; `None`: nothing is known of them, or they were erased.
 pub fn details(connection: &Connection, keys: &Keys, reference: &str) -> Result<Option<CustomerDetails>, StoreError> {
     Ok(tables::get(connection, keys, reference)?.map(|known| known.details))
+}
+
+/// Who placed an order, for its mails: its customer, with the details that they gave as a guest.
+pub fn orderer(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    customer: &str,
+) -> Result<Option<CustomerDetails>, StoreError> {
+    // Before the `?`, so that both queries share a round trip.
+    let guest = tables::guest(connection, keys, order_id);
+    let (known, guest) = (details(connection, keys, customer)?, guest?.unwrap_or_default());
+    Ok(known.map(|known| updated(known, &guest)))
 }
 
 /// The recipient of an order: its customer, or somebody whom they named.

@@ -224,11 +224,11 @@ pub fn merge(connection: &Connection, keys: &Keys, reference: &str, merged: &str
             let details = row.get::<Option<Vec<u8>>>(column)?.map(|text| opened(keys, &from, &about, &text));
             details.transpose()?.map(|details| sealed(keys, &to, &about, &details)).transpose()
         };
-        Ok((row.get::<String>("order_id")?, again("details")?, again("earlier")?))
+        Ok((row.get::<String>("order_id")?, again("details")?, again("earlier")?, again("guest")?))
     };
-    let sql = "SELECT order_id, details, earlier FROM recipient WHERE reference = ?1";
-    for (order_id, details, earlier) in connection.all_with(sql, params![merged], read)? {
-        connection.update("recipient", &["order_id"], columns! { order_id, reference, details, earlier })?;
+    let sql = "SELECT order_id, details, earlier, guest FROM recipient WHERE reference = ?1";
+    for (order_id, details, earlier, guest) in connection.all_with(sql, params![merged], read)? {
+        connection.update("recipient", &["order_id"], columns! { order_id, reference, details, earlier, guest })?;
     }
     let sql = "UPDATE customer SET customer_group = ?2 WHERE reference = ?1 AND customer_group = ''";
     connection.execute(sql, params![reference, group_of(connection, merged)?])?;
@@ -357,6 +357,28 @@ pub fn recipient(connection: &Connection, keys: &Keys, order_id: &str) -> Result
     let Some((reference, Some(details))) = row else { return Ok(None) };
     let Some(salt) = salt(connection, &reference)? else { return Ok(None) };
     opened(keys, &salt, &of_order(order_id), &details).map(Some)
+}
+
+/// Keeps the details that a guest gave with a recorded order. `reference`: the customer's main one.
+pub fn set_guest(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    reference: &str,
+    details: &CustomerDetails,
+) -> Result<(), StoreError> {
+    let salt = salt(connection, reference)?.ok_or_else(|| damaged("an order's customer is gone"))?;
+    let guest = sealed(keys, &salt, &of_order(order_id), details)?;
+    connection.update("recipient", &["order_id"], columns! { order_id, guest })
+}
+
+/// The details of [`set_guest`].
+pub fn guest(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Option<CustomerDetails>, StoreError> {
+    let sql = "SELECT salt, guest FROM recipient JOIN customer ON customer.reference = recipient.reference \
+               WHERE order_id = ?1 AND guest IS NOT NULL";
+    connection.optional_with(sql, params![order_id], |row| {
+        opened(keys, &row.get::<Vec<u8>>("salt")?, &of_order(order_id), &row.get::<Vec<u8>>("guest")?)
+    })
 }
 
 /// Deletes the record of a refused order, and any customer created with it. A customer with other orders, changes or merged references is kept.

@@ -123,7 +123,7 @@ struct Sources {
 fn sources(connection: &Connection, desk: &Desk, facts: &[Told]) -> Result<Sources, StoreError> {
     let Some(order) = placed(facts) else { return Ok(Sources::default()) };
     // All are asked before the first `?`, so that they share a round trip.
-    let details = customers::details(connection, &desk.keys, customer_of(order));
+    let details = customers::orderer(connection, &desk.keys, &order.order_id, customer_of(order));
     let (link, texts) = (customer_portal::link(connection, desk, &order.order_id), texts(connection));
     let exchange =
         exchanges::of_order(connection, &order.order_id)?.into_iter().find(|one| one.new_order_id == order.order_id);

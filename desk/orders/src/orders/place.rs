@@ -29,7 +29,7 @@ use stockmesh_types::{OrderId, Reason, Reject};
 use tonic::Status;
 
 use super::destination;
-use crate::customers::addresses::{after_order, while_placing};
+use crate::customers::addresses::{after_guest, after_order, note_guest, while_placing};
 use crate::customers::changes::changed;
 use crate::customers::failover::lost_customer;
 use crate::customers::records::{self, new_reference};
@@ -72,7 +72,7 @@ fn note_order(
     connection: &Connection,
     keys: &Keys,
     order_id: &str,
-    given: &str,
+    (given, is_guest): (&str, bool),
     details: &CustomerDetails,
     recipient: Option<&CustomerDetails>,
 ) -> Result<Placement, Stop> {
@@ -83,7 +83,9 @@ fn note_order(
         Some(named) => (get(connection, keys, &named)?, named),
         None => (None, new_reference()?),
     };
-    if let Some(known) = &known {
+    if let Some(known) = known.as_ref().filter(|_| is_guest) {
+        note_guest(connection, keys, (order_id, &named), known, details, recipient)?;
+    } else if let Some(known) = &known {
         put_recipient(connection, keys, order_id, &named, recipient.or(while_placing(known, details).as_ref()), false)?;
     } else {
         if !given.is_empty() {
@@ -209,19 +211,18 @@ async fn note_review(desk: &Desk, credentials: &Credentials, order_id: &str, not
 pub async fn place(
     desk: &std::sync::Arc<Desk>,
     credentials: &Credentials,
-    mut request: PlaceOrderForCustomerRequest,
+    request: PlaceOrderForCustomerRequest,
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
-    let status = match place_with(desk, credentials, request.clone(), &[]).await {
+    let status = match place_with(desk, credentials, request.clone(), &[], None).await {
         Err(status) if known_reason(&status) == Some(Reason::OrderIdReused) => status,
         answer => return answer,
     };
-    let is_unnamed = |order: &&mut Order| order.customer.as_ref().is_none_or(|customer| customer.id.is_empty());
-    let Some(order) = request.order.as_mut().filter(is_unnamed) else { return Err(status) };
+    let is_unnamed = |order: &&Order| order.customer.as_ref().is_none_or(|customer| customer.id.is_empty());
+    let Some(order) = request.order.as_ref().filter(is_unnamed) else { return Err(status) };
     let order_id = order.order_id.clone();
     let lost = desk.readers.read(move |connection| Ok(lost_customer(connection, &order_id)?)).await;
     let Some(id) = lost.map_err(|reject| to_status(&reject))? else { return Err(status) };
-    order.customer = Some(PartyRef { id });
-    Box::pin(place_with(desk, credentials, request, &[])).await
+    Box::pin(place_with(desk, credentials, request, &[], Some(id))).await
 }
 
 /// Like [`place`], for a new order that staff enter. It begins with these holds, and backorders nothing that is phasing out. Shops and files bring
@@ -237,14 +238,16 @@ pub(crate) async fn place_on_hold(
     {
         return Err(to_status(&reject));
     }
-    place_with(desk, credentials, request, holds).await
+    place_with(desk, credentials, request, holds, None).await
 }
 
+/// `lost`: the reference that a guest's order had before a restore.
 async fn place_with(
     desk: &std::sync::Arc<Desk>,
     credentials: &Credentials,
     request: PlaceOrderForCustomerRequest,
     holds: &[HoldReason],
+    lost: Option<String>,
 ) -> Result<PlaceOrderForCustomerResponse, Status> {
     let refused = |reject: Reject| to_status(&reject);
     let mut order = checked(desk, &request).await.map_err(refused)?;
@@ -262,13 +265,14 @@ async fn place_with(
     } = request;
     let (order_id, details) = (order.order_id.clone(), customer.unwrap_or_default());
     let given = order.customer.as_ref().map(|customer| customer.id.clone()).unwrap_or_default();
-    let for_customer = recipient.is_none();
+    let (for_customer, is_guest) = (recipient.is_none(), given.is_empty());
+    let given = lost.unwrap_or(given);
     let (with, id, with_order) = (std::sync::Arc::clone(desk), order_id.clone(), details.clone());
     let keys = keys_of(&desk.keys, &order_id, &given, &details);
     let note = move |connection: &Connection| {
         let may_be_bound = order_quotes::may_be_bound(connection, &id, &price_signature);
         // Before the `?`, so that both queries share a round trip.
-        let noted = note_order(connection, &with.keys, &id, &given, &with_order, recipient.as_ref())?;
+        let noted = note_order(connection, &with.keys, &id, (&given, is_guest), &with_order, recipient.as_ref())?;
         let order = Order { customer: Some(PartyRef { id: noted.named.clone() }), ..order.clone() };
         if noted.fresh {
             discounts::note_codes(connection, &id, &discount_codes)?;
@@ -321,7 +325,8 @@ async fn place_with(
         let placed = move |connection: &Connection| {
             // A customer who was known changes with an order that was taken, and with no other.
             if was_known && let Some(before) = get(connection, &with.keys, &named)? {
-                after_order(connection, &with.keys, (&order_id, for_customer), &before, &details, now_ms())?;
+                let update = if is_guest { after_guest } else { after_order };
+                update(connection, &with.keys, (&order_id, for_customer), &before, &details, now_ms())?;
             }
             set_placed(connection, &order_id)?;
             Ok(audit::record(connection, &by, "order.placed", &order_id)?)
