@@ -436,6 +436,7 @@ reasons! {
     2821 OpeningStockBooked "OPENING_STOCK_BOOKED" FailedPrecondition "The site has opening stock of the item already, from another import.",
     2701 UnknownGiftCard "UNKNOWN_GIFT_CARD" NotFound "The desk has no gift card of this number.",
     2702 GiftCardShort "GIFT_CARD_SHORT" FailedPrecondition "So much is not left on the gift card, or it is in another currency.",
+    2704 GiftCardBlocked "GIFT_CARD_BLOCKED" FailedPrecondition "The gift card was blocked as lost or stolen.",
     // 2500-2549: the price list.
     2500 UnknownPriceChange "UNKNOWN_PRICE_CHANGE" NotFound "The desk has no such change of prices.",
     2501 PriceChangeDecided "PRICE_CHANGE_DECIDED" FailedPrecondition "The change of prices does not wait for a second person.",

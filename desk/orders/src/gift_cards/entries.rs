@@ -15,7 +15,7 @@ use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved};
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{ExceptionCode, Principal, Reason, Reject};
 
-use super::{STORE_CREDIT, Settings, holds, put_back, stored};
+use super::{STORE_CREDIT, Settings, blocks, holds, put_back, stored};
 
 pub const EXPIRED: &str = "expired";
 /// Cause of an order's payments and refunds.
@@ -60,6 +60,11 @@ pub fn in_state(connection: &Connection, state: &str) -> Result<Vec<Entry>, Stor
 /// The latest entries of a card.
 pub fn of_card(connection: &Connection, card: &[u8]) -> Result<Vec<Entry>, StoreError> {
     select(connection, "SELECT * FROM gift_card_entry WHERE card = ?1 ORDER BY number DESC LIMIT ?2", &card)
+}
+
+/// The last characters of a card's number; empty: no till has seen it.
+pub fn ending(connection: &Connection, card: &[u8]) -> Result<String, StoreError> {
+    connection.one("SELECT coalesce(max(ending), '') FROM gift_card_entry WHERE card = ?1", params![card])
 }
 
 /// Stores an entry once. One with its `card` is booked already.
@@ -139,6 +144,13 @@ pub fn settle(
     {
         let card = holds::card_of(keys, &moved.sealed);
         holds::end(connection, &moved, number, card.as_deref())?;
+        // A refund to the original payment names a replaced card. So does a sale that arrives late.
+        let spent_ms = if moved.amount_minor < 0 { time_ms } else { 0 };
+        let successor = card.clone().map(|card| blocks::successor(connection, card, spent_ms)).transpose()?;
+        if successor != card {
+            connection.update("gift_card_entry", &["number"], columns! { number, ending: "" })?;
+        }
+        let card = successor;
         let state = if state == "writing-off" || reverses_write_off(connection, &moved)? {
             reports.push((moved.report(PaymentMove::CardWrittenOff, ""), String::new()));
             "written-off"

@@ -57,7 +57,7 @@ pub fn hold(connection: &Connection, keys: &Keys, request: &HoldCardsRequest) ->
         let (own_minor, mut known) = (own_minor.unwrap_or(0), stored(connection, &card)?.ok_or_else(unknown)?);
         known.held_minor -= own_minor;
         if *for_void {
-            known.frozen_minor = 0;
+            (known.frozen_minor, known.blocked) = (0, false);
         }
         match known.check_covers(currency_code, asked_minor) {
             Err(short) if *for_void => {

@@ -6,6 +6,7 @@
 //!
 //! Must not know: the payments of orders, the books.
 
+mod blocks;
 pub(crate) mod entries;
 mod freezes;
 mod grpc;
@@ -25,6 +26,7 @@ use kit::problems::Source;
 use kit::store::{Arrived, Connection, Stop, StoreError, from_row, params};
 use kit::web::Icon;
 use kit::web::page::Destination;
+use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk};
 use stockmesh_desk_core::gift_cards::{CardMove, card_moves};
 use stockmesh_proto::common::v1::Money;
@@ -37,6 +39,8 @@ use stockmesh_service::card_seal;
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
+
+pub(crate) use blocks::successor;
 
 /// Program of store credit.
 const STORE_CREDIT: &str = "StoreCredit";
@@ -98,6 +102,7 @@ ALTER TABLE gift_card ADD COLUMN from_till INTEGER NOT NULL DEFAULT 0;
 -- Business date of a till's fact; empty: none is known.
 ALTER TABLE gift_card_entry ADD COLUMN happened_on TEXT NOT NULL DEFAULT '';
 ",
+    blocks::MIGRATION,
 ];
 
 /// Kind of an order's payment or refund in the restore log.
@@ -189,6 +194,7 @@ impl Capability for GiftCards {
         Router::new()
             .route(pages::ADDRESS, get(pages::show).post(pages::find))
             .route(pages::WRITE_OFF_ADDRESS, post(pages::write_off))
+            .route(pages::CHANGE_ADDRESS, post(pages::change))
             .with_state(Arc::clone(desk))
     }
 
@@ -203,11 +209,16 @@ impl Capability for GiftCards {
         }]
     }
 
+    fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![kit::approvals::Source::stored(&blocks::RULES)]
+    }
+
     fn problems(&self, _: &Desk) -> Vec<Source> {
         vec![Source::new("gift_cards", pages::GET, entries::problems)]
     }
 
     fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
+        blocks::replay(with.connection, entry)?;
         Ok(replay(with.connection, entry)?)
     }
 
@@ -248,7 +259,12 @@ fn unknown() -> Reject {
     Reject::new(Reason::UnknownGiftCard, "no gift card has this number").field("number")
 }
 
+fn blocked() -> Reject {
+    Reject::new(Reason::GiftCardBlocked, "this gift card is blocked").field("number")
+}
+
 struct StoredCard {
+    blocked: bool,
     program: String,
     currency: String,
     balance_minor: i64,
@@ -264,10 +280,13 @@ struct StoredCard {
     frozen_minor: i64,
 }
 
-from_row! { |row| StoredCard { program, currency, balance_minor, expires_on, site, held_minor, owed_minor, frozen_minor: 0 } }
+from_row! { |row| StoredCard { blocked, program, currency, balance_minor, expires_on, site, held_minor, owed_minor, frozen_minor: 0 } }
 
 impl StoredCard {
     fn available_minor(&self) -> i64 {
+        if self.blocked {
+            return 0;
+        }
         (self.balance_minor - self.held_minor - self.owed_minor - self.frozen_minor).max(0)
     }
 
@@ -276,6 +295,9 @@ impl StoredCard {
     }
 
     fn check_covers(&self, currency_code: &str, minor: i64) -> Result<(), Reject> {
+        if self.blocked {
+            return Err(blocked());
+        }
         if self.currency == currency_code && minor <= self.available_minor() {
             return Ok(());
         }
@@ -310,7 +332,7 @@ pub(crate) fn find(connection: &Connection, card: &[u8]) -> Result<Option<GiftCa
 /// Takes an amount off a card. A number that is not known here changes nothing.
 ///
 /// # Errors
-/// [`Reason::GiftCardShort`].
+/// [`Reason::GiftCardShort`], [`Reason::GiftCardBlocked`].
 pub(crate) fn spend(connection: &Connection, card: &[u8], currency_code: &str, minor: i64) -> Result<(), Stop> {
     let Some(known) = stored(connection, card)? else { return Ok(()) };
     known.check_covers(currency_code, minor)?;

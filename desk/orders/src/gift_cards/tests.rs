@@ -11,6 +11,7 @@ use stockmesh_types::{Principal, PrincipalKind};
 use super::*;
 
 const NUMBER: &str = "6006491700001234";
+const NEW_NUMBER: &str = "6006491700009876";
 
 /// A desk with one card, which is valid for a year.
 struct Cards {
@@ -63,6 +64,21 @@ impl Cards {
         let balance = Some(Money { currency_code: "GBP".into(), minor });
         let card = GiftCard { number: NUMBER.into(), program: "Main".into(), balance };
         add(self.store.connection(), &self.keys, &[card]).unwrap();
+    }
+
+    /// Runs a step, which a refusal undoes.
+    fn attempt(&self, step: impl FnOnce(&Connection) -> Result<(), Stop>) -> Option<Reason> {
+        let transaction = self.store.connection().transaction().unwrap();
+        let refusal = reason(step(&transaction));
+        if refusal.is_none() {
+            transaction.commit().unwrap();
+        }
+        refusal
+    }
+
+    fn balances(&self) -> [Option<i64>; 2] {
+        let card = |number: &str| stored(self.store.connection(), &hash(&self.keys, number)).unwrap();
+        [NUMBER, NEW_NUMBER].map(|number| card(number).map(|card| card.balance_minor))
     }
 
     fn balance_and_available(&self) -> (i64, i64) {
@@ -186,4 +202,57 @@ fn a_late_sale_moves_its_card_on_the_day_of_the_sale() {
     GiftCards.apply(connection, &Arrived { id: 1, participant: "node/store-1", body: &body, fact: &fact }).unwrap();
     let reports = entries::settle(connection, &cards.keys, &Settings::default(), |_| String::new()).unwrap();
     assert_eq!((amounts(&reports), reports[0].1.as_str()), (vec![(CardAtTill, 5_000)], "2027-01-31"));
+}
+
+#[test]
+fn a_blocked_card_pays_nothing_and_a_second_person_moves_its_balance() {
+    let cards = Cards::new();
+    let (connection, old) = (cards.store.connection(), hash(&cards.keys, NUMBER));
+    let [dana, stef, erp] = ["user/dana", "user/stef", "system/erp"].map(|name| Principal::parse(name).unwrap());
+    let ask = |number: &str, by: &Principal| blocks::request(connection, &cards.keys, &old, number, by);
+    cards.hear("s-1", LOADED, 5_000);
+    assert_eq!(cards.hold("s-2", 1_000), None);
+    assert_eq!(reason(ask(NEW_NUMBER, &dana).map(drop)), Some(Reason::InvalidValue), "it is not blocked");
+    blocks::block(connection, &old, true, &dana).unwrap();
+    assert_eq!([cards.hold("s-3", 1), reason(spend(connection, &old, "GBP", 1))], [Some(Reason::GiftCardBlocked); 2]);
+
+    let refusals =
+        [(NUMBER, &dana), ("1234", &dana), (NEW_NUMBER, &erp)].map(|(number, by)| reason(ask(number, by).map(drop)));
+    assert_eq!(refusals, [Reason::InvalidValue, Reason::InvalidValue, Reason::NotAllowed].map(Some));
+    let (id, waits) = ask(NEW_NUMBER, &dana).unwrap();
+    let approve = |by: &Principal| cards.attempt(|connection| blocks::decide(connection, &id, true, by));
+    assert_eq!((waits, approve(&dana)), (true, Some(Reason::SamePerson)));
+    assert_eq!(approve(&stef), Some(Reason::GiftCardShort), "a sale holds a part");
+    cards.hear("s-2", SPENT, -1_000);
+    assert_eq!([approve(&stef), approve(&stef)], [None, Some(Reason::InvalidValue)]);
+    assert_eq!(cards.balances(), [Some(0), Some(4_000)]);
+    assert_eq!(reason(blocks::block(connection, &old, false, &dana)), Some(Reason::InvalidValue));
+
+    assert_eq!(cards.hear("s-2", SPEND_VOIDED, 1_000), [(CardAtTill, 1_000)]);
+    assert_eq!(cards.balances(), [Some(0), Some(5_000)]);
+    assert_eq!(amounts(&entries::expire(connection, "2028-02-01").unwrap()), [(CardExpired, -5_000)]);
+}
+
+#[test]
+fn one_person_replaces_a_card_at_once_and_a_restore_does_not_undo_it() {
+    let (cards, olga) = (Cards::new(), Principal::parse("user/olga").unwrap());
+    let (connection, old) = (cards.store.connection(), hash(&cards.keys, NUMBER));
+    kit::approvals::Settings { one_person: true, ..Default::default() }.store(connection).unwrap();
+    cards.hear("s-1", LOADED, 5_000);
+    cards.hear("s-2", SPENT, -1_000);
+    blocks::block(connection, &old, true, &olga).unwrap();
+    assert!(!blocks::request(connection, &cards.keys, &old, NEW_NUMBER, &olga).unwrap().1);
+    assert_eq!(cards.balances(), [Some(0), Some(4_000)]);
+
+    // The backup is older than the card, and the tills' facts come again after the restore log.
+    let lines: Vec<String> = connection.all("SELECT line FROM restore_entry ORDER BY time_ms", params![]).unwrap();
+    connection
+        .execute_batch("DELETE FROM gift_card; DELETE FROM gift_card_entry; DELETE FROM gift_card_replacement;")
+        .unwrap();
+    for line in lines {
+        blocks::replay(connection, &serde_json::from_str(&line).unwrap()).unwrap();
+    }
+    cards.hear("s-1", LOADED, 5_000);
+    cards.hear("s-2", SPENT, -1_000);
+    assert_eq!((cards.balances(), cards.hold("s-3", 1)), ([Some(0), Some(4_000)], Some(Reason::GiftCardBlocked)));
 }

@@ -82,6 +82,7 @@ pub(super) fn refund(connection: &Connection, payment_id: &str, minor: i64) -> R
     let (Some(card), Some(payment)) = (card_of(connection, payment_id)?, tables::find(connection, payment_id)?) else {
         return Ok(false);
     };
+    let card = gift_cards::successor(connection, card, 0)?;
     let is_known =
         is_debited(connection, payment_id)? && gift_cards::put_back(connection, &card, &payment.currency_code, minor)?;
     if is_known {

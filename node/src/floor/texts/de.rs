@@ -56,6 +56,7 @@ pub static TEXTS: Texts = Texts {
         (Reason::DrawerClosed, "Die Lade ist geschlossen: mit Wechselgeld öffnen"),
         (Reason::UnknownNode, "Kein Standort hat diesen Namen"),
         (Reason::GiftCardShort, "Der Gutschein deckt das nicht mehr: seine Zahlung entfernen"),
+        (Reason::GiftCardBlocked, "Dieser Gutschein ist gesperrt: anders bezahlen"),
         (Reason::GiftCardSpent, "Ein Gutschein aus diesem Verkauf wurde benutzt: stattdessen die Ware zurücknehmen"),
         (Reason::GiftCardsOffline, "Gutscheine brauchen die Verbindung zur Zentrale"),
         (Reason::RecipientMissing, "Die Adresse ist noch nicht am Standort angekommen: gleich noch einmal versuchen"),

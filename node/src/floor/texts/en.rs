@@ -26,6 +26,7 @@ pub static TEXTS: Texts = Texts {
         (Reason::ExceedsReturnable, "These goods were returned already, or were not in this purchase"),
         (Reason::UnknownNode, "No site has this name"),
         (Reason::GiftCardShort, "The gift card has less than that now: remove its payment"),
+        (Reason::GiftCardBlocked, "This gift card is blocked: use another tender"),
         (Reason::GiftCardSpent, "A gift card from this sale has been used: return the goods instead"),
         (Reason::GiftCardsOffline, "Gift cards need the link to the office: try again, or use another tender"),
         (Reason::RecipientMissing, "The customer's address has not reached this site yet: try again in a moment"),
