@@ -18,7 +18,8 @@ pub static CONTRACT: LazyLock<Contract> = LazyLock::new(|| {
 });
 
 /// A message of the contract as JSON.
-pub(crate) fn json_of(full_name: &str, message: &impl Message) -> String {
+#[must_use]
+pub fn json_of(full_name: &str, message: &impl Message) -> String {
     let read = CONTRACT.message(full_name).and_then(|of| decode(&of, &message.encode_to_vec()));
     read.map(|read| write(&read)).unwrap_or_default()
 }

@@ -138,6 +138,23 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     let found = ask(&world, "POST /v1/ItemSearchService/FindItems", &headers, r#"{"query": "hood blu"}"#).await;
     assert!(found.contains("HOODIE-BLUE for tests"), "a new item is found at once: {found}");
 
+    let guest = CustomerDetails { name: "Sam Other".into(), phone: "01632 960999".into(), ..customer() };
+    let order = Some(Order { customer: None, ..web_order("CALL-4", &[(MUG, 1)]) });
+    let request = &PlaceOrderForCustomerRequest { order, customer: Some(guest), ..Default::default() };
+    let send = |channel| async move { clients::customers(channel).place_order_for_customer(request.clone()).await };
+    assert_eq!(world.clients.desk().call(send).await.unwrap().customer_id, reference);
+    let form = format!("{cookie}content-type: application/x-www-form-urlencoded\r\n");
+    let data = eventually("the customer's download has their three orders", || async {
+        let answer = ask(&world, &format!("POST /customers/{reference}/download"), &form, "").await;
+        let data =
+            answer.split_once("\r\n\r\n").and_then(|(_, body)| serde_json::from_str::<serde_json::Value>(body).ok());
+        data.filter(|data| data["orders"][2].is_object()).ok_or(answer)
+    })
+    .await;
+    assert_eq!(data["customer"]["details"]["name"], customer().name, "a guest overwrites nobody");
+    let of_guest = data["orders"].as_array().unwrap().iter().find(|one| one["order"]["order_id"] == "CALL-4").unwrap();
+    assert_eq!([&of_guest["guest"]["name"], &of_guest["recipient"]["name"]], ["Sam Other"; 2], "{data}");
+
     let request = &EraseCustomerRequest { customer_id: "a\nb".into() };
     let erase = |channel| async move { clients::customers(channel).erase_customer(request.clone()).await };
     let refused = world.clients.desk().call(erase).await.unwrap_err();

@@ -45,6 +45,11 @@ fn message(text: Text) -> MessageText {
     MessageText { kind: kind.word().to_owned(), on: is_on, subject, text, usual: is_usual, placeholders }
 }
 
+/// All messages about an order, the latest first.
+pub fn of_order(connection: &Connection, order_id: &str) -> Result<Vec<CustomerMessage>, Stop> {
+    Ok(tables::list(connection, order_id, false, None, usize::from(u16::MAX))?.into_iter().map(row).collect())
+}
+
 fn row(row: MessageRow) -> CustomerMessage {
     let MessageRow { number, order_id, kind, about, days: _, state, tries, created_ms, next_ms, ended_ms, trouble } =
         row;

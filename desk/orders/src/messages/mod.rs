@@ -36,6 +36,7 @@ use stockmesh_proto::desk::v1::message_service_server::MessageServiceServer;
 use stockmesh_service::metrics::Figure;
 use tonic::service::RoutesBuilder;
 
+pub(crate) use grpc::of_order;
 pub(crate) use pages::link_form;
 
 pub struct Messages;

@@ -4,6 +4,7 @@
 //! Must not know: tables.
 
 pub mod credit;
+mod download;
 mod edit;
 pub(crate) mod fields;
 mod list;
@@ -53,6 +54,7 @@ impl Capability for CustomerPages {
             .route("/customers/new", get(edit::new).post(edit::create))
             .route("/customers/{id}", get(show::show))
             .route("/customers/{id}/edit", get(edit::edit).post(edit::save))
+            .route("/customers/{id}/download", post(download::download))
             .route("/customers/{id}/group", post(edit::save_group))
             .route("/customers/{id}/merge", get(remove::preview_merge).post(remove::merge))
             .route("/customers/{id}/erase", get(remove::preview_erasure).post(remove::erase))

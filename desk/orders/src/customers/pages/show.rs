@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use axum::extract::Path;
 use futures::future::try_join_all;
 use kit::web::request::{Visitor, address};
-use kit::web::{Cell, Head, KeyFigure, Reply, Table, Tone, badge, card, card_with, figures, menu, more, notice};
+use kit::web::{
+    Cell, Head, KeyFigure, Reply, Table, Tone, badge, card, card_with, figures, menu, more, notice, post_form,
+};
 use maud::{Html, html};
 use stockmesh_office_proto::v1::{ListOrdersRequest, ListReturnsRequest, ListedOrder, ListedReturn};
 use stockmesh_proto::finance::v1::{CheckCreditRequest, CustomerBalance};
@@ -55,7 +57,11 @@ fn returns_card(visitor: &Visitor, id: &str, returns: &[ListedReturn]) -> Html {
 }
 
 /// Balances by legal entity and currency, where the customer has terms or debts; else the first, with the default terms.
-async fn balances(visitor: &Visitor, id: &str, currencies: &BTreeSet<&str>) -> Result<Vec<CustomerBalance>, Reject> {
+pub(super) async fn balances(
+    visitor: &Visitor,
+    id: &str,
+    currencies: &BTreeSet<&str>,
+) -> Result<Vec<CustomerBalance>, Reject> {
     let client = visitor.client();
     let entities: BTreeSet<String> = credit::nodes(&client).await?.into_iter().map(|node| node.legal_entity).collect();
     let mut checks = Vec::new();
@@ -105,6 +111,7 @@ fn actions(visitor: &Visitor, id: &str) -> Html {
         .collect();
     html! {
         (menu(say::MORE, &links))
+        @if client.may(ERASE) { (post_form(&format!("{page}/download"), &[], html! { button { (say::DOWNLOAD) } })) }
         @if client.may(SET) { a.button href={ (page) "/edit" } { (say::EDIT) } }
         @if client.may(PLACE) { a.button.main href=(address("/new-order", &[("customer", id)])) { (say::NEW_ORDER) } }
     }

@@ -93,6 +93,8 @@ pub(crate) const MERGED: &str = "Customers merged";
 pub(crate) const SAME_CUSTOMER: &str = "These two are one customer already.";
 pub(crate) const CANCEL: &str = "Cancel";
 
+pub(crate) const DOWNLOAD: &str = "Download data";
+pub(crate) const DOWNLOAD_LATER: &str = "The list of orders is being built. Try again in a few minutes.";
 pub(crate) const ERASE: &str = "Erase customer";
 pub(crate) const ERASED_DATA: &str = "Erased for good";
 pub(crate) const KEPT_DATA: &str = "Kept";

@@ -81,7 +81,7 @@ pub fn add_from_shop(
 }
 
 /// Notes on an order, the latest first.
-pub(super) fn of_order(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Vec<OrderNote>, Stop> {
+pub(crate) fn of_order(connection: &Connection, keys: &Keys, order_id: &str) -> Result<Vec<OrderNote>, Stop> {
     customer(connection, order_id)?;
     let sql = "SELECT * FROM order_note WHERE order_id = ?1 ORDER BY time_ms DESC, note_id DESC";
     Ok(connection.all_with(sql, params![order_id], |row| read(row, keys))?)

@@ -1,0 +1,136 @@
+//! One file with all that is kept about a customer, for a person who asks for their data.
+//!
+//! An incomplete file would pass for a complete one, so the download is refused while a part can't be read.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use axum::extract::Path;
+use axum::response::Response;
+use desk_base::contract::json_of;
+use desk_base::order_facts;
+use kit::Desk;
+use kit::keys::Keys;
+use kit::store::{Connection, Stop, audit};
+use kit::web::request::{Form, Visitor};
+use kit::web::service_client::refusal;
+use kit::web::{Reply, attachment};
+use prost::Message;
+use serde_json::{Value, json};
+use stockmesh_desk_core::story::Words;
+use stockmesh_office_proto::v1::ListReturnsRequest;
+use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
+use stockmesh_proto::finance::v1::{GetCustomerDetailsRequest, ListBillsRequest};
+use stockmesh_types::{Reason, Reject};
+
+use super::{ERASE, credit, customer_address, show, texts as say};
+use crate::customers::{records, tables};
+use crate::orders::history::story_of;
+use crate::orders::list::notes;
+use crate::receipts::purchases;
+use crate::{messages, payments, returns};
+
+/// More till receipts than one customer has.
+const MAX_RECEIPTS: usize = 1_000_000;
+
+/// A message as the API writes it. `name`: its full name after `stockmesh.`.
+fn value(name: &str, message: &impl Message) -> Value {
+    serde_json::from_str(&json_of(&format!("stockmesh.{name}"), message)).unwrap_or_default()
+}
+
+fn values(name: &str, messages: &[impl Message]) -> Vec<Value> {
+    messages.iter().map(|message| value(name, message)).collect()
+}
+
+fn order(connection: &Connection, keys: &Keys, id: &str) -> Result<Value, Stop> {
+    let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
+    let person = "desk.v1.CustomerDetails";
+    Ok(json!({
+        "order": story_of(connection, id, &words)?.map(|story| value("desk.v1.OrderStory", &story)),
+        "guest": tables::guest(connection, keys, id)?.map(|details| value(person, &details)),
+        "recipient": tables::recipient(connection, keys, id)?.map(|details| value(person, &details)),
+        "money": payments::stored_money(connection, id)?.map(|money| value("desk.v1.OrderMoney", &money)),
+        "notes": values("office.v1.OrderNote", &notes::of_order(connection, keys, id)?),
+        "mails": values("desk.v1.CustomerMessage", &messages::of_order(connection, id)?),
+    }))
+}
+
+/// The orders and the till receipts under these references.
+fn bought(connection: &Connection, keys: &Keys, references: &[String]) -> Result<(Vec<Value>, Vec<Value>), Stop> {
+    let (mut orders, mut receipts) = (Vec::new(), Vec::new());
+    for reference in references {
+        for id in order_facts::of_customer(connection, reference)? {
+            orders.push(order(connection, keys, &id)?);
+        }
+        for listed in purchases::by_customer(connection, reference, MAX_RECEIPTS)? {
+            let whole = purchases::by_number(connection, &listed.id, MAX_RECEIPTS)?
+                .into_iter()
+                .find(|one| one.node == listed.node && one.id == listed.id);
+            receipts.push(value("desk.v1.Purchase", &whole.unwrap_or(listed)));
+        }
+    }
+    Ok((orders, receipts))
+}
+
+/// The billing details and the invoices under one reference. The desk asks in its own name: a store manager may not read the books.
+async fn billing(desk: &Desk, customer: &str) -> Result<Value, Reject> {
+    let request = &GetCustomerDetailsRequest { customer: customer.to_owned() };
+    let ask = |channel| async move { BillingServiceClient::new(channel).get_customer_details(request.clone()).await };
+    let details = desk.finance.call(ask).await.map_err(|status| refusal(&status))?.details;
+    let (mut invoices, mut page_token) = (Vec::new(), String::new());
+    loop {
+        let request = &ListBillsRequest { customer: customer.to_owned(), page_token, ..Default::default() };
+        let ask = |channel| async move { BillingServiceClient::new(channel).list_bills(request.clone()).await };
+        let page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
+        invoices.extend(values("finance.v1.Bill", &page.bills));
+        page_token = page.next_page_token;
+        if page_token.is_empty() {
+            let details = details.map(|details| value("feed.v1.CustomerDetails", &details));
+            return Ok(json!({ "customer_id": customer, "details": details, "invoices": invoices }));
+        }
+    }
+}
+
+async fn file(visitor: &Visitor, id: String) -> Result<Response, Reject> {
+    let (client, desk) = (visitor.client(), Arc::clone(&visitor.desk));
+    let customer = records::get(&desk, id).await?;
+    let id = customer.customer_id.clone();
+    let references = [vec![id.clone()], customer.merged.clone()].concat();
+    let (mut returned, mut page_token) = (Vec::new(), String::new());
+    loop {
+        let request = ListReturnsRequest { customer_id: id.clone(), page_token, ..Default::default() };
+        let page = returns::methods::list(&client, request).await?;
+        if page.incomplete {
+            return Err(Reject::new(Reason::Overloaded, say::DOWNLOAD_LATER));
+        }
+        returned.extend(values("office.v1.ListedReturn", &page.returns));
+        page_token = page.next_page_token;
+        if page_token.is_empty() {
+            break;
+        }
+    }
+    let (mut billed, mut terms) = (Vec::new(), Vec::new());
+    let in_books = if desk.finance.addresses().is_empty() { &[] } else { references.as_slice() };
+    for reference in in_books {
+        billed.push(billing(&desk, reference).await?);
+        if client.may(credit::CHECK) {
+            let balances = show::balances(visitor, reference, &BTreeSet::from([visitor.locale.currency()])).await?;
+            terms.extend(values("finance.v1.CustomerBalance", &balances));
+        }
+    }
+    let (orders, receipts) =
+        visitor.desk.readers.read(move |connection| bought(connection, &desk.keys, &references)).await?;
+    let (name, by) = (format!("customer-{id}"), client.credentials().caller.principal().clone());
+    visitor.desk.writer.run(move |connection| Ok(audit::record(connection, &by, "customer.downloaded", &id)?)).await?;
+    let all = json!({
+        "customer": value("desk.v1.Customer", &customer), "orders": orders, "till_receipts": receipts, "returns": returned,
+        "billing": billed, "credit": terms,
+    });
+    Ok(attachment(&name, "json", "application/json", format!("{all:#}\n").into_bytes()))
+}
+
+pub(super) async fn download(Path(id): Path<String>, visitor: Visitor, _form: Form) -> Reply {
+    visitor.may(ERASE)?;
+    let back = customer_address(&id);
+    Ok(file(&visitor, id).await.unwrap_or_else(|reject| visitor.finish(&back, Err(reject))))
+}
