@@ -110,8 +110,9 @@ pub fn note_guest(
     given: &CustomerDetails,
     recipient: Option<&CustomerDetails>,
 ) -> Result<(), StoreError> {
-    let (_, mut own) = with_guest(&known.details, given);
-    let differs = own != known.details;
+    let (filled, mut own) = with_guest(&known.details, given);
+    // A first address becomes the customer's only once the order is placed.
+    let differs = own != filled || own.address != known.details.address;
     put_recipient(connection, keys, order_id, named, recipient.or(differs.then_some(&own)), false)?;
     if own.email == known.details.email {
         // So that a correction of the customer's e-mail address reaches the order's mails.
