@@ -113,6 +113,8 @@ class Buying:
         office.follow("/suppliers/bank-account")
         self.approve_from_today("/suppliers/bank-account")
         office.sees("so is their account", "Account approved")
+        office.act("Mark as verified", {"note": "Called their office"})
+        office.told("Verified")
         self.expect()
 
     def place_order(self) -> None:

@@ -140,6 +140,8 @@ impl Office<'_> {
         let request = json!({"supplier_id": id, "account": {"holder": id, "iban": iban}});
         let change = self.owner.call("BankAccountService/RequestBankAccount", request).await["change"].take();
         self.controller.call("BankAccountService/ApproveBankAccount", json!({"change_id": change["change_id"]})).await;
+        let called = json!({"change_id": change["change_id"], "note": "Called"});
+        self.controller.call("BankAccountService/VerifyBankAccount", called).await;
         self.owner.call("SupplierService/SetSupplierItems", price_list(id, LIST_POUNDS * 100)).await;
     }
 

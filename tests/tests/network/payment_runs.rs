@@ -88,6 +88,12 @@ impl Office<'_> {
         change.to_owned()
     }
 
+    async fn verify(&self, change: &str) {
+        self.controller
+            .call("BankAccountService/VerifyBankAccount", json!({"change_id": change, "note": "Called"}))
+            .await;
+    }
+
     /// Prepares the proposed run, and returns its id.
     async fn prepare(&self) -> String {
         eventually("finance knows the accounts", || async {
@@ -134,7 +140,10 @@ async fn a_run_pays_only_approved_accounts_and_only_once() {
     }
     assert_shows(&clerk.get("/payables").await, "Northern Knits");
     an_account_raises_an_exception_until_it_is_verified(&office).await;
-    office.set_account("lamps", LAMPS).await;
+    let lamps = office.set_account("lamps", LAMPS).await;
+    let proposed = clerk.get(NEW_RUN).await;
+    assert!(proposed.contains("Bank account not verified") && !proposed.contains("4000:L-1"), "{proposed}");
+    office.verify(&lamps).await;
 
     let stale = clerk.get(NEW_RUN).await;
     assert_shows(&stale, "No approved bank account");
@@ -144,12 +153,12 @@ async fn a_run_pays_only_approved_accounts_and_only_once() {
     assert_shows(&press(clerk, &path, "do=approve").await, "Not done");
     assert_shows(&press(clerk, &path, "do=download&format=v9").await, "Not done");
     assert_shows(&controller.get("/today").await, &path);
-    for text in ["Approve £125.00", "GB82 WEST 1234 5698 7654 32", "Not verified"] {
+    for text in ["Approve £125.00", "GB82 WEST 1234 5698 7654 32"] {
         assert_shows(&controller.get(&path).await, text);
     }
     assert_shows(&press(controller, &path, "do=approve").await, "Ready for the bank");
 
-    office.set_account("lamps", NEW_LAMPS).await;
+    let lamps = office.set_account("lamps", NEW_LAMPS).await;
     assert_shows(&press(clerk, &path, "do=download&format=v9").await, "no longer the approved one");
     eventually("finance stops the payment too", || async {
         let run = office.run(&id).await.to_string();
@@ -171,9 +180,21 @@ async fn a_run_pays_only_approved_accounts_and_only_once() {
     );
     assert_eq!(clerk.balance("Assets:Bank").await, -8_500);
 
-    let next = office.run(&office.prepare().await).await;
+    // A run that does not come from the form gets no file either.
+    let payer = json!({"holder": "Our Shop", "iban": "GB33BUKB20201555555555", "holder_town": "Leeds", "holder_country_code": "GB"});
+    let run =
+        json!({"run_id": "NEXT", "date": today(), "bank": "Main", "payer": payer, "lines": [{"invoice_id": "L-1"}]});
+    clerk.call("PaymentRunService/PreparePaymentRun", json!({"request_id": new_request_id(), "run": run})).await;
+    let path = "/payables/run?id=NEXT";
+    assert_shows(&press(controller, path, "do=approve").await, "Verify the account");
+    assert_shows(&press(clerk, path, "do=download&format=v9").await, "has verified the bank account");
+    assert_eq!(clerk.balance("Assets:Bank").await, -8_500);
+    office.verify(&lamps).await;
+    assert_shows(&clerk.post(path, "do=download&format=v9").await, NEW_LAMPS);
+
+    let next = office.run("NEXT").await;
     assert_eq!(next["payment_count"], 1);
     assert_eq!(next["payments"][0]["payment"]["account"]["details"]["iban"], NEW_LAMPS);
     let list = clerk.get("/payables/runs").await;
-    assert!(list.find(next["run_id"].as_str().unwrap()).unwrap() < list.find(&id).unwrap(), "{list}");
+    assert!(list.find(path).unwrap() < list.find(&id).unwrap(), "{list}");
 }

@@ -1,6 +1,7 @@
 //! Hands out the bank file of a run.
 
 use super::payees::Payees;
+use desk_supply::suppliers::bank_accounts;
 use kit::grpc::{Context, Reply, refused, reply};
 use kit::web::service_client::{ServiceClient, ask};
 use stockmesh_desk_core::bank_accounts::{Batch, PainVersion};
@@ -31,6 +32,23 @@ async fn check_restore(client: &ServiceClient) -> Result<(), Reject> {
 async fn check_payable(client: &ServiceClient, run: &PaymentRun, payees: &Payees) -> Result<(), Reject> {
     check_restore(client).await?;
     run.payments.iter().flat_map(|one| &one.payment).try_for_each(|payment| payees[&payment.supplier].check(payment))
+}
+
+/// Finance knows of no verification, so a run that was posted there directly gets no file for an account that never had one.
+async fn check_were_verified(client: &ServiceClient, run: &PaymentRun, payees: &Payees) -> Result<(), Reject> {
+    let pinned = run.payments.iter().flat_map(|one| &one.payment).filter_map(|payment| {
+        Some((payees[&payment.supplier].name.clone(), payment.account.as_ref()?.details.clone()?))
+    });
+    let pinned: Vec<_> = pinned.collect();
+    let check = move |connection: &kit::store::Connection| {
+        for (name, account) in pinned {
+            if !bank_accounts::was_verified(connection, &account)? {
+                return Err(Reject::new(Reason::BankAccountChanged, texts::unverified(&name)).into());
+            }
+        }
+        Ok(())
+    };
+    client.desk.readers.read(check).await
 }
 
 /// Makes the same checks for a run that is posted in JSON, without a file.
@@ -68,6 +86,7 @@ pub(super) async fn download(
         check_payable(client, &run, &payees).await?;
     } else {
         check_restore(client).await?;
+        check_were_verified(client, &run, &payees).await?;
     }
     // A new request id each time: only one download is ever the first.
     let message = PostPaymentRunRequest { request_id: new_request_id(), run_id: run.run_id, person: client.person() };

@@ -121,6 +121,7 @@ impl Proposal {
             Payee { is_blocked: true, .. } => (0, texts::BLOCKED),
             _ if sum(&bills) <= 0 => (0, texts::IN_CREDIT),
             Payee { account: None, .. } => (0, texts::NO_ACCOUNT),
+            Payee { is_verified: false, .. } => (0, texts::UNVERIFIED),
             _ if sum(&bills[..room]) <= 0 => (0, texts::NEXT_RUN),
             _ => (room, texts::NEXT_RUN),
         };
@@ -150,12 +151,7 @@ impl Proposal {
             })
             .column(say::SUPPLIER, |bill| Cell::text(&self.payees[&bill.document.supplier].name))
             .column(say::PAY_TO, |bill| {
-                let Payee { account, is_verified, .. } = &self.payees[&bill.document.supplier];
-                Cell::text(account.as_ref().map(display).unwrap_or_default()).note(if *is_verified {
-                    ""
-                } else {
-                    texts::UNVERIFIED
-                })
+                Cell::text(self.payees[&bill.document.supplier].account.as_ref().map(display).unwrap_or_default())
             })
             .column(say::DUE, |Bill { document, .. }| {
                 if document.credit_note {
@@ -173,7 +169,7 @@ impl Proposal {
     fn left_out_table(&self, visitor: &Visitor) -> Html {
         Table::<LeftOut>::new()
             .column(say::SUPPLIER, |one| match &self.payees[&one.supplier] {
-                Payee { id, name, account: None, .. } if !id.is_empty() => {
+                Payee { id, name, is_verified: false, .. } if !id.is_empty() => {
                     Cell::text(name).link(bank_accounts::link(id))
                 }
                 payee => Cell::text(&payee.name),

@@ -46,6 +46,10 @@ impl Payee {
         })
     }
 
+    pub fn awaits_verification(&self) -> bool {
+        self.account.is_some() && !self.is_verified
+    }
+
     pub fn check(&self, payment: &SupplierPayment) -> Result<(), Reject> {
         if self.is_blocked {
             return Err(Reject::new(Reason::SupplierNotActive, texts::blocked(&self.name)));
@@ -56,6 +60,9 @@ impl Payee {
             .is_some_and(|pinned| pinned.details != self.account && !is_hidden(pinned.details.as_ref()))
         {
             return Err(Reject::new(Reason::BankAccountChanged, texts::differs(&self.name)));
+        }
+        if self.awaits_verification() {
+            return Err(Reject::new(Reason::BankAccountChanged, texts::unverified(&self.name)));
         }
         Ok(())
     }

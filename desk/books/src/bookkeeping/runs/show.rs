@@ -1,5 +1,6 @@
 //! A run's page: its payments with their accounts, the approval and the download.
 
+use desk_supply::suppliers::bank_accounts;
 use kit::web::flash::Flash;
 use kit::web::page::sentence;
 use kit::web::request::{Form, Visitor};
@@ -32,7 +33,8 @@ struct Line {
     invoice_numbers: Vec<String>,
     /// Why it can no longer be made; empty: it can.
     problem: String,
-    is_unverified: bool,
+    /// The page on which its account has yet to be verified.
+    verify_at: Option<String>,
 }
 
 fn line(run: &PaymentRun, one: RunPayment, payees: &Payees) -> Option<Line> {
@@ -40,8 +42,8 @@ fn line(run: &PaymentRun, one: RunPayment, payees: &Payees) -> Option<Line> {
     let payee = payees.get(&payment.record.supplier)?;
     let problem =
         payee.check(&payment.record).err().filter(|_| is_open(run)).map_or(one.problem, |reject| reject.message);
-    let is_unverified = is_open(run) && !payee.is_verified;
-    Some(Line { payment, name: payee.name.clone(), invoice_numbers: one.invoice_numbers, problem, is_unverified })
+    let verify_at = (is_open(run) && payee.awaits_verification()).then(|| bank_accounts::link(&payee.id));
+    Some(Line { payment, name: payee.name.clone(), invoice_numbers: one.invoice_numbers, problem, verify_at })
 }
 
 fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Html {
@@ -54,7 +56,7 @@ fn payments_table(visitor: &Visitor, run: &PaymentRun, lines: &[Line]) -> Html {
             let day = full_day(locale, &locale.date(account.approved_time_ms));
             Cell::markup(html! {
                 @if !line.problem.is_empty() { (badge(Tone::Stop, texts::STOPPED)) br; }
-                @else if line.is_unverified { (badge(Tone::Care, texts::UNVERIFIED)) br; }
+                @if let Some(page) = &line.verify_at { a href=(page) { (texts::VERIFY) } br; }
                 small { (texts::approved(&account.requested_by, &account.approved_by, &day)) }
             })
         })

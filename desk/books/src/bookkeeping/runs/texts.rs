@@ -17,7 +17,8 @@ pub(super) const NO_ACCOUNT: &str = "No approved bank account";
 pub(super) const BLOCKED: &str = "Supplier is blocked";
 pub(super) const IN_CREDIT: &str = "Credit notes cover the bills";
 pub(super) const NEXT_RUN: &str = "This run is full: prepare another one";
-pub(super) const UNVERIFIED: &str = "Not verified";
+pub(super) const UNVERIFIED: &str = "Bank account not verified: open the supplier to do so";
+pub(super) const VERIFY: &str = "Verify the account";
 pub(super) const STOPPED: &str = "Stopped";
 pub(super) const APPROVAL: &str = "Account approval";
 pub(super) const FILE: &str = "Bank file";
@@ -48,5 +49,6 @@ kit::texts! {
     exported(by: &str, day: &str) = "{by} downloaded this run on {day}. Another download is a repeat: send it only if the bank has not accepted the first file.";
     approved(first: &str, second: &str, day: &str) = "Entered by {first}, approved by {second} on {day}";
     differs(name: &str) = "the bank account of {name} is no longer the approved one";
+    unverified(name: &str) = "nobody has verified the bank account of {name} with the supplier";
     blocked(name: &str) = "{name} is blocked, and can't be paid";
 }

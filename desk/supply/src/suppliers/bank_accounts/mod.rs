@@ -29,7 +29,7 @@ use tonic::service::RoutesBuilder;
 
 pub(crate) use changes::request;
 pub(crate) use page::card;
-pub use tables::{Comparison, compare, in_use, supplier_with_iban};
+pub use tables::{Comparison, compare, in_use, supplier_with_iban, was_verified};
 
 pub const LIST: &str = "/suppliers/bank-accounts";
 const PAGE: &str = "/suppliers/bank-account";

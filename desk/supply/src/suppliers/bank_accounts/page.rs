@@ -159,6 +159,9 @@ async fn render(visitor: &Visitor, refused: Option<Editor>) -> Reply {
     let history: Vec<_> = accounts.history.iter().map(row).collect();
     let content = html! {
         @if let Some(change) = &accounts.pending { (pending_card(visitor, &accounts, change)) }
+        @if accounts.in_use.as_ref().is_some_and(|change| change.verified_by.is_empty()) {
+            (notice(Tone::Care, html! { (say::NOT_PAID) @if client.may(APPROVE) && !accounts.may_verify { " " (say::YOURS) } }))
+        }
         @if let Some(editor) = &editor {
             (editor.form(&link(supplier_id), html! {
                 (web::card(say::NEW_ACCOUNT, fields::render(editor)))

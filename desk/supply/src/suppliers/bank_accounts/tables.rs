@@ -88,6 +88,13 @@ pub fn approved(connection: &Connection, supplier_id: &str) -> Result<Option<Ban
     Ok(in_use(connection, supplier_id)?.and_then(|change| change.account))
 }
 
+/// Whether a supplier has ever confirmed an account with this number.
+pub fn was_verified(connection: &Connection, account: &BankDetails) -> Result<bool, StoreError> {
+    let sql = "SELECT record FROM bank_account WHERE number = ?1";
+    let changes: Vec<BankAccountChange> = connection.all_with(sql, params![number(account)], record)?;
+    Ok(changes.iter().any(|change| !change.verified_by.is_empty()))
+}
+
 /// Some of the suppliers whose approved account has this number. Merged suppliers don't count.
 pub(super) fn holders(connection: &Connection, number: &str) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT account.supplier_id FROM bank_account AS account WHERE number = ?1 AND state = ?2 AND EXISTS \

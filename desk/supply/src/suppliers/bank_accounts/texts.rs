@@ -38,7 +38,7 @@ pub(super) const ADD: &str = "Add an account";
 pub(super) const CHANGE: &str = "Change the account";
 pub(super) const NEW_ACCOUNT: &str = "New bank account";
 pub(super) const SUBMIT: &str = "Submit for approval";
-pub(super) const SUBMIT_NOTE: &str = "Payments go to this account once it is approved.";
+pub(super) const SUBMIT_NOTE: &str = "Payment runs pay this account once it is approved and verified.";
 pub(super) const APPROVE: &str = "Approve account";
 pub(super) const REJECT: &str = "Reject";
 pub(super) const REASON: &str = "Reason";
@@ -48,6 +48,7 @@ pub(super) const WITHDRAW: &str = "Stop payments to this account";
 pub(super) const CALL: &str =
     "Call the supplier on a number that you had before. Never use one from the message that announced the account.";
 pub(super) const NONE: &str = "No approved account. This supplier can't be in a payment run.";
+pub(super) const NOT_PAID: &str = "Payment runs leave this supplier out until the account is verified.";
 pub(super) const NO_ACCOUNTS: &str = "No bank accounts yet. Add one on a supplier's page.";
 pub(super) const APPROVED: &str = "Account approved";
 pub(super) const YOURS: &str = "You entered this account, so another person must check it.";
