@@ -46,6 +46,30 @@ async fn a_rule_shows_its_margins_applies_once_and_waits_like_any_change() {
     assert_eq!(mug_minor(&shop, json!({})).await, 1_299);
 }
 
+/// Everything costs 2.00, and a mug sells for 12.00 with tax.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_price_below_cost_or_far_from_that_in_another_currency_waits() {
+    let shop = Shop::open("second_person_percent = 80").await;
+    let cora = crate::signed_in::sign_in(&shop.world, "cora", "controller").await;
+    let state = async |item: &str, minor: i64, currency: &str| {
+        let prices = [with(listed(item, minor), json!({ "currency_code": currency }))];
+        shop.ok(&shop.mia, "PriceService/ChangePrices", json!({ "prices": prices })).await["change"]["state"].clone()
+    };
+    assert_eq!(state("SOCK", 239, "GBP").await, "waiting");
+    assert_eq!(state("SOCK", 240, "GBP").await, "done");
+    assert_eq!(state(MUG, 2_400, "EUR").await, "waiting");
+    let rates = json!({ "source": "bank", "date": "2020-01-02", "base_currency_code": "GBP", "rates": [{ "currency_code": "EUR", "rate": "2" }] });
+    shop.ok(&cora, "CurrencyService/ReceiveExchangeRates", json!({ "rates": rates })).await;
+    assert_eq!(state("HAT", 1_200, "EUR").await, "waiting");
+    assert_eq!(state("SOCK", 470, "EUR").await, "waiting");
+    assert_eq!(state(MUG, 2_400, "EUR").await, "done");
+    let waiting =
+        shop.ok(&shop.mia, "ApprovalService/ListApprovals", json!({ "kind": "price_change" })).await.to_string();
+    for doubt in ["SOCK would sell below cost", "no exchange rate", "first EUR price of HAT is far"] {
+        assert!(waiting.contains(doubt), "{doubt}: {waiting}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_price_of_a_group_or_country_is_only_for_its_customers() {
     let shop = Shop::open("").await;

@@ -15,7 +15,7 @@ use stockmesh_service::principal::Credentials;
 use stockmesh_types::{BusinessDate, Principal, Reason, Reject, RequestId};
 
 use super::approval::{RULES, request_of};
-use super::{Settings, catalog, holds, tables, tax_differences, texts, today};
+use super::{Settings, catalog, doubts, holds, tables, tax_differences, texts, today};
 
 /// Maximum differences in a response.
 pub const SHOWN: usize = 200;
@@ -106,14 +106,14 @@ fn check_withdrawn(connection: &Connection, wanted: &Wanted) -> Result<(), Stop>
     }
 }
 
-/// Makes a change, or keeps it for a second person. `loses_margin`: with it, a started promotion would sell below the minimum margin.
+/// Makes a change, or keeps it for a second person. `doubt`: why it waits whatever its size.
 pub(super) fn take(
     connection: &Connection,
     request: &ChangePricesRequest,
     wanted: &Wanted,
     by: &Principal,
     limit_ppm: Option<u32>,
-    loses_margin: bool,
+    doubt: Option<&str>,
 ) -> Result<PriceChange, Stop> {
     if let Some(known) = tables::find(connection, &request.request_id)? {
         if known.digest != tables::digest_of(request) || known.change.by != by.to_string() {
@@ -124,7 +124,7 @@ pub(super) fn take(
     }
     check_withdrawn(connection, wanted)?;
     let (changed, approved) = look(connection, wanted)?;
-    let waits = loses_margin || needs_second(&changed, limit_ppm);
+    let waits = doubt.is_some() || needs_second(&changed, limit_ppm);
     let state = if waits { PriceChangeState::Waiting } else { PriceChangeState::Done };
     let change = told(request, by, state, &changed);
     // The history has the differences of a change that is done.
@@ -136,7 +136,11 @@ pub(super) fn take(
     });
     let number = tables::add(connection, &kept, &tables::digest_of(request), waiting.as_ref())?;
     if waits {
-        approvals::request(connection, &RULES, &request_of(&change, tables::version(connection)?), by)?;
+        let mut approval = request_of(&change, tables::version(connection)?);
+        if let Some(doubt) = doubt {
+            approval.summary = format!("{}: {doubt}", approval.summary);
+        }
+        approvals::request(connection, &RULES, &approval, by)?;
     } else {
         tables::put(connection, number, &changed)?;
         // Without a limit every change counts as approved, so a limit that is set later starts from the list of that day.
@@ -158,6 +162,22 @@ pub(super) fn whole(connection: &Connection, number: i64, change: PriceChange) -
         return Ok(change);
     }
     Ok(PriceChange { differences: tables::differences(connection, number, SHOWN)?, ..change })
+}
+
+/// Why a change waits whatever its size.
+async fn find_doubt(desk: &Desk, wanted: &Wanted, by: &Principal, limit_ppm: u32) -> Result<Option<String>, Reject> {
+    // Otherwise a promotion could pass its check at a price that is then taken back.
+    let check_margins = desk.get::<MarginCheck>().0;
+    if check_margins(desk, wanted.prices.clone(), wanted.withdrawn.clone()).await? {
+        return Ok(Some("a promotion would fall below the minimum margin".to_owned()));
+    }
+    let (wanted, by) = (wanted.clone(), by.clone());
+    // An owner who decides alone would approve it anyway, so needs no answer from finance.
+    let read = move |connection: &Connection| {
+        Ok(if approvals::approves_alone(connection, &by)? { None } else { Some(look(connection, &wanted)?) })
+    };
+    let Some((changed, approved)) = desk.readers.read(read).await? else { return Ok(None) };
+    doubts::find(desk, &changed, &approved, limit_ppm).await
 }
 
 /// Changes the list, or says what a change would do.
@@ -201,14 +221,14 @@ pub async fn change(
     }
     let limit_ppm = desk.config.get::<Settings>().limit_ppm();
     let today = today(desk);
-    // Otherwise a promotion could pass its check at a price that is then taken back.
-    let check_margins = desk.get::<MarginCheck>().0;
-    let loses_margin =
-        limit_ppm.is_some() && check_margins(desk, wanted.prices.clone(), wanted.withdrawn.clone()).await?;
+    let doubt = match limit_ppm {
+        Some(limit_ppm) => Box::pin(find_doubt(desk, &wanted, &by, limit_ppm)).await?,
+        None => None,
+    };
     let rated: Vec<_> = wanted.prices.iter().filter(|price| price.tax_ppm.is_some()).cloned().collect();
     let rated = Box::pin(tax_differences::new_rates(desk, rated)).await?;
     let take = move |connection: &Connection| {
-        let change = take(connection, &request, &wanted, &by, limit_ppm, loses_margin)?;
+        let change = take(connection, &request, &wanted, &by, limit_ppm, doubt.as_deref())?;
         if change.state() == PriceChangeState::Waiting && approvals::approves_alone(connection, &by)? {
             return decide(connection, &change.change_id, true, &by, today);
         }

@@ -21,6 +21,7 @@ mod change;
 pub mod changed_items;
 mod current;
 pub mod discounts;
+mod doubts;
 pub mod file;
 mod grpc;
 mod holds;

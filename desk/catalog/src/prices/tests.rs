@@ -68,7 +68,7 @@ impl Shop {
     fn change(&self, request: &wire::ChangePricesRequest, by: &str, on: &str) -> Result<wire::PriceChange, Stop> {
         let (wanted, faults) = stockmesh_desk_core::prices::Wanted::read(request, day(on));
         assert!(faults.is_empty(), "{faults:?}");
-        take(self.connection(), request, &wanted, &person(by), Some(200_000), false)
+        take(self.connection(), request, &wanted, &person(by), Some(200_000), None)
     }
 
     fn price_on(&self, on: &str) -> Option<i64> {
@@ -326,7 +326,7 @@ fn a_limit_that_is_set_later_starts_from_the_list_of_that_day() {
     let shop = with_mug();
     let request = Shop::request(vec![price("MUG", "", 500)]);
     let (wanted, _) = stockmesh_desk_core::prices::Wanted::read(&request, day("2026-12-02"));
-    take(shop.connection(), &request, &wanted, &person("ann"), None, false).unwrap();
+    take(shop.connection(), &request, &wanted, &person("ann"), None, None).unwrap();
     assert!(!waits(&shop, price("MUG", "", 450), "2026-12-03"));
 
     // So does the file of a release that kept no approved prices.

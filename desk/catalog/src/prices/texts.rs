@@ -117,6 +117,9 @@ texts! {
     last_approved(price: &str) = "last approved: {price}";
     outdated(item: &str) = "The price of {item} has changed since this request. Reject the change, and ask for it again.";
     more(number: usize) = "and {number} more";
+    sells_below_cost(sku: &str) = "{sku} would sell below cost";
+    has_no_rate(sku: &str, currency: &str) = "no exchange rate compares the first {currency} price of {sku} with its others";
+    is_out_of_line(sku: &str, currency: &str) = "the first {currency} price of {sku} is far from its price in another currency";
     awaits_approval(number: u32) = "Change of {} awaiting approval", prices(number);
     waits(number: u32) = "The change of {} awaits a second person's approval", prices(number);
     change(number: u32) = "Change {}", prices(number);

@@ -7,9 +7,11 @@ use kit::store::{Connection, Stop, StoreError, audit, params};
 use kit::web::service_client::{refusal, soon};
 use stockmesh_desk_core::promotions::invalid;
 pub use stockmesh_desk_core::promotions::margin::UnitCost;
+use stockmesh_desk_core::purchases::limits::{convert, market_rate};
 use stockmesh_proto::common::v1::Grade;
+use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
-use stockmesh_proto::finance::v1::{ListStockValuesRequest, StockValue};
+use stockmesh_proto::finance::v1::{KnownExchangeRate, ListExchangeRatesRequest, ListStockValuesRequest, StockValue};
 use stockmesh_types::{Principal, Reason, Reject, is_person};
 
 use crate::items;
@@ -71,14 +73,53 @@ pub async fn unit_costs(desk: &Desk, items: BTreeSet<String>, currency_code: &st
     desk.readers.read(read).await
 }
 
+/// Finance's exchange rates of two currencies.
+pub async fn known_rates(desk: &Desk, currency_codes: [&str; 2]) -> Result<Vec<KnownExchangeRate>, Reject> {
+    let mut rates = Vec::new();
+    for code in currency_codes {
+        let mut request =
+            ListExchangeRatesRequest { page_size: 1_000, page_token: String::new(), currency_code: code.to_owned() };
+        loop {
+            let asked = &request;
+            let ask =
+                |channel| async move { CurrencyServiceClient::new(channel).list_exchange_rates(asked.clone()).await };
+            let page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
+            rates.extend(page.rates);
+            if page.next_page_token.is_empty() {
+                break;
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+    Ok(rates)
+}
+
+/// The average value of each item's stock. Stock that is valued only in another currency counts at the day's rate, if finance has one.
 async fn stock_values(desk: &Desk, items: &BTreeSet<String>, currency: &str) -> Result<Costs, Reject> {
-    let mut costs = Costs::new();
+    let mut booked = stock_values_by_currency(desk, items).await?;
+    let (mut costs, today) = (booked.remove(currency).unwrap_or_default(), desk_base::sales::today(desk));
+    for (other, mut foreign) in booked {
+        foreign.retain(|item, _| !costs.contains_key(item));
+        if foreign.is_empty() {
+            continue;
+        }
+        let known = soon(known_rates(desk, [other.as_str(), currency])).await?;
+        let Some(rate) = market_rate(&known, &other, currency, today) else { continue };
+        for (item, cost) in foreign {
+            costs.extend(convert(cost.minor, &other, currency, rate).map(|minor| (item, UnitCost { minor, ..cost })));
+        }
+    }
+    Ok(costs)
+}
+
+async fn stock_values_by_currency(desk: &Desk, items: &BTreeSet<String>) -> Result<BTreeMap<String, Costs>, Reject> {
+    let mut costs = BTreeMap::<String, Costs>::new();
     if desk.config.finance.is_empty() {
         return Ok(costs);
     }
     // Stock without a value was entered without a cost, and would lower the average.
     let counts = |value: &StockValue| {
-        let is_valued = value.currency_code == currency && value.quantity > 0 && value.value_minor > 0;
+        let is_valued = value.quantity > 0 && value.value_minor > 0;
         is_valued && value.grade != i32::from(Grade::Refurbished) && items.contains(&value.item)
     };
     for item in if items.len() > MAX_SINGLE_CALLS { [String::new()].into() } else { items.clone() } {
@@ -93,7 +134,7 @@ async fn stock_values(desk: &Desk, items: &BTreeSet<String>, currency: &str) -> 
                 Reject::new(reject.reason, format!("costs can't be read from the books: {}", reject.message))
             })?;
             for value in page.values.into_iter().filter(counts) {
-                let cost = costs.entry(value.item).or_default();
+                let cost = costs.entry(value.currency_code).or_default().entry(value.item).or_default();
                 cost.minor = cost.minor.saturating_add(value.value_minor);
                 cost.units += value.quantity;
             }

@@ -6,7 +6,10 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use stockmesh_pricing::{Market, Price, PriceList, Scope};
-use stockmesh_types::BusinessDate;
+use stockmesh_proto::finance::v1::KnownExchangeRate;
+use stockmesh_types::{BusinessDate, Currency};
+
+use crate::purchases::limits::{convert, market_rate};
 
 /// 100 % in parts per million.
 const WHOLE_PPM: i64 = 1_000_000;
@@ -31,6 +34,28 @@ impl ApprovedPrices {
     #[must_use]
     pub fn is_first(&self, price: &Price) -> bool {
         self.of_goods(price).next().is_none()
+    }
+
+    /// The currencies in which an item has approved prices.
+    #[must_use]
+    pub fn currencies(&self, item: &str) -> BTreeSet<Currency> {
+        self.list.of_item(item).iter().chain(self.withdrawn.of_item(item)).map(|known| known.currency).collect()
+    }
+
+    /// The largest difference of a price from its item's approved prices in other currencies, in parts per million; `None`: no rate compares them.
+    #[must_use]
+    pub fn measure_abroad(&self, price: &Price, rates: &[KnownExchangeRate], today: BusinessDate) -> Option<i64> {
+        let measured = |currency: Currency| {
+            let (from, to) = (currency.code(), price.currency.code());
+            let rate = market_rate(rates, from, to, today)?;
+            let market = Market { channel: &price.channel, currency, day: price.period.from };
+            let mut approved = self.reference(&Price { currency, ..price.clone() }, &market)?.into_owned();
+            for step in &mut approved.steps {
+                step.each_minor = convert(step.each_minor, from, to, rate)?;
+            }
+            Some(change_ppm(&approved, None, price))
+        };
+        self.currencies(&price.item).into_iter().filter_map(measured).max()
     }
 
     /// The approved price in a market. Where none applies, the nearest: of the same channel, already begun, and ending last.

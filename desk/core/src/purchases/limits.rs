@@ -101,7 +101,8 @@ pub fn market_rate(known: &[KnownExchangeRate], from: &str, to: &str, today: Bus
 }
 
 /// Rounds up, so that many small orders can't add up to nothing.
-fn convert(minor: i64, from: &str, to: &str, rate: Rate) -> Option<i64> {
+#[must_use]
+pub fn convert(minor: i64, from: &str, to: &str, rate: Rate) -> Option<i64> {
     let major = Money { currency: Currency::new(from).ok()?, minor }.major().checked_mul(rate)?;
     major.checked_mul(10_i64.pow(Currency::new(to).ok()?.exponent()).into())?.ceil().to_i64()
 }

@@ -3,11 +3,12 @@
 use kit::web::service_client::ServiceClient;
 use std::collections::BTreeSet;
 
+pub use desk_catalog::promotions::known_rates;
 use kit::Desk;
 use kit::approvals::{self, Decision, Kind, Rules};
 use kit::store::{Connection, Stop, StoreError, columns, params};
 use kit::web::locale::Locale;
-use kit::web::service_client::{refusal, soon};
+use kit::web::service_client::soon;
 use prost::Message;
 use stockmesh_desk_core::purchases::limits as rules;
 use stockmesh_office_proto::v1::{
@@ -15,8 +16,6 @@ use stockmesh_office_proto::v1::{
 };
 use stockmesh_proto::common::v1::Money;
 use stockmesh_proto::convert::required;
-use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
-use stockmesh_proto::finance::v1::{KnownExchangeRate, ListExchangeRatesRequest};
 use stockmesh_types::{Currency, Reason, Reject, RequestId, is_person};
 
 use super::Actor;
@@ -149,27 +148,6 @@ pub fn decide(connection: &Connection, actor: &Actor, request: &DecidePurchaseLi
         if request.approve { (Decision::Approve, "approved") } else { (Decision::Reject, "rejected") };
     approvals::decide(connection, &RULES, &request.change_id, decision, &actor.by)?;
     Ok(connection.update("purchase_limit", &["change_id"], columns! { change_id: request.change_id, state })?)
-}
-
-/// Finance's exchange rates of two currencies.
-pub async fn known_rates(desk: &Desk, currency_codes: [&str; 2]) -> Result<Vec<KnownExchangeRate>, Reject> {
-    let mut rates = Vec::new();
-    for code in currency_codes {
-        let mut request =
-            ListExchangeRatesRequest { page_size: 1_000, page_token: String::new(), currency_code: code.to_owned() };
-        loop {
-            let asked = &request;
-            let ask =
-                |channel| async move { CurrencyServiceClient::new(channel).list_exchange_rates(asked.clone()).await };
-            let page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
-            rates.extend(page.rates);
-            if page.next_page_token.is_empty() {
-                break;
-            }
-            request.page_token = page.next_page_token;
-        }
-    }
-    Ok(rates)
 }
 
 /// Gives the actor finance's latest rate of a foreign currency. Without an answer, the approved rate counts alone.
