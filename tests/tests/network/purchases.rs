@@ -241,6 +241,20 @@ async fn orders_outlast_an_outage_and_a_crash(office: &mut Office) {
     assert_eq!(office.at_coordinator(&mended).await["lines"][0]["cost_minor"], 400_000);
 }
 
+/// A mug costs 2.00 in the books, and sells for 12.00. A hat costs as much, and sells for 60.00.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_small_order_at_a_false_price_lowers_no_later_order() {
+    let world = crate::checkout::Shop::open("").await.world;
+    let (bea, cora) = (sign_in(&world, "bea", "buyer").await, sign_in(&world, "cora", "controller").await);
+    let office = Office { world, ben: bea.clone(), bea, cora };
+    office.add_supplier("cheap", "GBP").await;
+    for (item, value_minor) in [("MUG-1", 200_000), ("HAT", 600_000)] {
+        assert_ne!(office.settled(&office.order("cheap", one(item, 1)).await).await["state"], WAITING);
+        let order = office.order("cheap", json!([{ "item": item, "quantity": 1_000, "line_cost_minor": 1_000 }])).await;
+        assert_eq!(json!([order["state"], order["assessment"]["value_minor"]]), json!([WAITING, value_minor]));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_coordinator_gets_what_was_approved_and_gets_it_once() {
     let world = World::start_with_desk().await;

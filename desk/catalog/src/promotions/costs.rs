@@ -95,7 +95,7 @@ pub async fn known_rates(desk: &Desk, currency_codes: [&str; 2]) -> Result<Vec<K
 }
 
 /// The average value of each item's stock. Stock that is valued only in another currency counts at the day's rate, if finance has one.
-async fn stock_values(desk: &Desk, items: &BTreeSet<String>, currency: &str) -> Result<Costs, Reject> {
+pub async fn stock_values(desk: &Desk, items: &BTreeSet<String>, currency: &str) -> Result<Costs, Reject> {
     let mut booked = stock_values_by_currency(desk, items).await?;
     let (mut costs, today) = (booked.remove(currency).unwrap_or_default(), desk_base::sales::today(desk));
     for (other, mut foreign) in booked {

@@ -28,7 +28,9 @@ use kit::{Capability, StartError, TypeMap};
 use stockmesh_office_proto::v1::PromotionAction;
 
 pub use codes::{code, open_codes};
-pub use costs::{SupplierCost, UnitCost, known_rates, minimum_margin_percent, set_minimum_margin, unit_costs};
+pub use costs::{
+    SupplierCost, UnitCost, known_rates, minimum_margin_percent, set_minimum_margin, stock_values, unit_costs,
+};
 pub use item_card::item_card;
 pub use live::{Live, PromotionRun, Run, categories_of, compile, limits, live, runs, version};
 pub(crate) use taxes::TaxRates;

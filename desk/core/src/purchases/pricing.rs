@@ -44,6 +44,8 @@ pub struct Quote {
     pub prices: Prices,
     /// The highest price of recent orders. One buyer can edit the list, so the list alone proves nothing.
     pub recent: Option<Price>,
+    /// Prices that a small order at a false price can't replace.
+    pub floors: Vec<Price>,
 }
 
 /// Quotes by SKU, for the items that exist.
@@ -55,8 +57,8 @@ impl Quote {
         line.supplier_item.clone_from(&self.supplier_item);
         line.pack_size = self.prices.pack();
         line.list_cost_minor = self.prices.cost_minor(line.quantity);
-        let recent_minor = self.recent.map_or(0, |price| price.times(line.quantity));
-        line.value_minor = line.cost_minor.max(line.list_cost_minor.unwrap_or(0)).max(recent_minor);
+        let known = self.recent.iter().chain(&self.floors).map(|price| price.times(line.quantity));
+        line.value_minor = known.chain(line.list_cost_minor).fold(line.cost_minor, i64::max);
     }
 
     /// Refuses a quantity that the supplier does not sell, and names the nearest ones.

@@ -78,14 +78,16 @@ pub async fn was_carried_out(desk: &Desk, request_id: String) -> Result<bool, Re
     desk.readers.read(move |connection| Ok(connection.exists(sql, params![request_id])?)).await
 }
 
-/// Asks the coordinator whether it would take these lines, unless it is down, and gives the actor finance's rate.
-async fn check(desk: &Desk, actor: Actor, order: Result<Purchase, Reject>) -> Result<Actor, Reject> {
+/// Asks the coordinator whether it would take these lines, unless it is down, and gives the actor finance's figures.
+/// `also`: items of further lines, which the coordinator has already.
+async fn check(desk: &Desk, actor: Actor, order: Result<Purchase, Reject>, also: Vec<String>) -> Result<Actor, Reject> {
     let order = order?;
     if !order.lines.is_empty() {
         let trial = PurchaseOrder { purchase_order_id: new_request_id(), ..placing::to_place(&order) };
         sync::validate(desk, trial).await.or_else(|reject| if is_down(&reject) { Ok(()) } else { Err(reject) })?;
     }
-    limits::with_market_rate(desk, actor, &order.currency_code).await
+    let items = quotes::items_of(&order).into_iter().chain(also).collect();
+    limits::with_finance(desk, actor, &order.currency_code, items).await
 }
 
 /// An order with its history and receipts, as fresh as the coordinator can tell at once.
@@ -111,7 +113,7 @@ pub(crate) async fn save(desk: &Desk, actor: Actor, request: SavePurchaseRequest
         let (reader, draft) = (actor.clone(), draft.clone());
         let priced =
             desk.readers.read(move |connection| quotes::priced(connection, &reader, Purchase::default(), &draft));
-        checked = check(desk, actor, priced.await).await;
+        checked = check(desk, actor, priced.await, Vec::new()).await;
     }
     let step = move |connection: &Connection| {
         let actor = checked?;
@@ -127,7 +129,7 @@ pub(crate) async fn save(desk: &Desk, actor: Actor, request: SavePurchaseRequest
 /// Submits a draft.
 pub async fn submit(desk: &Desk, actor: Actor, request: SubmitPurchaseRequest) -> Result<Purchase, Reject> {
     let (attempt, id) = (Attempt::new(&request.request_id, &request)?, request.purchase_order_id.clone());
-    let checked = check(desk, actor, desk.readers.read(move |connection| get(connection, &id)).await).await;
+    let checked = check(desk, actor, desk.readers.read(move |connection| get(connection, &id)).await, Vec::new()).await;
     attempt
         .run(desk, move |connection| steps::submit(connection, &checked?, &request.purchase_order_id, request.version))
         .await
@@ -144,7 +146,8 @@ pub async fn import(
     let attempt = Attempt::new(request_id, &order)?;
     let validated = sync::validate(desk, order.clone()).await;
     catalog::fetch_new(desk).await;
-    let actor = limits::with_market_rate(desk, actor, &order.currency_code).await?;
+    let items = quotes::items_of(&placing::draft_of(&order)).into_iter().collect();
+    let actor = limits::with_finance(desk, actor, &order.currency_code, items).await?;
     let author = author.as_deref().and_then(Principal::parse);
     let checked = validated.map(|()| actor);
     attempt.run(desk, move |connection| steps::import(connection, &checked?, &order, author.as_ref())).await
@@ -168,11 +171,12 @@ pub async fn amend(desk: &Desk, actor: Actor, request: AmendPurchaseRequest) -> 
         let order = get(connection, &asked.purchase_order_id)?;
         let mut lines = quotes::priced_amendment(connection, &reader, &order, &asked)?.lines;
         lines.retain(|line| line_of(&order, line.line).is_none());
-        Ok(Purchase { lines, ..order })
+        let ordered = quotes::items_of(&order);
+        Ok((Purchase { lines, ..order }, ordered))
     });
     let checked = match new_lines.await {
         // The coordinator sees only the new lines, so its positions are not the request's.
-        Ok(order) => check(desk, actor, Ok(order)).await.map_err(|reject| reject.field("lines")),
+        Ok((order, ordered)) => check(desk, actor, Ok(order), ordered).await.map_err(|reject| reject.field("lines")),
         Err(reject) => Err(reject),
     };
     attempt.run(desk, move |connection| steps::amend(connection, &checked?, &request)).await

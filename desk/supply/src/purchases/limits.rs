@@ -4,6 +4,7 @@ use kit::web::service_client::ServiceClient;
 use std::collections::BTreeSet;
 
 pub use desk_catalog::promotions::known_rates;
+use desk_catalog::promotions::stock_values;
 use kit::Desk;
 use kit::approvals::{self, Decision, Kind, Rules};
 use kit::store::{Connection, Stop, StoreError, columns, params};
@@ -150,8 +151,14 @@ pub fn decide(connection: &Connection, actor: &Actor, request: &DecidePurchaseLi
     Ok(connection.update("purchase_limit", &["change_id"], columns! { change_id: request.change_id, state })?)
 }
 
-/// Gives the actor finance's latest rate of a foreign currency. Without an answer, the approved rate counts alone.
-pub async fn with_market_rate(desk: &Desk, actor: Actor, currency_code: &str) -> Result<Actor, Reject> {
+/// Gives the actor finance's average costs of some items, and its latest rate of a foreign currency. Without an answer, the desk's own figures count alone.
+pub async fn with_finance(
+    desk: &Desk,
+    mut actor: Actor,
+    currency_code: &str,
+    items: BTreeSet<String>,
+) -> Result<Actor, Reject> {
+    actor.stock_values = Box::pin(stock_values(desk, &items, currency_code)).await.unwrap_or_default();
     let reader = actor.clone();
     let limits = desk.readers.read(move |connection| Ok(in_force(connection, &reader)?)).await?;
     let own = limits.limit.unwrap_or_default().currency_code;

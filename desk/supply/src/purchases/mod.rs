@@ -23,10 +23,12 @@ mod sync;
 mod tables;
 pub mod unordered;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use desk_base::decisions::held_goods::AcceptanceCheck;
 use desk_base::sales::today;
+use desk_catalog::promotions::UnitCost;
 use kit::config::{Config, Section};
 use kit::jobs::Task;
 use kit::store::{Arrived, Connection, StoreError, backfills};
@@ -102,6 +104,8 @@ pub struct Actor {
     default_limit: u32,
     /// Finance's rate of the order's currency, if a command has fetched it.
     market_rate: Option<Rate>,
+    /// Average costs of the order's items in its currency, if a command has fetched them.
+    stock_values: BTreeMap<String, UnitCost>,
 }
 
 impl Actor {
@@ -115,6 +119,7 @@ impl Actor {
             locale: desk.locale(),
             default_limit,
             market_rate: None,
+            stock_values: BTreeMap::new(),
         }
     }
 

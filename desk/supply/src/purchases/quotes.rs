@@ -47,27 +47,38 @@ pub fn read(
     let mut quotes = Quotes::new();
     for item in catalog::names(connection, items)?.into_keys() {
         let recent = connection.optional(sql, params![item, actor.now_ms - RECENT_MS, supplier_id, currency_code])?;
-        let recent = if recent.is_some() { recent } else { likely_price(connection, &item, currency_code)? };
+        let of_sales = tenth_of_selling_price(connection, &item, currency_code)?;
+        let recent =
+            if recent.is_some() { recent } else { half_of_last_price(connection, &item, currency_code)?.or(of_sales) };
+        let booked = actor.stock_values.get(&item).map(|cost| Price { quantity: cost.units, cost_minor: cost.minor });
+        let floors = booked.into_iter().chain(of_sales).collect();
         let mut offer = suppliers::offer(connection, supplier_id, &item)?.unwrap_or_default();
         if offer.currency_code != *currency_code {
             offer.prices.clear();
         }
-        quotes.insert(item, Quote { prices: prices(&offer, actor.today), supplier_item: offer.supplier_sku, recent });
+        quotes.insert(
+            item,
+            Quote { prices: prices(&offer, actor.today), supplier_item: offer.supplier_sku, recent, floors },
+        );
     }
     Ok(quotes)
 }
 
-/// The least that an item counts at if the supplier has not sold it lately: half of its last price from any supplier, or else a tenth of its
-/// selling price. Otherwise one buyer could order anything at a penny.
-fn likely_price(connection: &Connection, item: &str, currency_code: &str) -> Result<Option<Price>, StoreError> {
+/// The least that an item counts at if the supplier has not sold it lately. Otherwise one buyer could order anything at a penny.
+fn half_of_last_price(connection: &Connection, item: &str, currency_code: &str) -> Result<Option<Price>, StoreError> {
     let sql = "SELECT line.peak_quantity * 2 AS quantity, line.peak_cost_minor AS cost_minor \
                FROM purchase_line AS line INDEXED BY purchase_line_item \
                CROSS JOIN purchase ON purchase.id = line.order_id \
                WHERE line.item = ?1 AND line.expected > 0 AND purchase.approved_ms > 0 AND purchase.currency_code = ?2 \
                ORDER BY line.until_ms DESC LIMIT 1";
-    if let Some(bought) = connection.optional(sql, params![item, currency_code])? {
-        return Ok(Some(bought));
-    }
+    connection.optional(sql, params![item, currency_code])
+}
+
+fn tenth_of_selling_price(
+    connection: &Connection,
+    item: &str,
+    currency_code: &str,
+) -> Result<Option<Price>, StoreError> {
     let list = desk_catalog::prices::list_of(connection, [item])?;
     let selling = list.of_item(item).iter().filter(|price| price.currency.code() == currency_code);
     Ok(selling.map(|price| price.each_minor(1)).min().map(|cost_minor| Price { quantity: 10, cost_minor }))

@@ -82,7 +82,8 @@ pub async fn preview(
     after: impl FnOnce(&Connection, &Actor, &Purchase) -> Result<Purchase, Stop> + Send + 'static,
 ) -> Option<Preview> {
     let (desk, locale, before) = (&visitor.desk, visitor.locale.clone(), sheet.standing.clone());
-    let actor = limits::with_market_rate(desk, Actor::of(&visitor.client()), sheet.currency()).await.ok()?;
+    let items = sheet.quotes.keys().cloned().collect();
+    let actor = limits::with_finance(desk, Actor::of(&visitor.client()), sheet.currency(), items).await.ok()?;
     let read = move |connection: &Connection| {
         let after = after(connection, &actor, &before)?;
         let assessment = purchases::assess(connection, &actor, &before, &after)?;
