@@ -1,5 +1,6 @@
 //! The form for the refund limits of all roles, in one currency.
 
+use kit::approvals::loosening;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
@@ -8,7 +9,7 @@ use maud::{Html, html};
 use stockmesh_types::{Currency, Reject};
 
 use super::pages::{self, VERSION, read_only};
-use super::rates::{ROLES, Tables};
+use super::rates::{HIGHER_LIMITS, ROLES, Tables};
 use super::{LIMITS, SET_RATES, SHOW, texts as say};
 
 const CURRENCY: Field = Field::text("currency", say::CURRENCY).max_length(3);
@@ -49,10 +50,11 @@ fn role_card(visitor: &Visitor, tables: &Tables, editor: &Editor, role: &str, cu
     )
 }
 
-fn page(visitor: &Visitor, tables: &Tables, editor: &Editor, currency: &str) -> Reply {
+fn page(visitor: &Visitor, tables: &Tables, editor: &Editor, currency: &str, waiting: Html) -> Reply {
     let (may, action) = (visitor.client().may(SET_RATES), address(LIMITS, &[(CURRENCY.name, currency)]));
     let cards = html! { @for (role, _) in ROLES { (role_card(visitor, tables, editor, role, currency)) } };
     let main = html! {
+        (waiting)
         (Editor::new(&visitor.locale).with(&CURRENCY, currency).chooser(LIMITS, &[CURRENCY]))
         @if may && tables.daily_file.is_none() && !tables.has_daily(currency) {
             (notice(Tone::Care, html! { (say::NO_DAILY) ". " (post_form(&action, &[], html! { button.more name="do" value="usual" { (say::USE_USUAL_LIMITS) } })) }))
@@ -68,6 +70,7 @@ fn page(visitor: &Visitor, tables: &Tables, editor: &Editor, currency: &str) -> 
 pub async fn show(visitor: Visitor) -> Reply {
     visitor.may(SHOW)?;
     let (currency, tables) = (currency(&visitor)?, Tables::load(&visitor.client()).await?);
+    let waiting = loosening::card(&visitor, &HIGHER_LIMITS).await?;
     let mut editor = Editor::new(&visitor.locale).with(&VERSION, tables.version.to_string());
     for (role, _) in ROLES {
         for (name, minor) in names(role).iter().zip(limits(&tables, role, &currency)) {
@@ -75,7 +78,7 @@ pub async fn show(visitor: Visitor) -> Reply {
             editor = editor.with(&Field::hidden(name), amount.unwrap_or_default());
         }
     }
-    page(&visitor, &tables, &editor, &currency)
+    page(&visitor, &tables, &editor, &currency, waiting)
 }
 
 fn read(mut tables: Tables, editor: &Editor, currency: &str) -> Result<Tables, Reject> {
@@ -93,6 +96,21 @@ fn read(mut tables: Tables, editor: &Editor, currency: &str) -> Result<Tables, R
     Ok(tables)
 }
 
+/// The address of an approval, which has the form's entries.
+fn link(editor: &Editor, currency: &str) -> String {
+    let names: Vec<String> = ROLES.iter().flat_map(|(role, _)| names(role)).collect();
+    let entries: Vec<String> = names.iter().map(|name| editor.get(&Field::hidden(name)).to_owned()).collect();
+    let pairs = names.iter().zip(&entries).map(|(name, entry)| (name.as_str(), entry.as_str()));
+    address(LIMITS, &pairs.chain([(CURRENCY.name, currency)]).collect::<Vec<_>>())
+}
+
+/// The form that such an address stands for.
+fn linked_form(visitor: &Visitor, version: u64) -> Editor {
+    let editor = Editor::new(&visitor.locale).with(&VERSION, version.to_string());
+    let names = ROLES.iter().flat_map(|(role, _)| names(role));
+    names.fold(editor, |editor, name| editor.with(&Field::hidden(&name), visitor.query.get(&name)))
+}
+
 pub async fn save(visitor: Visitor, form: Form) -> Reply {
     visitor.may(SET_RATES)?;
     let (client, currency, editor) = (visitor.client(), currency(&visitor)?, Editor::submitted(&visitor.locale, &form));
@@ -101,12 +119,17 @@ pub async fn save(visitor: Visitor, form: Form) -> Reply {
         let outcome = tables.replace(&client, tables.clone().with_usual_limits(&currency), tables.version).await;
         return Ok(visitor.finish(&back, outcome.map(|()| Flash::done(say::SAVED))));
     }
+    if form.get("do") == "reject" {
+        return Ok(visitor.finish(&back, loosening::reject(&visitor, &HIGHER_LIMITS).await));
+    }
+    let editor = if form.get("do") == "approve" { linked_form(&visitor, tables.version) } else { editor };
+    let (seen, link) = (pages::seen_version(&editor), link(&editor, &currency));
     let outcome = match read(tables.clone(), &editor, &currency) {
-        Ok(after) => tables.replace(&client, after, pages::seen_version(&editor)).await,
+        Ok(after) => tables.replace_limits(&client, after, seen, link).await,
         Err(reject) => Err(reject),
     };
     match outcome {
-        Ok(()) => Ok(visitor.finish(&back, Ok(Flash::done(say::SAVED)))),
-        Err(reject) => page(&visitor, &tables, &pages::refused(editor, reject, tables.version), &currency),
+        Ok(waits) => Ok(visitor.finish(&back, Ok(if waits { loosening::waits() } else { Flash::done(say::SAVED) }))),
+        Err(reject) => page(&visitor, &tables, &pages::refused(editor, reject, tables.version), &currency, html! {}),
     }
 }

@@ -69,9 +69,12 @@ impl Capability for Setup {
             method == "stockmesh.coordinator.v1.BusinessSettingsService/SetBusinessSettings" && client.may(method);
         let request: stockmesh_proto::coordinator::v1::SetBusinessSettingsRequest =
             prost::Message::decode(is_set.then_some(request)?).ok()?;
-        let sets_limits =
-            request.settings.is_some_and(|set| set.refund_limits.is_some() || set.daily_refund_limits.is_some());
-        sets_limits.then(|| Box::pin(async { client.check_threshold() }) as kit::Screening<'a>)
+        let set = request.settings.filter(|set| set.refund_limits.is_some() || set.daily_refund_limits.is_some())?;
+        Some(Box::pin(rates::check_limits(client, set)))
+    }
+
+    fn approvals<'a>(&self, _: &'a kit::web::service_client::ServiceClient) -> Vec<kit::approvals::Source<'a>> {
+        vec![kit::approvals::Source::stored(&rates::HIGHER_LIMITS)]
     }
 
     fn open(&self, _: &Config, resources: &mut TypeMap) -> Result<(), StartError> {

@@ -5,8 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use desk_base::launcher;
+use kit::approvals::{Kind, Request, Rules, loosening};
 use kit::web::locale::Locale;
 use kit::web::service_client::{ServiceClient, ask, soon};
+use stockmesh_office_proto::v1::FieldChange;
 use stockmesh_proto::common::v1::TaxRegime;
 use stockmesh_proto::coordinator::v1::business_settings_service_client::BusinessSettingsServiceClient;
 use stockmesh_proto::coordinator::v1::{
@@ -18,7 +20,7 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_types::{Reason, Reject};
 
 use super::change::{Difference, record};
-use super::texts as say;
+use super::{SET_RATES, texts as say};
 
 /// Roles that have limits, each with its usual daily limit in hundredths of a pound, a euro or a dollar.
 pub const ROLES: [(&str, i64); 5] = [
@@ -28,6 +30,16 @@ pub const ROLES: [(&str, i64); 5] = [
     ("point-of-sale", 500_000),
     ("order-router", 2_000_000),
 ];
+
+pub const HIGHER_LIMITS: Rules = Rules {
+    kind: Kind { name: "refund_limits", read: SET_RATES, decide: SET_RATES },
+    field: "settings",
+    not_pending: Reason::StepTaken,
+    rejects_alone: true,
+    requested: "refund_limits.requested",
+    approved: "refund_limits.approved",
+    rejected: "refund_limits.rejected",
+};
 
 /// The three tables in force.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -170,6 +182,54 @@ impl Tables {
         ]
     }
 
+    /// Whether some role may refund more with `after`. A limit per order that loses its row returns to a default, which may be higher.
+    fn is_raised_by(&self, after: &Self) -> bool {
+        let per_order = self.per_order.iter().chain(&after.per_order).any(|row| {
+            match [self, after].map(|tables| tables.per_order_of(&row.role, &row.currency_code)) {
+                [Some(old), Some(new)] => new.0 > old.0 || new.1 > old.1,
+                _ => true,
+            }
+        });
+        let daily = self.daily.iter().chain(&after.daily).any(|row| {
+            let [old, new] =
+                [self, after].map(|tables| tables.daily_of(&row.role, &row.currency_code).unwrap_or(i64::MAX));
+            new > old
+        });
+        per_order || daily
+    }
+
+    /// As [`Self::replace`], but higher limits take two people. Returns whether they wait. `link`: the form that asks for them again.
+    pub async fn replace_limits(
+        &self,
+        client: &ServiceClient,
+        after: Self,
+        seen: u64,
+        link: String,
+    ) -> Result<bool, Reject> {
+        if self.is_raised_by(&after) && seen == self.version {
+            client.check_threshold()?;
+            let (old, new) = (self.texts(), after.texts());
+            let change =
+                |(field, before, after): Difference| FieldChange { field: field.replace('-', " "), before, after };
+            let changes = [differences(&old[1], &new[1]), differences(&old[2], &new[2])]
+                .into_iter()
+                .flatten()
+                .map(change)
+                .collect();
+            let request = Request { summary: "Higher refund limits".to_owned(), link, changes, ..Request::default() };
+            let by = client.credentials().caller.principal().clone();
+            if !client
+                .desk
+                .writer
+                .run(move |connection| loosening::seek(connection, &HIGHER_LIMITS, request, &by))
+                .await?
+            {
+                return Ok(true);
+            }
+        }
+        self.replace(client, after, seen).await.map(|()| false)
+    }
+
     /// Saves the tables of `after` that differ. `seen`: the version that the person saw.
     pub async fn replace(&self, client: &ServiceClient, after: Self, seen: u64) -> Result<(), Reject> {
         let (old, new) = (self.texts(), after.texts());
@@ -202,6 +262,22 @@ impl Tables {
     }
 }
 
+/// Refuses a call that raises limits without a second person.
+pub async fn check_limits(client: &ServiceClient, set: BusinessSettings) -> Result<(), Reject> {
+    client.check_threshold()?;
+    if client.decides_alone() {
+        return Ok(());
+    }
+    let before = Tables::load(client).await?;
+    let per_order = set.refund_limits.map_or_else(|| before.per_order.clone(), |table| table.rows);
+    let daily = set.daily_refund_limits.map_or_else(|| before.daily.clone(), |table| table.rows);
+    if before.is_raised_by(&Tables { per_order, daily, ..Tables::default() }) {
+        let message = "this raises a refund limit or leaves one out, which takes two people: change it under Set-up";
+        return Err(Reject::new(Reason::NotAllowed, message).field("settings"));
+    }
+    Ok(())
+}
+
 pub async fn give_usual_limits(client: ServiceClient, currency: String) -> Result<(), Reject> {
     let tables = Tables::load(&client).await?;
     tables.replace(&client, tables.clone().with_usual_limits(&currency), tables.version).await
@@ -210,6 +286,23 @@ pub async fn give_usual_limits(client: ServiceClient, currency: String) -> Resul
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_limit_is_raised_by_a_higher_amount_in_any_currency_or_by_its_removal() {
+        let mut before = Tables::default();
+        before.set_per_order("associate", "", (5_000, 50_000));
+        before.set_daily("associate", "GBP", Some(200_000));
+        let raises = |change: fn(&mut Tables)| {
+            let mut after = before.clone();
+            change(&mut after);
+            before.is_raised_by(&after)
+        };
+        assert!(raises(|after| after.set_per_order("associate", "EUR", (1, 50_001))));
+        assert!(raises(|after| after.set_daily("associate", "GBP", None)));
+        assert!(raises(|after| after.per_order.clear()));
+        assert!(!raises(|after| after.set_per_order("associate", "GBP", (4_999, 50_000))));
+        assert!(!raises(|after| after.set_daily("store-manager", "GBP", Some(9_000_000))));
+    }
 
     #[test]
     fn usual_limits_fit_the_currency_and_never_replace_chosen_ones() {

@@ -83,3 +83,54 @@ async fn a_large_price_change_waits_on_today_in_json_and_in_the_digest_until_it_
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_controller_tightens_a_threshold_and_two_loosen_it() {
+    use crate::bookkeeping::{Person, assert_shows, filled};
+    let world = World::start_with_desk().await;
+    let (cora, carl) =
+        (Person::new(&world, "cora", "controller").await, Person::new(&world, "carl", "controller").await);
+    let approve = async |person: &Person<'_>, kind: &str| {
+        let listed = person.call("ApprovalService/ListApprovals", json!({ "kind": kind, "state": "pending" })).await;
+        let link = listed["approvals"][0]["link"].as_str().unwrap_or_else(|| panic!("{listed}"));
+        assert_shows(&person.get(link).await, "Awaiting approval");
+        person.post(link, "do=approve").await
+    };
+
+    for (percent, waits) in [(40, false), (10, true), (10, true)] {
+        let set = cora.call("PromotionService/SetMinimumMargin", json!({ "percent": percent })).await;
+        assert_eq!(set["waits"] == true, waits, "{percent}");
+    }
+    for (person, percent) in [(&cora, 40), (&carl, 10)] {
+        approve(person, "minimum_margin").await;
+        assert_shows(&cora.get("/settings/margin").await, &format!(r#"value="{percent}""#));
+    }
+
+    let form = async |kept: &str| {
+        let others = ["store-manager", "customer-service", "point-of-sale", "order-router"];
+        let others = others.map(|role| format!("&{role}.kept=0&{role}.returned=0")).concat();
+        filled(&cora.get("/setup/limits").await, &format!("associate.kept={kept}&associate.returned=0{others}&do=save"))
+    };
+    let shows = async |kept: &str| {
+        crate::world::eventually(kept, || async {
+            let page = cora.get("/setup/limits").await;
+            if page.contains(&format!(r#"value="{kept}""#)) { Ok(()) } else { Err(page) }
+        })
+        .await;
+    };
+    cora.post("/setup/limits", &form("7.00").await).await;
+    shows("7.00").await;
+    let limits = json!({ "settings": { "refund_limits": { "rows": [] } }, "expected_version": 1 });
+    let (_, refusal) =
+        crate::bundles::call(&world, &cora.cookie, "BusinessSettingsService/SetBusinessSettings", &limits).await;
+    assert_eq!(refusal["reason"], "NOT_ALLOWED", "{refusal}");
+    crate::world::eventually("the request waits", || async {
+        let answer = cora.post("/setup/limits", &form("900.00").await).await;
+        if cora.get("/setup/limits").await.contains("Awaiting approval") { Ok(()) } else { Err(answer) }
+    })
+    .await;
+    for (person, kept) in [(&cora, "7.00"), (&carl, "900.00")] {
+        approve(person, "refund_limits").await;
+        shows(kept).await;
+    }
+}

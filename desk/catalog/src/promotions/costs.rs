@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kit::Desk;
+use kit::approvals::{Kind, Request, Rules, loosening};
 use kit::store::{Connection, Stop, StoreError, audit, params};
+use kit::web::request::address;
 use kit::web::service_client::{refusal, soon};
 use stockmesh_desk_core::promotions::invalid;
 pub use stockmesh_desk_core::promotions::margin::UnitCost;
 use stockmesh_desk_core::purchases::limits::{convert, market_rate};
+use stockmesh_office_proto::v1::FieldChange;
 use stockmesh_proto::common::v1::Grade;
 use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
@@ -24,21 +27,48 @@ const BUNDLES: i64 = 1_000;
 /// A resource that suppliers provide: the price of an item in a currency, by their price lists.
 pub struct SupplierCost(pub fn(&Connection, &str, &str) -> Result<Option<UnitCost>, StoreError>);
 
+pub(crate) const MARGIN_PAGE: &str = "/settings/margin";
+pub(crate) const SET_MARGIN: &str = "stockmesh.office.v1.PromotionService/SetMinimumMargin";
+pub(crate) const LOWER_MARGIN: Rules = Rules {
+    kind: Kind { name: "minimum_margin", read: SET_MARGIN, decide: SET_MARGIN },
+    field: "percent",
+    not_pending: Reason::StepTaken,
+    rejects_alone: true,
+    requested: "minimum_margin.requested",
+    approved: "minimum_margin.approved",
+    rejected: "minimum_margin.rejected",
+};
+
 type Costs = BTreeMap<String, UnitCost>;
 
 pub fn minimum_margin_percent(connection: &Connection) -> Result<u32, StoreError> {
     connection.one("SELECT minimum_margin_percent FROM promotion_state", params![])
 }
 
-pub fn set_minimum_margin(connection: &Connection, by: &Principal, percent: u32) -> Result<(), Stop> {
+/// Returns whether the change waits for a second person.
+pub fn set_minimum_margin(connection: &Connection, by: &Principal, percent: u32) -> Result<bool, Stop> {
     if !is_person(by) {
         return Err(Reject::new(Reason::NotAllowed, "only a person can set the minimum margin").into());
     } else if percent > 99 {
         return Err(invalid("percent", "the minimum margin is 0 to 99 percent").into());
     }
     let before = minimum_margin_percent(connection)?;
+    if percent < before {
+        let change = FieldChange {
+            field: "Minimum margin".to_owned(),
+            before: format!("{before}%"),
+            after: format!("{percent}%"),
+        };
+        let (summary, link) =
+            ("Lower minimum margin".to_owned(), address(MARGIN_PAGE, &[("percent", percent.to_string().as_str())]));
+        let request = Request { summary, link, changes: vec![change], ..Request::default() };
+        if !loosening::seek(connection, &LOWER_MARGIN, request, by)? {
+            return Ok(true);
+        }
+    }
     connection.execute("UPDATE promotion_state SET minimum_margin_percent = ?1", params![percent])?;
-    Ok(audit::record_changes(connection, by, "minimum_margin.set", "promotions", &[("percent", &before, &percent)])?)
+    audit::record_changes(connection, by, "minimum_margin.set", "promotions", &[("percent", &before, &percent)])?;
+    Ok(false)
 }
 
 /// The average value of an item's stock in the books, or else its supplier's price. A bundle costs its parts. Unknown costs are left out.

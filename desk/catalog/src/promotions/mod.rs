@@ -28,6 +28,7 @@ use kit::{Capability, StartError, TypeMap};
 use stockmesh_office_proto::v1::PromotionAction;
 
 pub use codes::{code, open_codes};
+pub(crate) use costs::{LOWER_MARGIN, MARGIN_PAGE, SET_MARGIN};
 pub use costs::{
     SupplierCost, UnitCost, known_rates, minimum_margin_percent, set_minimum_margin, stock_values, unit_costs,
 };
@@ -132,7 +133,7 @@ impl Capability for Promotions {
     }
 
     fn approvals<'a>(&self, _: &'a ServiceClient) -> Vec<Source<'a>> {
-        vec![Source::stored(&changes::APPROVAL)]
+        vec![Source::stored(&changes::APPROVAL), Source::stored(&LOWER_MARGIN)]
     }
 
     fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {

@@ -8,6 +8,7 @@
 //! Must not know: any kind of change.
 
 mod list;
+pub mod loosening;
 mod record;
 mod settings;
 #[cfg(test)]

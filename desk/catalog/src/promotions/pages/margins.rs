@@ -1,5 +1,6 @@
 //! The margin check as a card and as a tab, and the setting of the minimum margin.
 
+use kit::approvals::loosening;
 use kit::web::flash::Flash;
 use kit::web::locale::percent;
 use kit::web::request::{Form, Visitor, address};
@@ -12,11 +13,11 @@ use stockmesh_proto::desk::v1::{Promotion, PromotionKind};
 
 use super::detail;
 use crate::promotions::service::margins;
-use crate::promotions::{FIGURES, minimum_margin_percent, records};
+use crate::promotions::{FIGURES, LOWER_MARGIN, MARGIN_PAGE, SET_MARGIN, minimum_margin_percent, records};
 
 pub const ADDRESS: &str = "/promotions/margins";
-pub const SETTING: &str = "/settings/margin";
-pub const SET: &str = "stockmesh.office.v1.PromotionService/SetMinimumMargin";
+pub const SETTING: &str = MARGIN_PAGE;
+pub const SET: &str = SET_MARGIN;
 
 const TITLE: &str = "Margin check";
 const BRIEF_ROWS: usize = 8;
@@ -119,18 +120,27 @@ pub async fn show(visitor: Visitor) -> Reply {
 pub async fn show_setting(visitor: Visitor) -> Reply {
     visitor.may(SET)?;
     let minimum = visitor.desk.readers.read(|connection| Ok(minimum_margin_percent(connection)?)).await?;
+    let waiting = loosening::card(&visitor, &LOWER_MARGIN).await?;
     let editor = Editor::new(&visitor.locale).with(&MINIMUM, minimum.to_string());
     let content = html! {
         (card("Promotions", html! { div.body { div.fields { (editor.field(&MINIMUM)) } } }))
         (editor.savebar("Promotions that have started go on.", "Save"))
     };
     let head = Head::new("Minimum margin").line("A promotion that can take an item below it waits for a controller.");
-    Ok(visitor.page(head, editor.form(SETTING, content)))
+    Ok(visitor.page(head, html! { (waiting) (editor.form(SETTING, content)) }))
 }
 
 pub async fn save_setting(visitor: Visitor, form: Form) -> Reply {
     visitor.may(SET)?;
-    let percent = Editor::submitted(&visitor.locale, &form).number(&MINIMUM)? as u32;
+    if form.get("do") == "reject" {
+        return Ok(visitor.finish(SETTING, loosening::reject(&visitor, &LOWER_MARGIN).await));
+    }
+    let percent = if form.get("do") == "approve" {
+        Editor::new(&visitor.locale).with(&MINIMUM, visitor.query.get(MINIMUM.name)).number(&MINIMUM)?
+    } else {
+        Editor::submitted(&visitor.locale, &form).number(&MINIMUM)?
+    } as u32;
+    let done = Flash::done(format!("The minimum margin is {percent}%."));
     let outcome = margins::set_minimum(&visitor.client(), SetMinimumMarginRequest { percent }).await;
-    Ok(visitor.finish(SETTING, outcome.map(|_| Flash::done(format!("The minimum margin is {percent}%.")))))
+    Ok(visitor.finish(SETTING, outcome.map(|set| if set.waits { loosening::waits() } else { done })))
 }

@@ -213,6 +213,10 @@ pub async fn set_minimum(
 ) -> Result<SetMinimumMarginResponse, Reject> {
     client.check_threshold()?;
     let by = client.credentials().caller.principal().clone();
-    client.desk.writer.run(move |connection| promotions::set_minimum_margin(connection, &by, request.percent)).await?;
-    Ok(SetMinimumMarginResponse {})
+    let waits = client
+        .desk
+        .writer
+        .run(move |connection| promotions::set_minimum_margin(connection, &by, request.percent))
+        .await?;
+    Ok(SetMinimumMarginResponse { waits })
 }
