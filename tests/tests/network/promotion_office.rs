@@ -110,6 +110,22 @@ async fn offers_that_together_fall_below_the_minimum_margin_wait_for_a_second_pe
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_approved_offer_below_cost_gets_no_further_codes() {
+    let shop = Shop::open("").await;
+    let cora = sign_in(&shop.world, "cora", "controller").await;
+    let plan = json!({ "rule": off_mugs(95, json!({ "promotion_id": "VIP", "name": "VIP", "needs_code": true })) });
+    let code = |code: &str| json!({ "promotion_id": "VIP", "code": code, "max_uses": 1 });
+    shop.ok(&shop.mia, SAVE, json!({ "plan": plan, "start": true })).await;
+    shop.ok(&shop.mia, ADD_CODES, code("FIRST")).await;
+    shop.ok(&cora, DECIDE, json!({ "promotion_id": "VIP", "expected_version": 1, "approve": true })).await;
+    let by_edit = json!({ "plan": plan, "expected_version": 2, "code": "FRIENDS" });
+    for (method, request) in [(ADD_CODES, code("SECOND")), (SAVE, by_edit)] {
+        let refusal = call(&shop.world, &shop.mia, method, &request).await.1.to_string();
+        assert!(refusal.contains("new codes need approval"), "{refusal}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_full_batch_of_codes_is_made_once_exported_and_found_however_it_is_typed() {
     let shop = Shop::open("").await;
     shop.promote("OPEN", off_mugs(25, json!({ "needs_code": true })), json!({})).await;

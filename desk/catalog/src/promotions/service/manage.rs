@@ -88,6 +88,19 @@ async fn clearance(desk: &Desk, rule: Rule, budget_minor: i64) -> Result<Clearan
     })))
 }
 
+/// Refuses new codes for a started promotion below the minimum margin: its approver agreed to those that it had.
+async fn check_new_codes(client: &ServiceClient, record: &PromotionRecord) -> Result<(), Reject> {
+    if client.decides_alone() || !matches!(record.state(), State::Scheduled | State::Running | State::Paused) {
+        return Ok(());
+    }
+    let rule = Rule::read(&records::rule_of(record))?;
+    if margins::check(&client.desk, rule).await?.low > 0 {
+        let message = "this promotion is below the minimum margin, so new codes need approval: duplicate it, add them to the copy, and submit that";
+        return Err(invalid("code", message));
+    }
+    Ok(())
+}
+
 pub async fn save(
     client: &ServiceClient,
     mut request: wire::SavePromotionRequest,
@@ -122,7 +135,13 @@ pub async fn save(
     let old = desk.readers.read(read).await.map_err(|reject| reject.within("plan.rule"))?;
     let state = old.as_ref().map_or(State::Draft, PromotionRecord::state);
     // The writer refuses any other version than the one that is compared here.
-    let old_plan = old.filter(|old| old.version == request.expected_version).and_then(|old| old.plan);
+    let old = old.filter(|old| old.version == request.expected_version);
+    if let Some(old) = &old
+        && !request.code.is_empty()
+    {
+        Box::pin(check_new_codes(client, old)).await?;
+    }
+    let old_plan = old.and_then(|old| old.plan);
     let is_within = old_plan.is_some_and(|old| stays_within(&old, plan));
     let lock = desk.lock(LOCK).await?;
     let clearance = match state {
@@ -189,7 +208,8 @@ pub async fn add_codes(
     client: &ServiceClient,
     request: wire::AddDiscountCodesRequest,
 ) -> Result<wire::AddDiscountCodesResponse, Reject> {
-    let by = actor(client).by;
+    let (by, promotion) = (actor(client).by, record(&client.desk, &request.promotion_id).await?);
+    Box::pin(check_new_codes(client, &promotion)).await?;
     let batch = client.desk.writer.run(move |connection| codes::add(connection, &by, &request)).await?;
     Ok(wire::AddDiscountCodesResponse { batch })
 }
