@@ -117,6 +117,7 @@ impl Act {
             }
             Self::Release(reason) => {
                 let message = LiftHoldRequest { request_id, order_id, reason: (*reason).into() };
+                desk_orders::exchanges::check_release(&client.desk, &message).await?;
                 ask!(client, coordinator, OrderHoldServiceClient::lift_hold, message).await.map(drop)
             }
             Self::Move { from } => {

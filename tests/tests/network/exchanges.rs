@@ -116,6 +116,12 @@ async fn goods_are_exchanged_at_once_or_when_they_are_back() {
     world.wait_until_order("EX-5", OrderState::Shipped).await;
     let router = Desk::of(&world).joined_by(PrincipalKind::System, "router", "order-router");
     assert_eq!(router.office(&["order", "exchange", "EX-5", "1", "5", JUG]).await["state"], "approving");
+    let (sam, lift) = (
+        crate::signed_in::sign_in(&world, "sam", "customer-service").await,
+        serde_json::json!({ "order_id": "EX-5-x1", "reason": "payment" }),
+    );
+    let (_, refusal) = crate::bundles::call(&world, &sam, "OrderHoldService/LiftHold", &lift).await;
+    assert_eq!(refusal["reason"], "REFUND_NEEDS_APPROVAL", "{refusal}");
     till_refunds("EX-5", "5").await;
     let errors = world.log_lines(&["ERROR"]);
     assert!(errors.is_empty(), "{errors:#?}");

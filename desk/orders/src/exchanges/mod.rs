@@ -27,10 +27,13 @@ use kit::web::service_client::ServiceClient;
 use kit::{Capability, Desk, Screening};
 use prost::Message;
 use stockmesh_desk_core::about::about;
+use stockmesh_proto::common::v1::HoldReason;
+use stockmesh_proto::coordinator::v1::LiftHoldRequest;
 use stockmesh_proto::desk::v1::ExchangeGoodsRequest;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
+use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
 
 use crate::returns::reviews::{EXCHANGE, refuse_if_waiting};
@@ -38,6 +41,21 @@ use crate::returns::reviews::{EXCHANGE, refuse_if_waiting};
 pub(crate) use pages::{form, list};
 pub(crate) use steps::exchange;
 pub(crate) use tables::of_order;
+
+const LIFT_HOLD: &str = "stockmesh.coordinator.v1.OrderHoldService/LiftHold";
+
+/// Refuses to lift the payment hold of an exchange's new order by hand while nobody has approved the refund that pays for it.
+pub async fn check_release(desk: &Desk, request: &LiftHoldRequest) -> Result<(), Reject> {
+    if request.reason() != HoldReason::Payment {
+        return Ok(());
+    }
+    let id = request.order_id.clone();
+    if desk.readers.read(move |connection| Ok(tables::awaits_approval(connection, &id)?)).await? {
+        let message = "the refund that pays for this exchange is not approved: the goods leave once it is, or once the customer has paid";
+        return Err(Reject::new(Reason::RefundNeedsApproval, message).field("order_id"));
+    }
+    Ok(())
+}
 
 pub struct Exchanges;
 
@@ -77,6 +95,10 @@ impl Capability for Exchanges {
     }
 
     fn screen<'a>(&self, client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<Screening<'a>> {
+        if method == LIFT_HOLD {
+            let request = LiftHoldRequest::decode(request).ok()?;
+            return Some(Box::pin(async move { check_release(&client.desk, &request).await }));
+        }
         if method != EXCHANGE {
             return None;
         }

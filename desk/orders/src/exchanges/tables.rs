@@ -248,6 +248,11 @@ pub fn goods_refunded(connection: &Connection, order_id: &str) -> Result<(), Sto
     connection.execute(sql, params![order_id])
 }
 
+/// Whether this is the new order of an exchange whose refund was held for approval, and has not got it.
+pub fn awaits_approval(connection: &Connection, new_order: &str) -> Result<bool, StoreError> {
+    connection.exists("SELECT 1 FROM exchange WHERE new_order = ?1 AND approving = 1", params![new_order])
+}
+
 /// Records that the refund paying for a new order was approved.
 pub fn refund_approved(connection: &Connection, new_order: &str) -> Result<(), StoreError> {
     if !new_order.is_empty() {

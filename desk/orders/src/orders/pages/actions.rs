@@ -490,6 +490,7 @@ impl Action {
             }
             Self::Release(reason) => {
                 let message = LiftHoldRequest { request_id, order_id, reason: (*reason).into() };
+                crate::exchanges::check_release(&client.desk, &message).await?;
                 ask!(client, coordinator, OrderHoldServiceClient::lift_hold, message).await?;
                 return Ok(Flash::done(say::done::RELEASED));
             }
