@@ -13,6 +13,7 @@ use crate::world::{World, eventually, shipment, web_order};
 
 const MUG: &str = "MUG-1";
 const JUG: &str = "JUG-1";
+const VASE: &str = "VASE-1";
 
 /// Places an order of two mugs for 24.00, paid by a card that may be used again, and ships it.
 async fn sold(world: &World, desk: &Desk, id: &str) {
@@ -53,7 +54,7 @@ async fn goes_on(world: &World, id: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn goods_are_exchanged_at_once_or_when_they_are_back() {
     let world = World::start_with_desk().await;
-    world.master_data(&[MUG, JUG]).await;
+    world.master_data(&[MUG, JUG, VASE]).await;
     for item in [MUG, JUG] {
         world.receive("dc-1", item, 50, 250).await;
         world.wait_until_available(item, 50).await;
@@ -62,6 +63,13 @@ async fn goods_are_exchanged_at_once_or_when_they_are_back() {
 
     // Dearer, at once: a jug for 15.00 in place of a mug for 12.00. The card pays 3.00.
     sold(&world, &desk, "EX-1").await;
+    world.receive("dc-1", VASE, 1, 10_000_000).await;
+    world.settle().await;
+    let refused = desk.try_office(&["order", "exchange", "EX-1", "1", "1", VASE, "--price", "0.01"]).await;
+    assert!(
+        refused.complaint.contains("counts as a refund"),
+        "goods without a price are worth their cost: {refused:?}"
+    );
     let words = ["order", "exchange", "EX-1", "1", "1", JUG, "--price", "15.00"];
     let preview = desk.office(&[&words[..], &["--preview"]].concat()).await;
     assert_eq!(amounts(&preview), [1_200, 1_500, 300, 0].map(Some), "{preview}");

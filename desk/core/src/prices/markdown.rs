@@ -4,6 +4,8 @@ use stockmesh_pricing::{Market, PriceList, seen_minor};
 use stockmesh_proto::common::v1::{Grade, Order, OrderLine};
 use stockmesh_types::money::share;
 
+use crate::promotions::margin::UnitCost;
+
 /// The price of `units` at the unit price of a line, minor units.
 fn pro_rata_minor(line: &OrderLine, units: i64, with_taxes: bool) -> i64 {
     let Some(price) = line.price.as_ref().filter(|_| line.quantity > 0 && units > 0) else { return 0 };
@@ -26,6 +28,25 @@ fn below_regular_minor(list: &PriceList, market: &Market<'_>, order: &Order, lin
         (sold.map_or(0, |sold| pro_rata_minor(sold, units, true)), true)
     };
     regular_minor.saturating_sub(pro_rata_minor(line, units, with_taxes)).max(0)
+}
+
+/// The item of new goods that have no regular price: neither the list nor the order has one.
+#[must_use]
+pub fn unpriced_item<'a>(
+    list: &PriceList,
+    market: &Market<'_>,
+    order: &Order,
+    goods: &'a OrderLine,
+) -> Option<&'a str> {
+    let (item, is_refurbished) = goods_of(goods)?;
+    let is_sold = order.lines.iter().any(|sold| goods_of(sold) == goods_of(goods));
+    (!is_refurbished && !is_sold && list.charged(item, market).is_none()).then_some(item)
+}
+
+/// The markdown of such goods: their cost, less their price before tax.
+#[must_use]
+pub fn below_cost_minor(goods: &OrderLine, cost: UnitCost) -> i64 {
+    cost.of(goods.quantity).saturating_sub(pro_rata_minor(goods, goods.quantity, false)).max(0)
 }
 
 /// Old goods that new goods replace.
@@ -97,5 +118,9 @@ mod tests {
         ] {
             assert_eq!(markdown_minor(&list, &market, &order, &goods, replaced), minor, "{goods:?}");
         }
+        let goods = [line(3, "KETTLE", 1, 1), line(3, "MUG", 1, 1), line(3, "UNKNOWN", 5, 1)];
+        let unpriced: Vec<_> = goods.iter().filter_map(|goods| unpriced_item(&list, &market, &order, goods)).collect();
+        assert_eq!(unpriced, ["UNKNOWN"]);
+        assert_eq!(below_cost_minor(&goods[2], UnitCost { minor: 800, units: 2 }), 1_999);
     }
 }

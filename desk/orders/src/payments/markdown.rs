@@ -1,9 +1,10 @@
 //! Counts a named price below the regular one against the person's refund limit. Otherwise an exchange at a penny would give goods away unchecked.
 
 use desk_catalog::prices::{list_of, today};
+use desk_catalog::promotions::unit_costs;
 use kit::store::Connection;
 use kit::web::service_client::ServiceClient;
-use stockmesh_desk_core::prices::markdown::{Replaced, markdown_minor};
+use stockmesh_desk_core::prices::markdown::{Replaced, below_cost_minor, markdown_minor, unpriced_item};
 use stockmesh_pricing::Market;
 use stockmesh_proto::common::v1::{Order, OrderLine};
 use stockmesh_proto::convert::money_text;
@@ -28,7 +29,14 @@ pub async fn count_markdown(
         old.chain([goods]).filter_map(|line| Some(line.stock_key.as_ref()?.item.clone())).collect();
     let read = move |connection: &Connection| Ok(list_of(connection, items.iter().map(String::as_str))?);
     let list = client.desk.readers.read(read).await?;
-    let total_minor = markdown_minor(&list, &Market { channel: &order.channel, currency, day }, order, goods, replaced);
+    let market = Market { channel: &order.channel, currency, day };
+    let total_minor = match unpriced_item(&list, &market, order, goods) {
+        Some(item) => {
+            let costs = Box::pin(unit_costs(&client.desk, [item.to_owned()].into(), &order.currency_code)).await?;
+            costs.get(item).map_or(0, |cost| below_cost_minor(goods, *cost))
+        }
+        None => markdown_minor(&list, &market, order, goods, replaced),
+    };
     if total_minor == 0 {
         return Ok(());
     }
