@@ -241,6 +241,11 @@ pub(crate) async fn pending_waiver(desk: &Desk, payment_id: String) -> Result<(P
     desk.readers.read(move |connection| waivers::pending(connection, &payment_id)).await
 }
 
+/// Refuses a waiver of another order, which the person has not seen on this one's page.
+pub(crate) async fn check_waiver(desk: &Desk, payment_id: String, order_id: String) -> Result<(), Reject> {
+    desk.readers.read(move |connection| waivers::check_order(connection, &payment_id, &order_id)).await
+}
+
 /// Rejects a waiver. A repeat changes nothing.
 ///
 /// # Errors

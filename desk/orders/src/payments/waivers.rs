@@ -113,6 +113,16 @@ pub fn find(connection: &Connection, payment_id: &str) -> Result<Payment, Stop> 
     })?)
 }
 
+/// Refuses a waiver of another order.
+pub fn check_order(connection: &Connection, payment_id: &str, order_id: &str) -> Result<(), Stop> {
+    if find(connection, payment_id)?.order_id != order_id {
+        return Err(Reject::new(Reason::UnknownOrderPayment, "this waiver is of another order")
+            .field("payment_id")
+            .into());
+    }
+    Ok(())
+}
+
 /// A waiver that awaits a decision, and the unpaid amount of its order.
 pub fn pending(connection: &Connection, payment_id: &str) -> Result<(Payment, i64), Stop> {
     let payment = find(connection, payment_id)?;

@@ -460,6 +460,7 @@ impl Action {
             }
             Self::RejectWaiver(payment) => {
                 judge(REJECT_WAIVER, client.credentials())?;
+                payments::check_waiver(&client.desk, payment.clone(), order_id).await?;
                 payments::reject_waiver(client, payment).await?;
                 return Ok(Flash::done(say::NOT_WAIVED));
             }
@@ -474,6 +475,7 @@ impl Action {
             }
             Self::ApproveWaiver(payment) => {
                 judge(APPROVE_WAIVER, client.credentials())?;
+                payments::check_waiver(&client.desk, payment.clone(), order_id).await?;
                 payments::approve_waiver(client, payment).await?;
                 return Ok(Flash::done(say::done::WAIVED));
             }

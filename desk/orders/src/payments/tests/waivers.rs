@@ -16,6 +16,10 @@ fn waivers_of_an_earlier_release_still_wait_and_are_decided_once() {
     }
     let release = |payment_id| release_payment(shop.connection(), payment_id, &person("dana")).unwrap();
     release("w-3");
+    assert_eq!(
+        ["web/1", "web/2"].map(|order| waivers::check_order(shop.connection(), "w-1", order).is_ok()),
+        [true, false]
+    );
     let pending = || -> Vec<String> {
         let sql = "SELECT subject || ' ' || summary || ' ' || link || ' ' || amount_minor || currency_code || ' ' || requester \
                    || reason FROM approval WHERE state = 1 ORDER BY subject";
