@@ -114,7 +114,7 @@ class Buying:
         self.approve_from_today("/suppliers/bank-account")
         office.sees("so is their account", "Account approved")
         office.act("Mark as verified", {"note": "Called their office"})
-        office.told("Verified")
+        office.sees("and verified", "Verified", "main .badge")
         self.expect()
 
     def place_order(self) -> None:
