@@ -40,7 +40,8 @@ def megabytes(status: Path, figure: str) -> int:
 
 
 def order_of(lines: int) -> bytes:
-    return b'{"order":{"order_id":"LONG-1","lines":[' + b",".join([b"{}"] * lines) + b"]}}"
+    order = {"order_id": "LONG-1", "channel": "web", "currency_code": "GBP", "payment_terms": "prepaid", "ship_to": {"country_code": "GB"}}
+    return json.dumps({"order": order | {"lines": [{}] * lines}}, separators=(",", ":")).encode()
 
 
 def imported(person: Person, content: bytes) -> str:
@@ -102,7 +103,7 @@ def main() -> None:
         trial.refuses("orders of 100,000 lines", partial(post, order_of(100_000)), ["TOO_MANY_LINES", "OVERLOADED"])
 
         request = Path(folder) / "order.json"
-        request.write_text(json.dumps(json.loads(order_of(200_000))))
+        request.write_bytes(order_of(200_000))
         call = partial(shop.service, "desk", "call", "CustomerService/PlaceOrderForCustomer", "--json", f"@{request}", succeeds=False)
         trial.refuses("orders of 200,000 lines by gRPC", call, ["more than 100000 entries"], at_once=2)
 
