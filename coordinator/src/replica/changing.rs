@@ -75,8 +75,8 @@ impl<L: Storage> Replica<L> {
         }
         let raft = &self.node.raft;
         let progress = raft.prs().get(learner).filter(|_| self.answers(learner));
-        // Probed, or sent a snapshot: what it has is not known yet.
-        let matched = progress.map(|known| if known.state == ProgressState::Replicate { known.matched } else { 0 });
+        // A learner that is probed has acknowledged `matched` all the same. In an idle group the probing never ends.
+        let matched = progress.map(|known| if known.state == ProgressState::Snapshot { 0 } else { known.matched });
         match matched {
             None => {
                 Err(ChangeError::Behind(format!("member {learner} has not answered lately: promote it when it runs")))
