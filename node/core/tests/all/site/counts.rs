@@ -124,7 +124,7 @@ fn who_counted_does_not_approve_and_lines_are_counted_again() {
     by(&mut node, "ann", record(count, vec![figure(1, 6), figure(2, 1), figure(3, 7)])).unwrap();
     by(&mut node, "ann", Command::FinishCount(FinishCount { count })).unwrap();
     let open = node.state.site().list_exceptions(None, 9, None);
-    assert_eq!(open.entries[0].raised.as_ref().unwrap().quantity, 5);
+    assert_eq!(open.entries[0].raised.as_ref().unwrap().quantity, 0, "a blind count does not tell its difference");
     assert_eq!(by(&mut node, "ann", review(count, CountDecision::Approve, &[])).err(), Some(Reason::ReviewerCounted));
     assert_eq!(by(&mut node, "bob", review(count, CountDecision::Recount, &[9])).err(), Some(Reason::InvalidValue));
     by(&mut node, "bob", review(count, CountDecision::Recount, &[])).unwrap();
