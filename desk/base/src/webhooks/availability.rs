@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn of_each_item_the_latest_total_stays_and_its_number_grows() {
-        let connection = Connection::in_memory(&[log::MIGRATION, MIGRATION]);
+        let connection = Connection::in_memory(&[log::MIGRATION, log::AUDIENCES, MIGRATION]);
         let told = |item: &str, available, index| {
             let stock_key = Some(StockKey { item: item.to_owned(), ..StockKey::default() });
             let total = AvailabilityTotal { stock_key, available_to_fulfill: available, backordered: 0 };
@@ -159,7 +159,7 @@ mod tests {
         }
         let entries = log::after(&connection, 0, &[TYPE.to_owned()], "", None, 10).unwrap();
         assert_eq!(entries.iter().map(|entry| entry.number).collect::<Vec<_>>(), [2, 3]);
-        let event = log::event(&connection, &entries[1], &[]).unwrap();
+        let event = log::event(&connection, &entries[1], &[], "").unwrap();
         let Some(Data::AvailabilityChanged(data)) = event.data else { panic!("{event:?}") };
         assert_eq!((event.sequence, data.item.as_str(), data.available), (2, "MUG-1", 4));
         assert_eq!(cursor(&connection).unwrap().unwrap().index, 5);

@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn new_items_and_new_versions_are_events_and_the_first_ones_are_not() {
-        let connection = Connection::in_memory(&[log::MIGRATION, MIGRATION]);
+        let connection = Connection::in_memory(&[log::MIGRATION, log::AUDIENCES, MIGRATION]);
         let told = |items: &[(&str, u64)]| {
             let item =
                 |(item, version): &(&str, u64)| Item { item: (*item).to_owned(), version: *version, ..Item::default() };
@@ -128,7 +128,7 @@ mod tests {
             note(&connection, items.iter().map(item).collect(), tell, 1_000).unwrap();
             keep(&connection, items.iter().map(|(_, version)| version).sum()).unwrap();
             let entries = log::after(&connection, 0, &[], "", None, 10).unwrap();
-            let events = entries.iter().map(|entry| log::event(&connection, entry, &[]).unwrap());
+            let events = entries.iter().map(|entry| log::event(&connection, entry, &[], "").unwrap());
             let data = events.map(|event| match event.data {
                 Some(Data::ItemChanged(ItemData { item, version })) => (event.sequence, item, version),
                 other => panic!("{other:?}"),
