@@ -208,7 +208,7 @@ class Week:
         self.at_site("Arcade")
         till.open()
         till.scan(*["FLEECE-NAVY-S"] * 3)
-        till.tap("Card", "Card approved")
+        till.tap("Card", "Sell anyway", "Card approved")
         till.receipt()
 
         def is_below_zero() -> bool:
