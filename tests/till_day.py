@@ -154,7 +154,7 @@ def questions(day: Day) -> None:
     till.open()
     till.tap("Clear", "Clear")
     till.take_back(receipt, "Defective", "RADIO", "SN-99")
-    till.tap("Refund")
+    till.tap("Refund", "Original payment")
     day.sees("SN-99 was not sold on this receipt", "another radio is not taken back", "#said")
     till.take_back(receipt, "Defective", "RADIO", "SN-7")
     day.page("return")
