@@ -79,6 +79,8 @@ def missing(store: Store) -> None:
     store.equal(lambda: store.total("OUT-2", "quantity"), 2, "the pick does not come back")
     visit(alex, f"/item?item={JAM}")
     store.sees(alex, "Reported missing", "a look-up does not call the jam available")
+    store.sees(alex, "Being counted", "nor does it give the blind count away")
+    store.page(alex, "item-counted")
     # The jam was on another shelf.
     for count in counts() - before:
         for words in (("start", count), ("record", count, "1", str(OPENING_UNITS)), ("finish", count)):
