@@ -240,7 +240,7 @@ mod tests {
             let history = History::of(
                 CAPABILITIES,
                 "ALTER TABLE webhook DROP COLUMN owner; ALTER TABLE webhook DROP COLUMN confirmed_ms;
-                 INSERT INTO account (name, system, roles, salt, secret, closed, created_ms) VALUES ('agency', 1, 'order-router', x'', x'01', 0, 0);
+                 INSERT INTO account (name, system, roles, salt, secret, closed, created_ms) VALUES ('agency', 1, 'order-router', x'', x'', 0, 0);
                  INSERT INTO webhook VALUES ('erp', '', '', 'active', '', x'', NULL, 0, 0, 0, 10, 1, '');",
             );
             let connection = history.open();
