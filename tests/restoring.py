@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from threading import Event
@@ -77,6 +78,31 @@ def only_the_key_opens_it(shop: Shop, file: Path, key: str, moved: Path) -> None
         expect(words in said, f"{arguments} should get {words!r}: {said}")
 
 
+def back_up_beside_the_log(shop: Shop, disk: Path) -> Path:
+    """The backup has a passphrase, and the copy of the log the recovery key."""
+    disk.mkdir()
+    (shop.folder / "settings/backup.toml").write_text(f'folder = "{disk}"\n')
+    shop.run("backup", str(disk / "own.backup"), "--encrypt")
+    office, now_ms = Office(shop), time.time() * 1000
+    eventually("the copy of the log", lambda: (status := office.backups())["log_copied_time_ms"] < now_ms and status)
+    return disk / "own.backup"
+
+
+def a_sealed_log_is_never_skipped_unasked(shop: Shop, file: Path, key: str) -> None:
+    """On a new machine. Without --yes, a restore says what it would do."""
+    key_file, passphrase_file = file.with_name("key"), file.with_name("passphrase")
+    key_file.write_text(key)
+    passphrase_file.write_text(PASSPHRASE)
+    for words, arguments in [
+        ("no given secret opens it", ["--yes"]),
+        ("A copy of the restore log is applied", ["--passphrase-file", str(key_file)]),
+        ("There is no restore log", ["--without-sealed-log"]),
+    ]:
+        command = [str(shop.program), "restore", str(file), "--passphrase-file", str(passphrase_file), *arguments, "--data", str(shop.folder)]
+        said = run(command, {"XDG_STATE_HOME": str(file.with_name("no-state"))}, succeeds=False)
+        expect(words in said, f"{arguments} should get {words!r}: {said}")
+
+
 def refuse_bad_restores(shop: Shop, file: Path) -> None:
     cut = file.with_suffix(".cut")
     cut.write_bytes(file.read_bytes()[:-100])
@@ -133,9 +159,11 @@ def restore_under_load(program: Path, work: Path) -> Shop:
         sites = shop.sites_of(HELD_ORDER)
         orders, sold = back_up_under_load(shop, loaded)
         key = keep_the_key(shop)
+        beside_the_log = back_up_beside_the_log(shop, work / "second-disk")
     moved = shop.folder.rename(work / "moved")
     only_the_key_opens_it(shop, loaded, key, moved)
     shutil.rmtree(moved)
+    a_sealed_log_is_never_skipped_unasked(shop, beside_the_log, key)
     restore(shop, loaded)
     expect((shop.folder / "recovery/key").read_text() == f"{key}\n", "the restored business lacks its confirmed key")
     with shop.up():

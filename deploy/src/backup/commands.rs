@@ -3,14 +3,14 @@
 //! Must not know: the steps of each.
 
 use super::bucket::Access;
-use super::log_copy::{self, Place};
+use super::log_copy::{self, Fetched, Place};
 use super::restore::Source;
 use super::storage::{self, Storage};
 use std::fs::File;
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use stockmesh_service::clock::now_ms;
 
@@ -40,12 +40,16 @@ pub(crate) struct BackupArgs {
 }
 
 #[derive(Args, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct RestoreArgs {
     /// The backup, or the address of the storage that has it. Its keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the terminal
     pub(super) file: PathBuf,
-    /// File whose first line is the recovery key or passphrase; default: STOCKMESH_PASSPHRASE, this machine's keys, or the terminal
+    /// File whose first line is the recovery key or passphrase; repeat it if the restore log has another. Also tried: STOCKMESH_PASSPHRASE, this machine's keys, the terminal
     #[arg(long, value_name = "FILE")]
-    passphrase_file: Option<PathBuf>,
+    passphrase_file: Vec<PathBuf>,
+    /// Go on without a copy of the restore log whose recovery key or passphrase is lost
+    #[arg(long)]
+    without_sealed_log: bool,
     /// Accept the loss of work and erasures since the backup, without being asked
     #[arg(long)]
     pub(super) yes: bool,
@@ -212,30 +216,49 @@ async fn read_source(folder: &Folder, args: &RestoreArgs, dir: &Path) -> anyhow:
     };
     let roots = business_folders(folder, args, &file);
     let keys = RecoveryKey::on_this_machine(&roots);
-    let given = given_passphrase(args.passphrase_file.as_deref())?;
+    let mut given = args.passphrase_file.iter().map(|file| first_line(file)).collect::<anyhow::Result<Vec<_>>>()?;
+    given.extend(std::env::var(PASSPHRASE).ok());
     let mut secrets: Vec<String> = given.iter().flat_map(|given| readings(given, folder)).collect();
     secrets.extend(keys.iter().map(|key| key.text.clone()).chain(roots.iter().flat_map(|root| own_passphrases(root))));
     let mut secret = None;
     let mut archive = Archive::open(&file, || {
         let mut found = first_that_opens(&file, &secrets)?;
-        if found.is_none() && given.is_none() {
+        if found.is_none() && given.is_empty() {
             found = first_that_opens(&file, &readings(&ask_passphrase("Recovery key or passphrase")?, folder))?;
         }
         Ok(secret.insert(found.context(WRONG)?).clone())
     })?;
-    // A key that is not on this machine came from a person, so it needs no typing back.
-    let key = secret
-        .as_ref()
-        .and_then(|secret| keys.into_iter().chain(RecoveryKey::typed(secret)).find(|key| key.text == *secret));
-    let secrets: Vec<String> = secret.into_iter().chain(secrets).collect();
+    let secrets: Vec<String> = secret.iter().cloned().chain(secrets).collect();
     let (prefix, copy) =
         (policy::prefix_of(archive.text("files/certificates/ca.pem")?.as_bytes(), "main"), dir.join("copy"));
-    let has_copy = log_copy::fetch(&place, &prefix, &secrets, &copy).await.unwrap_or_else(|error| {
-        tell(format!("The copy of the restore log is of no use: {error:#}"));
-        false
-    });
+    // The copy is the main machine's: a site needs none.
+    let skips_sealed = args.without_sealed_log || crate::join::is_joined(folder);
+    let mut fetched = log_copy::fetch(&place, &prefix, &secrets, skips_sealed, &copy).await;
+    if matches!(fetched, Ok(Fetched::Sealed)) && std::io::stdin().is_terminal() {
+        tell("A copy of the restore log lies beside the backup, and needs another secret.");
+        let secrets = [readings(&ask_passphrase("Recovery key or passphrase of the log")?, folder), secrets].concat();
+        fetched = log_copy::fetch(&place, &prefix, &secrets, skips_sealed, &copy).await;
+    }
+    let (log_copy, log_secret) = match fetched {
+        Ok(Fetched::Copy(secret)) => (Some(copy), secret),
+        Ok(Fetched::Nothing) => (None, None),
+        Ok(Fetched::Sealed) => bail!(
+            "a copy of the restore log lies beside the backup, and no given secret opens it. Give its recovery key or passphrase in a \
+             --passphrase-file of its own. If that is lost, give --without-sealed-log: later work is then lost, and erased customers and \
+             closed accounts come back"
+        ),
+        Err(error) => {
+            tell(format!("The copy of the restore log is of no use: {error:#}"));
+            (None, None)
+        }
+    };
+    // The log's key is the later one. A key that is not on this machine came from a person, so it needs no typing back.
+    let key = log_secret
+        .into_iter()
+        .chain(secret)
+        .find_map(|secret| keys.iter().cloned().chain(RecoveryKey::typed(&secret)).find(|key| key.text == secret));
     let is_stored = matches!(place, Place::Bucket(_));
-    Ok(Source { archive, name, bytes: file.metadata()?.len(), is_stored, log_copy: has_copy.then_some(copy), key })
+    Ok(Source { archive, name, bytes: file.metadata()?.len(), is_stored, log_copy, key })
 }
 
 pub(crate) async fn upgrade(folder: &Folder) -> anyhow::Result<bool> {

@@ -265,35 +265,64 @@ pub(super) async fn follow(folder: &Folder) -> std::convert::Infallible {
     }
 }
 
-/// Writes the newest copy in a place that one of `secrets` opens into `dir`, laid out like the business's folder. Returns whether there is one.
-pub(super) async fn fetch(place: &Place, prefix: &str, secrets: &[String], dir: &Path) -> anyhow::Result<bool> {
+/// What a place has for a restore.
+#[derive(PartialEq, Eq)]
+#[cfg_attr(test, derive(Debug))]
+pub(super) enum Fetched {
+    Nothing,
+    /// A complete copy that none of the secrets opens, and that may be the newest. Nothing was written.
+    Sealed,
+    /// With the secret that opened it; `None`: it is plain.
+    Copy(Option<String>),
+}
+
+/// Writes the newest copy in a place into `dir`, laid out like the business's folder. `skips_sealed`: copies that no secret opens don't count.
+pub(super) async fn fetch(
+    place: &Place,
+    prefix: &str,
+    secrets: &[String],
+    skips_sealed: bool,
+    dir: &Path,
+) -> anyhow::Result<Fetched> {
     let log = format!("{prefix}log/");
     let all = place.list(&log).await?;
-    for base in all.iter().rev().filter_map(|name| name.strip_suffix(COMPLETE)) {
-        let Some((generation, id)) = base[log.len()..].trim_end_matches('/').rsplit_once('-') else { continue };
-        let mut keys = secrets.iter().filter_map(|secret| BlockKey::new(secret, generation).ok());
-        let key = if id == "plain" { None } else { keys.find(|key| key.id() == id) };
-        if key.is_none() && id != "plain" {
-            continue;
-        }
-        for name in all.iter().filter(|name| name.starts_with(base)) {
-            let Some((path, number)) = name[base.len()..].rsplit_once('/') else { continue };
-            ensure!(
-                Path::new(path).components().all(|part| matches!(part, Component::Normal(_))),
-                "{name} is no part of a log"
-            );
-            let (file, block) = (dir.join(path), place.get(name).await?);
-            folder::make_private(file.parent().unwrap_or(dir))?;
-            let mut file = fs::OpenOptions::new().create(true).append(true).open(file)?;
-            ensure!(
-                number.parse::<u64>().ok().map(|number| number * BLOCK) == Some(file.metadata()?.len()),
-                "a part before {name} is missing"
-            );
-            file.write_all(&if let Some(key) = &key { key.open(name, block)? } else { block })?;
-        }
-        return Ok(!names(dir)?.is_empty());
+    let mut copies = Vec::new();
+    for base in all.iter().filter_map(|name| name.strip_suffix(COMPLETE)) {
+        let parts = base[log.len()..].trim_end_matches('/').rsplit_once('-');
+        copies.extend(parts.map(|(generation, id)| (generation, id != "plain", id, base)));
     }
-    Ok(false)
+    // A generation has several copies after a change of the secret. A plain one is its oldest, and the others' order is unknown.
+    copies.sort_unstable();
+    let (mut opened, mut newest) = (None, "");
+    for (generation, is_sealed, id, base) in copies.into_iter().rev() {
+        if generation < newest {
+            break;
+        }
+        let mut keys = secrets.iter().filter_map(|secret| Some((BlockKey::new(secret, generation).ok()?, secret)));
+        let key = if is_sealed { keys.find(|(key, _)| key.id() == id) } else { None };
+        if key.is_some() || !is_sealed {
+            (opened, newest) = (opened.or(Some((base, key))), generation);
+        } else if !skips_sealed {
+            return Ok(Fetched::Sealed);
+        }
+    }
+    let Some((base, key)) = opened else { return Ok(Fetched::Nothing) };
+    for name in all.iter().filter(|name| name.starts_with(base)) {
+        let Some((path, number)) = name[base.len()..].rsplit_once('/') else { continue };
+        ensure!(
+            Path::new(path).components().all(|part| matches!(part, Component::Normal(_))),
+            "{name} is no part of a log"
+        );
+        let (file, block) = (dir.join(path), place.get(name).await?);
+        folder::make_private(file.parent().unwrap_or(dir))?;
+        let mut file = fs::OpenOptions::new().create(true).append(true).open(file)?;
+        ensure!(
+            number.parse::<u64>().ok().map(|number| number * BLOCK) == Some(file.metadata()?.len()),
+            "a part before {name} is missing"
+        );
+        file.write_all(&if let Some((key, _)) = &key { key.open(name, block)? } else { block })?;
+    }
+    Ok(if names(dir)?.is_empty() { Fetched::Nothing } else { Fetched::Copy(key.map(|(_, secret)| secret.clone())) })
 }
 
 #[cfg(test)]
@@ -322,17 +351,24 @@ mod tests {
             copy.follow(&folder, true).await.unwrap();
         }
         let (back, prefix) = (dir.path().join("back"), policy::main_prefix(&folder).unwrap());
-        assert!(fetch(&Place::Folder(disk.clone()), &prefix, &[other.clone(), passphrase], &back).await.unwrap());
+        let (place, secrets) = (Place::Folder(disk), [other, passphrase.clone()]);
+        let opened = Fetched::Copy(Some(passphrase));
+        assert_eq!(fetch(&place, &prefix, &secrets, false, &back).await.unwrap(), opened);
         let fetched = |file: &Path| fs::read(back.join(file.strip_prefix(folder.root()).unwrap())).ok();
         assert!([&grows, &replaced].iter().all(|file| fetched(file) == fs::read(file).ok()));
         assert_eq!(fetched(&whole), None);
-        let (place, old) = (Place::Folder(disk), dir.path().join("old"));
-        assert!(!fetch(&place, &prefix, &[other], &old).await.unwrap());
+        let old = dir.path().join("old");
+        assert_eq!(fetch(&place, &prefix, &secrets[..1], false, &old).await.unwrap(), Fetched::Sealed);
+        assert_eq!(fetch(&place, &prefix, &[], true, &old).await.unwrap(), Fetched::Nothing);
 
+        // The plain copy from before an upgrade never hides the sealed one.
+        let generation = fs::read_to_string(folder.restore_log().join(PROGRESS).join("generation")).unwrap();
         for (name, content) in [("restore-log/erased.txt/00000000", "of an earlier release"), (COMPLETE, "")] {
-            place.put(&format!("{prefix}log/20260101-000000-00-plain/{name}"), content.into()).await.unwrap();
+            place.put(&format!("{prefix}log/{generation}-plain/{name}"), content.into()).await.unwrap();
         }
-        assert!(fetch(&place, &prefix, &[], &old).await.unwrap());
+        assert_eq!(fetch(&place, &prefix, &secrets[1..], false, &dir.path().join("new")).await.unwrap(), opened);
+        assert_eq!(fetch(&place, &prefix, &[], false, &old).await.unwrap(), Fetched::Sealed);
+        assert_eq!(fetch(&place, &prefix, &[], true, &old).await.unwrap(), Fetched::Copy(None));
         assert_eq!(fs::read_to_string(old.join("restore-log/erased.txt")).unwrap(), "of an earlier release");
     }
 }

@@ -38,7 +38,7 @@ pub(super) struct Source {
     pub is_stored: bool,
     /// Folder with the copy of the restore log.
     pub log_copy: Option<PathBuf>,
-    /// The recovery key that opened it; `None`: it is plain, or has a passphrase.
+    /// The recovery key that opened the copy of the log, or else the backup; `None`: each is plain, or has a passphrase.
     pub key: Option<RecoveryKey>,
 }
 
