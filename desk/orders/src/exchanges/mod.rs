@@ -81,7 +81,7 @@ impl Capability for Exchanges {
                     .map_or(Ok(()), |order_id| tables::goods_inspected(connection, &order_id))
             }
             Fact::RefundCommitted(refund) => {
-                tables::refund_approved(connection, &refund.pays_order_id)?;
+                tables::refund_approved(connection, refund)?;
                 tables::goods_refunded(connection, &refund.order_id)
             }
             Fact::RefundPaidOffline(refund) => tables::goods_refunded(connection, &refund.order_id),

@@ -355,13 +355,9 @@ fn is_later(kept: &ExchangeRow) -> bool {
     kept.step == Step::Check || (kept.basis == Basis::Awaited && matches!(kept.step, Step::Credit | Step::Pay))
 }
 
-fn refund_id(kept: &ExchangeRow) -> String {
-    format!("exchange-{}", kept.request)
-}
-
 /// Refuses to go on if the old goods were refunded in another way, such as at a till: they can't pay for the new ones any more.
 async fn check_unrefunded(client: &ServiceClient, kept: &ExchangeRow, standing: &Standing) -> Result<(), Reject> {
-    let (id, line, own) = (kept.order_id.clone(), kept.line, refund_id(kept));
+    let (id, line, own) = (kept.order_id.clone(), kept.line, kept.refund_id());
     let read = move |connection: &Connection| Ok(refunded_by_others(&facts(connection, &id)?, line, &own));
     let shipped = standing.status.lines.iter().find(|of| of.line == line).map_or(0, |of| of.shipped);
     if client.desk.readers.read(read).await? + kept.units > shipped {
@@ -372,8 +368,8 @@ async fn check_unrefunded(client: &ServiceClient, kept: &ExchangeRow, standing: 
 
 /// Looks at an exchange whose refund waits for approval, after another refund of its order.
 async fn check(client: &ServiceClient, kept: &mut ExchangeRow) -> Result<Step, Reject> {
-    let (standing, own) = (known(client, &kept.order_id).await?.standing, refund_id(kept));
-    kept.approving = standing.refunds.refunds.iter().all(|refund| refund.refund_id != own);
+    let standing = known(client, &kept.order_id).await?.standing;
+    kept.approving = !standing.refunds.refunds.iter().any(|refund| kept.owns(refund));
     if kept.approving {
         check_unrefunded(client, kept, &standing).await?;
     }
@@ -472,15 +468,14 @@ async fn credit(client: &ServiceClient, kept: &mut ExchangeRow) -> Result<Step, 
     if kept.credit_minor == 0 {
         return Ok(Step::Pay);
     }
-    let refund_id = refund_id(kept);
     let message = RequestRefundRequest {
         request_id: new_request_id(),
-        refund_id: refund_id.clone(),
+        refund_id: kept.refund_id(),
         order_id: kept.order_id.clone(),
         line: kept.line,
         quantity: kept.units,
         with_return: kept.basis.with_return(),
-        pays_order_id: if is_prepaid(kept) { kept.order.order_id.clone() } else { String::new() },
+        pays_order_id: kept.paid_order().to_owned(),
         reason: kept.reason.clone(),
         ..RequestRefundRequest::default()
     };
@@ -493,10 +488,11 @@ async fn credit(client: &ServiceClient, kept: &mut ExchangeRow) -> Result<Step, 
         Err(reject) if reject.reason == Reason::RefundNeedsApproval => kept.approving = true,
         answer => {
             once(answer, &[])?;
-            // It was granted before, and the answer got lost. A fee may have lowered the amount.
+            // It was asked for before, and is granted or still waits. A fee may have lowered the amount.
             let granted = known(client, &kept.order_id).await?.standing.refunds.refunds;
-            let amount =
-                granted.into_iter().find(|refund| refund.refund_id == refund_id).and_then(|refund| refund.amount);
+            let own = granted.into_iter().find(|refund| kept.owns(refund));
+            kept.approving = own.is_none();
+            let amount = own.and_then(|refund| refund.amount);
             kept.credit_minor = amount.map_or(kept.credit_minor, |amount| amount.minor);
         }
     }
@@ -521,10 +517,10 @@ async fn undo(client: &ServiceClient, kept: &ExchangeRow) -> Result<Step, Reject
     let answer = ask!(client, coordinator, OrderServiceClient::cancel_order, message).await;
     once(answer, &[Reason::OrderClosed, Reason::UnknownOrder])?;
     if kept.approving {
-        let (refund_id, note) = (refund_id(kept), "the exchange has ended".to_owned());
+        let (refund_id, note) = (kept.refund_id(), "the exchange has ended".to_owned());
         let message = RejectRefundRequest { request_id: new_request_id(), refund_id, note };
         let answer = ask!(client, coordinator, RefundServiceClient::reject_refund, message).await;
-        once(answer, &[Reason::RefundNotPending, Reason::NotAllowed])?;
+        once(answer, &[Reason::RefundNotPending, Reason::UnknownRefund, Reason::NotAllowed])?;
         // A person may have let the new goods leave: the customer owes them now.
         if is_prepaid(kept) {
             let id = kept.order.order_id.clone();

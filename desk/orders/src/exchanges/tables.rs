@@ -3,8 +3,10 @@
 use kit::store::{Connection, StoreError, columns, from_row, params};
 use prost::Message;
 use stockmesh_desk_core::exchanges::{Basis, difference};
-use stockmesh_proto::common::v1::Order;
+use stockmesh_proto::common::v1::{Order, PaymentTerms};
+use stockmesh_proto::coordinator::v1::Refund;
 use stockmesh_proto::desk::v1 as api;
+use stockmesh_proto::feed::v1::RefundCommitted;
 use stockmesh_proto::prices::order_total_minor;
 
 pub const MIGRATIONS: &[&str] = &[
@@ -39,6 +41,8 @@ ALTER TABLE exchange ADD COLUMN asked BLOB NOT NULL DEFAULT x'';
 
 /// Due time that means "never".
 pub const NEVER: i64 = i64::MAX;
+/// The id of an exchange's refund is this, and its request.
+const REFUND_PREFIX: &str = "exchange-";
 
 /// The next step of an exchange.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,6 +116,20 @@ impl ExchangeRow {
     /// Part of the new price that the customer pays, minor units.
     pub fn due_minor(&self) -> i64 {
         difference(self.credit_minor, order_total_minor(&self.order)).0
+    }
+
+    pub fn refund_id(&self) -> String {
+        format!("{REFUND_PREFIX}{}", self.request)
+    }
+
+    /// The order that the exchange's refund pays for; empty unless it is prepaid.
+    pub fn paid_order(&self) -> &str {
+        if self.order.payment_terms() == PaymentTerms::Prepaid { &self.order.order_id } else { "" }
+    }
+
+    /// Whether a refund of the old order is this exchange's. The id alone does not tell: a till or an earlier request may use it too.
+    pub fn owns(&self, refund: &Refund) -> bool {
+        refund.refund_id == self.refund_id() && refund.node.is_empty() && refund.pays_order_id == self.paid_order()
     }
 
     /// The API view of the exchange.
@@ -253,12 +271,11 @@ pub fn awaits_approval(connection: &Connection, new_order: &str) -> Result<bool,
     connection.exists("SELECT 1 FROM exchange WHERE new_order = ?1 AND approving = 1", params![new_order])
 }
 
-/// Records that the refund paying for a new order was approved.
-pub fn refund_approved(connection: &Connection, new_order: &str) -> Result<(), StoreError> {
-    if !new_order.is_empty() {
-        connection.execute("UPDATE exchange SET approving = 0 WHERE new_order = ?1", params![new_order])?;
-    }
-    Ok(())
+/// Ends an exchange's wait for approval, if this is its own refund. Any other refund may pay for its new order too.
+pub fn refund_approved(connection: &Connection, refund: &RefundCommitted) -> Result<(), StoreError> {
+    let Some(request) = refund.refund_id.strip_prefix(REFUND_PREFIX) else { return Ok(()) };
+    let sql = "UPDATE exchange SET approving = 0 WHERE new_order = ?1 AND order_id = ?2 AND request = ?3";
+    connection.execute(sql, params![refund.pays_order_id, refund.order_id, request])
 }
 
 #[cfg(test)]
@@ -326,6 +343,32 @@ mod tests {
         let moved = exchange("r-3", "o-1-x1", Step::Pay);
         put(connection, &moved).unwrap();
         assert_eq!(of_request(connection, "r-3").unwrap(), Some(moved), "a request has one row");
+    }
+
+    #[test]
+    fn only_its_own_refund_ends_an_exchanges_wait_for_approval() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = kit::store::Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let connection = store.connection();
+        let mut waits = ExchangeRow { approving: true, ..exchange("r-1", "o-1-x1", Step::Done) };
+        waits.order.set_payment_terms(PaymentTerms::Prepaid);
+        put(connection, &waits).unwrap();
+        for (id, order, node, pays, is_own) in [
+            ("small", "o-2", "", "o-1-x1", false),
+            ("small", "o-1", "", "o-1-x1", false),
+            ("exchange-r-1", "o-2", "", "o-1-x1", false),
+            ("exchange-r-1", "o-1", "", "", false),
+            ("exchange-r-1", "o-1", "york", "", false),
+            ("exchange-r-1", "o-1", "", "o-1-x1", true),
+        ] {
+            let [refund_id, order_id, node, pays_order_id] = [id, order, node, pays].map(str::to_owned);
+            let fact = RefundCommitted { refund_id, order_id, node, pays_order_id, ..RefundCommitted::default() };
+            refund_approved(connection, &fact).unwrap();
+            assert_eq!(awaits_approval(connection, "o-1-x1").unwrap(), !is_own, "{fact:?}");
+            let RefundCommitted { refund_id, node, pays_order_id, .. } = fact;
+            let refund = Refund { refund_id, node, pays_order_id, ..Refund::default() };
+            assert_eq!(order == waits.order_id && waits.owns(&refund), is_own, "{refund:?}");
+        }
     }
 
     #[test]
