@@ -117,8 +117,10 @@ async fn an_approved_offer_below_cost_gets_no_further_codes() {
     let code = |code: &str| json!({ "promotion_id": "VIP", "code": code, "max_uses": 1 });
     shop.ok(&shop.mia, SAVE, json!({ "plan": plan, "start": true })).await;
     shop.ok(&shop.mia, ADD_CODES, code("FIRST")).await;
-    shop.ok(&cora, DECIDE, json!({ "promotion_id": "VIP", "expected_version": 1, "approve": true })).await;
-    let by_edit = json!({ "plan": plan, "expected_version": 2, "code": "FRIENDS" });
+    let approve = |version: u64| json!({ "promotion_id": "VIP", "expected_version": version, "approve": true });
+    assert_eq!(shop.refusal(&cora, DECIDE, &approve(1)).await, "REVISION_CHANGED", "version 1 had no code");
+    shop.ok(&cora, DECIDE, approve(2)).await;
+    let by_edit = json!({ "plan": plan, "expected_version": 3, "code": "FRIENDS" });
     for (method, request) in [(ADD_CODES, code("SECOND")), (SAVE, by_edit)] {
         let refusal = call(&shop.world, &shop.mia, method, &request).await.1.to_string();
         assert!(refusal.contains("new codes need approval"), "{refusal}");

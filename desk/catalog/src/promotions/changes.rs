@@ -175,6 +175,17 @@ pub fn save(
     Ok(record)
 }
 
+/// Returns the number of the batch. A promotion that waits gets a new version, so that its approver looks again.
+pub fn add_codes(connection: &Connection, actor: &Actor, request: &AddDiscountCodesRequest) -> Result<i64, Stop> {
+    let before = codes::count(connection, &request.promotion_id)?;
+    let batch = codes::add(connection, &actor.by, request)?;
+    let stored = records::get(connection, &request.promotion_id)?;
+    if stored.record.waiting.is_some() && codes::count(connection, &request.promotion_id)? > before {
+        records::put(connection, &actor.locale, stored)?;
+    }
+    Ok(batch)
+}
+
 fn propose(
     connection: &Connection,
     actor: &Actor,

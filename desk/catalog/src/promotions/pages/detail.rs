@@ -82,7 +82,7 @@ pub fn frame(visitor: &Visitor, record: &PromotionRecord, content: Html) -> Resp
     visitor.page(head, html! { (tabs("Promotion", &links, current)) (content) })
 }
 
-fn approval(visitor: &Visitor, record: &PromotionRecord) -> Html {
+fn approval(visitor: &Visitor, record: &PromotionRecord, codes: usize, unlimited: usize) -> Html {
     let (client, requester) =
         (visitor.client(), Principal::parse(&record.requester).unwrap_or_else(Principal::insecure));
     card(
@@ -90,11 +90,9 @@ fn approval(visitor: &Visitor, record: &PromotionRecord) -> Html {
         html! { div.body {
             p { "Requested by " (requester.id) ". A margin is below the minimum. " (client.waits_for("A controller decides as the second person.")) }
             @if record.waiting.as_ref().is_some_and(|plan| plan.budget_minor == 0 && plan.max_uses == 0) {
-                (notice(Tone::Care, html! {
-                    "Nothing limits its cost: it has no budget, and no total of uses."
-                    @if records::latest_rule(record).needs_code { " Codes can be added after your approval." }
-                }))
+                (notice(Tone::Care, "Nothing limits its cost: it has no budget, and no total of uses."))
             }
+            @if records::latest_rule(record).needs_code { p { (format!("Codes: {codes}. Without a limit of uses: {unlimited}.")) } }
             @if client.may(DECIDE) && client.is_second_to(&requester) {
                 (post_form(&link(&record.promotion_id), &[("version", &record.version.to_string())], html! { div.stack {
                     (Editor::new(&visitor.locale).field(&REASON))
@@ -135,7 +133,7 @@ pub async fn show(visitor: Visitor) -> Reply {
         @if sees_figures {
             @if let Some(waiting) = &record.waiting {
                 @if has_started { (description::plate(&visitor, "After the change", waiting).await?) }
-                div.split { (margins::brief(&visitor, rule).await.0) (approval(&visitor, &record)) }
+                div.split { (margins::brief(&visitor, rule).await.0) (approval(&visitor, &record, codes, shared.len())) }
             } @else if matches!(record.state(), State::Draft | State::Scheduled) { (margins::brief(&visitor, rule).await.0) }
             @if has_started { (results::cards(&visitor, &record).await?) }
         }

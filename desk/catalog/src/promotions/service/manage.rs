@@ -208,9 +208,11 @@ pub async fn add_codes(
     client: &ServiceClient,
     request: wire::AddDiscountCodesRequest,
 ) -> Result<wire::AddDiscountCodesResponse, Reject> {
-    let (by, promotion) = (actor(client).by, record(&client.desk, &request.promotion_id).await?);
+    // An approval between the check and the write would let the codes in unseen.
+    let (actor, lock) = (actor(client), client.desk.lock(LOCK).await?);
+    let promotion = record(&client.desk, &request.promotion_id).await?;
     Box::pin(check_new_codes(client, &promotion)).await?;
-    let batch = client.desk.writer.run(move |connection| codes::add(connection, &by, &request)).await?;
+    let batch = lock.writer().run(move |connection| changes::add_codes(connection, &actor, &request)).await?;
     Ok(wire::AddDiscountCodesResponse { batch })
 }
 
