@@ -2,7 +2,7 @@
 //!
 //! | step | budget | when it is used up |
 //! |---|---|---|
-//! | a body arrives | one for all bodies, beyond the first 64 KiB of each | refused at once: a body that waited would block its gRPC connection |
+//! | a body arrives | beyond the first 64 KiB of each: one for known callers, and a small one for all others, such as webhooks | refused at once: a body that waited would block its gRPC connection |
 //! | its lists are counted ([`weigh`]), and it is parsed | one each for small, middling and large requests | it waits behind those of its own size |
 //!
 //! A request keeps its shares until it is answered. Must not know: methods, pages.
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use axum::body::{Body, BodyDataStream, HttpBody};
 use axum::extract::Request;
+use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn};
 use axum::response::Response;
 use futures::StreamExt;
@@ -29,6 +30,7 @@ const MIB: usize = 1 << 20;
 /// Bytes of a body that need no budget: any form, and an order of some hundred lines.
 const FREE_BYTES: usize = 64 * KIB;
 const BODIES_BYTES: usize = 160 * MIB;
+const ANONYMOUS_BYTES: usize = 16 * MIB;
 /// The largest body that any method or page takes.
 const MAX_BODY_BYTES: usize = 64 * MIB;
 const LARGE_BYTES: usize = 128 * MIB;
@@ -38,6 +40,8 @@ const WAIT: Duration = Duration::from_secs(20);
 const PREFIX_BYTES: usize = 5;
 
 static BODIES: Semaphore = Semaphore::const_new(BODIES_BYTES);
+/// Bodies that are read before their sender is known. Anybody can use this budget up, so it is apart.
+static ANONYMOUS: Semaphore = Semaphore::const_new(ANONYMOUS_BYTES);
 /// Budgets of parsed requests, each with the largest share that it gives.
 static PARSED: [(usize, Semaphore); 3] = [
     (256 * KIB, Semaphore::const_new(64 * MIB)),
@@ -62,7 +66,7 @@ async fn share_of(bytes: usize) -> Result<Share, Reject> {
     })
 }
 
-/// Admits a JSON text to be parsed. Keep the share until the request is answered.
+/// Admits a JSON text to be parsed, once its sender or signature is checked. Keep the share until the request is answered.
 ///
 /// # Errors
 /// `TOO_MANY_LINES`, `OVERLOADED`.
@@ -100,25 +104,43 @@ impl Meter {
 }
 
 fn no_room() -> Reject {
-    let message = format!("the desk receives {} MiB of large requests at a time: try again", BODIES_BYTES / MIB);
+    let (known, anonymous) = (BODIES_BYTES / MIB, ANONYMOUS_BYTES / MIB);
+    let message = format!(
+        "the desk receives {known} MiB of large requests at a time, and {anonymous} MiB of webhooks: try again"
+    );
     Reject::new(Reason::Overloaded, message)
+}
+
+/// The meter of an HTTP body, and the budget that it gets once its sender is known.
+#[derive(Clone)]
+struct Metered(Arc<Mutex<Meter>>, &'static Semaphore);
+
+/// Gives a request the budget of known callers. Call it once the caller is authenticated, and before the body is read.
+pub fn note_known_caller(parts: &Parts) {
+    let Some(Metered(meter, budget)) = parts.extensions.get::<Metered>() else { return };
+    let mut meter = meter.lock().unwrap_or_else(PoisonError::into_inner);
+    if meter.share.is_none() {
+        meter.budget = budget;
+    }
 }
 
 /// Meters the body of an HTTP request as its handler reads it, so a caller who is refused first takes no memory.
 pub(crate) async fn meter_http(request: Request, next: Next) -> Response {
-    metered(&BODIES, request, |request| next.run(request)).await
+    metered(&ANONYMOUS, &BODIES, request, |request| next.run(request)).await
 }
 
 async fn metered<Fut: Future<Output = Response>>(
-    budget: &'static Semaphore,
+    anonymous: &'static Semaphore,
+    known: &'static Semaphore,
     request: Request,
     handle: impl FnOnce(Request) -> Fut,
 ) -> Response {
     if HttpBody::size_hint(request.body()).upper().is_some_and(|bytes| bytes <= FREE_BYTES as u64) {
         return handle(request).await;
     }
-    let (wants, meter) = (Wants::of(request.uri().path()), Arc::new(Mutex::new(Meter::new(budget))));
-    let (parts, body) = request.into_parts();
+    let (wants, meter) = (Wants::of(request.uri().path()), Arc::new(Mutex::new(Meter::new(anonymous))));
+    let (mut parts, body) = request.into_parts();
+    parts.extensions.insert(Metered(Arc::clone(&meter), known));
     let chunks =
         futures::stream::try_unfold((body.into_data_stream(), Arc::clone(&meter)), |(mut chunks, shared)| async move {
             let Some(chunk) = chunks.next().await.transpose()? else { return Ok(None) };
@@ -202,13 +224,36 @@ mod tests {
                 assert!(body.is_err() || body.is_ok_and(|body| body.len() == bytes));
                 StatusCode::OK.into_response()
             };
-            metered(&BUDGET, Request::new(Body::from(vec![0_u8; bytes])), read).await.status()
+            metered(&BUDGET, &BUDGET, Request::new(Body::from(vec![0_u8; bytes])), read).await.status()
         };
         let mut other = Meter::new(&BUDGET);
         other.add(FREE_BYTES + MIB).unwrap();
         assert_eq!((post(FREE_BYTES).await, post(MIB).await), (StatusCode::OK, StatusCode::TOO_MANY_REQUESTS));
         drop(other);
         assert_eq!((post(MIB).await, BUDGET.available_permits()), (StatusCode::OK, MIB));
+    }
+
+    #[tokio::test]
+    async fn anonymous_bodies_take_nothing_from_known_callers() {
+        static SMALL: Semaphore = Semaphore::const_new(MIB);
+        static LARGE: Semaphore = Semaphore::const_new(4 * MIB);
+        let post = |is_known: bool| async move {
+            let read = |request: Request| async move {
+                let (parts, body) = request.into_parts();
+                if is_known {
+                    note_known_caller(&parts);
+                }
+                let _body = axum::body::to_bytes(body, usize::MAX).await;
+                assert_eq!(LARGE.available_permits() < 4 * MIB, is_known);
+                StatusCode::OK.into_response()
+            };
+            metered(&SMALL, &LARGE, Request::new(Body::from(vec![0_u8; MIB])), read).await.status()
+        };
+        assert_eq!(post(false).await, StatusCode::OK);
+        let mut stalled = Meter::new(&SMALL);
+        stalled.add(FREE_BYTES + MIB).unwrap();
+        assert_eq!((post(false).await, post(true).await), (StatusCode::TOO_MANY_REQUESTS, StatusCode::OK));
+        assert_eq!(LARGE.available_permits(), 4 * MIB);
     }
 
     #[tokio::test]

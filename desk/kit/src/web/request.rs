@@ -19,6 +19,7 @@ use super::page::redirect;
 use super::problem::{VisitorSlot, Wants, refuse};
 use super::service_client::{ServiceClient, may_at};
 use crate::Desk;
+use crate::intake::note_known_caller;
 
 /// Name of the cookie that the browser of a person keeps.
 pub const SESSION: &str = "desk_session";
@@ -212,6 +213,7 @@ where
         let bearer = parts.headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
         if let Some(key) = bearer.and_then(|value| value.strip_prefix("Bearer ")) {
             let credentials = desk.authenticator().of_key(&desk, key.trim(), from).await.map_err(refused)?;
+            note_known_caller(parts);
             return Ok(visitor(credentials).await);
         }
         let signed_in = match token(&parts.headers) {
@@ -220,6 +222,7 @@ where
         };
         match (signed_in, wants) {
             (Some(credentials), _) => {
+                note_known_caller(parts);
                 let visitor = visitor(credentials).await;
                 if wants == Wants::Page && parts.method == Method::GET {
                     visitor.renew_counts().await;

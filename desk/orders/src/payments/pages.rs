@@ -38,7 +38,6 @@ async fn take_event(desk: &Desk, request: Request) -> Result<(), Reject> {
     let signature = signature.unwrap_or_default().to_owned();
     let body = to_bytes(request.into_body(), MAX_EVENT).await;
     let body = body.map_err(|_| Reject::new(Reason::TextTooLong, "the event has more than 1 MiB, or broke off"))?;
-    let _share = kit::intake::admit_json(&body).await?;
     let now = now_ms();
     let Some(news) = provider.news(&signature, &body, now / 1_000).await? else { return Ok(()) };
     let name = provider.name();

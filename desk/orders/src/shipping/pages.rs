@@ -36,8 +36,7 @@ async fn take_event(desk: &Desk, request: Request) -> Result<(), Reject> {
     let signature = signature.unwrap_or_default().to_owned();
     let body = to_bytes(request.into_body(), MAX_EVENT).await;
     let body = body.map_err(|_| Reject::new(Reason::TextTooLong, "the event has more than 1 MiB, or broke off"))?;
-    let _share = kit::intake::admit_json(&body).await?;
-    let Some((reference, told)) = carrier.news(&signature, &body)? else { return Ok(()) };
+    let Some((reference, told)) = carrier.news(&signature, &body).await? else { return Ok(()) };
     let (name, look_ms) = (carrier.name(), now_ms() + carrier.interval_ms(told.delivery));
     let work = move |connection: &Connection| {
         // A parcel that another system sent by the same account.

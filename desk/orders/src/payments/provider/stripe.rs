@@ -478,6 +478,7 @@ impl PaymentProvider for Stripe {
         if !is_signed(signature, body, &self.secrets, now_s) {
             return Err(Reject::new(Reason::EventNotSigned, "the event has no valid signature, or is too old"));
         }
+        let _share = kit::intake::admit_json(body).await?;
         let Event { kind, data } = json::from_slice(body).map_err(unreadable)?;
         let EventObject { object, id, payment_intent, status } = data.object;
         let id = json::required(id, "data.object.id").map_err(unreadable);

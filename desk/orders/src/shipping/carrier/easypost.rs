@@ -215,7 +215,7 @@ impl Carrier for EasyPost {
         }
     }
 
-    fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject> {
+    async fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject> {
         let signed = signature.strip_prefix(SIGNED).and_then(from_hex).unwrap_or_default();
         let fits = |secret: &String| {
             hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), body, &signed).is_ok()
@@ -223,6 +223,7 @@ impl Carrier for EasyPost {
         if !self.secrets.iter().any(fits) {
             return Err(Reject::new(Reason::EventNotSigned, "the event has no valid signature of EasyPost"));
         }
+        let _share = kit::intake::admit_json(body).await?;
         let invalid = |why: String| Reject::new(Reason::InvalidValue, format!("EasyPost's event can't be read: {why}"));
         let Event::<Option<EventObject>> { result } = json::from_slice(body).map_err(invalid)?;
         let EventObject { object, shipment_id } = result.unwrap_or_default();

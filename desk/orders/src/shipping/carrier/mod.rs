@@ -213,8 +213,8 @@ pub trait Carrier: Send + Sync {
     /// Reads an event that came with this signature. Returns the shipment's reference and tracking data; `None`: the event concerns no shipment.
     ///
     /// # Errors
-    /// [`Reason::EventNotSigned`].
-    fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject>;
+    /// [`Reason::EventNotSigned`]; [`Reason::Overloaded`] when the carrier has to send it again.
+    async fn news(&self, signature: &str, body: &[u8]) -> Result<Option<(String, Tracked)>, Reject>;
 }
 
 /// Supported carriers.

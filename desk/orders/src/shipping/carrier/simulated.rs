@@ -101,7 +101,7 @@ impl Carrier for Simulated {
         3_000
     }
 
-    fn news(&self, _: &str, _: &[u8]) -> Result<Option<(String, Tracked)>, Reject> {
+    async fn news(&self, _: &str, _: &[u8]) -> Result<Option<(String, Tracked)>, Reject> {
         Err(Reject::new(Reason::EventNotSigned, "the simulated carrier sends no events"))
     }
 }

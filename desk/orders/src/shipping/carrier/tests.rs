@@ -167,11 +167,11 @@ async fn events_are_believed_by_their_signature_only() {
     let (_fake, carrier, _stop) = open().await;
     let body = br#"{"description":"tracker.updated","object":"Event","result":{"object":"Tracker","shipment_id":"shp_1","status":"delivered","updated_at":"2026-12-09T10:05:00Z","tracking_details":[]}}"#;
     let signature = "hmac-sha256-hex=6c8bf961b8a89f356b943f85e28f8640d094cc0e8fe520131834b9521f1f84ca";
-    let (reference, told) = carrier.news(signature, body).unwrap().unwrap();
+    let (reference, told) = carrier.news(signature, body).await.unwrap().unwrap();
     assert_eq!((reference.as_str(), told.delivery, told.updated_ms), ("shp_1", Delivery::Delivered, 1_796_810_700_000));
     for (signature, body) in
         [(signature, &b"{}"[..]), ("", body), (&signature[16..], body), ("hmac-sha256-hex=00", body)]
     {
-        assert_eq!(carrier.news(signature, body).unwrap_err().reason, Reason::EventNotSigned, "{signature}");
+        assert_eq!(carrier.news(signature, body).await.unwrap_err().reason, Reason::EventNotSigned, "{signature}");
     }
 }

@@ -191,6 +191,7 @@ impl Portal {
         }
         let _turn = UPLOADS.try_acquire().map_err(|_| Reject::new(Reason::NoAnswer, say::TRY_LATER))?;
         let (parts, body) = request.into_parts();
+        kit::intake::note_known_caller(&parts);
         let inbox = self.desk.get::<InvoiceInbox>();
         let body = tokio::time::timeout(UPLOAD_TIMEOUT, to_bytes(body, inbox.max_bytes + FORM_BYTES)).await;
         let body = body.ok().and_then(Result::ok).ok_or_else(|| Reject::new(Reason::BodyTooLarge, say::TOO_LARGE))?;
