@@ -170,10 +170,16 @@ pub fn with_guest(known: &CustomerDetails, given: &CustomerDetails) -> (Customer
     if email_of(&own) == email_of(known) {
         own.email.clone_from(&known.email);
     }
-    if known.name.is_empty() || squashed(&known.name) == squashed(&own.name) {
+    if !has_other_name(known, &own) {
         return (updated(own.clone(), known), own);
     }
     (known.clone(), CustomerDetails { phone: given.phone.clone(), ..own })
+}
+
+/// Whether a guest gave another name than that of the known customer.
+#[must_use]
+pub fn has_other_name(known: &CustomerDetails, guest: &CustomerDetails) -> bool {
+    !known.name.is_empty() && squashed(&known.name) != squashed(&guest.name)
 }
 
 /// Whether both have an address, with the same country and postal code.

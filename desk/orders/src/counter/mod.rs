@@ -29,9 +29,8 @@ use tonic::service::RoutesBuilder;
 use tonic::{Request, Status};
 
 use crate::customers::pages::PLACE;
-use crate::customers::records;
 use crate::payments::provider::Gateway;
-use crate::{card_readers, payments};
+use crate::{card_readers, customers, payments};
 
 pub struct Counter;
 
@@ -139,15 +138,15 @@ impl SiteCounterService for Handlers {
     async fn get_amount_due(&self, request: Request<GetAmountDueRequest>) -> Reply<GetAmountDueResponse> {
         self.cashier(&request, &request.get_ref().cashier, payments::ADD).await?;
         let GetAmountDueRequest { cashier: _, order_id, payment_id } = request.into_inner();
-        let found = self.0.read(move |connection, _| {
+        let found = self.0.read(move |connection, desk| {
+            let customer = order_facts::customer_of(connection, &order_id)?.unwrap_or_default();
             Ok((
                 payments::counter::due(connection, &order_id, &payment_id)?,
-                order_facts::customer_of(connection, &order_id)?,
+                customers::orderer(connection, &desk.keys, &order_id, &customer)?,
                 order_lines::describe(connection, &order_id)?,
             ))
         });
-        let ((due, has_payment), customer, lines) = found.await?;
-        let details = records::get(&self.0, customer.unwrap_or_default()).await.ok().and_then(|known| known.details);
+        let ((due, has_payment), details, lines) = found.await?;
         reply(GetAmountDueResponse {
             due: Some(due),
             customer_name: details.unwrap_or_default().name,

@@ -171,7 +171,7 @@ mod tests {
     use stockmesh_types::FeedId;
 
     use super::super::orderer;
-    use super::super::tables::merge;
+    use super::super::tables::{copy_recipient, merge};
     use super::*;
 
     struct Shop {
@@ -291,7 +291,11 @@ mod tests {
         merge(connection, keys, "c-2", "c-1").unwrap();
         assert_eq!(["own", "gift", "moved"].map(|order_id| shop.goes_to(order_id)), [guest, friend, work()]);
         let greeted = |order_id: &str| orderer(connection, keys, order_id, "c-1").unwrap().unwrap().name;
-        assert_eq!(["here", "own", "gift"].map(greeted), ["J. Example", "Sam Other", "Sam Other"]);
+        copy_recipient(connection, keys, "gift", "exchange").unwrap();
+        assert_eq!(
+            ["here", "own", "gift", "exchange"].map(greeted),
+            ["J. Example", "Sam Other", "Sam Other", "Sam Other"]
+        );
     }
 
     #[test]

@@ -28,7 +28,7 @@ use kit::store::{Arrived, Connection, KeyedTables, StoreError, params};
 use kit::web::Search;
 use kit::web::request::Visitor;
 use kit::{Capability, Desk, StartError, TypeMap};
-use stockmesh_desk_core::customers::updated;
+use stockmesh_desk_core::customers::{has_other_name, updated};
 use stockmesh_proto::desk::v1::{CustomerDetails, GetDeskStatusResponse};
 use stockmesh_proto::feed::v1::entry_body::Fact;
 
@@ -210,7 +210,7 @@ pub fn details(connection: &Connection, keys: &Keys, reference: &str) -> Result<
     Ok(tables::get(connection, keys, reference)?.map(|known| known.details))
 }
 
-/// Who placed an order, for its mails: its customer, with the details that they gave as a guest.
+/// Who placed an order, for its mails and invoices: its customer, with the details that they gave as a guest.
 pub fn orderer(
     connection: &Connection,
     keys: &Keys,
@@ -221,6 +221,17 @@ pub fn orderer(
     let guest = tables::guest(connection, keys, order_id);
     let (known, guest) = (details(connection, keys, customer)?, guest?.unwrap_or_default());
     Ok(known.map(|known| updated(known, &guest)))
+}
+
+/// Whether a guest placed an order under another name than its customer's.
+pub fn is_under_other_name(
+    connection: &Connection,
+    keys: &Keys,
+    order_id: &str,
+    customer: &str,
+) -> Result<bool, StoreError> {
+    let Some(guest) = tables::guest(connection, keys, order_id)? else { return Ok(false) };
+    Ok(details(connection, keys, customer)?.is_some_and(|known| has_other_name(&known, &guest)))
 }
 
 /// The recipient of an order: its customer, or somebody whom they named.

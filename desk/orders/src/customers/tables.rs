@@ -305,7 +305,7 @@ pub fn set_recipient(
     connection.execute("UPDATE recipient SET details = ?2 WHERE order_id = ?1", params![order_id, details])
 }
 
-/// Copies another order's recipient, if known, to an order.
+/// Copies another order's recipient and guest, if known, to an order.
 pub fn copy_recipient(connection: &Connection, keys: &Keys, from: &str, to: &str) -> Result<(), StoreError> {
     let Some((named, ..)) = noted(connection, from)? else { return Ok(()) };
     // They may have been erased.
@@ -313,7 +313,9 @@ pub fn copy_recipient(connection: &Connection, keys: &Keys, from: &str, to: &str
         return Ok(());
     }
     let details = recipient(connection, keys, from)?;
-    put_recipient(connection, keys, to, &named, details.as_ref(), false)
+    put_recipient(connection, keys, to, &named, details.as_ref(), false)?;
+    let Some(guest) = guest(connection, keys, from)? else { return Ok(()) };
+    set_guest(connection, keys, to, &resolve(connection, &named)?, &guest)
 }
 
 /// The customer of an order that gets an address of its own.

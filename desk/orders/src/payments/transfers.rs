@@ -42,7 +42,8 @@ fn with_amounts(connection: &Connection, keys: &Keys, ids: Vec<String>) -> Resul
         if let minor @ 1.. = unpaid_minor(&money) {
             let reference: Option<String> =
                 connection.optional("SELECT customer FROM order_row WHERE order_id = ?1", params![id])?;
-            let customer = customers::name(connection, keys, &reference.unwrap_or_default())?;
+            let customer =
+                customers::orderer(connection, keys, &id, &reference.unwrap_or_default())?.unwrap_or_default().name;
             unpaid.push(UnpaidOrder { id, customer, minor, currency_code: money.currency_code });
         }
     }

@@ -1,6 +1,7 @@
 //! One file with all that is kept about a customer, for a person who asks for their data.
 //!
-//! An incomplete file would pass for a complete one, so the download is refused while a part can't be read.
+//! An incomplete file would pass for a complete one, so the download is refused while a part can't be read. A guest who gave the customer's
+//! e-mail address under another name may be somebody else, so their details are left out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,7 +25,7 @@ use stockmesh_proto::finance::v1::{GetCustomerDetailsRequest, ListBillsRequest};
 use stockmesh_types::{Reason, Reject};
 
 use super::{ERASE, credit, customer_address, show, texts as say};
-use crate::customers::{records, tables};
+use crate::customers::{is_under_other_name, records, tables};
 use crate::orders::history::story_of;
 use crate::orders::list::notes;
 use crate::receipts::purchases;
@@ -42,38 +43,55 @@ fn values(name: &str, messages: &[impl Message]) -> Vec<Value> {
     messages.iter().map(|message| value(name, message)).collect()
 }
 
-fn order(connection: &Connection, keys: &Keys, id: &str) -> Result<Value, Stop> {
+fn order(connection: &Connection, keys: &Keys, id: &str, is_other: bool) -> Result<Value, Stop> {
     let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
     let person = "desk.v1.CustomerDetails";
-    Ok(json!({
+    let mut all = json!({
         "order": story_of(connection, id, &words)?.map(|story| value("desk.v1.OrderStory", &story)),
         "guest": tables::guest(connection, keys, id)?.map(|details| value(person, &details)),
         "recipient": tables::recipient(connection, keys, id)?.map(|details| value(person, &details)),
         "money": payments::stored_money(connection, id)?.map(|money| value("desk.v1.OrderMoney", &money)),
         "notes": values("office.v1.OrderNote", &notes::of_order(connection, keys, id)?),
         "mails": values("desk.v1.CustomerMessage", &messages::of_order(connection, id)?),
-    }))
+        "under_another_name": is_other,
+    });
+    if is_other {
+        for part in ["guest", "recipient", "notes"] {
+            all[part] = Value::Null;
+        }
+    }
+    Ok(all)
+}
+
+#[derive(Default)]
+struct Bought {
+    orders: Vec<Value>,
+    receipts: Vec<Value>,
+    /// Ids of the orders under another name.
+    of_others: BTreeSet<String>,
 }
 
 /// The orders and the till receipts under these references.
-fn bought(connection: &Connection, keys: &Keys, references: &[String]) -> Result<(Vec<Value>, Vec<Value>), Stop> {
-    let (mut orders, mut receipts) = (Vec::new(), Vec::new());
+fn bought(connection: &Connection, keys: &Keys, references: &[String]) -> Result<Bought, Stop> {
+    let mut all = Bought::default();
     for reference in references {
         for id in order_facts::of_customer(connection, reference)? {
-            orders.push(order(connection, keys, &id)?);
+            let is_other = is_under_other_name(connection, keys, &id, reference)?;
+            all.orders.push(order(connection, keys, &id, is_other)?);
+            all.of_others.extend(is_other.then_some(id));
         }
         for listed in purchases::by_customer(connection, reference, MAX_RECEIPTS)? {
             let whole = purchases::by_number(connection, &listed.id, MAX_RECEIPTS)?
                 .into_iter()
                 .find(|one| one.node == listed.node && one.id == listed.id);
-            receipts.push(value("desk.v1.Purchase", &whole.unwrap_or(listed)));
+            all.receipts.push(value("desk.v1.Purchase", &whole.unwrap_or(listed)));
         }
     }
-    Ok((orders, receipts))
+    Ok(all)
 }
 
 /// The billing details and the invoices under one reference. The desk asks in its own name: a store manager may not read the books.
-async fn billing(desk: &Desk, customer: &str) -> Result<Value, Reject> {
+async fn billing(desk: &Desk, customer: &str, of_others: &BTreeSet<String>) -> Result<Value, Reject> {
     let request = &GetCustomerDetailsRequest { customer: customer.to_owned() };
     let ask = |channel| async move { BillingServiceClient::new(channel).get_customer_details(request.clone()).await };
     let details = desk.finance.call(ask).await.map_err(|status| refusal(&status))?.details;
@@ -81,7 +99,10 @@ async fn billing(desk: &Desk, customer: &str) -> Result<Value, Reject> {
     loop {
         let request = &ListBillsRequest { customer: customer.to_owned(), page_token, ..Default::default() };
         let ask = |channel| async move { BillingServiceClient::new(channel).list_bills(request.clone()).await };
-        let page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
+        let mut page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
+        for bill in page.bills.iter_mut().filter(|bill| of_others.contains(&bill.order_id)) {
+            bill.customer_name.clear();
+        }
         invoices.extend(values("finance.v1.Bill", &page.bills));
         page_token = page.next_page_token;
         if page_token.is_empty() {
@@ -109,17 +130,18 @@ async fn file(visitor: &Visitor, id: String) -> Result<Response, Reject> {
             break;
         }
     }
+    let (shared, named) = (Arc::clone(&desk), references.clone());
+    let Bought { orders, receipts, of_others } =
+        desk.readers.read(move |connection| bought(connection, &shared.keys, &named)).await?;
     let (mut billed, mut terms) = (Vec::new(), Vec::new());
     let in_books = if desk.finance.addresses().is_empty() { &[] } else { references.as_slice() };
     for reference in in_books {
-        billed.push(billing(&desk, reference).await?);
+        billed.push(billing(&desk, reference, &of_others).await?);
         if client.may(credit::CHECK) {
             let balances = show::balances(visitor, reference, &BTreeSet::from([visitor.locale.currency()])).await?;
             terms.extend(values("finance.v1.CustomerBalance", &balances));
         }
     }
-    let (orders, receipts) =
-        visitor.desk.readers.read(move |connection| bought(connection, &desk.keys, &references)).await?;
     let (name, by) = (format!("customer-{id}"), client.credentials().caller.principal().clone());
     visitor.desk.writer.run(move |connection| Ok(audit::record(connection, &by, "customer.downloaded", &id)?)).await?;
     let all = json!({
