@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use stockmesh_finance_core::records::{BuyerRecord, OfficeRecord, buyer_key};
+use stockmesh_finance_core::records::{BuyerRecord, ORDER_BUYER, OfficeRecord, buyer_key, order_buyer};
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{CustomerDetailsErased, ErasedBill, ErasedCustomer};
 use stockmesh_types::BusinessDate;
@@ -22,9 +22,10 @@ const MAX_CUSTOMERS: usize = 100;
 /// No customer is added to a document that has this many bills, because the writer rewrites them all in one transaction.
 const MAX_BILLS: usize = 2_000;
 
-/// Number of the customers' invoices and credit notes.
+/// Number of the customers' invoices and credit notes. An order with details of its own lists some of its customer's.
 pub(crate) fn count_bills(customers: &[ErasedCustomer]) -> usize {
-    customers.iter().map(|customer| customer.bills.len()).sum()
+    let bills = customers.iter().flat_map(|customer| &customer.bills);
+    bills.map(|bill| (&bill.entity, bill.number)).collect::<BTreeSet<_>>().len()
 }
 
 /// Whether one document has no room for another customer.
@@ -37,7 +38,7 @@ pub(crate) fn is_full(customers: &[ErasedCustomer]) -> bool {
 pub(crate) struct Erasure {
     /// Customers with a bill, or a change of details, on or after this day are kept.
     pub before: BusinessDate,
-    /// Only this customer; empty: all.
+    /// Only this customer, with the details of their invoiced orders; empty: all.
     pub customer: String,
 }
 
@@ -49,14 +50,19 @@ impl Erasure {
         is_enough: impl Fn(&[ErasedCustomer]) -> bool,
     ) -> Result<Vec<ErasedCustomer>, StoreError> {
         // An invoice that is still owed needs its recipient.
+        let open = open_orders(reader, "", if self.customer.starts_with(ORDER_BUYER) { "" } else { &self.customer })?;
         let debtors: BTreeSet<String> =
-            open_orders(reader, "", &self.customer)?.into_iter().map(|order| order.customer).collect();
+            open.into_iter().flat_map(|order| [order_buyer(&order.order_id), order.customer]).collect();
+        let mut found = Vec::new();
         if !self.customer.is_empty() {
-            let record = reader.buyer(&self.customer)?.filter(|_| debtors.is_empty());
-            let Some(record) = record else { return Ok(Vec::new()) };
-            return Ok(self.erasable(reader, &self.customer, &record)?.into_iter().collect());
+            for id in reader.order_buyers(&self.customer)?.iter().chain([&self.customer]) {
+                if let Some(record) = reader.buyer(id)?.filter(|_| !debtors.contains(id)) {
+                    found.extend(self.erasable(reader, id, &record)?);
+                }
+            }
+            return Ok(found);
         }
-        let (prefix, mut after, mut found) = (buyer_key(""), (0, String::new()), Vec::new());
+        let (prefix, mut after) = (buyer_key(""), (0, String::new()));
         loop {
             let page = reader.office_list("buyer", &after, CHUNK, &Among::All)?;
             for OfficeRow { seq, id, record } in page.rows {

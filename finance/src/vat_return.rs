@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 use stockmesh_finance_core::currencies::convert;
 use stockmesh_finance_core::period::Period;
 use stockmesh_finance_core::rates::RateTable;
-use stockmesh_finance_core::records::FiledReturn;
+use stockmesh_finance_core::records::{FiledReturn, order_buyer};
 use stockmesh_finance_core::taxes::TaxKind;
 use stockmesh_finance_core::vat::sorting::{Context, Line, Recipient, Sorter};
 use stockmesh_finance_core::vat::{NORTHERN_IRELAND, Row, RowKey, Scheme, is_in_eu, is_trade, obstacle, territory};
@@ -167,6 +167,12 @@ impl Context for Lookups<'_> {
 
     fn recipient(&self, line: &Line) -> Result<Recipient, StoreError> {
         let Some((_, customer)) = self.order(line)? else { return Ok(Recipient::default()) };
+        let own = order_buyer(&line.order_id);
+        let has_own = match &self.vat_ids {
+            Some(filed) => filed.contains_key(own.as_str()),
+            None => self.reader.buyer(&own)?.is_some(),
+        };
+        let customer = if has_own { own } else { customer };
         let vat_id = match &self.vat_ids {
             Some(filed) => filed.get(customer.as_str()).copied().unwrap_or_default().to_owned(),
             None => self.reader.buyer(&customer)?.map(|buyer| buyer.present.party.vat_id).unwrap_or_default(),

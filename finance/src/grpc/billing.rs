@@ -6,7 +6,7 @@ use std::sync::Arc;
 use stockmesh_finance_core::pro_forma;
 use stockmesh_finance_core::records::{
     Bill as Kept, BillKind as Kind, Buyer, Issuer, OfficeRecord, Party, Untaxed, bill_key, bill_series_key,
-    credit_note_series_key,
+    check_buyer_id, credit_note_series_key, order_buyer,
 };
 use stockmesh_finance_core::taxes::exempt_minor;
 use stockmesh_finance_core::vat::is_in_eu;
@@ -21,7 +21,7 @@ use stockmesh_proto::finance::v1::{
     SetCustomerDetailsRequest, SetCustomerDetailsResponse,
 };
 use stockmesh_service::page::page_size;
-use stockmesh_types::{LegalEntity, PartyId, Reason, Reject, country_code};
+use stockmesh_types::{LegalEntity, Reason, Reject, country_code};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
@@ -198,7 +198,7 @@ impl Billing {
             kind: Kind::Invoice,
             number: 0,
             printed_number: order_id.clone(),
-            buyer: self.buyer(&sale.customer).await?.map(|(_, present)| present),
+            buyer: self.buyer_of(&sale.customer, &order_id, "").await?.map(|(_, present)| present),
             entity: sale.entity,
             customer: sale.customer,
             currency: sale.currency,
@@ -215,6 +215,12 @@ impl Billing {
             unpaid_minor,
             node: String::new(),
         })
+    }
+
+    /// Like [`Self::buyer`], for the documents of a sale: an order's own details come first. `node`: the site of a till sale.
+    async fn buyer_of(&self, customer: &str, order_id: &str, node: &str) -> Result<Option<(Buyer, Buyer)>, Status> {
+        let own = if node.is_empty() { self.buyer(&order_buyer(order_id)).await? } else { None };
+        if own.is_some() { Ok(own) } else { self.buyer(customer).await }
     }
 
     /// A customer's first and current details. The first details serve for documents issued before any were recorded.
@@ -277,7 +283,7 @@ impl BillingService for Billing {
             self.desk.readers.check_order(&order).await?;
         }
         for bill in bills.iter_mut().filter(|bill| bill.customer_name.is_empty() && !bill.is_erased) {
-            let known = self.buyer(&bill.customer).await?;
+            let known = self.buyer_of(&bill.customer, &bill.order_id, &bill.node).await?;
             bill.customer_name = known.map(|(first, _)| first.party.name).unwrap_or_default();
         }
         Ok(Response::new(ListBillsResponse { bills, next_page_token }))
@@ -296,7 +302,7 @@ impl BillingService for Billing {
         let buyer = if bill.is_erased() {
             bill.buyer.clone()
         } else {
-            let known = self.buyer(&bill.customer).await?;
+            let known = self.buyer_of(&bill.customer, &bill.order_id, &bill.node).await?;
             known.map(|(first, present)| bill.buyer.get_or_insert(first).or(&present))
         };
         if let Some(issuer) = self.issuers.get(&bill.entity) {
@@ -393,8 +399,9 @@ impl BillingService for Billing {
         request: Request<GetCustomerDetailsRequest>,
     ) -> Result<Response<GetCustomerDetailsResponse>, Status> {
         self.desk.readers.allow_with_desk(&request)?;
-        let customer = PartyId::new(&request.get_ref().customer).map_err(|reject| refused(reject.field("customer")))?;
-        let present = self.buyer(customer.as_str()).await?.map(|(_, present)| details(present));
+        let customer = &request.get_ref().customer;
+        check_buyer_id(customer).map_err(refused)?;
+        let present = self.buyer(customer).await?.map(|(_, present)| details(present));
         Ok(Response::new(GetCustomerDetailsResponse { details: present }))
     }
 
@@ -410,7 +417,7 @@ impl BillingService for Billing {
             return Err(refused(Reject::new(Reason::InvalidDate, message).field("before_date")));
         }
         if !customer.is_empty() {
-            PartyId::new(&customer).map_err(|reject| refused(reject.field("customer")))?;
+            check_buyer_id(&customer).map_err(refused)?;
         }
         let erasure = Erasure { before, customer };
         let wanted = erasure.clone();

@@ -3,7 +3,8 @@
 use rusqlite::{OptionalExtension as _, Row, params};
 use stockmesh_finance_core::accounts::{Role, chart_line};
 use stockmesh_finance_core::records::{
-    BuyerRecord, ChargeState, Customer, Invoiced, OfficeRecord, Sale, SaleLine, buyer_key, order_bills_key, order_key,
+    BuyerRecord, ChargeState, Customer, Invoiced, ORDER_BUYER, OfficeRecord, Sale, SaleLine, buyer_key,
+    order_bills_key, order_buyer, order_key,
 };
 use stockmesh_types::{BusinessDate, Currency, LegalEntity, OrderAccount};
 
@@ -230,12 +231,16 @@ impl Reader {
     /// # Errors
     /// See [`StoreError`].
     pub fn bills_before(&self, customer: &str, before: BusinessDate) -> Result<Option<Vec<(String, u64)>>, StoreError> {
+        let (among, id) = match customer.strip_prefix(ORDER_BUYER) {
+            Some(id) => ("bill_of_order WHERE coalesce(state ->> 'node', '') = '' AND state ->> 'order_id'", id),
+            None => ("bill_of_customer WHERE state ->> 'customer'", customer),
+        };
         // The latest first: one row rules out a current customer.
-        let mut statement = self.connection().prepare_cached(
+        let mut statement = self.connection().prepare_cached(&format!(
             "SELECT state ->> 'date' >= ?2, state ->> '$.buyer.party.name' IS '', state ->> 'entity', state ->> 'number' \
-             FROM office INDEXED BY bill_of_customer WHERE kind = 'bill' AND state ->> 'customer' = ?1 ORDER BY seq DESC",
-        )?;
-        let (mut rows, mut bills) = (statement.query(params![customer, before.to_string()])?, Vec::new());
+             FROM office INDEXED BY {among} = ?1 AND kind = 'bill' ORDER BY seq DESC"
+        ))?;
+        let (mut rows, mut bills) = (statement.query(params![id, before.to_string()])?, Vec::new());
         while let Some(row) = rows.next()? {
             let (is_recent, is_erased): (bool, bool) = (row.get(0)?, row.get(1)?);
             if is_recent {
@@ -246,6 +251,16 @@ impl Reader {
             }
         }
         Ok(Some(bills))
+    }
+
+    /// The ids that a customer's invoiced orders would have their own details under.
+    pub(crate) fn order_buyers(&self, customer: &str) -> Result<Vec<String>, StoreError> {
+        let mut select = self.connection().prepare_cached(
+            "SELECT DISTINCT coalesce(state ->> 'order_id', '') FROM office INDEXED BY bill_of_customer \
+             WHERE kind = 'bill' AND state ->> 'customer' = ?1 AND coalesce(state ->> 'node', '') = ''",
+        )?;
+        let ids = select.query_map([customer], |row| Ok(order_buyer(&row.get::<_, String>(0)?)))?;
+        Ok(ids.collect::<Result<_, _>>()?)
     }
 
     /// Records of customers who buy on account: of one entity, or of all when it is empty.

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1::{Order, PaymentTerms};
+use stockmesh_proto::desk::v1::{CustomerDetails, PlaceOrderForCustomerRequest, PostalAddress};
 use stockmesh_proto::finance::v1::EraseCustomerDetailsRequest;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_service::certs::DevCa;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::{Cluster, Dialer, Security};
-use stockmesh_sim::network::ServiceKind;
 use stockmesh_sim::network::config::{DESK_PROCESS, MAILS};
+use stockmesh_sim::network::{ServiceKind, clients};
 use stockmesh_types::{BusinessDate, LogTime};
 
 use crate::bookkeeping::{Person, assert_shows, filled};
@@ -143,4 +144,63 @@ async fn an_invoice_on_request_is_mailed_once_and_its_sale_is_in_the_vat_return(
     let mails = std::fs::read_dir(world.network.dir().join(MAILS)).unwrap().flatten();
     let mails = mails.filter_map(|file| std::fs::read_to_string(file.path()).ok());
     assert_eq!(mails.filter(|text| text.contains("Subject: Invoice")).count(), 2);
+}
+
+/// Places and ships a guest's order under Jo's e-mail address, and returns its customer.
+async fn as_guest(world: &World, id: &str, terms: PaymentTerms, [name, street]: [&str; 2]) -> String {
+    let address = Some(PostalAddress { lines: vec![street.into()], country_code: "GB".into(), ..Default::default() });
+    let customer = CustomerDetails { name: name.into(), email: "jo@example.com".into(), address, ..Default::default() };
+    let order = Some(Order { customer: None, payment_terms: terms.into(), ..web_order(id, &[(MUG, 2)]) });
+    let request = &PlaceOrderForCustomerRequest { order, customer: Some(customer), ..Default::default() };
+    let send = |channel| async move { clients::customers(channel).place_order_for_customer(request.clone()).await };
+    let placed = world.clients.desk().call(send).await.unwrap();
+    crate::bundles::ship(world, id, 2).await;
+    placed.customer_id
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_guests_invoice_names_who_ordered_and_is_erased_with_the_customers() {
+    let (world, _) = invoicing().await;
+    let (sam, moved) = (["Sam Other", "1 Dock Road"], ["Jo Example", "40 Quay Street"]);
+    let jo = as_guest(&world, "WEB-1", PaymentTerms::Prepaid, ["Jo Example", "8 Kiln Lane"]).await;
+    let (tina, cleo) =
+        (Person::new(&world, "tina", "controller").await, Person::new(&world, "cleo", "customer-service").await);
+    let named = async |number: u64| {
+        mail(&world, &format!("Invoice R-{number} from Retail Ltd")).await;
+        let bill = tina.call("BillingService/GetBill", json!({ "entity": "retail", "number": number })).await;
+        ["name", "street"].map(|field| bill["customer_details"][field].as_str().unwrap_or_default().to_owned())
+    };
+    as_guest(&world, "WEB-2", PaymentTerms::OnAccount, sam).await;
+    assert_eq!(named(1).await, sam);
+    as_guest(&world, "WEB-3", PaymentTerms::OnAccount, moved).await;
+    assert_eq!([named(1).await, named(2).await], [sam, moved]);
+
+    as_guest(&world, "WEB-4", PaymentTerms::Prepaid, sam).await;
+    as_guest(&world, "WEB-5", PaymentTerms::Prepaid, ["Jo Example", "2 Mill Row"]).await;
+    world.settle().await;
+    let form = |order: &str| format!("/receivables/invoices/new?order={order}&customer={jo}");
+    assert_shows(&cleo.get(&form("WEB-5")).await, "2 Mill Row");
+    let page = cleo.get(&form("WEB-4")).await;
+    assert_shows(&page, "Sam Other");
+    let typed = "name=Sam+Other&street=1+Dock+Road&country_code=GB&untaxed=0&email=jo%40example.com";
+    cleo.send_twice(&form("WEB-4"), &filled(&page, typed)).await;
+    assert_eq!(named(3).await, sam);
+    let stored = tina.call("BillingService/GetCustomerDetails", json!({ "customer": jo })).await;
+    assert_eq!(stored["details"]["name"], "Jo Example");
+
+    let cookie = sign_in(&world, "dana", "customer-service").await;
+    let headers = format!("{cookie}content-type: application/x-www-form-urlencoded\r\n");
+    let file = eventually("the download has all orders", || async {
+        let file = ask(&world, &format!("POST /customers/{jo}/download"), &headers, "").await;
+        if file.contains("WEB-5") { Ok(file) } else { Err(file) }
+    })
+    .await;
+    assert!(file.contains("R-3") && sam.iter().all(|part| !file.contains(part)), "{file}");
+
+    // The invoices on account are not paid, and keep their recipients.
+    let before_date = BusinessDate::from_days(LogTime(now_ms()).date().days() + 1).to_string();
+    tina.call("BillingService/EraseCustomerDetails", json!({ "before_date": before_date, "customer": jo })).await;
+    assert_eq!([named(1).await, named(2).await, named(3).await], [sam, moved, ["", ""]]);
+    let own = tina.call("BillingService/GetCustomerDetails", json!({ "customer": "order:WEB-4" })).await;
+    assert!(own["details"].is_null(), "{own}");
 }

@@ -81,7 +81,7 @@ pub(super) async fn details_editor(
 ) -> Result<Editor, Reject> {
     let seen = fingerprint(&stored);
     let typed =
-        if stored.name.is_empty() { crate::invoices::typed_details(&visitor.desk, customer).await? } else { None };
+        if stored.name.is_empty() { crate::invoices::typed_details(&visitor.desk, customer, "").await? } else { None };
     let details = typed.unwrap_or(stored);
     Ok(Editor::new(&visitor.locale)
         .with(&SEEN, seen)

@@ -6,6 +6,7 @@ use kit::web::service_client::ask;
 use kit::web::{Editor, Field, Head, Reply};
 use maud::html;
 use stockmesh_desk_core::cases::nth_request;
+use stockmesh_proto::feed::v1::CustomerDetails;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
 use stockmesh_proto::finance::v1::{GetCustomerDetailsRequest, IssueInvoiceRequest, SetCustomerDetailsRequest};
 use stockmesh_service::request::new_request_id;
@@ -14,7 +15,7 @@ use stockmesh_types::{Reason, Reject};
 use super::customer_forms::{DETAILS, details_editor, read_details};
 use super::finance::{admit, document_id, plain, read};
 use super::{invoices, texts as say};
-use crate::invoices::{ISSUE, ISSUE_ADDRESS, check_billable};
+use crate::invoices::{ISSUE, ISSUE_ADDRESS, billed_as, check_billable, typed_details};
 
 const SITE: Field = Field::site("site", say::STORE).path("node");
 const RECEIPT: Field = Field::text("receipt", say::RECEIPT_NUMBER).max_length(64).path("sale_id");
@@ -43,15 +44,24 @@ fn page(visitor: &Visitor, editor: &Editor) -> Reply {
 
 pub(super) async fn show(visitor: Visitor) -> Reply {
     admit(&visitor, ISSUE)?;
-    let (client, (_, customer)) = (visitor.client(), subject(&visitor));
+    let (client, (order, customer)) = (visitor.client(), subject(&visitor));
     check_billable(&visitor.desk, customer).await?;
-    let request = GetCustomerDetailsRequest { customer: customer.to_owned() };
+    let request = GetCustomerDetailsRequest { customer: billed_as(&visitor.desk, customer, order).await? };
     let stored = if customer.is_empty() {
         None
     } else {
         read!(client, BillingServiceClient::get_customer_details, request).await?.details
     };
-    page(&visitor, &details_editor(&visitor, customer, stored.unwrap_or_default()).await?)
+    let usual = typed_details(&visitor.desk, customer, "").await?;
+    let details = match (stored, typed_details(&visitor.desk, customer, order).await?) {
+        // They gave a new address with this order.
+        (Some(stored), Some(typed)) if typed.name == stored.name && Some(&typed) != usual.as_ref() => {
+            let CustomerDetails { street, city, postal_code, country_code, .. } = typed;
+            CustomerDetails { street, city, postal_code, country_code, ..stored }
+        }
+        (stored, typed) => stored.or(typed).unwrap_or_default(),
+    };
+    page(&visitor, &details_editor(&visitor, customer, details).await?)
 }
 
 /// Returns the number of the sale's first invoice; `None`: nothing has shipped.
@@ -67,7 +77,7 @@ async fn issue(visitor: &Visitor, editor: &Editor, request_id: String) -> Result
     // The details may differ after a refusal, so each attempt is a request of its own. Setting them twice changes nothing.
     let message = SetCustomerDetailsRequest {
         request_id: new_request_id(),
-        customer: customer.clone(),
+        customer: billed_as(&visitor.desk, &customer, order).await?,
         details,
         person: client.person(),
     };

@@ -1,7 +1,7 @@
 //! Mails invoices, credit notes and reminders, each once, with PDF and XML.
 //!
-//! The desk follows finance's documents by number. A customer without billing details first gets those that were typed for them. A mail whose outcome
-//! is unknown is sent again under the same Message-ID.
+//! The desk follows finance's documents by number. A customer without billing details first gets those that were typed for the order. A guest's
+//! under another name stay with that order. A mail whose outcome is unknown is sent again under the same Message-ID.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use stockmesh_proto::finance::v1::{
 };
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
-use stockmesh_types::{Backoff, LogTime, Reason, Reject};
+use stockmesh_types::{Backoff, LogTime, OrderId, Reason, Reject};
 
 use super::pdf::day;
 use super::{pages, texts as say};
@@ -130,14 +130,35 @@ pub(super) async fn is_buyer(desk: &Desk, customer: &str) -> Result<bool, Reject
     desk.readers.read(move |connection| Ok(marketplace::is_buyer(connection, &customer)?)).await
 }
 
-/// Billing details from what was typed for a customer; `None`: their name or country is not known, or they are a marketplace's buyer.
-pub async fn typed_details(desk: &Arc<Desk>, customer: &str) -> Result<Option<CustomerDetails>, Reject> {
+/// The id under which finance keeps billing details for this order alone.
+fn order_buyer(order_id: &str) -> String {
+    format!("order:{order_id}")
+}
+
+/// The id that an order's billing details are stored under. A guest with another name must not become the customer's.
+pub async fn billed_as(desk: &Arc<Desk>, customer: &str, order_id: &str) -> Result<String, Reject> {
+    let (shared, customer, order_id) = (Arc::clone(desk), customer.to_owned(), order_id.to_owned());
+    let read = move |connection: &Connection| {
+        let is_other = customers::is_under_other_name(connection, &shared.keys, &order_id, &customer)?;
+        Ok(if is_other { order_buyer(&order_id) } else { customer })
+    };
+    desk.readers.read(read).await
+}
+
+/// Billing details from what was typed for an order, or without one for its customer; `None`: their name is not known, or they are a marketplace's buyer.
+pub async fn typed_details(
+    desk: &Arc<Desk>,
+    customer: &str,
+    order_id: &str,
+) -> Result<Option<CustomerDetails>, Reject> {
     if is_buyer(desk, customer).await? {
         return Ok(None);
     }
-    let (shared, customer) = (Arc::clone(desk), customer.to_owned());
-    let typed =
-        desk.readers.read(move |connection| Ok(customers::details(connection, &shared.keys, &customer)?)).await?;
+    let (shared, customer, order_id) = (Arc::clone(desk), customer.to_owned(), order_id.to_owned());
+    let typed = desk
+        .readers
+        .read(move |connection| Ok(customers::orderer(connection, &shared.keys, &order_id, &customer)?))
+        .await?;
     Ok(typed.filter(|typed| !typed.name.is_empty()).map(|typed| {
         let address = typed.address.unwrap_or_default();
         let (street, city, postal_code, country_code) =
@@ -221,13 +242,17 @@ async fn files(desk: &Desk, entity: &str, number: u64) -> Result<(GetBillRespons
     Ok((answer, files))
 }
 
-/// A customer's billing details. Without any, finance gets those that were typed.
-async fn recipient(desk: &Arc<Desk>, customer: &str) -> Result<Option<CustomerDetails>, Reject> {
-    let known =
-        billing!(desk, get_customer_details, GetCustomerDetailsRequest { customer: customer.to_owned() })?.details;
-    let typed = if known.is_none() { typed_details(desk, customer).await? } else { None };
+async fn stored(desk: &Desk, customer: String) -> Result<Option<CustomerDetails>, Reject> {
+    Ok(billing!(desk, get_customer_details, GetCustomerDetailsRequest { customer })?.details)
+}
+
+/// An order's own billing details, else its customer's. Without any, finance gets those that were typed. `order_id` may be empty.
+async fn recipient(desk: &Arc<Desk>, customer: &str, order_id: &str) -> Result<Option<CustomerDetails>, Reject> {
+    let own = if OrderId::new(order_id).is_ok() { stored(desk, order_buyer(order_id)).await? } else { None };
+    let known = if own.is_some() { own } else { stored(desk, customer.to_owned()).await? };
+    let typed = if known.is_none() { typed_details(desk, customer, order_id).await? } else { None };
     let Some(typed) = typed.filter(|typed| !typed.country_code.is_empty()) else { return Ok(known) };
-    let (request_id, customer) = (new_request_id(), customer.to_owned());
+    let (request_id, customer) = (new_request_id(), billed_as(desk, customer, order_id).await?);
     match billing!(
         desk,
         set_customer_details,
@@ -283,24 +308,25 @@ async fn compose(desk: &Desk, letter: &Letter, shop: String) -> Result<(String, 
 }
 
 async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Cause> {
-    let customer = match &letter {
-        Letter::Reminder(reminder) => reminder.customer.clone(),
+    let (customer, order_id) = match &letter {
+        Letter::Reminder(reminder) => (reminder.customer.clone(), String::new()),
         Letter::Document { entity, number } => {
-            match billing!(
+            let bill = match billing!(
                 desk,
                 get_bill,
                 GetBillRequest { entity: entity.clone(), number: *number, ..Default::default() }
             ) {
                 // A restore has lost it.
-                Err(reject) if reject.reason == Reason::UnknownBill => String::new(),
-                answer => answer?.bill.filter(|bill| !bill.is_erased).unwrap_or_default().customer,
-            }
+                Err(reject) if reject.reason == Reason::UnknownBill => Bill::default(),
+                answer => answer?.bill.filter(|bill| !bill.is_erased).unwrap_or_default(),
+            };
+            (bill.customer, if bill.node.is_empty() { bill.order_id } else { String::new() })
         }
     };
     let to = if customer.is_empty() || is_buyer(&desk, &customer).await? {
         None
     } else {
-        recipient(&desk, &customer).await?
+        recipient(&desk, &customer, &order_id).await?
     };
     let (Some(mail), Some(to)) = (Mail::of(&desk), to.filter(|to| !to.email.is_empty())) else { return Ok(Next::Done) };
     let id = key.clone();

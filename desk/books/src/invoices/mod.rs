@@ -20,7 +20,7 @@ use kit::web::request::Visitor;
 use kit::web::{Filling, Slot};
 use kit::{Capability, Desk};
 
-pub(crate) use mail::{check_billable, typed_details};
+pub(crate) use mail::{billed_as, check_billable, typed_details};
 pub(crate) use pages::pdf_address;
 
 /// The form that issues an invoice on request, and its method.

@@ -80,7 +80,7 @@ pub(super) fn write_bill<B: Customers + Documents>(
     let is_paid_with_sale = sale.settlement != Settlement::Receivable;
     let payment_days =
         if is_paid_with_sale { 0 } else { terms(books, entity, &sale.customer, sale.currency)?.payment_days };
-    let buyer = books.buyer(&sale.customer)?.map(|record| record.present);
+    let buyer = books.buyer_of(&sale.customer, order_id, node)?.map(|record| record.present);
     // Tills number their sales by themselves.
     let sale_id = &if node.is_empty() { order_id.to_owned() } else { format!("{node} {order_id}") };
     let mut bills = books.order_bills(entity, sale.currency, sale_id)?;

@@ -151,7 +151,7 @@ pub(super) fn invoice_requested<B: Customers + Documents + Ledger + Sales + Stoc
     if sale.customer.is_empty() {
         sale.customer.clone_from(customer);
     }
-    if books.buyer(&sale.customer)?.is_none() {
+    if books.buyer_of(&sale.customer, sale_id, node)?.is_none() {
         return refuse(Reason::MissingField, "give the customer's billing details first".to_owned(), "customer");
     }
     let effective = if supplied_date.is_empty() { today.effective } else { BusinessDate::parse(supplied_date)? };

@@ -4,7 +4,7 @@
 //! are as of the document's date. The one exception is the erasure of a recipient.
 
 use serde::{Deserialize, Serialize};
-use stockmesh_types::{BusinessDate, Currency, LegalEntity, Reason, Reject, country_code};
+use stockmesh_types::{BusinessDate, Currency, LegalEntity, OrderId, PartyId, Reason, Reject, country_code};
 
 use super::Price;
 
@@ -353,6 +353,25 @@ pub fn bill_series_key(entity: &LegalEntity) -> String {
 #[must_use]
 pub fn credit_note_series_key(entity: &LegalEntity) -> String {
     format!("series:credit-note:{entity}")
+}
+
+/// Begins the id of details that belong to one order. No customer's reference has a colon.
+pub const ORDER_BUYER: &str = "order:";
+
+/// The id of an order's own details, which its documents have instead of the customer's.
+#[must_use]
+pub fn order_buyer(order_id: &str) -> String {
+    format!("{ORDER_BUYER}{order_id}")
+}
+
+/// Checks the id that details are kept under: a customer's reference, or an [`order_buyer`].
+///
+/// # Errors
+/// It is neither.
+pub fn check_buyer_id(id: &str) -> Result<(), Reject> {
+    let checked =
+        id.strip_prefix(ORDER_BUYER).map_or_else(|| PartyId::new(id).map(drop), |id| OrderId::new(id).map(drop));
+    checked.map_err(|reject| reject.field("customer"))
 }
 
 /// Record key of a customer's details.

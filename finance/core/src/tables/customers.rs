@@ -7,7 +7,7 @@ use super::rows::{read, write};
 use super::{Keeper, Read};
 use crate::records::{
     Bill, BuyerRecord, CreditApproval, Customer, JudgedRefund, OrderBills, VoucherRefund, bill_key, buyer_key,
-    credit_approval_key, customer_key, judged_refund_key, order_bills_key, voucher_refund_key,
+    credit_approval_key, customer_key, judged_refund_key, order_bills_key, order_buyer, voucher_refund_key,
 };
 
 pub(crate) trait Customers: Keeper {
@@ -23,6 +23,12 @@ pub(crate) trait Customers: Keeper {
     fn buyer(&mut self, customer: &str) -> Read<Option<BuyerRecord>, Self> {
         let record: Option<BuyerRecord> = read(self, &buyer_key(customer))?;
         Ok(record.filter(|record| !record.present.is_erased()))
+    }
+
+    /// Details for the documents of a sale: an order's own, else its customer's. `node`: the site of a till sale.
+    fn buyer_of(&mut self, customer: &str, order_id: &str, node: &str) -> Read<Option<BuyerRecord>, Self> {
+        let own = if node.is_empty() { self.buyer(&order_buyer(order_id))? } else { None };
+        if own.is_some() { Ok(own) } else { self.buyer(customer) }
     }
 
     fn put_buyer(&mut self, customer: &str, buyer: BuyerRecord) {

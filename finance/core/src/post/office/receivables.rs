@@ -11,7 +11,10 @@ use stockmesh_types::{BusinessDate, LegalEntity, PartyId, Reason, Reject};
 
 use super::handed::{Handed, Offered, reason};
 use crate::post::incoming::plausible;
-use crate::records::{Buyer, BuyerRecord, Customer, MAX_PARTY_TEXT, Notice, Party, ProposedTerms, Terms, Untaxed};
+use crate::records::{
+    Bill, Buyer, BuyerRecord, Customer, MAX_PARTY_TEXT, Notice, Party, ProposedTerms, Terms, Untaxed, check_buyer_id,
+    order_buyer,
+};
 use crate::tables::{Customers, Posted};
 
 /// The longest time that a customer may have to pay.
@@ -103,13 +106,14 @@ pub(super) fn dunning_notice<B: Customers>(
 }
 
 pub(super) fn customer_details<B: Customers>(books: &mut B, fact: &CustomerDetailsSet) -> Posted<Offered, B> {
-    let customer = PartyId::new(&fact.customer).map_err(|reject| reject.field("customer"))?;
+    let customer = fact.customer.as_str();
+    check_buyer_id(customer)?;
     let missing = || Reject::new(Reason::MissingField, "no details are given").field("details");
     let present = buyer(fact.details.as_ref().ok_or_else(missing)?).map_err(|reject| reject.within("details"))?;
-    let first = books.buyer(customer.as_str())?.map_or_else(|| present.clone(), |known| known.first);
+    let first = books.buyer(customer)?.map_or_else(|| present.clone(), |known| known.first);
     let given_on = (!fact.date.is_empty()).then(|| BusinessDate::parse(&fact.date)).transpose();
     let given_on = given_on.map_err(|reject| reject.field("date"))?;
-    books.put_buyer(customer.as_str(), BuyerRecord { first, present, given_on });
+    books.put_buyer(customer, BuyerRecord { first, present, given_on });
     Ok(Offered::Taken)
 }
 
@@ -119,13 +123,14 @@ pub(super) fn details_erased<B: Customers>(books: &mut B, fact: &CustomerDetails
     // A refusal must change nothing, so every document is checked before the first is written.
     let mut erased = Vec::new();
     for ErasedCustomer { customer, bills } in &fact.customers {
-        let first = books.buyer(customer)?.unwrap_or_default().first;
+        let is_theirs = |bill: &Bill| bill.customer == *customer || order_buyer(&bill.order_id) == *customer;
         for ErasedBill { entity, number } in bills {
             let entity = LegalEntity::new(entity).map_err(|reject| reject.field("customers"))?;
-            let Some(mut bill) = books.bill(&entity, *number)?.filter(|bill| bill.customer == *customer) else {
+            let Some(mut bill) = books.bill(&entity, *number)?.filter(is_theirs) else {
                 let message = format!("{entity} has written no invoice or credit note {number} to {customer}");
                 return Err(Reject::new(Reason::UnknownBill, message).field("customers").into());
             };
+            let first = books.buyer_of(&bill.customer, &bill.order_id, &bill.node)?.unwrap_or_default().first;
             bill.buyer = Some(bill.buyer.as_ref().unwrap_or(&first).erased());
             erased.push(bill);
         }
