@@ -389,6 +389,18 @@ def without_wifi(day: Day) -> None:
     day.expected.update(cash=250 + 2557, card=2500, gift=2500 - 800, POSTCARD=1, SOAP=1, SCARF=1, CANDLE=2)
 
 
+def blocked_card(day: Day) -> None:
+    till, card = day.till, call(day.shop, "desk", "GiftCardService/GetGiftCard", number=GIFT_CARD)["card_id"]
+    call(day.shop, "desk", "GiftCardService/BlockGiftCard", card_id=card)
+    till.open()
+    till.tap("Sell gift card")
+    till.fill(amount="10")
+    till.scan(GIFT_CARD)
+    day.sees("card is blocked", "a blocked card is not topped up", "#said")
+    call(day.shop, "desk", "GiftCardService/BlockGiftCard", card_id=card, lift=True)
+    till.open()
+
+
 def closing(day: Day) -> None:
     till, expected = day.till, day.expected
 
@@ -409,5 +421,5 @@ def closing(day: Day) -> None:
     day.refuses(cash, "closed", "a cash refund after the count")
 
 
-DAY = [cash_and_split, questions, discounts, promotions, exchanges, large_exchange, manager, new_phone, without_wifi, closing]
-SHORT_DAY = [cash_and_split, without_wifi, closing]
+DAY = [cash_and_split, questions, discounts, promotions, exchanges, large_exchange, manager, new_phone, without_wifi, blocked_card, closing]
+SHORT_DAY = [cash_and_split, without_wifi, blocked_card, closing]

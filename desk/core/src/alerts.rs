@@ -197,7 +197,7 @@ pub fn name(code: u32) -> &'static str {
         Code::BarcodeShared => "Duplicate barcode",
         Code::BankAccountChanged => "Supplier's bank account changed",
         Code::SupplierChangedOrder => "Supplier changed an order",
-        Code::GiftCardUncovered => "Gift card did not cover a sale",
+        Code::GiftCardUncovered => "A gift card amount is not booked",
         Code::RestoreUnchecked => "Check after a restore",
         Code::LimitExceeded => "A till went beyond a limit",
         Code::CashDifference => "A drawer was over or short",

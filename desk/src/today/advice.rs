@@ -133,9 +133,10 @@ pub fn advice(code: u32, subject: &Subject) -> (&'static str, &'static str) {
         Code::BankAccountChanged => {
             ("Call the supplier", "Confirm the account on a number that you had before. Then mark it as verified.")
         }
-        Code::GiftCardUncovered => {
-            ("Ask the store about the sale", "If nobody pays the amount, write it off on the page Gift cards.")
-        }
+        Code::GiftCardUncovered => (
+            "Ask the store about the sale",
+            "For a blocked card, void the sale or unblock the card. Otherwise settle with the customer, and write the amount off on the page Gift cards.",
+        ),
         Code::RestoreUnchecked => ("Make the check", "Then mark it as checked, under Checks after a restore."),
         Code::CashDifference => {
             ("Look into the difference", "Compare the store's day report with its receipts. Then mark it as resolved.")

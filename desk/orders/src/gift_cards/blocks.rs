@@ -92,9 +92,18 @@ pub fn successor(connection: &Connection, mut card: Vec<u8>, spent_ms: i64) -> R
     Ok(card)
 }
 
-fn set_blocked(connection: &Connection, card: &[u8], blocked: bool) -> Result<bool, StoreError> {
+fn set_blocked(connection: &Connection, card: &[u8], blocked: bool, time_ms: i64) -> Result<bool, StoreError> {
     restore_log::record(connection, BLOCKED, &(hex(card), blocked))?;
-    Ok(connection.execute_count("UPDATE gift_card SET blocked = ?2 WHERE number = ?1", params![card, blocked])? > 0)
+    let sql = "UPDATE gift_card SET blocked = ?2, blocked_ms = ?3 WHERE number = ?1";
+    Ok(connection.execute_count(sql, params![card, blocked, time_ms])? > 0)
+}
+
+/// Whether a card is blocked, and already was at this time.
+pub fn was_blocked(connection: &Connection, card: &[u8], time_ms: i64) -> Result<bool, StoreError> {
+    connection.exists(
+        "SELECT 1 FROM gift_card WHERE number = ?1 AND blocked = 1 AND blocked_ms <= ?2",
+        params![card, time_ms],
+    )
 }
 
 /// Blocks a card, or lifts its block.
@@ -106,7 +115,8 @@ pub fn block(connection: &Connection, card: &[u8], blocked: bool, by: &Principal
     if !blocked && replacement(connection, card)?.is_some() {
         return Err(refuse("this card is replaced, or waits to be, so it stays blocked", "card_id"));
     }
-    set_blocked(connection, card, blocked)?;
+    set_blocked(connection, card, blocked, now_ms())?;
+    entries::retry(connection, card)?;
     let name = pages::name(&known.program, &entries::ending(connection, card)?);
     Ok(audit::record(connection, by, if blocked { "gift-card.blocked" } else { "gift-card.unblocked" }, &name)?)
 }
@@ -192,10 +202,9 @@ fn move_balance(connection: &Connection, made: &Replacement) -> Result<(), Store
     let Some(known) = stored(connection, &old)? else { return Ok(()) };
     let sql = "UPDATE gift_card SET balance_minor = balance_minor + ?2, expires_on = ?3, site = ?4 WHERE number = ?1";
     connection.execute(sql, params![new, known.balance_minor, known.expires_on, known.site])?;
-    connection.execute(
-        "UPDATE gift_card SET balance_minor = 0, expires_on = '', blocked = 1 WHERE number = ?1",
-        params![old],
-    )?;
+    let sql = "UPDATE gift_card SET balance_minor = 0, expires_on = '', blocked = 1, \
+               blocked_ms = CASE WHEN blocked = 1 THEN blocked_ms ELSE ?2 END WHERE number = ?1";
+    connection.execute(sql, params![old, made.moved_ms])?;
     for (card, ending, amount_minor) in
         [(&old, "", -known.balance_minor), (&new, made.ending.as_str(), known.balance_minor)]
     {
@@ -216,7 +225,7 @@ fn move_balance(connection: &Connection, made: &Replacement) -> Result<(), Store
 /// Blocks or replaces a card again after a restore.
 pub fn replay(connection: &Connection, entry: &Entry) -> Result<(), StoreError> {
     if let Some((card, blocked)) = entry.of::<(String, bool)>(BLOCKED)
-        && !set_blocked(connection, &key(&card), blocked)?
+        && !set_blocked(connection, &key(&card), blocked, entry.time_ms)?
         && blocked
     {
         let text = "A gift card that is newer than the backup was blocked. Unless it was replaced, block it again";

@@ -1,15 +1,16 @@
 //! The history of each card, and the booking of tills' amounts and of expiry.
 //!
 //! A till's amount is stored as `new` with its fact, and booked by a job. No balance falls below zero: an amount that its card can't give is
-//! `uncovered`, and is tried again when the card has more. So the order in which sites' facts arrive does not matter.
+//! `uncovered`, and is tried again when the card has more. So the order in which sites' facts arrive does not matter. A top-up of a blocked card
+//! is `uncovered` too, and never follows a replacement: whoever paid may not hold the new card.
 //! Must not know: how reports reach finance.
 
 use jiff::Span;
 use jiff::civil::Date;
 use kit::keys::{Keys, hex};
 use kit::problems::Problem;
-use kit::store::{Connection, Stop, StoreError, audit, columns, params};
-use stockmesh_desk_core::gift_cards::{CardMove, SPEND_VOIDED, SPENT};
+use kit::store::{Connection, Row, Stop, StoreError, audit, columns, params};
+use stockmesh_desk_core::gift_cards::{CardMove, LOAD_VOIDED, LOADED, SPEND_VOIDED, SPENT};
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::feed::v1::{PaymentMove, PaymentMoved};
 use stockmesh_service::clock::now_ms;
@@ -123,12 +124,23 @@ fn book(
     Ok(Some(known.program))
 }
 
-/// Whether the amount reverses one that was written off, and so never left its card.
+/// Whether the amount reverses one that was written off, and so never changed its card. A top-up that still waits is written off with its void.
 fn reverses_write_off(connection: &Connection, moved: &CardMove) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM gift_card_entry INDEXED BY gift_card_entry_document \
-               WHERE node = ?1 AND document = ?2 AND cause = ?3 AND sealed = ?4 AND state = 'written-off'";
-    Ok(moved.cause == SPEND_VOIDED
-        && connection.exists(sql, params![moved.node, moved.document, SPENT, moved.sealed])?)
+    let cause = match moved.cause.as_str() {
+        SPEND_VOIDED => SPENT,
+        LOAD_VOIDED => LOADED,
+        _ => return Ok(false),
+    };
+    let sql = "SELECT number, state FROM gift_card_entry INDEXED BY gift_card_entry_document \
+               WHERE node = ?1 AND document = ?2 AND cause = ?3 AND sealed = ?4";
+    let read = |row: &Row<'_>| Ok((row.get::<i64>("number")?, row.get::<String>("state")?));
+    let found = connection.optional_with(sql, params![moved.node, moved.document, cause, moved.sealed], read)?;
+    let Some((number, state)) = found else { return Ok(false) };
+    if cause == LOADED && state == "uncovered" {
+        connection.update("gift_card_entry", &["number"], columns! { number, state: "writing-off" })?;
+        return Ok(true);
+    }
+    Ok(matches!(state.as_str(), "writing-off" | "written-off"))
 }
 
 /// Books the next amounts of tills. The caller stores the reports in the same transaction. `day_of` gives the local day of a time.
@@ -144,9 +156,14 @@ pub fn settle(
     {
         let card = holds::card_of(keys, &moved.sealed);
         holds::end(connection, &moved, number, card.as_deref())?;
+        let waits = match &card {
+            Some(card) if moved.cause == LOADED => blocks::was_blocked(connection, card, time_ms)?,
+            _ => false,
+        };
         // A refund to the original payment names a replaced card. So does a sale that arrives late.
         let spent_ms = if moved.amount_minor < 0 { time_ms } else { 0 };
-        let successor = card.clone().map(|card| blocks::successor(connection, card, spent_ms)).transpose()?;
+        let follow = |card| if waits { Ok(card) } else { blocks::successor(connection, card, spent_ms) };
+        let successor = card.clone().map(follow).transpose()?;
         if successor != card {
             connection.update("gift_card_entry", &["number"], columns! { number, ending: "" })?;
         }
@@ -155,6 +172,7 @@ pub fn settle(
             reports.push((moved.report(PaymentMove::CardWrittenOff, ""), String::new()));
             "written-off"
         } else if let Some(card) = &card
+            && !waits
             && let Some(program) = book(connection, settings, card, &moved, &day_of(time_ms))?
         {
             reports.push((moved.report(PaymentMove::CardAtTill, &program), happened_on));
@@ -228,7 +246,8 @@ pub fn write_off(connection: &Connection, number: i64, by: &Principal) -> Result
 pub fn problems(connection: &Connection, _limit: usize) -> Result<Vec<Problem>, StoreError> {
     let problem = |Entry { number, time_ms, moved, .. }| {
         let amount = money_text(moved.amount_minor.saturating_abs(), &moved.currency);
-        let fault = if moved.amount_minor < 0 { "does not have" } else { "can't take" };
+        let fault =
+            if moved.amount_minor < 0 { "does not have" } else { "is blocked or in another currency, and can't take" };
         let text =
             format!("gift card …{} {fault} the {amount} of receipt {} (entry {number})", moved.ending, moved.document);
         let code = ExceptionCode::GiftCardUncovered.number();

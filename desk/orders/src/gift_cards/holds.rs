@@ -58,6 +58,11 @@ pub fn hold(connection: &Connection, keys: &Keys, request: &HoldCardsRequest) ->
         known.held_minor -= own_minor;
         if *for_void {
             (known.frozen_minor, known.blocked) = (0, false);
+            // A top-up that never reached its card can be voided too.
+            let sql = "SELECT coalesce(sum(amount_minor), 0) FROM gift_card_entry \
+                       WHERE node = ?1 AND document = ?2 AND cause = ?3 AND card = ?4 AND state = 'uncovered'";
+            let waiting_minor: i64 = connection.one(sql, params![node, sale_id, LOADED, card])?;
+            known.balance_minor += waiting_minor;
         }
         match known.check_covers(currency_code, asked_minor) {
             Err(short) if *for_void => {

@@ -103,6 +103,7 @@ ALTER TABLE gift_card ADD COLUMN from_till INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE gift_card_entry ADD COLUMN happened_on TEXT NOT NULL DEFAULT '';
 ",
     blocks::MIGRATION,
+    "ALTER TABLE gift_card ADD COLUMN blocked_ms INTEGER NOT NULL DEFAULT 0; -- since when `blocked` holds",
 ];
 
 /// Kind of an order's payment or refund in the restore log.

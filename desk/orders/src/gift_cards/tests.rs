@@ -2,7 +2,7 @@
 
 use crate::CAPABILITIES;
 use kit::store::Store;
-use stockmesh_desk_core::gift_cards::{LOADED, SPEND_VOIDED, SPENT};
+use stockmesh_desk_core::gift_cards::{LOAD_VOIDED, LOADED, SPEND_VOIDED, SPENT};
 use stockmesh_proto::desk::v1::{CardAmount, CardHold, HoldCardsRequest};
 use stockmesh_proto::feed::v1::PaymentMove::{self, CardAtTill, CardExpired, CardWrittenOff};
 use stockmesh_proto::feed::v1::{EntryBody, GiftCardLoad, GiftCardRef, SaleDetails, SoldAtCounter};
@@ -41,11 +41,16 @@ impl Cards {
 
     /// A till's amount arrives on 31 January 2027.
     fn hear(&self, sale: &str, cause: &str, amount_minor: i64) -> Vec<(PaymentMove, i64)> {
+        self.hear_of(0, sale, cause, amount_minor)
+    }
+
+    /// Like [`Self::hear`], for an amount that the site booked at `time_ms`.
+    fn hear_of(&self, time_ms: i64, sale: &str, cause: &str, amount_minor: i64) -> Vec<(PaymentMove, i64)> {
         let [node, document, cause, currency] = ["store-1", sale, cause, "GBP"].map(str::to_owned);
         let (id, sealed) = (format!("{sale} {cause}"), self.sealed());
         let moved = CardMove { id, node, document, cause, currency, sealed, amount_minor, ..CardMove::default() };
         let (connection, settings) = (self.store.connection(), Settings { valid_months: 12, ..Settings::default() });
-        entries::add(connection, &moved, None, 0).unwrap();
+        entries::add(connection, &moved, None, time_ms).unwrap();
         let mut reports = Vec::new();
         while entries::is_due(connection, "").unwrap() {
             reports.extend(entries::settle(connection, &self.keys, &settings, |_| "2027-01-31".to_owned()).unwrap());
@@ -255,4 +260,30 @@ fn one_person_replaces_a_card_at_once_and_a_restore_does_not_undo_it() {
     cards.hear("s-1", LOADED, 5_000);
     cards.hear("s-2", SPENT, -1_000);
     assert_eq!((cards.balances(), cards.hold("s-3", 1)), ([Some(0), Some(4_000)], Some(Reason::GiftCardBlocked)));
+}
+
+#[test]
+fn a_top_up_of_a_blocked_card_waits_on_today_and_never_reaches_its_successor() {
+    let (cards, olga) = (Cards::new(), Principal::parse("user/olga").unwrap());
+    let (connection, old) = (cards.store.connection(), hash(&cards.keys, NUMBER));
+    kit::approvals::Settings { one_person: true, ..Default::default() }.store(connection).unwrap();
+    let problems = || entries::problems(connection, 10).unwrap().len();
+    let top_up = |sale: &str| cards.hear_of(now_ms() + 60_000, sale, LOADED, 1_000);
+    cards.hear("s-1", LOADED, 5_000);
+    blocks::block(connection, &old, true, &olga).unwrap();
+    assert_eq!((top_up("s-2"), problems()), (vec![], 1));
+    blocks::block(connection, &old, false, &olga).unwrap();
+    assert_eq!((top_up("s-2"), problems()), (vec![(CardAtTill, 1_000)], 0));
+
+    blocks::block(connection, &old, true, &olga).unwrap();
+    top_up("s-3");
+    blocks::request(connection, &cards.keys, &old, NEW_NUMBER, &olga).unwrap();
+    assert_eq!((top_up("s-4"), problems(), cards.balances()), (vec![], 2, [Some(0), Some(6_000)]));
+
+    let hold = Some(CardHold { sale_id: "s-4".into(), for_void: true, ..CardHold::default() });
+    let amounts = vec![CardAmount { sealed: cards.sealed(), amount_minor: 1_000 }];
+    let void = HoldCardsRequest { node: "store-1".into(), hold, currency_code: "GBP".into(), amounts };
+    holds::hold(connection, &cards.keys, &void).unwrap();
+    assert_eq!(cards.hear("s-4", LOAD_VOIDED, -1_000), [(CardWrittenOff, -1_000), (CardWrittenOff, 1_000)]);
+    assert_eq!((problems(), cards.balances()), (1, [Some(0), Some(6_000)]));
 }

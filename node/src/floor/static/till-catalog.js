@@ -65,9 +65,10 @@ export async function lookUp(text) {
   return [goods, goods.codes?.[code] ?? 1];
 }
 
-/** Refuses a stray scan as the number of a card that gets money. @param {string} text */
+/** Refuses to put money onto a stray scan, or onto a card that is known to be blocked. @param {string} text */
 export async function checkCard(text) {
   if ((await cached())[plain(text)] || numberOf(text) !== text) throw new Refusal(t('till_not_a_card'));
+  if (text && (await request('/till/blocked', [['card', text]]))?.blocked) throw new Refusal(t('till_card_blocked'));
 }
 
 /** @param {string} text @returns {Promise<Goods[]>} */

@@ -202,6 +202,7 @@ area! {
         till_card_or_new: "Scan a card, or leave empty for a number on the receipt", "Karte scannen, oder leer lassen für eine Nummer auf dem Beleg";
         till_short_number: "A card’s number has 12 to 64 letters or digits.", "Eine Kartennummer hat 12 bis 64 Buchstaben oder Ziffern.";
         till_not_a_card: "That is the code of an item or a receipt. Scan the gift card.", "Das ist der Code eines Artikels oder Belegs. Den Gutschein scannen.";
+        till_card_blocked: "This card is blocked. Use a new one.", "Dieser Gutschein ist gesperrt. Einen neuen verwenden.";
         till_check_card: "Check the number: {number}", "Die Nummer prüfen: {number}";
         till_use_card: "Refund to this number", "Auf diese Nummer erstatten";
         till_card_offline: "A gift card needs Wi-Fi. Complete the sale once it is back, or remove that payment.",

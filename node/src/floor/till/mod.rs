@@ -163,6 +163,7 @@ pub(super) fn routes() -> Router<Arc<Floor>> {
         .route("/till/goods.json", get(catalog::search))
         .route("/till/keys", post(catalog::pin))
         .route("/till/balance", post(tenders::balance))
+        .route("/till/blocked", post(tenders::blocked))
         .route("/till/due", post(returns::due))
         .route("/till/swaps", post(swaps::offer))
         .route("/till/card", post(cards::pay))

@@ -3,6 +3,7 @@
 //! Must not know: goods.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::Response;
@@ -24,6 +25,8 @@ use crate::writer::View;
 const PREFIX: &str = "TENDER_KIND_";
 /// Most tenders, and most gift cards, of a sale.
 const MOST: usize = 16;
+/// Longest wait to learn whether a card is blocked. Cards are sold without the desk too.
+const BLOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 fn word(kind: TenderKind) -> String {
     kind.as_str_name().trim_start_matches(PREFIX).to_lowercase()
@@ -157,4 +160,12 @@ pub(super) async fn balance(State(floor): State<Arc<Floor>>, person: Person, for
         Ok(json!({ "minor": balance.minor, "kind": word(kind), "expires": expires }))
     };
     reply(&person, found.await)
+}
+
+/// Whether the desk says that a card is blocked. A replaced card is.
+pub(super) async fn blocked(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
+    let request = GetGiftCardBalanceRequest { node: person.node.to_string(), number: form.get("card").to_owned() };
+    let answer = tokio::time::timeout(BLOCK_TIMEOUT, floor.inside(&person, None).call(request)).await;
+    let blocked = matches!(answer, Ok(Err(reject)) if reject.reason == Reason::GiftCardBlocked);
+    reply(&person, Ok(json!({ "blocked": blocked })))
 }
