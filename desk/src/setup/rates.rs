@@ -198,6 +198,19 @@ impl Tables {
         per_order || daily
     }
 
+    /// The same limits, with a row for each currency that gets its own in `after`. An approver then sees the amount that it replaces.
+    fn with_rows_of(&self, after: &Self) -> Self {
+        let mut shown = self.clone();
+        shown.per_order.extend(after.per_order.iter().filter_map(|row| {
+            let (kept_minor, returned_minor) = self.per_order_of(&row.role, &row.currency_code)?;
+            Some(RefundLimitRow { kept_minor, returned_minor, ..row.clone() })
+        }));
+        shown.daily.extend(after.daily.iter().filter_map(|row| {
+            Some(DailyRefundLimitRow { minor: self.daily_of(&row.role, &row.currency_code)?, ..row.clone() })
+        }));
+        shown
+    }
+
     /// As [`Self::replace`], but higher limits take two people. Returns whether they wait. `link`: the form that asks for them again.
     pub async fn replace_limits(
         &self,
@@ -208,7 +221,7 @@ impl Tables {
     ) -> Result<bool, Reject> {
         if self.is_raised_by(&after) && seen == self.version {
             client.check_threshold()?;
-            let (old, new) = (self.texts(), after.texts());
+            let (old, new) = (self.with_rows_of(&after).texts(), after.texts());
             let change =
                 |(field, before, after): Difference| FieldChange { field: field.replace('-', " "), before, after };
             let changes = [differences(&old[1], &new[1]), differences(&old[2], &new[2])]
@@ -302,6 +315,10 @@ mod tests {
         assert!(raises(|after| after.per_order.clear()));
         assert!(!raises(|after| after.set_per_order("associate", "GBP", (4_999, 50_000))));
         assert!(!raises(|after| after.set_daily("store-manager", "GBP", Some(9_000_000))));
+        let mut after = before.clone();
+        after.set_per_order("associate", "GBP", (7_500, 50_000));
+        let [_, shown, _] = before.with_rows_of(&after).texts();
+        assert_eq!(shown["associate per order GBP"], "50.00 GBP kept, 500.00 GBP returned");
     }
 
     #[test]
