@@ -39,8 +39,16 @@ async fn create(client: &Cluster, request: &CreateItemsRequest) -> Result<u32, S
     client.call(call).await.map(|answer| answer.created)
 }
 
+/// Repeats the request while its outcome is unknown: a try may break off after a replica's restart.
 async fn update(client: &Cluster, request: &UpdateItemsRequest) -> Result<UpdateItemsResponse, Status> {
-    client.call(|channel| async move { ItemServiceClient::new(channel).update_items(request.clone()).await }).await
+    let call = |channel| async move { ItemServiceClient::new(channel).update_items(request.clone()).await };
+    eventually("the outcome of an update is known", || async {
+        match client.call(call).await {
+            Err(status) if known_reason(&status) == Some(Reason::OutcomeUnknown) => Err(status.to_string()),
+            answer => Ok(answer),
+        }
+    })
+    .await
 }
 
 /// Sets the weight of the mug, whatever its version.

@@ -26,9 +26,9 @@ use stockmesh_proto::feed::v1::{
 };
 use stockmesh_service::link::{FeedSource, HelloInfo, LinkError, LinkState, run_push};
 use stockmesh_service::request::new_request_id;
-use stockmesh_service::status::reason_of;
+use stockmesh_service::status::{known_reason, reason_of};
 use stockmesh_service::{Cluster, Dialer, Security};
-use stockmesh_types::FeedId;
+use stockmesh_types::{FeedId, Reason};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -249,6 +249,23 @@ pub(crate) async fn eventually<T, Fut: Future<Output = Option<T>>>(what: &str, m
             return value;
         }
         assert!(tokio::time::Instant::now() < end, "waited in vain for {what}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+/// As [`Cluster::call`], and repeats the request with the same ids while its outcome is unknown, for at most [`PATIENCE`].
+pub(crate) async fn until_known<R, F, Fut>(client: &Cluster, ask: F) -> Result<R, Status>
+where
+    F: Fn(Channel) -> Fut,
+    Fut: Future<Output = Result<tonic::Response<R>, Status>>,
+{
+    let end = tokio::time::Instant::now() + PATIENCE;
+    loop {
+        let answer = client.call(&ask).await;
+        let is_unknown = answer.as_ref().is_err_and(|status| known_reason(status) == Some(Reason::OutcomeUnknown));
+        if !is_unknown || tokio::time::Instant::now() >= end {
+            return answer;
+        }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }

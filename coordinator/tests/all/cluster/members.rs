@@ -25,7 +25,7 @@ async fn add(group: &Group, id: u64, address: &str) -> Result<Option<Member>, St
         let request = request.clone();
         async move { MemberServiceClient::new(channel).add_member(request).await }
     };
-    group.client().call(call).await.map(|answer| answer.member)
+    until_known(&group.client(), call).await.map(|answer| answer.member)
 }
 
 async fn move_to(group: &Group, id: u64, address: &str) -> Result<Option<Member>, Status> {
@@ -33,7 +33,7 @@ async fn move_to(group: &Group, id: u64, address: &str) -> Result<Option<Member>
         let request = MoveMemberRequest { replica_id: id, address: address.to_owned() };
         async move { MemberServiceClient::new(channel).move_member(request).await }
     };
-    group.client().call(call).await.map(|answer| answer.member)
+    until_known(&group.client(), call).await.map(|answer| answer.member)
 }
 
 async fn promote(group: &Group, id: u64, instead_of: u64) -> Result<Option<Member>, Status> {
@@ -45,7 +45,7 @@ async fn promote(group: &Group, id: u64, instead_of: u64) -> Result<Option<Membe
 async fn remove(group: &Group, id: u64) -> Result<Option<Member>, Status> {
     let request = RemoveMemberRequest { replica_id: id };
     let call = |channel| async move { MemberServiceClient::new(channel).remove_member(request).await };
-    group.client().call(call).await.map(|answer| answer.member)
+    until_known(&group.client(), call).await.map(|answer| answer.member)
 }
 
 /// Replaces a stopped replica with a fresh replica. Returns the new replica's index.

@@ -36,7 +36,7 @@ fn clients(group: &Group) -> Vec<Cluster> {
 async fn ask(client: &Cluster, order: wire::Order, reservation_id: &str) -> Result<OrderStatus, Status> {
     let request =
         PlaceOrderRequest { order: Some(order), reservation_id: reservation_id.to_owned(), ..Default::default() };
-    let placed = client.call(|channel| {
+    let placed = until_known(client, |channel| {
         let request = request.clone();
         async move { OrderServiceClient::new(channel).place_order(request).await }
     });
@@ -58,7 +58,7 @@ async fn reserve(client: &Cluster, id: &str, item: &str, units: i64, seconds: u3
         hold_seconds: seconds,
         allow_partial: false,
     };
-    let made = client.call(|channel| {
+    let made = until_known(client, |channel| {
         let request = request.clone();
         async move { ReservationServiceClient::new(channel).create_reservation(request).await }
     });
@@ -67,7 +67,7 @@ async fn reserve(client: &Cluster, id: &str, item: &str, units: i64, seconds: u3
 
 async fn release(client: &Cluster, id: &str) -> Result<Reservation, Status> {
     let request = ReleaseReservationRequest { request_id: new_request_id(), reservation_id: id.to_owned() };
-    let released = client.call(|channel| {
+    let released = until_known(client, |channel| {
         let request = request.clone();
         async move { ReservationServiceClient::new(channel).release_reservation(request).await }
     });
