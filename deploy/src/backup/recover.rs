@@ -108,6 +108,8 @@ async fn advance(
     let request = OpenNodeRequest { node, request_id: new_request_id() };
     match ask!(client, RecoveryServiceClient, open_node, request) {
         Ok(_) => Ok(None),
+        // The next round sees whether it has opened.
+        Err(status) if known_reason(&status) == Some(Reason::OutcomeUnknown) => Ok(Some("is opening".to_owned())),
         Err(status) if known_reason(&status) == Some(Reason::Recovering) => {
             let ahead = hosted(process, "rules.devices_ahead_seconds").and_then(toml::Value::as_integer);
             ahead

@@ -30,7 +30,8 @@ use crate::status::{READ_HEADER, to_status};
 /// Shared name for all paths outside the contract, so that made-up paths can't fill memory.
 const UNKNOWN: &str = "unknown";
 /// First words of the methods that change nothing.
-const READS: [&str; 5] = ["Get", "List", "Find", "Search", "Export"];
+const READS: &[&str] =
+    &["Get", "BatchGet", "List", "Find", "Read", "Fetch", "Preview", "Explain", "QuoteOrder", "ResolveScan"];
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Method {
@@ -215,5 +216,17 @@ fn name(code: Code) -> &'static str {
         Code::Unavailable => "UNAVAILABLE",
         Code::DataLoss => "DATA_LOSS",
         Code::Unauthenticated => "UNAUTHENTICATED",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_methods_that_change_nothing_are_reads() {
+        let of = |method: &str| is_read(&format!("stockmesh.v1.GetService/{method}"));
+        assert!(["ReadFeed", "BatchGetAvailability", "QuoteOrder"].into_iter().all(of));
+        assert!(!["ExportShopProducts", "QuotePrices", "ResolveException"].into_iter().any(of));
     }
 }
