@@ -50,8 +50,8 @@ pub use changes::{ChangeFilter, change, change_address, changes, decide, may_app
 pub(crate) use history::history;
 pub use pictures::{MAX_PICTURE_BYTES, add_picture, picture};
 pub use products::{
-    PRODUCT_INDEX, bundles_with, changed_since, counts, item_of_barcode, last_changed, list, parts, product,
-    product_id_of, variant,
+    PRODUCT_INDEX, bundles_with, changed_since, codes_ending_in, counts, item_of_barcode, last_changed, list, parts,
+    product, product_id_of, variant,
 };
 pub use publish::catch_up;
 pub use submit::submit;

@@ -6,7 +6,7 @@ use kit::store::search::{Index, Words};
 use kit::store::{Connection, Row, StoreError, columns, params, to_json};
 use stockmesh_desk_core::items::{Product, Status, Variant, name_key};
 use stockmesh_office_proto::v1::ListProductsRequest;
-use stockmesh_types::gtin::lookup_code;
+use stockmesh_types::gtin::{lookup_code, spellings};
 
 /// Products, including drafts, by the words of name, brand, options and SKUs, and by barcode. Keys are product ids.
 pub const PRODUCT_INDEX: Index = Index::new("product");
@@ -51,6 +51,16 @@ pub fn variant(connection: &Connection, item: &str) -> Result<Option<Variant>, S
 /// The SKU that has a barcode, in whichever length it is written. It may be a draft.
 pub fn item_of_barcode(connection: &Connection, code: &str) -> Result<Option<String>, StoreError> {
     connection.optional("SELECT item FROM item_barcode WHERE code = ?1", params![lookup_code(code)])
+}
+
+/// The barcodes and SKUs whose last letters and digits may be these, and some more. A GTIN comes in each of its lengths.
+pub fn codes_ending_in(connection: &Connection, ending: &str) -> Result<Vec<String>, StoreError> {
+    let pattern: String = ending.to_lowercase().chars().flat_map(|letter| ['%', letter]).collect();
+    let sql = "SELECT code FROM item_barcode WHERE lower(code) LIKE ?1 \
+               UNION SELECT item FROM catalog_item WHERE lower(item) LIKE ?1 \
+               UNION SELECT sku FROM item_sku WHERE lower(sku) LIKE ?1";
+    let codes: Vec<String> = connection.all(sql, params![pattern])?;
+    Ok(codes.iter().flat_map(|code| spellings(code)).collect())
 }
 
 /// The parts of a published bundle with their units, also of an ended one; empty: it is none.

@@ -3,6 +3,7 @@
 //! Whoever names the new card can spend it, so a second person approves. The new card has the old one's program and currency: the books don't change.
 //! Must not know: the payments of orders.
 
+use desk_catalog::items::codes_ending_in;
 use kit::approvals::{self, Decision, Kind, Request, Rules};
 use kit::keys::{Keys, from_hex, hex};
 use kit::restore_log::{self, Entry};
@@ -10,6 +11,7 @@ use kit::store::{Connection, Stop, StoreError, audit, columns, from_row, params}
 use serde::{Deserialize, Serialize};
 use stockmesh_desk_core::gift_cards::CardMove;
 use stockmesh_office_proto::v1::ApprovalState;
+use stockmesh_proto::till::receipt_number;
 use stockmesh_service::card_seal;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::request::new_request_id;
@@ -37,6 +39,8 @@ pub const MOVED: &str = "moved";
 /// Kinds in the restore log.
 const BLOCKED: &str = "gift card blocked";
 const REPLACED: &str = "gift card replaced";
+
+const NOT_A_CARD: &str = "the new number is the code of an item or a receipt: scan a gift card";
 
 pub const RULES: Rules = Rules {
     kind: Kind { name: "gift_card_replacement", read: pages::GET, decide: pages::DECIDE },
@@ -121,7 +125,11 @@ pub fn block(connection: &Connection, card: &[u8], blocked: bool, by: &Principal
     Ok(audit::record(connection, by, if blocked { "gift-card.blocked" } else { "gift-card.unblocked" }, &name)?)
 }
 
-fn check_unused(connection: &Connection, card: &[u8]) -> Result<(), Stop> {
+/// Refuses a new card that somebody else could spend. An approver has only its hash and its ending, so items' codes are compared by those.
+fn check_unused(connection: &Connection, keys: &Keys, card: &[u8], ending: &str) -> Result<(), Stop> {
+    if codes_ending_in(connection, ending)?.iter().any(|code| hash(keys, code) == card) {
+        return Err(refuse(NOT_A_CARD, "new_number"));
+    }
     if stored(connection, card)?.is_some() || !entries::of_card(connection, card)?.is_empty() {
         return Err(refuse("the new card is in use already: take one that was never sold", "new_number"));
     }
@@ -150,8 +158,11 @@ pub fn request(
     if !(12..=64).contains(&card_seal::plain(new_number).chars().count()) {
         return Err(refuse("the new card's number must have 12 to 64 letters and digits", "new_number"));
     }
-    check_unused(connection, &new)?;
+    if receipt_number(new_number) != new_number {
+        return Err(refuse(NOT_A_CARD, "new_number"));
+    }
     let (id, ending) = (new_request_id(), card_seal::ending(new_number).to_uppercase());
+    check_unused(connection, keys, &new, &ending)?;
     let request = Request {
         subject: id.clone(),
         summary: format!("{} replaced by …{ending}", pages::name(&known.program, &entries::ending(connection, card)?)),
@@ -167,13 +178,13 @@ pub fn request(
     approvals::request(connection, &RULES, &request, by)?;
     let is_alone = approvals::approves_alone(connection, by)?;
     if is_alone {
-        decide(connection, &id, true, by)?;
+        decide(connection, keys, &id, true, by)?;
     }
     Ok((id, !is_alone))
 }
 
 /// Approves a replacement, which moves the balance, or rejects it.
-pub fn decide(connection: &Connection, id: &str, approve: bool, by: &Principal) -> Result<(), Stop> {
+pub fn decide(connection: &Connection, keys: &Keys, id: &str, approve: bool, by: &Principal) -> Result<(), Stop> {
     approvals::decide(connection, &RULES, id, if approve { Decision::Approve } else { Decision::Reject }, by)?;
     if !approve {
         return Ok(connection.execute("DELETE FROM gift_card_replacement WHERE id = ?1", params![id])?);
@@ -181,7 +192,7 @@ pub fn decide(connection: &Connection, id: &str, approve: bool, by: &Principal) 
     let asked: Option<Replacement> =
         connection.optional("SELECT * FROM gift_card_replacement WHERE id = ?1", params![id])?;
     let asked = asked.ok_or_else(unknown)?;
-    check_unused(connection, &key(&asked.successor))?;
+    check_unused(connection, keys, &key(&asked.successor), &asked.ending)?;
     let old = stored(connection, &key(&asked.card))?.ok_or_else(unknown)?;
     if old.held_minor + old.owed_minor + old.frozen_minor > 0 {
         let message = "a part of the balance is kept for a sale, or waits for a manager on Today: settle that first";

@@ -65,7 +65,9 @@ impl GiftCardService for Handler {
     ) -> Reply<DecideGiftCardReplacementResponse> {
         let by = self.0.by(&request)?;
         let DecideGiftCardReplacementRequest { replacement_id, approve } = request.into_inner();
-        self.0.write(move |connection, _| blocks::decide(connection, &replacement_id, approve, &by)).await?;
+        self.0
+            .write(move |connection, desk| blocks::decide(connection, &desk.keys, &replacement_id, approve, &by))
+            .await?;
         reply(DecideGiftCardReplacementResponse {})
     }
 

@@ -282,8 +282,8 @@ pub async fn change(visitor: Visitor, form: Form) -> Reply {
         "unblock" => blocks::block(connection, &card, false, &by).map(|()| "Card unblocked."),
         "replace" => blocks::request(connection, &desk.keys, &card, &number, &by)
             .map(|(_, waits)| if waits { "Sent for approval." } else { "Balance moved." }),
-        "approve" => blocks::decide(connection, &replacement, true, &by).map(|()| "Balance moved."),
-        _ => blocks::decide(connection, &replacement, false, &by).map(|()| "Replacement rejected."),
+        "approve" => blocks::decide(connection, &desk.keys, &replacement, true, &by).map(|()| "Balance moved."),
+        _ => blocks::decide(connection, &desk.keys, &replacement, false, &by).map(|()| "Replacement rejected."),
     };
     let done = visitor.desk.writer.run(work).await;
     Ok(visitor.finish(&back, done.map(Flash::done)))

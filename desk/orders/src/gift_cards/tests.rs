@@ -225,7 +225,7 @@ fn a_blocked_card_pays_nothing_and_a_second_person_moves_its_balance() {
         [(NUMBER, &dana), ("1234", &dana), (NEW_NUMBER, &erp)].map(|(number, by)| reason(ask(number, by).map(drop)));
     assert_eq!(refusals, [Reason::InvalidValue, Reason::InvalidValue, Reason::NotAllowed].map(Some));
     let (id, waits) = ask(NEW_NUMBER, &dana).unwrap();
-    let approve = |by: &Principal| cards.attempt(|connection| blocks::decide(connection, &id, true, by));
+    let approve = |by: &Principal| cards.attempt(|connection| blocks::decide(connection, &cards.keys, &id, true, by));
     assert_eq!((waits, approve(&dana)), (true, Some(Reason::SamePerson)));
     assert_eq!(approve(&stef), Some(Reason::GiftCardShort), "a sale holds a part");
     cards.hear("s-2", SPENT, -1_000);
@@ -286,4 +286,25 @@ fn a_top_up_of_a_blocked_card_waits_on_today_and_never_reaches_its_successor() {
     holds::hold(connection, &cards.keys, &void).unwrap();
     assert_eq!(cards.hear("s-4", LOAD_VOIDED, -1_000), [(CardWrittenOff, -1_000), (CardWrittenOff, 1_000)]);
     assert_eq!((problems(), cards.balances()), (1, [Some(0), Some(6_000)]));
+}
+
+#[test]
+fn no_balance_moves_onto_the_code_of_an_item_or_a_receipt() {
+    let cards = Cards::new();
+    let (connection, old) = (cards.store.connection(), hash(&cards.keys, NUMBER));
+    let [dana, stef] = ["user/dana", "user/stef"].map(|name| Principal::parse(name).unwrap());
+    let ask = |number: &str| blocks::request(connection, &cards.keys, &old, number, &dana);
+    cards.hear("s-1", LOADED, 5_000);
+    blocks::block(connection, &old, true, &dana).unwrap();
+    let items = "INSERT INTO item_barcode (code, item) VALUES ('05012345678900', 'MUG'); \
+                 INSERT INTO catalog_item (item, name) VALUES ('KETTLE-STEEL-1-L', '');";
+    connection.execute_batch(items).unwrap();
+    for code in ["5012345678900", "0501 2345 6789 00", "kettle-steel-1-l", "till-1.1-0003.abcdef"] {
+        assert_eq!(reason(ask(code).map(drop)), Some(Reason::InvalidValue), "{code}");
+    }
+
+    let (id, _) = ask("4006381333931").unwrap();
+    connection.execute_batch("INSERT INTO item_barcode (code, item) VALUES ('04006381333931', 'PEN');").unwrap();
+    let approved = cards.attempt(|connection| blocks::decide(connection, &cards.keys, &id, true, &stef));
+    assert_eq!((approved, cards.balances()[0]), (Some(Reason::InvalidValue), Some(5_000)));
 }
