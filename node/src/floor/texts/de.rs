@@ -42,6 +42,8 @@ pub static TEXTS: Texts = Texts {
         (Reason::AmbiguousScan, "Mehrere Artikel haben diesen Barcode: die Artikelnummer eintippen"),
         (Reason::UnknownSale, "Diesen Beleg kennt niemand hier"),
         (Reason::UnknownOrder, "Diesen Auftrag gibt es nicht"),
+        (Reason::InsufficientOnHand, "So viele sind nicht gebucht"),
+        (Reason::InsufficientInCondition, "So viele sind in diesem Zustand nicht gebucht"),
         (Reason::InsufficientInPlace, "So viele sind an diesem Platz nicht gebucht"),
         (Reason::UnknownItem, "Diesen Artikel führt der Standort nicht"),
         (Reason::InsufficientRetained, "Zu wenige sind für die Theke da: die übrigen sind Onlineaufträgen versprochen"),

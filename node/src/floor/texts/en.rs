@@ -33,6 +33,10 @@ pub static TEXTS: Texts = Texts {
         (Reason::UnknownBin, "There is no such bin here"),
         (Reason::UnknownScan, "Nothing here has this code"),
         (Reason::UnknownOrder, "This site has nothing for this order"),
+        // The node's own words name the stock, which would give a blind count away.
+        (Reason::InsufficientOnHand, "Not that many are on record"),
+        (Reason::InsufficientInCondition, "Not that many are on record in this condition"),
+        (Reason::InsufficientRetained, "Not that many are on record, apart from those for online orders"),
         (Reason::InsufficientInPlace, "Not that many are on record in this place"),
         (Reason::UnknownItem, "This site does not stock this item"),
     ],
