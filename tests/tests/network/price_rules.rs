@@ -68,6 +68,8 @@ async fn a_price_below_cost_or_far_from_that_in_another_currency_waits() {
     for doubt in ["SOCK would sell below cost", "no exchange rate", "first EUR price of HAT is far"] {
         assert!(waiting.contains(doubt), "{doubt}: {waiting}");
     }
+    let page = crate::customers::ask(&shop.world, "GET /prices", &cora, "").await;
+    assert!(page.contains("This waits because SOCK would sell below cost."), "{page}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,7 @@
 //! Price changes as approvals.
 
 use kit::approvals::{Kind, Request, Rules, adopt};
-use kit::store::{Connection, StoreError};
+use kit::store::{Connection, StoreError, params};
 use stockmesh_office_proto::v1::FieldChange;
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{Price, PriceChange, PriceDifference, PriceStep};
@@ -52,6 +52,13 @@ pub fn request_of(change: &PriceChange, base_version: u64) -> Request {
         amount: None,
         reason: change.reason.clone(),
     }
+}
+
+/// Why a change waits whatever its size: the part of its approval's summary after the colon.
+pub fn doubt_of(connection: &Connection, change_id: &str) -> Result<Option<String>, StoreError> {
+    let sql = "SELECT summary FROM approval WHERE kind = ?1 AND subject = ?2";
+    let summary: Option<String> = connection.optional(sql, params![RULES.kind.name, change_id])?;
+    Ok(summary.and_then(|summary| summary.split_once(": ").map(|(_, doubt)| doubt.to_owned())))
 }
 
 /// Records the approvals of changes that earlier releases left waiting. A migration can't, because SQL can't read their requesters.

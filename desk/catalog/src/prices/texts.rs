@@ -117,6 +117,7 @@ texts! {
     last_approved(price: &str) = "last approved: {price}";
     outdated(item: &str) = "The price of {item} has changed since this request. Reject the change, and ask for it again.";
     more(number: usize) = "and {number} more";
+    waits_because(doubt: &str) = "This waits because {doubt}.";
     sells_below_cost(sku: &str) = "{sku} would sell below cost";
     has_no_rate(sku: &str, currency: &str) = "no exchange rate compares the first {currency} price of {sku} with its others";
     is_out_of_line(sku: &str, currency: &str) = "the first {currency} price of {sku} is far from its price in another currency";
@@ -178,7 +179,7 @@ pub fn changed(number: u32) -> String {
 pub fn limit(client: &kit::web::service_client::ServiceClient) -> String {
     let approver = if client.needs_owner() { "an owner" } else { "a second person" };
     match client.desk.config.get::<super::Settings>().limit_ppm().filter(|_| !client.decides_alone()) {
-        Some(ppm) => format!("A change of more than {} needs {approver}'s approval.", rate(ppm)),
+        Some(ppm) => format!("A price below cost or a change of more than {} needs {approver}'s approval.", rate(ppm)),
         None => "Changes apply without approval.".to_owned(),
     }
 }

@@ -24,7 +24,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Principal, Reason, Reject};
 
-use super::{change, grpc, tables, texts as say};
+use super::{approval, change, grpc, tables, texts as say};
 
 /// Method that the forms call.
 const CHANGE: &str = "stockmesh.desk.v1.PriceService/ChangePrices";
@@ -109,9 +109,11 @@ async fn waiting(visitor: &Visitor, item: &str) -> Result<Html, Reject> {
     changes.retain(|change| item.is_empty() || change.differences.iter().any(has_item));
     let read = move |connection: &Connection| {
         let outdated: Result<Vec<_>, _> = changes.iter().map(|one| change::outdated_item(connection, one)).collect();
-        Ok((changes, outdated?))
+        let doubts: Result<Vec<_>, _> =
+            changes.iter().map(|one| approval::doubt_of(connection, &one.change_id)).collect();
+        Ok((changes, outdated?, doubts?))
     };
-    let (changes, outdated) = visitor.desk.readers.read(read).await?;
+    let (changes, outdated, doubts) = visitor.desk.readers.read(read).await?;
     let client = visitor.client();
     let is_own = |change: &PriceChange| Principal::parse(&change.by).is_some_and(|first| !client.is_second_to(&first));
     let main = changes.iter().position(|change| !is_own(change));
@@ -122,6 +124,7 @@ async fn waiting(visitor: &Visitor, item: &str) -> Result<Html, Reject> {
                 by: html! { (person(&change.by)) ", " (visitor.locale.since(change.time_ms, now_ms())) },
                 differences: html! {
                     @if let Some(changed) = &outdated[at] { p.body { b { (say::outdated(changed)) } } }
+                    @if client.may(CHANGE) { @if let Some(doubt) = &doubts[at] { p.body { b { (say::waits_because(doubt)) } } } }
                     (differences(&visitor.locale, change))
                 },
                 reason: &change.reason,
