@@ -83,7 +83,9 @@ pub async fn show(visitor: Visitor) -> Reply {
     let batch = load(list.selection()).await?;
     let content = html! { (siblings(visitor, 1)) (list.card(&batch, html! {})) };
     Ok(visitor.page(
-        Head::new(say::DRAWER_COUNTS).actions(html! { (period_picker(visitor, "")) (export_menu(visitor)) }),
+        Head::new(say::DRAWER_COUNTS)
+            .line(say::UNSIGNED)
+            .actions(html! { (period_picker(visitor, "")) (export_menu(visitor)) }),
         content,
     ))
 }
