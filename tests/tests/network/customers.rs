@@ -152,6 +152,7 @@ async fn a_customer_calls_and_is_answered_from_the_page() {
     })
     .await;
     assert_eq!(data["customer"]["details"]["name"], customer().name, "a guest overwrites nobody");
+    assert!([" on  ", " on ."].iter().all(|gap| !data.to_string().contains(gap)), "summaries name their days: {data}");
     let of_guest = data["orders"].as_array().unwrap().iter().find(|one| one["order"]["order_id"] == "CALL-4").unwrap();
     assert_eq!(of_guest["under_another_name"], true, "{data}");
     assert!(["Sam Other", "01632 960999"].iter().all(|part| !data.to_string().contains(part)), "{data}");

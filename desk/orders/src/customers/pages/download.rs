@@ -13,6 +13,7 @@ use desk_base::order_facts;
 use kit::Desk;
 use kit::keys::Keys;
 use kit::store::{Connection, Stop, audit};
+use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor};
 use kit::web::service_client::refusal;
 use kit::web::{Reply, attachment};
@@ -43,8 +44,8 @@ fn values(name: &str, messages: &[impl Message]) -> Vec<Value> {
     messages.iter().map(|message| value(name, message)).collect()
 }
 
-fn order(connection: &Connection, keys: &Keys, id: &str, is_other: bool) -> Result<Value, Stop> {
-    let words = Words { items: &BTreeMap::new(), day_of: &|_| String::new() };
+fn order(connection: &Connection, keys: &Keys, locale: &Locale, id: &str, is_other: bool) -> Result<Value, Stop> {
+    let words = Words { items: &BTreeMap::new(), day_of: &|time_ms| locale.date(time_ms) };
     let person = "desk.v1.CustomerDetails";
     let mut all = json!({
         "order": story_of(connection, id, &words)?.map(|story| value("desk.v1.OrderStory", &story)),
@@ -72,12 +73,12 @@ struct Bought {
 }
 
 /// The orders and the till receipts under these references.
-fn bought(connection: &Connection, keys: &Keys, references: &[String]) -> Result<Bought, Stop> {
+fn bought(connection: &Connection, keys: &Keys, locale: &Locale, references: &[String]) -> Result<Bought, Stop> {
     let mut all = Bought::default();
     for reference in references {
         for id in order_facts::of_customer(connection, reference)? {
             let is_other = is_under_other_name(connection, keys, &id, reference)?;
-            all.orders.push(order(connection, keys, &id, is_other)?);
+            all.orders.push(order(connection, keys, locale, &id, is_other)?);
             all.of_others.extend(is_other.then_some(id));
         }
         for listed in purchases::by_customer(connection, reference, MAX_RECEIPTS)? {
@@ -132,7 +133,7 @@ async fn file(visitor: &Visitor, id: String) -> Result<Response, Reject> {
     }
     let (shared, named) = (Arc::clone(&desk), references.clone());
     let Bought { orders, receipts, of_others } =
-        desk.readers.read(move |connection| bought(connection, &shared.keys, &named)).await?;
+        desk.readers.read(move |connection| bought(connection, &shared.keys, &shared.locale(), &named)).await?;
     let (mut billed, mut terms) = (Vec::new(), Vec::new());
     let in_books = if desk.finance.addresses().is_empty() { &[] } else { references.as_slice() };
     for reference in in_books {
