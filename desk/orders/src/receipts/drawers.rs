@@ -21,6 +21,15 @@ fn of(row: &SiteDrawerCount, cell: impl Fn(&DrawerCounted) -> Cell) -> Cell {
     row.count.as_ref().map(cell).unwrap_or_default()
 }
 
+/// The counts that a recount has replaced.
+fn earlier(visitor: &Visitor, count: &DrawerCounted) -> Vec<String> {
+    let told = count.replaced.iter().map(|one| {
+        let amount = visitor.locale.money(one.counted_minor, &count.currency_code);
+        say::counted_before(&principal_text(one.counted_by.as_ref()), &amount)
+    });
+    told.collect()
+}
+
 fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
     let amount = |minor: fn(&DrawerCounted) -> i64| {
         move |row: &SiteDrawerCount| of(row, |count| Cell::money(minor(count), &count.currency_code))
@@ -32,10 +41,11 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
             of(row, |count| Cell::site(&row.node).note(say::till(&count.drawer)))
         })
         .column(Column::export_only("till"), |row| of(row, |count| Cell::text(&count.drawer)))
-        .column(Column::new("Counted by", "counted_by"), |row| {
+        .column(Column::new("Counted by", "counted_by"), move |row| {
             of(row, |count| {
                 let signed = count.signed_by.as_ref().map(|person| say::signed_by(&person.id));
-                Cell::text(count.counted_by.as_ref().map_or("", |person| &person.id)).note(signed.unwrap_or_default())
+                let notes: Vec<_> = signed.into_iter().chain(earlier(visitor, count)).collect();
+                Cell::text(count.counted_by.as_ref().map_or("", |person| &person.id)).note(notes.join("; "))
             })
         })
         .column(wide("Float", "float"), amount(|count| count.float_minor))
@@ -59,14 +69,8 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
                 }
             })
         })
-        .column(Column::new("Earlier counts", "earlier_counts"), |row| {
-            of(row, |count| {
-                let earlier = count.replaced.iter().map(|one| {
-                    let amount = visitor.locale.money(one.counted_minor, &count.currency_code);
-                    say::counted_before(&principal_text(one.counted_by.as_ref()), &amount)
-                });
-                Cell::text(earlier.collect::<Vec<_>>().join("; "))
-            })
+        .column(Column::export_only("earlier_counts"), move |row| {
+            of(row, |count| Cell::text(earlier(visitor, count).join("; ")))
         })
 }
 
