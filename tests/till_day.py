@@ -149,6 +149,7 @@ def questions(day: Day) -> None:
     till.scan("VASE", str(OPENING_UNITS + 1))
     till.tap("Card")
     day.sees("too few for the till", "nor, without a question, for more than the records show")
+    day.sees(GOODS["VASE"][0], "the question names the goods", ".panel")
     till.tap("Sell anyway")
     day.sees("Charge card", "the cashier may go on")
     till.open()

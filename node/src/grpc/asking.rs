@@ -59,6 +59,11 @@ impl Hosted {
         self.node.read(move |view| Ok(lacking(&wanted, |key| view.state.cell(key).copied().unwrap_or_default()))).await
     }
 
+    /// The goods of a sale that have too few retained units.
+    pub(crate) async fn short_goods(&self, lines: &[CounterSaleLine]) -> Result<Vec<StockKey>, Reject> {
+        Ok(self.lacking(&wanted(lines)?).await?.into_iter().map(|(key, _, _)| key).collect())
+    }
+
     /// Asks the coordinator for the missing units. Returns whether they arrived in time.
     async fn recall(&self, by: &By, wanted: &Wanted, what: &str) -> bool {
         let lacks = self.lacking(wanted).await.unwrap_or_default();

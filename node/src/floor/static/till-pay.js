@@ -46,17 +46,21 @@ async function checked(then) {
   });
 }
 
+const goodsFields = () => saleFields({ ...state.basket, payments: [], loads: [] });
+
 /** @param {() => unknown} sell */
-function askShort(sell) {
+async function askShort(sell) {
+  /** @type {string[]} */
+  const names = (await request('/till/short', goodsFields()))?.names ?? [];
   answer('wrong');
-  return open(t('till_short_stock'), [el('p', {}, t('till_short_stock_why'))], { submit: [t('till_sell_anyway'), sell] });
+  return open(t('till_short_stock'), [...names.map((name) => el('p', {}, el('b', {}, name))), el('p', {}, t('till_short_stock_why'))], { submit: [t('till_sell_anyway'), sell] });
 }
 
 /** Checks stock and serial numbers before a card or an exchange pays, after which the sale is always booked. @param {() => unknown} then */
 async function inStock(then) {
   const { basket } = state;
   const isChecked = !basket.lines.length || basket.payments.some((one) => one.kind === 'card');
-  const said = isChecked ? null : await request('/till/stock', saleFields({ ...basket, payments: [], loads: [] }));
+  const said = isChecked ? null : await request('/till/stock', goodsFields());
   if (said?.ok === false) throw new Refusal(said.said);
   return said?.short ? askShort(then) : then();
 }

@@ -19,11 +19,13 @@ use crate::actor::By;
 use crate::floor::Floor;
 use crate::floor::bundle::CodeEntry;
 use crate::floor::counter::{APPROVES, agreed};
+use crate::floor::jobs::line_of;
 use crate::floor::people::Person;
 use crate::floor::steps::Form;
 use crate::floor::texts::{Texts, filled};
 use crate::grpc::parse::MAX_LINES;
 use crate::prices::{Agreed, Basket, BasketLine, Manual, PricedBasket, PricedLine};
+use crate::writer::View;
 
 const WHOLE_PPM: u32 = 1_000_000;
 
@@ -241,4 +243,20 @@ pub(super) async fn check_stock(State(floor): State<Arc<Floor>>, person: Person,
         }
     };
     reply(&person, checked.await)
+}
+
+/// Names the goods that a basket is short of. It gives no figures, since a blind count may be open.
+pub(super) async fn name_short(State(floor): State<Arc<Floor>>, person: Person, form: Form) -> Response {
+    let named = async {
+        floor.judged(&person, SELLS)?;
+        let basket = entered(&floor, &form, floor.today(&person.node).await?)?;
+        let (hosted, lines) = (floor.hosted(&person.node)?, goods(&floor, &person, basket)?);
+        let keys = hosted.short_goods(&lines).await?;
+        let look = move |view: &View<'_>| {
+            Ok(keys.iter().map(|key| line_of(view, key, String::new()).name).collect::<Vec<_>>())
+        };
+        let names = hosted.node.read(look).await?;
+        Ok::<_, Reject>(json!({ "names": names }))
+    };
+    reply(&person, named.await)
 }

@@ -160,6 +160,7 @@ pub(super) fn routes() -> Router<Arc<Floor>> {
         .route("/return", get(returns::take_back))
         .route("/till/quote", post(basket::quote))
         .route("/till/stock", post(basket::check_stock))
+        .route("/till/short", post(basket::name_short))
         .route("/till/goods.json", get(catalog::search))
         .route("/till/keys", post(catalog::pin))
         .route("/till/balance", post(tenders::balance))
