@@ -266,6 +266,7 @@ fn blocked() -> Reject {
 
 struct StoredCard {
     blocked: bool,
+    blocked_ms: i64,
     program: String,
     currency: String,
     balance_minor: i64,
@@ -281,7 +282,7 @@ struct StoredCard {
     frozen_minor: i64,
 }
 
-from_row! { |row| StoredCard { blocked, program, currency, balance_minor, expires_on, site, held_minor, owed_minor, frozen_minor: 0 } }
+from_row! { |row| StoredCard { blocked, blocked_ms, program, currency, balance_minor, expires_on, site, held_minor, owed_minor, frozen_minor: 0 } }
 
 impl StoredCard {
     fn available_minor(&self) -> i64 {

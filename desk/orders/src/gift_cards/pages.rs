@@ -15,7 +15,7 @@ use kit::web::{
     post_form,
 };
 use maud::{Html, html};
-use stockmesh_desk_core::gift_cards::{LOAD_VOIDED, LOADED, SPEND_VOIDED};
+use stockmesh_desk_core::gift_cards::{CardMove, LOAD_VOIDED, LOADED, SPEND_VOIDED};
 use stockmesh_proto::till::receipt_number;
 use stockmesh_types::Reject;
 
@@ -37,6 +37,9 @@ const NUMBER: Field =
     Field::text("number", "Card number").hint("Scan or type the number of a gift card or store credit.");
 
 const NEW_NUMBER: Field = Field::text("new_number", "New card's number").hint("Scan a card that was never sold.");
+
+/// Cause of the line that shows a block in a history. No such entry is stored.
+const BLOCKED: &str = "blocked";
 
 const CARD: Field = Field::hidden("card");
 const ENDING: Field = Field::search("q", "Last four characters");
@@ -61,9 +64,10 @@ struct ListedCard {
     currency: String,
     balance_minor: i64,
     expires_on: String,
+    blocked: bool,
 }
 
-from_row! { ListedCard { number, time_ms, node, ending, program, currency, balance_minor, expires_on } }
+from_row! { ListedCard { number, time_ms, node, ending, program, currency, balance_minor, expires_on, blocked } }
 
 const LISTED_CARDS: &str = "(SELECT entry.number AS number, time_ms, node, program, gift_card.currency AS currency, balance_minor, expires_on, blocked, \
     (SELECT max(ending) FROM gift_card_entry AS other WHERE other.card = entry.card) AS ending \
@@ -90,7 +94,8 @@ pub fn name(program: &str, ending: &str) -> String {
 fn cards_table() -> Table<'static, ListedCard> {
     Table::<ListedCard>::new()
         .column(Column::new("Card", "card"), |card| {
-            Cell::text(name(&card.program, &card.ending)).link(format!("{ADDRESS}?card={}", card.number))
+            let cell = Cell::text(name(&card.program, &card.ending)).link(format!("{ADDRESS}?card={}", card.number));
+            if card.blocked { cell.note("Blocked") } else { cell }
         })
         .column(Column::new("Issued", "issued").sort("number"), |card| Cell::time(card.time_ms))
         .column(Column::new("Site", "site"), |card| Cell::site(&card.node))
@@ -114,6 +119,7 @@ fn event(entry: &Entry) -> Cell {
         LOAD_VOIDED | SPEND_VOIDED => "Sale voided",
         EXPIRED => "Expired",
         MOVED => "Card replaced",
+        BLOCKED => "Card blocked",
         _ if entry.moved.amount_minor < 0 => "Spent",
         _ => "Refund",
     });
@@ -130,10 +136,19 @@ fn table(visitor: &Visitor) -> Table<'_, Entry> {
         .column(Column::page_only("Event"), event)
         .column(Column::page_only("Where"), |Entry { moved, .. }| match moved.cause.as_str() {
             ORDER => Cell::text(format!("Order {}", moved.document)),
-            EXPIRED | MOVED => Cell::text(""),
+            EXPIRED | MOVED | BLOCKED => Cell::text(""),
             _ => receipt(visitor, &moved.node, &moved.document),
         })
-        .column(Column::page_only("Amount"), |entry| Cell::money(entry.moved.amount_minor, &entry.moved.currency))
+        .column(Column::page_only("Amount"), |Entry { moved, .. }| {
+            if moved.cause == BLOCKED { Cell::text("") } else { Cell::money(moved.amount_minor, &moved.currency) }
+        })
+}
+
+/// Puts the present block into a history, which has the latest entry first.
+fn add_block(history: &mut Vec<Entry>, time_ms: i64) {
+    let moved = CardMove { cause: BLOCKED.to_owned(), ..CardMove::default() };
+    let at = history.iter().take_while(|entry| entry.time_ms >= time_ms).count();
+    history.insert(at, Entry { number: 0, state: "booked".to_owned(), time_ms, happened_on: String::new(), moved });
 }
 
 /// The next step for a card that is lost or stolen. `is_second`: the visitor could approve its replacement.
@@ -183,7 +198,10 @@ async fn card_page(visitor: &Visitor, key: Vec<u8>, ending: &str) -> Result<Resp
             is_second,
         ))
     });
-    let ((known, history, replacement, is_second), locale) = (read.await?, &visitor.locale);
+    let ((known, mut history, replacement, is_second), locale) = (read.await?, &visitor.locale);
+    if known.blocked && known.blocked_ms > 0 {
+        add_block(&mut history, known.blocked_ms);
+    }
     let last_day =
         if known.expires_on.is_empty() { "No expiry date".to_owned() } else { locale.day(&known.expires_on) };
     let details = facts(&[
