@@ -87,7 +87,7 @@ pub(super) async fn put_away(visit: Visit, item: ItemId) -> Result<Response, Rej
         .map(|units| if of.is_blind { units } else { units.min(holding.quantity) });
     let (units, home, then) =
         refill.map_or((holding.quantity, home, "/put-away"), |units| (units, visit.query("to"), "/refill"));
-    let units = Some(units).filter(|_| refill.is_some() || !of.is_blind);
+    let units = (refill.is_some() || !of.is_blind).then_some(units);
     let main = html! {
         section.plate {
             h1 { (of.name) " " @if let Some(units) = units { span.huge { (units) } } }
