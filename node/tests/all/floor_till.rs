@@ -144,9 +144,10 @@ fn a_blind_count_hides_the_stock_and_its_difference_until_it_is_closed() {
         pages.send(Some(&mona), "do=count-new&items=A").await;
         let counts = node.read(|view| Ok(view.state.site().list_counts(None, 1, None).entries)).await.unwrap();
         let id = &counts[0].count_id;
-        for step in ["breakage&item=A&quantity=99&choice=damaged", "breakage&item=A&quantity=99&choice=write-off"] {
-            let (_, page) = pages.send(Some(&mona), &format!("do={step}")).await;
-            assert!(page.contains("Not that many are on record") && !page.contains("9 units"), "{step}: {page}");
+        for choice in ["damaged", "write-off"] {
+            let (_, page) =
+                pages.send(Some(&mona), &format!("do=breakage&item=A|new||&quantity=99&choice={choice}")).await;
+            assert!(page.contains("Not that many are on record") && !page.contains("9 units"), "{choice}: {page}");
         }
         for step in ["count&line.1=70", "count-finish"] {
             assert_eq!(shown(&mut pages).await, [false; 4]);
