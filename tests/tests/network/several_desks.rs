@@ -1,4 +1,4 @@
-//! Tests two desks on one PostgreSQL database, which take requests in turn. Run them with `tests/postgres.py` and `--ignored`.
+//! Tests two desks on one PostgreSQL database, which take requests in turn. Run them with `tests/support/postgres.py` and `--ignored`.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

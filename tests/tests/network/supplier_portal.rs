@@ -1,6 +1,6 @@
 //! Tests purchase orders on their way to suppliers by mail, folder and hand, and the supplier's page, with real processes.
 //!
-//! With `STOCKMESH_ORDERS_OUT` set, the UBL files are kept in that folder for `tests/check_orders.py`.
+//! With `STOCKMESH_ORDERS_OUT` set, the UBL files are kept in that folder for `tests/checkers/check_orders.py`.
 
 use std::path::Path;
 

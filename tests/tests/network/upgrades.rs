@@ -1,7 +1,7 @@
 //! Tests upgrading a whole network from an earlier release to this build and back, process by process, in the order of `docs/operate/upgrades.md`.
 //! Between any two steps, the network does a day's business, and replicas of both versions must hold the same state.
 //!
-//! `tests/released_programs.sh` builds the programs; its header explains how to use them. Peers older than 0.3.0 are refused.
+//! `tests/support/released_programs.sh` builds the programs; its header explains how to use them. Peers older than 0.3.0 are refused.
 
 use std::path::PathBuf;
 
@@ -31,7 +31,7 @@ impl Upgrade {
     /// A network of the release, with items and goods.
     async fn start() -> Self {
         let folder = std::env::var_os("STOCKMESH_RELEASED").map(PathBuf::from);
-        let folder = folder.expect("STOCKMESH_RELEASED names the folder that tests/released_programs.sh printed");
+        let folder = folder.expect("STOCKMESH_RELEASED names the folder that tests/support/released_programs.sh printed");
         let released = Programs::In(folder);
         let mut site = Site::new(3, released.clone());
         REPLICAS.iter().for_each(|id| site.spawn(&replica(*id)));

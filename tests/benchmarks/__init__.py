@@ -1,0 +1,1 @@
+"""Measurements at full size. docs/develop/measurements.md has their results."""

@@ -1,0 +1,212 @@
+"""Measures the whole way of an order: JSON, payment, work at the node, shipment, posting, mails and webhooks. pgbench.py runs first, for comparison.
+
+    python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release                 # this desk on SQLite and on PostgreSQL
+    python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release --subject before=sqlite:old/stockmesh-desk --subject after=sqlite
+
+Each subject is a desk program on a store, with a network of its own in the folder. The first run gives it a history; later runs reuse that.
+Name the oldest program first: it places the orders that every history is copied from. Each order has two lines and a new customer.
+
+  whole way   Orders and card payments at a fixed rate. A rate holds if no stage falls behind by more than 0.1 s a second, and all is done 5 s after
+              the last order. A search finds the highest. Each order must be captured, shipped and posted once, and get two mails and two webhooks.
+  accepted    Orders alone, 64 at once. Background work may fall behind, so the rate is also given up to the last confirmation mail.
+  two desks   With --two-desks, in place of the others: orders alone at one desk on PostgreSQL, and as many callers again at a second one. The
+              database is 2 ms away.
+  latency     Orders alone at half of PostgreSQL's rate, timed from when each was due. If that does not hold, at half of the subject's own.
+
+The payment provider is the simulated one, mails go to a folder, and no label is bought. Only the desk has the history.
+"""
+
+import argparse
+import asyncio
+import json
+import math
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from contextlib import closing, nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.benchmarks.whole_way_history import fill
+from tests.benchmarks.whole_way_load import AT_ONCE, Load, Run, loading
+from tests.benchmarks.whole_way_network import Network
+from tests.benchmarks.whole_way_wire import JsonClient
+
+MODEL_ORDERS = 400
+MAX_GROWTH, MAX_DRAIN_SECONDS = 0.1, 5
+
+
+@dataclass
+class Subject:
+    name: str
+    on_postgres: bool
+    desk: Path
+    programs: Path
+
+    def network(self, folder: Path) -> Network:
+        return Network(folder, self.programs, self.desk, self.on_postgres)
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+async def place_models(network: Network, orders: int) -> None:
+    async with loading(network) as load, load.subscribed():
+        await load.measure(True, math.inf, most=orders)
+
+
+def prepare(folder: Path, subject: Subject, orders: int) -> None:
+    """Makes what is missing. A folder gets its name when it is complete."""
+    draft, models, filled, own = folder / "_draft", folder / "_models", folder / "_sqlite", folder / subject.name
+    count = min(MODEL_ORDERS, orders // 10)
+    if own.exists():
+        return
+    say(f"{subject.name}: preparing {orders:,} orders")
+    shutil.rmtree(draft, ignore_errors=True)
+    if not models.exists():
+        network = Network(draft, subject.programs, subject.desk)
+        with network.running():
+            network.open_shop()
+            asyncio.run(place_models(network, count))
+        draft.rename(models)
+    if subject.on_postgres:
+        network = subject.network(shutil.copytree(models, draft))
+        with network.database():
+            network.run("desk", "move", "--to", "postgresql", "--config", "desk.toml")
+        # A moved desk may begin its feeds anew, and must not send the copies.
+        with network.running():
+            asyncio.run(place_models(network, 1))
+        fill(network, orders // count - 1)
+    else:
+        if not filled.exists():
+            fill(subject.network(shutil.copytree(models, draft)), orders // count - 1)
+            draft.rename(filled)
+        shutil.copytree(filled, draft)
+    draft.rename(own)
+
+
+def holds(run: Run, rate: float) -> bool:
+    slowest = max(run.reached, key=run.growth)
+    verdict = not run.is_cut and run.growth(slowest) <= MAX_GROWTH and run.drain <= MAX_DRAIN_SECONDS
+    say(f"  {'whole way' if run.is_whole else 'orders'} at {rate:.0f}/s {'holds' if verdict else 'falls behind'}: p99 {run.latency_ms(99):.0f} ms, "
+        f"{slowest} {run.growth(slowest):+.2f} s/s, done after {run.drain:.1f} s, {sum(run.cpu_ms.values()):.1f} ms of CPU an order")
+    return verdict
+
+
+def cpu_rows(title: str, run: Run) -> dict[str, str]:
+    return {f"{title}, CPU ms an order: {name}": f"{used:.2f}" for name, used in (run.cpu_ms | {"all": sum(run.cpu_ms.values())}).items()}
+
+
+async def whole_way(load: Load, seconds: float, steps: int) -> dict[str, str]:
+    await load.measure(True, seconds, most=AT_ONCE)
+    # A desk plans all items after its start.
+    await asyncio.to_thread(load.network.settle)
+    # A burst gives a first guess.
+    shown = await load.measure(True, seconds / 6)
+    rate, held, failed = min(map(shown.rate, shown.reached)), 0.0, math.inf
+    for _ in range(steps):
+        run = await load.measure(True, seconds, rate)
+        if holds(run, rate):
+            held, shown = rate, run
+        else:
+            failed = rate
+        rate = min(rate * 1.4, (held + failed) / 2) if held else rate * 0.7
+    return {"whole way, highest orders/s that held": f"{held:.0f}" if held else "none",
+            "whole way, lowest orders/s that fell behind": f"{failed:.0f}" if failed < math.inf else "none"} | cpu_rows("whole way", shown)
+
+
+async def measure(network: Network, yardstick: float, seconds: float, steps: int) -> dict[str, str]:
+    rows = {"orders at the desk": f"{network.number('SELECT orders FROM placed_count'):,}"}
+    async with loading(network) as load:
+        if steps:
+            async with load.subscribed():
+                rows |= await whole_way(load, seconds, steps)
+        else:
+            await load.measure(False, seconds, most=AT_ONCE)
+            await asyncio.to_thread(network.settle)
+        burst = await load.measure(False, seconds)
+        rows |= {"accepted orders/s, 64 at once": f"{burst.rate():.0f}", "accepted, times PostgreSQL's rate": f"{burst.rate() / yardstick:.2f}",
+                 "accepted, p99 ms": f"{burst.latency_ms(99):.0f}", "accepted and mailed, orders/s": f"{burst.rate('order mail'):.0f}"}
+        rows |= cpu_rows("accepted", burst) | {"accepted, statements an order": f"{burst.statements:.1f}" if network.server else ""}
+        has_held = False
+        for whose, rate in (("PostgreSQL's", yardstick / 2), ("its own", burst.rate() / 2)):
+            cell = "" if has_held else "out of reach"
+            if not has_held and rate < burst.rate():
+                run = await load.measure(False, seconds, rate)
+                has_held = holds(run, rate)
+                cell = f"{run.latency_ms(50):.0f}, {run.latency_ms(99):.0f} at {rate:.0f}/s{'' if has_held else ' (falls behind)'}"
+            rows[f"p50, p99 ms at half of {whose} rate"] = cell
+    return rows
+
+
+async def two_desks(network: Network, seconds: float) -> dict[str, str]:
+    rates: dict[int, list[float]] = {4: [], AT_ONCE: []}
+    async with loading(network) as load:
+
+        async def measure_all() -> None:
+            await load.measure(False, seconds, most=2 * AT_ONCE)
+            await asyncio.to_thread(network.settle)
+            for at_once, measured in rates.items():
+                measured.append((await load.measure(False, seconds, at_once=at_once)).rate())
+
+        await measure_all()
+        with network.second_desk(), closing(JsonClient(network.ports["second_pages"], (network.folder / "shop.key").read_text())) as second:
+            load.desks.append(second)
+            await measure_all()
+    return {f"{at_once} callers a desk: orders/s with one desk; with two; ratio": f"{one:.0f}; {two:.0f}; {two / one:.2f}"
+            for at_once, (one, two) in rates.items()}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("folder", type=Path, help="keeps the networks; all users must be able to reach it")
+    parser.add_argument("--programs", type=Path, required=True, help="folder of stockmesh-coordinator, -node, -finance and -desk")
+    parser.add_argument("--subject", action="append", metavar="NAME=STORE[:DESK]", help="sqlite or postgresql, and another desk program")
+    parser.add_argument("--history", type=int, default=1_000_000, help="orders of a new subject")
+    parser.add_argument("--prepare", action="store_true", help="only make the histories")
+    parser.add_argument("--seconds", type=float, default=30, help="of each load")
+    parser.add_argument("--steps", type=int, default=5, help="rates that the search of the whole way tries; 0: orders alone")
+    parser.add_argument("--two-desks", action="store_true", help="compare one desk with two")
+    parser.add_argument("--postgres-rate", type=float, help="orders/s, in place of running pgbench.py")
+    arguments = parser.parse_args()
+    if arguments.history < 100 or arguments.seconds < 1:
+        parser.error("give a history of at least 100 orders, and at least 1 second")
+    folder, programs, subjects = arguments.folder.resolve(), arguments.programs.resolve(), []
+    for text in arguments.subject or ["SQLite=sqlite", "PostgreSQL=postgresql"]:
+        name, _, rest = text.partition("=")
+        store, _, desk = rest.partition(":")
+        if not name.isalnum() or store not in ("sqlite", "postgresql"):
+            parser.error(f"{text}: give a name of letters and digits, and the store sqlite or postgresql")
+        subjects.append(Subject(name, store == "postgresql", Path(desk or programs / "stockmesh-desk").resolve(), programs))
+    if arguments.two_desks and not all(subject.on_postgres for subject in subjects):
+        parser.error("--two-desks needs subjects on postgresql")
+    # Stops the services too.
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    for subject in subjects:
+        prepare(folder, subject, arguments.history)
+    if arguments.prepare:
+        return
+    os.sync()
+    if not (yardstick := arguments.postgres_rate):
+        options = ["--clients", "4,8,32", "--seconds", str(math.ceil(arguments.seconds / 2)), "--json", folder / "pgbench.json"]
+        subprocess.run([sys.executable, "-m", "tests.benchmarks.pgbench", *options], check=True)
+        yardstick = json.loads((folder / "pgbench.json").read_text())["best"]
+    columns = {}
+    for subject in subjects:
+        say(subject.name)
+        network = subject.network(folder / subject.name)
+        network.warm()
+        with network.far_from_database(2) if arguments.two_desks else nullcontext(), network.running():
+            work = two_desks(network, arguments.seconds) if arguments.two_desks else measure(network, yardstick, arguments.seconds, arguments.steps)
+            columns[subject.name] = asyncio.run(work)
+        (network.folder / "figures.json").write_text(json.dumps(columns[subject.name], indent=2))
+    print(f"\nPostgreSQL alone: {yardstick:.0f} orders/s\n\n| | {' | '.join(columns)} |\n|---|{'--:|' * len(columns)}")
+    for row in columns[subjects[0].name]:
+        print(f"| {row} | {' | '.join(column[row] for column in columns.values())} |")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,1 @@
+"""Whole businesses, from their first day to a quarter."""

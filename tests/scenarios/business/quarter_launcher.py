@@ -1,0 +1,67 @@
+"""`stockmesh up` on a clock that a script sets, for quarter.py."""
+
+import datetime
+import os
+import re
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from tests.support.sample_business import TIMEOUT_SECONDS, eventually, expect, run
+
+REAL_TIME_NS = time.time_ns
+
+
+class Clock:
+    """The services read their offset from a file, by Debian's libfaketime. This process and its doubles get it by `time.time`.
+
+    Monotonic clocks stay untouched, so a jump ends no timeout and no election.
+    """
+
+    def __init__(self, file: Path) -> None:
+        library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+        expect(library, "libfaketime is not installed")
+        self.file, self.offset = file, 0
+        self.environment = {"LD_PRELOAD": str(library), "FAKETIME_TIMESTAMP_FILE": str(file), "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        time.time_ns = lambda: REAL_TIME_NS() + self.offset * 10**9
+        time.time = lambda: time.time_ns() / 10**9
+
+    def move_to(self, day: datetime.date, utc_hour: int) -> None:
+        self.offset = int(datetime.datetime.combine(day, datetime.time(utc_hour), datetime.UTC).timestamp()) - REAL_TIME_NS() // 10**9
+        # A reader must never see half a file.
+        draft = self.file.with_suffix(".new")
+        draft.write_text(f"{self.offset:+}\n")
+        draft.replace(self.file)
+
+
+class Launcher:
+    def __init__(self, program: Path, folder: Path, clock: Clock) -> None:
+        self.program, self.folder, self.clock = program, folder, clock
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def start(self) -> str:
+        """Returns what it printed until the business was open."""
+        log = self.folder.parent / "launcher.log"
+        with log.open("w") as output:
+            command, environment = [str(self.program), "up", "--data", str(self.folder)], os.environ | self.clock.environment
+            self.process = process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment)
+        eventually("the start", lambda: process.poll() is None and "Ctrl-C" not in log.read_text() and f"said {log.read_text()}")
+        expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
+        return log.read_text()
+
+    def stop(self) -> None:
+        if self.process:
+            self.process.send_signal(signal.SIGTERM)
+            self.process.wait(TIMEOUT_SECONDS)
+
+    def run(self, *arguments: str, succeeds: bool | None = True) -> str:
+        return run([str(self.program), *arguments, "--data", str(self.folder)], self.clock.environment, succeeds)
+
+    def wait_until_agreed(self) -> None:
+        eventually("the services", lambda: "stock and books agree" not in (said := self.run("status", "--check", succeeds=None)) and said)
+
+    def services(self) -> dict[str, int]:
+        """The process of each service, by the name of its settings file."""
+        listed = run(["ps", "-o", "pid=,args=", "--ppid", str(self.process and self.process.pid)], {})
+        return {name: int(pid) for pid, name in re.findall(r"(?m)^ *(\d+) .*/config/([\w-]+)\.toml", listed)}

@@ -1,0 +1,1 @@
+"""Handhelds, tills and card readers in stores and warehouses."""

@@ -1,0 +1,1 @@
+"""Backups, restores, erasure, further machines and failures."""

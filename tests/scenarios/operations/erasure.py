@@ -1,0 +1,305 @@
+"""Erases a customer who has used every feature, a guest, a released business's customer and a closed account, and searches every file for them.
+
+    python3 -m tests.scenarios.operations.erasure --program target/debug/stockmesh
+
+The business is the image of release 0.3.0. The search opens mails, a new backup, and what the sites have encrypted. The desk's encrypted rows are
+read through its pages and methods.
+"""
+
+import argparse
+import email
+import gzip
+import http.server
+import io
+import json
+import os
+import re
+import shutil
+import sqlite3
+import struct
+import tempfile
+import threading
+import zipfile
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from datetime import date, timedelta
+from pathlib import Path
+from typing import Any
+
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
+from cryptography.hazmat.primitives.hashes import SHA256, Hash
+from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
+
+from tests.support.floor_user import FloorUser
+from tests.support.page_user import PageUser
+from tests.scenarios.operations.released_business import IMAGES, unpacked
+from tests.support.sample_business import PASSPHRASE, Shop, eventually, expect
+
+HOME = {"lines": ["77 Quillfeather Row"], "city": "Leeds", "postal_code": "LS1 1AA", "country_code": "GB"}
+ERIN: dict[str, Any] = {"name": "Erin Zabriskie", "email": "ezab@forgotten.example", "phone": "+44 1632 960871", "address": HOME}
+GUEST = ERIN | {"name": "Gus Vanterpool", "phone": "+44 1632 960872", "address": HOME | {"lines": ["9 Marrowbone Yard"]}}
+# Any of these words gives its person away.
+OF_ERIN, OF_GUEST = "zabriskie|ezab@|960871|quillfeather", "vanterpool|960872|marrowbone"
+# Two customers of the image. The second has an invoice.
+OF_AMARA, OF_DALES = r"amara.okafor|1632 960100", "dales outfitters"
+# What an invoice keeps: whole fields, after their length or in quotes.
+ON_INVOICE = re.compile(rb'[\x0e"]Erin Zabriskie(?![ \w])|[\x13"]77 Quillfeather Row')
+ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
+
+
+def decrypted(backup: bytes) -> bytes:
+    """The format is in deploy/src/backup/cipher.rs."""
+    memory, passes, salt = struct.unpack(">II16s", backup[17:41])
+    cipher = ChaCha20Poly1305(Argon2id(salt=salt, length=32, iterations=passes, lanes=1, memory_cost=memory).derive(PASSPHRASE.encode()))
+    chunks = [backup[at : at + 65552] for at in range(65, len(backup), 65552)]
+    return b"".join(cipher.decrypt(n.to_bytes(11) + bytes([n + 1 == len(chunks)]), chunk, None) for n, chunk in enumerate(chunks))
+
+
+def parts(name: str, content: bytes) -> Iterator[tuple[str, bytes]]:
+    yield name, content
+    if content.startswith(b"stockmesh-sealed"):
+        yield from parts(name, decrypted(content))
+    elif content.startswith(b"\x1f\x8b"):
+        yield from parts(name, gzip.decompress(content))
+    elif content.startswith(b"PK\x03\x04"):
+        archive = zipfile.ZipFile(io.BytesIO(content))
+        yield from (part for inner in archive.namelist() for part in parts(f"{name}/{inner}", archive.read(inner)))
+    elif name.endswith(".eml"):
+        yield from ((name, body) for part in email.message_from_bytes(content).walk() if isinstance(body := part.get_payload(decode=True), bytes))
+
+
+def at_site(file: Path) -> bytes:
+    """The recipients and labels of a site, decrypted as in node/src/personal_key.rs."""
+    key = Hash(SHA256())
+    key.update(file.with_suffix(".personal-key").read_bytes())
+    cipher = AESGCM(key.finalize())
+    with closing(sqlite3.connect(f"file:{file}?mode=ro", uri=True)) as database:
+        rows = database.execute("SELECT details FROM recipient UNION ALL SELECT label FROM label").fetchall()
+    return b"".join(cipher.decrypt(value[5:17], value[17:], None) for (value,) in rows if value)
+
+
+class Receiver(http.server.BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["content-length"]))
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+class Scene:
+    def __init__(self, shop: Shop) -> None:
+        self.shop, self.orders, self.customer = shop, ["WEB-1001", "TRADE-1014"], ""
+        self.owner = PageUser(f"http://{shop.settings('desk')['pages']['listen']}")
+        self.owner.submit("/sign-in", {"name": shop.name, "password": shop.password})
+        sample = json.loads((shop.folder / "sample.json").read_text())
+        badge = sample["badges"][1]
+        self.floors = {one["site"]: FloorUser(one["url"].rstrip("/"), one["site"], badge["code"], badge["pin"]) for one in sample["floors"]}
+        for floor in self.floors.values():
+            floor.sign_in()
+
+    def places(self, words: str) -> set[str]:
+        """The files and answers that have one of the words, except on Erin's invoice. Earlier backups keep what they hold."""
+        root = self.shop.folder
+        contents = [(f"{file.name} decrypted", at_site(file)) for file in root.glob("data/*/*.recipients")]
+        for file in [*root.parent.glob("*.*"), *root.rglob("*")]:
+            with suppress(FileNotFoundError):
+                if file.is_file() and not {"programs", "backups", "ballast"} & {*file.relative_to(root.parent).parts}:
+                    contents += parts(str(file.relative_to(root.parent)), file.read_bytes())
+        pages = ["/today?whose=all", "/customers", "/orders", "/returns", "/imports", "/bank", "/settings/audit", "/v1/events?page_size=1000"]
+        pages += [page.format(order) for order in self.orders for page in ("/orders/{}", "/v1/orders/{}", "/v1/orders/{}/money", "/guests?order={}")]
+        contents += [(page, self.owner.request(page)[1].encode()) for page in pages]
+        contents = [(name, ON_INVOICE.sub(b"", content) if "finance" in name else content) for name, content in contents]
+        return {name for name, content in contents if re.search(words.encode(), content.lower())}
+
+    def order(self, order_id: str, customer: dict[str, Any], note: str = "", **terms: object) -> int:
+        """Returns the total."""
+        basket = {"channel": "web", "currency_code": "GBP"}
+        quote = self.owner.call("prices/quote", basket | {"lines": [{"item": self.shop.item, "quantity": 3}]})
+        line = {"line": 1, "stock_key": {"item": self.shop.item}, "quantity": 3, "price": quote["lines"][0]["price"]}
+        order = {"order_id": order_id, "payment_terms": "prepaid", "ship_to": {"country_code": "GB", "postal_code": "LS1 1AA"}, "lines": [line]}
+        self.customer = self.owner.call("orders", {"order": basket | order | terms, "customer": customer, "review_note": note})["customer_id"]
+        self.orders.append(order_id)
+        self.owner.wait_for(re.escape(note or order_id), f"/orders/{order_id}")
+        return int(quote["total_minor"])
+
+    def pay(self, order_id: str, minor: int) -> None:
+        amount = {"currency_code": "GBP", "minor": minor}
+        self.owner.call(f"orders/{order_id}/payments", {"payment_id": f"{order_id}-card", "kind": "card", "method": "visa", "amount": amount})
+
+    def ship(self, order_id: str) -> None:
+        eventually(f"a site for {order_id}", lambda: not self.shop.sites_of(order_id))
+        floor = self.floors[self.shop.sites_of(order_id)[0]]
+        job = floor.job(f"/pack?order={order_id}")
+        floor.step(job["finish"] | {f"line.{line['id']}": line["quantity"] for line in job["lines"]})
+        self.wait_until_left(order_id)
+
+    def wait_until_left(self, order_id: str) -> None:
+        eventually(f"the goods of {order_id}", lambda: (story := json.loads(self.owner.request(f"/v1/orders/{order_id}")[1]))["lines"][0]["left"] < 3 and story)
+
+    def cancel(self, order_id: str) -> None:
+        self.owner.call(f"orders/{order_id}/cancel", {})
+        self.owner.wait_for("Cancelled", f"/orders/{order_id}")
+
+    def erase(self, customer: str) -> None:
+        address = f"/customers/{customer}/erase"
+        self.owner.wait_for("can.{1,6}t be undone", address)
+        self.owner.press("Erase customer")
+
+    def subscribe(self) -> None:
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.owner.call("webhooks", {"webhook_id": "all", "url": f"http://127.0.0.1:{server.server_port}/"})
+
+    def order_by_api(self) -> None:
+        self.pay("E-1", self.order("E-1", ERIN, "Ask Ms Zabriskie first"))
+        held = self.owner.call("OrderHoldService/HoldOrder", {"order_id": "E-1", "reason": "fraud", "note": ABOUT_ERIN})
+        expect(ABOUT_ERIN in json.dumps(held), f"the answer lacks the note: {held}")
+        self.owner.wait_for(ABOUT_ERIN, "/orders/E-1")
+        self.owner.call("OrderListService/AddOrderNote", {"order_id": "E-1", "text": ABOUT_ERIN})
+        for reason in ("fraud", "review"):
+            self.owner.call("OrderHoldService/LiftHold", {"order_id": "E-1", "reason": reason})
+        self.ship("E-1")
+
+    def return_and_exchange(self) -> None:
+        floor, address = self.floors["york"], "/return?sale=E-1"
+        eventually("the store knows the order", lambda: not (floor.data(address, "terms").get("returnable") or {}).get("lines"))
+        page = floor.data(address, "terms")["returnable"]
+        floor.step(dict(page["step"]) | {"reason": "changed-mind", f"line.{page['lines'][0]['id']}": 1})
+        self.owner.call("orders/E-1/refunds", {"refund_id": "E-1-R", "line": 1, "quantity": 1, "amount_minor": 100})
+        exchange = self.owner.call("orders/E-1/exchanges", {"line": 1, "quantity": 1, "item": "TEE-NAVY-S", "time": "at-once"})
+        self.orders.append(exchange["new_order_id"])
+        self.owner.wait_for("Cancel items", f"/orders/{self.orders[-1]}")
+        self.cancel(self.orders[-1])
+
+    def order_by_phone(self) -> None:
+        owner = self.owner
+        owner.send("/new-order", "Show", {"q": ERIN["name"]})
+        owner.press(ERIN["name"])
+        owner.press("Find", {"find": self.shop.item, "payment": "By payment link"})
+        owner.press("Add ")
+        number = re.findall(r"TEL-\d+", owner.press("Place order"))[0]
+        self.orders.append(number)
+        owner.wait_for("Hold order", f"/orders/{number}")
+        owner.press("Review", {"note": "Ms Zabriskie moves house"}, near="Hold order")
+        owner.press("Hold order")
+        owner.wait_for("Ms Zabriskie moves house", f"/orders/{number}")
+        owner.call("PaymentService/WaivePayment", {"payment_id": "E-W", "order_id": number, "amount_minor": 100, "reason": "Ms Zabriskie is ill"})
+        self.cancel(number)
+
+    def collect(self) -> None:
+        self.pay("E-2", self.order("E-2", ERIN, delivery={"pickup_node": "york"}))
+        floor = self.floors["york"]
+        line = floor.job("/pick?order=E-2")["lines"][0]
+        floor.step({"do": "pick", "allocation": line["parts"][0]["allocation"], "quantity": 3, "bin": line.get("place", "")})
+        floor.step({"do": "set-aside", "order": "E-2", "code": "246810"})
+        pickup = re.findall(r'name="pickup" value="([^"]+)"', floor.request("/pickup?order=E-2")[1])[0]
+        floor.step({"do": "hand-over", "pickup": pickup, "identity": "yes"})
+        self.wait_until_left("E-2")
+
+    def buy_at_the_till(self) -> None:
+        floor, sale = self.floors["york"], "till-1.9-0001.ABCD"
+        basket = {"sale": sale, f"line.{self.shop.item}": 1, "customer": self.customer}
+        due = sum(line["paid"] for line in floor.ask("/till/quote", basket)["lines"])
+        card = {"load.1": 2000, "kind.1": "gift_card", "card.1": "4929000011112222"}
+        floor.step({"do": "sell", **basket, **card, "pay.0": due + 2000, "kind.0": "card"})
+        expect((said := floor.ask("/receipt/mail", {"sale": sale, "address": ERIN["email"]})).get("ok"), f"the receipt: {said}")
+
+    def get_invoice(self) -> None:
+        details = {"name": ERIN["name"], "street": "77 Quillfeather Row", "city": "Leeds", "postal_code": "LS1 1AA", "country_code": "GB"}
+        self.owner.call("BillingService/SetCustomerDetails", {"customer": self.customer, "details": details})
+        body = json.dumps({"sale_id": "E-2", "customer": self.customer}).encode()
+        address = "/v1/BillingService/IssueInvoice"
+        eventually("finance knows the order", lambda: (said := self.owner.request(address, body, "application/json"))[0] != 200 and said)
+        eventually("the invoice", lambda: not self.invoiced())
+
+    def invoiced(self) -> list[str]:
+        """The names on the documents of Erin's order."""
+        bills = self.owner.call("BillingService/ListBills", {"order_id": "E-2"})["bills"]
+        found = (self.owner.call("BillingService/GetBill", {"entity": bill["entity"], "number": bill["number"]}) for bill in bills)
+        return [bill["customer_details"]["name"] for bill in found]
+
+    def pay_by_bank(self) -> None:
+        table = f"Date,Description,Amount,Balance\n{date.today() - timedelta(1)},ERIN ZABRISKIE THANKS,5.00,5.00\n"
+        self.owner.file_name = "erin-zabriskie.csv"
+        self.owner.send("/imports?kind=statements&bank=Second", "Preview", {"file": table.encode()})
+        self.owner.wait_for("Update preview")
+        self.owner.press("Import ")
+        self.owner.wait_for(r"Import finished|\d+ \w+ imported\.")
+        self.owner.wait_for("erin-zabriskie", "/imports")
+
+    def erase_guest(self) -> None:
+        self.pay("G-1", self.order("G-1", GUEST, "Gus Vanterpool is new"))
+        expect("open orders" in (said := self.owner.request("/v1/CustomerListService/EraseGuest", b'{"order_id":"G-1"}', "application/json")[1]), said)
+        self.owner.call("OrderHoldService/LiftHold", {"order_id": "G-1", "reason": "review"})
+        self.ship("G-1")
+        details = {"name": GUEST["name"], "country_code": "GB"}
+        self.owner.call("BillingService/SetCustomerDetails", {"customer": "order:G-1", "details": details})
+        eventually("the guest at a site", lambda: not any("decrypted" in place for place in self.places(OF_GUEST)))
+        self.owner.open("/search?q=vanterp")
+        self.owner.press("Erase guest")
+        eventually("the erased guest", lambda: self.places(OF_GUEST))
+
+    def download(self) -> None:
+        file = self.owner.call("CustomerListService/DownloadCustomer", {"customer_id": self.customer})["json"]
+        expect(all(words in file for words in (ERIN["phone"], ABOUT_ERIN, "is ill", "till-1.9-0001")), f"the download lacks a part: {file}")
+
+    def erase_customers(self) -> None:
+        backup = self.shop.folder.parent / "new.backup"
+        self.shop.run("backup", str(backup), "--encrypt")
+        found = self.places(OF_ERIN)
+        for place in ("desk/desk.sqlite", "books.sqlite", "recipients decrypted", "mails/", "restore-log/finance", "new.backup/", "/orders/E-1"):
+            expect(any(place in one for one in found), f"before the erasure, the search misses {place}: {found}")
+        expect(not any("coordinator" in one or "/node-" in one for one in found), f"the customer is beyond erasure or plain at a site: {found}")
+        expect(any("decrypted" in one for one in self.places(OF_AMARA)), "no site has the released customer")
+        backup.unlink()
+        amara = self.owner.call("CustomerService/FindCustomers", {"query": "amara.okafor@example.com"})["customers"][0]["customer_id"]
+        for order_id in re.findall(r'href="/orders/(WEB-\d+)"', self.owner.request(f"/customers/{amara}/erase")[1]):
+            self.cancel(order_id)
+        for customer in (self.customer, amara, "dales-outfitters"):
+            self.erase(customer)
+        everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
+        eventually("the erased customers", lambda: self.places(everybody))
+        self.shop.run("backup", str(backup), "--encrypt")
+        expect(not (found := self.places(everybody)), f"the new backup has erased customers: {found}")
+        expect(self.invoiced() == [ERIN["name"]], f"the invoice names {self.invoiced()}")
+        billing = self.owner.call("BillingService/GetCustomerDetails", {"customer": self.customer})
+        expect(ERIN["name"] not in json.dumps(billing), f"the billing details stay: {billing}")
+        found = self.places(OF_DALES)
+        expect(found and all("finance" in one for one in found), f"a customer with an invoice is not only in the books: {found}")
+
+    def erase_account(self) -> None:
+        self.owner.send("/settings/people/account?name=alex", "Close account")
+        self.owner.press("Erase account")
+        alex = next(one for one in self.owner.call("PeopleService/ListPeople", {})["accounts"] if one["name"] == "alex")
+        expect(not (alex["roles"] or alex["has_badge"] or alex["has_password"]), f"the erased account is {alex}")
+
+
+STEPS = (
+    *(Scene.subscribe, Scene.order_by_api, Scene.return_and_exchange, Scene.order_by_phone, Scene.collect, Scene.buy_at_the_till, Scene.get_invoice),
+    *(Scene.pay_by_bank, Scene.erase_guest, Scene.download, Scene.erase_customers, Scene.erase_account),
+)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--program", type=Path, required=True)
+    os.umask(0o077)
+    work = Path(tempfile.mkdtemp(prefix="stockmesh-erasure-"))
+    print(f"After a failure, folders and logs stay in {work}", flush=True)
+    shop = unpacked(parser.parse_args().program.resolve(), IMAGES / "e82e0154", work / "shop")
+    # The stage `released` may have the image's own ports.
+    for file in (shop.folder / "business.json", shop.folder / "sample.json"):
+        file.write_text(re.sub(r"\b301(?=[12]\d\b)", "302", file.read_text()))
+    (shop.folder / "settings/desk.toml").write_text('[webhooks]\nprivate_hosts = ["127.0.0.1"]\n')
+    with shop.up():
+        scene = Scene(shop)
+        for step in STEPS:
+            step(scene)
+            print(f"ok: {step.__name__.replace('_', ' ')}", flush=True)
+    shutil.rmtree(work)
+
+
+if __name__ == "__main__":
+    main()
