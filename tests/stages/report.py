@@ -40,7 +40,7 @@ class Reporter:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if report.passed and report.when != "call":
             return
-        reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else report.longreprtext
+        reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr or "")
         stage = StageResult(name_of(report.nodeid), RESULTS[report.outcome], report.duration, report.capstdout + report.capstderr, reason)
         heading = "" if self.is_live else f"\n== {stage.name}"
         print(*filter(None, [heading, stage.output.rstrip(), reason]), stage, sep="\n", flush=True)
