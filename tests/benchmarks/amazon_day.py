@@ -17,12 +17,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.doubles.amazon_seller import DAY, SoldOut, seconds
-from tests.scenarios.shops.amazon_world import PREFIX, SHOP, World, options, running
-from tests.scenarios.shops.medusa import WRONG, check
-from tests.support.office_staff import Stuck
-from tests.scenarios.shops.shopify_world import wait
 from tests.doubles.woocommerce_double import KEY, Double
+from tests.scenarios.shops.amazon_world import PREFIX, SHOP, World, options, running
+from tests.scenarios.shops.shopify_world import wait
 from tests.scenarios.shops.woocommerce_world import Customer, Shop
+from tests.support.checks import check, verdict
+from tests.support.office_staff import Stuck
 
 SCARCE, ABOVE_THRESHOLD = 10, 40
 DEALS = {f"DEAL-{number}": SCARCE for number in range(8)} | {f"OFFER-{number}": ABOVE_THRESHOLD for number in range(2)}
@@ -127,7 +127,7 @@ def main() -> int:
         wait("Amazon shows all items", lambda: all(world.shown(item) for item in stock))
         sold = trade(world, shop, arguments.orders, arguments.seed)
         report(world, sold, arguments.threshold)
-    return 1 if WRONG else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -26,7 +26,8 @@ from pathlib import Path
 
 from tests.benchmarks.books_rows import ENTITY, STORES, fill
 from tests.benchmarks.office_scale import INCOMPLETE, MIN_SAMPLES, SAMPLES, p95
-from tests.support.sample_business import Office, Shop, expect, sample
+from tests.support.checks import expect
+from tests.support.sample_business import Office, Shop, sample
 
 AIM_MS = 500
 # Time after which an address gets no further samples.

@@ -43,8 +43,8 @@ from pathlib import Path
 from urllib.parse import urlencode, urlsplit
 from zoneinfo import ZoneInfo
 
-from tests.support.handheld import Shop
 from tests.benchmarks.office_rows import REGULAR, SITES, Business, fill, order_id, row_counts, sku
+from tests.support.handheld import Shop
 
 OWNER, PASSWORD = "olga", "one of the long passwords"
 # The sample shop's time zone.

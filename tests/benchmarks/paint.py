@@ -15,7 +15,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.support.handheld import ENTER, Hand, Shop, until
+from tests.support.checks import until
+from tests.support.handheld import ENTER, Hand, Shop
 
 TIMES = 5
 PAINT = """

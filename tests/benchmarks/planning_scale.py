@@ -25,9 +25,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from tests.support.handheld import Shop
 from tests.benchmarks.office_rows import FIRST_ITEM, SITES, UNKNOWN, insert, iso, numbers, sku
 from tests.benchmarks.office_scale import p95, running
+from tests.support.handheld import Shop
 from tests.support.planning_shop import DC, Person, sale_line, until
 
 ITEMS_PER_SUPPLIER = 200

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
-from tests.support import postgres
 from tests.benchmarks.whole_way_wire import HOST, BenchmarkError, delay
+from tests.support import postgres
 
 NODE = "dc-1"
 ITEMS = [f"SKU-{number}" for number in range(1000, 2000)]

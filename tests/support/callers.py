@@ -10,8 +10,9 @@ from dataclasses import replace
 from typing import Any
 from urllib.parse import urlencode
 
+from tests.support.checks import eventually, expect
 from tests.support.office_staff import PASSWORD, Session
-from tests.support.sample_business import Shop, eventually, expect
+from tests.support.sample_business import Shop
 
 Json = dict[str, Any]
 

@@ -5,8 +5,9 @@ import time
 from typing import Any
 from urllib.parse import parse_qsl
 
+from tests.support.checks import until
 from tests.support.driver import ELEMENT, Refused
-from tests.support.handheld import ENTER, Hand, until
+from tests.support.handheld import ENTER, Hand
 
 TABLET = (1180, 820)
 
@@ -47,7 +48,7 @@ class Cashier:
               const all = ['.panel', '.reach', '.basket', 'main'].flatMap((part) => [...document.querySelectorAll(`${{part}} :is(button, a)`)]);
               return all.find((one) => one.checkVisibility() && (one.ariaLabel ?? one.textContent).trim().startsWith({json.dumps(name)}));
             """
-            if not until(lambda find=find: self.run(find), 10):
+            if not until(lambda: self.run(find), 10):
                 raise Refused(f"there is no {name!r}: {self.text()!r}")
             browser: Any = self.hand.browser
             browser.steady(lambda find=find: self.hand.browser.hit(self.run(find)[ELEMENT]))

@@ -2,6 +2,7 @@
 speaks WebDriver; chromium and chromedriver are on PATH.
 """
 
+import argparse
 import base64
 import contextlib
 import json
@@ -17,6 +18,7 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
+from tests.support.checks import check
 from tests.support.ports import reserved_port
 
 # Name of an element in answers of WebDriver.
@@ -233,16 +235,29 @@ class Keyboard(Browser):
         self.keys(*text.split(" ")[0], pause=60)
 
 
+def new_folder(name: str) -> Path:
+    Path(name).mkdir(parents=True, exist_ok=True)
+    return Path(name)
+
+
+def page_options(description: str | None, program: str, shots: bool = True) -> argparse.ArgumentParser:
+    """The command line of a scenario in a browser. `axe` is the file's text."""
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--program", default=shutil.which(program) or f"target/release/{program}")
+    parser.add_argument("--axe", type=lambda file: file and Path(file).read_text(), default="", help="axe.min.js of axe-core, which checks accessibility")
+    if shots:
+        parser.add_argument("--shots", type=new_folder, help="folder for pictures of the pages")
+    return parser
+
+
 class Checks:
     """Findings."""
 
     def __init__(self, browser: Browser, shots: Path | None, axe: str) -> None:
-        self.browser, self.shots, self.axe, self.wrong = browser, shots, axe, []
+        self.browser, self.shots, self.axe = browser, shots, axe
 
-    def that(self, right: bool, what: str) -> None:
-        print(("ok    " if right else "WRONG ") + what, flush=True)
-        if not right:
-            self.wrong.append(what)
+    def that(self, right: object, what: str) -> None:
+        check(right, what)
 
     def until(self, what: str, seen, seconds: float = 20) -> None:
         """Looks at the page again until something is there: sites and services answer in their own time."""

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from decimal import Decimal
 from functools import cache
 
+from tests.support.checks import expect
 from tests.support.office_staff import Session
-from tests.support.sample_business import expect
 
 MONEY = r"[−-]?[^\s\d|]{1,3}[\d,]+\.\d\d"
 COUNT = r"[\d,]+"

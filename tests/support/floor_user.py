@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from urllib.parse import urlencode
 
 from tests.support.callers import Json
+from tests.support.checks import eventually, expect
 from tests.support.office_staff import Session
-from tests.support.sample_business import eventually, expect
 
 Fields = Mapping[str, object]
 

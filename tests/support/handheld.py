@@ -10,6 +10,8 @@ import threading
 import time
 from pathlib import Path
 
+from tests.support.launcher import Launcher
+from tests.support.checks import until
 from tests.support.driver import WIDE, Browser, Checks, Refused, ended
 
 PHONE, TABLET = (390, 844), (820, 1180)
@@ -113,9 +115,11 @@ class Shop:
     def __init__(self, program: str, folder: Path, environment: dict[str, str] | None = None, options: tuple[str, ...] = ()) -> None:
         self.program, self.folder = program, folder
         self.environment, self.addresses, self.badges, self.door, self.floor = os.environ | (environment or {}), {}, {}, {}, ""
-        self.process = subprocess.Popen([program, "up", "--data", str(folder), *options], stdout=subprocess.PIPE, text=True, env=self.environment)
+        self.launcher = Launcher(program, folder, environment)
+        self.printed = self.launcher.start(*options)
+        self.process = self.launcher.process
         self.reborn: subprocess.Popen | None = None
-        for line in self.process.stdout:
+        for line in self.printed.splitlines():
             if match := re.match(r"The floor of store-1 is open: http://(\S+):(\d+)/", line):
                 self.floor = (match[1], int(match[2]))
             elif match := re.match(r"The shop is open: (\S+)", line):
@@ -128,9 +132,6 @@ class Shop:
                 self.environment[match[1]] = match[2]
             elif match := re.match(r"  (127\.0\.0\.1:\d+) +(\S+)", line):
                 self.addresses[match[2]] = match[1]
-            elif line.startswith("Ctrl-C"):
-                return
-        sys.exit("the shop did not open: see above")
 
     def run(self, kind: str, *arguments: str, node: str = "store-1", seconds: float = 60, typed: str = "") -> str:
         """A command line of a service."""
@@ -175,17 +176,10 @@ class Shop:
         if self.reborn:
             ended(self.reborn, signal.SIGTERM)
         ended(self.process, signal.SIGINT)
+        sys.stderr.write(self.launcher.log.read_text().removeprefix(self.printed))
 
     def labels(self) -> int:
         return len(list((self.folder / "labels").glob("*.zpl")))
-
-
-def until(check, seconds: float = 20):
-    """Asks until the answer is something."""
-    end = time.monotonic() + seconds
-    while not (found := check()) and time.monotonic() < end:
-        time.sleep(0.1)
-    return found
 
 
 class Hand:

@@ -63,7 +63,7 @@ class Session:
     def __init__(self, base: str) -> None:
         self.base = base
         self.cookies = urllib.request.HTTPCookieProcessor()
-        self.opener = urllib.request.build_opener(self.cookies)
+        self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), self.cookies)
 
     def request(self, path: str, body: bytes | None = None, media_type: str = "application/x-www-form-urlencoded") -> tuple[int, str]:
         """Status and text of the answer. Files have no text."""

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from html.parser import HTMLParser
 from urllib.parse import urlencode, urljoin, urlsplit
 
+from tests.support.checks import eventually, expect
 from tests.support.figures import words
 from tests.support.office_staff import Session
-from tests.support.sample_business import eventually, expect
 
 # A field's text, the start of a list's option, whether a box is ticked, the values of the ticked boxes of one name, or a file's content.
 Entries = Mapping[str, str | int | bool | list[str] | bytes]

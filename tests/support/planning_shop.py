@@ -2,12 +2,12 @@
 
 import http.client
 import json
-import time
 from collections.abc import Callable
 from contextlib import closing
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
+from tests.support.checks import eventually
 from tests.support.handheld import Shop
 
 PASSWORD = "one of the long passwords"
@@ -15,11 +15,7 @@ DC, STORE = "dc-1", "store-1"
 
 
 def until(what: str, holds: Callable[[], object], seconds: float = 120, pause: float = 0.1) -> None:
-    deadline = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {seconds} s until {what}")
-        time.sleep(pause)
+    eventually(what, lambda: not holds() and f"not within {seconds} s", seconds, pause)
 
 
 class Person:

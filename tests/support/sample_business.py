@@ -5,22 +5,22 @@ import html
 import json
 import os
 import re
-import signal
 import subprocess
-import time
-import tomllib
-import urllib.error
-import urllib.request
 from collections import Counter, deque
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
-TIMEOUT_SECONDS = 300
+import tomllib
+
+from tests.support.checks import eventually as eventually
+from tests.support.checks import expect as expect
+from tests.support.launcher import Launcher
+from tests.support.office_staff import Session
+
 PASSPHRASE = "a long enough passphrase"
 # These tell of the backup itself, and of the sign-in after it.
 CHANGED_BY_A_RESTORE = ("/settings/backups", "/settings/audit", "/account")
@@ -31,20 +31,6 @@ HELD_ORDER = "WEB-1025"
 # A restored site cancels held work, which is then promised there again. The order's history tells both.
 PROMISED_AGAIN = re.compile(r"waits for stock$|comes from Leeds warehouse now$")
 PAGES_OF_A_KIND = 3
-STEP = "Sample, step "
-
-
-def expect(holds: object, saw: str) -> None:
-    if not holds:
-        raise AssertionError(saw)
-
-
-def eventually(what: str, fault: Callable[[], object]) -> None:
-    """Waits until `fault` finds nothing."""
-    end = time.monotonic() + TIMEOUT_SECONDS
-    while found := fault():
-        expect(time.monotonic() < end, f"{what}: {found}")
-        time.sleep(0.5)
 
 
 @dataclass
@@ -100,25 +86,13 @@ class Shop:
     @contextmanager
     def up(self, *arguments: str) -> Iterator[str]:
         """Runs the business, and yields what it printed until it was open."""
-        log = self.folder.parent / "launcher.log"
-        with log.open("w") as output:
-            command = [str(self.program), "up", *arguments, "--data", str(self.folder)]
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-
-        def is_stalled(steps: int) -> object:
-            now = log.read_text()
-            return process.poll() is None and "Ctrl-C" not in now and now.count(STEP) == steps and f"said {now}"
-
+        launcher = Launcher(self.program, self.folder)
+        printed = launcher.start(*arguments)
         try:
-            # The time limit is for each step of a sample.
-            while process.poll() is None and "Ctrl-C" not in (said := log.read_text()):
-                eventually("the start", partial(is_stalled, said.count(STEP)))
-            expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
-            yield log.read_text()
-            expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
+            yield printed
+            launcher.require_running()
         finally:
-            process.send_signal(signal.SIGTERM)
-            process.wait(TIMEOUT_SECONDS)
+            launcher.stop()
 
 
 def run(command: list[str], environment: dict[str, str], succeeds: bool | None = True) -> str:
@@ -135,17 +109,13 @@ class Office:
 
     def __init__(self, shop: Shop) -> None:
         self.shop, self.url = shop, f"http://{shop.settings('desk')['pages']['listen']}"
-        self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
+        self.session = Session(self.url)
         self.send("/sign-in", urlencode({"name": shop.name, "password": shop.password}), "application/x-www-form-urlencoded")
 
     def send(self, address: str, body: str | None = None, kind: str = "application/json") -> str:
-        request = urllib.request.Request(self.url + address, None if body is None else body.encode(), {"Content-Type": kind})
-        try:
-            with self.opener.open(request, timeout=60) as answer:
-                is_text = answer.headers.get_content_type() in ("text/html", "application/json")
-                return str(answer.read().decode()) if is_text else ""
-        except urllib.error.HTTPError as error:
-            raise AssertionError(f"{address}: status {error.code}: {error.read().decode()[-2000:]}") from None
+        status, text = self.session.request(address, None if body is None else body.encode(), kind)
+        expect(status < 300, f"{address}: status {status}: {text[-2000:]}")
+        return text
 
     def call(self, address: str, request: dict[str, Any]) -> Any:
         return json.loads(self.send(address, json.dumps(request)))

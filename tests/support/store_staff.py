@@ -6,7 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from tests.support.handheld import ENTER, FloorChecks, Hand, Shop, Wifi, until
+from tests.support.checks import until
+from tests.support.handheld import ENTER, FloorChecks, Hand, Shop, Wifi
 from tests.support.paper import text_of
 
 PLACE = ("--postal-code", "LS1", "--latitude", "51.5", "--longitude=-0.1", "--vat-percent", "20")

@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.callers import Certified, Json, Person, request_id
-from tests.support.sample_business import Shop, eventually
+from tests.support.checks import eventually
+from tests.support.sample_business import Shop
 
 SITE, PIN = "warehouse", "4827"
 NODE = f"node-{SITE}"

@@ -6,12 +6,10 @@ It needs chromium, chromedriver and Debian's libfaketime. It prints clicks, fiel
 a later run goes on after the last step that was finished; --stop-after ends a run early. All steps must fall within 100 minutes.
 """
 
-import argparse
 import datetime
 import json
 import os
 import re
-import shutil
 import statistics
 import sys
 import tempfile
@@ -30,9 +28,9 @@ from tests.scenarios.business import first_day
 from tests.scenarios.business.chain_check import EFFECTS, FORGERIES, Parcel, Tally, parcels_of, rule_of
 from tests.scenarios.business.chain_pages import ChainOwner, pounds
 from tests.scenarios.business.chain_world import SITES, STANDARD, Order, World
-from tests.support.driver import Checks, Refused
 from tests.scenarios.business.first_day import OWNER, CountingBrowser
-from tests.support.handheld import until
+from tests.support.checks import until, verdict
+from tests.support.driver import Checks, Refused, new_folder, page_options
 from tests.support.office_staff import PASSWORD, Session, Stuck
 from tests.support.sample_business import Shop
 
@@ -264,25 +262,20 @@ STEPS: tuple[Callable[[ChainOwner], None], ...] = (
 
 def main() -> int:
     names = [step.__name__ for step in STEPS]
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, default=shutil.which("stockmesh") or "target/release/stockmesh")
+    parser = page_options(__doc__, "stockmesh")
     parser.add_argument("--data", type=Path, required=True, help=f"folder with {chain.ORDERS_FILE} and postcodes/")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
-    parser.add_argument("--keep", type=Path, help="folder that keeps the business")
+    parser.add_argument("--keep", type=new_folder, help="folder that keeps the business")
     parser.add_argument("--stop-after", choices=names, default=names[-1])
     arguments = parser.parse_args()
-    for wanted in filter(None, (arguments.shots, arguments.keep)):
-        wanted.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         scratch = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-chain-", ignore_cleanup_errors=True)))
         folder = (arguments.keep or scratch).resolve()
         browser = CountingBrowser(f"{scratch}/office")
         cleanup.callback(browser.end)
-        checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        checks = Checks(browser, arguments.shots, arguments.axe)
         today, progress = set_clock(folder), folder / "progress.json"
-        said = cleanup.enter_context(Shop(arguments.program.resolve(), folder / "business", "", "", "").up())
+        said = cleanup.enter_context(Shop(Path(arguments.program).resolve(), folder / "business", "", "", "").up())
         link, page, done = json.loads(progress.read_text()) if progress.exists() else (re.findall(r"http://\S+/welcome\S+", said)[0], "", 0)
         office = ChainOwner(link, browser, checks, folder, World(arguments.data, arguments.seed), today)
         try:
@@ -298,8 +291,7 @@ def main() -> int:
             checks.that(False, f"it stops: {error}\n        {browser.here()}: {office.text()[:2500]}")
         errors = [line for log in folder.glob("business/logs/*") for line in log.read_text().splitlines() if " ERROR " in line]
         checks.that(not errors, "\n        ".join(["no service logs an error", *errors[:5]]))
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

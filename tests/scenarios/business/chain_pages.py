@@ -8,9 +8,9 @@ from pathlib import Path
 
 from tests.scenarios.business import chain_world as chain
 from tests.scenarios.business.chain_world import NEXT_DAY, SITES, STANDARD, World
-from tests.support.driver import Checks
 from tests.scenarios.business.first_day import CountingBrowser, Owner
 from tests.scenarios.office.office_import import accept, wait_for
+from tests.support.driver import Checks
 
 IRISH_COMPANY, BRITISH_STORES = "Example Ireland Ltd", "UK stores"
 Rows = Iterable[Sequence[object]]

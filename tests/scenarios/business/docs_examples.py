@@ -17,7 +17,6 @@ import subprocess
 import sys
 import tempfile
 import textwrap
-import tomllib
 import urllib.error
 import urllib.request
 from collections import Counter
@@ -27,8 +26,11 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
+import tomllib
+
 from tests import ROOT
-from tests.support.sample_business import TIMEOUT_SECONDS, Shop, eventually, expect, sample
+from tests.support.checks import TIMEOUT_SECONDS, eventually, expect
+from tests.support.sample_business import Shop, sample
 
 BLOCK = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```")
 HEREDOC = re.compile(r"(?ms)^cat > (\S+) <<(\w+)\n(.*?)^\2\n")

@@ -6,14 +6,11 @@ the week follows, and then all pages are read for machine text and for figures t
 It needs chromium and chromedriver on PATH. It prints the clicks and minutes; the exit status is 0 only when every step showed what it should.
 """
 
-import argparse
 import base64
 import os
 import re
-import shutil
 import signal
 import socketserver
-import subprocess
 import sys
 import tempfile
 import threading
@@ -22,14 +19,15 @@ from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from pathlib import Path
 
-from tests.support import figures
-from tests.support import plain_text
-from tests.support.cashier import Cashier
-from tests.support.driver import WIDE, Browser, Checks, Refused, ended
-from tests.support.handheld import ENTER, Hand, until
-from tests.scenarios.office.office_import import accept, wait_for
-from tests.support.office_staff import PASSWORD, Office, Session, Stuck, kind_of
 from tests.scenarios.business.week import Week
+from tests.scenarios.office.office_import import accept, wait_for
+from tests.support import figures, plain_text
+from tests.support.cashier import Cashier
+from tests.support.checks import until, verdict
+from tests.support.driver import WIDE, Browser, Checks, Refused, page_options
+from tests.support.handheld import ENTER, Hand
+from tests.support.launcher import Launcher
+from tests.support.office_staff import PASSWORD, Office, Session, Stuck, kind_of
 
 OWNER, PIN, MAIL_PASSWORD = "olive", "4827", "the mail password"
 WAREHOUSE, STORE = "Depot", "Arcade"
@@ -118,17 +116,10 @@ class Owner(Office):
 
 def start(program: str, folder: Path, cleanup: ExitStack) -> str:
     """Runs the one command, and returns the owner's link."""
-    log = folder / "up.log"
-    with log.open("w") as output:
-        up = subprocess.Popen([program, "up", "--data", str(folder / "business")], stdout=output, stderr=subprocess.STDOUT)
-    cleanup.callback(ended, up, signal.SIGTERM)
-
-    def link() -> str:
-        found = re.search(r"http://\S+/welcome\?token=\w+", log.read_text())
-        return found[0] if found else ""
-
-    until(lambda: link() or up.poll() is not None, 180)
-    return link() or sys.exit(f"stockmesh up prints no link for the owner:\n{log.read_text()}")
+    launcher = Launcher(program, folder / "business")
+    cleanup.callback(launcher.stop)
+    link = re.search(r"http://\S+/welcome\?token=\w+", printed := launcher.start())
+    return link[0] if link else sys.exit(f"stockmesh up prints no link for the owner:\n{printed}")
 
 
 def company(office: Owner) -> None:
@@ -355,13 +346,7 @@ def afterwards(office: Owner) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh") or "target/release/stockmesh")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
-    arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
+    arguments = page_options(__doc__, "stockmesh").parse_args()
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-first-day-", ignore_cleanup_errors=True)))
         server = cleanup.enter_context(socketserver.ThreadingTCPServer(("127.0.0.1", 0), MailHandler))
@@ -372,7 +357,7 @@ def main() -> int:
         cleanup.callback(browser.end)
         hand = Hand(f"{folder}/handheld", "")
         cleanup.callback(hand.end)
-        checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        checks = Checks(browser, arguments.shots, arguments.axe)
 
         begun = time.monotonic()
         office = Owner(start(arguments.program, folder, cleanup), browser, checks)
@@ -398,9 +383,8 @@ def main() -> int:
             review(office, MailHandler.mails)
             afterwards(office)
         except (Stuck, Refused) as error:
-            checks.that(False, f"the day stops: {error}\n        {browser.here()}: {office.text()[:1500]}\n{(folder / 'up.log').read_text()}")
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+            checks.that(False, f"the day stops: {error}\n        {browser.here()}: {office.text()[:1500]}\n{(folder / 'launcher.log').read_text()}")
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -18,14 +18,14 @@ import time
 from pathlib import Path
 
 from tests.scenarios.business import quarter_close
-from tests.support import sample_business
 from tests.scenarios.business.quarter_business import FAULTS, Business
 from tests.scenarios.business.quarter_debtors import Debtors
 from tests.scenarios.business.quarter_money import Money
 from tests.scenarios.business.quarter_orders import Orders
 from tests.scenarios.business.quarter_stores import Stores
 from tests.scenarios.business.quarter_supply import Supply
-from tests.support.sample_business import eventually, expect
+from tests.support import checks
+from tests.support.checks import eventually, expect
 
 QUARTER_END, QUARTER_DAYS, DAY = datetime.date(2027, 6, 30), 91, datetime.timedelta(1)
 MORNING, EVENING = 8, 17
@@ -158,7 +158,7 @@ def main() -> int:
     parser.add_argument("--fault", choices=FAULTS, default="")
     arguments, begun = parser.parse_args(), time.monotonic()
     if arguments.fault:
-        sample_business.TIMEOUT_SECONDS = FAULT_SECONDS
+        checks.TIMEOUT_SECONDS = FAULT_SECONDS
     work = Path(tempfile.mkdtemp(prefix="stockmesh-quarter-"))
     print(f"Seed {arguments.seed}. After a failure, logs stay in {work}", flush=True)
     business = Business(arguments.program.resolve(), work, arguments.orders_file, arguments.seed, arguments.fault)

@@ -10,13 +10,13 @@ from pathlib import Path
 
 from tests.doubles.amazon_double import CREDENTIALS, Double
 from tests.doubles.amazon_seller import UK
+from tests.doubles.outside_world import World
+from tests.scenarios.business.quarter_launcher import Clock, ClockedLauncher
+from tests.scenarios.business.quarter_tally import PROMOTION_PERCENT, Basket, Item, Tally, read_baskets
+from tests.support.checks import eventually, expect
 from tests.support.floor_user import FloorUser
 from tests.support.office_staff import PASSWORD, Session
-from tests.doubles.outside_world import World
 from tests.support.page_user import PageUser
-from tests.scenarios.business.quarter_launcher import Clock, Launcher
-from tests.scenarios.business.quarter_tally import PROMOTION_PERCENT, Basket, Item, Tally, read_baskets
-from tests.support.sample_business import eventually, expect
 
 OWNER, PIN, COMPANY, IBAN = "olive", "4827", "Example Gifts Ltd", "GB29NWBK60161331926819"
 WAREHOUSE, STORES = "depot", ("keswick", "kendal")
@@ -54,7 +54,7 @@ class Business:
         self.new_items = self.items[3::8]
         self.by_sku = {item.sku: item for item in self.items}
         self.clock, self.today = Clock(work / "clock"), datetime.date.min
-        self.launcher, self.world, self.amazon = Launcher(program, work / "business", self.clock), World(work), Double(AMAZON_SPEED)
+        self.launcher, self.world, self.amazon = ClockedLauncher(program, work / "business", self.clock.environment), World(work), Double(AMAZON_SPEED)
         self.owner, self.web_shop, self.floors = PageUser(""), Session(""), dict[str, FloorUser]()
 
     def chance(self, share: float) -> bool:

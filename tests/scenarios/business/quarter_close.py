@@ -5,11 +5,11 @@ import datetime
 import io
 import re
 
-from tests.support import figures
-from tests.support.figures import MONEY, Pages
 from tests.scenarios.business.quarter_business import OPENING_STOCK, STORES, Business
 from tests.scenarios.business.quarter_supply import TRANSIT
-from tests.support.sample_business import eventually, expect
+from tests.support import figures
+from tests.support.checks import eventually, expect
+from tests.support.figures import MONEY, Pages
 
 
 def stock_differences(business: Business) -> list[str]:

@@ -1,14 +1,13 @@
 """`stockmesh up` on a clock that a script sets, for quarter.py."""
 
 import datetime
-import os
 import re
-import signal
-import subprocess
 import time
 from pathlib import Path
 
-from tests.support.sample_business import TIMEOUT_SECONDS, eventually, expect, run
+from tests.support.checks import eventually, expect
+from tests.support.launcher import Launcher
+from tests.support.sample_business import run
 
 REAL_TIME_NS = time.time_ns
 
@@ -35,28 +34,9 @@ class Clock:
         draft.replace(self.file)
 
 
-class Launcher:
-    def __init__(self, program: Path, folder: Path, clock: Clock) -> None:
-        self.program, self.folder, self.clock = program, folder, clock
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def start(self) -> str:
-        """Returns what it printed until the business was open."""
-        log = self.folder.parent / "launcher.log"
-        with log.open("w") as output:
-            command, environment = [str(self.program), "up", "--data", str(self.folder)], os.environ | self.clock.environment
-            self.process = process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment)
-        eventually("the start", lambda: process.poll() is None and "Ctrl-C" not in log.read_text() and f"said {log.read_text()}")
-        expect(process.poll() is None, f"the launcher ended: {log.read_text()}")
-        return log.read_text()
-
-    def stop(self) -> None:
-        if self.process:
-            self.process.send_signal(signal.SIGTERM)
-            self.process.wait(TIMEOUT_SECONDS)
-
+class ClockedLauncher(Launcher):
     def run(self, *arguments: str, succeeds: bool | None = True) -> str:
-        return run([str(self.program), *arguments, "--data", str(self.folder)], self.clock.environment, succeeds)
+        return run([str(self.program), *arguments, "--data", str(self.folder)], self.environment, succeeds)
 
     def wait_until_agreed(self) -> None:
         eventually("the services", lambda: "stock and books agree" not in (said := self.run("status", "--check", succeeds=None)) and said)

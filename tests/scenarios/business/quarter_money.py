@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 from tests.scenarios.business.quarter_business import COMPANY, IBAN, STORES, Business, pounds, table
 from tests.scenarios.business.quarter_orders import HOTEL
 from tests.scenarios.business.quarter_stores import FLOAT
-from tests.support.sample_business import expect
+from tests.support.checks import expect
 
 OPENING_BALANCE, ACCOUNT_FEE, AMAZON_SUBSCRIPTION = 500_000, 850, 100
 PAYOUT_COLUMNS = "balance_transaction_id,reporting_category,gross,fee,net,payment_intent_id,payment_metadata[order_id],automatic_payout_id,automatic_payout_effective_at,currency"

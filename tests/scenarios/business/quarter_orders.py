@@ -6,11 +6,11 @@ import re
 from collections import Counter
 from dataclasses import dataclass, field, replace
 
-from tests.scenarios.shops.amazon_world import PREFIX
-from tests.support.callers import Json
 from tests.scenarios.business.quarter_business import STORES, WAREHOUSE, Business
 from tests.scenarios.business.quarter_tally import Item, Line, priced, total
-from tests.support.sample_business import eventually, expect
+from tests.scenarios.shops.amazon_world import PREFIX
+from tests.support.callers import Json
+from tests.support.checks import eventually, expect
 
 WEB_ORDERS_A_DAY = 2
 # Gives whole pence at each rate.

@@ -5,10 +5,10 @@ import time
 from collections import Counter
 from dataclasses import dataclass
 
-from tests.support.floor_user import Fields
 from tests.scenarios.business.quarter_business import STORES, Business, pounds
 from tests.scenarios.business.quarter_tally import Line, priced, total
-from tests.support.sample_business import eventually, expect
+from tests.support.checks import eventually, expect
+from tests.support.floor_user import Fields
 
 DRAWER, FLOAT, SALES_A_DAY, GIFT_CARD = "till-1", 10_000, 4, 2_000
 # Kind, amount, and the number of a gift card or a return.

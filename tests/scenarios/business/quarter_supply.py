@@ -8,11 +8,11 @@ from collections import Counter
 from dataclasses import dataclass
 from urllib.parse import unquote
 
-from tests.support.floor_user import FloorUser
 from tests.scenarios.business.quarter_business import STORES, SUPPLIERS, Business, pounds
 from tests.scenarios.business.quarter_orders import Orders
 from tests.scenarios.business.quarter_tally import Item, Line, net, total
-from tests.support.sample_business import eventually
+from tests.support.checks import eventually
+from tests.support.floor_user import FloorUser
 
 TRANSIT, COUNTED_ITEMS = "transit", 3
 FREIGHT, FREIGHT_VAT, IMPORT_VAT = 5_000, 1_000, 9_400

@@ -5,7 +5,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from tests.support.cashier import Cashier
-from tests.support.handheld import Hand, until
+from tests.support.checks import until
+from tests.support.handheld import Hand
 from tests.support.office_staff import Stuck
 
 if TYPE_CHECKING:

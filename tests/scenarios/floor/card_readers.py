@@ -24,9 +24,10 @@ from http.client import HTTPException
 from pathlib import Path
 from urllib.parse import urlencode
 
-from tests.support.callers import Cashier, Json, Person
-from tests.support.sample_business import Shop, eventually, expect, run
 from tests.doubles.stripe_terminal import DECLINED_CARD, FEE_MINOR, GOOD_CARD, Answer, Call, Double, Relay, departures, refusal, test_mode
+from tests.support.callers import Cashier, Json, Person
+from tests.support.checks import eventually, expect
+from tests.support.sample_business import Shop, run
 
 PRICE, PIN = 1800, "4827"
 

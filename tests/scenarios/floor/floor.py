@@ -8,12 +8,10 @@ picked. Scans, taps and typed letters are counted. With --axe (npm: axe-core) ev
 touches the screen. It needs chromium and chromedriver on PATH, like browser.py, and installs nothing.
 """
 
-import argparse
 import datetime
 import os
 import random
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -22,9 +20,10 @@ import time
 from pathlib import Path
 
 from tests.scenarios.floor import till
+from tests.support.checks import WRONG, until, verdict
 from tests.support.cashier import Cashier
-from tests.support.driver import Browser, Keyboard, Refused
-from tests.support.handheld import ENTER, FloorChecks, Hand, Shop, Wifi, until
+from tests.support.driver import Browser, Keyboard, Refused, page_options
+from tests.support.handheld import ENTER, FloorChecks, Hand, Shop, Wifi
 from tests.scenarios.floor.till import plate
 
 # Steps that are sent while the Wi-Fi comes and goes: an even number.
@@ -515,21 +514,16 @@ def speed(hand: Hand, checks: FloorChecks, *_) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it only sizes and contrast are checked")
+    parser = page_options(__doc__, "stockmesh-sim")
     parser.add_argument("--keyboard", action="store_true", help="everything is done by keyboard")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and their HTML")
     arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-floor-", ignore_cleanup_errors=True) as folder:
         shop = Shop(arguments.program, Path(folder) / "shop")
         try:
             fill(shop)
             wifi = Wifi(*shop.floor)
             hand = Hand(f"{folder}/profile", wifi.address, Keyboard if arguments.keyboard else Browser)
-            checks = FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+            checks = FloorChecks(hand.browser, arguments.shots, arguments.axe)
             sign_in(hand, checks, shop.badges["alex"])
             day = [out, goods_in, pickup, counter, *till.DAY, shelf, keyboard, speed, out_of_reach, storm, alone, own_carrier, evening, dismissed]
             for work in day:
@@ -537,7 +531,7 @@ def main() -> int:
                     work(hand, checks, shop, wifi)
                 except (Refused, RuntimeError, subprocess.TimeoutExpired) as error:
                     checks.that(False, f"the work can't go on: {error}")
-                    checks.picture(f"stuck-{len(checks.wrong)}")
+                    checks.picture(f"stuck-{len(WRONG)}")
                 checks.browser = hand.browser
             hand.end()
         finally:
@@ -546,8 +540,7 @@ def main() -> int:
     sums = ("a day", *(sum(row[n] for row in hand.tally) for n in range(1, 5)))
     for work, units, scans, taps, typed in (*hand.tally, sums):
         print(f"{work:<44}{units:>6}{scans:>6}{taps:>6}{typed:>6}")
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -8,7 +8,8 @@ from contextlib import contextmanager
 from functools import cache
 from typing import Any
 
-from tests.support.handheld import ENTER, Hand, Shop, until
+from tests.support.checks import until
+from tests.support.handheld import ENTER, Hand, Shop
 from tests.support.office_staff import OWNER, PASSWORD, Session
 from tests.support.store_staff import Store, enter, visit
 
@@ -290,7 +291,7 @@ def barcodes(store: Store) -> None:
         store.sees(alex, "Enamel mug", "and works at once")
         store.checks.that("belongs to" in send_step(alex, do="barcode", item=PLATE, code=code), "no other item can take it")
         waiting = {"state": "PRODUCT_CHANGE_STATE_WAITING", "product_id": MUG}
-        for change in until(lambda waiting=waiting: office.call("ProductService/ListProductChanges", waiting).get("changes", []), 40):
+        for change in until(lambda: office.call("ProductService/ListProductChanges", waiting).get("changes", []), 40):
             office.call("ProductService/DecideProductChange", {"change_id": change["change_id"], "approve": approve})
     awaits(store, alex, "/held", f"rejected the barcode {WRONG_CODE}", "the store hears of a rejection")
     alex.tap("Mark as resolved")

@@ -4,7 +4,8 @@ import json
 import re
 from functools import partial
 
-from tests.support.handheld import ENTER, Shop, until
+from tests.support.checks import until
+from tests.support.handheld import ENTER, Shop
 from tests.support.store_staff import Store, enter, visit
 
 TEA, JAM, BROOM, HOODIE = "OUT-TEA", "OUT-JAM", "OUT-BROOM", "OUT-HOODIE"
@@ -185,6 +186,7 @@ def partial_pickup(store: Store) -> None:
     store.pdf(alex, "/bag.pdf", "bag.pdf", "Specimen", "288 x 432 pts")
     enter(alex, '[aria-label="Green tea"]', "1")
     store.page(alex, "pickup")
+    assert found, "the customer got no pickup code"
     for said, units in (("The rest stays set aside", 2), ("Handed over", 4)):
         enter(alex, "#code", found[1] + found[2] + ENTER)
         store.sees(alex, said, "the customer comes with their code")

@@ -16,8 +16,9 @@ import tempfile
 import time
 from pathlib import Path
 
+from tests.support.checks import check, until, verdict
 from tests.support.driver import Refused
-from tests.support.handheld import ENTER, Hand, Shop, Wifi, until
+from tests.support.handheld import ENTER, Hand, Shop, Wifi
 from tests.support.store_staff import sign_in
 
 # Units of each order.
@@ -45,7 +46,7 @@ class Kept:
     """One handheld, one shop, and an order for each case."""
 
     def __init__(self, program: str, folder: Path) -> None:
-        self.shop, self.folder, self.wrong = Shop(program, folder / "shop"), folder, 0
+        self.shop, self.folder = Shop(program, folder / "shop"), folder
         self.wifi = Upgraded(*self.shop.floor)
         self.hand = Hand(f"{folder}/profile", self.wifi.address)
 
@@ -64,8 +65,7 @@ class Kept:
         self.that(bool(until(lambda: self.known(f"/pick?order=KEPT-{names[-1]}"), 60)), "the handheld knows its jobs")
 
     def that(self, right: bool, what: str) -> None:
-        print(f"{'ok   ' if right else 'WRONG'} {what}", flush=True)
-        self.wrong += not right
+        check(right, what)
 
     def known(self, job: str) -> bool:
         return self.hand.browser.run(f"return import('/static/store.js').then((store) => store.get('bundle')).then((found) => Boolean(found?.jobs['{job}']))")
@@ -250,8 +250,7 @@ def main() -> int:
             kept.hand.end()
         finally:
             kept.shop.end()
-    print(f"{kept.wrong} wrong" if kept.wrong else "all as it should be")
-    return 1 if kept.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -5,7 +5,6 @@
 Sales are sent as the till's steps, without its page. With --shots the printer's jobs and the mails are saved too.
 """
 
-import argparse
 import contextlib
 import email
 import email.policy
@@ -21,8 +20,9 @@ import threading
 from pathlib import Path
 
 from tests.support.cashier import Cashier
-from tests.support.driver import Refused
-from tests.support.handheld import FloorChecks, Hand, Shop, until
+from tests.support.checks import until, verdict
+from tests.support.driver import Refused, page_options
+from tests.support.handheld import FloorChecks, Hand, Shop
 
 KICK, CUT = b"\x1bp\x00", b"\x1dVB"
 COMMAND = re.compile(rb"\x1b@|\x1c\.|\x1b[ta!].|\x1d[hwH].|\x1dVB.|\x1dkI.\{B", re.DOTALL)
@@ -292,19 +292,13 @@ class Day:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
-    parser.add_argument("--axe", type=Path)
-    parser.add_argument("--shots", type=Path)
-    arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
+    arguments = page_options(__doc__, "stockmesh-sim").parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-receipts-", ignore_cleanup_errors=True) as folder, contextlib.ExitStack() as ends:
         shop = Shop(arguments.program, Path(folder) / "shop")
         ends.callback(shop.end)
         hand = Hand(f"{folder}/profile", f"http://{shop.floor[0]}:{shop.floor[1]}")
         ends.callback(hand.end)
-        day = Day(shop, hand, FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else ""))
+        day = Day(shop, hand, FloorChecks(hand.browser, arguments.shots, arguments.axe))
         works = (day.set_up, day.sale, day.void_and_exchange, day.order, day.delivery, day.blind_count, day.link_cut, day.lost_journal)
         for work in (*works, day.unpaid_order):
             try:
@@ -314,8 +308,7 @@ def main() -> int:
         if arguments.shots:
             (arguments.shots / "roll.escpos").write_bytes(b"".join(day.printer.jobs))
             shutil.copytree(shop.folder / "mails", arguments.shots / "mails", dirs_exist_ok=True)
-    print(f"{len(day.checks.wrong)} wrong" if day.checks.wrong else "all as it should be")
-    return 1 if day.checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

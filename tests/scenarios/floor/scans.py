@@ -31,8 +31,9 @@ import time
 from http.client import HTTPException
 from pathlib import Path
 
+from tests.support.checks import check, until, verdict
 from tests.support.driver import ELEMENT, Refused, ended
-from tests.support.handheld import ENTER, Hand, Shop, Wifi, until
+from tests.support.handheld import ENTER, Hand, Shop, Wifi
 from tests.support.store_staff import sign_in
 
 SHIFT_S, WEEKEND_S = 8 * 3600, 60 * 3600
@@ -203,7 +204,7 @@ class Day:
     def __init__(self, arguments: argparse.Namespace, folder: Path) -> None:
         self.chance, self.book, self.clock = random.Random(arguments.seed), Book(), Clock(folder)
         self.shop = Shop(arguments.program, folder / "shop", self.clock.environment)
-        self.silent, self.accidents, self.tasks, self.wrong = [], collections.Counter(), collections.Counter(), []
+        self.silent, self.accidents, self.tasks = [], collections.Counter(), collections.Counter()
         # Until this work is done the handheld stays out of reach.
         self.apart = self.calm = False
         self.work = self.plan(arguments.scans)
@@ -556,9 +557,7 @@ class Day:
         self.that(found == self.tasks, said + ("" if found == self.tasks else f", but there are {found}"))
 
     def that(self, right: bool, what: str) -> None:
-        print(f"{'ok   ' if right else 'WRONG'} {what}", flush=True)
-        if not right:
-            self.wrong.append(what)
+        check(right, what)
 
     def check(self) -> None:
         self.send()
@@ -593,7 +592,7 @@ def main() -> int:
     hours = f"{SHIFT_S // 3600} hours and a weekend on every clock" if day.clock.is_there else "no simulated hours: there is no libfaketime"
     accidents = ", ".join(f"{n} × {name}" for name, n in {**day.accidents, "browser killed": day.person.deaths, "answer lost": day.wifi.lost}.items())
     print(f"{day.person.scans} scans for {len(day.work)} pieces of work in {took:.0f} s; {hours}; {accidents}; seed {arguments.seed}")
-    return 1 if day.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -6,8 +6,6 @@ Scenes of the floor and the till take turns, some of them without Wi-Fi. The day
 chromium and chromedriver.
 """
 
-import argparse
-import shutil
 import sys
 import tempfile
 from contextlib import ExitStack
@@ -15,11 +13,10 @@ from functools import partial
 from itertools import chain, zip_longest
 from pathlib import Path
 
-from tests.scenarios.floor import floor_inbound
-from tests.scenarios.floor import floor_outbound
-from tests.scenarios.floor import till_day
-from tests.support.driver import Refused
-from tests.support.handheld import FloorChecks, Hand, Shop, Wifi, until
+from tests.scenarios.floor import floor_inbound, floor_outbound, till_day
+from tests.support.checks import until, verdict
+from tests.support.driver import Refused, page_options
+from tests.support.handheld import FloorChecks, Hand, Shop, Wifi
 from tests.support.store_staff import Store, sign_in
 
 AREAS = {"outbound": floor_outbound, "inbound": floor_inbound, "till": till_day}
@@ -42,15 +39,10 @@ def play(areas: list[str], store: Store, day: till_day.Day, is_short: bool) -> N
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and for the papers")
+    parser = page_options(__doc__, "stockmesh-sim")
     parser.add_argument("--only", nargs="+", choices=AREAS, default=list(AREAS))
     parser.add_argument("--short", action="store_true", help="only a few scenes of each area")
     arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-day-", ignore_cleanup_errors=True) as folder, ExitStack() as ends:
         shop = Shop(arguments.program, Path(folder) / "shop")
         ends.callback(shop.end)
@@ -65,10 +57,9 @@ def main() -> int:
             return hand, wifi
 
         (alex, wifi), (morgan, _), tablet = device("alex", "alex"), device("morgan", "morgan"), device("tablet", "alex")
-        checks = FloorChecks(alex.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        checks = FloorChecks(alex.browser, arguments.shots, arguments.axe)
         play(arguments.only, Store(shop, alex, morgan, wifi, checks), till_day.Day(shop, *tablet, checks), arguments.short)
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -5,7 +5,6 @@
 It needs chromium and chromedriver on PATH.
 """
 
-import argparse
 import json
 import random
 import re
@@ -16,13 +15,15 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.support.callers import Person
-from tests.scenarios.floor.card_readers import PIN, balances
-from tests.support.cashier import TABLET, Cashier
-from tests.support.handheld import FloorChecks, Hand, Wifi, until
-from tests.support.sample_business import Office, Shop, eventually
-from tests.support.store_staff import sign_in
 from tests.doubles.stripe_terminal import DECLINED_CARD, Double, Relay
+from tests.scenarios.floor.card_readers import PIN, balances
+from tests.support.callers import Person
+from tests.support.cashier import TABLET, Cashier
+from tests.support.checks import eventually, until, verdict
+from tests.support.driver import page_options
+from tests.support.handheld import FloorChecks, Hand, Wifi
+from tests.support.sample_business import Office, Shop
+from tests.support.store_staff import sign_in
 
 TEE, LARGER, BUNDLE, HAT, SCARF = "TEE-NAVY-M", "TEE-NAVY-L", "SET-WINTER", "HAT-NAVY", "SCARF-NAVY"
 POLICY, FLOAT, LOST = "Returns within 30 days, with this receipt.", 10_000, 1_000
@@ -331,15 +332,9 @@ def closing(day: Day) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, required=True)
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
-    arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
+    arguments = page_options(__doc__, "stockmesh").parse_args()
     with tempfile.TemporaryDirectory(prefix="stockmesh-tills-", ignore_cleanup_errors=True) as root, ExitStack() as ends:
-        program, folder, stripe = arguments.program.resolve(), Path(root) / "shop", Relay(Double())
+        program, folder, stripe = Path(arguments.program).resolve(), Path(root) / "shop", Relay(Double())
         stripe.connect(folder)
         ends.enter_context(Shop(program, folder, store="", item="", price="").up("--sample"))
         shop = Shop.of_sample(program, folder)
@@ -353,7 +348,7 @@ def main() -> int:
             hand = Hand(f"{root}/{name}", wifi.address)
             ends.callback(hand.end)
             until(lambda: sign_in(hand, badges[name]), 60)
-            return Till(hand, wifi, drawer, FloorChecks(hand.browser, arguments.shots, arguments.axe.read_text() if arguments.axe else ""))
+            return Till(hand, wifi, drawer, FloorChecks(hand.browser, arguments.shots, arguments.axe))
 
         tills = [till(name, "york", f"till-{number}") for number, name in enumerate(("mo", "ann", "ben"), 1)]
         day = Day(shop, owner, stripe, stripe.add_reader("Front counter"), badges, tills, till("dee", "bath", "till-1"))
@@ -366,9 +361,7 @@ def main() -> int:
         eventually("its exception", lambda: "Till 3 was" not in Office(shop).send("/today"))
         eventually("the VAT of the milk", lambda: (tax := balances(shop)("Assets:InputTax") - opening("Assets:InputTax")) != 70 and f"is {tax}")
         eventually("the books", lambda: "agree" not in (said := shop.run("status", "--check")) and said)
-    wrong = sum(len(one.checks.wrong) for one in [*tills, day.other_store])
-    print(f"{wrong} wrong" if wrong else "all as it should be")
-    return 1 if wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -3,8 +3,9 @@
 import json
 import re
 
+from tests.support.checks import until
 from tests.support.cashier import Cashier
-from tests.support.handheld import FloorChecks, Hand, Shop, Wifi, until
+from tests.support.handheld import FloorChecks, Hand, Shop, Wifi
 from tests.support.paper import text_of
 
 

@@ -8,7 +8,8 @@ from typing import Any
 from urllib.parse import urlencode
 
 from tests.support.cashier import TABLET, Cashier
-from tests.support.handheld import FloorChecks, Hand, Shop, Wifi, until
+from tests.support.checks import until
+from tests.support.handheld import FloorChecks, Hand, Shop, Wifi
 from tests.support.store_staff import sign_in
 
 # Name, and price with tax.

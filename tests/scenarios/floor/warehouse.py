@@ -5,7 +5,6 @@
 It needs chromium and chromedriver on PATH.
 """
 
-import argparse
 import json
 import re
 import sys
@@ -18,8 +17,9 @@ from urllib.parse import urlencode
 
 from tests.support.callers import Json
 from tests.support.cashier import Cashier
-from tests.support.driver import Refused
-from tests.support.handheld import FloorChecks, Hand, Wifi, until
+from tests.support.checks import until, verdict
+from tests.support.driver import Refused, page_options
+from tests.support.handheld import FloorChecks, Hand, Wifi
 from tests.support.paper import text_of
 from tests.support.store_staff import sign_in, visit, words_on
 from tests.support.warehouse_site import Site, warehouse
@@ -322,16 +322,11 @@ def totes(shift: Shift, hands: list[Hand], wifi: Wifi) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, required=True)
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages, and for the papers")
+    parser = page_options(__doc__, "stockmesh")
     parser.add_argument("--only", nargs="+", choices=("totes", "customs"), default=["totes", "customs"])
     arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="stockmesh-totes-", ignore_cleanup_errors=True) as folder, ExitStack() as ends:
-        site = ends.enter_context(warehouse(arguments.program.resolve(), Path(folder) / "shop", 2))
+        site = ends.enter_context(warehouse(Path(arguments.program).resolve(), Path(folder) / "shop", 2))
         names = ("ann", "ben", "cem", "dee") if "totes" in arguments.only else ("ann",)
         badges = {name: site.hire(name, "store-manager" if name == "dee" else "associate") for name in names}
 
@@ -343,7 +338,7 @@ def main() -> int:
             return hand, wifi
 
         hands, networks = zip(*map(device, badges), strict=True)
-        checks = FloorChecks(hands[0].browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        checks = FloorChecks(hands[0].browser, arguments.shots, arguments.axe)
         if "totes" in arguments.only:
             totes(Shift(site, checks), list(hands), networks[0])
         if "customs" in arguments.only:
@@ -351,8 +346,7 @@ def main() -> int:
             return_label(Shift(site, checks))
             held_and_missing(Shift(site, checks), hands[0])
         site.check_books()
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -26,8 +26,8 @@ from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from tests.support.callers import Certified, Json, request_id
+from tests.support.checks import eventually, expect
 from tests.support.office_staff import Session
-from tests.support.sample_business import eventually, expect
 from tests.support.warehouse_site import SITE, Site, warehouse
 
 Lines = list[tuple[str, int, int]]

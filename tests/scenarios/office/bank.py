@@ -5,12 +5,10 @@
 The script plays the bank: it works the statement out from the sales that it rings up. It prints the clicks from the file to the last match.
 """
 
-import argparse
 import datetime
 import json
 import random
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -18,10 +16,11 @@ from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
-from tests.support.callers import request_id
-from tests.support.driver import ELEMENT, Checks, Refused
 from tests.scenarios.business.first_day import OWNER, CountingBrowser, Owner, company, review, start, tax
 from tests.scenarios.office.office_import import accept, wait_for
+from tests.support.callers import request_id
+from tests.support.checks import verdict
+from tests.support.driver import ELEMENT, Checks, Refused, new_folder, page_options
 from tests.support.office_staff import PASSWORD, Session, Stuck
 
 STORES = ("Keswick", "Kendal")
@@ -353,27 +352,21 @@ def month(office: Owner, browser: CountingBrowser, program: str, folder: Path) -
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh") or "target/release/stockmesh")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
-    parser.add_argument("--manual", type=Path, help="folder for the manual's screenshots")
+    parser = page_options(__doc__, "stockmesh")
+    parser.add_argument("--manual", type=new_folder, help="folder for the manual's screenshots")
     arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-bank-", ignore_cleanup_errors=True)))
         browser = CountingBrowser(f"{folder}/office")
         cleanup.callback(browser.end)
-        checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        checks = Checks(browser, arguments.shots, arguments.axe)
         office = Owner(start(arguments.program, folder, cleanup), browser, checks)
         office.manual = arguments.manual
         try:
             month(office, browser, arguments.program, folder)
         except (Stuck, Refused) as error:
             checks.that(False, f"the month stops: {error}\n        {browser.here()}: {office.text()[:4000]}")
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

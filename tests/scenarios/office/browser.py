@@ -10,20 +10,19 @@ It needs chromium and chromedriver on PATH (Debian: chromium, chromium-driver) a
 when every step showed what it should. --shots keeps pictures and source of each page.
 """
 
-import argparse
 import datetime
 import json
 import quopri
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
-from tests.support.driver import WIDE, Browser, Checks, Keyboard, Refused
-from tests.support.handheld import Shop, until
+from tests.support.checks import until, verdict
+from tests.support.driver import WIDE, Browser, Checks, Keyboard, Refused, page_options
+from tests.support.handheld import Shop
 
 PASSWORD = "one of the long passwords"
 PEOPLE = {
@@ -495,22 +494,16 @@ ROLES = {
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
+    parser = page_options(__doc__, "stockmesh-sim")
     parser.add_argument("--keyboard", action="store_true", help="everything is done by keyboard")
-    parser.add_argument("--shots", type=Path, help="folder for pictures and source of the pages")
     parser.add_argument("roles", nargs="*", choices=[*ROLES, []], help="people who work; default: all")
     arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
-    axe = arguments.axe.read_text() if arguments.axe else ""
     with tempfile.TemporaryDirectory(prefix="stockmesh-browser-") as folder:
         shop = Shop(arguments.program, Path(folder) / "shop")
         try:
             hire(shop)
             browser = (Keyboard if arguments.keyboard else Browser)(f"{folder}/profile")
-            checks = Checks(browser, arguments.shots, axe)
+            checks = Checks(browser, arguments.shots, arguments.axe)
             try:
                 for role in arguments.roles or ROLES:
                     print(f"-- {role}", flush=True)
@@ -524,8 +517,7 @@ def main() -> int:
                 browser.end()
         finally:
             shop.end()
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

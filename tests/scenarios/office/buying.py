@@ -6,13 +6,11 @@ The shop takes only purchase orders that the desk has approved. After each step,
 It needs chromium and chromedriver on PATH. The exit status is 0 only when every step showed what it should.
 """
 
-import argparse
 import base64
 import datetime
 import email
 import email.policy
 import re
-import shutil
 import sys
 import tempfile
 import urllib.parse
@@ -23,9 +21,10 @@ from email.message import EmailMessage
 from pathlib import Path
 from xml.etree import ElementTree
 
-from tests.support.driver import Browser, Checks, Refused
-from tests.support.handheld import ENTER, Hand, Shop, until
 from tests.scenarios.office.office_days import day
+from tests.support.checks import until, verdict
+from tests.support.driver import Browser, Checks, Refused, new_folder, page_options
+from tests.support.handheld import ENTER, Hand, Shop
 from tests.support.office_staff import OWNER, Office, Stuck
 
 SUPPLIER, VAT_NUMBER, MAIL = "Northern Lights Ltd", "GB123456782", "orders@northern-lights.example"
@@ -150,7 +149,9 @@ class Buying:
         self.look("order-sent")
         [mail] = until(self.mails)
         self.checks.that(any(part.get_content()[:5] == b"%PDF-" for part in mail.iter_attachments()), "the supplier's mail has the order as a PDF")
-        self.link = re.findall(r"http\S+/supplier/\S+", mail.get_body(("plain",)).get_content())[0]
+        body = mail.get_body(("plain",))
+        assert body, "the supplier's mail has no text"
+        self.link = re.findall(r"http\S+/supplier/\S+", body.get_content())[0]
         self.expect("incoming")
 
     def become_supplier(self) -> None:
@@ -283,25 +284,19 @@ class Buying:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
-    parser.add_argument("--manual", type=Path, help="folder for the manual's screenshots")
+    parser = page_options(__doc__, "stockmesh-sim")
+    parser.add_argument("--manual", type=new_folder, help="folder for the manual's screenshots")
     arguments = parser.parse_args()
-    for pictures in filter(None, (arguments.shots, arguments.manual)):
-        pictures.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-buying-", ignore_cleanup_errors=True))
         shop = Shop(arguments.program, Path(folder) / "shop", options=("--governed-all",))
         cleanup.callback(shop.end)
         browser = Browser(f"{folder}/profile")
         cleanup.callback(browser.end)
-        checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
+        checks = Checks(browser, arguments.shots, arguments.axe)
         floor = f"http://{shop.floor[0]}:{shop.floor[1]}"
         Buying(Office(shop, browser, checks, arguments.manual), lambda: Hand(f"{folder}/hand", floor)).run()
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

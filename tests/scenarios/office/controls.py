@@ -3,7 +3,6 @@
     python3 -m tests.scenarios.office.controls --program target/debug/stockmesh [--axe axe.min.js] [--shots DIR] [SCENE...]
 """
 
-import argparse
 import base64
 import hmac
 import json
@@ -17,12 +16,13 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from tests.support.callers import Certified, Json, Person, form_values, request_id
-from tests.support.driver import Browser, Checks, Refused
 from tests.scenarios.business.first_day import Owner
-from tests.support.office_staff import PASSWORD, Stuck
-from tests.support.sample_business import eventually, sample
 from tests.scenarios.office.thresholds import ENTERED, PAYER, TODAY, Staff, every_way
+from tests.support.callers import Certified, Json, Person, form_values, request_id
+from tests.support.checks import eventually, verdict
+from tests.support.driver import Browser, Checks, Refused, page_options
+from tests.support.office_staff import PASSWORD, Stuck
+from tests.support.sample_business import sample
 
 
 def choose(office: Owner, style: str) -> None:
@@ -237,20 +237,15 @@ SCENES: dict[str, Callable[[Owner, Staff], None]] = {
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", type=Path, required=True)
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
-    parser.add_argument("--shots", type=Path, help="folder for pictures of the pages")
+    parser = page_options(__doc__, "stockmesh")
     parser.add_argument("scenes", nargs="*", choices=[*SCENES, []], metavar="SCENE", help=f"{', '.join(SCENES)}; default: all")
     arguments = parser.parse_args()
-    if arguments.shots:
-        arguments.shots.mkdir(parents=True, exist_ok=True)
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-controls-", ignore_cleanup_errors=True)))
         browser = Browser(f"{folder}/office")
         cleanup.callback(browser.end)
-        checks = Checks(browser, arguments.shots, arguments.axe.read_text() if arguments.axe else "")
-        shop = cleanup.enter_context(sample(arguments.program.resolve(), folder / "shop"))
+        checks = Checks(browser, arguments.shots, arguments.axe)
+        shop = cleanup.enter_context(sample(Path(arguments.program).resolve(), folder / "shop"))
         staff = Staff(shop, Person.owner(shop))
         office = Owner(staff.owner.base, browser, checks)
         office.sign_in(shop.name, shop.password)
@@ -261,8 +256,7 @@ def main() -> int:
                 SCENES[name](office, staff)
             except (AssertionError, Stuck, Refused) as error:
                 checks.that(False, f"{name} stops: {error}\n        {browser.here()}: {office.text()[:1500]}")
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -24,10 +24,10 @@ from pathlib import Path
 from typing import Any
 
 from tests.scenarios.business import first_day
-from tests.support.driver import ended
 from tests.scenarios.business.first_day import MailHandler, Owner
-from tests.support.handheld import until
 from tests.scenarios.business.new_business import is_listening, play
+from tests.support.checks import until
+from tests.support.driver import ended
 from tests.support.ports import reserved_port
 
 MAILBOX, REFRESH_TOKEN = "orders@shop.example", "1//refresh-token"

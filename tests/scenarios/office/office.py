@@ -8,27 +8,26 @@ and `pages` follow links, so they reach transfers, counts and bills only after t
 It needs chromium and chromedriver on PATH. The exit status is 0 only when every step showed what it should.
 """
 
-import argparse
-import shutil
 import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
 from tests.scenarios.office import office_days as days
-from tests.support.driver import Browser, Checks
-from tests.support.handheld import Shop
 from tests.scenarios.office.office_import import spreadsheet
 from tests.scenarios.office.office_items import items
-from tests.scenarios.office.office_planning import planning
 from tests.scenarios.office.office_payments import payment_run
+from tests.scenarios.office.office_planning import planning
 from tests.scenarios.office.office_prices import prices
 from tests.scenarios.office.office_promotions import promotions
 from tests.scenarios.office.office_purchases import purchases
 from tests.scenarios.office.office_questions import DAYS_BEFORE, questions
 from tests.scenarios.office.office_roles import pages, roles
-from tests.support.office_staff import Office
 from tests.scenarios.office.office_suppliers import suppliers
+from tests.support.checks import verdict
+from tests.support.driver import Browser, Checks, new_folder, page_options
+from tests.support.handheld import Shop
+from tests.support.office_staff import Office
 
 SCENARIOS = {
     scenario.__name__: scenario
@@ -41,14 +40,10 @@ NEEDS = {"payables": ("buyer",), "questions": DAYS_BEFORE}
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
-    parser.add_argument("--axe", type=Path, help="axe.min.js of axe-core; without it accessibility is not checked")
-    parser.add_argument("--manual", type=Path, help="folder for the manual's screenshots")
+    parser = page_options(__doc__, "stockmesh-sim", shots=False)
+    parser.add_argument("--manual", type=new_folder, help="folder for the manual's screenshots")
     parser.add_argument("scenarios", nargs="*", choices=[*SCENARIOS, []], metavar="SCENARIO", help=f"{', '.join(SCENARIOS)}; default: all")
     arguments = parser.parse_args()
-    if arguments.manual:
-        arguments.manual.mkdir(parents=True, exist_ok=True)
     chosen = {name for asked in arguments.scenarios or SCENARIOS for name in (asked, *NEEDS.get(asked, ()))}
     with ExitStack() as cleanup:
         folder = cleanup.enter_context(tempfile.TemporaryDirectory(prefix="stockmesh-office-"))
@@ -56,13 +51,12 @@ def main() -> int:
         cleanup.callback(shop.end)
         browser = Browser(f"{folder}/profile")
         cleanup.callback(browser.end)
-        checks = Checks(browser, None, arguments.axe.read_text() if arguments.axe else "")
+        checks = Checks(browser, None, arguments.axe)
         office = Office(shop, browser, checks, arguments.manual)
         for name, scenario in SCENARIOS.items():
             if name in chosen:
                 office.play(name, scenario)
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@ import datetime
 import json
 import re
 
-from tests.support.handheld import until
+from tests.support.checks import until
 from tests.support.office_staff import OWNER, PASSWORD, Office, Stuck
 
 GREY = "HOODIE-GREY-M"

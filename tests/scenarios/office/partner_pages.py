@@ -15,10 +15,10 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from tests.scenarios.business import first_day
-from tests.support.driver import ended
 from tests.scenarios.business.first_day import STORE, WAREHOUSE, Owner
-from tests.support.handheld import until
 from tests.scenarios.business.new_business import is_listening, play
+from tests.support.checks import until
+from tests.support.driver import ended
 from tests.support.office_staff import PASSWORD, Session
 from tests.support.ports import reserved_port
 

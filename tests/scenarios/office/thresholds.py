@@ -14,7 +14,8 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.callers import Cashier, Certified, Json, Person, form_values, request_id
-from tests.support.sample_business import Shop, eventually, expect
+from tests.support.checks import eventually, expect
+from tests.support.sample_business import Shop
 
 TODAY = datetime.datetime.now(datetime.UTC).date().isoformat()
 # As the owner types them on the page. None is a default.

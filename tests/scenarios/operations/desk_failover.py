@@ -31,6 +31,7 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.doubles.desk_doubles import HOST, Json, Provider, balance, fetch
+from tests.support.checks import eventually
 from tests.support.driver import ended
 from tests.support.handheld import Shop
 from tests.support.ports import reserved_port
@@ -44,12 +45,7 @@ MANUAL = ROOT / "docs/connect/reporting.md"
 
 
 def wait(what: str, fault: Callable[[], object]) -> None:
-    """Waits until `fault` finds nothing."""
-    end = time.monotonic() + PATIENCE_SECONDS
-    while found := fault():
-        if time.monotonic() > end:
-            raise AssertionError(f"{what}: {str(found)[:2_000]}")
-        time.sleep(0.2)
+    eventually(what, fault, PATIENCE_SECONDS, pause=0.2)
 
 
 def check(what: str, fault: Callable[[], object]) -> None:

@@ -26,8 +26,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
 
-from tests.support import postgres
 from tests.scenarios.operations.growing import Business, CheckError, Machine, check, open_sample, refused, report, run, until, wire
+from tests.support import postgres
 
 RACERS = 16
 POOLER_PORT = 6432

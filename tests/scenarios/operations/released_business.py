@@ -19,7 +19,8 @@ from typing import Any
 
 from tests import ROOT
 from tests.support import postgres
-from tests.support.sample_business import Office, Shop, eventually, expect, run, sample
+from tests.support.checks import eventually, expect
+from tests.support.sample_business import Office, Shop, run, sample
 
 IMAGES = ROOT / "tests/images"
 # The folder keeps its ports. These are outside the range from which other tests take theirs.

@@ -8,24 +8,21 @@
 import base64
 import copy
 import sys
-import time
-import traceback
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from datetime import date
 from decimal import Decimal
 from typing import Any
 from urllib.parse import urlencode
 
-from tests.scenarios.shops import amazon_orders
 from tests.doubles.amazon_double import LIMITS, Double
-from tests.scenarios.shops.amazon_orders import BOOK, CUP, DELIVERY, SEAT, await_searches, first_fails
 from tests.doubles.amazon_seller import GERMANY, HANDLING_DAYS, MARKETPLACES, PHONE, STREET, SURNAME, UK, Json, Refused, schedule, stamp
+from tests.scenarios.shops import amazon_orders
+from tests.scenarios.shops.amazon_orders import BOOK, CUP, DELIVERY, SEAT, await_searches, first_fails
 from tests.scenarios.shops.amazon_world import SHOP, Order, World, in_days, options, running
-from tests.scenarios.shops.medusa import ask, request_id, set_price
-from tests.support.office_staff import Stuck
-from tests.scenarios.shops.shopify_world import expect, retry, wait
+from tests.scenarios.shops.medusa import ask, set_price
+from tests.scenarios.shops.shopify_world import attempt, expect, play, retry, wait
 from tests.scenarios.shops.woocommerce_plugin import outcome
+from tests.support.callers import request_id
+from tests.support.checks import WRONG, verdict
 
 # Units at dc-1.
 STOCK = dict.fromkeys(["SEAT", "BOOK", "JUG", "TRAY", "BOWL", "CLOCK", "MIRROR", "RUG"], 50) | {"CUP": 400, "VASE": 4, "LAST": 4, "RARE": 4}
@@ -320,38 +317,20 @@ def main() -> int:
     parser = options(__doc__)
     parser.add_argument("scenarios", nargs="*", help=", ".join(known))
     parser.add_argument("--short", action="store_true", help=f"only {', '.join(SHORT)}")
-    arguments, failed = parser.parse_args(), list[str]()
+    arguments = parser.parse_args()
     if unknown := set(arguments.scenarios) - set(known):
         parser.error(f"no such scenario: {', '.join(unknown)}")
     if "samples" in arguments.scenarios and not arguments.models:
         parser.error("samples needs --models")
     chosen = {"connect", "agreement", *(arguments.scenarios or (SHORT if arguments.short else known))} - (set() if arguments.models else {"samples"})
-
-    def attempt(scenario: Callable[[World], None]) -> None:
-        name, begun = scenario.__name__, time.monotonic()
-        if name not in chosen:
-            return
-        try:
-            scenario(world)
-            print(f"ok    {name} ({time.monotonic() - begun:.0f} s)\n", end="", flush=True)
-        except Exception as error:
-            failed.append(name)
-            line = traceback.extract_tb(error.__traceback__)[1].lineno
-            print(f"WRONG {name}, line {line}: {error if isinstance(error, Stuck) else repr(error)}\n", end="", flush=True)
-
     with running(arguments) as world:
         fill(world, STRANGERS[:1] if arguments.short else STRANGERS)
-        attempt(connect)
-        if not failed:
-            with ThreadPoolExecutor(len(amazon_orders.SCENARIOS)) as pool:
-                pool.map(attempt, amazon_orders.SCENARIOS)
-            for scenario in IN_TURN:
-                attempt(scenario)
-        if failed:
+        if attempt(connect, world):
+            play(world, chosen, amazon_orders.SCENARIOS, IN_TURN)
+        if WRONG:
             troubles = [f"{row['id']}: {row['trouble']}" for row in world.network.orders(SHOP).values() if row["trouble"]]
             print("\n".join(f"      {text}" for text in [*troubles, *world.amazon.mistakes[:5]]))
-    print(f"{len(failed)} wrong: {' '.join(failed)}" if failed else "all as it should be")
-    return 1 if failed else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -12,15 +12,16 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from tests.scenarios.business import first_day
 from tests.doubles.amazon_double import CREDENTIALS, Double
 from tests.doubles.amazon_models import Models
 from tests.doubles.amazon_seller import UK
-from tests.scenarios.shops.amazon_world import DELAY_SECONDS, PREFIX, in_days
+from tests.scenarios.business import first_day
 from tests.scenarios.business.first_day import OWNER, WAREHOUSE, Owner
-from tests.support.handheld import Hand, until
-from tests.scenarios.shops.medusa import request_id
 from tests.scenarios.business.new_business import play
+from tests.scenarios.shops.amazon_world import DELAY_SECONDS, PREFIX, in_days
+from tests.support.callers import request_id
+from tests.support.checks import until
+from tests.support.handheld import Hand
 from tests.support.office_staff import PASSWORD, Session, Stuck
 
 SPEED, SITE, NODE, SHOP = 150, "Amazon UK", "amazon-uk", "/settings/connections/shop?name=amazon"

@@ -9,8 +9,8 @@ from typing import Any
 from tests.doubles.amazon_double import NO_PACKAGE, Call, Fault
 from tests.doubles.amazon_seller import GERMANY, Refused, stamp
 from tests.scenarios.shops.amazon_world import World
-from tests.scenarios.shops.medusa import request_id
 from tests.scenarios.shops.shopify_world import expect, wait
+from tests.support.callers import request_id
 
 # Gross prices in pence. The network's table has no rate for BOOK, and 20 % for the others.
 CUP, SEAT, BOOK, DELIVERY = 1200, 2100, 800, 360

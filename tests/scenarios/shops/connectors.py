@@ -14,14 +14,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests import ROOT
-from tests.scenarios.shops import amazon_world
-from tests.scenarios.shops import shopify_world
-from tests.scenarios.shops import woocommerce_world
-from tests.scenarios.shops.medusa import WRONG, Database, Medusa, Network, check
-from tests.support.office_staff import Stuck
+from tests.doubles.woocommerce_double import KEY
+from tests.scenarios.shops import amazon_world, shopify_world, woocommerce_world
+from tests.scenarios.shops.medusa import Database, Medusa, Network
 from tests.scenarios.shops.shopify_orders import NetworkOrder
 from tests.scenarios.shops.shopify_world import Desk, expect, wait
-from tests.doubles.woocommerce_double import KEY
+from tests.support.checks import check, verdict
+from tests.support.office_staff import Stuck
 
 ITEM, UNITS = "CUP", 50
 
@@ -168,7 +167,7 @@ def main() -> int:
                     check(True, f"{name}: {scenario.__name__}")
                 except Stuck as error:
                     check(False, f"{name}: {scenario.__name__}: {error}")
-    return 1 if WRONG else 0
+    return verdict()
 
 
 if __name__ == "__main__":

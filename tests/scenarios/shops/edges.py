@@ -10,10 +10,7 @@ import argparse
 import http.server
 import importlib
 import json
-import os
-import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -23,22 +20,14 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
+from tests.support.handheld import Shop as Business
+from tests.support.checks import check, until, verdict
+
 PACKAGES = ["openapi-python-client==0.29.1", "standardwebhooks==1.4.2"]
-WRONG: list[str] = []
-
-
-def check(right: bool, what: str) -> None:
-    print(("ok    " if right else "WRONG ") + what, flush=True)
-    if not right:
-        WRONG.append(what)
 
 
 def eventually(look, patience: float = 30.0):
-    """The first true answer, or the last one when time is up."""
-    end = time.monotonic() + patience
-    while not (found := look()) and time.monotonic() < end:
-        time.sleep(0.2)
-    return found
+    return until(look, patience)
 
 
 class Desk:
@@ -232,33 +221,6 @@ def webhooks(desk: Desk) -> None:
     server.shutdown()
 
 
-def opened(program: str, folder: Path) -> tuple[subprocess.Popen, dict]:
-    """Starts the shop; gives its pages' address, certificates and processes."""
-    shop = subprocess.Popen([program, "up", "--data", str(folder)], stdout=subprocess.PIPE, text=True)
-    said = {}
-    for line in shop.stdout:
-        if match := re.match(r"The shop is open: (\S+)", line):
-            said["pages"] = match[1]
-        elif match := re.match(r"  export (\w+)=(\S+)", line):
-            said[match[1]] = match[2]
-        elif match := re.match(r"  (127\.0\.0\.1:\d+) +(\S+)", line):
-            said[match[2]] = match[1]
-        elif line.startswith("Ctrl-C"):
-            return shop, said
-    sys.exit("the shop did not open: see above")
-
-
-def key_of(program: str, said: dict) -> str:
-    """Makes an account for a system, as an operator does."""
-    command = [program, "service", "desk", "account", "add", "edges", "--system", "--role", "order-router",
-               "--role", "customer-service", "--address", said["desk"], "--output", "json"]
-    certificates = {name: value for name, value in said.items() if name.startswith("STOCKMESH_")}
-    answer = subprocess.run(command, env=os.environ | certificates, capture_output=True, text=True)
-    if answer.returncode:
-        sys.exit(answer.stderr)
-    return json.loads(answer.stdout)["key"]
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", default=shutil.which("stockmesh-sim") or "target/release/stockmesh-sim")
@@ -271,9 +233,10 @@ def main() -> int:
             subprocess.run([sys.executable, "-m", "venv", tools / "venv"], check=True)
             subprocess.run([tools / "venv/bin/pip", "install", "--quiet", *PACKAGES], check=True)
         sys.path[:0] = [str(path) for path in (tools / "venv").glob("lib/python*/site-packages")]
-        shop, said = opened(arguments.program, Path(folder) / "shop")
+        shop = Business(arguments.program, Path(folder) / "shop")
         try:
-            desk = Desk(said["pages"], key_of(arguments.program, said))
+            made = shop.run("desk", "account", "add", "edges", "--system", "--role", "order-router", "--role", "customer-service", "--output", "json")
+            desk = Desk(shop.door["address"], json.loads(made)["key"])
             plain = (generated_client, tools), (plain_requests,), (webhooks,)
             for step, *more in plain:
                 try:
@@ -281,13 +244,8 @@ def main() -> int:
                 except Exception as error:  # the other steps still tell something
                     check(False, f"{step.__name__} can't go on: {type(error).__name__}: {error}")
         finally:
-            shop.send_signal(signal.SIGINT)
-            try:
-                shop.wait(30)
-            except subprocess.TimeoutExpired:
-                shop.kill()
-    print(f"{len(WRONG)} wrong" if WRONG else "all as it should be")
-    return 1 if WRONG else 0
+            shop.end()
+    return verdict()
 
 
 if __name__ == "__main__":

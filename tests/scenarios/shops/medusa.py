@@ -29,10 +29,11 @@ import threading
 import time
 import urllib.error
 import urllib.request
-import uuid
 from pathlib import Path
 
 from tests import ROOT
+from tests.support.callers import request_id
+from tests.support.checks import check, until, verdict
 from tests.support.driver import Browser, ended
 from tests.support.handheld import Shop
 from tests.scenarios.office.office_import import PRICE_MINOR, SKU, import_sheet, write_sheet
@@ -47,21 +48,10 @@ ITEMS = ["LAMP", "KETTLE-STEEL", "TEAPOT"]
 MUG, BULKY = "MUG-BLUE", "PLATE-26"
 # An order of the network's first day, which waits for a lamp.
 WAITING = "SHOP-1003"
-WRONG: list[str] = []
-
-
-def check(right: bool, what: str) -> None:
-    print(("ok    " if right else "WRONG ") + what, flush=True)
-    if not right:
-        WRONG.append(what)
 
 
 def eventually(look, patience: float = 60.0):
-    """The first true answer, or the last one when time is up."""
-    end = time.monotonic() + patience
-    while not (found := look()) and time.monotonic() < end:
-        time.sleep(0.2)
-    return found
+    return until(look, patience)
 
 
 def ask(address: str, verb: str, path: str, body=None, headers: dict | None = None, patience: float = 120.0):
@@ -537,11 +527,6 @@ def failed_payment(network: Network, shop: Medusa, to_desk: Link) -> None:
     check(bool(eventually(lambda: network.free(BULKY) == free)), f"its unit is released when the link is back: {network.free(BULKY)} of {free} are free")
 
 
-def request_id() -> str:
-    """A UUIDv7."""
-    return str(uuid.UUID(int=int(time.time() * 1_000) << 80 | 7 << 76 | 2 << 62 | random.getrandbits(62)))
-
-
 def import_in_browser(network: Network, sheet: Path) -> str:
     """The owner signs in and imports a file. Returns the last page's text."""
     with contextlib.ExitStack() as cleanup:
@@ -736,8 +721,7 @@ def main() -> int:
         finally:
             for one in reversed(running):
                 one.stop()
-    print(f"{len(WRONG)} wrong" if WRONG else "all as it should be")
-    return 1 if WRONG else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -13,16 +13,15 @@ import re
 import signal
 import sys
 import time
-import traceback
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from tests.scenarios.shops import shopify_orders
 from tests.scenarios.shops.medusa import set_price
-from tests.support.office_staff import Stuck
 from tests.scenarios.shops.shopify_orders import BOWL, CUP, DELIVERY, PARTS, Order
-from tests.scenarios.shops.shopify_world import PREFIX, SHOP, STORE, WAREHOUSE, World, expect, options, retry, running, wait
+from tests.scenarios.shops.shopify_world import PREFIX, SHOP, STORE, WAREHOUSE, World, attempt, expect, options, play, retry, running, wait
+from tests.support.checks import WRONG, verdict
+from tests.support.office_staff import Stuck
 
 BARCODE = "5012345678900"
 # Units at dc-1.
@@ -316,33 +315,13 @@ IN_TURN = [compare_and_set, flash_sale, sale_while_desk_is_down, outage, product
            new_secret, disconnect, reconnect]
 
 
-def run(world: World, names: list[str]) -> list[str]:
-    """Returns the scenarios that failed."""
-    failed = []
-
-    def attempt(scenario: Callable[[World], None]) -> None:
-        name, begun = scenario.__name__, time.monotonic()
-        if names and name not in [*names, "connect", "agreement"]:
-            return
-        try:
-            scenario(world)
-            print(f"ok    {name} ({time.monotonic() - begun:.0f} s)\n", end="", flush=True)
-        except Exception as error:
-            failed.append(name)
-            line = traceback.extract_tb(error.__traceback__)[1].lineno
-            print(f"WRONG {name}, line {line}: {error if isinstance(error, Stuck) else repr(error)}\n", end="", flush=True)
-
-    attempt(connect)
-    if not failed:
-        with ThreadPoolExecutor(len(SIDE_BY_SIDE)) as pool:
-            pool.map(attempt, SIDE_BY_SIDE)
-        for scenario in IN_TURN:
-            attempt(scenario)
+def run(world: World, names: list[str]) -> None:
+    if attempt(connect, world):
+        play(world, {"agreement", *names}, SIDE_BY_SIDE, IN_TURN)
     print(f"      the double: {world.shop('status')}")
-    if failed:
+    if WRONG:
         refusals = {f"{write['name']}: {error['message']}" for write in world.shop("writes") for error in write["errors"]}
         print("\n".join(f"      {line}" for line in [*problems(world), *refusals]))
-    return failed
 
 
 def keep(world: World) -> None:
@@ -370,11 +349,11 @@ def main() -> int:
     with running(arguments) as world:
         world.shop("set", restoreRate=arguments.restore_rate)
         fill(world)
-        failed = run(world, arguments.scenarios) if arguments.scenarios or not arguments.keep else []
+        if arguments.scenarios or not arguments.keep:
+            run(world, arguments.scenarios or known)
         if arguments.keep:
             keep(world)
-    print(f"{len(failed)} wrong: {' '.join(failed)}" if failed else "all as it should be")
-    return 1 if failed else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -4,8 +4,8 @@ import copy
 import json
 from typing import Any, Self
 
-from tests.scenarios.shops.medusa import request_id
 from tests.scenarios.shops.shopify_world import PREFIX, STORE, Desk, World, expect, retry, wait
+from tests.support.callers import request_id
 
 # Prices in pence, with VAT.
 CUP, BOWL, DELIVERY = 900, 1499, 395

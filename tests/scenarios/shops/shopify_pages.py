@@ -8,11 +8,12 @@ import urllib.request
 from contextlib import ExitStack
 from pathlib import Path
 
-from tests.support.driver import Browser, Checks
-from tests.support.office_staff import OWNER, Office
 from tests.scenarios.shops.shopify import fill, shop_with
 from tests.scenarios.shops.shopify_orders import Order
 from tests.scenarios.shops.shopify_world import PREFIX, SHOP, World, expect, options, running, wait
+from tests.support.checks import verdict
+from tests.support.driver import Browser, Checks
+from tests.support.office_staff import OWNER, Office
 
 PAGE = f"/settings/connections/shopify?name={SHOP}"
 
@@ -134,8 +135,7 @@ def main() -> int:
         office = Office(world.network, browser, checks, None)
         for scenario in (connect, look_after, leave):
             office.play(scenario.__name__, lambda office: scenario(world, office))
-    print(f"{len(checks.wrong)} wrong" if checks.wrong else "all as it should be")
-    return 1 if checks.wrong else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -15,9 +15,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests import ROOT
-from tests.scenarios.shops.medusa import WRONG, Database, Medusa, check
-from tests.support.office_staff import Stuck
+from tests.scenarios.shops.medusa import Database, Medusa
 from tests.scenarios.shops.shopify_world import LOCATIONS, SHOP, World, options, retry, running, wait
+from tests.support.checks import check, verdict
+from tests.support.office_staff import Stuck
 
 THRESHOLD = 10
 SCARCE, PLENTY = 10, 24
@@ -159,7 +160,7 @@ def main() -> int:
                 check(False, str(error))
         status = world.shop("status")
         check(not status["mistakes"], f"the double got only valid requests: {status}")
-    return 1 if WRONG else 0
+    return verdict()
 
 
 if __name__ == "__main__":

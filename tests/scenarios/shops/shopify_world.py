@@ -9,18 +9,24 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+import traceback
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from tests import ROOT
-from tests.scenarios.shops.medusa import Network, ask, request_id
+from tests.scenarios.shops.medusa import Network, ask
+from tests.support.callers import request_id
+from tests.support.checks import check
 from tests.support.office_staff import Session, Stuck
 
 SHOP, PREFIX = "shopify", "SF-"
 WAREHOUSE, STORE = "Warehouse", "High Street"
 LOCATIONS = [{"id": "gid://shopify/Location/1001", "network": True}, {"id": "gid://shopify/Location/1002", "site": "store-1"}]
 TIMEOUT_SECONDS = 90
+W = TypeVar("W")
 
 
 def expect(what: str, found: object, wanted: object) -> None:
@@ -41,6 +47,27 @@ def retry(action: Callable[[], Any]) -> Any:
 
 def wait(what: str, look: Callable[[], object], wanted: object = True) -> None:
     retry(lambda: expect(what, look(), wanted))
+
+
+def attempt(scenario: Callable[[W], None], world: W) -> bool:
+    begun = time.monotonic()
+    try:
+        scenario(world)
+    except Exception as error:
+        line = traceback.extract_tb(error.__traceback__)[1].lineno
+        check(False, f"{scenario.__name__}, line {line}: {error if isinstance(error, Stuck) else repr(error)}")
+        return False
+    check(True, f"{scenario.__name__} ({time.monotonic() - begun:.0f} s)")
+    return True
+
+
+def play(world: W, chosen: set[str], side_by_side: Sequence[Callable[[W], None]], in_turn: Sequence[Callable[[W], None]]) -> None:
+    """Plays the chosen scenarios on a connected shop."""
+    with ThreadPoolExecutor(len(side_by_side)) as pool:
+        pool.map(partial(attempt, world=world), [scenario for scenario in side_by_side if scenario.__name__ in chosen])
+    for scenario in in_turn:
+        if scenario.__name__ in chosen:
+            attempt(scenario, world)
 
 
 class Double:

@@ -11,19 +11,18 @@ import json
 import sqlite3
 import sys
 import time
-import traceback
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from tests.doubles.woocommerce_double import BASKETS, READ_ONLY_KEY, RESERVATION, Answer, Json, basket, meta, post_signed, send
 from tests.scenarios.shops import woocommerce_orders
 from tests.scenarios.shops.medusa import edit_product, set_price
-from tests.support.office_staff import Stuck
-from tests.scenarios.shops.shopify_world import expect, wait
-from tests.doubles.woocommerce_double import BASKETS, READ_ONLY_KEY, RESERVATION, Answer, Json, basket, meta, post_signed, send
+from tests.scenarios.shops.shopify_world import attempt, expect, play, wait
 from tests.scenarios.shops.woocommerce_orders import CUP, DELIVERY, lose_first_answer
 from tests.scenarios.shops.woocommerce_plugin import CONNECTION, outcome, plugin
 from tests.scenarios.shops.woocommerce_world import SHOP, Customer, Order, World, options, pence, running
+from tests.support.checks import WRONG, verdict
 
 # Units at dc-1.
 STOCK = dict.fromkeys(["VASE", "JUG", "TRAY", "BOWL", "CLOCK", "MIRROR", "SEAT", "TEE-S", "TEE-M", "RUG"], 50) | {"CUP": 200, "LAST": 2, "RARE": 4}
@@ -356,38 +355,21 @@ def main() -> int:
     parser.add_argument("--read-only", nargs=2, default=READ_ONLY_KEY, metavar=("KEY", "SECRET"), help="a second key of the shop")
     parser.add_argument("--short", action="store_true", help=f"leave out {', '.join(SLOW)}")
     parser.add_argument("--record", action="store_true", help="save the real shop's amounts for the double")
-    arguments, failed = parser.parse_args(), list[str]()
+    arguments = parser.parse_args()
     if unknown := set(arguments.scenarios) - set(known):
         parser.error(f"no such scenario: {', '.join(unknown)}")
-
-    def attempt(scenario: Callable[[World], None]) -> None:
-        name, begun = scenario.__name__, time.monotonic()
-        if arguments.scenarios and name not in [*arguments.scenarios, "connect", "agreement"] or arguments.short and name in SLOW:
-            return
-        try:
-            scenario(world)
-            print(f"ok    {name} ({time.monotonic() - begun:.0f} s)\n", end="", flush=True)
-        except Exception as error:
-            failed.append(name)
-            line = traceback.extract_tb(error.__traceback__)[1].lineno
-            print(f"WRONG {name}, line {line}: {error if isinstance(error, Stuck) else repr(error)}\n", end="", flush=True)
-
+    chosen = {"agreement", *(arguments.scenarios or known)} - set(SLOW if arguments.short else ())
     with running(arguments) as world:
-        if arguments.shop:
-            attempt(plugin)
+        if arguments.shop and "plugin" in chosen:
+            attempt(plugin, world)
         fill(world)
-        attempt(connect)
-        if "connect" not in failed:
-            with ThreadPoolExecutor(len(woocommerce_orders.SCENARIOS)) as pool:
-                pool.map(attempt, woocommerce_orders.SCENARIOS)
-            for scenario in IN_TURN:
-                attempt(scenario)
-        if failed:
+        if attempt(connect, world):
+            play(world, chosen, woocommerce_orders.SCENARIOS, IN_TURN)
+        if WRONG:
             print("\n".join(f"      {row['order_id'] or row['id']}: {row['trouble']}" for row in world.network.orders(SHOP).values() if row["trouble"]))
         if arguments.record and arguments.shop:
             record(world)
-    print(f"{len(failed)} wrong: {' '.join(failed)}" if failed else "all as it should be")
-    return 1 if failed else 0
+    return verdict()
 
 
 if __name__ == "__main__":

@@ -3,8 +3,8 @@
 import itertools
 from collections.abc import Callable
 
-from tests.scenarios.shops.shopify_world import expect, wait
 from tests.doubles.woocommerce_double import Answer, meta
+from tests.scenarios.shops.shopify_world import expect, wait
 from tests.scenarios.shops.woocommerce_world import Fault, Order, World
 
 # In pence, with VAT.

@@ -7,10 +7,10 @@ import re
 import urllib.parse
 from collections.abc import Callable
 
-from tests.support.office_staff import Session, Stuck
-from tests.scenarios.shops.shopify_world import expect
 from tests.doubles.woocommerce_double import RESERVATION, Answer, Headers, Json, meta, send, serve
+from tests.scenarios.shops.shopify_world import expect
 from tests.scenarios.shops.woocommerce_world import ADDRESS, Customer, Shop, World
+from tests.support.office_staff import Session, Stuck
 
 SECRET, CONNECTION = "a secret of the test", "wc-stockmesh/v1/connection"
 SOLD_OUT, LATER = "have just been sold", "try again in a few minutes"

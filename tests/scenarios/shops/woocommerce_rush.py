@@ -10,10 +10,10 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.scenarios.shops.medusa import WRONG, check
-from tests.support.office_staff import Stuck
 from tests.scenarios.shops.shopify_world import retry, wait
 from tests.scenarios.shops.woocommerce_world import SHOP, Customer, Order, World, options, running
+from tests.support.checks import check, verdict
+from tests.support.office_staff import Stuck
 
 RUSH_SECONDS = 600
 # Name, whether the plugin reserves, and the threshold of set-aside.
@@ -91,7 +91,7 @@ def main() -> int:
                     check(oversold == 0, "nothing was oversold with the plugin")
             except Stuck as error:
                 check(False, f"{error}; problems: {[row['trouble'] for row in world.network.orders(SHOP).values() if row['trouble']]}")
-    return 1 if WRONG else 0
+    return verdict()
 
 
 if __name__ == "__main__":

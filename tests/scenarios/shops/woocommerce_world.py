@@ -15,11 +15,11 @@ from decimal import ROUND_HALF_UP, Decimal
 from pathlib import Path
 from typing import Any
 
+from tests.doubles.woocommerce_double import KEY, Answer, Double, Headers, Json, basic, send, serve
 from tests.scenarios.shops.medusa import Network
-from tests.support.office_staff import Stuck
 from tests.scenarios.shops.shopify_orders import NetworkOrder
 from tests.scenarios.shops.shopify_world import Desk, expect, wait
-from tests.doubles.woocommerce_double import KEY, Answer, Double, Headers, Json, basic, send, serve
+from tests.support.office_staff import Stuck
 
 SHOP, PREFIX = "woo", "WC-"
 JSON = {"content-type": "application/json"}
