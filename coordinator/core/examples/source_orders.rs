@@ -15,7 +15,7 @@
 //! The numbers of an answer: its cost, a lower bound, the cost of the greedy answer, microseconds; then need, node and
 //! units of each part. `none`: the allowed number of nodes can't ship everything.
 //!
-//! `tests/sourcing_highs.py` uses it.
+//! `tests/checkers/sourcing_highs.py` uses it.
 
 use std::io::{BufRead, Write};
 use std::time::Instant;

@@ -1,5 +1,5 @@
 //! Computes bid prices from JSON. Each line of standard input holds a model with its stock and expected orders, and gets one line of standard output.
-//! Used by `tests/planner_highs.py`.
+//! Used by `tests/checkers/planner_highs.py`.
 //!
 //! `cargo run --release -p stockmesh-planner --example bid_prices < models.jsonl`
 

@@ -2,7 +2,7 @@
 //!
 //! `cargo run --release -p stockmesh-planner --example plan_transfers < requests.jsonl`
 //!
-//! With `--reasons` it prints the proposals as sentences instead. Used by `tests/planner_ortools.py`.
+//! With `--reasons` it prints the proposals as sentences instead. Used by `tests/checkers/planner_ortools.py`.
 
 use std::io::{BufRead, Write};
 

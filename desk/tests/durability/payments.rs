@@ -1,6 +1,6 @@
 //! Tests that each order is captured and refunded once, even when the desk is killed repeatedly and the payment provider's answers get lost.
 //!
-//! `tests/check_stripe.sh` runs the test against the public test double `localstripe` at `STOCKMESH_STRIPE`, in place of the desk's own fake of
+//! `tests/checkers/check_stripe.sh` runs the test against the public test double `localstripe` at `STOCKMESH_STRIPE`, in place of the desk's own fake of
 //! Stripe.
 
 use std::time::{Duration, Instant};

@@ -1,6 +1,6 @@
 //! Tests customer invoices at the command line, and as electronic invoices of every supported EN 16931 kind.
 //!
-//! `STOCKMESH_INVOICES_OUT=DIR` keeps the XML, for `tests/check_invoices.py`.
+//! `STOCKMESH_INVOICES_OUT=DIR` keeps the XML, for `tests/checkers/check_invoices.py`.
 
 use std::path::{Path, PathBuf};
 

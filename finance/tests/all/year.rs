@@ -2,7 +2,7 @@
 //! closes without a waiver, the books match the raw feeds, and exports are written for third-party programs.
 //!
 //! `STOCKMESH_YEAR_SCALE=50` makes it fifty times as large; `STOCKMESH_YEAR_OUT=DIR` keeps the exports, for
-//! `tests/check_books.py`.
+//! `tests/checkers/check_books.py`.
 
 mod business;
 

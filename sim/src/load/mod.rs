@@ -61,7 +61,7 @@ const NEAR: f64 = 1.1;
   stockmesh-sim load --show flash-sale > mine.toml; stockmesh-sim load --scenario mine.toml --scale 0.5
   stockmesh-sim load --scenario center-down --repeat 1 --report down.html
   stockmesh-sim load --scenario steady --find-knee --from 100 --to 5000
-  tests/pgbench.py --json pg.json; stockmesh-sim load --scenario orders --find-knee --from 1000 --to 20000 --beside pg.json --report knee.html
+  python3 -m tests.benchmarks.pgbench --json pg.json; stockmesh-sim load --scenario orders --find-knee --from 1000 --to 20000 --beside pg.json --report knee.html
   stockmesh-sim load --scenario steady --address 10.0.0.1:7101,10.0.0.2:7101 --tls-ca ca.pem --tls-cert me.pem --tls-key me-key.pem
 
 The orders are real to the network that takes them: load one that is there to be tested.")]
@@ -99,7 +99,7 @@ pub struct LoadArgs {
     /// How long each rate is held
     #[arg(long, value_name = "SECONDS", default_value_t = 10, requires = "find_knee", value_parser = clap::value_parser!(u32).range(1..=3_600))]
     probe_seconds: u32,
-    /// Compare the knee with PostgreSQL on this machine: the figures of `tests/pgbench.py --json FILE`
+    /// Compare the knee with PostgreSQL on this machine: the figures of `python3 -m tests.benchmarks.pgbench --json FILE`
     #[arg(long, value_name = "FILE", requires = "find_knee")]
     beside: Option<PathBuf>,
     /// Clients, each with its own connections

@@ -64,7 +64,7 @@ pub struct Probe {
     pub run: Run,
 }
 
-/// Figures of PostgreSQL on the same machine, as `tests/pgbench.py` writes them.
+/// Figures of PostgreSQL on the same machine, as `tests/benchmarks/pgbench.py` writes them.
 #[derive(serde::Deserialize, serde::Serialize)]
 pub struct Beside {
     /// Its version.
@@ -81,7 +81,7 @@ impl Beside {
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path).with_context(|| format!("{} can't be read", path.display()))?;
         let read: Self = serde_json::from_str(&text)
-            .with_context(|| format!("{} has no figures of `tests/pgbench.py --json`", path.display()))?;
+            .with_context(|| format!("{} has no figures of `tests/benchmarks/pgbench.py --json`", path.display()))?;
         anyhow::ensure!(read.best > 0.0, "{}: \"best\" is not above 0", path.display());
         Ok(read)
     }

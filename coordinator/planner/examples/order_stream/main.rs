@@ -11,7 +11,7 @@
 //!
 //! Prints the costs of rules that see one order at a time, and of the fluid LP with hindsight. Costs are relative to the bound of the fluid LP with
 //! expected demand. Our LP chooses among complete ways to ship an order. The paper's LP allows fractions of units and parcels, so its bound is a
-//! little lower. `tests/planner_highs.py` computes the paper's bound from the output of `--json` (each model with its costs), and prints the table
+//! little lower. `tests/checkers/planner_highs.py` computes the paper's bound from the output of `--json` (each model with its costs), and prints the table
 //! relative to that bound as well.
 
 #[path = "../common/mod.rs"]

@@ -1,6 +1,6 @@
 //! Tests rolling restarts under load, with the same program and with the program of another release. Every call that is retried with its id succeeds.
 //!
-//! The upgrade test needs the previous release's programs. `tests/released_programs.sh` builds them, and its header explains their use.
+//! The upgrade test needs the previous release's programs. `tests/support/released_programs.sh` builds them, and its header explains their use.
 //! `STOCKMESH_ROUNDS`: how often all replicas are restarted.
 
 use std::path::{Path, PathBuf};
@@ -70,7 +70,8 @@ struct Mixed {
 impl Mixed {
     async fn start() -> Self {
         let folder = std::env::var_os("STOCKMESH_RELEASED").map(PathBuf::from);
-        let folder = folder.expect("STOCKMESH_RELEASED names the folder that tests/released_programs.sh printed");
+        let folder =
+            folder.expect("STOCKMESH_RELEASED names the folder that tests/support/released_programs.sh printed");
         let released = folder.join("stockmesh-coordinator");
         let mut processes = Processes::start_of(&released, None).await;
         // Each program opens snapshots of the other.

@@ -1,4 +1,4 @@
-//! UBL 2.1: `Order`, `OrderChange` and `OrderCancellation`. The schemas fix the sequence of elements; `tests/check_orders.py` validates it.
+//! UBL 2.1: `Order`, `OrderChange` and `OrderCancellation`. The schemas fix the sequence of elements; `tests/checkers/check_orders.py` validates it.
 
 use quick_xml::escape::escape;
 use stockmesh_proto::desk::v1::PostalAddress;

@@ -65,7 +65,7 @@ impl RetailCalendar {
 mod tests {
     use super::*;
 
-    /// `tests/retail_calendar.mjs` writes the file.
+    /// `tests/checkers/retail_calendar.mjs` writes the file.
     #[test]
     fn thirty_years_equal_those_of_the_npm_package_retail_calendar() {
         let lines: Vec<&str> =

@@ -1,4 +1,4 @@
-//! Tests the checks of accounts, and bank files. `STOCKMESH_PAYMENT_FILES_OUT` names a folder that gets the files, for `tests/check_payment_files.py`.
+//! Tests the checks of accounts, and bank files. `STOCKMESH_PAYMENT_FILES_OUT` names a folder that gets the files, for `tests/checkers/check_payment_files.py`.
 
 use stockmesh_desk_core::bank_accounts::{Batch, PainVersion, checked, display, is_same};
 use stockmesh_proto::feed::v1::{ApprovedBankAccount, BankDetails, SupplierPaymentPrepared};

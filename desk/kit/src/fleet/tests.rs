@@ -1,4 +1,4 @@
-//! Tests of the lease, locks and stashes. Tests of two desks need PostgreSQL: run them with `tests/postgres.py` and `--ignored`.
+//! Tests of the lease, locks and stashes. Tests of two desks need PostgreSQL: run them with `tests/support/postgres.py` and `--ignored`.
 
 use std::time::Duration;
 

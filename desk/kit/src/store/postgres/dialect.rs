@@ -5,7 +5,7 @@
 use crate::store::Value;
 
 /// Patterns and their replacements; the first that matches applies. In a pattern, `_` captures one token, and `…` as few as possible.
-/// `tests/desk_postgres.py` reads this table.
+/// `tests/checkers/desk_postgres.py` reads this table.
 const RULES: &[(&str, &str)] = &[
     // Hints for SQLite's planner: an index, and the order of a join.
     ("INDEXED BY _", ""),

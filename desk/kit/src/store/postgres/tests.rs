@@ -1,4 +1,4 @@
-//! Tests of the store on PostgreSQL. The ignored ones need a server: `tests/postgres.py cargo test -p stockmesh-desk-kit postgres -- --ignored`.
+//! Tests of the store on PostgreSQL. The ignored ones need a server: `python3 -m tests.support.postgres cargo test -p stockmesh-desk-kit postgres -- --ignored`.
 
 use stockmesh_types::{Reason, Reject};
 use tempfile::TempDir;

@@ -1,4 +1,4 @@
-//! Moves, their interruptions, and views across an upgrade. The moves run only under `tests/postgres.py`.
+//! Moves, their interruptions, and views across an upgrade. The moves run only under `tests/support/postgres.py`.
 
 use super::*;
 use crate::Capability;
