@@ -62,8 +62,8 @@ fn from_facts(connection: &Connection) -> Result<bool, StoreError> {
 }
 
 /// Publishes an event for an exception that has no fact.
-fn tell(connection: &Connection, of: &Open, number: u64, is_open: bool) -> Result<(), StoreError> {
-    let Open { source, id, raised: Raised { code, node, order_id, text, .. }, .. } = of;
+fn tell(connection: &Connection, of: &Open, is_open: bool) -> Result<(), StoreError> {
+    let Open { source, id, raised: Raised { code, node, order_id, text, .. }, since_ms } = of;
     let code = ExceptionCode::from_number(*code).filter(|_| is_open);
     let word = |word: fn(ExceptionCode) -> &'static str| code.map(word).unwrap_or_default().to_owned();
     let data = ExceptionData {
@@ -77,10 +77,8 @@ fn tell(connection: &Connection, of: &Open, number: u64, is_open: bool) -> Resul
         text: if is_open { text.clone() } else { "its cause is gone".to_owned() },
     };
     let (now, subject) = (now_ms(), if order_id.is_empty() { format!("{source} {id}") } else { order_id.clone() });
-    let (end, data) =
-        if is_open { ("raised", Data::ExceptionRaised(data)) } else { ("resolved", Data::ExceptionResolved(data)) };
-    // A restored desk may give the number to another exception.
-    webhooks::tell(connection, &subject, &format!("evt_exception_{number}_{end}_{now}"), now, data)
+    let data = if is_open { Data::ExceptionRaised(data) } else { Data::ExceptionResolved(data) };
+    webhooks::tell(connection, &subject, &format!("{source} {id} {since_ms}"), now, data)
 }
 
 /// The list that an exception comes from. Finance cuts each kind of document separately.
@@ -98,12 +96,12 @@ fn stand(connection: &Connection, source: &str, is_capped: bool, all: Vec<Open>)
     for known in tables::open_of(connection, source)? {
         if !new.remove(known.id.as_str()) && !is_cut(&known) {
             tables::close(connection, source, &known.id)?;
-            tell(connection, &known, known.raised.number, false)?;
+            tell(connection, &known, false)?;
         }
     }
     for open in all.iter().filter(|open| new.contains(open.id.as_str())) {
-        if let Some(number) = tables::raise(connection, open)? {
-            tell(connection, open, number, true)?;
+        if tables::raise(connection, open)?.is_some() {
+            tell(connection, open, true)?;
         }
     }
     Ok(())

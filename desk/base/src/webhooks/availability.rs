@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn of_each_item_the_latest_total_stays_and_its_number_grows() {
-        let connection = Connection::in_memory(&[log::MIGRATION, log::AUDIENCES, MIGRATION]);
+        let connection = Connection::in_memory(&[log::MIGRATION, log::AUDIENCES, log::FINGERPRINTS, MIGRATION]);
         let told = |item: &str, available, index| {
             let stock_key = Some(StockKey { item: item.to_owned(), ..StockKey::default() });
             let total = AvailabilityTotal { stock_key, available_to_fulfill: available, backordered: 0 };

@@ -329,7 +329,7 @@ mod tests {
         const RARE: [u64; 4] = [log::EXAMINED, log::EXAMINED + 1, log::EXAMINED + 2, ROWS - 1];
         let numbers = RARE.map(|number| number.to_string()).join(", ");
         let history = History::of(CAPABILITIES, &format!(
-            "INSERT INTO event SELECT n, NULL, iif(n IN ({numbers}), 'rare', 'usual'), 'item ' || n, n / 7, x'', 0 FROM series;
+            "INSERT INTO event SELECT n, NULL, iif(n IN ({numbers}), 'rare', 'usual'), 'item ' || n, n / 7, x'', 0, NULL FROM series;
              UPDATE event_head SET number = {ROWS}, heard_ms = {ROWS} / 7;"
         ));
         let (file, mut after, mut pages) = (history.open(), String::new(), Vec::new());

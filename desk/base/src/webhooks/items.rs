@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn new_items_and_new_versions_are_events_and_the_first_ones_are_not() {
-        let connection = Connection::in_memory(&[log::MIGRATION, log::AUDIENCES, MIGRATION]);
+        let connection = Connection::in_memory(&[log::MIGRATION, log::AUDIENCES, log::FINGERPRINTS, MIGRATION]);
         let told = |items: &[(&str, u64)]| {
             let item =
                 |(item, version): &(&str, u64)| Item { item: (*item).to_owned(), version: *version, ..Item::default() };

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use kit::keys::hex;
 use kit::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
 use prost::Message;
+use ring::digest::{SHA256, digest};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::webhooks::{TellsPromise, data_of, may_tell, name_items, type_of};
 use stockmesh_proto::desk::v1::Event;
@@ -42,6 +44,11 @@ INSERT INTO event_head (id, number, heard_ms, fact) VALUES (1, 0, 0, 0);
 pub const AUDIENCES: &str = "
 -- 0: for all. 1: it came before its order, and is not for readers of one channel. 2: its copy for those, after the order's first event.
 ALTER TABLE event ADD COLUMN audience INTEGER NOT NULL DEFAULT 0;
+";
+
+pub const FINGERPRINTS: &str = "
+-- Source of the event's id. Null: an earlier release stored the event, and its id stays.
+ALTER TABLE event ADD COLUMN fingerprint BLOB;
 ";
 
 /// Values of the column `audience`.
@@ -98,14 +105,20 @@ pub struct Entry {
     heard_ms: i64,
     fact: Option<i64>,
     data: Option<Vec<u8>>,
+    fingerprint: Option<Vec<u8>>,
 }
 
 from_row! { Head { number, heard_ms, fact } }
 from_row! { Cursor { heard_ms, number } }
-from_row! { |row| Entry { number, subject, kind: row.get("type")?, heard_ms, fact, data } }
+from_row! { |row| Entry { number, subject, kind: row.get("type")?, heard_ms, fact, data, fingerprint } }
 
 pub fn head(connection: &Connection) -> Result<Head, StoreError> {
     connection.one("SELECT * FROM event_head", params![])
+}
+
+/// Identifies an event by its cause. Feed positions and row numbers can't: a restore changes them, and uses them again.
+fn fingerprint(kind: &str, subject: &str, cause: &str) -> Vec<u8> {
+    digest(&SHA256, [kind, subject, cause].join("\n").as_bytes()).as_ref()[..16].to_vec()
 }
 
 /// Adds an event, and returns the new head.
@@ -114,12 +127,14 @@ fn add(
     head: Head,
     kind: &str,
     subject: &str,
+    fingerprint: Option<&[u8]>,
     content: (Option<i64>, Option<Vec<u8>>),
 ) -> Result<Head, StoreError> {
     let (number, heard_ms) = (head.number + 1, now_ms().max(head.heard_ms));
     let (fact, data) = content;
-    let sql = "INSERT INTO event (number, fact, type, subject, heard_ms, data) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
-    connection.execute(sql, params![number, fact, kind, subject, heard_ms, data])?;
+    let sql = "INSERT INTO event (number, fact, type, subject, heard_ms, data, fingerprint) \
+               VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)";
+    connection.execute(sql, params![number, fact, kind, subject, heard_ms, data, fingerprint])?;
     let fact = fact.unwrap_or(0).max(head.fact);
     connection
         .execute("UPDATE event_head SET number = ?1, heard_ms = ?2, fact = ?3", params![number, heard_ms, fact])?;
@@ -160,9 +175,13 @@ pub fn add_facts(connection: &Connection, run: &[Arrived<'_>]) -> Result<(), Sto
             _ => TellsPromise::Nothing,
         };
         let Some(data) = data_of(arrived.participant, arrived.fact, order_of(&subject), promise) else { continue };
-        head = add(connection, head, type_of(&data), &subject, (Some(arrived.id), None))?;
+        // These are the same in each feed that has the fact, and no erasure changes them.
+        let cause = format!("{} {} {}", arrived.participant, arrived.body.time_ms, arrived.body.request_id);
+        let fingerprint = fingerprint(type_of(&data), &subject, &cause);
+        head = add(connection, head, type_of(&data), &subject, Some(&fingerprint), (Some(arrived.id), None))?;
         for entry in early {
-            head = add(connection, head, &entry.kind, &subject, (entry.fact, entry.data))?;
+            head =
+                add(connection, head, &entry.kind, &subject, entry.fingerprint.as_deref(), (entry.fact, entry.data))?;
             for (number, audience) in [(entry.number, EARLY), (head.number, COPY)] {
                 connection.execute("UPDATE event SET audience = ?2 WHERE number = ?1", params![number, audience])?;
             }
@@ -218,29 +237,27 @@ pub fn replace_as(
         sequence = before.sequence + 1;
         connection.execute("DELETE FROM event WHERE number = ?1", params![number])?;
     }
-    let head = head(connection)?;
-    let event = Event {
-        id: format!("evt_{}_{}", time_ms, head.number + 1),
-        r#type: kind.to_owned(),
-        timestamp: moment::text(time_ms),
-        sequence,
-        cursor: String::new(),
-        data: Some(data),
-    };
-    add(connection, head, kind, subject, (None, Some(event.encode_to_vec()))).map(drop)
+    let event = Event { sequence, data: Some(data), ..Event::default() };
+    add_whole(connection, kind, subject, &format!("{time_ms} {sequence}"), time_ms, event)
 }
 
-/// Adds an event that has no fact. `subject`: its order; any other subject contains a blank. `id`: the same each time the event is reported.
-pub fn tell(connection: &Connection, subject: &str, id: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
-    let (head, kind) = (head(connection)?, type_of(&data));
-    let event = Event {
-        id: id.to_owned(),
-        r#type: kind.to_owned(),
-        timestamp: moment::text(time_ms),
-        data: Some(data),
-        ..Event::default()
-    };
-    add(connection, head, kind, subject, (None, Some(event.encode_to_vec()))).map(drop)
+/// Adds an event that has no fact. `subject`: its order; any other subject contains a blank. `cause`: tells it from others of its type and
+/// subject, and is the same when a restored desk reports it again.
+pub fn tell(connection: &Connection, subject: &str, cause: &str, time_ms: i64, data: Data) -> Result<(), StoreError> {
+    add_whole(connection, type_of(&data), subject, cause, time_ms, Event { data: Some(data), ..Event::default() })
+}
+
+fn add_whole(
+    connection: &Connection,
+    kind: &str,
+    subject: &str,
+    cause: &str,
+    time_ms: i64,
+    event: Event,
+) -> Result<(), StoreError> {
+    let event = Event { r#type: kind.to_owned(), timestamp: moment::text(time_ms), ..event }.encode_to_vec();
+    let fingerprint = fingerprint(kind, subject, cause);
+    add(connection, head(connection)?, kind, subject, Some(&fingerprint), (None, Some(event))).map(drop)
 }
 
 /// An event's sequence number within its subject, counting only events of these types.
@@ -310,8 +327,16 @@ pub fn position(connection: &Connection, cursor: Cursor) -> Result<u64, StoreErr
     Ok(known)
 }
 
-/// Derives an event's id from its fact's feed position, which a restored desk finds again. A coordinator has a feed for each destination.
-fn event_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> String {
+/// An event's id; `None`: an earlier release stored it. Events with one fingerprint, such as those of a request's lines, are counted.
+fn id(connection: &Connection, entry: &Entry, channel: &str) -> Result<Option<String>, StoreError> {
+    let Some(fingerprint) = &entry.fingerprint else { return Ok(None) };
+    let sql = "SELECT count(*) FROM event WHERE subject = ?1 AND number <= ?2 AND audience <> ?3 AND fingerprint = ?4";
+    let count: u64 = connection.one(sql, params![entry.subject, entry.number, hidden_from(channel), fingerprint])?;
+    Ok(Some(format!("evt_{}_{count}", hex(fingerprint))))
+}
+
+/// The id that an earlier release gave the event of a fact.
+fn earlier_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> String {
     let feed = [participant, destination].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("_");
     format!("evt_{}_{epoch}_{seq}", feed.replace('/', "-"))
 }
@@ -319,19 +344,18 @@ fn event_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> Strin
 /// The event as sent to a subscriber of these types and this channel.
 pub fn event(connection: &Connection, entry: &Entry, types: &[String], channel: &str) -> Result<Event, StoreError> {
     let cursor = Cursor { heard_ms: entry.heard_ms, number: entry.number }.to_string();
+    let id = id(connection, entry, channel)?;
     if let Some(data) = &entry.data {
         let event: Event = decode(data)?;
         // Of an item only the latest event is kept, with its number.
         let sequence = if event.sequence == 0 { sequence(connection, entry, types, channel)? } else { event.sequence };
-        return Ok(Event { cursor, sequence, ..event });
+        return Ok(Event { id: id.unwrap_or(event.id), cursor, sequence, ..event });
     }
     let sql = "SELECT participant, destination, epoch, fact.seq AS seq, body FROM fact \
                JOIN feed ON feed.id = fact.feed WHERE fact.id = ?1";
     let read = |row: &Row<'_>| Ok((row.read()?, row.get("seq")?, row.message::<EntryBody>("body")?));
     let (FeedId { participant, destination, epoch }, seq, mut body) =
         connection.optional_with(sql, params![entry.fact], read)?.ok_or_else(|| damaged("an event has no fact"))?;
-    // A restored coordinator resends a fact at a new position, and its event may have left under the old one.
-    let (epoch, seq) = if body.carried_seq > 0 { (epoch.saturating_sub(1), body.carried_seq) } else { (epoch, seq) };
     order_facts::remarks::show_in(connection, &mut body)?;
     let promise = if entry.kind == "order.promised" { TellsPromise::First } else { TellsPromise::Change };
     let order_id = order_of(&entry.subject);
@@ -340,7 +364,7 @@ pub fn event(connection: &Connection, entry: &Entry, types: &[String], channel: 
         name_items(promised, &order_facts::facts(connection, order_id)?);
     }
     Ok(Event {
-        id: event_id(&participant, &destination, epoch, seq),
+        id: id.unwrap_or_else(|| earlier_id(&participant, &destination, epoch, seq)),
         r#type: entry.kind.clone(),
         timestamp: moment::text(body.time_ms),
         sequence: sequence(connection, entry, types, channel)?,
@@ -390,10 +414,24 @@ mod tests {
     }
 
     #[test]
-    fn no_two_events_share_an_id() {
-        let to = |destination| event_id("coordinator/1", destination, 1, 2);
-        assert_ne!(to("desk/main"), to("finance/main"));
-        assert_eq!(event_id("node/dc-1", "", 1, 4_711), "evt_node-dc-1_1_4711");
+    fn an_event_has_one_id_in_every_feed_and_shares_it_with_no_other() {
+        let ids = |destination: &str, epoch, time_ms| -> Vec<String> {
+            let dir = tempfile::tempdir().unwrap();
+            let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+            let feed = FeedId { participant: "coordinator/1".to_owned(), destination: destination.to_owned(), epoch };
+            let (connection, mut head, [placed, _, _, held]) = (store.connection(), FeedHead::START, facts());
+            let body = |fact| EntryBody { time_ms, fact: Some(fact), ..EntryBody::default() };
+            let Fact::OrderHeld(of) = held.clone() else { unreachable!() };
+            let other =
+                Fact::OrderHeld(OrderHeld { hold: Some(OrderHold { reason: 1, ..OrderHold::default() }), ..of });
+            let entries = [placed, held, other].map(|fact| head.append(&feed, &body(fact)));
+            take_entries(connection, CAPABILITIES, &feed, &entries).unwrap();
+            let entries = after(connection, 0, &[], "", None, 10).unwrap();
+            entries.iter().map(|entry| event(connection, entry, &[], "").unwrap().id).collect()
+        };
+        let (first, wound_back) = (ids("desk/main", 1, 5), ids("desk/main", 1, 6));
+        assert_eq!([&ids("finance/main", 1, 5), &ids("desk/main", 2, 5)], [&first; 2]);
+        assert_eq!(std::collections::BTreeSet::from_iter([first, wound_back].concat()).len(), 6);
     }
 
     #[test]
@@ -415,7 +453,7 @@ mod tests {
         let all = told(&[]);
         let types: Vec<_> = all.iter().map(|event| event.r#type.as_str()).collect();
         assert_eq!(types, ["order.placed", "order.promised", "order.held"], "a promise that is the same is no event");
-        assert_eq!((all[2].id.as_str(), all[2].sequence), ("evt_coordinator-1_desk-main_1_4", 3));
+        assert_eq!(all[2].sequence, 3);
         assert_eq!(all[2].timestamp, "2026-11-22T17:30:00Z");
         let Some(Data::OrderPromised(promised)) = &all[1].data else { panic!("{all:?}") };
         assert_eq!([&promised.parcels[0].units[0].item, &promised.waiting[0].item], ["MUG", "TEA"]);
@@ -432,6 +470,8 @@ mod tests {
         }
         assert_eq!(waiting(connection, 1, &[], 10).unwrap(), 2);
         assert_eq!(["web", "trade"].map(|channel| after(connection, 0, &[], channel, None, 10).unwrap().len()), [3, 0]);
+        connection.execute("UPDATE event SET fingerprint = NULL", params![]).unwrap();
+        assert_eq!(told(&[])[2].id, "evt_coordinator-1_desk-main_1_4", "an upgrade changes no id");
     }
 
     #[test]

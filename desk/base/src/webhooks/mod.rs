@@ -92,6 +92,7 @@ impl Capability for Webhooks {
             endpoints::OF_SHOPS,
             endpoints::OWNERS,
             log::AUDIENCES,
+            log::FINGERPRINTS,
         ]
     }
 

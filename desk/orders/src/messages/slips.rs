@@ -45,9 +45,9 @@ fn note(connection: &Connection, order_id: &str, line: u32, day: &str) -> Result
     }
     connection.upsert("backorder_day", &["order_id", "line"], columns! { order_id, line, day })?;
     let Some(previous_date) = before else { return Ok(()) };
+    let cause = format!("{line} {previous_date} {day}");
     let data = BackorderData { order_id: order_id.to_owned(), line, expected_date: day.to_owned(), previous_date };
-    let id = format!("evt_backorder_{}", stockmesh_service::request::new_request_id());
-    webhooks::tell(connection, order_id, &id, now_ms(), Data::OrderBackorderChanged(data))
+    webhooks::tell(connection, order_id, &cause, now_ms(), Data::OrderBackorderChanged(data))
 }
 
 async fn next_batch(desk: &Desk, after: &mut String) -> Result<Pace, Cause> {

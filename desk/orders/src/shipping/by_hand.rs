@@ -82,9 +82,8 @@ pub fn set_tracking(
     };
     tables::update(connection, &after)?;
     if (&before.carrier, &before.tracking, &before.url) != (&after.carrier, &after.tracking, &after.url) {
-        let (id, event) =
-            (format!("evt_parcel_{}_{}", after.number, now_ms()), super::tracking::event(&after, String::new()));
-        desk_base::webhooks::tell(connection, &after.order_id, &id, now_ms(), event)?;
+        let (now_ms, event) = (now_ms(), super::tracking::event(&after, String::new()));
+        desk_base::webhooks::tell(connection, &after.order_id, &now_ms.to_string(), now_ms, event)?;
     }
     let changes: [(&str, &dyn std::fmt::Display, &dyn std::fmt::Display); 2] =
         [("carrier", &before.carrier, &after.carrier), ("tracking", &before.tracking, &after.tracking)];

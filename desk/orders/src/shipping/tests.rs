@@ -246,10 +246,7 @@ async fn events_that_come_twice_and_late_change_nothing() {
     let kinds: Vec<_> = log.iter().map(|(kind, subject, _)| (kind.as_str(), subject.as_str())).collect();
     assert_eq!(kinds, [("shipment.tracked", "o-1"), ("shipment.delivered", "o-1")]);
     let last = <Event as prost::Message>::decode(log[1].2.as_slice()).unwrap();
-    assert_eq!(
-        (last.id.as_str(), last.timestamp.as_str()),
-        ("evt_parcel_1_delivered_1796810640000", "2026-12-09T10:04:00Z")
-    );
+    assert_eq!(last.timestamp, "2026-12-09T10:04:00Z");
     // The story of its order has it as well.
     let tracks = desk.read(|connection| super::tracks(connection, "o-1").unwrap()).await;
     assert_eq!(

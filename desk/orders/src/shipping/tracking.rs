@@ -63,8 +63,10 @@ pub fn hear(connection: &Connection, parcel: &Parcel, told: &Tracked, look_ms: i
         return Ok(());
     }
     let text = last.map(|scan| scan.text.clone()).unwrap_or_default();
-    let id = format!("evt_parcel_{}_{}_{}", parcel.number, delivery.word(), known.delivery_ms);
-    webhooks::tell(connection, &parcel.order_id, &id, known.delivery_ms, event(&known, text))
+    // Without a scan, the time is that of the question, which a restored desk asks again.
+    let scan_ms = last.map_or(0, |scan| scan.time_ms);
+    let cause = format!("{} {} {} {scan_ms}", parcel.node, parcel.shipment_id, delivery.word());
+    webhooks::tell(connection, &parcel.order_id, &cause, known.delivery_ms, event(&known, text))
 }
 
 pub(super) fn event(parcel: &Parcel, text: String) -> Data {
