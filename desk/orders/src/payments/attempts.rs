@@ -66,7 +66,8 @@ pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) ->
 }
 
 /// The provider's references and the keys of the order's other refunds. A refund may have been made although its answer has not arrived. Refunds
-/// at the provider that were recorded after the command's plan are left out, so that they stop it.
+/// at the provider that were recorded after the command's plan are left out, so that they stop it. A waiting refund may find a lost one of its cause,
+/// so that is listed too.
 fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<String>, StoreError> {
     if command.verb != Verb::Refund {
         return Ok(Vec::new());
@@ -74,7 +75,8 @@ fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<Strin
     let all = commands_of(connection, &command.order_id)?.into_iter();
     let others = all.filter(|other| other.verb == Verb::Refund && other.number != command.number);
     let others = others.filter(|other| other.key != AT_PROVIDER || other.number < command.number);
-    Ok(others.flat_map(|other| [other.reference, other.key]).filter(|known| !known.is_empty()).collect())
+    let cause = |other: &Command| if other.step == Step::Waiting { other.cause.clone() } else { String::new() };
+    Ok(others.flat_map(|other| [cause(&other), other.reference, other.key]).filter(|known| !known.is_empty()).collect())
 }
 
 /// Applies the answer to a command; `Err`: there is no answer, and the command is retried. For a capture, `now_ms` is when the provider made it.

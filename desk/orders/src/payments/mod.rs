@@ -439,7 +439,7 @@ impl Capability for Payments {
 
     fn assume_worst(&self, with: &Replay<'_>, since: &str) -> Result<(), kit::store::StoreError> {
         let text = format!(
-            "Compare orders, card payments and refunds since {since} with your shop, your payment provider and the drawers. Enter the missing ones"
+            "Compare orders, card payments, refunds and labels since {since} with your shop, your payment provider, your carrier and the drawers. Enter the missing ones"
         );
         kit::restore_log::checks::add(with.connection, "customers", &text)
     }

@@ -261,7 +261,7 @@ pub fn authorise(connection: &Connection, payment: &Payment) -> Result<(), Store
         step: Step::Waiting,
         now_ms: payment.created_ms,
     };
-    add_under(connection, &new, &authorisation_key(payment)?)
+    add_under(connection, &new, &authorisation_key(payment))
 }
 
 /// Stores an order's current exceptions.

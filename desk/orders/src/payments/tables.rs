@@ -263,15 +263,12 @@ pub fn fresh_key() -> Result<String, StoreError> {
     random::<16>().map(|key| hex(&key)).map_err(|error| damaged(&error.to_string()))
 }
 
-/// Idempotency key of an authorisation. The desk re-authorises some cards on its own, and may do so a second time after a restore from a backup. The
-/// key is then the same, so the provider recognises the payment.
-pub fn authorisation_key(payment: &Payment) -> Result<String, StoreError> {
-    if !payment.is_reusable() {
-        return fresh_key();
-    }
+/// Idempotency key of an authorisation. After a restore, a shop may repeat a payment, and the desk a renewal. The key is then the same, so the
+/// provider recognises the payment.
+pub fn authorisation_key(payment: &Payment) -> String {
     let Payment { payment_id, order_id, method, customer, currency_code, amounts, .. } = payment;
     let about = [order_id, payment_id, customer, method, currency_code, &amounts.asked_minor.to_string()];
-    Ok(hex(digest(&SHA256, about.map(String::as_str).join("\n").as_bytes()).as_ref()))
+    hex(digest(&SHA256, about.map(String::as_str).join("\n").as_bytes()).as_ref())
 }
 
 /// Makes a restore that loses this refund name its order in a check.

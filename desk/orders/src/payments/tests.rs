@@ -442,6 +442,20 @@ async fn a_restored_desk_finds_the_payment_that_it_forgot() {
     assert_eq!(captured(&shop), (5_000, vec![2_500, 2_500]));
 }
 
+#[tokio::test]
+async fn a_payment_that_a_shop_repeats_after_a_restore_is_charged_once() {
+    let (small, stripe, _stop) = open().await;
+    for mut shop in [Shop::new(), Shop::new()] {
+        shop.tell(placed("o-1", PaymentTerms::Prepaid));
+        shop.pay("p-1", "o-1", Kind::Card, "pm_card", "stripe", 5_000);
+        // A guest's card, which the desk can't charge again by itself.
+        shop.connection().execute_batch("DELETE FROM payment_command; UPDATE payment SET customer = ''").unwrap();
+        authorise(shop.connection(), &tables::find(shop.connection(), "p-1").unwrap().unwrap()).unwrap();
+        shop.work(&stripe).await;
+        assert_eq!((shop.figures("o-1")[2], small.lock().unwrap().intents.len()), (5_000, 1));
+    }
+}
+
 /// Two units cost 0.20 each, and Stripe captures no less than 0.30. The second unit ships too, or is cancelled.
 #[tokio::test]
 async fn a_rejected_capture_waits_for_the_next_parcel_and_is_never_authorised_again() {

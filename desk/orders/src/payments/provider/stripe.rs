@@ -293,7 +293,13 @@ impl Stripe {
         if amount == 0 {
             return Ok(Outcome::Refunded { reference: String::new(), minor: command.amount_minor });
         }
-        let refunds = self.foreign(&payment.reference, &listed, theirs(code, payment.amounts.captured_minor)).await?;
+        // A restore may have lost a refund with its grant, which a person then gives again under another name.
+        let is_forgotten = |one: &Refund| {
+            let names = [&one.id, &one.metadata.command, &one.metadata.cause];
+            !one.metadata.cause.is_empty() && !names.iter().any(|name| task.refunds.contains(name))
+        };
+        let captured = theirs(code, payment.amounts.captured_minor);
+        let refunds = self.foreign(&payment.reference, &listed, captured, is_forgotten).await?;
         if refunds.iter().any(|refund| !task.refunds.contains(&refund.reference)) {
             return Ok(Outcome::Overtaken { refunds });
         }
@@ -491,7 +497,7 @@ impl PaymentProvider for Stripe {
         let mut refunds = Vec::new();
         if object == "refund" {
             let listed = self.refunds(&reference).await.map_err(later)?.unwrap_or_default();
-            refunds = self.foreign(&reference, &listed, None).await.map_err(later)?;
+            refunds = self.foreign(&reference, &listed, None, |_| false).await.map_err(later)?;
         }
         let (has_ended, is_captured) = (kind == "payment_intent.canceled", kind == "payment_intent.succeeded");
         Ok(Some(News { reference, disputes, has_ended, is_captured, refunds, failed_refund }))

@@ -30,14 +30,17 @@ impl Stripe {
         self.get(&path, &[]).await?.map_err(|Refusal { why }| why)
     }
 
-    /// The foreign ones among a payment's refunds. `captured`: its captures in Stripe's units, where the caller knows them.
+    /// The foreign ones among a payment's refunds, and the forgotten. `captured`: its captures in Stripe's units, where the caller knows them.
     pub(super) async fn foreign(
         &self,
         reference: &str,
         refunds: &[Refund],
         captured: Option<i64>,
+        is_forgotten: impl Fn(&Refund) -> bool,
     ) -> Result<Vec<ProviderRefund>, String> {
-        let is_foreign = |one: &&Refund| one.metadata.command.is_empty() && !has_failed(one.status.as_deref());
+        let is_foreign = |one: &&Refund| {
+            (one.metadata.command.is_empty() || is_forgotten(one)) && !has_failed(one.status.as_deref())
+        };
         let foreign: Vec<&Refund> = refunds.iter().filter(is_foreign).collect();
         if foreign.is_empty() {
             return Ok(Vec::new());

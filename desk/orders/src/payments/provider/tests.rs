@@ -149,6 +149,10 @@ async fn a_restored_desk_finds_what_it_had_done() {
     let refunds = vec!["key-3".to_owned(), "re_2".to_owned()];
     let task = Task { command: command(15, Verb::Refund, 400), refunds, ..task };
     assert_eq!(stripe.carry_out(&task).await, Ok(Outcome::Refunded { reference: "re_3".to_owned(), minor: 400 }));
+    // The grant of the third is lost too, and a person gives it again.
+    let command = Command { cause: "refund r-2".to_owned(), ..command(17, Verb::Refund, 50) };
+    let Ok(Outcome::Overtaken { refunds }) = stripe.carry_out(&Task { command, ..task }).await else { panic!("paid") };
+    assert_eq!(refunds.iter().map(|one| (&*one.reference, one.minor)).collect::<Vec<_>>(), [("re_3", 400)]);
 }
 
 #[tokio::test]
