@@ -1,7 +1,8 @@
 //! Mails invoices, credit notes and reminders, each once, with PDF and XML.
 //!
 //! The desk follows finance's documents by number. A customer without billing details first gets those that were typed for the order. A guest's
-//! under another name stay with that order. A mail whose outcome is unknown is sent again under the same Message-ID.
+//! under another name stay with that order. A mail whose outcome is unknown is sent again under the same Message-ID, but not after a
+//! restore. Its row in `invoice_mail` has the time 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use desk_orders::customers;
 use desk_orders::orders::shop_sync::marketplace;
 use kit::Desk;
 use kit::jobs::{Cause, Next, Pace, Queue, Task};
-use kit::store::{Connection, StoreError, from_row, params};
+use kit::restore_log::{Origin, checks};
+use kit::store::{Connection, StoreError, columns, from_row, params};
 use kit::web::service_client::refusal;
 use maud::html;
 use serde::{Deserialize, Serialize};
@@ -39,6 +41,8 @@ CREATE TABLE invoice_mail (id TEXT PRIMARY KEY, sent_ms INTEGER NOT NULL) STRICT
 
 const INTERVAL: Duration = Duration::from_secs(5);
 const RETRY: Backoff = Backoff::constant(30_000);
+/// Time in which a queued job is taken as committed.
+const COMMITTED_MS: i64 = 1_000;
 const PAGE_SIZE: i32 = 200;
 /// Follows an entity's name in the cursor of its credit notes.
 const OF_CREDIT_NOTES: &str = " credit notes";
@@ -67,7 +71,12 @@ pub struct Reminder {
 /// A mail to be sent. The key of its job is its id in `invoice_mail`.
 #[derive(Serialize, Deserialize)]
 enum Letter {
-    Document { entity: String, number: u64 },
+    Document {
+        entity: String,
+        number: u64,
+        #[serde(default)]
+        queued_ms: i64,
+    },
     Reminder(Reminder),
 }
 
@@ -89,7 +98,27 @@ macro_rules! billing {
 }
 
 fn was_sent(connection: &Connection, key: &str) -> Result<bool, StoreError> {
-    connection.exists("SELECT 1 FROM invoice_mail WHERE id = ?1", params![key])
+    connection.exists("SELECT 1 FROM invoice_mail WHERE id = ?1 AND sent_ms > 0", params![key])
+}
+
+/// Holds back the mails that may have gone out before a restore. The whole log tells which ones had begun.
+pub fn hold_unsure(connection: &Connection, origin: Origin) -> Result<(), StoreError> {
+    let mut held = Vec::new();
+    for (key, letter) in queue().all(connection)? {
+        let sent_ms: Option<i64> =
+            connection.optional("SELECT sent_ms FROM invoice_mail WHERE id = ?1", params![key])?;
+        if sent_ms.map_or(origin != Origin::WholeLog, |sent_ms| sent_ms == 0) {
+            queue().cancel(connection, &key)?;
+            held.push(match letter {
+                Letter::Document { entity, number, .. } if number > CREDIT_NOTES_AFTER => {
+                    format!("credit note {} of {entity}", number - CREDIT_NOTES_AFTER)
+                }
+                Letter::Document { entity, number, .. } => format!("invoice {number} of {entity}"),
+                Letter::Reminder(of) => format!("reminder of {}", of.invoices.first().map_or("", |one| &one.id)),
+            });
+        }
+    }
+    checks::add_unsure(connection, "These mails", &held)
 }
 
 /// The ids of those documents that were mailed.
@@ -192,7 +221,8 @@ async fn follow(desk: &Arc<Desk>) -> Result<Pace, Cause> {
         desk.writer.run(move |connection: &Connection| {
             let entity = series.trim_end_matches(OF_CREDIT_NOTES).to_owned();
             for number in due {
-                queue().enqueue(connection, &document_key(&entity, number), &Letter::Document { entity: entity.clone(), number })?;
+                let letter = Letter::Document { entity: entity.clone(), number, queued_ms: now_ms() };
+                queue().enqueue(connection, &document_key(&entity, number), &letter)?;
             }
             let sql = "INSERT INTO invoice_cursor VALUES (?1, ?2) ON CONFLICT (entity) DO UPDATE SET number = excluded.number";
             Ok(connection.execute(sql, params![series, number])?)
@@ -267,7 +297,7 @@ async fn recipient(desk: &Arc<Desk>, customer: &str, order_id: &str) -> Result<O
 async fn compose(desk: &Desk, letter: &Letter, shop: String) -> Result<(String, Vec<String>, Vec<Attachment>), Reject> {
     let locale = desk.locale();
     match letter {
-        Letter::Document { entity, number } => {
+        Letter::Document { entity, number, .. } => {
             let (answer, files) = files(desk, entity, *number).await?;
             let (bill, issuer) = (answer.bill.unwrap_or_default(), answer.issuer.unwrap_or_default());
             let mut lines =
@@ -310,7 +340,7 @@ async fn compose(desk: &Desk, letter: &Letter, shop: String) -> Result<(String, 
 async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Cause> {
     let (customer, order_id) = match &letter {
         Letter::Reminder(reminder) => (reminder.customer.clone(), String::new()),
-        Letter::Document { entity, number } => {
+        Letter::Document { entity, number, .. } => {
             let bill = match billing!(
                 desk,
                 get_bill,
@@ -340,9 +370,17 @@ async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Caus
     let draft = Draft { name: &to.name, address: &to.email, subject: &subject, plain, html, id, written_ms: now_ms() };
     // No retry mends an address. The order's page shows that the document was not mailed.
     let Ok(message) = mail.form_with(&draft, "", files) else { return Ok(Next::Done) };
+    // A restored desk that lacked the job would queue it again.
+    if let Letter::Document { queued_ms, .. } = letter {
+        desk.writer.copied(queued_ms + COMMITTED_MS).await;
+    }
+    let note = |sent_ms: i64| {
+        let id = key.clone();
+        desk.writer.run(move |connection| Ok(connection.upsert("invoice_mail", &["id"], columns! { id, sent_ms })?))
+    };
+    note(0).await?;
     mail.send_now(&message).await?;
-    let sql = "INSERT INTO invoice_mail VALUES (?1, ?2) ON CONFLICT DO NOTHING";
-    desk.writer.run(move |connection: &Connection| Ok(connection.execute(sql, params![key, now_ms()])?)).await?;
+    note(now_ms()).await?;
     Ok(Next::Done)
 }
 
@@ -354,4 +392,25 @@ pub fn tasks(desk: &Arc<Desk>) -> Vec<Task> {
             send(Arc::clone(&shared), job.key, letter)
         }),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restore_holds_back_the_invoices_that_may_have_gone_out() {
+        for (origin, named) in [(Origin::WholeLog, ": invoice 1 of A"), (Origin::Until(5), ", invoice 2 of A")] {
+            let file = kit::testing::History::of(&[&super::super::Invoices], "");
+            let connection = &file.open();
+            for number in [1, 2] {
+                let letter = Letter::Document { entity: "A".to_owned(), number, queued_ms: 0 };
+                queue().enqueue(connection, &document_key("A", number), &letter).unwrap();
+            }
+            connection.insert("invoice_mail", columns! { id: document_key("A", 1), sent_ms: 0_i64 }).unwrap();
+            hold_unsure(connection, origin).unwrap();
+            assert_eq!(queue().all(connection).unwrap().len(), usize::from(origin == Origin::WholeLog));
+            assert!(checks::open(connection, 9).unwrap()[0].text.ends_with(named));
+        }
+    }
 }

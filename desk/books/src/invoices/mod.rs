@@ -16,6 +16,8 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 use desk_orders::orders::pages::OrderInvoicesSlot;
+use kit::restore_log::Origin;
+use kit::store::{Connection, StoreError};
 use kit::web::Search;
 use kit::web::request::Visitor;
 use kit::web::{Filling, Slot};
@@ -49,6 +51,10 @@ impl Capability for Invoices {
 
     fn fills_itself(&self) -> bool {
         true
+    }
+
+    fn restored(&self, connection: &Connection, origin: Origin) -> Result<(), StoreError> {
+        mail::hold_unsure(connection, origin)
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<kit::jobs::Task> {

@@ -60,6 +60,15 @@ impl<P: Serialize> Queue<P> {
         connection.execute("DELETE FROM job WHERE name = ?1 AND key = ?2", params![self.name, key])
     }
 
+    /// The keys and payloads of all jobs, oldest first.
+    pub fn all(&self, connection: &Connection) -> Result<Vec<(String, P)>, StoreError>
+    where
+        P: serde::de::DeserializeOwned,
+    {
+        let jobs: Vec<Job> = connection.all("SELECT * FROM job WHERE name = ?1 ORDER BY id", params![self.name])?;
+        Ok(jobs.into_iter().filter_map(|job| Some((job.key, serde_json::from_str(&job.payload).ok()?))).collect())
+    }
+
     /// The oldest job of a key.
     pub fn first(&self, connection: &Connection, key: &str) -> Result<Option<Job>, StoreError> {
         connection

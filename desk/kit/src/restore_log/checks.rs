@@ -16,6 +16,14 @@ pub fn add(connection: &Connection, kind: &str, text: &str) -> Result<(), StoreE
     connection.insert("restore_check", columns! { kind, text, time_ms: now_ms() })
 }
 
+/// Asks for checks of mails that a restored desk holds back, because they may have gone out.
+pub fn add_unsure(connection: &Connection, what: &str, names: &[String]) -> Result<(), StoreError> {
+    let advice = format!("{what} may not have gone out. Send those that are missing");
+    names
+        .chunks(super::replay::NAMED)
+        .try_for_each(|some| add(connection, SENT, &format!("{advice}: {}", some.join(", "))))
+}
+
 /// The checks that nobody has made, oldest first.
 pub fn open(connection: &Connection, limit: usize) -> Result<Vec<RestoreCheck>, StoreError> {
     connection.all("SELECT * FROM restore_check WHERE checked_by = '' ORDER BY number LIMIT ?1", params![limit])

@@ -1,7 +1,7 @@
 //! Writes and sends messages, in the background.
 //!
 //! Mails go in turns: all are formed with one read, sent over several connections, and their outcomes stored together. After a crash, the
-//! mails of the last half second go twice, under the same Message-ID.
+//! mails of the last half second go twice, under the same Message-ID. After a restore, a person decides.
 
 use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -102,6 +102,11 @@ async fn store(desk: &Desk, unstored: &mut Vec<Tried>) -> Result<(), Reject> {
 async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow], tried: &mut Vec<Tried>) -> Result<usize, Reject> {
     let (desk, ready) = (&stories.desk, form_all(stories, mail, rows, tried).await?);
     let (formed, outcomes, mut count) = (Instant::now(), Mutex::default(), tried.len());
+    let set_sending = |is_sending| {
+        let numbers: Vec<u64> = ready.iter().map(|(row, _)| row.number).collect();
+        desk.writer.run(move |connection| Ok(tables::set_sending(connection, &numbers, is_sending)?))
+    };
+    set_sending(true).await?;
     let connections =
         ready.chunks(TURN.div_ceil(CONNECTIONS)).map(|mails| deliver(desk, mail, mails, formed, &outcomes));
     let mut connections = pin!(futures::future::join_all(connections));
@@ -116,6 +121,9 @@ async fn send(stories: &Stories, mail: &Mail, rows: &[MessageRow], tried: &mut V
             break stored.map(|()| refusals)?;
         }
     };
+    if count < rows.len() {
+        set_sending(false).await?;
+    }
     if let Some(why) = refusals.into_iter().flatten().find(|why| why.contains(NEEDS_PERSON)) {
         desk.writer.run(move |connection| Ok(tables::hold(connection, &why)?)).await?;
     }

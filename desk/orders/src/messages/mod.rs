@@ -71,7 +71,7 @@ impl Capability for Messages {
     }
 
     fn migrations(&self) -> &'static [&'static str] {
-        &[tables::MIGRATION, backorders::MIGRATION, slips::MIGRATION]
+        &[tables::MIGRATION, backorders::MIGRATION, slips::MIGRATION, tables::SENDING]
     }
 
     fn restored(&self, connection: &Connection, origin: kit::restore_log::Origin) -> Result<(), StoreError> {

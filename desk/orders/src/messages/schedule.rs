@@ -108,25 +108,20 @@ fn look_at(
     Ok(due(&facts, &written, &terms))
 }
 
-/// Goes on from a restored state that is later than the backup's. Mails that were due in its lost seconds may have gone out, so a person decides.
+/// Goes on from a restored state that is later than the backup's. Mails that were under way, or due in its lost seconds, may have gone out, so a
+/// person decides.
 pub fn resume(connection: &Connection, origin: Origin) -> Result<(), StoreError> {
     let (Some(head), file) = (tables::head(connection)?, file_name(connection)?) else { return Ok(()) };
-    let head = match origin {
+    let (due_ms, head) = match origin {
         Origin::Backup => return Ok(()),
-        Origin::Until(time_ms) => {
-            let due_ms = if time_ms == 0 { now_ms() } else { time_ms + LOST_MS };
-            let sql =
-                "SELECT DISTINCT order_id FROM message WHERE state = 'waiting' AND next_ms <= ?1 ORDER BY order_id";
-            let orders: Vec<String> = connection.all(sql, params![due_ms])?;
-            for some in orders.chunks(ORDERS) {
-                let advice = "Mails about these orders may not have gone out. Repeat those that are missing";
-                checks::add(connection, checks::SENT, &format!("{advice}: {}", some.join(", ")))?;
-            }
-            tables::drop_waiting(connection, DROPPED, now_ms(), due_ms)?;
-            Head { fact: tables::last_fact(connection)?, file, since_ms: now_ms() }
-        }
-        Origin::WholeLog => Head { file, ..head },
+        Origin::Until(time_ms) => (
+            if time_ms == 0 { now_ms() } else { time_ms + LOST_MS },
+            Head { fact: tables::last_fact(connection)?, file, since_ms: now_ms() },
+        ),
+        Origin::WholeLog => (i64::MIN, Head { file, ..head }),
     };
+    let orders = tables::drop_waiting(connection, DROPPED, now_ms(), due_ms)?;
+    checks::add_unsure(connection, "Mails about these orders", &orders)?;
     tables::put_head(connection, &head)
 }
 
@@ -210,9 +205,14 @@ mod tests {
         let mail = Written { waits: true, kind: Kind::ALL[0], about: String::new(), days: String::new() };
         tables::add(connection, "o-1", &mail, 0).unwrap();
         let settings = serde_json::from_value(serde_json::json!({"from": "shop@example.com"})).unwrap();
-        for (origin, waiting) in
-            [(Origin::WholeLog, 1), (Origin::Until(5), 1), (Origin::Until(LOST_MS), 0), (Origin::Backup, 0)]
-        {
+        for (origin, is_sending, waiting, named) in [
+            (Origin::WholeLog, false, 1, 0),
+            (Origin::Until(5), false, 1, 0),
+            (Origin::WholeLog, true, 0, 1),
+            (Origin::Until(LOST_MS), false, 0, 2),
+            (Origin::Backup, false, 0, 2),
+        ] {
+            tables::set_sending(connection, &[1], is_sending).unwrap();
             connection.execute("UPDATE message SET state = 'waiting', next_ms = ?1", params![2 * LOST_MS]).unwrap();
             tables::put_head(connection, &Head { fact: 0, file: "before a restore".to_owned(), since_ms: 0 }).unwrap();
             resume(connection, origin).unwrap();
@@ -220,6 +220,7 @@ mod tests {
                 store(connection, &keys, &pass, 1).unwrap();
             }
             assert_eq!(tables::waiting(connection).unwrap(), waiting);
+            assert_eq!(checks::open(connection, 9).unwrap().len(), named);
             let skips_earlier_events = tables::head(connection).unwrap().unwrap().since_ms > 0;
             assert_eq!(skips_earlier_events, origin != Origin::WholeLog);
         }

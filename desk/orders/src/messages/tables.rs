@@ -49,6 +49,11 @@ CREATE TABLE message_head (
 ) STRICT;
 ";
 
+pub const SENDING: &str = "
+-- 1: its try has begun, and has no outcome yet.
+ALTER TABLE message ADD COLUMN is_sending INTEGER NOT NULL DEFAULT 0;
+";
+
 /// States of a message.
 pub const WAITING: &str = "waiting";
 pub const SENT: &str = "sent";
@@ -170,8 +175,9 @@ pub fn list(
 /// Stores a message's outcome, unless someone asked to resend the message meanwhile.
 pub fn note(connection: &Connection, before: &MessageRow, after: &MessageRow) -> Result<(), StoreError> {
     let MessageRow { state, tries, next_ms, ended_ms, trouble, .. } = after;
-    let row =
-        columns! { number: before.number, created_ms: before.created_ms, state, tries, next_ms, ended_ms, trouble };
+    let row = columns! {
+        number: before.number, created_ms: before.created_ms, state, tries, next_ms, ended_ms, trouble, is_sending: false,
+    };
     connection.update("message", &["number", "created_ms"], row)
 }
 
@@ -180,11 +186,17 @@ pub fn hold(connection: &Connection, why: &str) -> Result<(), StoreError> {
     connection.execute("UPDATE message SET trouble = ?1 WHERE state = 'waiting' AND trouble <> ?1", params![why])
 }
 
-/// Gives up the queued messages that are due by a time.
-pub fn drop_waiting(connection: &Connection, why: &str, now_ms: i64, due_ms: i64) -> Result<(), StoreError> {
-    let sql = "UPDATE message SET state = 'late', trouble = ?1, ended_ms = ?2, next_ms = 0 \
-               WHERE state = 'waiting' AND next_ms <= ?3";
-    connection.execute(sql, params![why, now_ms, due_ms])
+/// Notes whether the tries of these messages are under way.
+pub fn set_sending(connection: &Connection, numbers: &[u64], is_sending: bool) -> Result<(), StoreError> {
+    numbers.iter().try_for_each(|number| connection.update("message", &["number"], columns! { number, is_sending }))
+}
+
+/// Gives up the queued messages that are under way, or due by a time. Returns their orders.
+pub fn drop_waiting(connection: &Connection, why: &str, now_ms: i64, due_ms: i64) -> Result<Vec<String>, StoreError> {
+    let sql = "UPDATE message SET state = 'late', trouble = ?1, ended_ms = ?2, next_ms = 0, is_sending = 0 \
+               WHERE state = 'waiting' AND (is_sending = 1 OR next_ms <= ?3) RETURNING order_id";
+    let orders: Vec<String> = connection.all(sql, params![why, now_ms, due_ms])?;
+    Ok(std::collections::BTreeSet::from_iter(orders).into_iter().collect())
 }
 
 /// Queues a message for resending under a new identity, because mail programs would hide a duplicate.

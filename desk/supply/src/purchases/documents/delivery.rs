@@ -60,7 +60,7 @@ async fn run(desk: Arc<Desk>, order_id: String) -> Result<Next, Cause> {
         Ok(Some((dispatch, Route::of(connection, &with, &order)?)))
     };
     let Some((dispatch, route)) = desk.writer.run(begin).await? else { return Ok(Next::Done) };
-    // A restored desk that knows the dispatch sends it under the same id, if at all.
+    // A restored desk that knows the dispatch holds it back.
     desk.writer.copied(now_ms()).await;
     let outcome = match &route {
         Route::Mail(address) => mail(&desk, &document, &dispatch, address).await,

@@ -1,6 +1,6 @@
 //! Dispatches: each sending of a revision of an order. Only an order's latest dispatch is delivered, so an old revision never follows a newer one.
 
-use kit::restore_log;
+use kit::restore_log::{self, Origin};
 use std::fmt::Display;
 use std::sync::Arc;
 use stockmesh_desk_core::purchases::total_minor;
@@ -303,6 +303,21 @@ pub fn follow(connection: &Connection, desk: &Desk, ChangedOrder { id, changed }
     Ok(connection.execute("UPDATE purchase_dispatch_cursor SET changed = ?1", params![changed])?)
 }
 
+/// Holds back the dispatches that may have gone out before a restore. The whole log tells which ones had begun.
+pub fn hold_unsure(connection: &Connection, origin: Origin) -> Result<(), StoreError> {
+    let mut held = Vec::new();
+    for (order_id, ()) in queue().all(connection)? {
+        let Some(last) = latest(connection, &order_id)?.filter(|last| last.sent_ms == 0) else { continue };
+        let has_begun = "SELECT 1 FROM purchase_dispatch WHERE request_id = ?1 AND body IS NOT NULL";
+        if origin != Origin::WholeLog || connection.exists(has_begun, params![last.request_id])? {
+            queue().cancel(connection, &order_id)?;
+            last.fail(connection, &order_id, say::MAY_HAVE_GONE)?;
+            held.push(order_id);
+        }
+    }
+    restore_log::checks::add_unsure(connection, "These purchase orders", &held)
+}
+
 pub fn problems(connection: &Connection, limit: usize) -> Result<Vec<Problem>, StoreError> {
     let sql = "SELECT order_id, failure, created_ms FROM purchase_dispatch INDEXED BY purchase_dispatch_failed \
                WHERE failure <> '' ORDER BY created_ms LIMIT ?1";
@@ -313,4 +328,28 @@ pub fn problems(connection: &Connection, limit: usize) -> Result<Vec<Problem>, S
             row.get("created_ms")?,
         ))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restore_holds_back_the_orders_that_may_have_gone_out() {
+        for (origin, waiting) in [(Origin::WholeLog, 1), (Origin::Until(5), 0)] {
+            let dir = tempfile::tempdir().unwrap();
+            let store = kit::store::Store::open(dir.path(), "main", crate::CAPABILITIES).unwrap();
+            let connection = store.connection();
+            for (order_id, body) in [("PO-1", Some(vec![1_u8])), ("PO-2", None)] {
+                let sql = "INSERT INTO purchase_dispatch (order_id, number, request_id, revision, sender, by_hand, control, message, \
+                           created_ms, body) VALUES (?1, 1, ?1, 1, 'user/ann', 0, 0, '', 0, ?2)";
+                connection.execute(sql, params![order_id, body]).unwrap();
+                queue().enqueue(connection, order_id, &()).unwrap();
+            }
+            hold_unsure(connection, origin).unwrap();
+            assert_eq!(queue().all(connection).unwrap().len(), waiting);
+            assert_eq!(problems(connection, 9).unwrap().len(), 2 - waiting);
+            assert!(restore_log::checks::open(connection, 9).unwrap()[0].text.contains(": PO-1"));
+        }
+    }
 }

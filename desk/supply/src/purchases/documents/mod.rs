@@ -16,7 +16,7 @@ mod pages;
 mod pdf;
 pub(crate) mod texts;
 
-use kit::restore_log::{Entry, Missing, Replay};
+use kit::restore_log::{Entry, Missing, Origin, Replay};
 use std::sync::Arc;
 
 use axum::Router;
@@ -83,6 +83,10 @@ impl Capability for PurchaseDocuments {
 
     fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {
         Ok(links::replay(with.connection, entry)?)
+    }
+
+    fn restored(&self, connection: &Connection, origin: Origin) -> Result<(), StoreError> {
+        dispatches::hold_unsure(connection, origin)
     }
 
     fn missing(&self, connection: &Connection, since_ms: i64, until_ms: i64) -> Result<Option<Missing>, StoreError> {

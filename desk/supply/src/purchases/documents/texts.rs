@@ -51,6 +51,8 @@ pub const NOT_APPROVED: &str = "the supplier is blocked or not approved";
 pub const NOT_PLACED: &str = "only an order that is approved and placed can be sent";
 pub const CHANGED_SINCE: &str = "the order has changed since you opened it: check it again";
 pub const ROUTE_CHANGED: &str = "the supplier now gets orders in a folder: send it again";
+pub const MAY_HAVE_GONE: &str =
+    "it may have gone out before the restore. Ask them, then send it again or mark it as sent";
 pub const REQUEST_REUSED: &str = "this request id has sent another order";
 pub const NO_ACTION: &str = "choose one of the buttons";
 pub const NO_FORMAT: &str = "the format is none of pdf, csv and ubl";
