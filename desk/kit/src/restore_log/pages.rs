@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -61,9 +62,17 @@ pub(super) struct Note {
     pub run: u64,
     pub number: u64,
     pub position: Position,
+    /// The [`stamp`] of the desk's file at a clean stop, when it had just what the log has; empty: there was none.
+    #[serde(default)]
+    pub stopped: String,
 }
 
-fn note(dir: &Path) -> Option<Note> {
+/// Changes with every write to a file.
+pub(super) fn stamp(about: &fs::Metadata) -> String {
+    format!("{} {} {}.{}", about.ino(), about.len(), about.ctime(), about.ctime_nsec())
+}
+
+pub(super) fn note(dir: &Path) -> Option<Note> {
     serde_json::from_slice(&fs::read(dir.join(WHOLE)).ok()?).ok()
 }
 

@@ -44,6 +44,8 @@ impl Office {
 
     async fn working(&self, work: impl AsyncFnOnce(&Writer)) {
         let (store, config) = (Store::of(&self.config).unwrap(), &self.config);
+        // A start writes before anything records it.
+        store.connection().execute_batch("CREATE TABLE IF NOT EXISTS start (n); INSERT INTO start VALUES (1)").unwrap();
         let keys = Keys::open(&config.key_file()).unwrap();
         let recorder = Recorder::start(store.connection(), config, &keys, Arc::clone(&self.trouble)).unwrap();
         let changes = Arc::new(Changes::new(&config.data_dir));
@@ -99,6 +101,23 @@ async fn every_commit_comes_back_while_an_erasure_renews_the_base_and_deletes_th
     let before = office.toys();
     assert_eq!(office.restore().unwrap(), Origin::WholeLog);
     assert!(office.toys() == before);
+}
+
+#[tokio::test]
+async fn a_clean_restart_needs_no_new_base_unless_another_program_has_changed_the_file() {
+    for is_changed in [false, true] {
+        let office = Office::new();
+        office.working(async |writer| run(writer, "INSERT INTO toy VALUES (1, 'a')").await).await;
+        if is_changed {
+            Store::of(&office.config).unwrap().connection().execute_batch("DELETE FROM toy").unwrap();
+        }
+        office.working(async |writer| run(writer, "INSERT INTO toy VALUES (2, 'b')").await).await;
+        fs::remove_file(office.newest(BASE)).unwrap();
+        assert_eq!(office.restore().unwrap() == Origin::WholeLog, !is_changed);
+        let starts: usize =
+            open_reader(&office.config.data_dir).unwrap().one("SELECT count(*) FROM start", params![]).unwrap();
+        assert_eq!([office.toys().len(), starts], [if is_changed { 1 } else { 2 }; 2]);
+    }
 }
 
 #[tokio::test]

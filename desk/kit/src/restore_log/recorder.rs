@@ -2,11 +2,12 @@
 //!
 //! | in `desk-pages` | content |
 //! |---|---|
-//! | `N.rounds` | a round for each commit, with the bytes that it changed. It continues the file before it, unless the desk has started in between |
+//! | `N.rounds` | a round for each commit, with the bytes that it changed. It continues the file before it, unless that has broken off |
 //! | `N.base` | the whole file, read while commits go on. Its end names the round from which it is consistent |
 //! | `N.first` | nothing: the generation begins a run, so no earlier base fits its rounds |
 //! | `whole` | the [`Note`] |
 //!
+//! A start continues the run if the desk's file is as a clean stop left it. All that any program has changed since is then in SQLite's WAL.
 //! A thread syncs the rounds, writes bases, and deletes what the newest base replaces. If the log can't be written, the desk goes on without it.
 //! Must not know: any table.
 
@@ -14,7 +15,7 @@ use std::collections::HashMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -23,7 +24,7 @@ use std::time::{Duration, Instant};
 use stockmesh_service::clock::now_ms;
 
 use super::files::{WHOLE, io as io_error};
-use super::pages::{BASE, FIRST, Note, ROUNDS, boot, generations, path_of, position};
+use super::pages::{BASE, FIRST, Note, ROUNDS, boot, generations, note, path_of, position, stamp};
 use crate::config::Config;
 use crate::keys::Keys;
 use crate::standby::{BLOCK, End, RoundWriter, read_block};
@@ -63,6 +64,10 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub(crate) struct Tail {
     /// `None`: the run has broken off.
     rounds: Option<RoundWriter>,
+    /// Whether a base fits the run.
+    has_base: bool,
+    /// The run is that of the last start, and lacks the WAL.
+    pub(crate) is_continued: bool,
     failure: Option<io::Error>,
     note: Note,
     note_file: File,
@@ -166,7 +171,7 @@ struct Keeper {
     keys: Keys,
     tail: Arc<Mutex<Tail>>,
     copier: Copier,
-    /// `None`: the run has none yet.
+    /// `None`: none was written since the start or the break of the run.
     base: Option<Base>,
     synced_number: u64,
     stop: mpsc::Receiver<()>,
@@ -193,6 +198,10 @@ impl Keeper {
         if self.sync().is_ok() {
             let mut tail = locked(&self.tail);
             tail.note.boot.clear();
+            let has_all = tail.rounds.is_some() && tail.has_base && !tail.is_continued;
+            if has_all && self.copier.has_flushed(&mut None).unwrap_or(false) {
+                tail.note.stopped = self.copier.file().metadata().map(|about| stamp(&about)).unwrap_or_default();
+            }
             // Without it, the log counts as whole only until the machine restarts.
             let _ = tail.save_note().and_then(|()| tail.note_file.sync_data());
         }
@@ -247,8 +256,7 @@ impl Keeper {
         if disk.blocks_available() * disk.fragment_size() < self.copier.file().metadata()?.len() + RESERVE_BYTES {
             return Err(io::Error::other("its disk has no room for a copy of the desk's file"));
         }
-        let newest = generations(&self.dir)?.last().map_or(0, |last| last + 1);
-        let generation = newest.max(now_ms().unsigned_abs());
+        let generation = next_generation(&self.dir)?;
         let partial = path_of(&self.dir, generation, BASE).with_added_extension("partial");
         let written = self.roll(generation).and_then(|erased_bytes| {
             let file_bytes = self.write_base(RoundWriter::create(&partial, &self.keys)?)?;
@@ -259,12 +267,13 @@ impl Keeper {
         if written.is_err() {
             let _ = fs::remove_file(&partial);
             // Rounds without a base would only fill the disk.
-            if self.base.is_none() {
+            if !locked(&self.tail).has_base {
                 locked(&self.tail).rounds = None;
                 let _ = remove_generation(&self.dir, generation);
             }
         }
         self.base = Some(written?);
+        locked(&self.tail).has_base = true;
         Ok(())
     }
 
@@ -277,7 +286,7 @@ impl Keeper {
         let mut tail = locked(&self.tail);
         let before = tail.rounds.replace(rounds);
         if before.is_none() {
-            (self.base, tail.cache, tail.note.run) = (None, Default::default(), generation);
+            (self.base, tail.has_base, tail.cache, tail.note.run) = (None, false, Default::default(), generation);
         }
         // An empty round links the file to the one before.
         let linked = tail.end_round(0).and_then(|()| tail.save_note());
@@ -315,7 +324,11 @@ impl Keeper {
     }
 }
 
-fn remove_generation(dir: &std::path::Path, generation: u64) -> io::Result<()> {
+fn next_generation(dir: &Path) -> io::Result<u64> {
+    Ok(generations(dir)?.last().map_or(0, |last| last + 1).max(now_ms().unsigned_abs()))
+}
+
+fn remove_generation(dir: &Path, generation: u64) -> io::Result<()> {
     let files = [BASE, "base.partial", ROUNDS, FIRST].map(|ending| path_of(dir, generation, ending));
     files.iter().filter(|file| file.exists()).try_for_each(fs::remove_file)
 }
@@ -328,7 +341,7 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// Begins a run: programs that record nothing may have changed the file since the last.
+    /// Continues the run, or begins one: after a crash, or if a program that records nothing has changed the file.
     pub(crate) fn start(
         writer: &Connection,
         config: &Config,
@@ -338,10 +351,17 @@ impl Recorder {
         let (dir, file) = (config.restore_pages(), config.data_dir.join(FILE_NAME));
         DirBuilder::new().recursive(true).mode(0o700).create(&dir).map_err(io_error(&dir))?;
         let note_file = OpenOptions::new().create(true).truncate(false).write(true).open(dir.join(WHOLE));
+        let last = note(&dir).filter(|last| fs::metadata(&file).is_ok_and(|about| stamp(&about) == last.stopped));
+        let rounds = last
+            .as_ref()
+            .and_then(|_| RoundWriter::create(&path_of(&dir, next_generation(&dir).ok()?, ROUNDS), keys).ok());
+        let (run, number) = last.filter(|_| rounds.is_some()).map_or((0, 0), |last| (last.run, last.number));
         let tail = Tail {
-            rounds: None,
+            has_base: rounds.is_some(),
+            is_continued: rounds.is_some(),
+            rounds,
             failure: None,
-            note: Note { boot: boot(), run: 0, number: 0, position: position(writer)? },
+            note: Note { boot: boot(), run, number, position: position(writer)?, stopped: String::new() },
             note_file: note_file.map_err(io_error(&dir))?,
             cache: Default::default(),
             page_bytes: None,

@@ -69,7 +69,7 @@ pub struct Capture {
 }
 
 impl Capture {
-    /// Begins after the last commit.
+    /// Begins after the last commit. A continued run gets all of the WAL first.
     pub(crate) fn new(
         writer: &Connection,
         dir: &Path,
@@ -77,8 +77,15 @@ impl Capture {
         recorder: Recorder,
     ) -> Result<Self, StoreError> {
         let mut wal = Wal { path: dir.join(format!("{FILE_NAME}-wal")), salts: Vec::new(), read: 0 };
-        let skipped = wal.read_on(wal_frames(writer)?, false, |_, _, _| {});
-        skipped.map_err(|error| StoreError::Io { path: wal.path.clone(), error })?;
+        let mut tail = recorder.tail();
+        let read = wal.read_on(wal_frames(writer)?, false, |number, page, _| {
+            if tail.is_continued {
+                tail.add(number, page);
+            }
+        });
+        tail.finish(writer, Ok(read.map_err(|error| StoreError::Io { path: wal.path.clone(), error })?))?;
+        tail.is_continued = false;
+        drop(tail);
         Ok(Self { wal, changes, recorder })
     }
 
