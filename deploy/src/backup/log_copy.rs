@@ -1,10 +1,11 @@
 //! Copies the restore log to the places where backups go, within seconds, and fetches such a copy for a restore.
 //!
-//! The log's files only grow, so each is kept as blocks, of which only the last is ever sent again:
+//! The log's files only grow, so each is kept as blocks. New bytes go as *tails*, which the last block takes in every 64 KiB:
 //!
 //! | name | content |
 //! |---|---|
 //! | `PREFIXlog/GENERATION/PATH/BLOCK` | up to 256 KiB of a file: a nonce, and the block sealed under its name. Earlier releases also wrote it plain |
+//! | `PREFIXlog/GENERATION/PATH/tail-N` | sealed alike: an offset of 8 bytes, highest first, and the bytes from there. N counts from the last write of a block |
 //! | `PREFIXlog/GENERATION/complete` | written once every file was sent |
 //!
 //! A restore begins a new generation, because it may rewrite files. Generations sort by age.
@@ -16,6 +17,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File};
 use std::io::Write as _;
+use std::ops::Range;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -39,6 +41,9 @@ use super::{SET_ASIDE, archive, names, remove, stamp, survivors};
 use crate::folder::{self, Folder, RESTORE_LOG};
 
 const BLOCK: u64 = 256 << 10;
+/// A block is written again when its file passes a multiple of this. That sends each byte about 3.5 times, and keeps the tails few.
+const STEP: u64 = BLOCK / 4;
+const TAIL: &str = "tail-";
 /// Requests at a time, and blocks of one file in a pass.
 const AT_ONCE: usize = 8;
 const POLL: Duration = Duration::from_secs(1);
@@ -122,6 +127,8 @@ struct Copy {
     progress: PathBuf,
     /// Contents of the place.
     sent: Files,
+    /// The next tail of each file. One that is not listed gets its block first.
+    tails: BTreeMap<String, u32>,
     is_complete: bool,
     /// Whether `obsolete` lacks nothing.
     is_tidy: bool,
@@ -188,6 +195,7 @@ impl Copy {
             key,
             progress,
             sent: sent.unwrap_or_default(),
+            tails: BTreeMap::new(),
             is_complete,
             is_tidy: false,
             obsolete: VecDeque::new(),
@@ -198,15 +206,25 @@ impl Copy {
         self.sent.get(path).map_or(0, |(_, length)| *length)
     }
 
-    /// Sends a file's bytes from the start of a block up to an end. Returns whether the file is still there.
-    async fn send_block(&self, folder: &Folder, path: &str, number: u64, end: u64) -> anyhow::Result<bool> {
+    /// Sends bytes of a file, as a block or as this tail. Returns whether the file is still there.
+    async fn send_part(
+        &self,
+        folder: &Folder,
+        path: &str,
+        range: Range<u64>,
+        tail: Option<u32>,
+    ) -> anyhow::Result<bool> {
         let file = match File::open(folder.root().join(path)) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(false),
             file => file?,
         };
-        let mut block = vec![0; usize::try_from(BLOCK.min(end - number * BLOCK))?];
-        file.read_exact_at(&mut block, number * BLOCK).with_context(|| format!("{path} can't be read"))?;
-        let name = format!("{}{path}/{number:08}", self.base);
+        let mut block = vec![0; usize::try_from(range.end - range.start)?];
+        file.read_exact_at(&mut block, range.start).with_context(|| format!("{path} can't be read"))?;
+        let (name, block) = match tail {
+            Some(tail) => (format!("{TAIL}{tail:05}"), [&range.start.to_be_bytes()[..], &block].concat()),
+            None => (format!("{:08}", range.start / BLOCK), block),
+        };
+        let name = format!("{}{path}/{name}", self.base);
         self.place.put(&name, self.key.seal(&name, block)?).await.map(|()| true)
     }
 
@@ -220,18 +238,27 @@ impl Copy {
                 }
                 self.sent.remove(path);
             }
-            if self.sent_bytes(path) < *length {
-                let first = self.sent_bytes(path) / BLOCK;
-                let end = (*length).min((first + AT_ONCE as u64) * BLOCK);
-                blocks.extend((first..end.div_ceil(BLOCK)).map(|number| (path, number, end)));
+            let start = self.sent_bytes(path);
+            if start < *length {
+                let end = (*length).min((start / BLOCK + AT_ONCE as u64) * BLOCK);
+                if let Some(tail) = self.tails.get(path).filter(|_| start > 0 && start / STEP == end / STEP) {
+                    blocks.push((path, start..end, Some(*tail)));
+                } else {
+                    let numbers = start / BLOCK..end.div_ceil(BLOCK);
+                    blocks.extend(numbers.map(|number| (path, number * BLOCK..end.min((number + 1) * BLOCK), None)));
+                }
                 sent.insert(path.clone(), (identity.clone(), end));
             }
         }
         let requests: Vec<_> =
-            blocks.iter().map(|(path, number, end)| self.send_block(folder, path, *number, *end)).collect();
+            blocks.iter().map(|(path, range, tail)| self.send_part(folder, path, range.clone(), *tail)).collect();
         let found: Vec<bool> = stream::iter(requests).buffered(AT_ONCE).try_collect().await?;
-        for ((path, ..), _) in blocks.iter().zip(found).filter(|(_, is_found)| !is_found) {
-            sent.remove(*path);
+        for ((path, _, tail), is_found) in blocks.into_iter().zip(found) {
+            if is_found {
+                self.tails.insert(path.clone(), tail.map_or(0, |tail| tail + 1));
+            } else {
+                sent.remove(path);
+            }
         }
         self.sent.append(&mut sent);
         Ok(files
@@ -285,6 +312,7 @@ impl Copy {
         if may_delete {
             let count = self.sent.len();
             self.sent.retain(|path, _| stages.iter().any(|stage| stage.contains_key(path)));
+            self.tails.retain(|path, _| self.sent.contains_key(path));
             self.is_tidy &= self.sent.len() == count;
         }
         if self.sent != before {
@@ -446,109 +474,26 @@ pub(super) async fn fetch(
             "{name} is no part of a log"
         );
         let (file, block) = (dir.join(path), block?);
-        if number.parse::<u64>().ok().map(|number| number * BLOCK) == Some(file.metadata().map_or(0, |file| file.len()))
-        {
+        let length = file.metadata().map_or(0, |file| file.len());
+        let is_tail = number.starts_with(TAIL);
+        if !is_tail && number.parse::<u64>().ok().map(|number| number * BLOCK) != Some(length) {
+            continue;
+        }
+        let block = if let Some((key, _)) = &key { key.open(name, block)? } else { block };
+        // Tails sort after the blocks, which may have taken them in.
+        let new = match block.split_first_chunk().filter(|_| is_tail) {
+            Some((offset, bytes)) => {
+                length.checked_sub(u64::from_be_bytes(*offset)).and_then(|had| bytes.get(usize::try_from(had).ok()?..))
+            }
+            None => Some(&block[..]),
+        };
+        if let Some(new) = new {
             folder::make_private(file.parent().unwrap_or(dir))?;
-            let mut file = fs::OpenOptions::new().create(true).append(true).open(file)?;
-            file.write_all(&if let Some((key, _)) = &key { key.open(name, block)? } else { block })?;
+            fs::OpenOptions::new().create(true).append(true).open(file)?.write_all(new)?;
         }
     }
     Ok(if names(dir)?.is_empty() { Fetched::Nothing } else { Fetched::Copy(key.map(|(_, secret)| secret.clone())) })
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_copy_follows_files_that_grow_or_are_replaced_and_never_counts_as_whole() {
-        let [other, passphrase] = ["another one", "a passphrase"].map(str::to_owned);
-        let dir = tempfile::tempdir().unwrap();
-        let (folder, disk) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("disk"));
-        let [grows, replaced, whole] =
-            ["finance/1", "erased.txt", "desk-log/whole"].map(|name| folder.restore_log().join(name));
-        folder::write(&folder.certificates().join("ca.pem"), "ca").unwrap();
-        folder::make_private(&disk).unwrap();
-        for (file, content) in
-            [(&grows, "a".repeat(300_000)), (&replaced, "b".repeat(300_000)), (&whole, "x".to_owned())]
-        {
-            folder::write(file, &content).unwrap();
-        }
-        for _ in 0..2 {
-            let mut copy = Copy::open(&folder, ("disk", Place::Folder(disk.clone())), &passphrase).await.unwrap();
-            copy.follow(&folder, true).await.unwrap();
-            fs::OpenOptions::new().append(true).open(&grows).unwrap().write_all(&vec![b'c'; 250_000]).unwrap();
-            folder::write(&replaced, "short").unwrap();
-            copy.follow(&folder, true).await.unwrap();
-        }
-        let (back, prefix) = (dir.path().join("back"), policy::main_prefix(&folder).unwrap());
-        let (place, secrets) = (Place::Folder(disk), [other, passphrase.clone()]);
-        let opened = Fetched::Copy(Some(passphrase));
-        assert_eq!(fetch(&place, &prefix, &secrets, false, &back).await.unwrap(), opened);
-        let fetched = |file: &Path| fs::read(back.join(file.strip_prefix(folder.root()).unwrap())).ok();
-        assert!([&grows, &replaced].iter().all(|file| fetched(file) == fs::read(file).ok()));
-        assert_eq!(fetched(&whole), None);
-        let old = dir.path().join("old");
-        assert_eq!(fetch(&place, &prefix, &secrets[..1], false, &old).await.unwrap(), Fetched::Sealed);
-        assert_eq!(fetch(&place, &prefix, &[], true, &old).await.unwrap(), Fetched::Nothing);
-
-        // The plain copy from before an upgrade never hides the sealed one.
-        let generation = fs::read_to_string(folder.restore_log().join(PROGRESS).join("generation")).unwrap();
-        for (name, content) in [("restore-log/erased.txt/00000000", "of an earlier release"), (COMPLETE, "")] {
-            place.put(&format!("{prefix}log/{generation}-plain/{name}"), content.into()).await.unwrap();
-        }
-        assert_eq!(fetch(&place, &prefix, &secrets[1..], false, &dir.path().join("new")).await.unwrap(), opened);
-        assert_eq!(fetch(&place, &prefix, &[], false, &old).await.unwrap(), Fetched::Sealed);
-        assert_eq!(fetch(&place, &prefix, &[], true, &old).await.unwrap(), Fetched::Copy(None));
-        assert_eq!(fs::read_to_string(old.join("restore-log/erased.txt")).unwrap(), "of an earlier release");
-    }
-
-    #[tokio::test]
-    async fn a_large_file_holds_up_no_other_and_the_one_that_it_replaces_stays_until_it_is_complete() {
-        let dir = tempfile::tempdir().unwrap();
-        let (folder, disk) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("disk"));
-        let names = ["1.base", "2.base", "2.rounds"].map(|name| format!("{RESTORE_LOG}/{PAGES}/{name}"));
-        let [old, large, small] = names.each_ref().map(|name| folder.root().join(name));
-        folder::write(&folder.certificates().join("ca.pem"), "ca").unwrap();
-        folder::make_private(&disk).unwrap();
-        folder::write(&old, "old").unwrap();
-        let (secrets, prefix) = (["a passphrase".to_owned()], policy::main_prefix(&folder).unwrap());
-        let mut copy = Copy::open(&folder, ("disk", Place::Folder(disk)), &secrets[0]).await.unwrap();
-        assert!(copy.follow(&folder, true).await.unwrap() == Pass::Done);
-
-        let in_a_pass = AT_ONCE as u64 * BLOCK;
-        fs::remove_file(old).unwrap();
-        File::create(large).unwrap().set_len(in_a_pass + 1).unwrap();
-        folder::write(&small, "new").unwrap();
-        folder::write(&small.with_extension(FIRST), "").unwrap();
-        for (pass, lengths) in
-            [(Pass::Behind, [Some(3), Some(in_a_pass), Some(3)]), (Pass::Done, [None, Some(in_a_pass + 1), Some(3)])]
-        {
-            assert!(copy.follow(&folder, true).await.unwrap() == pass);
-            let back = tempfile::tempdir().unwrap();
-            fetch(&copy.place, &prefix, &secrets, false, back.path()).await.unwrap();
-            assert_eq!(
-                names.each_ref().map(|name| back.path().join(name).metadata().ok().map(|file| file.len())),
-                lengths
-            );
-        }
-    }
-
-    #[tokio::test]
-    async fn the_coordinator_is_never_ahead_of_a_site_nor_the_desk_of_the_coordinator() {
-        let dir = tempfile::tempdir().unwrap();
-        let (folder, disk) = (Folder::new(&dir.path().join("shop")).unwrap(), dir.path().join("disk"));
-        let names = ["node-york", "coordinator-1", PAGES].map(|name| format!("{RESTORE_LOG}/{name}/1"));
-        let in_a_pass = AT_ONCE as u64 * BLOCK;
-        folder::write(&folder.certificates().join("ca.pem"), "ca").unwrap();
-        folder::make_private(&disk).unwrap();
-        for (name, length) in names.iter().zip([in_a_pass + 1, in_a_pass + 1, 1]) {
-            folder::write(&folder.root().join(name), &"a".repeat(usize::try_from(length).unwrap())).unwrap();
-        }
-        let mut copy = Copy::open(&folder, ("disk", Place::Folder(disk)), "a passphrase").await.unwrap();
-        for lengths in [[in_a_pass, 0, 0], [in_a_pass + 1, in_a_pass, 0], [in_a_pass + 1, in_a_pass + 1, 1]] {
-            copy.follow(&folder, true).await.unwrap();
-            assert_eq!(names.each_ref().map(|name| copy.sent_bytes(name)), lengths);
-        }
-    }
-}
+mod tests;

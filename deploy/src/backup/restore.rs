@@ -95,7 +95,7 @@ pub(super) async fn restore(folder: &Folder, source: Source, args: &RestoreArgs)
         folder::write(&marker, "The stores are not in place yet.\n")?;
         install(folder, &scratch.join("files"), is_survivor(folder.root(), &authority))?;
         let remains = survivors::find(folder, &others, &authority)?;
-        survivors::salvage(folder, &remains, &authority)?;
+        survivors::salvage(folder, &remains, &authority, time_ms)?;
         keep_key(folder, &remains, key)?;
         let desk = processes.iter().find(|process| process.kind == ServiceKind::Desk).cloned();
         let services = configure(folder, processes)?;
@@ -488,7 +488,7 @@ mod tests {
         install(&folder, &files, true).unwrap();
         assert!(!stale.iter().any(|file| file.exists()));
         let all = survivors::find(&folder, &[], "").unwrap();
-        survivors::salvage(&folder, &all, "").unwrap();
+        survivors::salvage(&folder, &all, "", 0).unwrap();
 
         assert_eq!(fs::read_to_string(folder.restore_log().join("erased.txt")).unwrap(), "1 ann\n2 ben\n");
         assert_eq!(fs::read_to_string(all[1].join("data/desk/erased.txt")).unwrap(), "1 ann\n2 ben\n3 cu");
