@@ -192,12 +192,17 @@ class Load:
         self.killed.wait(1)
 
     def purchase(self) -> None:
-        draft = {"supplier_id": SUPPLIER, "node": self.shop.store, "lines": [{"item": self.shop.item, "quantity": 60, "line_cost_minor": 60 * 540}]}
+        # An item takes only 64 open supplies.
+        items = [work.name for work in self.done if work.kind == "item"]
+        if not items:
+            return
+        draft = {"supplier_id": SUPPLIER, "node": self.shop.store, "lines": [{"item": items[-1], "quantity": 60, "line_cost_minor": 60 * 540}]}
         named = {"purchase_order_id": self.owner.do("PurchaseService/SavePurchase", draft=draft, submit=True)["purchase"]["purchase_order_id"]}
         self.world.hear(named["purchase_order_id"], f"purchase {next(NUMBERS)}")
         self.note("purchase", named["purchase_order_id"], lambda: self.answer("/v1/PurchaseService/GetPurchase", named))
         self.wait(f"{named}", lambda: not self.owner.call("PurchaseService/GetPurchase", named)["purchase"]["is_placed"])
         self.note("placed purchase", named["purchase_order_id"], lambda: SUPPLIER in self.at_coordinator("SupplyService/GetPurchaseOrder", named))
+        self.owner.do("PurchaseDocumentService/SendPurchase", **named)
         self.killed.wait(1)
 
     def missing(self) -> list[Work]:
@@ -248,6 +253,8 @@ def trade_until_killed(load: Load, backup_after_ms: float, kinds: set[str], seco
 
 def judge(world: World) -> None:
     twice = [f"{event} has the ids {ids}" for event, ids in Webhooks.ids.items() if len(set(ids)) > 1]
+    events = Counter(one for ids in Webhooks.ids.values() for one in set(ids))
+    twice += [f"{one} names {count} events" for one, count in events.items() if count > 1]
     twice += [f"{name} is captured twice" for name, intent in world.provider.intents.items() if intent["amount_received"] > intent["amount"]]
     # Receivers of webhooks skip an id that they know. Few mailboxes do, so a mail counts each time.
     twice += [f"{news} is sent {count} times" for news, count in Counter(map(news_of, world.mails())).items() if count > 1]
@@ -261,7 +268,7 @@ def open_business(program: Path, folder: Path, world: World, bucket: Storage) ->
     (folder / "settings/desk.toml").write_text(f'{world.settings}[webhooks]\nprivate_hosts = ["{HOST}"]\n')
     with shop.up():
         trade, hook = Trade(shop, world, 0), f"http://{HOST}:{Listener(0, Webhooks).port}/"
-        trade.owner.call("webhooks", {"webhook_id": "shop", "url": hook, "types": ["order.placed", "shipment.dispatched"]})
+        trade.owner.call("webhooks", {"webhook_id": "shop", "url": hook, "types": ["order.placed", "order.cancelled", "refund.committed", "shipment.dispatched"]})
         trade.invoice()
         send_backups_away(trade, bucket)
     return shop
@@ -300,6 +307,8 @@ def main() -> None:
                     Office(shop).make_checks()
                     judge(world)
                 if not lost:
+                    Load(shop, world).shipment()
+                    shop.sell()
                     shop.run("status", "--check")
                     judge(world)
                     break
@@ -314,7 +323,8 @@ def main() -> None:
                 shutil.rmtree(shop.folder / "data")
             else:
                 shutil.rmtree(work / "state", ignore_errors=True)
-            restore(shop, "storage" if lost == "folder" else "folder", backup, bucket)
+            said = restore(shop, "storage" if lost == "folder" else "folder", backup, bucket)
+            expect(("The sites open in 300 seconds" in said) == (number == len(rounds) and not arguments.impatient), said)
             restored_ms = time.time() * 1000
     counts = f"{len(world.provider.intents)} charges, {len(world.provider.refunds)} refunds, {len(world.mails())} mails, {len(Webhooks.ids)} webhooks"
     print(f"Compared: {', '.join(sorted(kinds))}. The world has {counts} and {len(world.names)} numbers and labels")

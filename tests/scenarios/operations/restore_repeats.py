@@ -291,12 +291,13 @@ def trade_past_a_backup(trade: Trade, survivor: str, file: Path, bucket: Storage
     return grants
 
 
-def restore(shop: Shop, survivor: str, file: Path, bucket: Storage) -> None:
+def restore(shop: Shop, survivor: str, file: Path, bucket: Storage) -> str:
     if survivor in ("storage", "backup"):
         shutil.rmtree(shop.folder)
     keys = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "STOCKMESH_PASSPHRASE": PASSPHRASE}
     said = run([str(shop.program), "restore", bucket.url if survivor == "storage" else str(file), "--yes", "--data", str(shop.folder)], keys)
     expect("Orders, stock and books agree" in said and said.count("The sites open in") <= 1, said)
+    return said
 
 
 def main() -> None:
