@@ -15,7 +15,8 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::middleware::{Next, from_fn};
 use axum::response::Response;
-use futures::StreamExt;
+use bytes::Bytes;
+use futures::{Stream, StreamExt};
 use stockmesh_service::status::to_status;
 use stockmesh_service::weigh;
 use stockmesh_types::{Reason, Reject};
@@ -79,19 +80,21 @@ struct Meter {
     budget: &'static Semaphore,
     bytes: usize,
     share: Option<Share>,
+    /// The handler has refused the body, and drops all that still comes.
+    is_released: bool,
     /// What is left of an HTTP body that the budget had no room for.
     rest: Option<BodyDataStream>,
 }
 
 impl Meter {
     fn new(budget: &'static Semaphore) -> Self {
-        Self { budget, bytes: 0, share: None, rest: None }
+        Self { budget, bytes: 0, share: None, is_released: false, rest: None }
     }
 
     fn add(&mut self, bytes: usize) -> Result<(), Reject> {
         self.bytes += bytes;
         let due = self.bytes.saturating_sub(FREE_BYTES).min(bytes);
-        if due == 0 {
+        if due == 0 || self.is_released {
             return Ok(());
         }
         let more = self.budget.try_acquire_many(permits(due)).map_err(|_| no_room())?;
@@ -121,6 +124,23 @@ pub fn note_known_caller(parts: &Parts) {
     let mut meter = meter.lock().unwrap_or_else(PoisonError::into_inner);
     if meter.share.is_none() {
         meter.budget = budget;
+    }
+}
+
+/// Returns the share of a body that its handler has refused and dropped.
+pub(crate) fn release(parts: &Parts) {
+    let Some(Metered(meter, _)) = parts.extensions.get::<Metered>() else { return };
+    let mut meter = meter.lock().unwrap_or_else(PoisonError::into_inner);
+    (meter.share, meter.is_released) = (None, true);
+}
+
+/// Drops the rest of a body. A client that is still sending would miss the response.
+pub(crate) async fn drain(mut rest: impl Stream<Item = Result<Bytes, axum::Error>> + Unpin) {
+    let mut drained = 0;
+    while drained < MAX_BODY_BYTES
+        && let Some(Ok(chunk)) = rest.next().await
+    {
+        drained += chunk.len();
     }
 }
 
@@ -154,14 +174,8 @@ async fn metered<Fut: Future<Output = Response>>(
     let response = handle(Request::from_parts(parts, Body::from_stream(chunks.fuse()))).await;
     let rest = meter.lock().unwrap_or_else(PoisonError::into_inner).rest.take();
     drop(meter);
-    let Some(mut rest) = rest else { return response };
-    // A client that is still sending would miss the response.
-    let mut drained = 0;
-    while drained < MAX_BODY_BYTES
-        && let Some(Ok(chunk)) = rest.next().await
-    {
-        drained += chunk.len();
-    }
+    let Some(rest) = rest else { return response };
+    drain(rest).await;
     refuse(wants, &no_room())
 }
 

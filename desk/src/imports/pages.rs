@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::extract::Request;
 use axum::routing::get;
 use bytes::Bytes;
 use desk_base::sales;
@@ -28,7 +29,7 @@ use stockmesh_types::{Reason, Reject};
 use super::drafts::{self, Draft, FILES, Plan, Stage};
 use super::kinds::{BANK, CURRENCY, DATES, KINDS, Kind, LIST_SUPPLIER, TAX_INCLUDED};
 use super::outcome::Outcome;
-use super::{ADDRESS, SHOW, history, job, preview, products, texts as say};
+use super::{ADDRESS, SHOW, history, job, preview, products, recognise, texts as say};
 
 pub const SAMPLE: &str = "/imports/sample";
 const REMOVAL: &str = "/imports/remove";
@@ -104,7 +105,8 @@ fn upload_cards(visitor: &Visitor, editor: &Editor, mut drafts: Vec<Draft>) -> H
     }
     let choices = preview::kind_choices(visitor, None);
     let form = html! {
-        div.body { (editor.field(&FILE)) (editor.field(&Field::choice(preview::KIND, say::KIND, &choices))) }
+        // The kind comes first, so that its limit is known while the file arrives.
+        div.body { (editor.field(&Field::choice(preview::KIND, say::KIND, &choices))) (editor.field(&FILE)) }
         (hidden(&CARRIED.map(|name| (name, visitor.query.get(name)))))
         footer { button.main { (say::PREVIEW) } small { (say::NOTHING_YET) } }
     };
@@ -214,7 +216,9 @@ async fn keep(visitor: Visitor, upload: Upload) -> Result<String, Reject> {
     Ok(id)
 }
 
-async fn upload(visitor: Visitor, upload: Upload) -> Reply {
+async fn upload(visitor: Visitor, request: Request) -> Reply {
+    let limit_of = |form: &Form, head: &[u8]| recognise::limit(head, Kind::of(form.get(preview::KIND)));
+    let upload = Upload::limited(request, limit_of).await?;
     visitor.may(SHOW)?;
     if !KINDS.iter().any(|kind| kind.is_open_to(&visitor.client())) {
         return Err(Reject::new(Reason::NotAllowed, say::NO_KINDS).into());

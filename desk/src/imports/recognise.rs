@@ -3,8 +3,9 @@
 //! Must not know: the file's name, the person's roles.
 
 use desk_base::sales::MAX_FILE_ROWS;
-use kit::web::upload::{MAX_ROWS, check_rows};
+use kit::web::upload::{Limit, MAX_ROWS, check_rows};
 use stockmesh_desk_core::data_migration::{Kind as MoveTable, fields_of};
+use stockmesh_desk_core::sales::history;
 use stockmesh_desk_core::suppliers::price_list::TELLING_HEADINGS;
 use stockmesh_formats::kept::Kept;
 use stockmesh_formats::{Content, Unread};
@@ -142,6 +143,19 @@ fn best_fit(opened: &Opened) -> Option<Result<Reader, &'static str>> {
 fn head(file: &[u8]) -> &[u8] {
     let start = file.get(..HEAD_BYTES).filter(|start| !start.starts_with(b"PK") && !start.contains(&0));
     start.and_then(|start| start.iter().rposition(|byte| *byte == b'\n')).map_or(file, |end| &file[..=end])
+}
+
+/// The highest limit that a file with these first rows can have. `None`: only [`check_size`] counts such a file.
+pub fn limit(head: &[u8], chosen: Option<&Kind>) -> Option<Limit> {
+    if head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(head).trim_ascii_start().starts_with(b"<") {
+        return Some(Limit::Elements(stockmesh_formats::MAX_PARTS));
+    }
+    stockmesh_formats::count_rows(head, MAX_ROWS).ok().filter(|rows| *rows > 0)?;
+    let may_be_sales = match chosen {
+        Some(kind) => kind.reader == Reader::Sales,
+        None => score(&Opened::read(head.to_vec()).ok()?, history::FIELDS) > 1,
+    };
+    Some(Limit::Rows(if may_be_sales { MAX_FILE_ROWS } else { MAX_ROWS }))
 }
 
 /// Refuses a table with more rows than its kind may have, before it is read. Only a history of sales may be long. `chosen`: the kind, if known.

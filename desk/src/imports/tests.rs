@@ -1,6 +1,7 @@
 //! Tests of recognition, mapping and the life of uploaded files.
 
 use bytes::Bytes;
+use kit::web::upload::Limit;
 use stockmesh_tables::{Choices, Opened, Schema};
 use stockmesh_types::{Currency, Principal, PrincipalKind};
 
@@ -31,6 +32,22 @@ fn only_a_history_of_sales_may_have_more_than_200_000_rows() {
     assert_eq!(bank(199_999), Ok(()));
     assert!(bank(200_000).unwrap_err().contains("more than 200000 rows"));
     assert_eq!(checked("date,site,item,units,net", "2026-01-05,a,A,1,1", 200_000), Ok(()));
+}
+
+#[test]
+fn the_first_rows_tell_the_limit_of_an_upload() {
+    let (bank, sales) = ("Date,Description,Amount\n2026-01-05,a,1\n", Some(Limit::Rows(5_000_000)));
+    for (head, chosen, expected) in [
+        (bank, "", Some(Limit::Rows(200_000))),
+        (bank, "sales", sales),
+        ("Export\n\ndate,site,item,units,net\n2026-01-05,a,A,1,1\n", "", sales),
+        ("\u{feff}<?xml version='1.0'?>\n<Document>\n", "", Some(Limit::Elements(2_000_000))),
+        ("OFXHEADER:100\n<OFX>\n", "", None),
+        (":20:1\n:60F:C260101EUR0,\n", "", None),
+        ("ISA*00*~\nGS*PO~\n", "", None),
+    ] {
+        assert_eq!(recognise::limit(head.as_bytes(), Kind::of(chosen)), expected, "{head}");
+    }
 }
 
 #[test]

@@ -42,7 +42,7 @@ use kept::Kept;
 pub use options::Options;
 use orders::{Handlings, ShopOrder};
 use payouts::Payout;
-pub use size::count_rows;
+pub use size::{MAX_PARTS, count_rows};
 
 /// The documents of a file.
 #[derive(Clone, Debug, PartialEq)]

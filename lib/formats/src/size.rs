@@ -5,7 +5,7 @@ use stockmesh_tables::{Decoded, Fault, Opened, decode};
 use crate::{HEADER, banks, unsupported, x12};
 
 /// Elements, segments or lines of a document. A statement of 32 MiB has fewer.
-const MAX_PARTS: usize = 2_000_000;
+pub const MAX_PARTS: usize = 2_000_000;
 /// Elements that an X12 segment has on average, at least.
 const X12_ELEMENTS: usize = 4;
 

@@ -34,6 +34,7 @@ mod table;
 mod tests;
 pub mod texts;
 pub mod upload;
+mod upload_counter;
 mod waiting;
 mod wording;
 

@@ -1,19 +1,24 @@
 //! Parses a form that uploads a file, with its other fields (`multipart/form-data`, RFC 7578).
 //!
-//! Must not know: the content of the file.
+//! Must not know: the meaning of the file.
 
-use std::convert::Infallible;
+use std::pin::Pin;
 
 use axum::extract::{FromRequest, Request};
 use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use bytes::Bytes;
+use futures::{Stream, StreamExt};
+use multer::{Constraints, Multipart, SizeLimit};
 use stockmesh_tables::{Fault, Faults, Opened};
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{Semaphore, oneshot};
 
 use super::problem::{Wants, refuse};
 use super::request::{Form, is_ours};
+pub use super::upload_counter::Limit;
+use super::upload_counter::{Counter, HEAD_BYTES};
+use crate::intake;
 
 /// Maximum size of a form with its file, bytes.
 const MAX_BYTES: usize = 32 * 1024 * 1024;
@@ -67,19 +72,63 @@ pub struct Upload {
     pub form: Form,
 }
 
+fn unreadable(error: multer::Error) -> Reject {
+    match error {
+        multer::Error::StreamSizeExceeded { .. } | multer::Error::StreamReadFailed(_) => {
+            Reject::new(Reason::BodyTooLarge, "the file has more than 32 MiB, or broke off")
+        }
+        _ => Reject::new(Reason::InvalidValue, "the form has no file"),
+    }
+}
+
 impl Upload {
-    async fn read(content_type: &str, body: Bytes) -> multer::Result<Self> {
-        let body = futures::stream::iter([Ok::<_, Infallible>(body)]);
-        let mut parts = multer::Multipart::new(body, multer::parse_boundary(content_type)?);
+    /// Reads a form whose file may be more than a table. `limit_of` gets the fields before the file, and the first rows of a long text.
+    pub async fn limited(request: Request, limit_of: fn(&Form, &[u8]) -> Option<Limit>) -> Result<Self, Response> {
+        let (parts, body) = request.into_parts();
+        if !is_ours(&parts.headers) {
+            return Err(refuse(Wants::Page, &Reject::new(Reason::NotAllowed, "this form comes from another site")));
+        }
+        let kind = parts.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let mut chunks = body.into_data_stream().peekable();
+        // multer takes a form for cut short if all of it arrives during its first search for a boundary.
+        Pin::new(&mut chunks).peek().await;
+        let upload = Self::read(kind, &mut chunks, limit_of).await;
+        if upload.is_err() {
+            intake::release(&parts);
+        }
+        intake::drain(chunks).await;
+        upload.map_err(|reject| refuse(Wants::Page, &reject))
+    }
+
+    async fn read(
+        content_type: &str,
+        chunks: impl Stream<Item = Result<Bytes, axum::Error>> + Send,
+        limit_of: fn(&Form, &[u8]) -> Option<Limit>,
+    ) -> Result<Self, Reject> {
+        let boundary = multer::parse_boundary(content_type).map_err(unreadable)?;
+        let size = Constraints::new().size_limit(SizeLimit::new().whole_stream(MAX_BYTES as u64));
+        let mut parts = Multipart::with_constraints(chunks, boundary, size);
         let mut upload = Self { file: Vec::new(), name: String::new(), form: Form::default() };
-        while upload.form.0.len() <= MAX_FIELDS
-            && let Some(part) = parts.next_field().await?
-        {
-            let (field, file_name) = (part.name().unwrap_or_default().to_owned(), part.file_name().map(str::to_owned));
-            let content = part.bytes().await?;
-            match file_name {
-                Some(name) => (upload.name, upload.file) = (name, content.into()),
-                None => upload.form.0.push((field, String::from_utf8_lossy(&content).into_owned())),
+        while let Some(mut part) = parts.next_field().await.map_err(unreadable)? {
+            let Some(name) = part.file_name() else {
+                if upload.form.0.len() == MAX_FIELDS {
+                    let message = format!("the form has more than {MAX_FIELDS} fields");
+                    return Err(Reject::new(Reason::TooManyLines, message));
+                }
+                let field = part.name().unwrap_or_default().to_owned();
+                let content = part.bytes().await.map_err(unreadable)?;
+                upload.form.0.push((field, String::from_utf8_lossy(&content).into_owned()));
+                continue;
+            };
+            (upload.name, upload.file) = (name.to_owned(), Vec::new());
+            let mut counter = None;
+            while let Some(chunk) = part.chunk().await.map_err(unreadable)? {
+                let lacked_head = upload.file.len() < HEAD_BYTES;
+                upload.file.extend_from_slice(&chunk);
+                if lacked_head {
+                    counter = Counter::start(&upload.file, |head| limit_of(&upload.form, head));
+                }
+                counter.as_mut().map_or(Ok(()), |counter| counter.check(&upload.file))?;
             }
         }
         Ok(upload)
@@ -90,24 +139,7 @@ impl<S: Sync> FromRequest<S> for Upload {
     type Rejection = Response;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Response> {
-        let refused = |reject: Reject| refuse(Wants::Page, &reject);
-        if !is_ours(request.headers()) {
-            return Err(refused(Reject::new(Reason::NotAllowed, "this form comes from another site")));
-        }
-        let kind = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let kind = kind.to_owned();
-        let body = axum::body::to_bytes(request.into_body(), MAX_BYTES).await;
-        let body = body
-            .map_err(|_| refused(Reject::new(Reason::BodyTooLarge, "the file has more than 32 MiB, or broke off")))?;
-        let upload = Self::read(&kind, body).await;
-        let upload = upload.map_err(|_| refused(Reject::new(Reason::InvalidValue, "the form has no file")))?;
-        if upload.form.0.len() > MAX_FIELDS {
-            return Err(refused(Reject::new(
-                Reason::TooManyLines,
-                format!("the form has more than {MAX_FIELDS} fields"),
-            )));
-        }
-        Ok(upload)
+        Self::limited(request, |_, _| Some(Limit::Rows(MAX_ROWS))).await
     }
 }
 
@@ -142,6 +174,14 @@ mod tests {
         let parsed = |text: &str| parse_up_to(2, text.into(), |_| Ok(()));
         assert!(parsed("sku\nA\n").await.is_ok());
         assert!(parsed("sku\nA\nB\n").await.unwrap_err().to_string().contains("more than 2 rows"));
+    }
+
+    #[tokio::test]
+    async fn a_long_table_is_refused_before_its_form_ends() {
+        let rows = [&BODY[..BODY.len() - 9], "MUG,1\n".repeat(MAX_ROWS).as_bytes()].concat();
+        let unfinished = futures::stream::iter([Ok(Bytes::from(rows))]).chain(futures::stream::pending());
+        let read = Upload::read("multipart/form-data; boundary=x", unfinished, |_, _| Some(Limit::Rows(MAX_ROWS)));
+        assert!(read.await.is_err_and(|reject| reject.message.contains("more than 200000 rows")));
     }
 
     #[tokio::test]
