@@ -9,7 +9,8 @@ use stockmesh_proto::feed::v1::{PaymentRunApproved, PaymentRunExported, PaymentR
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::payment_run_service_server::PaymentRunService;
 use stockmesh_service::page::page_size;
-use stockmesh_types::{Reason, Reject};
+use stockmesh_service::principal::is_from_desk;
+use stockmesh_types::{PrincipalKind, Reason, Reject};
 use tonic::{Request, Response, Status};
 
 use super::desk::Desk;
@@ -139,6 +140,11 @@ impl PaymentRunService for PaymentRuns {
         request: Request<wire::PostPaymentRunRequest>,
     ) -> Reply<wire::PostPaymentRunResponse> {
         let author = self.desk.author(&request, &request.get_ref().person)?;
+        // Only the desk knows whether a restore's check is open, and whether each account is verified.
+        if author.principal.kind != PrincipalKind::Insecure && !is_from_desk(&request) {
+            let message = "a payment run is posted at the desk, which checks it first: download its bank file there";
+            return Err(refused(Reject::new(Reason::NotAllowed, message)));
+        }
         let wire::PostPaymentRunRequest { request_id, run_id, person: _ } = request.into_inner();
         let document = PaymentRunExported { run_id: run_id.clone() };
         self.desk.hand_in(request_id.clone(), author, Document::PaymentRunExported(document)).await?;

@@ -34,7 +34,7 @@ async fn check_payable(client: &ServiceClient, run: &PaymentRun, payees: &Payees
     run.payments.iter().flat_map(|one| &one.payment).try_for_each(|payment| payees[&payment.supplier].check(payment))
 }
 
-/// Finance knows of no verification, so a run that was posted there directly gets no file for an account that never had one.
+/// Earlier releases posted runs without a verification. Such a run gets no file for an account that never had one.
 async fn check_were_verified(client: &ServiceClient, run: &PaymentRun, payees: &Payees) -> Result<(), Reject> {
     let pinned = run.payments.iter().flat_map(|one| &one.payment).filter_map(|payment| {
         Some((payees[&payment.supplier].name.clone(), payment.account.as_ref()?.details.clone()?))
