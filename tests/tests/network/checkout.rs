@@ -115,10 +115,15 @@ impl Shop {
 
     pub async fn promote(&self, id: &str, rule: Value, limits: Value) {
         let rule = with(json!({ "promotion_id": id, "name": format!("Offer {id}"), "currency_code": "GBP" }), rule);
-        let code = if rule["needs_code"] == true { id } else { "" };
+        let (code, is_delivery) = (if rule["needs_code"] == true { id } else { "" }, rule["kind"] == "delivery");
         let request = json!({ "plan": with(json!({ "rule": rule }), limits), "start": true, "code": code });
         let saved = self.ok(&self.mia, "PromotionService/SavePromotion", request).await;
-        assert_eq!(saved["promotion"]["state"], "running", "{saved}");
+        assert_eq!(saved["promotion"]["state"], if is_delivery { "waiting" } else { "running" }, "{saved}");
+        if is_delivery {
+            let (dora, version) = (sign_in(&self.world, "dora", "controller").await, &saved["promotion"]["version"]);
+            let approval = json!({ "promotion_id": id, "expected_version": version, "approve": true });
+            self.ok(&dora, "PromotionService/DecidePromotion", approval).await;
+        }
     }
 
     /// Makes codes for a quarter off, each for a single use.

@@ -88,7 +88,7 @@ fn approval(visitor: &Visitor, record: &PromotionRecord, codes: usize, unlimited
     card(
         "Approval",
         html! { div.body {
-            p { "Requested by " (requester.id) ". A margin is below the minimum. " (client.waits_for("A controller decides as the second person.")) }
+            p { "Requested by " (requester.id) ". It did not pass the margin check. " (client.waits_for("A controller decides as the second person.")) }
             @if record.waiting.as_ref().is_some_and(|plan| plan.budget_minor == 0 && plan.max_uses == 0) {
                 (notice(Tone::Care, "Nothing limits its cost: it has no budget, and no total of uses."))
             }

@@ -207,7 +207,7 @@ async fn page(visitor: &Visitor, base: &Base, editor: &Editor) -> Reply {
     let has_started = matches!(base.record.state(), State::Scheduled | State::Running | State::Paused);
     let (consequence, button) = match (is_low, has_started) {
         (true, true) if is_within => ("Tighter limits and dates apply at once. Other changes need approval.", "Save"),
-        (true, _) => ("Needs approval: a margin is below the minimum.", "Submit for approval"),
+        (true, _) => ("Needs approval: see the margin check.", "Submit for approval"),
         (false, true) => ("The change applies at once, if its margins pass.", "Save"),
         (false, false) => ("It runs from its first day, if its margins pass.", "Start"),
     };

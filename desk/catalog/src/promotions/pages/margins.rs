@@ -91,13 +91,8 @@ fn findings(visitor: &Visitor, found: &GetPromotionMarginsResponse, most: usize)
 /// The card, and whether the rule needs approval. A page still opens while costs can't be read.
 async fn checked(visitor: &Visitor, rule: Promotion, most: usize) -> (Html, bool) {
     if rule.kind() == PromotionKind::Delivery {
-        return (
-            card(
-                TITLE,
-                html! { p.body { "A delivery offer changes no item’s margin. A budget limits what it costs." } },
-            ),
-            false,
-        );
+        let why = "The cost of delivery is not known before an order, so every delivery offer needs approval. A budget limits what it costs.";
+        return (card(TITLE, html! { p.body { (why) } }), true);
     }
     match margins::get(&visitor.client(), GetPromotionMarginsRequest { rule: Some(rule) }).await {
         Ok(found) => (findings(visitor, &found, most), found.low > 0),

@@ -11,7 +11,7 @@ use stockmesh_desk_core::promotions::{check_plan, days_of, invalid, stays_within
 use stockmesh_office_proto::v1::{
     self as wire, DiscountCode, FieldChange, PromotionAction, PromotionRecord, PromotionState as State,
 };
-use stockmesh_pricing::promotions::Rule;
+use stockmesh_pricing::promotions::{Level, Rule};
 use stockmesh_pricing::scope::check_group;
 use stockmesh_proto::common::v1::Money;
 use stockmesh_service::page::page_size;
@@ -68,6 +68,12 @@ pub async fn get(
 
 async fn clearance(desk: &Desk, rule: Rule, budget_minor: i64) -> Result<Clearance, Reject> {
     let (name, currency_code) = (rule.terms().name.clone(), rule.terms().currency_code.clone());
+    let amount = (budget_minor > 0).then_some(Money { currency_code, minor: budget_minor });
+    // A parcel's cost is not known before its order, so no margin can clear such an offer.
+    if rule.level() == Level::Delivery {
+        let summary = format!("Promotion {name}: {} off delivery", percent(rule.terms().percent_ppm.into(), 1_000_000));
+        return Ok(Clearance::Low(Box::new(Request { summary, amount, ..Default::default() })));
+    }
     let wire::GetPromotionMarginsResponse { margins, minimum_percent, checked, low, .. } =
         margins::check(desk, rule).await?;
     if low == 0 {
@@ -83,19 +89,19 @@ async fn clearance(desk: &Desk, rule: Rule, budget_minor: i64) -> Result<Clearan
     Ok(Clearance::Low(Box::new(Request {
         summary: format!("Promotion {name}: {low} of {checked} items below the {minimum_percent}% minimum margin"),
         changes: changes.collect(),
-        amount: (budget_minor > 0).then_some(Money { currency_code, minor: budget_minor }),
+        amount,
         ..Default::default()
     })))
 }
 
-/// Refuses new codes for a started promotion below the minimum margin: its approver agreed to those that it had.
+/// Refuses new codes for a started promotion that needs approval: its approver agreed to those that it had.
 async fn check_new_codes(client: &ServiceClient, record: &PromotionRecord) -> Result<(), Reject> {
     if client.decides_alone() || !matches!(record.state(), State::Scheduled | State::Running | State::Paused) {
         return Ok(());
     }
     let rule = Rule::read(&records::rule_of(record))?;
-    if margins::check(&client.desk, rule).await?.low > 0 {
-        let message = "this promotion is below the minimum margin, so new codes need approval: duplicate it, add them to the copy, and submit that";
+    if matches!(clearance(&client.desk, rule, 0).await?, Clearance::Low(_)) {
+        let message = "this promotion reduces delivery or is below the minimum margin, so new codes need approval: duplicate it, add them to the copy, and submit that";
         return Err(invalid("code", message));
     }
     Ok(())
