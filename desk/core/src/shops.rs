@@ -9,7 +9,7 @@ mod bundles;
 mod details;
 mod refunds;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::{OrderStory, StoryLine, StoryParcel};
@@ -40,6 +40,8 @@ pub struct InShop {
     pub has_own_lines: bool,
     /// Parcels reported to the shop, by name. False: the shop lacks the tracking number.
     pub parcels: BTreeMap<String, bool>,
+    /// Parcels that the shop has as shipped without a tracking number. It takes one when the parcel is reported again.
+    pub untracked: BTreeSet<String>,
     /// Amounts that the shop refunded, by refund name, minor units.
     pub refunds: BTreeMap<String, i64>,
     /// Overpayment according to the shop's own balance, minor units.
@@ -147,6 +149,12 @@ fn name_of(parcel: &StoryParcel) -> String {
     format!("{} {}", parcel.node, parcel.shipment_id)
 }
 
+fn report(parcel: &StoryParcel, units: BTreeMap<String, i64>) -> Next {
+    let (name, tracking, url) = (name_of(parcel), parcel.tracking.clone(), parcel.tracking_url.clone());
+    let (carrier, left_ms) = (parcel.carrier.clone(), parcel.left_time_ms);
+    Next::Tell(News::Shipped(ShopParcel { name, tracking, url, units, carrier, left_ms }))
+}
+
 /// A refund, unless nothing is owed.
 fn refund(name: &str, minor: i64) -> Option<Next> {
     (minor > 0).then(|| Next::Tell(News::Refunded { name: name.to_owned(), minor, line: String::new() }))
@@ -211,14 +219,9 @@ impl Sold<'_> {
             }
             let name = name_of(parcel);
             let tracking = &parcel.tracking;
-            let tell = |units| {
-                let (name, tracking, url) = (name.clone(), tracking.clone(), parcel.tracking_url.clone());
-                let (carrier, left_ms) = (parcel.carrier.clone(), parcel.left_time_ms);
-                Some(Next::Tell(News::Shipped(ShopParcel { name, tracking, url, units, carrier, left_ms })))
-            };
             let takes_late_tracking = shop.details.as_ref().is_some_and(|details| details.takes_late_tracking);
             if takes_late_tracking && shop.parcels.get(&name) == Some(&false) && !tracking.is_empty() {
-                return tell(contents.clone());
+                return Some(report(parcel, contents.clone()));
             }
             let fulfilments =
                 shop.details.iter().filter(|_| !takes_late_tracking).flat_map(|details| &details.fulfilments);
@@ -245,9 +248,15 @@ impl Sold<'_> {
             if tracking.is_empty() && !parcel.fetched_by_customer && !takes_late_tracking && now_ms < until_ms {
                 return Some(Next::Later(until_ms));
             }
-            return tell(units);
+            return Some(report(parcel, units));
         }
         None
+    }
+
+    /// The first parcel that got its tracking number after it was reported.
+    fn tracked(&self, shop: &InShop) -> Option<Next> {
+        let is_late = |parcel: &&StoryParcel| !parcel.tracking.is_empty() && shop.untracked.contains(&name_of(parcel));
+        self.parcels().find(is_late).map(|parcel| report(parcel, BTreeMap::new()))
     }
 
     /// Units that the network cancelled and the shop did not.
@@ -389,7 +398,8 @@ pub fn next(sold: &Sold<'_>, shop: &InShop, now_ms: i64) -> Next {
     }
     let step = sold.cancelled(shop).or_else(|| sold.refunded(shop)).or_else(|| sold.overcharged(shop));
     let step = step.or_else(|| shop.details.as_ref()?.remaining(sold));
-    step.or_else(|| sold.added(shop)).or_else(|| unpaid(shop)).unwrap_or(Next::Nothing)
+    // A late tracking number comes last, so that a shop that refuses it still gets its refunds.
+    step.or_else(|| sold.added(shop)).or_else(|| unpaid(shop)).or_else(|| sold.tracked(shop)).unwrap_or(Next::Nothing)
 }
 
 #[cfg(test)]

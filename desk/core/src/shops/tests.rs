@@ -159,6 +159,19 @@ fn a_parcel_waits_a_while_for_its_tracking_number() {
 }
 
 #[test]
+fn a_late_tracking_number_is_reported_after_all_else() {
+    let mut world = world();
+    world.ship("s-1", "", &[(2, 1)]);
+    world.shop.parcels.insert("dc-1 s-1".to_owned(), true);
+    world.shop.untracked.insert("dc-1 s-1".to_owned());
+    assert_eq!(world.next(NOW), Next::Nothing);
+    world.story.parcels[0].tracking = "T1".to_owned();
+    assert!(matches!(world.next(NOW), Next::Tell(News::Shipped(late)) if late.tracking == "T1"));
+    world.grant("refund r-1", 100, false);
+    assert_eq!(world.next(NOW), refund("refund r-1", 100));
+}
+
+#[test]
 fn cancelled_units_go_back_with_their_money() {
     let mut part = world();
     part.story.lines[0].cancelled = 1;

@@ -281,6 +281,11 @@ impl FakeMedusa {
             }
             ("POST", ["orders", id, "cancel"]) => self.cancel(id),
             ("POST", ["orders", id, "fulfillments", rest @ ..]) => self.ship(id, rest, body),
+            ("POST", ["stockmesh", "fulfillments", id, "label"]) => {
+                let mut all = self.orders.iter_mut().filter_map(|order| order["fulfillments"].as_array_mut()).flatten();
+                all.find(|one| one["id"] == *id).unwrap()["labels"] = json!([body]);
+                Ok(json!({}))
+            }
             (method, ["order-edits", rest @ ..]) => self.edit(method, rest, body),
             ("POST", ["payments", id, "refund"]) => self.refund(id, body),
             _ => self.catalog.answer(method, path, query, body),

@@ -194,6 +194,20 @@ async fn a_parcel_is_one_fulfillment_though_answers_get_lost() {
 }
 
 #[tokio::test]
+async fn a_shipment_gets_a_tracking_number_that_is_added_later() {
+    let (fake, shop, _stop) = open().await;
+    with(&fake, |fake| fake.orders.push(order(1, "captured", &[("MUG", 2)])));
+    let bare = ShopParcel { name: "dc-1 s-1".to_owned(), units: units(&[("line MUG", 2)]), ..ShopParcel::default() };
+    let tracked = ShopParcel { tracking: "EP1".to_owned(), units: units(&[]), ..bare.clone() };
+    for (parcel, is_untracked) in [(bare, true), (tracked, false)] {
+        shop.tell("order_1", &InShop::default(), &News::Shipped(parcel)).await.unwrap();
+        assert_eq!(in_shop(&shop).await.untracked.contains("dc-1 s-1"), is_untracked);
+    }
+    let made = with(&fake, |fake| fake.orders[0]["fulfillments"].clone());
+    assert_eq!((made.as_array().unwrap().len(), &made[0]["labels"][0]["tracking_number"]), (1, &json!("EP1")));
+}
+
+#[tokio::test]
 async fn a_parcel_has_a_fulfillment_for_each_shipping_profile() {
     let (fake, shop, _stop) = open().await;
     let mut order = order(1, "captured", &[("LAMP", 1), ("MUG", 2)]);

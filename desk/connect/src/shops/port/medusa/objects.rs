@@ -132,9 +132,16 @@ pub(super) struct Fulfillment {
     #[serde(default, deserialize_with = "lenient")]
     pub metadata: Metadata,
     pub shipped_at: Option<String>,
+    pub labels: Option<Vec<Value>>,
     pub canceled_at: Option<String>,
     #[serde(default = "yes")]
     pub requires_shipping: bool,
+}
+
+impl Fulfillment {
+    pub fn is_untracked(&self) -> bool {
+        self.shipped_at.is_some() && self.labels.as_ref().is_some_and(Vec::is_empty)
+    }
 }
 
 #[derive(Deserialize)]

@@ -3,7 +3,7 @@
 //! Medusa does not round its totals: taxes are exact, and a line may cost 8.3333. The lines are rounded so that their sum is the total that the
 //! customer paid.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stockmesh_desk_core::shops::InShop;
 use stockmesh_formats::orders::{Paid, Person, ShopTax};
@@ -20,7 +20,7 @@ pub const FIELDS: &str = "id,display_id,status,created_at,currency_code,email,me
     shipping_methods.original_total,shipping_methods.tax_total,shipping_methods.tax_lines.rate,shipping_methods.tax_lines.code,\
     *items.adjustments,*shipping_methods.adjustments,\
     *shipping_address,*billing_address,fulfillments.id,fulfillments.metadata,fulfillments.shipped_at,fulfillments.canceled_at,\
-    fulfillments.requires_shipping,payment_collections.status,payment_collections.payments.id,payment_collections.payments.amount,\
+    fulfillments.requires_shipping,fulfillments.labels.id,payment_collections.status,payment_collections.payments.id,payment_collections.payments.amount,\
     payment_collections.payments.provider_id,payment_collections.payments.canceled_at,payment_collections.payments.captures.amount,\
     payment_collections.payments.refunds.amount,payment_collections.payments.refunds.note";
 /// Medusa's provider for cash on delivery and bank transfers. Its authorisations hold no money.
@@ -230,11 +230,12 @@ pub(super) fn price_after_edit(before: &Item, quantity: i64, total: f64, currenc
 pub(super) fn in_shop(order: &Order, currency: Currency) -> InShop {
     let lines = order.items.iter().filter(|item| item.requires_shipping);
     let lines: BTreeMap<String, i64> = lines.map(|item| (item.id.clone(), units(item.quantity))).collect();
-    let mut parcels = BTreeMap::new();
+    let (mut parcels, mut untracked) = (BTreeMap::new(), BTreeSet::new());
     for fulfillment in order.fulfillments.iter().filter(|of| of.canceled_at.is_none()) {
         let name = &fulfillment.metadata.stockmesh_parcel;
         if !name.is_empty() {
             *parcels.entry(name.clone()).or_insert(true) &= fulfillment.shipped_at.is_some();
+            untracked.extend(fulfillment.is_untracked().then(|| name.clone()));
         }
     }
     let mut refunds = BTreeMap::new();
@@ -251,6 +252,7 @@ pub(super) fn in_shop(order: &Order, currency: Currency) -> InShop {
         lines,
         has_own_lines: !order.items.iter().all(|item| item.requires_shipping),
         parcels,
+        untracked,
         refunds,
         overpaid_minor: (-minor(order.summary.pending_difference, currency)).max(0),
         price_minor: total_minor(order.items.iter().map(|item| item.price.total).chain(delivery), currency),

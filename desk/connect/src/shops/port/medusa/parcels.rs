@@ -1,7 +1,7 @@
 //! Reports parcels to Medusa.
 //!
 //! A fulfillment takes goods of one shipping profile only, so a parcel becomes one fulfillment for each profile. Each has the parcel's name in its
-//! metadata, and becomes a shipment with the parcel's label.
+//! metadata, and becomes a shipment with the parcel's label. The Admin API adds no label to a shipment, so the shop's module has a route for that.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use super::{Medusa, ShopError};
 
 /// Fields of an order that are read.
 const FIELDS: &str = "id,items.id,items.variant.product.shipping_profile.id,shipping_methods.shipping_option_id,fulfillments.id,\
-    fulfillments.metadata,fulfillments.shipped_at,fulfillments.canceled_at,fulfillments.items.line_item_id";
+    fulfillments.metadata,fulfillments.shipped_at,fulfillments.canceled_at,fulfillments.labels.id,fulfillments.items.line_item_id";
 
 /// An order, as [`FIELDS`] selects it.
 #[derive(Deserialize)]
@@ -100,6 +100,13 @@ impl Medusa {
             return Err(ShopError::Refused("the shop made no fulfillment".to_owned()));
         }
         let label = json!({ "tracking_number": parcel.tracking, "tracking_url": parcel.url, "label_url": "" });
+        for bare in made.iter().filter(|of| of.head.is_untracked() && !parcel.tracking.is_empty()) {
+            let path = format!("stockmesh/fulfillments/{}/label", encoded(&bare.head.id));
+            self.post(&path, label.clone()).await.map_err(|error| match error {
+                ShopError::Refused(why) => ShopError::Refused(format!("late tracking needs the latest module: {why}")),
+                other => other,
+            })?;
+        }
         let labels: Vec<Value> = (!parcel.tracking.is_empty()).then_some(label).into_iter().collect();
         let open: Vec<_> = made.into_iter().filter(|of| of.head.shipped_at.is_none()).collect();
         for (number, fulfillment) in (1..).zip(&open) {
