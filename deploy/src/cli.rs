@@ -14,7 +14,7 @@ use stockmesh_office_proto::v1::{GetBusinessRequest, ProcessState};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::server::shutdown_signal;
 use stockmesh_service::status::explain;
-use stockmesh_service::{Cluster, Dialer, program};
+use stockmesh_service::{Cluster, program};
 
 use crate::backup::commands::{self, BackupArgs, RestoreArgs};
 use crate::backup::{desk, key, nightly, require_restored, upgrade};
@@ -22,6 +22,7 @@ use crate::business::Business;
 use crate::database::DatabaseArgs;
 use crate::folder::{self, Folder};
 use crate::launcher::{LAUNCHER, Launcher, UpOptions, security};
+use crate::process::ServiceKind;
 use crate::settings::{Overrides, local};
 use crate::{join, sample, tell};
 
@@ -180,7 +181,9 @@ async fn status(folder: &Folder) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::FAILURE);
     }
     let addresses = vec![local(business.machine.launcher_port)];
-    let launcher = Cluster::new(Dialer::new(security(folder, LAUNCHER)?), addresses, Duration::from_secs(5));
+    // The launcher's certificate is a desk's.
+    let launcher =
+        Cluster::new(ServiceKind::Desk.dialer(&security(folder, LAUNCHER)?), addresses, Duration::from_secs(5));
     let get =
         |channel| async move { LauncherServiceClient::new(channel).get_business(GetBusinessRequest::default()).await };
     let answer = launcher.call(get).await;

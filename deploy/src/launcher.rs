@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kit::keys::{Keys, hex};
 use stockmesh_service::server::{self, ServerOptions};
-use stockmesh_service::{Cluster, DataFolder, Dialer, Security};
+use stockmesh_service::{Cluster, DataFolder, Security};
 use stockmesh_types::{PrincipalKind, Reason, Reject};
 use tokio::sync::{Mutex, OwnedMutexGuard, oneshot, watch};
 
@@ -19,6 +19,7 @@ use crate::certificates::{self, Certificates, principal};
 use crate::database::{self, DatabaseArgs};
 use crate::folder::{self, Folder, LOCK, OVERRIDES, OWNER_LINK};
 use crate::join::Hub;
+use crate::process::ServiceKind;
 use crate::settings::{self, DESK, Locked, Overrides, PAGES, ProcessSettings, Surroundings};
 use crate::supervisor::{Health, Supervisor};
 use crate::{grpc, page_ports, takeover, tell};
@@ -286,8 +287,8 @@ impl Launcher {
 
     /// A client of the service at these addresses, with every role.
     #[must_use]
-    pub fn client(&self, addresses: Vec<String>) -> Cluster {
-        Cluster::new(Dialer::new(self.operator.clone()), addresses, CALL_DEADLINE)
+    pub fn client(&self, kind: ServiceKind, addresses: Vec<String>) -> Cluster {
+        Cluster::new(kind.dialer(&self.operator), addresses, CALL_DEADLINE)
     }
 
     /// Waits for earlier changes, and begins one.

@@ -30,6 +30,7 @@ use tonic::transport::Channel;
 
 use crate::business::{Business, Site};
 use crate::launcher::Launcher;
+use crate::process::ServiceKind;
 use crate::settings::{local, replicas};
 use crate::wire;
 
@@ -47,8 +48,8 @@ pub(crate) async fn has_traded(launcher: &Launcher, business: &Business) -> Resu
         LedgerServiceClient::new(channel).list_journal_entries(request).await
     };
     let desk = desk(launcher, business);
-    let finance = launcher.client(vec![local(business.machine.finance_port)]);
-    let coordinator = launcher.client(replicas(business));
+    let finance = launcher.client(ServiceKind::Finance, vec![local(business.machine.finance_port)]);
+    let coordinator = launcher.client(ServiceKind::Coordinator, replicas(business));
     let is_priced = !desk.call(prices).await?.changes.is_empty();
     let is_ordered = !coordinator.call(orders).await?.orders.is_empty();
     let is_booked = !finance.call(entries).await?.entries.is_empty();
@@ -56,11 +57,12 @@ pub(crate) async fn has_traded(launcher: &Launcher, business: &Business) -> Resu
 }
 
 fn desk(launcher: &Launcher, business: &Business) -> Cluster {
-    launcher.client(vec![local(business.machine.desk_port)])
+    launcher.client(ServiceKind::Desk, vec![local(business.machine.desk_port)])
 }
 
 pub(crate) async fn nodes(launcher: &Launcher, business: &Business) -> Result<Vec<Node>, Status> {
-    let (coordinator, mut nodes, mut page_token) = (launcher.client(replicas(business)), Vec::new(), String::new());
+    let (coordinator, mut nodes, mut page_token) =
+        (launcher.client(ServiceKind::Coordinator, replicas(business)), Vec::new(), String::new());
     loop {
         let request = &ListNodesRequest { page_size: 1_000, page_token };
         let list = |channel| async move { NetworkServiceClient::new(channel).list_nodes(request.clone()).await };
@@ -116,7 +118,7 @@ pub(crate) async fn update_nodes(
 ) -> Result<(), Status> {
     let request = &UpdateNodesRequest { request_id: new_request_id(), changes };
     let update = |channel| async move { NetworkServiceClient::new(channel).update_nodes(request.clone()).await };
-    launcher.client(replicas(business)).call(update).await.map(drop)
+    launcher.client(ServiceKind::Coordinator, replicas(business)).call(update).await.map(drop)
 }
 
 pub(crate) async fn update_sites(
@@ -157,7 +159,7 @@ pub(crate) async fn register_node(
     };
     let request = &RegisterNodeRequest { request_id: new_request_id(), node: Some(node) };
     let register = |channel| async move { NetworkServiceClient::new(channel).register_node(request.clone()).await };
-    match launcher.client(replicas(business)).call(register).await {
+    match launcher.client(ServiceKind::Coordinator, replicas(business)).call(register).await {
         Err(status) if known_reason(&status) != Some(Reason::NodeExists) => Err(status),
         _ => Ok(()),
     }
@@ -170,7 +172,7 @@ pub(crate) async fn name_and_range(
     site: &Site,
     time_zone: &str,
 ) -> Result<(), Status> {
-    range_items(&launcher.client(replicas(business)), site).await?;
+    range_items(&launcher.client(ServiceKind::Coordinator, replicas(business)), site).await?;
     let address = Some(wire::postal_address(&site.address));
     let details = SiteDetails { name: site.name.clone(), address, time_zone: time_zone.to_owned() };
     let request = &SetSiteDetailsRequest { node: site.id.clone(), details: Some(details), expected_version: 0 };

@@ -13,6 +13,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stockmesh_service::client::Dialer;
 use stockmesh_service::tls::Security;
+use stockmesh_types::PrincipalKind;
 use tokio::process::{Child, Command};
 use tokio::sync::oneshot;
 use tonic_health::pb::HealthCheckRequest;
@@ -53,6 +54,18 @@ impl ServiceKind {
             Self::Finance => "finance",
             Self::Desk => "desk",
         }
+    }
+
+    /// A dialer that refuses a peer of another kind. All services of a machine have certificates for its host.
+    #[must_use]
+    pub fn dialer(self, security: &Security) -> Dialer {
+        let kind = match self {
+            Self::Coordinator => PrincipalKind::Coordinator,
+            Self::Node => PrincipalKind::Node,
+            Self::Finance => PrincipalKind::Finance,
+            Self::Desk => PrincipalKind::Desk,
+        };
+        Dialer::of(kind, security)
     }
 }
 
@@ -163,7 +176,7 @@ impl ServiceProcess {
             program: program.to_owned(),
             config,
             log_filter: log_filter.to_owned(),
-            dialer: Dialer::new(security),
+            dialer: kind.dialer(&security),
             is_supervised: false,
             child: None,
             logged: None,
@@ -377,5 +390,33 @@ impl ServiceProcess {
             .map(|line| format!("  {line}"))
             .collect::<Vec<_>>()
             .join("\n")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stockmesh_service::server::{self, ServerOptions};
+    use tonic::service::Routes;
+
+    use super::*;
+    use crate::certificates::{Certificates, files, principal};
+
+    #[tokio::test]
+    async fn a_node_on_the_port_of_a_coordinator_is_not_taken_for_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let certificates = Certificates::open(dir.path(), "Test").unwrap();
+        certificates.ensure("york", &[principal(PrincipalKind::Node, "york")], &[]).unwrap();
+        let security = Security::load(&files(dir.path(), "york"), false).unwrap();
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listen = listener.local_addr().unwrap();
+        let options = ServerOptions::new(listen, security.clone());
+        tokio::spawn(server::serve(options, listener, Routes::default(), &[], std::future::pending()));
+
+        let (name, kind, address) = ("coordinator-1".to_owned(), ServiceKind::Coordinator, listen.to_string());
+        let spec = ProcessSpec { name, kind, address, nodes: Vec::new(), config: PathBuf::new() };
+        let process = ServiceProcess::new(spec, Path::new(""), dir.path(), "", security).unwrap();
+        let mut health = HealthClient::new(process.dialer.channel(&process.address).unwrap());
+        let refusal = format!("{:?}", health.check(HealthCheckRequest::default()).await.unwrap_err());
+        assert!(refusal.contains("the certificate there says node/york"), "{refusal}");
     }
 }

@@ -15,7 +15,7 @@ use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::{GetNodeStatusRequest, GetNodeStatusResponse};
 use stockmesh_service::status::explain;
-use stockmesh_service::{Cluster, Dialer, Security, ask};
+use stockmesh_service::{Cluster, Security, ask};
 use stockmesh_types::PrincipalKind;
 use tokio::process::Command;
 use toml::{Table, Value};
@@ -160,11 +160,11 @@ impl Services {
     }
 
     pub(super) fn client(&self, kind: ServiceKind) -> Cluster {
-        Cluster::new(Dialer::new(self.security.clone()), self.addresses(kind), DEADLINE)
+        Cluster::new(kind.dialer(&self.security), self.addresses(kind), DEADLINE)
     }
 
     pub(super) fn client_of(&self, process: &ProcessSettings) -> Cluster {
-        Cluster::new(Dialer::new(self.security.clone()), vec![process.address.clone()], DEADLINE)
+        Cluster::new(process.kind.dialer(&self.security), vec![process.address.clone()], DEADLINE)
     }
 
     pub(super) async fn head(&self, node: &ProcessSettings) -> anyhow::Result<GetNodeStatusResponse> {

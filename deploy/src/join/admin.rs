@@ -25,6 +25,7 @@ use super::hub::Hub;
 use super::replicas;
 use crate::business::Business;
 use crate::launcher::fault;
+use crate::process::ServiceKind;
 use crate::settings;
 
 const USUAL_SECONDS: u32 = 3_600;
@@ -103,7 +104,7 @@ impl Handlers {
         if let JoinedMachine { role: Role::Replica(replica), is_revoked: false, .. } =
             change.business.fleet.machines[at]
         {
-            let group = self.hub.launcher.client(settings::replicas(&change.business));
+            let group = self.hub.launcher.client(ServiceKind::Coordinator, settings::replicas(&change.business));
             replicas::remove(&group, replica).await.map_err(|status| {
                 let message = "the other replicas must agree, and too few of them answer: start them, and try again. \
                                If most replicas are lost for good, restore the business from a backup";

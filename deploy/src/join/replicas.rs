@@ -19,6 +19,7 @@ use tonic::transport::Channel;
 use super::fleet::{JoinedMachine, Replica, Seat};
 use super::hub::Hub;
 use crate::business::Business;
+use crate::process::ServiceKind;
 use crate::settings::replicas;
 
 /// Id of the main machine's replica.
@@ -112,12 +113,12 @@ pub(super) async fn step(hub: &Hub) -> anyhow::Result<Duration> {
     if !business.takes_machines() {
         return Ok(IDLE);
     }
-    let group = launcher.client(replicas(&business));
+    let group = launcher.client(ServiceKind::Coordinator, replicas(&business));
     let mut members = list(&group).await?;
     let Some(leader) = members.iter().find(|member| member.leads).cloned() else { return Ok(SOON) };
     if leader.replica_id != FIRST {
         // Only the leader knows how far each member is.
-        members = list(&launcher.client(vec![leader.address])).await?;
+        members = list(&launcher.client(ServiceKind::Coordinator, vec![leader.address])).await?;
     }
     let runs = |machine: &JoinedMachine| {
         let heard = hub.heard(&machine.id);

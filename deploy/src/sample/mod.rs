@@ -48,7 +48,7 @@ use std::{fs, io};
 use anyhow::Context as _;
 use futures::future::LocalBoxFuture;
 use stockmesh_proto::common::v1::{Money, StockKey};
-use stockmesh_service::{Cluster, Dialer};
+use stockmesh_service::Cluster;
 use stockmesh_types::{BusinessDate, PrincipalKind};
 
 pub use routing::deliveries;
@@ -61,6 +61,7 @@ use crate::business::{Business, Placement, Site};
 use crate::certificates::{Certificates, paths, principal};
 use crate::folder::{self, Folder, LOCK, OVERRIDES, OWNER_LINK};
 use crate::launcher::{Launcher, security};
+use crate::process::ServiceKind;
 use crate::settings::{local, replicas};
 use crate::tell;
 
@@ -143,16 +144,17 @@ struct Clients {
 
 impl Clients {
     fn new(folder: &Folder, business: &Business, certificate: &str) -> anyhow::Result<Self> {
-        let dialer = Dialer::new(security(folder, certificate)?).with_keepalive(NO_DEADLINE, NO_DEADLINE);
-        let client = |addresses| Cluster::new(dialer.clone(), addresses, NO_DEADLINE);
+        let security = security(folder, certificate)?;
+        let dialer = |kind: ServiceKind| kind.dialer(&security).with_keepalive(NO_DEADLINE, NO_DEADLINE);
+        let client = |kind, addresses| Cluster::new(dialer(kind), addresses, NO_DEADLINE);
         let node = |site: &Site| match site.placement {
-            Placement::Here { port, .. } => Some((site.id.clone(), client(vec![local(port)]))),
+            Placement::Here { port, .. } => Some((site.id.clone(), client(ServiceKind::Node, vec![local(port)]))),
             Placement::Elsewhere { .. } => None,
         };
         Ok(Self {
-            coordinator: client(replicas(business)),
-            desk: client(vec![local(business.machine.desk_port)]),
-            finance: client(vec![local(business.machine.finance_port)]),
+            coordinator: client(ServiceKind::Coordinator, replicas(business)),
+            desk: client(ServiceKind::Desk, vec![local(business.machine.desk_port)]),
+            finance: client(ServiceKind::Finance, vec![local(business.machine.finance_port)]),
             nodes: business.sites.iter().filter_map(node).collect(),
         })
     }
@@ -181,7 +183,9 @@ impl Shop {
             Clients::new(folder, &business, name)
         });
         Ok(Self {
-            desk: launcher.client(vec![local(business.machine.desk_port)]).with_deadline(NO_DEADLINE),
+            desk: launcher
+                .client(ServiceKind::Desk, vec![local(business.machine.desk_port)])
+                .with_deadline(NO_DEADLINE),
             owner: owner?,
             sam: sam?,
             entity: business.legal_entity,
