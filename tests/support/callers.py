@@ -32,6 +32,14 @@ def form_values(page: str) -> dict[str, str]:
     return {name: html.unescape(value) for name, value in values.items()}
 
 
+def multipart(content: bytes, fields: dict[str, str]) -> tuple[bytes, str]:
+    """Body and media type of a form with a file."""
+    parts = [f'name="{name}"\r\n\r\n{value}'.encode() for name, value in fields.items()]
+    parts.append(b'name="file"; filename="table.csv"\r\n\r\n' + content)
+    body = b"".join(b"--limit\r\nContent-Disposition: form-data; " + part + b"\r\n" for part in parts) + b"--limit--\r\n"
+    return body, "multipart/form-data; boundary=limit"
+
+
 class Person(Session):
     """Somebody at the desk."""
 
@@ -80,10 +88,7 @@ class Person(Session):
         return self.request(path, urlencode({"request": request_id()} | fields).encode())
 
     def upload(self, path: str, content: bytes, fields: dict[str, str]) -> tuple[int, str]:
-        parts = [f'name="{name}"\r\n\r\n{value}'.encode() for name, value in (form_values(self.request(path)[1]) | fields).items()]
-        parts.append(b'name="file"; filename="table.csv"\r\n\r\n' + content)
-        body = b"".join(b"--limit\r\nContent-Disposition: form-data; " + part + b"\r\n" for part in parts) + b"--limit--\r\n"
-        return self.request(path, body, "multipart/form-data; boundary=limit")
+        return self.request(path, *multipart(content, form_values(self.request(path)[1]) | fields))
 
 
 class Certified:

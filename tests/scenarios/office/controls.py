@@ -58,6 +58,8 @@ def ways_round(office: Owner, staff: Staff) -> None:
     mel.do("PriceService/ChangePrices", reason="test", prices=[price])
     decision = {"promotion_id": waiting["promotion_id"], "expected_version": waiting["version"], "approve": True}
     that("margins have changed" in staff.people["cora"].refusal("PromotionService/DecidePromotion", decision), "an approval is of what was seen")
+    free = mel.do("PromotionService/SavePromotion", start=True, plan={"rule": {"name": "Post", "kind": "delivery", "percent_ppm": 1_000_000}})
+    that(free["promotion"]["state"] == "waiting", "free delivery waits for a controller")
 
     part = {"date": TODAY, "bank": "Main", "lines": [{"invoice_id": staff.open_bill(60_000), "amount_minor": 30_000}]}
     states = [paul.do("PayableService/PreparePayment", payment=part | {"payment_id": staff.name("PART")})["payment"]["state"] for _ in range(2)]
@@ -67,6 +69,9 @@ def ways_round(office: Owner, staff: Staff) -> None:
     run = {"run_id": run_id, "date": TODAY, "bank": "Main", "payer": PAYER, "lines": [{"invoice_id": staff.open_bill(40_000)}]}
     paul.do("PaymentRunService/PreparePaymentRun", run=run)
     staff.owner.do("PaymentRunService/ApprovePaymentRun", run_id=run_id)
+    post = json.dumps({"request_id": request_id(), "run_id": run_id})
+    refusal = Certified(shop, "cora", "controller").shop.service("finance", "call", "PaymentRunService/PostPaymentRun", "--json", post, succeeds=None)
+    that("is posted at the desk" in refusal, f"no certificate posts a run past the desk's checks: {refusal}")
 
     def number_seen_by(person: Person) -> str:
         details = person.call("PaymentRunService/GetPaymentRun", {"run_id": run_id})["run"]["payments"][0]["payment"]["account"]["details"]

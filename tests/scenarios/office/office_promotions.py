@@ -45,6 +45,9 @@ def every_kind(office: Office) -> None:
         office.press("Edit")
         office.inspect("tiers" if kind == "tiers" else "")
         office.save()
+        if kind == "delivery":
+            decision = {"promotion_id": draft["promotion_id"], "expected_version": stored(office)[0]["version"], "approve": True}
+            office.session("cora").call("PromotionService/DecidePromotion", decision)
         started = stored(office)[0]
         office.checks.that((started["plan"], started["state"]) == (draft["plan"], "running"), "the form starts the draft unchanged")
 

@@ -1,11 +1,13 @@
 """Sends a sample shop of its own 32 oversized requests at once, at each door of the desk, while orders go on.
 
-Each must be refused with its limit, and the desk's peak memory must stay within 1 GB of its rest. Times are printed, not checked. Needs Linux.
+Each must be refused with its limit, while the kernel caps the desk's memory at 1 GB above its rest. Times are printed, not checked. Needs Linux and curl.
 """
 
 import argparse
 import json
+import os
 import re
+import resource
 import tempfile
 import time
 from collections import Counter
@@ -13,29 +15,35 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
+from urllib.parse import unquote
 
-from tests.support.callers import Person
-from tests.support.sample_business import Office, Shop, eventually, expect, sample
+from tests.benchmarks.whole_way_wire import encode
+from tests.support.callers import Person, multipart
+from tests.support.sample_business import Office, Shop, expect, run, sample
 
 AT_ONCE = 32
 MAX_GROWTH_MB = 1_000
 BUSY = "160 MiB of large requests"
 
 
-def desk_status(shop: Shop) -> Path:
-    """The kernel's figures of this shop's desk."""
+def desk_process(shop: Shop) -> Path:
+    """The kernel's folder of this shop's desk."""
     settings = str(shop.folder / "config" / "desk.toml").encode()
     for process in Path("/proc").glob("[0-9]*"):
         try:
             if settings in (process / "cmdline").read_bytes():
-                return process / "status"
+                return process
         except OSError:
             continue
     raise AssertionError("the desk does not run")
 
 
-def megabytes(status: Path, figure: str) -> int:
-    return int(re.findall(rf"{figure}:\s*(\d+)", status.read_text())[0]) // 1_000
+def megabytes(process: Path, figure: str) -> int:
+    return int(re.findall(rf"{figure}:\s*(\d+)", (process / "status").read_text())[0]) * 1_024 // 10**6
+
+
+def processor_seconds(process: Path) -> float:
+    return sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
 
 
 def order_of(lines: int) -> bytes:
@@ -43,24 +51,26 @@ def order_of(lines: int) -> bytes:
     return json.dumps({"order": order | {"lines": [{}] * lines}}, separators=(",", ":")).encode()
 
 
-def imported(person: Person, content: bytes) -> str:
-    """The page of an uploaded file, once it is checked."""
-    pages = [person.upload("/imports", content, {"kind": "auto"})[1]]
-
-    def is_checking(address: str) -> bool:
-        pages.append(person.request(address)[1])
-        return "Checking the file" in pages[-1]
-
-    for address in re.findall(r"/imports/file\?id=[\w-]+", pages[0])[:1]:
-        eventually("the check of a file", partial(is_checking, address))
-    return pages[-1]
+def grpc_order_of(shop: Shop, lines: int) -> Callable[[], str]:
+    """Sends by curl, since the command line would take seconds to encode each order."""
+    message, request, keys = encode((1, encode((7, b"")) * lines)), shop.folder.parent / "order.bin", shop.folder / "certificates"
+    request.write_bytes(len(message).to_bytes(5) + message)
+    url = f"https://127.0.0.1:{shop.settings('desk')['listen'].rpartition(':')[2]}/stockmesh.desk.v1.CustomerService/PlaceOrderForCustomer"
+    identity = ["--cacert", f"{keys}/ca.pem", "--cert", f"{keys}/operator.pem", "--key", f"{keys}/operator-key.pem"]
+    command = ["curl", "-isS", "--noproxy", "*", "--http2", *identity, "-H", "content-type: application/grpc", "--data-binary", f"@{request}", url]
+    return lambda: unquote(run(command, {}))
 
 
 class Trial:
     def __init__(self, shop: Shop) -> None:
-        self.office, self.status, self.orders = Office(shop), desk_status(shop), 0
+        self.office, self.desk, self.orders = Office(shop), desk_process(shop), 0
         self.order()
-        self.rest_mb = megabytes(self.status, "VmRSS")
+        self.rest_mb = megabytes(self.desk, "VmRSS")
+        cap_mb = self.rest_mb + MAX_GROWTH_MB
+        # The cap refuses only new writable memory, so the desk must not have mapped that much in advance.
+        expect(megabytes(self.desk, "VmData") < cap_mb, "the cap would not bind")
+        resource.prlimit(int(self.desk.name), resource.RLIMIT_DATA, (cap_mb * 10**6, cap_mb * 10**6))
+        print(f"the desk rests at {self.rest_mb} MB, and is capped at {cap_mb} MB")
 
     def order(self) -> float:
         began = time.monotonic()
@@ -68,21 +78,22 @@ class Trial:
         self.office.order(f"BESIDE-{self.orders}")
         return time.monotonic() - began
 
-    def refuses(self, what: str, send: Callable[[], str], limits: list[str], at_once: int = AT_ONCE) -> None:
+    def refuses(self, what: str, send: Callable[[], str], limits: list[str]) -> None:
         def timed() -> tuple[float, str]:
             began, answer = time.monotonic(), send()
             named = [limit for limit in limits if limit in answer]
             expect(named, f"{what}: the answer names no limit: {answer[-2_000:]}")
             return time.monotonic() - began, named[0]
 
-        with ThreadPoolExecutor(at_once) as pool:
-            running = [pool.submit(timed) for _ in range(at_once)]
+        before = processor_seconds(self.desk)
+        with ThreadPoolExecutor(AT_ONCE) as pool:
+            running = [pool.submit(timed) for _ in range(AT_ONCE)]
             orders = [self.order()]
             while not all(one.done() for one in running):
                 orders.append(self.order())
         seconds, named = zip(*(one.result() for one in running), strict=True)
-        grown_mb = megabytes(self.status, "VmHWM") - self.rest_mb
-        print(f"{what}: {dict(Counter(named))}, the slowest in {max(seconds):.1f} s")
+        grown_mb = megabytes(self.desk, "VmHWM") - self.rest_mb
+        print(f"{what}: {dict(Counter(named))}, the slowest in {max(seconds):.1f} s; the desk worked {processor_seconds(self.desk) - before:.1f} s")
         print(f"    {len(orders)} orders beside, the slowest in {max(orders):.1f} s; peak so far {grown_mb} MB above rest", flush=True)
         expect(grown_mb < MAX_GROWTH_MB, f"{what}: the desk grew by {grown_mb} MB")
 
@@ -91,31 +102,28 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", type=Path, required=True)
     program = parser.parse_args().program.resolve()
+    # Otherwise mimalloc maps 1 GiB as writable at its start.
+    os.environ["MIMALLOC_ARENA_EAGER_COMMIT"] = "0"
     with tempfile.TemporaryDirectory(prefix="stockmesh-oversized-") as folder, sample(program, Path(folder) / "shop") as shop:
         trial, owner = Trial(shop), Person.owner(shop)
 
-        def post(body: bytes) -> str:
-            return owner.request("/v1/orders", body, "application/json")[1]
+        def post(path: str, body: bytes, media_type: str) -> str:
+            return owner.request(path, body, media_type)[1]
 
-        trial.refuses("orders of 1.3 million lines", partial(post, order_of(1_300_000)), ["at most 2000 lines"])
-        trial.refuses("orders of 100,000 lines", partial(post, order_of(100_000)), ["at most 2000 lines"])
-
-        request = Path(folder) / "order.json"
-        request.write_bytes(order_of(200_000))
-        call = partial(shop.service, "desk", "call", "CustomerService/PlaceOrderForCustomer", "--json", f"@{request}", succeeds=False)
-        trial.refuses("orders of 200,000 lines by gRPC", call, ["at most 2000 lines"], at_once=2)
+        for lines in (1_300_000, 100_000):
+            trial.refuses(f"orders of {lines} lines", partial(post, "/v1/orders", order_of(lines), "application/json"), ["at most 2000 lines"])
+        trial.refuses("orders of 1300000 lines by gRPC", grpc_order_of(shop, 1_300_000), ["at most 2000 lines"])
 
         bank = b"Date,Description,Amount\n" + b"2026-01-05,a,1\n" * 2_000_000
-        trial.refuses("a bank file of 2 million rows", partial(imported, owner, bank), ["more than 200000 rows"], at_once=1)
         flat = b"<Document>" + b"<a/>" * 7_500_000 + b"</Document>"
-        trial.refuses("flat XML", partial(imported, owner, flat), ["more than 2000000 elements"], at_once=1)
-
-        form = b'--limit\r\nContent-Disposition: form-data; name="file"; filename="balances.csv"\r\n\r\n' + bank + b"\r\n--limit--\r\n"
-
-        def upload() -> str:
-            return owner.request("/setup/opening/file", form, "multipart/form-data; boundary=limit")[1]
-
-        trial.refuses("trial balances of 30 MB", upload, ["more than 200000 rows", BUSY])
+        for what, path, content, limits in [
+            ("bank files of 2 million rows", "/imports", bank, ["more than 200000 rows"]),
+            ("trial balances of 2 million rows", "/setup/opening/file", bank, ["more than 200000 rows"]),
+            # Each has 8 MB before its limit, and the desk has no room for 32 of those.
+            ("flat XML files of 30 MB", "/imports", flat, ["more than 2000000 elements", BUSY]),
+        ]:
+            trial.refuses(what, partial(post, path, *multipart(content, {"kind": "auto"})), limits)
+        expect("more than 2000000 elements" in owner.upload("/imports", flat, {})[1], "a flat XML file alone is refused by its own limit")
 
 
 if __name__ == "__main__":
