@@ -1,4 +1,4 @@
-//! Encrypts the names, addresses and labels in a node's side files, by the key in `NODE.personal-key`. No backup has that key.
+//! Encrypts the names, addresses, labels and notes in a node's side files, by the key in `NODE.personal-key`. No backup has that key.
 //!
 //! A value is a zero byte, four bytes that name the key, a nonce, and a message in AES-256-GCM. No plain message begins with zero.
 //! Must not know: the messages.
@@ -9,6 +9,7 @@ use std::path::Path;
 use prost::Message;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{SHA256, digest};
+use ring::hmac;
 use ring::rand::{SystemRandom, generate};
 use rusqlite::{Connection, params};
 use stockmesh_service::secret_file;
@@ -16,6 +17,7 @@ use stockmesh_service::secret_file;
 pub struct PersonalKey {
     key: LessSafeKey,
     mark: Vec<u8>,
+    digests: hmac::Key,
 }
 
 fn failed(_: ring::error::Unspecified) -> io::Error {
@@ -31,7 +33,13 @@ impl PersonalKey {
         }
         let key = digest(&SHA256, &std::fs::read(path)?);
         let mark = [&[0_u8][..], &digest(&SHA256, key.as_ref()).as_ref()[..4]].concat();
-        Ok(Self { key: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key.as_ref()).map_err(failed)?), mark })
+        let digests = hmac::Key::new(hmac::HMAC_SHA256, &[&b"digests"[..], key.as_ref()].concat());
+        Ok(Self { key: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key.as_ref()).map_err(failed)?), mark, digests })
+    }
+
+    /// A hash that only this key gives.
+    pub fn digest(&self, bytes: &[u8]) -> Vec<u8> {
+        hmac::sign(&self.digests, bytes).as_ref().to_vec()
     }
 
     /// Encrypts an encoded message.

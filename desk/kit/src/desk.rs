@@ -88,7 +88,7 @@ impl Desk {
     /// The locale of the settings, with the current names of sites.
     #[must_use]
     pub fn locale(&self) -> Locale {
-        Locale::new(&self.config).with_sites(&self.sites).with_skus(&self.skus)
+        Locale::new(&self.config).with_sites(&self.sites).with_skus(&self.skus).with_notes(&self.readers)
     }
 
     /// Result of the last read of finance's archive, for pages that say whether figures from nodes' facts are complete.

@@ -23,6 +23,7 @@ pub mod http;
 pub mod intake;
 pub mod jobs;
 pub mod keys;
+pub mod notes;
 pub mod problems;
 pub mod readers;
 pub mod restore_log;

@@ -231,6 +231,8 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
     if !config.copy_of.is_empty() {
         beside.spawn(meet(Arc::clone(&desk), stopping.clone()));
     }
+    let notes = axum::middleware::from_fn_with_state(crate::notes::Notes(desk.readers.clone()), crate::notes::show);
+    let routes = crate::intake::guard(routes.routes().into_axum_router().layer(notes).into());
     drop(desk);
     tracing::info!(
         id = config.id,
@@ -243,7 +245,7 @@ async fn serve_desk(config: Config, security: Security) -> Result<(), ServeError
     let names = services_of(&[&PACKAGES[..], &["stockmesh.feed.v1"]].concat());
     let mut faulty = false;
     let ended = {
-        let serving = serve(options, listener, crate::intake::guard(routes.routes()), &names, async move {
+        let serving = serve(options, listener, routes, &names, async move {
             // An error means that `stop` is gone, which is a stop as well.
             let _ = going_down.wait_for(|down| *down).await;
         });

@@ -18,7 +18,7 @@ use stockmesh_proto::desk::v1::{
     FetchRecipientsResponse, OrderRecipient, ReportMattersRequest, ReportMattersResponse, RequestLabelRequest,
     RequestLabelResponse,
 };
-use stockmesh_service::Caller;
+use stockmesh_service::{Caller, notes};
 use stockmesh_types::{NodeId, PrincipalKind, Reason, Reject};
 use tonic::Request;
 
@@ -70,14 +70,17 @@ fn answer(
     let read = |order_id: &String| recipient(connection, with, order_id, node, request.stretches_codes);
     let recipients = connection.read_each(&request.order_ids, read)?.into_iter().flatten().collect();
     let Changes { customers, start_over, position } = customers::changes(connection, &request.position, AT_ONCE)?;
-    let mut changed_customers = Vec::new();
+    let (mut changed_customers, mut changed_notes) = (Vec::new(), Vec::new());
     for customer in customers {
-        if order_facts::any_of_customer(connection, &customer, |order_id| concerns(connection, order_id, node))? {
+        if customer.starts_with(notes::PREFIX) {
+            changed_notes.push(customer);
+        } else if order_facts::any_of_customer(connection, &customer, |order_id| concerns(connection, order_id, node))?
+        {
             changed_customers.push(customer);
         }
     }
-    let found = FetchRecipientsResponse { recipients, changed_customers, start_over, position, ..Default::default() };
-    Ok(found)
+    let changes = FetchRecipientsResponse { changed_customers, changed_notes, start_over, ..Default::default() };
+    Ok(FetchRecipientsResponse { recipients, position, ..changes })
 }
 
 impl Handlers {
@@ -96,15 +99,17 @@ impl Handlers {
 impl SiteService for Handlers {
     async fn fetch_recipients(&self, request: Request<FetchRecipientsRequest>) -> Reply<FetchRecipientsResponse> {
         let node = self.node(&request, &request.get_ref().node).map_err(refused)?;
-        let request = request.into_inner();
+        let mut request = request.into_inner();
         if request.order_ids.len() > AT_ONCE {
             let message = format!("{} orders, and one question names at most {AT_ONCE}", request.order_ids.len());
             return Err(refused(Reject::new(Reason::TooManyLines, message).field("order_ids")));
         }
+        let sent = std::mem::take(&mut request.notes);
+        let notes = customers::site_notes::exchange(&self.0, node.to_string(), sent).await.map_err(refused)?;
         let answer =
             self.0.read(move |connection, desk| Ok(answer(connection, desk, node.as_str(), &request)?)).await?;
         let has_carrier = self.0.get::<Gateway>().carrier().is_some();
-        reply(FetchRecipientsResponse { has_carrier, ..answer })
+        reply(FetchRecipientsResponse { has_carrier, notes, ..answer })
     }
 
     async fn request_label(&self, request: Request<RequestLabelRequest>) -> Reply<RequestLabelResponse> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use desk_base::order_facts::{order_of, remarks};
+use desk_base::order_facts::order_of;
 use desk_orders::orders::history::story_of;
 use desk_orders::orders::import::conversion::waits_for_day;
 use desk_orders::orders::list::methods::view_totals;
@@ -193,7 +193,7 @@ pub async fn held(client: &ServiceClient) -> Result<Vec<OrderStatus>, Reject> {
     let message = ListHeldOrdersRequest { page_size: most(), ..ListHeldOrdersRequest::default() };
     let mut orders = ask!(client, coordinator, OrderHoldServiceClient::list_held_orders, message).await?.orders;
     let notes = orders.iter_mut().flat_map(|order| &mut order.holds).map(|hold| &mut hold.note).collect();
-    remarks::show(&client.desk, notes).await?;
+    stockmesh_service::notes::show_in(&kit::notes::Notes(client.desk.readers.clone()), notes).await;
     hide_not_due(&mut orders, LogTime(now_ms()).date());
     Ok(orders)
 }

@@ -55,7 +55,8 @@ pub struct Candidate {
 }
 
 /// Keeps only letters and digits, in upper case.
-pub(crate) fn squeezed(text: &str) -> String {
+#[must_use]
+pub fn squeezed(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase).collect()
 }
 

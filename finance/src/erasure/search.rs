@@ -13,15 +13,15 @@ use stockmesh_finance_core::records::{
     Bill, Buyer, ORDER_BUYER, OfficeRecord, PartKind, Party, exchange_keys, order_buyer, payment_key, payout_key,
     statement_key, voucher_key,
 };
-use stockmesh_finance_core::unbanked::words;
+use stockmesh_finance_core::unbanked::{squeezed, words};
 use stockmesh_finance_core::{BANK_UNMATCHED, Source};
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    CustomerDetailsErased, ErasedBill, ErasedCustomer, ErasedEntry, ErasedText, ErasedValue,
+    BankRule, BankRuleSet, CustomerDetailsErased, ErasedBill, ErasedCustomer, ErasedEntry, ErasedText, ErasedValue,
 };
 use stockmesh_types::mention;
 
-use super::texts::{Content, Kind, Text, masked};
+use super::texts::{Content, Kind, Text, masked, masked_rule};
 use crate::customers::open_orders;
 use crate::store::{Among, OfficeRow, Reader, StoreError, document_in};
 
@@ -239,8 +239,21 @@ impl Search {
         Ok(places)
     }
 
+    /// The rules for bank lines that ever named the customers, as rules are compared.
+    fn rules(&self) -> BTreeSet<String> {
+        let (texts, others) = (self.entries.iter().flat_map(|entry| &entry.texts), self.others());
+        let is_theirs =
+            |text: &&Text| mention::is_in(&text.value, &self.mentions) && !mention::is_in(&text.value, &others);
+        texts.filter(|text| text.kind == Kind::Rule).filter(is_theirs).map(|text| squeezed(&text.value)).collect()
+    }
+
     /// The next document; none: nothing is left to erase.
     pub(crate) fn document(&self, reader: &Reader) -> Result<Option<Document>, StoreError> {
+        // A rule is removed first. Then no record has its text, and recomputed books end without it too.
+        let rules = self.rules();
+        if let Some(removal) = removal_of(reader, &rules)? {
+            return Ok(Some(Document::BankRuleSet(removal)));
+        }
         let (customers, places) = (self.erasing(reader)?, self.places(reader)?);
         let (mut entries, mut hits) = (BTreeMap::<Source, ErasedEntry>::new(), Vec::<Hit<'_>>::new());
         let (mut bytes, mut quoted) = (0, Vec::<String>::new());
@@ -253,6 +266,10 @@ impl Search {
             let former = self.former_details(reader, entry, &customers)?;
             let mut texts: Vec<_> = former.into_iter().map(|text| (text.offset, masked(&text.value, &[]))).collect();
             for Text { kind, line, offset, value } in entry.texts.iter().filter(|_| !entry.has_details()) {
+                if *kind == Kind::Rule {
+                    texts.extend(rules.contains(&squeezed(value)).then(|| (*offset, masked_rule(value))));
+                    continue;
+                }
                 let place = (entry.place.0.clone(), entry.place.1.max(*line));
                 let is_named = mention::is_in(value, &self.mentions)
                     || (*kind == Kind::Finding && quoted.iter().any(|text| value.contains(text)));
@@ -329,6 +346,20 @@ impl Noted {
     fn has_details(&self) -> bool {
         self.texts.first().is_some_and(|text| matches!(text.kind, Kind::Identity | Kind::Billing))
     }
+}
+
+/// The document that removes one of these rules; none: none of them is in force.
+fn removal_of(reader: &Reader, texts: &BTreeSet<String>) -> Result<Option<BankRuleSet>, StoreError> {
+    let all = reader.office_list("bank-rules", &(0, String::new()), usize::MAX, &Among::All)?;
+    for OfficeRow { id, record, .. } in all.rows {
+        if let (OfficeRecord::BankRules(known), Some((_, entity))) = (record, id.split_once(':'))
+            && let Some(rule) = known.rules.into_iter().find(|rule| texts.contains(&squeezed(&rule.text)))
+        {
+            let rule = Some(BankRule { text: rule.text, incoming: rule.incoming, ..BankRule::default() });
+            return Ok(Some(BankRuleSet { entity: entity.to_owned(), rule }));
+        }
+    }
+    Ok(None)
 }
 
 /// The documents that still have the recipient of this id.

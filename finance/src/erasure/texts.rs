@@ -20,6 +20,8 @@ pub(super) enum Kind {
     Note,
     /// Of a bank line. The ids in it decide what the line is matched with.
     Bank,
+    /// Of a rule for bank lines.
+    Rule,
     /// A finding of a close, which may quote a bank line.
     Finding,
     /// A billing detail by which other texts may name the customer.
@@ -68,7 +70,12 @@ impl<'a> Content<'a> {
             match field.kind() {
                 FieldKind::Message(inner) => {
                     self.line += u32::from(inner.name() == "BankLine");
+                    let (orders, texts) = (self.orders.len(), self.texts.len());
                     self.read(&inner, value, offset)?;
+                    // Beside an order, the reference is the provider's id of the payment.
+                    if inner.name() == "PayoutLine" && self.orders.len() > orders {
+                        self.texts.truncate(texts);
+                    }
                 }
                 FieldKind::String => self.note((message.name(), field.name()), offset, str::from_utf8(value).ok()?),
                 _ => {}
@@ -85,17 +92,26 @@ impl<'a> Content<'a> {
             // Codes that programs read.
             ("RefundDecided" | "SaleRefundJudged", _) | ("CustomerDetails", "country_code") => return,
             ("BankLine", "reference" | "text") => Kind::Bank,
+            ("BankRule", "text") => Kind::Rule,
             ("CustomerDetails", "name" | "street" | "email") => Kind::Identity,
             ("CustomerDetails", _) => Kind::Billing,
             (_, "details") => Kind::Finding,
             (_, "note" | "reason" | "override_reason" | "waiver_reason")
-            | ("StockAdjusted" | "StockMoved" | "StockWrittenOff", "reference") => Kind::Note,
+            | ("StockAdjusted" | "StockMoved" | "StockWrittenOff" | "PayoutLine", "reference") => Kind::Note,
             _ => return,
         };
         if masked(value, &[]) != value {
             self.texts.push(Text { kind, line: self.line, offset, value: value.to_owned() });
         }
     }
+}
+
+/// Masks a rule's text with letters, because a rule without any is refused.
+pub(super) fn masked_rule(text: &str) -> String {
+    let mask = |letter: char| {
+        if letter.is_alphanumeric() { ['x', 'х', 'ｘ', '𝐱'][letter.len_utf8() - 1] } else { letter }
+    };
+    text.chars().map(mask).collect()
 }
 
 /// Masks a text, except the blanks around it and the `kept` slices of it.

@@ -145,7 +145,7 @@ impl Reader {
     /// Visits the key and state of each record that may hold free text.
     pub(crate) fn records_with_texts(&self, mut visit: impl FnMut(&str, &serde_json::Value)) -> Result<(), StoreError> {
         let mut select = self.connection().prepare(
-            "SELECT id, state FROM office WHERE kind = 'statement' OR instr(state, 'reason\":') OR instr(state, 'note\":')",
+            "SELECT id, state FROM office WHERE kind IN ('statement', 'payout') OR instr(state, 'reason\":') OR instr(state, 'note\":')",
         )?;
         let mut rows = select.query([])?;
         while let Some(row) = rows.next()? {

@@ -10,8 +10,8 @@ use stockmesh_proto::entry::Head;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::office_fact::Document;
 use stockmesh_proto::feed::v1::{
-    BankLineMatched, BankLineUnmatched, BankPartKind, CustomerDetails, CustomerDetailsSet, JournalPrepared, OrderHeld,
-    VoucherLineKind, VoucherRecorded,
+    BankLineMatched, BankLineUnmatched, BankPartKind, BankRule, BankRuleSet, CustomerDetails, CustomerDetailsSet,
+    JournalPrepared, OrderHeld, PayoutLine, PayoutLineKind, VoucherLineKind, VoucherRecorded,
 };
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
@@ -21,8 +21,8 @@ use tonic::transport::Channel;
 
 use crate::billing::{CONFIG, issuer};
 use crate::common::facts::{
-    approved, bank_part, bank_statement, for_customer, matched_line, order_line, ordered, prepared, received,
-    registered, shipped, vat_price, voucher,
+    approved, bank_part, bank_statement, for_customer, matched_line, order_line, ordered, paid_line, paid_out,
+    prepared, received, registered, shipped, vat_price, voucher,
 };
 use crate::common::keeper::Keeper;
 use crate::common::process::{Finance, offline};
@@ -66,6 +66,12 @@ fn write_books(dir: &Path) {
     keeper.hand("ann", Document::BankLineUnmatched(BankLineUnmatched { statement_id: "B1".into(), line: 2 }));
     keeper.hand("ann", matched);
     keeper.hand("ann", matched_line("B1", 4, vec![bank_part(BankPartKind::Invoice, "O3", 1_200)]));
+    for text in ["ERIN FORGOTTEN", "Landlord"] {
+        let rule = Some(BankRule { text: text.into(), account: "Expenses:Rent".into(), ..BankRule::default() });
+        keeper.hand("ann", Document::BankRuleSet(BankRuleSet { entity: "uk".into(), rule }));
+    }
+    let other = PayoutLine { reference: "From ERIN FORGOTTEN".into(), ..paid_line(PayoutLineKind::Other, "", 7, 0) };
+    keeper.hand("ann", Document::PayoutReceived(paid_out("P1", vec![other])));
     let journal = prepared("J1", "2026-01-20", &[("Expenses:Rent", 9), ("Liabilities:Accruals", -9)]);
     keeper.hand("ann", Document::JournalPrepared(JournalPrepared { reason: "to 07700 900123".into(), ..journal }));
     keeper.hand("bob", approved("J1"));
@@ -131,8 +137,8 @@ fn an_erased_customer_stays_only_on_invoices_and_the_books_keep_their_hashes() {
             assert_eq!(found(&at(folder), &TEXTS), [""; 0], "{folder}");
         }
         assert_eq!(
-            found(&at("new"), &["other's note", "FORGOTTEn OTHER", "**UK-77"]).len(),
-            3,
+            found(&at("new"), &["other's note", "FORGOTTEn OTHER", "**UK-77", "Landlord"]).len(),
+            4,
             "others' texts and open lines' numbers stay"
         );
         assert_eq!(billing.get_bill(get).await.unwrap().into_inner(), invoice);

@@ -37,6 +37,7 @@ pub mod logging;
 pub mod metrics;
 pub mod moment;
 pub mod new_file;
+pub mod notes;
 pub mod outbound;
 pub mod output;
 pub mod page;

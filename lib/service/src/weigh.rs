@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
-use prost_reflect::{DescriptorPool, Kind, MessageDescriptor};
+use prost_reflect::{DescriptorPool, Kind, MessageDescriptor, MethodDescriptor};
 use stockmesh_types::limits::ORDER_LINES;
 use stockmesh_types::{Reason, Reject};
 
@@ -113,16 +113,16 @@ pub fn message(path: &str, bytes: &[u8]) -> Result<usize, Reject> {
     let mut entries = 0;
     if bytes.len() <= SHORT_BYTES {
         entries = bytes.len() / 2;
-    } else if let Some(input) = input_of(path) {
-        count(&input, bytes, &mut Lengths::default(), &mut entries, 0)?;
+    } else if let Some(method) = method_of(path) {
+        count(&method.input(), bytes, &mut Lengths::default(), &mut entries, 0)?;
     }
     Ok(entries * MESSAGE_ENTRY_BYTES + bytes.len() * COPIES)
 }
 
-fn input_of(path: &str) -> Option<MessageDescriptor> {
+pub(crate) fn method_of(path: &str) -> Option<MethodDescriptor> {
     let (service, name) = path.split_once('/')?;
     let service = CONTRACT.get_service_by_name(service)?;
-    service.methods().find(|method| method.name() == name).map(|method| method.input())
+    service.methods().find(|method| method.name() == name)
 }
 
 /// The lists of a message so far, by field number. A nested message that is sent twice is merged, so its lists add up.

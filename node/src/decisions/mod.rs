@@ -22,6 +22,8 @@ mod local;
 mod matters;
 mod order_holds;
 
+pub(crate) use order_holds::OFFICE;
+
 use std::sync::Arc;
 use std::time::Duration;
 

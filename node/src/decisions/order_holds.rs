@@ -16,7 +16,7 @@ use super::LocalNode;
 use super::local::request;
 
 /// Start of the reason of a hold that the office placed. The office ends no other.
-const OFFICE: &str = "Office: ";
+pub(crate) const OFFICE: &str = "Office: ";
 
 impl LocalNode {
     pub(super) async fn follow_hold(

@@ -387,7 +387,7 @@ pub async fn start(floor: Floor, stopping: watch::Receiver<bool>) -> anyhow::Res
     let listener = TcpListener::bind(listen).await.with_context(|| format!("the floor can't listen on {listen}"))?;
     tracing::info!(address = %listener.local_addr()?, secure = tls.is_some(), "the floor is open");
     let floor = Arc::new(floor);
-    let pages = serve(router(&floor), HEADERS, listener, tls, stopping.clone());
+    let pages = serve(floor.api.with_notes(router(&floor), true), HEADERS, listener, tls, stopping.clone());
     Ok(async move {
         let cards = till::attempts::follow(&floor, stopping.clone());
         tokio::join!(pages, cards, receipts::follow(&floor, stopping.clone()), stock::office::follow(&floor, stopping));

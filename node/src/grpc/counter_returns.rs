@@ -121,7 +121,7 @@ impl NodeApi {
         if is_ours || needs_none || !(body.refund_due || body.refund.is_some()) {
             return None;
         }
-        let (hosted, _, by) = self.admit(request, &body.node).ok()?;
+        let (hosted, node, by) = self.admit(request, &body.node).ok()?;
         let Ok(Command::ReturnAtCounter(back)) = body.command(RequestId::new(&body.request_id).ok()?) else {
             return None;
         };
@@ -129,13 +129,14 @@ impl NodeApi {
             return None;
         }
         let refund_id = back.return_id;
-        let ask = Command::AskSaleRefund(AskSaleRefund {
+        let mut ask = Command::AskSaleRefund(AskSaleRefund {
             refund_id: refund_id.clone(),
             sale_id: back.sale_id,
             sale_node: back.sale_node,
             units: back.lines.iter().map(|line| line.sale_units()).collect(),
             details: back.terms.details,
         });
+        hosted.hide_in(&mut ask, &node).await.ok()?;
         hosted.node.command(by, None, ask).await.ok()?;
         let until = Instant::now() + PATIENCE;
         loop {

@@ -232,7 +232,7 @@ pub fn routes(api: NodeApi) -> Routes {
                 .max_encoding_message_size(MAX_MESSAGE_BYTES)
         };
     }
-    Routes::new(limited!(NodeServiceServer))
+    let routes = Routes::new(limited!(NodeServiceServer))
         .add_service(limited!(StockServiceServer))
         .add_service(limited!(InboundServiceServer))
         .add_service(limited!(CountServiceServer))
@@ -246,7 +246,8 @@ pub fn routes(api: NodeApi) -> Routes {
         .add_service(limited!(labour_service_server::LabourServiceServer))
         .add_service(limited!(drawer_service_server::DrawerServiceServer))
         .add_service(limited!(NodeStoreServiceServer<NodeApi>))
-        .add_service(limited!(RecoveryServiceServer))
+        .add_service(limited!(RecoveryServiceServer));
+    api.with_notes(routes.into_axum_router(), false).into()
 }
 
 impl NodeApi {
@@ -409,12 +410,13 @@ impl NodeApi {
     ) -> Result<Answer, Status> {
         let prepared = || {
             let body = request.get_ref();
-            let (hosted, _, by) = self.admit(request, body.node())?;
+            let (hosted, node, by) = self.admit(request, body.node())?;
             let stamp = stamp(body.request_id(), R::METHOD, &body.encode_to_vec())?;
-            Ok((hosted, by, stamp, body.command(stamp.id)?))
+            Ok((hosted, node, by, stamp, body.command(stamp.id)?))
         };
-        let (hosted, by, stamp, mut command) = prepared().map_err(|reject| to_status(&reject))?;
+        let (hosted, node, by, stamp, mut command) = prepared().map_err(|reject| to_status(&reject))?;
         complete(&mut command);
+        hosted.hide_in(&mut command, &node).await?;
         hosted.node.command(by, Some(stamp), command).await.map_err(|reject| to_status(&reject))
     }
 }

@@ -166,8 +166,11 @@ impl NodeApi {
             let message = format!("sale {sale_id} was not priced with these lines and promotions: price it again");
             return Err(to_status(&Reject::new(Reason::PromotionNotGranted, message).field("lines")));
         }
-        let found =
+        let mut found =
             prices.overrides_of(&sale, &valid.unwrap_or_default(), refuses).map_err(|reject| to_status(&reject))?;
+        for one in &mut found {
+            hosted.hide(&mut one.reason, format!("{node}/{sale_id}")).await?;
+        }
         Ok(Overrides { prices, sale_id: sale_id.to_owned(), offer: offer.unwrap_or_default(), found })
     }
 }

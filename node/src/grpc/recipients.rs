@@ -1,16 +1,20 @@
-//! Names and addresses for documents and lists, from the node's copy of the desk's data.
+//! Names, addresses and notes for documents and lists, from the node's copy of the desk's data.
 //!
 //! Must not know: how they are fetched.
 
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use stockmesh_node_core::command::Command;
 use stockmesh_proto::common::v1::PickupCode;
 use stockmesh_proto::node::v1::{Pickup, StagePickupRequest};
 use stockmesh_service::access::judge;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::status::{internal, to_status};
-use stockmesh_types::{OrderId, Reason, Reject};
+use stockmesh_types::{NodeId, OrderId, Reason, Reject};
 use tonic::{Request, Status};
 
-use super::NodeApi;
+use super::{Hosted, NodeApi};
+use crate::recipients::notes::{self, Notes};
 use crate::recipients::{Known, Taken, Wanted};
 
 /// The desk's method that shows customers. People who may call it also see customers' names here.
@@ -25,7 +29,27 @@ pub(super) fn missing(order: &OrderId) -> Status {
     to_status(&Reject::new(Reason::RecipientMissing, message).field("order_id"))
 }
 
+impl Hosted {
+    /// Replaces words by their reference.
+    pub(super) async fn hide(&self, words: &mut String, subject: String) -> Result<(), Status> {
+        let Some(recipients) = &self.recipients else { return Ok(()) };
+        recipients.hide(words, subject).await.map_err(|error| internal(&error.to_string()))
+    }
+
+    /// Replaces a command's words by their reference.
+    pub(super) async fn hide_in(&self, command: &mut Command, node: &NodeId) -> Result<(), Status> {
+        let Some((words, subject)) = notes::words_of(command, node) else { return Ok(()) };
+        self.hide(words, subject).await
+    }
+}
+
 impl NodeApi {
+    /// Has a router's answers show the words of notes.
+    pub(crate) fn with_notes(&self, router: Router, is_for_pages: bool) -> Router {
+        let files = self.nodes.values().filter_map(|hosted| hosted.recipients.clone()).collect();
+        router.layer(from_fn_with_state(Notes { files, is_for_pages }, notes::show))
+    }
+
     /// The recipient of an order. While units remain to ship, waits briefly for the desk's answer.
     pub(super) async fn recipient<T>(
         &self,

@@ -14,7 +14,7 @@ use stockmesh_types::{NodeId, OrderId};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{Recipients, RecipientsError};
+use super::{File, Recipients, RecipientsError};
 use crate::actor::NodeHandle;
 
 /// Polling interval for the node's work.
@@ -88,13 +88,19 @@ impl Fetching {
         }
         self.take_on(progress).await?;
         let (due, position) = self.recipients.with(|file| file.due(now_ms(), AT_ONCE)).await?;
-        if due.is_empty() && !is_over(progress.asked, POLL) {
+        let notes = self.recipients.with(File::due_notes).await?;
+        if due.is_empty() && notes.is_empty() && !is_over(progress.asked, POLL) {
             return Ok(false);
         }
         progress.asked = Some(Instant::now());
         let (node, full) = (self.id.to_string(), due.len() == AT_ONCE);
-        let request =
-            &FetchRecipientsRequest { node, order_ids: due.clone(), position: position.clone(), stretches_codes: true };
+        let request = &FetchRecipientsRequest {
+            node,
+            order_ids: due.clone(),
+            position: position.clone(),
+            stretches_codes: true,
+            notes: notes.clone(),
+        };
         let fetch = |channel| async move {
             let mut client = SiteServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
             client.fetch_recipients(request.clone()).await
@@ -112,8 +118,10 @@ impl Fetching {
             }
         };
         link.up(&self.desk.addresses().join(", "));
-        let more = full || answer.position != position;
-        self.recipients.with(move |file| file.take(&due, &answer, now_ms())).await?;
+        let more = full || answer.position != position || answer.notes.len() == AT_ONCE;
+        let take =
+            move |file: &File| file.take_notes(&notes, &answer).and_then(|()| file.take(&due, &answer, now_ms()));
+        self.recipients.with(take).await?;
         Ok(more)
     }
 

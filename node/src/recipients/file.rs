@@ -16,7 +16,7 @@ use stockmesh_proto::desk::v1::{FetchRecipientsResponse, OrderRecipient};
 use stockmesh_types::OrderId;
 use stockmesh_types::pickup_code::stretch;
 
-use super::{Known, RecipientsError, kept_labels};
+use super::{Known, RecipientsError, kept_labels, notes};
 use crate::personal_key::PersonalKey;
 use crate::side_file::{self, Kind};
 
@@ -67,7 +67,9 @@ impl File {
     pub fn open(path: &Path) -> Outcome<Self> {
         let connection = side_file::open::<RecipientsError>(path, &KIND)?;
         kept_labels::create(&connection)?;
+        connection.execute_batch(notes::TABLES)?;
         let key = PersonalKey::beside(path)?;
+        key.adopt(&connection, "note", "reference", "details")?;
         key.adopt(&connection, "recipient", "order_id", "details")?;
         key.adopt(&connection, "label", "shipment_id", "label")?;
         Ok(Self { connection: Mutex::new(connection), key })
@@ -130,7 +132,7 @@ impl File {
 
     /// Stores the desk's answer about some orders.
     pub fn take(&self, asked: &[String], answer: &FetchRecipientsResponse, now_ms: i64) -> Outcome<()> {
-        let FetchRecipientsResponse { recipients, changed_customers, start_over, position, has_carrier } = answer;
+        let FetchRecipientsResponse { recipients, changed_customers, start_over, position, has_carrier, .. } = answer;
         let mut connection = self.connection();
         let transaction = connection.transaction()?;
         for order in asked {

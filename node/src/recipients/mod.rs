@@ -15,6 +15,7 @@ mod fetch;
 mod file;
 mod kept_labels;
 mod labels;
+pub(crate) mod notes;
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,11 +1,13 @@
-//! Words that people send to the coordinator: notes on holds and on rejected refunds, and resolutions of exceptions.
+//! Words that people send to the coordinator or type at a site: notes, reasons and resolutions.
 //!
-//! They may name a customer, and no erasure reaches the Raft log or a feed. So the words stay here, and the coordinator gets a reference.
+//! They stay here, and the other services have a [reference](stockmesh_service::notes). An erased remark keeps its row, or its site could send it again.
 
 use kit::Desk;
 use kit::store::{Connection, StoreError, columns, params};
 use stockmesh_proto::feed::v1::EntryBody;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_service::notes::{PREFIX, references, replaced};
+use stockmesh_types::exception::REOPENED;
 use stockmesh_types::{OrderId, Reason, Reject, RequestId};
 
 pub(super) const MIGRATION: &str = "
@@ -18,7 +20,6 @@ CREATE TABLE remark (
 CREATE INDEX remark_of ON remark (order_id);
 ";
 
-const PREFIX: &str = "desk-note:";
 /// The coordinator's limit for each of these texts.
 const MAX_CHARACTERS: usize = 200;
 
@@ -53,51 +54,47 @@ pub fn is_plain(text: &str) -> bool {
     !text.is_empty() && !text.starts_with(PREFIX)
 }
 
-fn words(connection: &Connection, reference: &str) -> Result<String, StoreError> {
-    Ok(connection.optional("SELECT text FROM remark WHERE reference = ?1", params![reference])?.unwrap_or_default())
-}
-
-/// Replaces each reference by its words; by nothing if they were erased.
-pub async fn show(desk: &Desk, mut texts: Vec<&mut String>) -> Result<(), Reject> {
-    texts.retain(|text| text.starts_with(PREFIX));
-    if texts.is_empty() {
-        return Ok(());
-    }
-    let references: Vec<String> = texts.iter().map(|text| String::clone(text)).collect();
-    let read = move |connection: &Connection| Ok(connection.read_each(&references, |one| words(connection, one))?);
-    for (text, words) in texts.into_iter().zip(desk.readers.read(read).await?) {
-        *text = words;
-    }
-    Ok(())
-}
-
 /// A fact's free text, or its reference.
-pub(super) fn text_in(body: &mut EntryBody) -> Option<&mut String> {
+pub fn text_in(body: &mut EntryBody) -> Option<&mut String> {
     match body.fact.as_mut()? {
         Fact::OrderHeld(held) => held.hold.as_mut().map(|hold| &mut hold.note),
         Fact::ExceptionResolved(resolved) => Some(&mut resolved.resolution),
+        Fact::ExceptionRaised(raised) => Some(&mut raised.description),
         _ => None,
     }
 }
 
-/// Like [`show`], for a stored fact.
+/// Replaces the references in a stored fact by their words; by nothing if they were erased.
 pub(crate) fn show_in(connection: &Connection, body: &mut EntryBody) -> Result<(), StoreError> {
-    if let Some(text) = text_in(body).filter(|text| text.starts_with(PREFIX)) {
-        *text = words(connection, text)?;
+    if let Some(text) = text_in(body).filter(|text| text.contains(PREFIX)) {
+        *text = replaced(text, &kit::notes::words(connection, references(text))?);
     }
     Ok(())
 }
 
-/// Erases an order's remarks, and the free text in its facts: earlier releases, sites and callers of the coordinator put the words there.
-pub fn erase(connection: &Connection, order_id: &str) -> Result<(), StoreError> {
+/// Takes the typed words out of a stored fact, and returns them. Of an exception, these are the reasons for reopening it.
+pub fn erase_in(connection: &Connection, id: i64, mut body: EntryBody) -> Result<String, StoreError> {
+    let is_raised = matches!(body.fact, Some(Fact::ExceptionRaised(_)));
+    let Some(text) = text_in(&mut body) else { return Ok(String::new()) };
+    let typed = text.split_off(if is_raised { text.find(REOPENED).unwrap_or(text.len()) } else { 0 });
+    if !typed.is_empty() {
+        connection.update("fact", &["id"], columns! { id, body: prost::Message::encode_to_vec(&body) })?;
+    }
+    Ok(typed)
+}
+
+/// Erases the remarks on an order or on a till's sale, and the free text in its facts. Returns their references.
+pub fn erase(connection: &Connection, order_id: &str) -> Result<Vec<String>, StoreError> {
     let sql = "SELECT fact.id AS id, body FROM order_fact JOIN fact ON fact.id = order_fact.fact WHERE order_id = ?1";
     let facts: Vec<(i64, EntryBody)> =
         connection.all_with(sql, params![order_id], |row| Ok((row.get("id")?, row.message("body")?)))?;
-    for (id, mut body) in facts {
-        if let Some(text) = text_in(&mut body).map(std::mem::take).filter(|text| !text.is_empty()) {
-            connection.execute("DELETE FROM remark WHERE reference = ?1", params![text])?;
-            connection.update("fact", &["id"], columns! { id, body: prost::Message::encode_to_vec(&body) })?;
-        }
+    let mut erased: Vec<String> =
+        connection.all("SELECT reference FROM remark WHERE order_id = ?1", params![order_id])?;
+    for (id, body) in facts {
+        erased.extend(references(&erase_in(connection, id, body)?));
     }
-    connection.execute("DELETE FROM remark WHERE order_id = ?1", params![order_id])
+    for reference in &erased {
+        connection.execute("UPDATE remark SET text = '' WHERE reference = ?1", params![reference])?;
+    }
+    Ok(erased)
 }

@@ -35,7 +35,7 @@ pub const MIGRATIONS: &[&str] = &["
 CREATE TABLE invoice_cursor (entity TEXT PRIMARY KEY, number INTEGER NOT NULL) STRICT, WITHOUT ROWID;
 -- Mails of documents and reminders that were sent.
 CREATE TABLE invoice_mail (id TEXT PRIMARY KEY, sent_ms INTEGER NOT NULL) STRICT, WITHOUT ROWID;
-"];
+", super::erasure::MIGRATION];
 
 const INTERVAL: Duration = Duration::from_secs(5);
 const RETRY: Backoff = Backoff::constant(30_000);

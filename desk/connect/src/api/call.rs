@@ -236,12 +236,12 @@ impl ApiState {
         let request = Bytes::from(message.encode_to_vec());
         match self.0.services.call(&visitor.credentials, path, request).await {
             Ok(answer) => {
-                let mut answer = decode(&ready.method.output(), &answer).ok_or_else(|| {
+                let answer = decode(&ready.method.output(), &answer).ok_or_else(|| {
                     refused_by(&Status::internal("the answer can't be read: the service is newer than this desk"))
                 })?;
                 // The call has taken effect, so nothing may refuse it now.
-                if let Err(error) = remarks::show(desk, &message, &mut answer).await {
-                    tracing::warn!(%error, "an answer has references instead of its notes");
+                if let Err(error) = remarks::file(desk, &message, &answer).await {
+                    tracing::warn!(%error, "the note of a rejected refund is not filed under its order");
                 }
                 Ok(answer)
             }
@@ -251,7 +251,7 @@ impl ApiState {
                 if let Some(held) = held.filter(|_| is_final) {
                     held.refused(desk).await.map_err(|reject| refused(&reject))?;
                 }
-                Err(refused_edit(&parts.headers, &remarks::show_refusal(desk, status).await))
+                Err(refused_edit(&parts.headers, &status))
             }
         }
     }

@@ -71,7 +71,7 @@ pub(crate) struct Tail {
     /// Size of the open round's pages; `None`: it has none.
     page_bytes: Option<u64>,
     page_count: u32,
-    /// The list of erasures, and its length at the last commit.
+    /// The list of erasures, and its length at the last commit, plus one for each erasure of texts: these follow the list.
     erased: (PathBuf, u64),
 }
 
@@ -109,7 +109,7 @@ impl Tail {
         };
         self.check(ended);
         self.note.position = position(writer)?;
-        self.erased.1 = fs::metadata(&self.erased.0).map_or(0, |list| list.len());
+        self.erased.1 = fs::metadata(&self.erased.0).map_or(0, |list| list.len()) + crate::store::erasures();
         let noted = self.save_note();
         self.check(noted);
         Ok(())

@@ -26,11 +26,18 @@ const READER_WAIT_MS: u32 = 10;
 
 thread_local! {
     static HAS_ERASED: Cell<bool> = const { Cell::new(false) };
+    static ERASURES: Cell<u64> = const { Cell::new(0) };
 }
 
 /// Has the WAL emptied after the writer's present transaction, or after the first later one that no read overlaps: it holds erased text.
 pub fn scrub_wal() {
     HAS_ERASED.set(true);
+    ERASURES.set(ERASURES.get() + 1);
+}
+
+/// Counts the writer's calls of [`scrub_wal`].
+pub(crate) fn erasures() -> u64 {
+    ERASURES.get()
 }
 
 /// Frames of the WAL.

@@ -35,6 +35,7 @@ use crate::{Capabilities, standby};
 
 pub use crate::{columns, from_row, params};
 pub use backfill::{BackfillProgress, backfills};
+pub(crate) use checkpoints::erasures;
 pub use checkpoints::scrub_wal;
 pub(crate) use checkpoints::{Checkpoints, Copier, wal_frames};
 pub use connection::{Columns, Connection, Params};

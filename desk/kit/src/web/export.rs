@@ -102,9 +102,18 @@ impl Export {
         Self { file, locale, rows: 0 }.append(vec![headings]).await
     }
 
-    pub async fn append(mut self, rows: Vec<Vec<Cell>>) -> Result<Self, Reject> {
+    pub async fn append(mut self, mut rows: Vec<Vec<Cell>>) -> Result<Self, Reject> {
         if self.rows as usize + rows.len() > MAX_ROWS + 1 {
             return Err(texts::too_many_rows());
+        }
+        if let Some(source) = &self.locale.notes {
+            let mut texts = Vec::new();
+            for cell in rows.iter_mut().flatten() {
+                if let Value::Text(text) = &mut cell.value {
+                    texts.push(text);
+                }
+            }
+            stockmesh_service::notes::show_in(source, texts).await;
         }
         off_thread(move || rows.iter().try_for_each(|row| self.write(row)).map(|()| self)).await
     }

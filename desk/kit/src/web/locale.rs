@@ -9,6 +9,8 @@ use stockmesh_types::{BusinessDate, Currency, Money, Reason, Reject};
 
 use super::{Period, SiteDirectory, SkuDirectory, texts};
 use crate::config::Config;
+use crate::notes::Notes;
+use crate::readers::Readers;
 
 /// A country's formatting conventions.
 #[derive(Debug, PartialEq, Eq)]
@@ -72,6 +74,7 @@ pub struct Locale {
     now: Option<fn() -> i64>,
     pub(super) sites: SiteDirectory,
     skus: SkuDirectory,
+    pub(super) notes: Option<Notes>,
 }
 
 /// Refuses a locale that is not known here.
@@ -106,6 +109,7 @@ impl Default for Locale {
             now: None,
             sites: SiteDirectory::default(),
             skus: SkuDirectory::default(),
+            notes: None,
         }
     }
 }
@@ -126,11 +130,16 @@ impl Locale {
             now: Some(clock::now_ms),
             sites: SiteDirectory::default(),
             skus: SkuDirectory::default(),
+            notes: None,
         }
     }
 
     pub(crate) fn with_sites(self, sites: &SiteDirectory) -> Self {
         Self { sites: sites.clone(), ..self }
+    }
+
+    pub(crate) fn with_notes(self, readers: &Readers) -> Self {
+        Self { notes: Some(Notes(readers.clone())), ..self }
     }
 
     pub(crate) fn with_skus(self, skus: &SkuDirectory) -> Self {

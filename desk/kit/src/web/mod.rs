@@ -42,7 +42,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Request;
 use axum::http::{Method, StatusCode};
-use axum::middleware::{Next, from_fn, map_request_with_state};
+use axum::middleware::{Next, from_fn, from_fn_with_state, map_request_with_state};
 use axum::response::Response;
 use axum::routing::get;
 use stockmesh_service::web::{Headers, PageTls, PageTlsError};
@@ -75,6 +75,7 @@ pub(crate) use self::waiting::WaitingCache;
 pub use self::waiting::{Counting, MAX_WAITING, Waiting};
 use crate::Desk;
 use crate::config::Pages;
+use crate::notes::{self, Notes};
 
 /// Headers of every response. They forbid third-party content, framing and caching, and keep URLs from leaking to other sites.
 const HEADERS: Headers = &[
@@ -111,6 +112,7 @@ pub fn router(desk: &Arc<Desk>) -> Router {
     let all = desk.config.capabilities.iter().fold(own, |router, capability| router.merge(capability.pages(desk)));
     let all =
         all.layer(from_fn(crate::intake::meter_http)).layer(from_fn(back_from_form)).layer(from_fn(problem::in_shell));
+    let all = all.layer(from_fn_with_state(Notes(desk.readers.clone()), notes::show));
     let balancers: Arc<[_]> = desk.config.pages.iter().flat_map(|pages| pages.balancers.clone()).collect();
     if balancers.is_empty() { all } else { all.layer(map_request_with_state(balancers, balancer::name_client)) }
 }

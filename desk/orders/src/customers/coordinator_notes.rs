@@ -1,15 +1,16 @@
-//! Has the coordinator erase the words about erased people's orders: earlier releases, sites and its own callers put them there.
+//! Has the coordinator erase the words about erased people: earlier releases and its own callers put them there.
 //!
-//! The task goes through the coordinator's few texts, not the many erasures. So it needs no queue, covers earlier erasures and restored
-//! groups, and adds nothing to the Raft log unless it finds words.
+//! The task goes through the coordinator's few texts, not the many erasures. So it covers earlier erasures and restored groups, and adds
+//! nothing to the Raft log unless it finds words. After an erasure it also looks for the people's details in texts about no order of theirs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use desk_base::order_facts::{self, remarks};
 use kit::Desk;
-use kit::jobs::{Cause, Pace, Task};
-use kit::store::{Connection, StoreError, params};
+use kit::jobs::{Cause, Next, Pace, Queue, Task};
+use kit::store::{Connection, StoreError, params, scrub_wal};
 use kit::web::service_client::{ServiceClient, ask, refusal};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
@@ -17,34 +18,51 @@ use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient
 use stockmesh_proto::coordinator::v1::{
     EraseNotesRequest, ListExceptionsRequest, ListPendingRefundsRequest, NetworkException, PendingRefundState,
 };
-use stockmesh_proto::feed::v1::ExceptionRaised;
 use stockmesh_proto::feed::v1::entry_body::Fact;
+use stockmesh_proto::feed::v1::{EntryBody, ExceptionRaised};
 use stockmesh_service::Caller;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::exception::REOPENED;
-use stockmesh_types::{Backoff, Principal, PrincipalKind, Reason, Reject, Role, RoleGrant};
+use stockmesh_types::{Backoff, Principal, PrincipalKind, Reason, Reject, Role, RoleGrant, mention};
 
 use super::{erased, guests};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 const RETRY: Backoff = Backoff::doubling(2_000, 600_000);
+const PAUSE_MS: i64 = 600_000;
 /// Records of a page, and so the most of one `EraseNotes`.
 const PAGE: i32 = 1_000;
 
-pub(super) fn task(desk: &Arc<Desk>) -> Task {
-    Task::periodic("erasures at the coordinator", HOUR, Arc::clone(desk), |desk| Box::pin(step(desk))).backoff(RETRY)
+/// Its payload: the hashes of erased people's details.
+pub(super) fn queue() -> Queue<BTreeSet<u64>> {
+    Queue::new("erasure at the coordinator")
+}
+
+pub(super) fn tasks(desk: &Arc<Desk>) -> [Task; 2] {
+    let shared = Arc::clone(desk);
+    [
+        Task::periodic("erasures at the coordinator", HOUR, Arc::clone(desk), |desk| Box::pin(step(desk)))
+            .backoff(RETRY),
+        queue().worker(&desk.readers, &desk.writer, 1, RETRY, move |_, mentions| search(Arc::clone(&shared), mentions)),
+    ]
+}
+
+async fn search(desk: Arc<Desk>, mentions: BTreeSet<u64>) -> Result<Next, Cause> {
+    // The hourly step reports why the coordinator can't do it.
+    Ok(erase_all(&desk, Arc::new(mentions)).await.map_or_else(|_| Next::At(now_ms() + PAUSE_MS), |()| Next::Done))
 }
 
 async fn step(desk: &Arc<Desk>) -> Result<Pace, Cause> {
-    match erase_all(desk).await {
+    match erase_all(desk, Arc::default()).await {
         // Below feature level 7 the words wait for a later step.
         Err(reject) if reject.reason != Reason::FeatureLevelTooLow => Err(reject.into()),
         _ => Ok(Pace::Interval),
     }
 }
 
-async fn erase_all(desk: &Arc<Desk>) -> Result<(), Reject> {
+async fn erase_all(desk: &Arc<Desk>, mentions: Arc<BTreeSet<u64>>) -> Result<(), Reject> {
     // The coordinator shows refunds only to a named reader.
     let principals = vec![Principal { kind: PrincipalKind::System, id: "erasure".to_owned() }];
     let roles = vec![RoleGrant { role: Role::Auditor, node: None }];
@@ -56,9 +74,17 @@ async fn erase_all(desk: &Arc<Desk>) -> Result<(), Reject> {
         let page = ask!(client, coordinator, ExceptionServiceClient::list_exceptions, request).await?;
         next = Some(page.next_page_token).filter(|token| !token.is_empty());
         let exceptions = page.exceptions;
+        let names_them = |one: &&NetworkException| {
+            let reopened = one.description.split_once(REOPENED).unwrap_or_default().1;
+            mention::is_in(&one.resolution, &mentions) || mention::is_in(reopened, &mentions)
+        };
+        let mut numbers: BTreeSet<u64> = exceptions.iter().filter(names_them).map(|one| one.exception_number).collect();
+        if !numbers.is_empty() {
+            erase_in_facts(desk, Arc::clone(&mentions)).await?;
+        }
         let read = move |connection: &Connection| Ok(due_exceptions(connection, &exceptions)?);
-        let numbers = desk.readers.read(read).await?;
-        erase(desk, numbers, Vec::new()).await?;
+        numbers.extend(desk.readers.read(read).await?);
+        erase(desk, Vec::from_iter(numbers), Vec::new()).await?;
     }
     let mut next = Some(String::new());
     while let Some(page_token) = next {
@@ -66,11 +92,12 @@ async fn erase_all(desk: &Arc<Desk>) -> Result<(), Reject> {
             ListPendingRefundsRequest { page_size: PAGE, page_token, state: PendingRefundState::Rejected.into() };
         let page = ask!(client, coordinator, RefundServiceClient::list_pending_refunds, request).await?;
         next = Some(page.next_page_token).filter(|token| !token.is_empty());
-        let refunds = page.refunds;
+        let (refunds, mentions) = (page.refunds, Arc::clone(&mentions));
         let read = move |connection: &Connection| {
             let mut ids = Vec::new();
             for refund in refunds {
-                if remarks::is_plain(&refund.note) && is_erased(connection, &refund.order_id)? {
+                let is_theirs = remarks::is_plain(&refund.note) && is_erased(connection, &refund.order_id)?;
+                if is_theirs || mention::is_in(&refund.note, &mentions) {
                     ids.push(refund.refund_id);
                 }
             }
@@ -80,6 +107,27 @@ async fn erase_all(desk: &Arc<Desk>) -> Result<(), Reject> {
         erase(desk, Vec::new(), ids).await?;
     }
     Ok(())
+}
+
+/// Erases the desk's copies of texts that mention somebody. It reads all facts, so it runs only if the coordinator has such a text.
+async fn erase_in_facts(desk: &Desk, mentions: Arc<BTreeSet<u64>>) -> Result<(), Reject> {
+    let read = move |connection: &Connection| {
+        let mut found = Vec::<(i64, EntryBody)>::new();
+        connection.each("SELECT id, body FROM fact", params![], |row| {
+            let mut body: EntryBody = row.message("body")?;
+            if remarks::text_in(&mut body).is_some_and(|text| mention::is_in(text, &mentions)) {
+                found.push((row.get("id")?, body));
+            }
+            Ok(())
+        })?;
+        Ok(found)
+    };
+    let found = desk.readers.read(read).await?;
+    let write = move |connection: &Connection| {
+        scrub_wal();
+        Ok(found.into_iter().try_for_each(|(id, body)| remarks::erase_in(connection, id, body).map(drop))?)
+    };
+    desk.writer.run(write).await
 }
 
 /// Numbers of the exceptions that have words about an erased person's order.

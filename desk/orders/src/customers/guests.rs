@@ -40,18 +40,26 @@ pub fn is_erased(connection: &Connection, keys: &Keys, order_id: &str) -> Result
     Ok(tables::guest(connection, keys, order_id)? == Some(CustomerDetails::default()))
 }
 
+/// All of the customer's orders under a guest's name.
+pub(super) fn orders_of(connection: &Connection, keys: &Keys, guest: &Guest) -> Result<BTreeSet<String>, StoreError> {
+    let (details, mut orders) = (guest.details.clone().unwrap_or_default(), BTreeSet::new());
+    for (id, _) in tables::noted_orders(connection, &guest.customer_id)? {
+        let is_same = |other: CustomerDetails| !details.name.is_empty() && !has_other_name(&details, &other);
+        if id == guest.order_id || tables::guest(connection, keys, &id)?.is_some_and(is_same) {
+            orders.insert(id);
+        }
+    }
+    Ok(orders)
+}
+
 /// Erases an order's guest from all of the customer's orders under that name, and returns these.
 pub(super) async fn erase(client: &ServiceClient, order_id: String) -> Result<Vec<String>, Reject> {
     let (desk, by) = (Arc::clone(&client.desk), client.credentials().caller.principal().clone());
     let work = move |connection: &Connection| {
-        let Guest { customer_id, details, .. } = known(connection, &desk.keys, &order_id)?;
-        let (details, mut orders, mut open) = (details.unwrap_or_default(), BTreeSet::new(), BTreeSet::new());
-        for (id, _) in tables::noted_orders(connection, &customer_id)? {
-            let is_same = |other: CustomerDetails| !details.name.is_empty() && !has_other_name(&details, &other);
-            if id == order_id || tables::guest(connection, &desk.keys, &id)?.is_some_and(is_same) {
-                open.extend((order_facts::is_open(connection, &id)? != Some(false)).then(|| id.clone()));
-                orders.insert(id);
-            }
+        let guest = known(connection, &desk.keys, &order_id)?;
+        let (orders, mut open) = (orders_of(connection, &desk.keys, &guest)?, BTreeSet::new());
+        for id in &orders {
+            open.extend((order_facts::is_open(connection, id)? != Some(false)).then(|| id.clone()));
         }
         if !open.is_empty() {
             return Err(records::has_open_orders(&open).field("order_id").into());
@@ -59,7 +67,7 @@ pub(super) async fn erase(client: &ServiceClient, order_id: String) -> Result<Ve
         let (listed, time_ms): (Vec<String>, _) = (orders.iter().map(|id| format!("{LISTED}{id}")).collect(), now_ms());
         lists::append(&desk.config.erased(), &listed, time_ms)?;
         listed.iter().try_for_each(|entry| audit::record_at(connection, time_ms, &by, erased::ACTION, entry))?;
-        erase_from(connection, (&desk.config, &desk.keys), &customer_id, &orders)?;
+        erase_from(connection, (&desk.config, &desk.keys), &guest.customer_id, &orders)?;
         Ok(Vec::from_iter(orders))
     };
     client.desk.writer.run(work).await

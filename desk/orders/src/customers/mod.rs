@@ -15,6 +15,7 @@ mod moves;
 pub mod pages;
 pub mod records;
 mod search;
+pub mod site_notes;
 pub(crate) mod tables;
 pub(crate) mod traces;
 
@@ -90,6 +91,7 @@ CREATE INDEX customer_by_group ON customer (customer_group);
 ",
     moves::MIGRATION,
     "ALTER TABLE recipient ADD COLUMN guest BLOB; -- encrypted as `details`: who ordered; null: the customer as stored",
+    site_notes::MIGRATION,
 ];
 
 impl Capability for Customers {
@@ -137,7 +139,9 @@ impl Capability for Customers {
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {
         let mut tasks = vec![search::INDEX.backfill(desk, search::index_batch), traces::task(desk)];
         tasks.extend(kit::store::lists::mirror(desk, erased::ACTION, desk.config.erased()));
-        tasks.extend((!desk.config.coordinator.is_empty()).then(|| coordinator_notes::task(desk)));
+        if !desk.config.coordinator.is_empty() {
+            tasks.extend(coordinator_notes::tasks(desk));
+        }
         tasks
     }
 

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use desk_base::contract::CONTRACT;
 use desk_base::order_facts::{self, remarks};
 use kit::config::Config;
 use kit::jobs::{Cause, Next, Queue, Task};
@@ -12,12 +13,13 @@ use kit::keys::Keys;
 use kit::store::{Connection, StoreError, columns, lists, params, scrub_wal, to_json};
 use kit::{Desk, StartError};
 use prost::Message;
+use stockmesh_desk_core::api::decode;
 use stockmesh_desk_core::customers::has_other_name;
-use stockmesh_office_proto::v1::ProductImport;
 use stockmesh_proto::desk::v1::CustomerDetails;
+use stockmesh_service::notes::{ERASED, texts_of};
 use stockmesh_types::{Backoff, mention};
 
-use super::{guests, search, tables};
+use super::{changes, coordinator_notes, guests, search, site_notes, tables};
 
 /// Statements that erase the texts of one order.
 const OF_ORDER: [&str; 3] = [
@@ -27,14 +29,23 @@ const OF_ORDER: [&str; 3] = [
     "UPDATE parcel_scan SET text = '' WHERE parcel IN (SELECT number FROM parcel WHERE order_id = ?1)",
 ];
 /// Tables and columns of texts that may be about anybody.
-const ANYWHERE: [(&str, &str); 4] =
-    [("remark", "text"), ("approval", "reason"), ("file_import", "name"), ("sales_import", "name")];
+const ANYWHERE: [(&str, &str); 5] = [
+    ("remark", "text"),
+    ("approval", "reason"),
+    ("file_import", "name"),
+    ("sales_import", "name"),
+    ("open_exception", "text"),
+];
+/// The same within messages: table, column, message, and its fields at any depth.
+const IN_MESSAGES: [(&str, &str, &str, &str); 4] = [
+    ("product_import", "body", "stockmesh.office.v1.ProductImport", "name"),
+    ("site_decision", "details", "stockmesh.desk.v1.Decision", "note reference resolution"),
+    ("stock_adjustment", "details", "stockmesh.desk.v1.Decision", "reference"),
+    ("price_override", "details", "stockmesh.desk.v1.ReportedOverride", "reason"),
+];
 /// Actions whose entry in the audit log has a typed reason that may be about a customer.
 const WITH_REASON: &str = "journal.prepared journal.approved journal.rejected payment.approved payment.rejected \
                            statement.withdrawn month.check_waived month.reopening_requested";
-
-/// Stands for a text that mentioned an erased person.
-const ERASED: &str = "[erased]";
 
 /// Words of address lines that are anybody's, such as "Apartment 2".
 const IN_ANY_ADDRESS: &str = "apartment apt block box building flat floor left level right room suite unit";
@@ -88,24 +99,40 @@ fn address_hash(keys: &Keys, address: &str) -> Vec<u8> {
     keys.word(&address.trim().to_lowercase())
 }
 
+fn tell_sites(connection: &Connection, erased_notes: &[String]) -> Result<(), StoreError> {
+    erased_notes.iter().try_for_each(|reference| changes::add(connection, reference))
+}
+
 /// Replaces the texts that `is_theirs` picks. It writes nothing if that picks none.
 fn redact(connection: &Connection, mut is_theirs: impl FnMut(&str) -> bool) -> Result<(), StoreError> {
     for (table, column) in ANYWHERE {
         let texts: Vec<String> = connection.all(&format!("SELECT DISTINCT {column} FROM {table}"), params![])?;
         for text in texts.iter().filter(|text| is_theirs(text)) {
+            if table == "remark" {
+                let sql = "SELECT reference FROM remark WHERE text = ?1";
+                tell_sites(connection, &connection.all::<String, _>(sql, params![text])?)?;
+            }
             connection
                 .execute(&format!("UPDATE {table} SET {column} = ?2 WHERE {column} = ?1"), params![text, ERASED])?;
         }
     }
-    let imports = connection
-        .all_with("SELECT body FROM product_import", params![], |row| row.message::<ProductImport>("body"))?;
-    for import in imports.into_iter().filter(|import| is_theirs(&import.name)) {
-        let import = ProductImport { name: ERASED.to_owned(), ..import };
-        connection.update(
-            "product_import",
-            &["import_id"],
-            columns! { import_id: import.import_id, body: import.encode_to_vec() },
-        )?;
+    for (table, column, name, fields) in IN_MESSAGES {
+        let of = CONTRACT.message(name).ok_or_else(|| StoreError::Damaged(format!("there is no message {name}")))?;
+        let mut changed = Vec::new();
+        connection.each(&format!("SELECT {column} FROM {table}"), params![], |row| {
+            let (stored, mut is_changed) = (row.get::<Vec<u8>>(column)?, false);
+            let Some(mut message) = decode(&of, &stored) else { return Ok(()) };
+            for text in texts_of(&mut message, &|name| fields.split(' ').any(|field| field == name)) {
+                if is_theirs(text) {
+                    (*text, is_changed) = (ERASED.to_owned(), true);
+                }
+            }
+            changed.extend(is_changed.then(|| (stored, message.encode_to_vec())));
+            Ok(())
+        })?;
+        for (old, new) in changed {
+            connection.execute(&format!("UPDATE {table} SET {column} = ?2 WHERE {column} = ?1"), params![old, new])?;
+        }
     }
     for action in WITH_REASON.split(' ') {
         let sql = "SELECT number, changes FROM action INDEXED BY action_by_kind WHERE action = ?1";
@@ -127,19 +154,25 @@ pub(super) fn task(desk: &Arc<Desk>) -> Task {
         .worker(&desk.readers, &desk.writer, 1, RETRY, move |_, _| search_all(Arc::clone(&shared)))
 }
 
+/// The keys of the waiting searches, and their terms.
+pub(super) fn waiting(connection: &Connection) -> Result<(Vec<String>, Sought), StoreError> {
+    let sql = "SELECT key, payload FROM job WHERE name = ?1";
+    let jobs: Vec<(String, Sought)> =
+        connection.all_with(sql, params![SEARCHES], |row| Ok((row.get("key")?, row.json("payload")?)))?;
+    let (mut keys, mut all) = (Vec::new(), Sought::default());
+    for (key, (hashes, addresses, messages)) in jobs {
+        keys.push(key);
+        all.0.extend(hashes);
+        all.1.extend(addresses);
+        all.2.extend(messages);
+    }
+    Ok((keys, all))
+}
+
 /// Does all waiting searches in one pass, because retention and restores bring thousands.
 async fn search_all(desk: Arc<Desk>) -> Result<Next, Cause> {
     let read = |connection: &Connection| {
-        let sql = "SELECT key, payload FROM job WHERE name = ?1";
-        let jobs: Vec<(String, Sought)> =
-            connection.all_with(sql, params![SEARCHES], |row| Ok((row.get("key")?, row.json("payload")?)))?;
-        let (mut done, mut all, mut texts) = (Vec::new(), Sought::default(), BTreeSet::<String>::new());
-        for (key, (hashes, addresses, messages)) in jobs {
-            done.push(key);
-            all.0.extend(hashes);
-            all.1.extend(addresses);
-            all.2.extend(messages);
-        }
+        let ((done, all), mut texts) = (waiting(connection)?, BTreeSet::<String>::new());
         redact(connection, |text| {
             if mention::is_in(text, &all.0) {
                 texts.insert(text.to_owned());
@@ -157,7 +190,8 @@ async fn search_all(desk: Arc<Desk>) -> Result<Next, Cause> {
         };
         desk.writer.run(write).await?;
     }
-    let shared = Arc::clone(&desk);
+    let (shared, hashes) = (Arc::clone(&desk), all.0.clone());
+    let has_coordinator = !desk.config.coordinator.is_empty();
     let delete = move || {
         let is_theirs = |address: &str| all.1.contains(&address_hash(&shared.keys, address));
         desk_base::mail::erase(&shared.config, is_theirs, &all.2)
@@ -168,6 +202,12 @@ async fn search_all(desk: Arc<Desk>) -> Result<Next, Cause> {
     let finish = move |connection: &Connection| {
         for key in &done {
             Queue::<Sought>::new(SEARCHES).cancel(connection, key)?;
+        }
+        if !hashes.is_empty() {
+            site_notes::await_sites(connection, &hashes)?;
+        }
+        if has_coordinator {
+            coordinator_notes::queue().enqueue(connection, "", &hashes)?;
         }
         Ok(())
     };
@@ -197,7 +237,7 @@ pub(super) fn erase(
         people.extend(recipient);
         let sent: Vec<i64> = connection.all("SELECT number FROM message WHERE order_id = ?1", params![order_id])?;
         messages.extend(sent);
-        remarks::erase(connection, order_id)?;
+        tell_sites(connection, &remarks::erase(connection, order_id)?)?;
         search::GUESTS.remove(connection, order_id)?;
         OF_ORDER.iter().try_for_each(|sql| connection.execute(sql, params![order_id]))?;
     }
@@ -217,6 +257,10 @@ pub(crate) fn of_customers(connection: &Connection, keys: &Keys, customers: &[St
     }
     for named in super::with_aliases(connection, customers.to_vec())? {
         orders.extend(order_facts::of_customer(connection, &named)?);
+        let sql = "SELECT node || '/' || id FROM till_receipt WHERE customer = ?1";
+        for sale in connection.all::<String, _>(sql, params![named])? {
+            tell_sites(connection, &remarks::erase(connection, &sale)?)?;
+        }
     }
     erase(connection, keys, &orders, customers, None)
 }

@@ -132,8 +132,8 @@ impl Form {
             self.get("do") == "pick" && (["quantity", "batch"].contains(&name) || value.is_empty())
         };
         let told = self.0.iter().filter(|(name, value)| !way.contains(&name.as_str()) && !is_left_out(name, value));
-        // A gift card's number is as good as money.
-        let told = told.filter(|(name, _)| !name.starts_with("card."));
+        // A gift card's number is as good as money, and typed words may name a customer.
+        let told = told.filter(|(name, _)| !name.starts_with("card.") && !["why", "note"].contains(&name.as_str()));
         let told = told.map(|(name, value)| format!("{name}={}", stockmesh_service::web::forms::encoded(value)));
         let mut bytes = 0;
         let fitting = told.take_while(|field| {

@@ -25,7 +25,8 @@ use stockmesh_proto::finance::v1::{GetCustomerDetailsRequest, ListBillsRequest};
 use stockmesh_types::{Reason, Reject};
 
 use super::{ERASE, credit, customer_address, show, texts as say};
-use crate::customers::{is_under_other_name, records, tables};
+use crate::customers::{guests, is_under_other_name, records, tables};
+use crate::orders::forms::order_address;
 use crate::orders::history::story_of;
 use crate::orders::list::notes;
 use crate::receipts::purchases;
@@ -90,14 +91,16 @@ fn bought(connection: &Connection, keys: &Keys, locale: &Locale, references: &[S
     Ok(all)
 }
 
-/// The billing details and the invoices under one reference. The desk asks in its own name: a store manager may not read the books.
+/// The billing details and the invoices under one reference, or of `order:ID`. The desk asks in its own name: a store manager may not read the books.
 async fn billing(desk: &Desk, customer: &str, of_others: &BTreeSet<String>) -> Result<Value, Reject> {
     let request = &GetCustomerDetailsRequest { customer: customer.to_owned() };
     let ask = |channel| async move { BillingServiceClient::new(channel).get_customer_details(request.clone()).await };
     let details = desk.finance.call(ask).await.map_err(|status| refusal(&status))?.details;
     let (mut invoices, mut page_token) = (Vec::new(), String::new());
     loop {
-        let request = &ListBillsRequest { customer: customer.to_owned(), page_token, ..Default::default() };
+        let (whose, order_id) = customer.strip_prefix("order:").map_or((customer, ""), |order_id| ("", order_id));
+        let (whose, order_id) = (whose.to_owned(), order_id.to_owned());
+        let request = &ListBillsRequest { customer: whose, order_id, page_token, ..Default::default() };
         let ask = |channel| async move { BillingServiceClient::new(channel).list_bills(request.clone()).await };
         let mut page = desk.finance.call(ask).await.map_err(|status| refusal(&status))?;
         for bill in page.bills.iter_mut().filter(|bill| of_others.contains(&bill.order_id)) {
@@ -150,6 +153,34 @@ pub(super) async fn file(client: &ServiceClient, id: String) -> Result<String, R
         "billing": billed, "credit": terms,
     });
     Ok(format!("{all:#}\n"))
+}
+
+/// The file of the guest who placed an order. Returns are in the orders' histories.
+pub(super) async fn guest_file(client: &ServiceClient, order_id: String) -> Result<String, Reject> {
+    let (desk, shared) = (&client.desk, Arc::clone(&client.desk));
+    let (subject, by) = (format!("{}{order_id}", guests::LISTED), client.credentials().caller.principal().clone());
+    let read = move |connection: &Connection| {
+        let ids = guests::orders_of(connection, &shared.keys, &guests::known(connection, &shared.keys, &order_id)?)?;
+        let orders = ids.iter().map(|id| order(connection, &shared.keys, &shared.locale(), id, false));
+        Ok((orders.collect::<Result<Vec<Value>, Stop>>()?, ids))
+    };
+    let ((orders, ids), mut billed) = (desk.readers.read(read).await?, Vec::new());
+    if !desk.finance.addresses().is_empty() {
+        for id in ids {
+            billed.push(billing(desk, &format!("order:{id}"), &BTreeSet::new()).await?);
+        }
+    }
+    desk.writer.run(move |connection| Ok(audit::record(connection, &by, "customer.downloaded", &subject)?)).await?;
+    Ok(format!("{:#}\n", json!({ "orders": orders, "billing": billed })))
+}
+
+pub(super) async fn download_guest(visitor: Visitor, form: Form) -> Reply {
+    visitor.may(ERASE)?;
+    let order_id = form.get("order");
+    Ok(match guest_file(&visitor.client(), order_id.to_owned()).await {
+        Ok(json) => attachment(&format!("guest-{order_id}"), "json", "application/json", json.into_bytes()),
+        Err(reject) => visitor.finish(&order_address(order_id), Err(reject)),
+    })
 }
 
 pub(super) async fn download(Path(id): Path<String>, visitor: Visitor, _form: Form) -> Reply {

@@ -72,8 +72,13 @@ impl CustomerListService for Handlers {
         request: Request<DownloadCustomerRequest>,
     ) -> grpc::Reply<DownloadCustomerResponse> {
         let client = self.0.client(&request)?;
-        let json = super::download::file(&client, request.into_inner().customer_id).await.map_err(refused)?;
-        reply(DownloadCustomerResponse { json })
+        let DownloadCustomerRequest { customer_id, guest_order_id } = request.into_inner();
+        let json = if guest_order_id.is_empty() {
+            super::download::file(&client, customer_id).await
+        } else {
+            super::download::guest_file(&client, guest_order_id).await
+        };
+        reply(DownloadCustomerResponse { json: json.map_err(refused)? })
     }
 
     async fn find_guests(&self, request: Request<FindGuestsRequest>) -> grpc::Reply<FindGuestsResponse> {

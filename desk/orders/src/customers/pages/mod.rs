@@ -53,6 +53,7 @@ impl Capability for CustomerPages {
             .route("/customers", get(list::show))
             .route("/customers/new", get(edit::new).post(edit::create))
             .route("/guests", get(remove::guest).post(remove::erase_guest))
+            .route("/guests/download", post(download::download_guest))
             .route("/customers/{id}", get(show::show))
             .route("/customers/{id}/edit", get(edit::edit).post(edit::save))
             .route("/customers/{id}/download", post(download::download))

@@ -124,7 +124,10 @@ pub(super) async fn guest(visitor: Visitor) -> Reply {
             }
         }
     };
-    Ok(visitor.page(Head::new(say::GUEST).line(format!("{} · {}", say::name(&shown), say::contact(&shown))), content))
+    let download =
+        post_form("/guests/download", &[("order", guest.order_id.as_str())], html! { button { (say::DOWNLOAD) } });
+    let head = Head::new(say::GUEST).line(format!("{} · {}", say::name(&shown), say::contact(&shown)));
+    Ok(visitor.page(head.actions(html! { @if visitor.client().may(ERASE) { (download) } }), content))
 }
 
 pub(super) async fn erase_guest(visitor: Visitor, form: Form) -> Reply {

@@ -1,0 +1,101 @@
+//! Takes in the words that were typed at sites. The desk's copy counts: a site takes it in place of its own.
+//!
+//! A site that was offline may send words about somebody who has been erased since. So the hashes of an erasure wait for each site.
+
+use std::collections::BTreeSet;
+
+use kit::Desk;
+use kit::store::{Connection, StoreError, columns, params, to_json};
+use stockmesh_proto::desk::v1::SiteNote;
+use stockmesh_service::clock::now_ms;
+use stockmesh_service::notes::{AT_ONCE, ERASED, references};
+use stockmesh_types::{DAY_MS, Reason, Reject, mention};
+
+use super::traces;
+
+pub(super) const MIGRATION: &str = "
+-- Hashes of erased people's details, until a site has sent all its notes.
+CREATE TABLE late_erasure (
+    number INTEGER PRIMARY KEY AUTOINCREMENT,
+    node TEXT NOT NULL,
+    mentions TEXT NOT NULL,            -- JSON
+    time_ms INTEGER NOT NULL
+) STRICT;
+CREATE INDEX late_erasure_at ON late_erasure (node);
+";
+/// A site that is silent for longer has closed.
+const WAIT_MS: i64 = 90 * DAY_MS;
+/// A node accepts 200 characters.
+const MAX_BYTES: usize = 2_048;
+
+/// Keeps an erasure's hashes for each site.
+pub(super) fn await_sites(connection: &Connection, mentions: &BTreeSet<u64>) -> Result<(), StoreError> {
+    let (mentions, time_ms) = (to_json(mentions)?, now_ms());
+    connection.execute("DELETE FROM late_erasure WHERE time_ms < ?1", params![time_ms - WAIT_MS])?;
+    let nodes: Vec<String> = connection.all("SELECT node FROM site_matters", params![])?;
+    nodes.into_iter().try_for_each(|node| connection.insert("late_erasure", columns! { node, mentions, time_ms }))
+}
+
+fn store(connection: &Connection, node: &str, notes: &[SiteNote]) -> Result<(), StoreError> {
+    let (_, (mut erased, ..)) = traces::waiting(connection)?;
+    connection.each("SELECT mentions FROM late_erasure WHERE node = ?1", params![node], |row| {
+        erased.extend(row.json::<Vec<u64>>("mentions")?);
+        Ok(())
+    })?;
+    for SiteNote { reference, subject, text } in notes.iter().filter(|note| !note.text.is_empty()) {
+        let text = if mention::is_in(text, &erased) { ERASED } else { text.as_str() };
+        let sql = "INSERT INTO remark (reference, order_id, text) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
+        connection.execute(sql, params![reference, subject, text])?;
+    }
+    // The words of a decision come back as a note.
+    let sql = "SELECT 1 FROM site_decision WHERE node = ?1 AND outcome IS NULL AND until_ms > ?2";
+    if notes.is_empty() && !connection.exists(sql, params![node, now_ms()])? {
+        connection.execute("DELETE FROM late_erasure WHERE node = ?1", params![node])?;
+    }
+    Ok(())
+}
+
+/// Stores a node's new notes, and returns the desk's copy of each note that it has.
+pub async fn exchange(desk: &Desk, node: String, notes: Vec<SiteNote>) -> Result<Vec<SiteNote>, Reject> {
+    let is_valid = |note: &SiteNote| {
+        references(&note.reference).eq([note.reference.clone()]) && note.text.len() + note.subject.len() <= MAX_BYTES
+    };
+    if notes.len() > AT_ONCE || !notes.iter().all(is_valid) {
+        let message = format!("send at most {AT_ONCE} notes, each with a reference and up to {MAX_BYTES} bytes");
+        return Err(Reject::new(Reason::InvalidValue, message).field("notes"));
+    }
+    let (name, sql) = (node.clone(), "SELECT 1 FROM late_erasure WHERE node = ?1");
+    if notes.is_empty() && !desk.readers.read(move |connection| Ok(connection.exists(sql, params![name])?)).await? {
+        return Ok(Vec::new());
+    }
+    let work = move |connection: &Connection| {
+        store(connection, &node, &notes)?;
+        Ok(kit::notes::words(connection, notes.into_iter().map(|note| note.reference))?)
+    };
+    let words = desk.writer.run(work).await?.into_iter();
+    Ok(words.map(|(reference, text)| SiteNote { reference, subject: String::new(), text }).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use kit::store::Store;
+
+    use super::*;
+
+    #[test]
+    fn words_that_an_offline_site_sends_after_an_erasure_are_erased() {
+        let dir = tempfile::tempdir().unwrap();
+        let desk = Store::open_file(dir.path(), "main", crate::CAPABILITIES).unwrap();
+        let connection = desk.connection();
+        connection.insert("site_matters", columns! { node: "york", details: Vec::<u8>::new() }).unwrap();
+        await_sites(connection, &mention::hashes("Erin Smith").into_iter().collect()).unwrap();
+        let sent = |id: u8, text: &str| {
+            let note = SiteNote { reference: format!("desk-note:{id}"), subject: String::new(), text: text.into() };
+            store(connection, "york", std::slice::from_ref(&note)).unwrap();
+            kit::notes::words(connection, [note.reference]).unwrap().into_values().collect::<String>()
+        };
+        assert_eq!([sent(1, "for Erin Smith"), sent(1, "again"), sent(2, "for Ann")], [ERASED, ERASED, "for Ann"]);
+        store(connection, "york", &[]).unwrap();
+        assert!(!connection.exists("SELECT 1 FROM late_erasure", params![]).unwrap(), "the site has sent all");
+    }
+}
