@@ -2,13 +2,14 @@
 
     python3 -m tests.scenarios.operations.erasure --program target/debug/stockmesh
 
-The business is the image of release 0.3.0. The search opens mails, a new backup, and what the sites have encrypted. The desk's encrypted rows are
-read through its pages and methods.
+The business is the image of release 0.3.0. The search opens mails, a new backup, the desk's log of pages, and what the sites have encrypted. The
+desk's encrypted rows are read through its pages and methods.
 """
 
 import argparse
 import email
 import gzip
+import hmac
 import http.server
 import io
 import json
@@ -19,6 +20,7 @@ import sqlite3
 import struct
 import tempfile
 import threading
+import time
 import zipfile
 from collections.abc import Iterator
 from contextlib import closing, suppress
@@ -26,6 +28,7 @@ from datetime import date, timedelta
 from pathlib import Path
 from typing import Any
 
+import cramjam
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
 from cryptography.hazmat.primitives.hashes import SHA256, Hash
 from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
@@ -45,6 +48,9 @@ OF_AMARA, OF_DALES = r"amara.okafor|1632 960100", "dales outfitters"
 # What an invoice keeps: whole fields, after their length or in quotes.
 ON_INVOICE = re.compile(rb'[\x0e"]Erin Zabriskie(?![ \w])|[\x13"]77 Quillfeather Row')
 ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
+PAGES_WITH_WORDS = ["/stock/movements", "/counts", "/journal", "/journal?export=csv"]
+# Sent straight to the coordinator, whose older files keep it.
+STRAIGHT = "Okafor, Amara rang"
 
 
 def decrypted(backup: bytes) -> bytes:
@@ -69,13 +75,28 @@ def parts(name: str, content: bytes) -> Iterator[tuple[str, bytes]]:
 
 
 def at_site(file: Path) -> bytes:
-    """The recipients and labels of a site, decrypted as in node/src/personal_key.rs."""
+    """The recipients, labels and notes of a site, decrypted as in node/src/personal_key.rs."""
     key = Hash(SHA256())
     key.update(file.with_suffix(".personal-key").read_bytes())
     cipher = AESGCM(key.finalize())
     with closing(sqlite3.connect(f"file:{file}?mode=ro", uri=True)) as database:
-        rows = database.execute("SELECT details FROM recipient UNION ALL SELECT label FROM label").fetchall()
+        rows = database.execute("SELECT details FROM recipient UNION ALL SELECT label FROM label UNION ALL SELECT details FROM note").fetchall()
     return b"".join(cipher.decrypt(value[5:17], value[17:], None) for (value,) in rows if value)
+
+
+def pages_in(file: Path, desk_key: bytes) -> bytes:
+    """The writes in a file of the desk's log of pages, as in desk/kit/src/standby/rounds.rs."""
+    salt = f"rounds {file.name.removesuffix('.partial')}".encode()
+    cipher = AESGCM(hmac.digest(hmac.digest(desk_key, b"people", "sha256"), salt, "sha256"))
+    content, at, writes = file.read_bytes(), 0, []
+    # The last piece may be half written.
+    while (end := at + 4 + int.from_bytes(content[at : at + 4], "little")) <= len(content):
+        piece = cipher.decrypt(content[at + 4 : at + 16], content[at + 16 : end], str(at).encode())
+        start = next(n for n in range(1, 6) if piece[n] < 128) + 1
+        length = sum((byte & 127) << 7 * n for n, byte in enumerate(piece[1:start]))
+        writes.append(bytes(cramjam.snappy.decompress_raw(piece[start : start + length])))
+        at = end
+    return b"".join(writes)
 
 
 class Receiver(http.server.BaseHTTPRequestHandler):
@@ -103,11 +124,16 @@ class Scene:
         """The files and answers that have one of the words, except on Erin's invoice. Earlier backups keep what they hold."""
         root = self.shop.folder
         contents = [(f"{file.name} decrypted", at_site(file)) for file in root.glob("data/*/*.recipients")]
+        desk_key = bytes.fromhex((root / "data/desk/customers.key").read_text())
+        for file in root.glob("restore-log/desk-pages/*.[br]*"):
+            with suppress(FileNotFoundError):
+                contents.append((f"desk-pages/{file.name}", pages_in(file, desk_key)))
         for file in [*root.parent.glob("*.*"), *root.rglob("*")]:
             with suppress(FileNotFoundError):
                 if file.is_file() and not {"programs", "backups", "ballast"} & {*file.relative_to(root.parent).parts}:
                     contents += parts(str(file.relative_to(root.parent)), file.read_bytes())
         pages = ["/today?whose=all", "/customers", "/orders", "/returns", "/imports", "/bank", "/settings/audit", "/v1/events?page_size=1000"]
+        pages += PAGES_WITH_WORDS
         pages += [page.format(order) for order in self.orders for page in ("/orders/{}", "/v1/orders/{}", "/v1/orders/{}/money", "/guests?order={}")]
         contents += [(page, self.owner.request(page)[1].encode()) for page in pages]
         contents = [(name, ON_INVOICE.sub(b"", content) if "finance" in name else content) for name, content in contents]
@@ -206,6 +232,51 @@ class Scene:
         floor.step({"do": "sell", **basket, **card, "pay.0": due + 2000, "kind.0": "card"})
         expect((said := floor.ask("/receipt/mail", {"sale": sale, "address": ERIN["email"]})).get("ok"), f"the receipt: {said}")
 
+    def at_york(self, method: str, **request: object) -> Any:
+        return json.loads(self.shop.service("node-york", "call", method, "--json", json.dumps({"node": "york", **request})))
+
+    def type_at_the_till(self) -> None:
+        """Words on her own sales need not have her whole name."""
+        floor, item = self.floors["york"], self.shop.item
+        for sale, more in (("till-1.9-0002.ABCD", {}), ("till-1.9-0003.ABCD", {f"off.{item}": 100, "why": "Ms Zabriskie found a stain"})):
+            basket = {"sale": sale, f"line.{item}": 1, "customer": self.customer, **more}
+            due = sum(line["paid"] for line in floor.ask("/till/quote", basket)["lines"])
+            floor.step({"do": "sell", **basket, "pay.0": due, "kind.0": "card"})
+        floor.step({"do": "void", "of": "till-1.9-0002.ABCD", "why": "Ms Zabriskie has no time"})
+        floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": 'Taxi for "Erin Zabriskie"'})
+        cash = {"pay.0": 0, "kind.0": "cash", "why": "Ms Zabriskie lost her card"}
+        floor.step({"do": "return", "of": "till-1.9-0003.ABCD", "line.1": 1, "reason": "changed-mind", **cash})
+        # The site keeps a refused step.
+        expect(not floor.send({"do": "void", "of": "none", "why": ABOUT_ERIN}, 1)[0]["ok"], "an unknown sale is voided")
+        self.owner.wait_for('Taxi for "Erin Zabriskie"', "/journal")
+        expect('Taxi for ""Erin Zabriskie""' in self.owner.request("/journal?export=csv")[1], "the export lacks the note")
+        eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides", "--json", "{}"))
+
+    def decide_for_the_site(self) -> None:
+        count = {"scope": {"stock_keys": [{"item": "TEE-NAVY-L"}]}, "reference": "Erin Zabriskie says one is missing"}
+        now = f"{time.time_ns() // 10**6:012x}"
+        self.owner.call("DecisionService/Decide", {"node": "york", "decision_id": f"{now[:8]}-{now[8:]}-7000-8000-{1:012}", "decision": {"count_request": count}})
+        eventually("the count on the floor", lambda: "says one is missing" not in self.floors["york"].request("/")[1])
+        self.owner.wait_for("says one is missing", "/counts")
+        self.at_york("NodeService/AdjustStock", stock_key={"item": self.shop.item}, delta=1, reason="found", reference=ABOUT_ERIN)
+        self.owner.wait_for(ABOUT_ERIN, "/stock/movements")
+        expect(ABOUT_ERIN in json.dumps(self.at_york("StockService/ListMovements", item=self.shop.item, page_size=1000)), "the site's answer lacks the note")
+        raised = self.at_york("ExceptionService/ListExceptions")["exceptions"]
+        self.at_york("ExceptionService/ResolveException", exception_id=raised[0]["exception_id"], resolution=ABOUT_ERIN)
+
+    def reopen_exception(self) -> None:
+        """The exception belongs to no order."""
+
+        def call(method: str, **request: object) -> Any:
+            return self.owner.call(f"ExceptionService/{method}", request)
+
+        number = next(one for one in call("ListExceptions")["exceptions"] if one["document_kind"] == "inbound")["exception_number"]
+        call("ResolveException", exception_number=number, resolution=ABOUT_ERIN)
+        again = call("ReopenException", exception_number=number, reason=ABOUT_ERIN)["exception"]
+        expect(ABOUT_ERIN in again["description"], f"the answer lacks the reason: {again}")
+        straight = json.dumps({"exception_number": again["exception_number"], "resolution": STRAIGHT})
+        self.shop.service("coordinator-1", "call", "ExceptionService/ResolveException", "--json", straight)
+
     def get_invoice(self) -> None:
         details = {"name": ERIN["name"], "street": "77 Quillfeather Row", "city": "Leeds", "postal_code": "LS1 1AA", "country_code": "GB"}
         self.owner.call("BillingService/SetCustomerDetails", {"customer": self.customer, "details": details})
@@ -228,6 +299,8 @@ class Scene:
         self.owner.press("Import ")
         self.owner.wait_for(r"Import finished|\d+ \w+ imported\.")
         self.owner.wait_for("erin-zabriskie", "/imports")
+        entity = self.owner.call("BillingService/ListBills", {"order_id": "E-2"})["bills"][0]["entity"]
+        self.owner.call("BankService/SetBankRule", {"rule": {"entity": entity, "rule": {"text": "ERIN ZABRISKIE", "account": "Expenses:Rent"}}})
 
     def erase_guest(self) -> None:
         self.pay("G-1", self.order("G-1", GUEST, "Gus Vanterpool is new"))
@@ -238,6 +311,8 @@ class Scene:
         self.owner.call("BillingService/SetCustomerDetails", {"customer": "order:G-1", "details": details})
         eventually("the guest at a site", lambda: not any("decrypted" in place for place in self.places(OF_GUEST)))
         self.owner.open("/search?q=vanterp")
+        guest = self.owner.call("CustomerListService/DownloadCustomer", {"guest_order_id": "G-1"})["json"]
+        expect(GUEST["phone"] in guest and ERIN["name"] not in guest, f"the guest's download is {guest}")
         self.owner.press("Erase guest")
         eventually("the erased guest", lambda: self.places(OF_GUEST))
 
@@ -249,7 +324,7 @@ class Scene:
         backup = self.shop.folder.parent / "new.backup"
         self.shop.run("backup", str(backup), "--encrypt")
         found = self.places(OF_ERIN)
-        for place in ("desk/desk.sqlite", "books.sqlite", "recipients decrypted", "mails/", "restore-log/finance", "new.backup/", "/orders/E-1"):
+        for place in ("desk/desk.sqlite", "books.sqlite", "recipients decrypted", "mails/", "restore-log/finance", "new.backup/", "/orders/E-1", "desk-pages/"):
             expect(any(place in one for one in found), f"before the erasure, the search misses {place}: {found}")
         expect(not any("coordinator" in one or "/node-" in one for one in found), f"the customer is beyond erasure or plain at a site: {found}")
         expect(any("decrypted" in one for one in self.places(OF_AMARA)), "no site has the released customer")
@@ -261,6 +336,9 @@ class Scene:
             self.erase(customer)
         everybody = f"{OF_ERIN}|{OF_GUEST}|{OF_AMARA}"
         eventually("the erased customers", lambda: self.places(everybody))
+        older = re.compile(r"(data|restore-log)/coordinator-")
+        eventually("the coordinator's own words", lambda: [one for one in self.places(STRAIGHT.lower()) if not older.search(one)])
+        eventually("the copy of the log of pages", self.pages_only_in_the_copy)
         self.shop.run("backup", str(backup), "--encrypt")
         expect(not (found := self.places(everybody)), f"the new backup has erased customers: {found}")
         expect(self.invoiced() == [ERIN["name"]], f"the invoice names {self.invoiced()}")
@@ -268,6 +346,12 @@ class Scene:
         expect(ERIN["name"] not in json.dumps(billing), f"the billing details stay: {billing}")
         found = self.places(OF_DALES)
         expect(found and all("finance" in one for one in found), f"a customer with an invoice is not only in the books: {found}")
+
+    def pages_only_in_the_copy(self) -> set[str]:
+        """The copy of a file is its beginning, so a copy with no other files has no other words."""
+        copied = {one.parent.name for one in self.shop.folder.glob("backups/log/*/desk-pages/*/*")}
+        expect(copied, "the log of pages has no copy")
+        return copied - {one.name for one in self.shop.folder.glob("restore-log/desk-pages/*")}
 
     def erase_account(self) -> None:
         self.owner.send("/settings/people/account?name=alex", "Close account")
@@ -277,7 +361,8 @@ class Scene:
 
 
 STEPS = (
-    *(Scene.subscribe, Scene.order_by_api, Scene.return_and_exchange, Scene.order_by_phone, Scene.collect, Scene.buy_at_the_till, Scene.get_invoice),
+    *(Scene.subscribe, Scene.order_by_api, Scene.return_and_exchange, Scene.order_by_phone, Scene.collect, Scene.buy_at_the_till),
+    *(Scene.type_at_the_till, Scene.decide_for_the_site, Scene.reopen_exception, Scene.get_invoice),
     *(Scene.pay_by_bank, Scene.erase_guest, Scene.download, Scene.erase_customers, Scene.erase_account),
 )
 
