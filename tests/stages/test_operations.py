@@ -73,7 +73,7 @@ def stage_oversized() -> None:
 
 
 def stage_erasure() -> None:
-    scenario("operations.erasure", STOCKMESH, venv=tool("pip", "cryptography>=46"))
+    scenario("operations.erasure", STOCKMESH, venv=tool("pip", "cryptography>=46", "cramjam>=2.11"))
 
 
 def stage_restoring() -> None:
