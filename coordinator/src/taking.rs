@@ -22,7 +22,7 @@ use crate::storage::partial::Partial;
 use crate::storage::snapshots::{Manifest, Place, ROOT, Snapshots};
 use crate::storage::{StorageFault, backup, steps};
 pub(crate) use ahead::Ahead;
-use pace::Pace;
+pub(crate) use pace::Pace;
 pub use pace::Spread;
 
 /// The first feature level at which every replica reads snapshots of pieces.

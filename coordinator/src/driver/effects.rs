@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use raft::eraftpb::MessageType;
+use stockmesh_coordinator_core::Answer;
 
 use super::telling::tell;
 use super::{Driver, Peers};
@@ -57,6 +58,8 @@ impl<P: Peers> Driver<P> {
                         self.last_snapshot = place;
                         self.applied_bytes = 0;
                         self.snapshot_costs.installed(snapshots);
+                        // The skipped entries may have erased words.
+                        self.scrub.is_wanted = true;
                     }
                     Effect::Persist { snapshot, entries, hard_state, sync } => {
                         log.write(Write { snapshot, entries, hard_state }, sync)?;
@@ -82,6 +85,10 @@ impl<P: Peers> Driver<P> {
                             watched.hashes.note(self.identity.replica_id, index, digest);
                         }
                         for done in done {
+                            self.scrub.is_wanted |= done
+                                .outcomes
+                                .iter()
+                                .any(|outcome| matches!(outcome, Ok(Answer::NotesErased { erased: 1.. })));
                             let Some(number) = done.proposal else { continue };
                             leader.landed(number, done.outcomes);
                         }

@@ -21,6 +21,7 @@ mod handle;
 mod hearing;
 mod members;
 mod open;
+mod scrubbing;
 mod snapshotting;
 mod telling;
 mod ticks;
@@ -139,6 +140,7 @@ pub struct Driver<P: Peers> {
     transfers: BTreeMap<u64, (Hold, Option<u32>)>,
     leaving: Option<u32>,
     purge: Option<std::thread::JoinHandle<()>>,
+    scrub: scrubbing::Scrub,
 }
 
 /// The receiving ends of the driver's queues.
@@ -200,6 +202,8 @@ impl<P: Peers> Driver<P> {
             desks: options.desks.clone(),
         });
         let ahead = Ahead::begin(snapshots.pieces().clone()).map_err(Fault::Thread)?;
+        let is_fresh = log.last_index().is_ok_and(|last| last == 0);
+        let scrub = scrubbing::Scrub::open(&data_dir, is_fresh, (options.clock)())?;
         let driver = Self {
             data_dir,
             identity,
@@ -228,6 +232,7 @@ impl<P: Peers> Driver<P> {
             transfers: BTreeMap::new(),
             leaving: None,
             purge: None,
+            scrub,
         };
         Ok((driver, Inbox { requests, bulk, messages, control }, handle))
     }
@@ -243,6 +248,8 @@ impl<P: Peers> Driver<P> {
             running.finish();
         }
         self.ahead.finish();
+        // An unfinished scrub repeats after the next start.
+        drop(self.scrub.step.take().map(std::thread::JoinHandle::join));
         // It holds the log's lock: whoever opens the folder next must not find it taken.
         if let Some(purge) = self.purge.take()
             && purge.join().is_err()
@@ -380,6 +387,7 @@ impl<P: Peers> Driver<P> {
                 *ticks > 0 && replica.matched(*peer).is_some_and(|matched| matched < hold.place().index)
             }
         });
+        self.scrub()?;
         self.lead(|leader, view| leader.initialize(view));
         self.meet();
         self.watch()

@@ -60,7 +60,7 @@ impl Costs {
         self.last = Some(files + if self.whole { 0 } else { self.before - before });
     }
 
-    /// Received pieces are no cost of the next snapshot.
+    /// Received and scrubbed pieces are no cost of the next snapshot.
     pub(super) fn installed(&mut self, snapshots: &Snapshots) {
         self.before = snapshots.pieces().written();
     }
@@ -83,16 +83,19 @@ impl SnapshotPolicy {
 }
 
 impl<P: Peers> Driver<P> {
+    /// The number of voters before this replica.
+    pub(super) fn rank(&self) -> usize {
+        self.replica.members().conf.voters.iter().take_while(|voter| **voter != self.identity.replica_id).count()
+    }
+
     /// Begins a snapshot when one is due.
     pub(super) fn maybe_snapshot(&mut self) -> Result<(), Fault> {
         let policy = self.options.snapshots;
         let (index, term) = self.replica.applied();
         let entries = index.saturating_sub(self.last_snapshot.index);
-        let voters = &self.replica.members().conf.voters;
-        let rank = voters.iter().take_while(|voter| **voter != self.identity.replica_id).count();
         let counted = |logged| match self.snapshot_costs.last {
             Some(_) => logged,
-            None => spread(logged, rank, voters.len()),
+            None => spread(logged, self.rank(), self.replica.members().conf.voters.len()),
         };
         let is_due = policy.is_due(counted(entries), counted(self.applied_bytes), self.snapshot_costs);
         if let Some(running) = &self.snapshotting {
@@ -103,7 +106,7 @@ impl<P: Peers> Driver<P> {
             }
             return Ok(());
         }
-        if entries == 0 || !(self.snapshot_wanted || is_due) {
+        if entries == 0 || self.scrub.step.is_some() || !(self.snapshot_wanted || is_due) {
             return Ok(());
         }
         let Some(control) = self.control.upgrade() else { return Ok(()) };
@@ -145,10 +148,12 @@ impl<P: Peers> Driver<P> {
         self.log.compact(place.index.saturating_sub(self.options.snapshots.keep_entries).min(sent))?;
         self.snapshot_costs.taken(&manifest, &self.snapshots);
         tracing::info!(index = place.index, written = self.snapshot_costs.last.unwrap_or(0), "took a snapshot");
-        let (log, snapshots) = (self.log.clone(), self.snapshots.clone());
+        let (log, snapshots, earlier) = (self.log.clone(), self.snapshots.clone(), self.purge.take());
         let purge = std::thread::Builder::new()
             .name("log-purge".to_owned())
             .spawn(move || {
+                // A scrub and a stop wait for the latest purge only.
+                drop(earlier.map(std::thread::JoinHandle::join));
                 if let Err(error) = snapshots.remove_before(before).and_then(|()| log.purge()) {
                     tracing::warn!(%error, "old snapshots, or old files of the log, could not be removed: the disk fills up");
                 }

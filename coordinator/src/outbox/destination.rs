@@ -206,10 +206,7 @@ impl Destination {
             return Ok(());
         }
         if self.last().bytes >= SEGMENT_BYTES {
-            let base = self.last().head;
-            self.segments.push_back(Segment::create(&self.folder, base)?);
-            self.unsynced += 1;
-            self.cached += 1;
+            self.close_segment()?;
         }
         let pending = std::mem::take(&mut self.pending);
         self.last_mut().append(&pending)?;
@@ -220,6 +217,17 @@ impl Destination {
             let room = 2 * pending.records().len().min(LARGE_WRITE_BYTES);
             self.pending = pending;
             self.pending.clear(room);
+        }
+        Ok(())
+    }
+
+    /// Begins a new segment, unless the last one is empty.
+    pub(super) fn close_segment(&mut self) -> Result<(), OutboxFault> {
+        let base = self.last().head;
+        if base != self.last().base {
+            self.segments.push_back(Segment::create(&self.folder, base)?);
+            self.unsynced += 1;
+            self.cached += 1;
         }
         Ok(())
     }

@@ -296,15 +296,28 @@ impl Outbox {
     /// # Errors
     /// I/O.
     pub fn acknowledge(&self, destination: &str, seq: u64, now: LogTime) -> Result<(), OutboxFault> {
+        let shared = self.feed(destination)?;
+        let mut feed = lock(&shared);
+        // Under the feed's lock, because a scrub pins on another thread.
         if self.pins.load(Ordering::SeqCst) > 0 {
             // A snapshot is being written. The next acknowledgement deletes the same entries.
             return Ok(());
         }
-        let shared = self.feed(destination)?;
-        let mut feed = lock(&shared);
         let acknowledged = feed.take_acknowledged(seq);
         // Under the feed's lock: a reader finds an entry in one of the two places.
         Ok(self.put_away(destination, acknowledged, now)?)
+    }
+
+    /// Begins new segments in the feeds to finance and desks, so that the entries of a small feed expire too. No other sync may run meanwhile.
+    ///
+    /// # Errors
+    /// I/O.
+    pub fn close_segments(self: &Arc<Self>) -> Result<(), OutboxFault> {
+        // Until a new segment is durable, only the old one tells a start the feed's position.
+        let _pin = self.pin();
+        let names: Vec<String> = lock(&self.feeds).keys().filter(|name| reads_again(name)).cloned().collect();
+        names.iter().try_for_each(|name| self.extend(name, |feed| feed.write().and_then(|()| feed.close_segment())))?;
+        self.sync()
     }
 
     /// Keeps everything until the pin is dropped. Take it before the state whose entries must stay.

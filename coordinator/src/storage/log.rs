@@ -11,15 +11,16 @@
 //! the whole log by beginning a new generation, in one write. Generations are needed because raft-engine can't drop a tail, and a cleaned region
 //! must not be reused.
 //!
-//! Limits: old files are kept until they take 256 MiB, and are then reused. On Linux, only the last megabytes stay in the page cache.
+//! Limits: old files are kept until a scrub, or reused once they take 256 MiB. On Linux, only the last megabytes stay in the page cache.
 
 use std::collections::VecDeque;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot, SnapshotMetadata};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
+use raft_engine::internals::PurgeHook;
 use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize};
 use tokio::sync::watch;
 
@@ -29,6 +30,7 @@ use files::Files;
 
 mod behind;
 mod files;
+mod scrub;
 mod spare;
 #[cfg(test)]
 mod tests;
@@ -72,6 +74,9 @@ struct Kept {
 
 struct Inner {
     engine: Arc<Engine<Files>>,
+    folder: PathBuf,
+    /// Counts the writes that are in a file, but not yet in the engine's index.
+    unindexed: Arc<PurgeHook>,
     kept: Arc<RwLock<Kept>>,
     behind: Behind,
     /// Bytes read from files since [`DiskLog::begin_round`].
@@ -110,7 +115,8 @@ impl DiskLog {
             batch_compression_threshold: ReadableSize::mb(1),
             ..Config::default()
         };
-        let engine = Engine::open_with_file_system(config, Arc::new(Files))?;
+        let unindexed = Arc::new(PurgeHook::default());
+        let engine = Engine::open_with(config, Arc::new(Files), vec![unindexed.clone()])?;
         let hard_state: Option<HardState> = engine.get_message(STATE_REGION, HARD_STATE)?;
         let members: Option<ConfState> = engine.get_message(STATE_REGION, MEMBERS)?;
         let bounds = engine.get(STATE_REGION, BOUNDS).map(|bytes| decode_bounds(&bytes)).transpose()?;
@@ -122,6 +128,8 @@ impl DiskLog {
             behind: Behind::default(),
             read: AtomicUsize::new(0),
             engine,
+            folder: folder.to_owned(),
+            unindexed,
             kept: Arc::new(RwLock::new(Kept {
                 hard_state: hard_state.unwrap_or_default(),
                 members: members.unwrap_or_default(),

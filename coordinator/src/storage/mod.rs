@@ -3,6 +3,7 @@
 //! ```text
 //!   <data_dir>/identity.json            owner of the disk: group, incarnation, replica
 //!   <data_dir>/diverged.txt             reason why the folder must not be opened again
+//!   <data_dir>/scrub-due                time of the next scrub, in ms since 1970               `crate::driver`
 //!   <data_dir>/log/                     raft-engine: entries, term, vote, commit, members      [`log`]
 //!   <data_dir>/snapshots/<index>-<term>/    the state at an index, in checksummed files        [`snapshots`]
 //!   <data_dir>/outbox/<destination>/    the coordinator's own feeds                            `crate::outbox`

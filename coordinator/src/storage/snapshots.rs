@@ -228,6 +228,12 @@ impl Snapshots {
         Hold { snapshots: self.clone(), place }
     }
 
+    /// Whether a snapshot before this log index is held.
+    #[must_use]
+    pub fn is_held_before(&self, index: u64) -> bool {
+        self.held().keys().any(|place| place.index < index)
+    }
+
     // A panic elsewhere ends the process: counts that it left behind are of no use to anybody.
     fn held(&self) -> MutexGuard<'_, BTreeMap<Place, usize>> {
         lock(&self.held)

@@ -60,7 +60,7 @@ impl Spread {
     }
 }
 
-pub(super) struct Pace<'a> {
+pub(crate) struct Pace<'a> {
     pieces: &'a Pieces,
     /// `None`: no order waits, so nothing is throttled.
     spread: Option<Spread>,

@@ -1,6 +1,8 @@
 //! Tests snapshots of pieces in real folders. Their cost follows the changes, a crash at any step loses nothing, and another replica gets the pieces
 //! that it lacks.
 
+mod scrubbing;
+
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -74,7 +76,7 @@ impl Replica {
     fn commit(&mut self, kind: Kind) {
         let principal = Some(wire::Principal { kind: wire::PrincipalKind::User.into(), id: "tester".into() });
         let request_hash = sha2::Sha256::digest(b"request").to_vec();
-        let request_id = if matches!(kind, Kind::CreateItems(_)) { new_request_id() } else { String::new() };
+        let request_id = if matches!(kind, Kind::CommitOrder(_)) { String::new() } else { new_request_id() };
         let command = Command { principal, request_id, request_hash, kind: Some(kind) };
         let index = self.index + 1;
         // Requests are younger than the group.

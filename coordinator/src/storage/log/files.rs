@@ -69,6 +69,14 @@ impl FileSystem for Files {
         DefaultFileSystem.rename(from, to)
     }
 
+    /// A scrub deletes spare files without the engine's knowledge.
+    fn reuse<P: AsRef<Path>>(&self, from: P, to: P) -> io::Result<()> {
+        match std::fs::rename(from, &to) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.create(to).map(drop),
+            renamed => renamed,
+        }
+    }
+
     fn new_reader(&self, opened: Arc<Opened>) -> io::Result<Self::Reader> {
         DefaultFileSystem.new_reader(opened.handle.clone())
     }

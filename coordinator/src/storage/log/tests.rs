@@ -245,3 +245,32 @@ fn a_spare_file_from_before_a_crash_is_removed_and_the_log_stays() {
         assert_eq!((read(&log, 1, 13).len(), &numbers()), (12, &needed));
     }
 }
+
+#[test]
+fn scrubs_beside_writes_lose_no_entry_and_leave_no_compacted_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let log = DiskLog::open(folder.path(), &[1]).unwrap();
+    append(&log, 1..=3, 1, 3);
+    let mut last = 3;
+    for _ in 0..20 {
+        let compacted = last - 1;
+        log.compact(compacted).unwrap();
+        std::thread::scope(|scope| {
+            let scrub = scope.spawn(|| log.scrub().unwrap());
+            while !scrub.is_finished() {
+                last += 1;
+                log.write_behind(last, vec![entry(last, 1)], Some(hard_state(1, last))).unwrap();
+                log.0.behind.finish().unwrap();
+            }
+        });
+        let crashed = crate::storage::steps::copy(folder.path());
+        for file in std::fs::read_dir(crashed.path()).unwrap() {
+            let bytes = std::fs::read(file.unwrap().path()).unwrap();
+            assert!(!String::from_utf8_lossy(&bytes).contains(&format!("entry {compacted} of")));
+        }
+        let reopened = DiskLog::open(crashed.path(), &[1]).unwrap();
+        assert!(
+            read(&reopened, compacted + 1, last + 1).into_iter().eq((compacted + 1..=last).map(|index| (index, 1)))
+        );
+    }
+}

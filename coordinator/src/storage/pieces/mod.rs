@@ -78,6 +78,8 @@ pub struct Pieces {
 struct Writing {
     open: Vec<(u32, Pack, Index)>,
     next: u32,
+    /// Packs before this number count as full.
+    retired: u32,
     /// Bytes since the last sync.
     unsynced: u64,
 }
@@ -188,11 +190,13 @@ impl Pieces {
         writing.unsynced = 0;
         self.sync(|| sync_folder(&self.folder))?;
         steps::done("packs are sealed");
-        let full: Vec<_> = writing.open.extract_if(.., |(_, pack, _)| pack.end >= self.pack_bytes).collect();
+        let retired = writing.retired;
+        let is_full = |number: u32, pack: &Pack| pack.end >= self.pack_bytes || number < retired;
+        let full: Vec<_> = writing.open.extract_if(.., |(number, pack, _)| is_full(*number, pack)).collect();
         let mut table = lock(&self.table);
         for (number, pack, _) in full.iter().chain(&writing.open) {
             if let Some(kept) = table.packs.get_mut(number) {
-                (kept.pack.end, kept.open) = (pack.end, pack.end < self.pack_bytes);
+                (kept.pack.end, kept.open) = (pack.end, !is_full(*number, pack));
             }
             table.drop_emptied(*number);
         }
@@ -245,8 +249,32 @@ impl Pieces {
     /// # Errors
     /// I/O, and a piece that is damaged.
     pub fn tidy(&self, pause: &mut dyn FnMut()) -> Result<u64, StorageFault> {
-        let (mut moved, wasteful) = (0, lock(&self.table).wasteful());
-        for number in wasteful {
+        let wasteful = lock(&self.table).wasteful();
+        self.move_out(wasteful, pause)
+    }
+
+    /// Ends all writes to the present packs, so that [`Pieces::empty_retired`] can remove their garbage.
+    pub fn retire_packs(&self) {
+        let mut writing = lock(&self.writing);
+        writing.retired = writing.next;
+    }
+
+    /// As [`Pieces::tidy`] for the retired packs, and then seals. Returns whether all their files are gone.
+    ///
+    /// # Errors
+    /// I/O, and a piece that is damaged.
+    pub fn empty_retired(&self, pause: &mut dyn FnMut()) -> Result<bool, StorageFault> {
+        let retired = lock(&self.writing).retired;
+        let packs = lock(&self.table).packs.range(..retired).map(|(number, _)| *number).collect();
+        self.move_out(packs, pause)?;
+        self.seal()?;
+        let table = lock(&self.table);
+        Ok(table.packs.range(..retired).next().is_none() && table.emptied.is_empty())
+    }
+
+    fn move_out(&self, packs: Vec<u32>, pause: &mut dyn FnMut()) -> Result<u64, StorageFault> {
+        let mut moved = 0;
+        for number in packs {
             if moved >= MOVED_AT_ONCE {
                 break;
             }
@@ -286,7 +314,8 @@ impl Pieces {
 
     /// Appends to the open pack, or to a new one.
     fn append(&self, writing: &mut Writing, new: &[(PieceName, &[u8])]) -> Result<(u32, Index), StorageFault> {
-        if writing.open.last().is_none_or(|(_, pack, _)| pack.end >= self.pack_bytes) {
+        if writing.open.last().is_none_or(|(number, pack, _)| pack.end >= self.pack_bytes || *number < writing.retired)
+        {
             let number = writing.next;
             let pack = Pack::create(&self.folder, number)?;
             writing.next += 1;

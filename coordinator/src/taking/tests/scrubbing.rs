@@ -1,0 +1,108 @@
+//! Tests that a running replica removes erased words from all its files, and loses nothing else.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+use stockmesh_proto::coordinator::v1::{Node, NodeCosts};
+use stockmesh_proto::raft::v1 as raft_log;
+
+use super::*;
+use crate::driver::{Control, Driver, DriverOptions, SnapshotPolicy};
+use crate::outbox::Retention;
+use crate::transport::GrpcPeers;
+
+/// Files below `path` with the word. The log compresses only writes of a megabyte.
+fn files_with(path: &Path, word: &str) -> Vec<PathBuf> {
+    if let Ok(folder) = std::fs::read_dir(path) {
+        return folder.flatten().flat_map(|entry| files_with(&entry.path(), word)).collect();
+    }
+    let has_word = std::fs::read(path).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(word));
+    has_word.then(|| path.to_owned()).into_iter().collect()
+}
+
+/// A replica with "Erin" in its log, a snapshot and a desk's feed, but no longer in its state.
+fn erased(folder: &Path) -> Replica {
+    let mut replica = Replica::begin(folder, stockmesh_proto::FEATURE_LEVEL);
+    replica.commit(Kind::AddDesk(raft_log::AddDesk { destination: "desk/main".into() }));
+    let (kind, place, costs) = (wire::NodeKind::Store.into(), order(0).ship_to, Some(NodeCosts::default()));
+    let node = Some(Node { node: "n".into(), kind, place, legal_entity: "UK".into(), costs, ..Node::default() });
+    replica.commit(Kind::RegisterNode(raft_log::RegisterNode { node }));
+    replica.place(1..300);
+    replica
+        .place_all([wire::Order { shortage_policy: wire::ShortagePolicy::Backorder.into(), ..order(0) }].into_iter());
+    let (order_id, reason) = ("O0".to_owned(), wire::HoldReason::Review.into());
+    let hold = raft_log::HoldOrder { order_id: order_id.clone(), reason, note: "ask Erin".into(), only_note: false };
+    replica.commit(Kind::HoldOrder(hold));
+    let silent = vec![raft_log::SilentNode { node: "n".into(), units: 5 }];
+    replica.commit(Kind::NoteSilence(raft_log::NoteSilence { silent, back: Vec::new(), minutes: 10 }));
+    let resolve = raft_log::ResolveException { exception_number: 1, resolution: "rang Erin".into() };
+    replica.commit(Kind::ResolveException(resolve));
+    replica.job().write(&replica.opened.snapshots).unwrap();
+    replica.commit(Kind::LiftHold(raft_log::LiftHold { order_id, reason, judged_lines: 0 }));
+    let cursor = replica.opened.machine.state().read().feed_head("desk/main").map(|feed| feed.head.to_wire());
+    replica.commit(Kind::AcknowledgeFeed(raft_log::AcknowledgeFeed { destination: "desk/main".into(), cursor }));
+    replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![1], refund_ids: Vec::new() }));
+    replica
+}
+
+#[tokio::test]
+async fn erased_words_leave_every_file_after_an_erasure_and_after_an_upgrade() {
+    static SKIPPED_MS: AtomicI64 = AtomicI64::new(0);
+    for is_upgrade in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        let (replica, due) = (erased(folder.path()), folder.path().join("scrub-due"));
+        if is_upgrade {
+            // The driver does not see the erasure.
+            replica.job().write(&replica.opened.snapshots).unwrap();
+        } else {
+            std::fs::write(&due, format!("{}\n", i64::MAX)).unwrap();
+        }
+        drop(replica);
+        let places = ["log", "snapshots", "outbox"].map(|name| files_with(&folder.path().join(name), "Erin").len());
+        assert_eq!(places, [1, 1, 1]);
+
+        let opened = driver::open(folder.path(), IDENTITY, &Beginning::default(), 2).unwrap();
+        opened.machine.outbox().retain(Retention { keep_ms: 0, ..Retention::ALL });
+        let snapshots = SnapshotPolicy { every_entries: 10_000, every_bytes: 64 << 20, keep_entries: 2_000 };
+        let (tick, clock) = (Duration::from_millis(2), || now_ms() + SKIPPED_MS.load(Ordering::Relaxed));
+        let options = DriverOptions { tick, snapshots, finance: Vec::new(), desks: Vec::new(), clock };
+        let (driver, inbox, handle) = Driver::new(opened, GrpcPeers::new(1).0, options).unwrap();
+        let thread = std::thread::spawn(move || driver.run(inbox));
+        for minutes in 0.. {
+            let left = files_with(folder.path(), "Erin");
+            if left.is_empty() {
+                break;
+            }
+            assert!(minutes < 1_000, "{left:?}");
+            SKIPPED_MS.fetch_add(60_000, Ordering::Relaxed);
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        handle.tell(Control::Stop).await;
+        thread.join().unwrap().unwrap();
+        let digest = handle.state().read().digest();
+        drop(handle);
+        let again = Replica::open(folder.path(), stockmesh_proto::FEATURE_LEVEL);
+        assert_eq!((again.digest(), files_with(folder.path(), "Erin")), (digest, Vec::new()));
+    }
+}
+
+#[test]
+fn a_crash_at_any_step_of_a_scrub_loses_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut replica = erased(folder.path());
+    for round in 1..=2 {
+        let place = replica.job().write(&replica.opened.snapshots).unwrap().place();
+        replica.place(round * 300..round * 300 + 5);
+        let Opened { log, snapshots, machine, .. } = &replica.opened;
+        log.compact(place.index).unwrap();
+        let ((), crashes) = steps::crashes(folder.path(), || {
+            machine.outbox().close_segments().unwrap();
+            log.scrub().unwrap();
+            snapshots.remove_before(place).unwrap();
+            snapshots.pieces().retire_packs();
+            while !snapshots.pieces().empty_retired(&mut || ()).unwrap() {}
+        });
+        assert!(crashes.iter().any(|crash| crash.step == "a pack is removed"));
+        crashes.iter().for_each(|Crash { step, folder }| _ = look(folder.path(), replica.digest(), step));
+    }
+}
