@@ -1,4 +1,4 @@
-//! `order amend`: changes of an order after it was placed.
+//! `order amend` and `order move`: changes of an order after it was placed.
 
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
@@ -12,8 +12,8 @@ use stockmesh_service::say;
 use stockmesh_tables::typed;
 
 use super::order_file::{LineArg, lines};
-use super::orders::{cancel_line, degrees_e7, lines_table, print_dates};
-use super::{Asking, CliError, call, json};
+use super::orders::{cancel_line, degrees_e7};
+use super::{Asking, CliError, call};
 
 #[derive(clap::Args, Debug)]
 #[command(group = clap::ArgGroup::new("change").required(true).multiple(true).args(["add", "lower", "service", "deliver_by", "pickup_at", "country"]))]
@@ -96,21 +96,7 @@ pub(super) async fn amend(asking: &Asking, args: AmendArgs) -> Result<(), CliErr
         ship_to,
         price_signature: args.price_signature,
     };
-    let response = call!(asking, AmendmentServiceClient, amend_order, request)?;
-    let status = response.status.unwrap_or_default();
-    let mut value = json::order_status(&status);
-    value["cancelled_now"] = response.cancelled.into();
-    value["requested_of_nodes"] = response.requested.into();
-    print(asking.output, &lines_table(&status), &value);
-    if asking.output == OutputFormat::Table {
-        say!(
-            "\n{} units cancelled; nodes were asked to cancel {} more, and may answer that it is too late",
-            response.cancelled,
-            response.requested
-        );
-    }
-    print_dates(asking, &status);
-    Ok(())
+    asking.show("order lowered", &call!(asking, AmendmentServiceClient, amend_order, request)?)
 }
 
 #[derive(clap::Args, Debug)]
@@ -150,45 +136,5 @@ pub(super) async fn move_order(asking: &Asking, args: MoveArgs) -> Result<(), Cl
         to_nodes: to,
         ..MoveOrderRequest::default()
     };
-    let response = call!(asking, AmendmentServiceClient, move_order, request)?;
-    let status = response.status.unwrap_or_default();
-    let mut value = json::order_status(&status);
-    value["requested_of_nodes"] = response.requested.into();
-    print(asking.output, &lines_table(&status), &value);
-    if asking.output == OutputFormat::Table {
-        say!(
-            "\nnodes were asked to cancel {} units; those that have not left go out from elsewhere",
-            response.requested
-        );
-    }
-    print_dates(asking, &status);
-    Ok(())
-}
-
-/// Arguments for an order that is being moved away from a node that does not answer.
-#[derive(clap::Args, Debug)]
-pub(super) struct DoubleArgs {
-    /// Order
-    order_id: String,
-    /// Id of this request, a UUIDv7: give it again to repeat the request
-    #[arg(long, value_name = "UUID")]
-    request_id: Option<String>,
-}
-
-pub(super) async fn accept_double(asking: &Asking, args: DoubleArgs) -> Result<(), CliError> {
-    let DoubleArgs { order_id, request_id } = args;
-    let request_id = request_id.unwrap_or_else(|| drawn_for("--request-id"));
-    let request = AcceptDoubleDeliveryRequest { request_id, order_id };
-    let response = call!(asking, AmendmentServiceClient, accept_double_delivery, request)?;
-    let status = response.status.unwrap_or_default();
-    let mut value = json::order_status(&status);
-    value["units"] = response.units.into();
-    print(asking.output, &lines_table(&status), &value);
-    if asking.output == OutputFormat::Table {
-        match response.units {
-            0 => say!("\nnothing goes out yet: another person has to accept it as well"),
-            units => say!("\n{units} units go out from elsewhere; the customer may get them twice"),
-        }
-    }
-    Ok(())
+    asking.show("order moved", &call!(asking, AmendmentServiceClient, move_order, request)?)
 }

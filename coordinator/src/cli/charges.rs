@@ -1,4 +1,4 @@
-//! Order charges other than goods: in options (`delivery=3.99`), in files, and in answers.
+//! Order charges other than goods: in options (`delivery=3.99`) and in files.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -86,37 +86,6 @@ impl ChargeFile {
         }
         Ok(wire::OrderCharge { charge, kind: known.into(), price: Some(price) })
     }
-}
-
-/// The amount that the customer owes for a charge, in minor units.
-fn owed_minor(charge: &wire::OrderCharge) -> i64 {
-    charge.price.as_ref().map_or(0, |price| Charge::from(price).owed_minor())
-}
-
-/// Charges of an order as JSON.
-pub(super) fn told(order: &wire::Order) -> Vec<Value> {
-    let one = |charge: &wire::OrderCharge| {
-        json!({
-            "charge": charge.charge,
-            "kind": prices::charge_word(charge.kind()),
-            "owed_minor": owed_minor(charge),
-        })
-    };
-    order.charges.iter().map(one).collect()
-}
-
-/// The customer's total, shown below the order's table: `27.98 GBP, 3.99 GBP of it for delivery`.
-pub(super) fn total(order: &wire::Order) -> String {
-    let money = |minor| convert::money_text(minor, &order.currency_code);
-    let parts = order.charges.iter().map(|charge| {
-        format!(", {} of it for {}", money(owed_minor(charge)), prices::charge_word(charge.kind()).replace('-', " "))
-    });
-    format!("{}{}", money(prices::order_total_minor(order)), parts.collect::<String>())
-}
-
-/// The total for an order's status. Empty if the order has no charges, because its lines then show everything.
-pub(super) fn total_with_charges(status: &OrderStatus) -> String {
-    status.order.as_ref().filter(|order| !order.charges.is_empty()).map(total).unwrap_or_default()
 }
 
 #[cfg(test)]

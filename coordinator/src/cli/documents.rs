@@ -1,4 +1,4 @@
-//! Helpers for the document commands: request ids, lines, pages, state names.
+//! Helpers for the document commands: request ids, lines, pages.
 
 pub(super) use stockmesh_service::request::Once as RequestId;
 use stockmesh_types::Currency;
@@ -35,24 +35,6 @@ pub(super) fn line_of(text: &str, n: usize) -> Result<Line, CliError> {
 /// Converts major units to minor units, exactly.
 pub(super) fn minor(amount: &str, currency: &str) -> Result<i64, CliError> {
     minor_of(amount, Currency::entered(currency).map_err(CliError::usage)?)
-}
-
-/// `PURCHASE_ORDER_STATE_PARTIALLY_RECEIVED` as `partially-received`.
-pub(super) fn word(name: &str, prefix: &str) -> String {
-    name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase().replace('_', "-")
-}
-
-/// The enum value for a state's name; 0 for none.
-pub(super) fn number<T: Into<i32>>(
-    text: &str,
-    prefix: &str,
-    from: impl Fn(&str) -> Option<T>,
-) -> Result<i32, CliError> {
-    if text.is_empty() {
-        return Ok(0);
-    }
-    let name = format!("{prefix}{}", text.to_ascii_uppercase().replace('-', "_"));
-    from(&name).map(Into::into).ok_or_else(|| CliError::usage(format!("{text:?} is not known here: see --help")))
 }
 
 /// Fetches pages until there are enough records or the list ends.

@@ -18,9 +18,10 @@ use stockmesh_service::request::new_request_id;
 use stockmesh_tables::typed;
 use tonic::Status;
 
+use super::documents::gather;
 use super::entity::check_entity;
-use super::recovery::{RecoveryCommand, RetireCommand, standing_word};
-use super::{Asking, CliError, call, json};
+use super::retire::{self, RetireCommand};
+use super::{Asking, CliError, call};
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ItemCommand {
@@ -42,17 +43,6 @@ pub(super) enum ItemCommand {
     /// Change or create items from a table (CSV or .xlsx); empty cells keep the item's value
     #[command(after_long_help = super::item_import::COLUMNS)]
     Import(super::item_import::ImportArgs),
-    /// Show an item with its attributes
-    Get {
-        /// SKU
-        item: String,
-    },
-    /// List items in the order of their creation
-    List {
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -82,11 +72,6 @@ impl From<KindArg> for NodeKind {
 pub(super) enum NodeCommand {
     /// Register a node
     Register(RegisterArgs),
-    /// List nodes in the order of their registration
-    List,
-    /// Epochs of a node whose store was restored or replaced
-    #[command(subcommand)]
-    Recovery(RecoveryCommand),
     /// Give a node up as lost; takes two people
     #[command(subcommand)]
     Retire(RetireCommand),
@@ -172,56 +157,17 @@ pub(super) async fn run_item(asking: &Asking, command: ItemCommand) -> Result<()
             print(asking.output, &table, &serde_json::json!({ "created": created, "existing": existing }));
         }
         ItemCommand::Import(args) => super::item_import::import(asking, &args).await?,
-        ItemCommand::Get { item } => get_item(asking, item).await?,
-        ItemCommand::List { limit } => {
-            let items = list_items(asking, limit).await?;
-            let mut table = Table::new(&["item", "description", "weight (g)"]);
-            for item in &items {
-                table.push(vec![item.item.clone(), item.description.clone(), item.weight_grams.to_string()]);
-            }
-            print(asking.output, &table, &items.iter().map(json::item).collect());
-        }
     }
     Ok(())
 }
 
-async fn get_item(asking: &Asking, item: String) -> Result<(), CliError> {
-    let response = call!(asking, ItemServiceClient, get_item, GetItemRequest { item })?;
-    let item = response.item.unwrap_or_default();
-    let mut value = json::item(&item);
-    value["nodes_to_tell"] = response.nodes_to_tell.into();
-    let mut table = Table::new(&["field", "value"]);
-    let plain = [
-        ("item", item.item.clone()),
-        ("description", item.description.clone()),
-        ("weight (g)", item.weight_grams.to_string()),
-        ("version", item.version.to_string()),
-        ("nodes to tell", response.nodes_to_tell.to_string()),
-    ];
-    for (field, text) in plain {
-        table.push(vec![field.to_owned(), text]);
-    }
-    if let Some(Value::Object(attributes)) = item.attributes.as_ref().map(json::attributes) {
-        for (field, value) in attributes {
-            table.push(vec![field, value.to_string()]);
-        }
-    }
-    print(asking.output, &table, &value);
-    Ok(())
-}
-
-pub(super) async fn list_items(asking: &Asking, limit: usize) -> Result<Vec<Item>, CliError> {
-    let (mut items, mut page_token) = (Vec::new(), String::new());
-    loop {
-        let request = ListItemsRequest { page_size: 1_000, page_token, ..ListItemsRequest::default() };
-        let response = call!(asking, CatalogServiceClient, list_items, request)?;
-        items.extend(response.items);
-        page_token = response.next_page_token;
-        if page_token.is_empty() || items.len() >= limit {
-            items.truncate(limit);
-            return Ok(items);
-        }
-    }
+async fn list_items(asking: &Asking) -> Result<Vec<String>, CliError> {
+    gather(usize::MAX, async |page_size, page_token| {
+        let request = ListItemsRequest { page_size, page_token, ..ListItemsRequest::default() };
+        let page = call!(asking, CatalogServiceClient, list_items, request)?;
+        Ok((page.items.into_iter().map(|item| item.item).collect(), page.next_page_token))
+    })
+    .await
 }
 
 pub(super) async fn run_node(asking: &Asking, command: NodeCommand) -> Result<(), CliError> {
@@ -231,7 +177,7 @@ pub(super) async fn run_node(asking: &Asking, command: NodeCommand) -> Result<()
             let request = RegisterNodeRequest { request_id: new_request_id(), node: Some(node_of(args)) };
             let response = call!(asking, NetworkServiceClient, register_node, request)?;
             let node = response.node.unwrap_or_default();
-            print(asking.output, &nodes_table(std::slice::from_ref(&node)), &json::node(&node));
+            asking.show("node", &node)?;
             if !others.is_empty() {
                 let others = others.into_iter().collect::<Vec<_>>().join(", ");
                 hint!(
@@ -240,18 +186,9 @@ pub(super) async fn run_node(asking: &Asking, command: NodeCommand) -> Result<()
                 );
             }
         }
-        NodeCommand::Recovery(command) => super::recovery::run_recovery(asking, command).await?,
-        NodeCommand::Retire(command) => super::recovery::run_retire(asking, command).await?,
-        NodeCommand::List => {
-            let nodes = list_nodes(asking).await?;
-            print(asking.output, &nodes_table(&nodes), &nodes.iter().map(json::node).collect());
-        }
+        NodeCommand::Retire(command) => retire::run(asking, command).await?,
         NodeCommand::Range { node, items, all, wait } => {
-            let items = if all {
-                list_items(asking, usize::MAX).await?.into_iter().map(|item| item.item).collect()
-            } else {
-                items
-            };
+            let items = if all { list_items(asking).await? } else { items };
             let mut ranged = 0;
             for some in items.chunks(AT_ONCE) {
                 let request =
@@ -268,8 +205,7 @@ pub(super) async fn run_node(asking: &Asking, command: NodeCommand) -> Result<()
     Ok(())
 }
 
-/// Polling interval of a waiting command.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Waits until the node has acknowledged everything that was sent to it so far.
 async fn until_taken(asking: &Asking, node: &str, patience: Duration) -> Result<(), CliError> {
@@ -292,21 +228,17 @@ async fn until_taken(asking: &Asking, node: &str, patience: Duration) -> Result<
             );
             return Err(Status::unavailable(message).into());
         }
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 pub(super) async fn list_nodes(asking: &Asking) -> Result<Vec<Node>, CliError> {
-    let (mut nodes, mut page_token) = (Vec::new(), String::new());
-    loop {
-        let request = ListNodesRequest { page_size: 1_000, page_token };
-        let response = call!(asking, NetworkServiceClient, list_nodes, request)?;
-        nodes.extend(response.nodes);
-        page_token = response.next_page_token;
-        if page_token.is_empty() {
-            return Ok(nodes);
-        }
-    }
+    gather(usize::MAX, async |page_size, page_token| {
+        let request = ListNodesRequest { page_size, page_token };
+        let page = call!(asking, NetworkServiceClient, list_nodes, request)?;
+        Ok((page.nodes, page.next_page_token))
+    })
+    .await
 }
 
 fn node_of(args: RegisterArgs) -> Node {
@@ -330,23 +262,4 @@ fn node_of(args: RegisterArgs) -> Node {
         }),
         ..Node::default()
     }
-}
-
-fn nodes_table(nodes: &[Node]) -> Table {
-    let mut table =
-        Table::new(&["node", "kind", "entity", "country", "epoch", "its feed", "work sent", "work taken", "rights"]);
-    for node in nodes {
-        table.push(vec![
-            node.node.clone(),
-            json::node_kind(node.kind),
-            node.legal_entity.clone(),
-            node.place.as_ref().map_or_else(String::new, |place| place.country_code.clone()),
-            node.epoch.to_string(),
-            node.feed_seq.to_string(),
-            node.work_seq.to_string(),
-            node.work_acknowledged_seq.to_string(),
-            standing_word(node.standing).to_owned(),
-        ]);
-    }
-    table
 }

@@ -2,7 +2,6 @@
 //!
 //! The command line must not know how a replica works. Programs may parse its output (`--output json`).
 
-mod account;
 mod amend;
 mod backup;
 mod backup_changes;
@@ -12,15 +11,11 @@ mod bulk;
 mod charges;
 mod documents;
 mod entity;
-mod explain;
-mod holds;
 mod item_import;
 mod item_order;
 mod json;
-mod late;
 mod lookup;
 mod master;
-mod members;
 mod network;
 mod network_changes;
 mod network_export;
@@ -29,16 +24,14 @@ mod network_import;
 mod network_rules;
 mod order_file;
 mod orders;
-mod pending_refunds;
 mod plan;
 mod plan_file;
 mod plan_seen;
-mod policy;
 mod purchase_file;
-mod recovery;
 mod refunds;
 mod reservations;
 mod restore;
+mod retire;
 mod serve;
 mod status;
 mod supply;
@@ -47,6 +40,7 @@ mod transfers;
 use std::ffi::OsString;
 use std::pin::Pin;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use stockmesh_service::call::{CallArgs, Program};
@@ -57,6 +51,13 @@ use stockmesh_service::program::Failure as CliError;
 use stockmesh_service::program::{self, CallFlags, Completions, ServeFlags, exit, wait};
 use stockmesh_service::{Cluster, Dialer};
 use stockmesh_types::PrincipalKind;
+use stockmesh_verbs::{Parsed, Verbs};
+
+const PACKAGE: &str = "stockmesh.coordinator.v1";
+
+/// The verbs that are one call each, and the views of all answers.
+static VERBS: LazyLock<Verbs> =
+    LazyLock::new(|| Verbs::new(PACKAGE, concat!(include_str!("verbs.toml"), include_str!("views.toml"))));
 
 /// Promises stock to orders: runs a coordinator replica, and asks a running group.
 #[derive(Parser, Debug)]
@@ -111,9 +112,6 @@ enum Command {
     /// Purchase orders with suppliers
     #[command(subcommand)]
     Purchase(supply::PurchaseCommand),
-    /// Expected goods, and the orders that wait for them
-    #[command(subcommand)]
-    Supply(supply::SupplyCommand),
     /// Transfers of stock between nodes
     #[command(subcommand)]
     Transfer(transfers::TransferCommand),
@@ -123,15 +121,6 @@ enum Command {
     /// Refunds of order lines
     #[command(subcommand)]
     Refund(refunds::RefundCommand),
-    /// Return authorisations: goods that customers may bring back
-    #[command(subcommand)]
-    ReturnAuthorisation(refunds::AuthorisationCommand),
-    /// Exceptions of the whole network
-    #[command(subcommand)]
-    Exception(refunds::ExceptionCommand),
-    /// Labour that nodes reported
-    #[command(subcommand)]
-    Capacity(supply::CapacityCommand),
     /// Nodes of the network
     #[command(subcommand)]
     Node(master::NodeCommand),
@@ -144,15 +133,6 @@ enum Command {
     /// Bid prices: the value of scarce units to later orders
     #[command(subcommand)]
     BidPrice(network::BidCommand),
-    /// Availability: units that can be promised now
-    #[command(subcommand)]
-    Atp(status::AtpCommand),
-    /// Promise rights, cell by cell (a stock key at a node)
-    #[command(subcommand)]
-    Cells(status::CellsCommand),
-    /// Give promise rights back to a node
-    #[command(subcommand)]
-    Rights(status::RightsCommand),
     /// The coordinator group itself
     #[command(subcommand)]
     Cluster(status::ClusterCommand),
@@ -166,8 +146,13 @@ enum Command {
 
 /// Runs a command line, the program's name first.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let Args { client, command } = match program::parse(args) {
-        Ok(args) => args,
+    let Args { client, command } = match VERBS.parse(args) {
+        Ok(Parsed::Code(args)) => args,
+        Ok(Parsed::Row(row)) => {
+            let ClientArgs { address, call } = row.flags();
+            let cluster = call.cluster(PrincipalKind::Coordinator, address);
+            return exit(cluster.and_then(|cluster| row.run(&cluster, call.output)), call.output);
+        }
         Err(code) => return code,
     };
     let output = client.call.output;
@@ -183,37 +168,14 @@ fn run(client: ClientArgs, command: Command) -> Result<(), CliError> {
         Command::Cluster(status::ClusterCommand::VerifyBackup { file }) => return backup::check(output, &file),
         Command::Cluster(status::ClusterCommand::Restore(args)) => return restore::run(output, args),
         Command::Call(args) => {
-            return args.run(
-                &Program::new(Args::command(), &["stockmesh.coordinator.v1"]),
-                &call,
-                PrincipalKind::Coordinator,
-                addresses,
-            );
+            return args.run(&Program::new(Args::command(), &[PACKAGE]), &call, PrincipalKind::Coordinator, addresses);
         }
         Command::Certs(args) => return args.run(&mut std::io::stdout()).map_err(CliError::usage),
         Command::Completions(shell) => {
-            shell.print(Args::command());
+            shell.print(VERBS.command::<Args>());
             return Ok(());
         }
-        Command::Order(_)
-        | Command::Reservation(_)
-        | Command::Item(_)
-        | Command::Purchase(_)
-        | Command::Supply(_)
-        | Command::Transfer(_)
-        | Command::Plan(_)
-        | Command::Refund(_)
-        | Command::ReturnAuthorisation(_)
-        | Command::Exception(_)
-        | Command::Capacity(_)
-        | Command::Node(_)
-        | Command::Network(_)
-        | Command::SourcingProfile(_)
-        | Command::BidPrice(_)
-        | Command::Atp(_)
-        | Command::Cells(_)
-        | Command::Rights(_)
-        | Command::Cluster(_) => {}
+        _ => {}
     }
     let asking = Asking {
         cluster: call.cluster(PrincipalKind::Coordinator, addresses.clone())?,
@@ -226,20 +188,13 @@ fn run(client: ClientArgs, command: Command) -> Result<(), CliError> {
         Command::Reservation(command) => Box::pin(reservations::run(&asking, command)),
         Command::Item(command) => Box::pin(master::run_item(&asking, command)),
         Command::Purchase(command) => Box::pin(supply::run_purchase(&asking, command)),
-        Command::Supply(command) => Box::pin(supply::run_supply(&asking, command)),
         Command::Transfer(command) => Box::pin(transfers::run(&asking, command)),
         Command::Plan(command) => Box::pin(plan::run(&asking, command)),
         Command::Refund(command) => Box::pin(refunds::run_refund(&asking, command)),
-        Command::ReturnAuthorisation(command) => Box::pin(refunds::run_authorisation(&asking, command)),
-        Command::Exception(command) => Box::pin(refunds::run_exception(&asking, command)),
-        Command::Capacity(command) => Box::pin(supply::run_capacity(&asking, command)),
         Command::Node(command) => Box::pin(master::run_node(&asking, command)),
         Command::Network(command) => Box::pin(network::run(&asking, command)),
         Command::SourcingProfile(command) => Box::pin(network::run_profile(&asking, command)),
         Command::BidPrice(command) => Box::pin(network::run_bid(&asking, command)),
-        Command::Atp(command) => Box::pin(status::run_atp(&asking, command)),
-        Command::Cells(command) => Box::pin(status::run_cells(&asking, command)),
-        Command::Rights(command) => Box::pin(status::run_rights(&asking, command)),
         Command::Cluster(command) => Box::pin(status::run_cluster(&asking, command)),
         // Done above.
         Command::Serve(_) | Command::Call(_) | Command::Certs(_) | Command::Completions(_) => return Ok(()),
@@ -253,6 +208,12 @@ struct Asking {
     dialer: Dialer,
     addresses: Vec<String>,
     output: OutputFormat,
+}
+
+impl Asking {
+    fn show(&self, view: &str, message: &impl prost::Message) -> Result<(), CliError> {
+        VERBS.show(view, message, self.output)
+    }
 }
 
 /// Calls a method of a service on whichever replica answers.
@@ -271,7 +232,7 @@ mod tests {
 
     #[test]
     fn the_command_line_is_sound() {
-        Args::command().debug_assert();
+        VERBS.check::<Args>();
     }
 
     #[test]

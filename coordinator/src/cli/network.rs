@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::json;
 use stockmesh_proto::coordinator::v1::network_data_service_client::NetworkDataServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    BidPrice, GetNetworkDataRequest, GetNetworkDataResponse, ListBidPricesRequest, NetworkData, SetBidPricesRequest,
-    SetNetworkDataRequest, SourcingTotals, TrySourcingRequest,
+    BidPrice, GetNetworkDataRequest, GetNetworkDataResponse, ListBidPricesRequest, ListBidPricesResponse, NetworkData,
+    SetBidPricesRequest, SetNetworkDataRequest, SourcingTotals, TrySourcingRequest,
 };
 use stockmesh_service::files::{self, FileError};
 use stockmesh_service::output::{OutputFormat, Table, print};
@@ -51,14 +51,10 @@ pub(super) enum NetworkCommand {
     },
     /// Print the data in force as a file for `network import`
     Export,
-    /// Show the data in force
-    Show,
 }
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum ProfileCommand {
-    /// Sourcing profiles in force, and the channels that use them
-    List,
     /// Source past orders with another profile or other network data, and compare with today's; changes nothing
     Try {
         /// Profile to use for every order; if omitted, the profile of the order's channel
@@ -106,8 +102,6 @@ pub(super) enum BidCommand {
         #[arg(long)]
         set: bool,
     },
-    /// Bid prices in force
-    List,
 }
 
 /// Reads a file, and plans its import. An empty file is refused unless `allow_empty` is set.
@@ -160,7 +154,6 @@ pub(super) async fn run(asking: &Asking, command: NetworkCommand) -> Result<(), 
             }
             Ok(())
         }
-        NetworkCommand::Show => show(asking).await,
     }
 }
 
@@ -203,75 +196,8 @@ async fn check(asking: &Asking, import: Import) -> Result<(), CliError> {
     Ok(())
 }
 
-fn clock(minute: u32) -> String {
-    format!("{:02}:{:02}", minute / 60, minute % 60)
-}
-
-async fn show(asking: &Asking) -> Result<(), CliError> {
-    let GetNetworkDataResponse { data, version, .. } = get(asking).await?;
-    let data = data.unwrap_or_default();
-    let mut table = Table::new(&["site", "calendar", "collections", "shipments a day", "pickup until"]);
-    let mut sites = Vec::new();
-    for site in &data.sites {
-        let kinds = site.kinds.iter().map(|kind| format!("every {}", json::node_kind(*kind)));
-        let names: Vec<String> = site.nodes.iter().cloned().chain(kinds).collect();
-        let collections: Vec<String> = site
-            .collections
-            .iter()
-            .map(|of| format!("{} {} {}", of.carrier, of.service, clock(of.cut_off_minute)))
-            .collect();
-        let per_day = site.shipments_per_day;
-        let pickup = site.pickup_cut_off_minute;
-        table.push(vec![
-            names.join(", "),
-            site.calendar.clone(),
-            collections.join(", "),
-            if per_day == 0 { "any".to_owned() } else { per_day.to_string() },
-            if pickup == 0 { "no pickups".to_owned() } else { clock(pickup) },
-        ]);
-        sites.push(json!({
-            "nodes": names, "calendar": site.calendar, "collections": collections, "shipments_per_day": per_day,
-            "pickup_cut_off_minute": pickup, "preparation_days": site.preparation_days,
-            "release_minutes": site.release_minutes, "bring_pickups": site.bring_pickups,
-            "shipments_per_hour": site.shipments_per_hour, "opens_minute": site.opens_minute,
-        }));
-    }
-    let calendars = data.calendars.iter().map(|calendar| {
-        json!({
-            "name": calendar.name, "time_zone": calendar.time_zone, "weekdays": calendar.weekdays,
-            "holidays": calendar.holidays, "extra_days": calendar.extra_days,
-        })
-    });
-    let carriers = data.carriers.iter().map(|carrier| {
-        let services: Vec<&str> = carrier.services.iter().map(|service| service.name.as_str()).collect();
-        json!({ "name": carrier.name, "calendar": carrier.calendar, "services": services })
-    });
-    let value = json!({
-        "version": version,
-        "sites": sites,
-        "calendars": calendars.collect::<Vec<_>>(),
-        "carriers": carriers.collect::<Vec<_>>(),
-        "channels": data.channels.iter().map(|channel| channel.channel.as_str()).collect::<Vec<_>>(),
-        "rules": data.rules.iter().map(|rule| rule.name.as_str()).collect::<Vec<_>>(),
-        "profiles": data.profiles.iter().map(|profile| profile.name.as_str()).collect::<Vec<_>>(),
-    });
-    print(asking.output, &table, &value);
-    if asking.output == OutputFormat::Table {
-        let (carriers, profiles) = (data.carriers.len(), data.profiles.len());
-        say!(
-            "\nversion {version}; {} calendars, {carriers} carriers, {} channels, {profiles} sourcing profiles",
-            data.calendars.len(),
-            data.channels.len()
-        );
-    }
-    Ok(())
-}
-
 pub(super) async fn run_profile(asking: &Asking, command: ProfileCommand) -> Result<(), CliError> {
-    let (profile, file, orders, channel) = match command {
-        ProfileCommand::List => return list_profiles(asking).await,
-        ProfileCommand::Try { profile, file, orders, channel } => (profile, file, orders, channel),
-    };
+    let ProfileCommand::Try { profile, file, orders, channel } = command;
     let data = file.as_deref().map(files::document::<File>).transpose()?.map(File::wire);
     let request = TrySourcingRequest { data, profile: profile.unwrap_or_default(), orders, channel };
     let response = call!(asking, NetworkDataServiceClient, try_sourcing, request)?;
@@ -321,36 +247,6 @@ fn totals_json(of: &SourcingTotals) -> serde_json::Value {
     })
 }
 
-async fn list_profiles(asking: &Asking) -> Result<(), CliError> {
-    let data = get(asking).await?.data.unwrap_or_default();
-    let mut table =
-        Table::new(&["profile", "channels", "shipments at most", "km at most", "late day", "each shipment"]);
-    let mut values = Vec::new();
-    let any = |most: u32| if most == 0 { "any".to_owned() } else { most.to_string() };
-    for profile in &data.profiles {
-        let of = data.channels.iter().filter(|channel| channel.profile == profile.name);
-        let channels: Vec<&str> = of.map(|channel| channel.channel.as_str()).collect();
-        table.push(vec![
-            profile.name.clone(),
-            channels.join(", "),
-            any(profile.max_shipments),
-            any(profile.max_distance_km),
-            profile.late_day_minor.to_string(),
-            profile.shipment_minor.to_string(),
-        ]);
-        values.push(json!({
-            "name": profile.name, "channels": channels, "same_country": profile.same_country,
-            "max_distance_km": profile.max_distance_km, "max_silent_minutes": profile.max_silent_minutes,
-            "on_time_only": profile.on_time_only, "max_shipments": profile.max_shipments,
-            "shipment_minor": profile.shipment_minor, "per_100_km_minor": profile.per_100_km_minor,
-            "late_day_minor": profile.late_day_minor, "transit_day_minor": profile.transit_day_minor,
-            "load_minor": profile.load_minor, "bid_price_percent": profile.bid_price_percent.unwrap_or(100),
-        }));
-    }
-    print(asking.output, &table, &values.into());
-    Ok(())
-}
-
 pub(super) async fn run_bid(asking: &Asking, command: BidCommand) -> Result<(), CliError> {
     match command {
         BidCommand::Import { file, dry_run, replace, allow_empty } => {
@@ -374,10 +270,9 @@ pub(super) async fn run_bid(asking: &Asking, command: BidCommand) -> Result<(), 
                 prices.extend(kept.filter(|price| !proposed.contains(&cell(price))));
                 set_prices(asking, &prices, true).await?;
             } else {
-                print_prices(asking, &prices);
+                asking.show("bid prices", &ListBidPricesResponse { prices, ..Default::default() })?;
             }
         }
-        BidCommand::List => print_prices(asking, &in_force(asking).await?),
     }
     Ok(())
 }
@@ -412,15 +307,4 @@ async fn set_prices(asking: &Asking, prices: &[BidPrice], mut replace: bool) -> 
     let table = Table::new(&["prices in force"]).row(vec![in_force.to_string()]);
     print(asking.output, &table, &json!({ "prices": in_force }));
     Ok(())
-}
-
-fn print_prices(asking: &Asking, prices: &[BidPrice]) {
-    let mut table = Table::new(&["item", "node", "price_minor"]);
-    let mut values = Vec::new();
-    for price in prices {
-        let item = price.stock_key.as_ref().map(json::stock_key_text).unwrap_or_default();
-        values.push(json!({ "item": item, "node": price.node, "price_minor": price.price_minor }));
-        table.push(vec![item, price.node.clone(), price.price_minor.to_string()]);
-    }
-    print(asking.output, &table, &values.into());
 }

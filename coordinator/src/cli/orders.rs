@@ -1,15 +1,18 @@
-//! `order …`.
+//! `order place`, `order quote` and `order get`.
 
 use std::path::PathBuf;
 
+use serde_json::json;
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
+use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
     CancelLine, CancelOrderRequest, GetOrderRequest, GetRefundsRequest, ListOrdersRequest, OrderState, OrderStatus,
     PlaceOrderRequest, QuoteOrderRequest,
 };
 use stockmesh_service::moment::{FORMS, parse_ms};
+use stockmesh_service::output::print_json;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::drawn_for;
 use stockmesh_service::say;
@@ -17,7 +20,7 @@ use stockmesh_tables::typed;
 
 use super::charges::{self, ChargeArg};
 use super::order_file::{LineArg, Payment, Shortage, lines, read, set_vat};
-use super::{Asking, CliError, account, call, json};
+use super::{Asking, CliError, VERBS, call};
 
 #[derive(clap::Subcommand, Debug)]
 pub(super) enum OrderCommand {
@@ -31,52 +34,15 @@ pub(super) enum OrderCommand {
     },
     /// Show the cost and the nodes of an order, with the options of `order place`; promises nothing
     Quote(Box<PlaceArgs>),
-    /// Explain an order's nodes: the original decision, the next best choices now, and the rule that excludes each other node
-    Explain {
-        /// Order id
-        order_id: String,
-    },
     /// Show one order with its promises
     Get {
         /// Order id
         order_id: String,
     },
-    /// List orders, oldest first
-    List {
-        /// Only orders in this state
-        #[arg(long, value_enum)]
-        state: Option<StateArg>,
-        /// At most this many
-        #[arg(long, default_value_t = 100)]
-        limit: usize,
-    },
     /// Change an order: take units off, add lines, change its delivery; all or nothing
     Amend(Box<super::amend::AmendArgs>),
     /// Ship an order from elsewhere, or in another way, after nodes began work on it. They are asked to cancel, and may answer that it is too late
     Move(Box<super::amend::MoveArgs>),
-    /// Let a moved order ship from elsewhere though its node does not answer. Two people must accept that the customer may get it twice
-    AcceptDouble(super::amend::DoubleArgs),
-    /// Keep an order's work from nodes until all its holds are lifted; work already at nodes goes on
-    Hold(super::holds::HoldArgs),
-    /// Lift a hold; lifting the last hold releases the work
-    LiftHold(super::holds::LiftArgs),
-    /// Lift a credit hold, overriding finance's decision or without waiting for it
-    ApproveCredit(super::holds::ApproveArgs),
-    /// Lift a hold for prices that differ from the price list; the person who placed the order may not do this
-    ApprovePrices(super::holds::ApproveArgs),
-    /// Orders on hold, the oldest first
-    Held(super::holds::HeldArgs),
-    /// Cancel units: everything that has not shipped, unless lines are named
-    Cancel {
-        /// Order id
-        order_id: String,
-        /// Units of one line only, LINE=QTY (may be repeated)
-        #[arg(long = "line", value_name = "LINE=QTY", value_parser = cancel_line)]
-        lines: Vec<CancelLine>,
-        /// Id of this request, a UUIDv7: give it again to repeat the request
-        #[arg(long, value_name = "UUID")]
-        request_id: Option<String>,
-    },
 }
 
 #[derive(clap::Args, Debug)]
@@ -131,7 +97,7 @@ pub(super) struct PlaceArgs {
     price_signature: String,
     /// Initial hold (may be repeated): no node hears of the order until all holds are lifted
     #[arg(long = "hold", value_enum, value_name = "REASON")]
-    holds: Vec<super::holds::ReasonArg>,
+    holds: Vec<HoldArg>,
     /// Service that the customer chose, as the network data names it
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
@@ -156,26 +122,19 @@ pub(super) struct PlaceArgs {
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-pub(super) enum StateArg {
-    Backordered,
-    PartiallyPromised,
-    Promised,
-    PartiallyShipped,
-    Shipped,
-    Cancelled,
-}
-
-impl StateArg {
-    fn wire(self) -> OrderState {
-        match self {
-            Self::Backordered => OrderState::Backordered,
-            Self::PartiallyPromised => OrderState::PartiallyPromised,
-            Self::Promised => OrderState::Promised,
-            Self::PartiallyShipped => OrderState::PartiallyShipped,
-            Self::Shipped => OrderState::Shipped,
-            Self::Cancelled => OrderState::Cancelled,
-        }
-    }
+enum HoldArg {
+    /// Payment is not confirmed yet
+    Payment = wire::HoldReason::Payment as isize,
+    /// The order is being screened for fraud
+    Fraud = wire::HoldReason::Fraud as isize,
+    /// The order exceeds the customer's credit, or credit is not approved yet
+    Credit = wire::HoldReason::Credit as isize,
+    /// The address is in doubt
+    Address = wire::HoldReason::Address as isize,
+    /// Somebody wants to review the order
+    Review = wire::HoldReason::Review as isize,
+    /// The desk has not signed the prices
+    Price = wire::HoldReason::Price as isize,
 }
 
 pub(super) fn cancel_line(text: &str) -> Result<CancelLine, String> {
@@ -259,22 +218,12 @@ pub(super) async fn run(asking: &Asking, command: OrderCommand) -> Result<(), Cl
     match command {
         OrderCommand::Place(args) => {
             let reservation_id = args.reservation.clone();
-            let holds = args.holds.iter().map(|hold| hold.wire().into()).collect();
+            let holds = args.holds.iter().map(|hold| *hold as i32).collect();
             let price_signature = args.price_signature.clone();
             let (compute_taxes, order) = (args.compute_taxes, Some(order_of(*args, asking.output)?));
             let request =
                 PlaceOrderRequest { order, incarnation: 0, reservation_id, holds, compute_taxes, price_signature };
-            let response = call!(asking, OrderServiceClient, place_order, request)?;
-            let status = response.status.unwrap_or_default();
-            let mut value = json::order_status(&status);
-            value["already_placed"] = response.already_placed.into();
-            print(asking.output, &lines_table(&status), &value);
-            if asking.output == stockmesh_service::output::OutputFormat::Table {
-                let id = status.order.as_ref().map_or("", |order| order.order_id.as_str());
-                let again = if response.already_placed { ", placed before" } else { "" };
-                say!("\norder {id}: {}{again}", json::state(status.state));
-            }
-            print_dates(asking, &status);
+            asking.show("order placed", &call!(asking, OrderServiceClient, place_order, request)?)?;
         }
         OrderCommand::PlaceMany { file } => super::bulk::place_many(asking, &file).await?,
         OrderCommand::Quote(args) if !args.reservation.is_empty() || !args.holds.is_empty() => {
@@ -283,158 +232,35 @@ pub(super) async fn run(asking: &Asking, command: OrderCommand) -> Result<(), Cl
             return Err(CliError::usage(message));
         }
         OrderCommand::Quote(args) => {
-            let (compute_taxes, order) = (args.compute_taxes, Some(order_of(*args, asking.output)?));
-            super::bulk::quote(
-                asking,
-                QuoteOrderRequest { order, compute_taxes, amendment: None, check_placement: false },
-            )
-            .await?;
+            let (compute_taxes, order) = (args.compute_taxes, order_of(*args, asking.output)?);
+            let args = json!({ "currency": order.currency_code });
+            let request =
+                QuoteOrderRequest { order: Some(order), compute_taxes, amendment: None, check_placement: false };
+            VERBS.show_with(
+                "quote",
+                &call!(asking, OrderStreamServiceClient, quote_order, request)?,
+                &args,
+                asking.output,
+            )?;
         }
-        OrderCommand::Explain { order_id } => super::explain::explain(asking, order_id).await?,
         OrderCommand::Get { order_id } => {
             let response = call!(asking, OrderServiceClient, get_order, GetOrderRequest { order_id })?;
             let status = response.status.unwrap_or_default();
             let order_id = status.order.as_ref().map(|order| order.order_id.clone()).unwrap_or_default();
             let refunds = call!(asking, RefundServiceClient, get_refunds, GetRefundsRequest { order_id })?;
-            let mut value = json::order_status(&status);
-            value["account"] = refunds.account.as_ref().map(account::account_json).into();
-            print(asking.output, &lines_table(&status), &value);
-            print_dates(asking, &status);
-            account::print_account(asking, &refunds);
-        }
-        OrderCommand::List { state, limit } => {
-            let orders = list(asking, state.map_or(OrderState::Unspecified, StateArg::wire), limit).await?;
-            let mut table = Table::new(&["order", "state", "channel", "lines", "ordered", "shipped", "waiting"]);
-            for status in &orders {
-                let order = status.order.clone().unwrap_or_default();
-                let sum = |of: fn(&stockmesh_proto::coordinator::v1::OrderLineStatus) -> i64| {
-                    status.lines.iter().map(of).sum::<i64>().to_string()
-                };
-                table.push(vec![
-                    order.order_id,
-                    json::state(status.state),
-                    order.channel,
-                    order.lines.len().to_string(),
-                    sum(|line| line.ordered),
-                    sum(|line| line.shipped),
-                    sum(|line| line.backordered),
-                ]);
+            if asking.output == OutputFormat::Json {
+                let mut order = VERBS.json("OrderStatus", &status)?;
+                order["account"] = VERBS.json("GetRefundsResponse", &refunds)?["account"].take();
+                print_json(&format!("{order:#}"));
+            } else {
+                asking.show("order", &status)?;
+                asking.show("account", &refunds)?;
             }
-            print(asking.output, &table, &orders.iter().map(json::order_status).collect());
         }
         OrderCommand::Amend(args) => super::amend::amend(asking, *args).await?,
         OrderCommand::Move(args) => super::amend::move_order(asking, *args).await?,
-        OrderCommand::AcceptDouble(args) => super::amend::accept_double(asking, args).await?,
-        OrderCommand::Hold(args) => super::holds::hold(asking, args).await?,
-        OrderCommand::LiftHold(args) => super::holds::lift(asking, args).await?,
-        OrderCommand::ApproveCredit(args) => super::holds::approve(asking, args).await?,
-        OrderCommand::ApprovePrices(args) => super::holds::approve_prices(asking, args).await?,
-        OrderCommand::Held(args) => super::holds::held(asking, args).await?,
-        OrderCommand::Cancel { order_id, lines, request_id } => {
-            let request_id = request_id.unwrap_or_else(|| drawn_for("--request-id"));
-            let request = CancelOrderRequest { request_id, order_id, lines };
-            let response = call!(asking, OrderServiceClient, cancel_order, request)?;
-            let status = response.status.unwrap_or_default();
-            let mut value = json::order_status(&status);
-            value["cancelled_now"] = response.cancelled.into();
-            value["requested_of_nodes"] = response.requested.into();
-            print(asking.output, &lines_table(&status), &value);
-            if asking.output == stockmesh_service::output::OutputFormat::Table {
-                say!(
-                    "\n{} units cancelled; nodes were asked to cancel {} more, and may answer that it is too late",
-                    response.cancelled,
-                    response.requested
-                );
-            }
-        }
     }
     Ok(())
-}
-
-/// Today in UTC, `YYYY-MM-DD`.
-pub(super) fn today() -> String {
-    stockmesh_types::LogTime(stockmesh_service::clock::now_ms()).date().to_string()
-}
-
-/// Prints an order's holds, shipment dates and expected units below a table.
-pub(super) fn print_dates(asking: &Asking, status: &OrderStatus) {
-    if asking.output == stockmesh_service::output::OutputFormat::Table {
-        let total = charges::total_with_charges(status);
-        if !total.is_empty() {
-            say!("the customer pays {total}");
-        }
-        if let Some(assumed) = status.sourcing.as_ref().map(|of| &of.place_assumed).filter(|text| !text.is_empty()) {
-            say!("{assumed}");
-        }
-        if let Some(change) = &status.pending_change {
-            say!("a change waits for {} to give the work back", change.nodes.join(", "));
-        }
-        for hold in &status.holds {
-            say!("on hold: {}", super::holds::told(hold));
-        }
-        for (line, of) in status.lines.iter().flat_map(|line| line.expectations.iter().map(|of| (line.line, of))) {
-            let day = if of.expected_date.is_empty() { "a day that is not known" } else { &of.expected_date };
-            let with = if of.inbound_id.is_empty() { "arrived" } else { &of.inbound_id };
-            say!("line {line}: {} expected at {} on {day} ({with})", of.quantity, of.node);
-        }
-        for of in &status.shipments {
-            let by = format!("{} {}", of.carrier, of.service);
-            let told = if of.release_time_ms == 0 {
-                String::new()
-            } else {
-                format!("; it gets the work on {}", stockmesh_types::LogTime(of.release_time_ms))
-            };
-            say!("{} leaves on {} by {}, delivered on {}{told}", of.node, of.ship_date, by.trim(), of.delivery_date);
-        }
-        for late in super::late::told(status, &today()) {
-            say!("late: {late}");
-        }
-    }
-}
-
-async fn list(asking: &Asking, state: OrderState, limit: usize) -> Result<Vec<OrderStatus>, CliError> {
-    let (mut orders, mut page_token) = (Vec::new(), String::new());
-    loop {
-        let page_size = i32::try_from((limit - orders.len()).min(1_000)).unwrap_or(1_000);
-        let request = ListOrdersRequest { page_size, page_token, state: state.into() };
-        let response = call!(asking, OrderServiceClient, list_orders, request)?;
-        orders.extend(response.orders);
-        page_token = response.next_page_token;
-        if page_token.is_empty() || orders.len() >= limit {
-            orders.truncate(limit);
-            return Ok(orders);
-        }
-    }
-}
-
-pub(super) fn lines_table(status: &OrderStatus) -> Table {
-    let mut table =
-        Table::new(&["line", "item", "ordered", "shipped", "waiting", "cancelled", "returned", "promised from"]);
-    for line in &status.lines {
-        let from: Vec<String> = line
-            .allocations
-            .iter()
-            .map(|allocation| {
-                format!(
-                    "{} {} ({})",
-                    allocation.quantity - allocation.cancelled,
-                    allocation.node,
-                    json::allocation_id(allocation)
-                )
-            })
-            .collect();
-        table.push(vec![
-            line.line.to_string(),
-            line.stock_key.as_ref().map_or_else(String::new, json::stock_key_text),
-            line.ordered.to_string(),
-            line.shipped.to_string(),
-            line.backordered.to_string(),
-            line.cancelled.to_string(),
-            line.returned.to_string(),
-            from.join(", "),
-        ]);
-    }
-    table
 }
 
 #[cfg(test)]
@@ -474,10 +300,31 @@ mod tests {
         let order = order(&[&words[..], &["--charge", "delivery=3.99", "--charge", "gift-wrap=2.50@0"]].concat());
         let price = order.lines[0].price.clone().unwrap();
         assert_eq!((price.sales_minor, price.taxes[0].tax_minor), (833, 166));
-        let told = charges::total(&order);
-        assert_eq!(told, "16.48 GBP, 3.99 GBP of it for delivery, 2.50 GBP of it for gift wrap");
+        let owed = |charge: &wire::OrderCharge| VERBS.json("OrderCharge", charge).unwrap()["owed_minor"].clone();
+        assert_eq!(order.charges.iter().map(owed).collect::<Vec<_>>(), [399, 250]);
         let rates: Vec<_> = order.charges.iter().map(|of| of.price.clone().unwrap().taxes[0].rate_ppm).collect();
         assert_eq!(rates, [200_000, 0]);
+    }
+
+    #[test]
+    fn an_order_says_what_is_late() {
+        use stockmesh_proto::coordinator::v1::{OrderLineStatus, OrderStatus, PlannedShipment};
+        let late = |wanted_by: &str, delivery_date: &str, shipped| {
+            let delivery = Some(wire::DeliveryTerms { deliver_by: wanted_by.into(), ..Default::default() });
+            let status = OrderStatus {
+                order: Some(wire::Order { delivery, ..Default::default() }),
+                shipments: vec![PlannedShipment { delivery_date: delivery_date.into(), ..Default::default() }],
+                lines: vec![OrderLineStatus { ordered: 3, shipped, ..Default::default() }],
+                ..Default::default()
+            };
+            VERBS.json("OrderStatus", &status).unwrap()["late"].as_array().unwrap().len()
+        };
+        assert_eq!(late("", "2020-12-23", 1), 0);
+        assert_eq!(late("2999-12-23", "2999-12-23", 1), 0);
+        assert_eq!(late("2999-12-22", "2999-12-23", 1), 1, "the shipment");
+        assert_eq!(late("2020-12-23", "2020-12-23", 1), 1, "open units");
+        assert_eq!(late("2020-12-22", "2020-12-23", 1), 2);
+        assert_eq!(late("2020-12-22", "2020-12-23", 3), 1, "nothing is open any more");
     }
 
     #[test]

@@ -117,47 +117,6 @@ pub(super) fn run(output: OutputFormat, args: RestoreArgs) -> Result<(), CliErro
     Ok(())
 }
 
-/// Shows the reports that a restore still waits for.
-pub(super) async fn status(asking: &Asking) -> Result<(), CliError> {
-    let response = call!(asking, GroupRestoreServiceClient, get_restore, GetRestoreRequest::default())?;
-    let GetRestoreResponse { restoring, incarnation, nodes, nodes_reported, nodes_missing, finance_missing, .. } =
-        &response;
-    let state = match (restoring, response.working) {
-        (true, _) => "waits for reports",
-        (false, true) => "works off what was reported",
-        (false, false) => "waits for nothing",
-    };
-    let mut missing = nodes_missing.join(", ");
-    let unnamed = (nodes - nodes_reported) as usize - nodes_missing.len().min((nodes - nodes_reported) as usize);
-    if unnamed > 0 {
-        missing = format!("{missing} and {unnamed} more");
-    }
-    let mut table = Table::new(&["restore", state]);
-    for (name, value) in [
-        ("incarnation", incarnation.to_string()),
-        ("nodes", nodes.to_string()),
-        ("nodes that reported", nodes_reported.to_string()),
-        ("nodes missing", missing),
-        ("nodes to register again", response.nodes_unregistered.join(", ")),
-        ("finance missing", finance_missing.join(", ")),
-    ] {
-        table.push(vec![name.to_owned(), value]);
-    }
-    let value = serde_json::json!({
-        "restoring": restoring, "working": response.working, "incarnation": incarnation, "nodes": nodes,
-        "nodes_reported": nodes_reported, "nodes_missing": nodes_missing, "nodes_unregistered": response.nodes_unregistered, "finance_missing": finance_missing,
-    });
-    print(asking.output, &table, &value);
-    if *restoring {
-        hint!(
-            "finance reports first, then nodes, by themselves. One that never will: `cluster restore-give-up finance/ID --reason …`, `node retire propose NODE --reason …` for a node"
-        );
-    } else {
-        hint!("what people must look into: `exception list`");
-    }
-    Ok(())
-}
-
 /// Gives up a participant that will never report.
 pub(super) async fn give_up(asking: &Asking, args: GiveUpArgs) -> Result<(), CliError> {
     let GiveUpArgs { participant, reason, person, request_id } = args;

@@ -15,7 +15,7 @@ use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::Once;
 use stockmesh_service::{Cluster, ask, hint, moment};
 
-use super::client::Failure;
+use super::Failure;
 
 /// How long to wait for an outcome. A node whose link is up answers within a few seconds.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -25,12 +25,6 @@ const LOOK: Duration = Duration::from_millis(300);
 /// Commands for decisions
 #[derive(clap::Subcommand, Clone, Debug)]
 pub(super) enum DecideCommand {
-    /// Matters that wait at the sites
-    List {
-        /// Only at this node
-        #[arg(long, default_value = "", hide_default_value = true)]
-        node: String,
-    },
     /// Approve or reject a pending refund
     Refund {
         /// Refund
@@ -148,38 +142,6 @@ fn table(decisions: &[Decision]) -> Table {
     table
 }
 
-fn kind(matter: &SiteMatter) -> &'static str {
-    match matter.kind() {
-        MatterKind::Unspecified => "",
-        MatterKind::Refund => "refund",
-        MatterKind::Count => "count",
-        MatterKind::Loss => "loss",
-    }
-}
-
-async fn list(cluster: &Cluster, node: String, output: OutputFormat) -> Result<(), Failure> {
-    let request = ListMattersRequest { node };
-    let nodes = ask!(cluster, DecisionServiceClient, list_matters, request)?.nodes;
-    let mut table = Table::new(&["node", "what", "id", "amount", "units", "by", "since", "about"]);
-    let mut values = Vec::new();
-    for of in &nodes {
-        for matter in &of.matters {
-            let amount = matter.amount.as_ref().map(|money| money_text(money.minor, &money.currency_code));
-            let (amount, by) = (amount.unwrap_or_default(), principal_text(matter.by.as_ref()));
-            let since = if matter.time_ms == 0 { String::new() } else { moment::text(matter.time_ms) };
-            let about = if matter.description.is_empty() { &matter.order_id } else { &matter.description };
-            values.push(json!({
-                "node": of.node, "kind": kind(matter), "id": matter.id, "order_id": matter.order_id, "amount": amount,
-                "quantity": matter.quantity, "by": by, "time_ms": matter.time_ms, "description": matter.description,
-            }));
-            let (node, id, units) = (of.node.clone(), matter.id.clone(), matter.quantity.to_string());
-            table.push(vec![node, kind(matter).to_owned(), id, amount, units, by, since, about.clone()]);
-        }
-    }
-    print(output, &table, &json!(values));
-    Ok(())
-}
-
 /// Sends a decision, and waits a moment for its outcome.
 async fn decide(cluster: &Cluster, at: At, about: About, output: OutputFormat) -> Result<(), Failure> {
     let At { node, note: _, once } = at;
@@ -206,7 +168,6 @@ async fn decide(cluster: &Cluster, at: At, about: About, output: OutputFormat) -
 
 pub(super) async fn call(cluster: &Cluster, command: DecideCommand, output: OutputFormat) -> Result<(), Failure> {
     match command {
-        DecideCommand::List { node } => list(cluster, node, output).await,
         DecideCommand::Refund { refund, reject, at } => {
             let about = About::Refund(RefundDecision { refund_id: refund, approved: !reject, note: at.note.clone() });
             decide(cluster, at, about, output).await

@@ -14,7 +14,7 @@ use stockmesh_service::{Cluster, moment, say};
 use stockmesh_tables::{DateOrder, Faults, typed};
 use stockmesh_types::Currency;
 
-use super::client::Failure;
+use super::Failure;
 
 const HELP: &str = "The file is known by its content: orders of Shopify (Orders, Export, CSV), as they are or saved again by a spreadsheet, and
 purchase orders of retailers (X12 850).

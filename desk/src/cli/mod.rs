@@ -1,38 +1,35 @@
 //! The command line: runs the service, maintains its database file, and acts as its client.
 
-mod alerts;
-mod client;
-mod customers;
 mod data_migration;
 mod decide;
-mod exchanges;
 mod import;
 mod local;
 mod messages;
-mod orders;
-mod parcels;
-mod partners;
-mod payments;
 mod people;
 mod plan;
 mod prices;
-mod shops;
 mod status;
-mod webhooks;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use kit::config::Config;
 use kit::serve;
+use stockmesh_service::Cluster;
 use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
-use stockmesh_service::program::{self, CallFlags, Completions, Failure, Replaced, ServeFlags, exit};
+use stockmesh_service::program::{CallFlags, Completions, Failure, Replaced, ServeFlags, exit, wait};
 use stockmesh_types::PrincipalKind;
+use stockmesh_verbs::{Parsed, Verbs};
 
 use crate::CAPABILITIES;
+
+/// The verbs that are one call each, and the views of all answers.
+static VERBS: LazyLock<Verbs> =
+    LazyLock::new(|| Verbs::new("stockmesh.desk.v1", concat!(include_str!("verbs.toml"), include_str!("views.toml"))));
 
 /// Stockmesh desk: customers, stories of orders, pages for people in offices
 #[derive(Parser, Debug)]
@@ -58,6 +55,12 @@ struct Common {
     address: String,
     #[command(flatten)]
     call: CallFlags,
+}
+
+impl Common {
+    fn cluster(&self) -> Result<Cluster, Failure> {
+        self.call.cluster(PrincipalKind::Desk, vec![self.address.clone()])
+    }
 }
 
 #[derive(Subcommand, Debug)]
@@ -89,24 +92,6 @@ enum Command {
     Serve(ServeFlags),
     /// How far the desk has followed the network
     Status,
-    /// Stories of orders
-    #[command(subcommand)]
-    Order(orders::OrderCommand),
-    /// Customers: names, addresses, e-mail, phone
-    #[command(subcommand)]
-    Customer(customers::CustomerCommand),
-    /// Payments of orders: cards, gift cards, accounts, cash
-    #[command(subcommand)]
-    Payment(payments::PaymentVerb),
-    /// Parcels at carriers: labels, tracking, exceptions
-    #[command(subcommand)]
-    Parcel(parcels::ParcelVerb),
-    /// Connected shops: whether they answer, and their orders
-    #[command(subcommand)]
-    Shop(shops::ShopVerb),
-    /// Partners who exchange files: their files, shipping orders to their warehouses, stock that differs
-    #[command(subcommand)]
-    Partner(partners::PartnerVerb),
     /// The price list: prices by item, channel, currency and days
     #[command(subcommand)]
     Price(prices::PriceCommand),
@@ -119,12 +104,6 @@ enum Command {
     /// Messages to customers: their texts and delivery status
     #[command(subcommand)]
     Messages(messages::MessagesCommand),
-    /// Exceptions of all services, and people who get them by mail
-    #[command(subcommand)]
-    Alert(alerts::AlertCommand),
-    /// Endpoints of other systems that events are sent to
-    #[command(subcommand)]
-    Webhook(webhooks::WebhookCommand),
     /// Decide from the office about refunds, counts and losses that wait for a second person at a site
     ///
     /// The node pulls the decision, checks it against the person's roles, and reports the outcome.
@@ -201,49 +180,45 @@ enum Command {
 
 /// Runs the command line; `args` begins with the program's name.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let Cli { command, common } = match program::parse(args) {
-        Ok(cli) => cli,
-        Err(code) => return code,
-    };
-    let output = common.call.output;
-    match command {
-        Command::Serve(flags) => {
-            let CallFlags { tls, insecure_dev, .. } = common.call;
-            exit(serve::main(flags, tls, insecure_dev, CAPABILITIES), output)
+    match VERBS.parse(args) {
+        Ok(Parsed::Code(Cli { command, common })) => exit(run(command, &common), common.call.output),
+        Ok(Parsed::Row(row)) => {
+            let common: Common = row.flags();
+            exit(common.cluster().and_then(|cluster| row.run(&cluster, common.call.output)), common.call.output)
         }
-        Command::Backup { file, data } => exit(local::backup(&file, &data, output), output),
-        Command::Restore { file, data } => exit(local::restore(&file, &data, output), output),
-        Command::Rebuild { data } => exit(local::rebuild(&data, output), output),
-        Command::Move { to, config } => exit(local::relocate(to, &config, output), output),
-        Command::Restored { as_of, config } => exit(local::restored(as_of, &config, output), output),
+        Err(code) => code,
+    }
+}
+
+fn run(command: Command, common: &Common) -> Result<(), Failure> {
+    let Common { address, call } = common;
+    let output = call.output;
+    match command {
+        Command::Serve(flags) => serve::main(flags, call.tls.clone(), call.insecure_dev, CAPABILITIES),
+        Command::Backup { file, data } => local::backup(&file, &data, output),
+        Command::Restore { file, data } => local::restore(&file, &data, output),
+        Command::Rebuild { data } => local::rebuild(&data, output),
+        Command::Move { to, config } => local::relocate(to, &config, output),
+        Command::Restored { as_of, config } => local::restored(as_of, &config, output),
         Command::Call(args) => {
             desk_base::contract::add_office_methods();
-            let program = Program::new(Cli::command(), &serve::PACKAGES);
-            exit(args.run(&program, &common.call, PrincipalKind::Desk, vec![common.address]), output)
+            args.run(&Program::new(Cli::command(), &serve::PACKAGES), call, PrincipalKind::Desk, vec![address.clone()])
         }
-        Command::ReadBill => exit(desk_books::bill_inbox::reader_main().map_err(Failure::other), output),
-        Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
+        Command::ReadBill => desk_books::bill_inbox::reader_main().map_err(Failure::other),
+        Command::Certs(certs) => certs.run(&mut std::io::stdout()).map_err(Failure::other),
         Command::Completions(shell) => {
-            shell.print(Cli::command());
-            ExitCode::SUCCESS
+            shell.print(VERBS.command::<Cli>());
+            Ok(())
         }
-        Command::Plan(command) => exit(plan::run(command, output), output),
-        Command::Status => exit(client::run(client::Verb::Status, &common), output),
-        Command::TakeOver { hand_over } => exit(status::take_over(&common, hand_over), output),
-        Command::Order(command) => exit(client::run(client::Verb::Order(command), &common), output),
-        Command::Customer(command) => exit(client::run(client::Verb::Customer(command), &common), output),
-        Command::Decide(command) => exit(client::run(client::Verb::Decide(command), &common), output),
-        Command::Account(command) => exit(client::run(client::Verb::Account(command), &common), output),
-        Command::Payment(command) => exit(client::run(client::Verb::Payment(command), &common), output),
-        Command::Parcel(command) => exit(client::run(client::Verb::Parcel(command), &common), output),
-        Command::Partner(command) => exit(client::run(client::Verb::Partner(command), &common), output),
-        Command::Webhook(command) => exit(client::run(client::Verb::Webhook(command), &common), output),
-        Command::Import(args) => exit(client::run(client::Verb::Import(args), &common), output),
-        Command::MoveIn(args) => exit(client::run(client::Verb::MoveIn(args), &common), output),
-        Command::Messages(command) => exit(client::run(client::Verb::Messages(command), &common), output),
-        Command::Alert(command) => exit(client::run(client::Verb::Alert(command), &common), output),
-        Command::Shop(command) => exit(client::run(client::Verb::Shop(command), &common), output),
-        Command::Price(command) => exit(client::run(client::Verb::Price(command), &common), output),
+        Command::Plan(command) => plan::run(command, output),
+        Command::Status => wait(Box::pin(status::show(&common.cluster()?, output))),
+        Command::TakeOver { hand_over } => status::take_over(common, hand_over),
+        Command::Decide(command) => wait(Box::pin(decide::call(&common.cluster()?, command, output))),
+        Command::Account(command) => wait(Box::pin(people::call(&common.cluster()?, command, output))),
+        Command::Import(args) => wait(Box::pin(import::call(&common.cluster()?, args, output))),
+        Command::MoveIn(args) => wait(Box::pin(data_migration::call(&common.cluster()?, args, output))),
+        Command::Messages(command) => wait(Box::pin(messages::call(&common.cluster()?, command, output))),
+        Command::Price(command) => wait(Box::pin(prices::call(&common.cluster()?, command, output))),
     }
 }
 
@@ -258,7 +233,7 @@ mod tests {
 
     #[test]
     fn the_command_line_is_sound() {
-        Cli::command().debug_assert();
+        VERBS.check::<Cli>();
     }
 
     /// An argument of the same name would shadow the global option, and send the command to another address.

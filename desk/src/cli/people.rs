@@ -1,4 +1,4 @@
-//! `account`: people and systems that sign in, and the log of their actions.
+//! `account`: the verbs that read a password or a PIN.
 
 use std::io::Read;
 
@@ -11,7 +11,7 @@ use stockmesh_proto::desk::v1::{
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask, hint, moment};
 
-use super::client::{Failure, Page};
+use super::{Failure, VERBS};
 
 /// Commands for accounts
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -64,13 +64,6 @@ pub(super) enum AccountCommand {
         #[arg(long, conflicts_with_all = ["roles", "password", "close"])]
         reopen: bool,
     },
-    /// All accounts
-    List,
-    /// Actions of people and systems at the desk, the latest first
-    Log {
-        #[command(flatten)]
-        page: Page,
-    },
 }
 
 /// Reads a secret from one line of standard input, because other users of the machine can see a command line.
@@ -80,19 +73,6 @@ fn secret(what: &str) -> Result<String, Failure> {
     let read = std::io::stdin().lock().take(1_024).read_to_string(&mut text);
     read.map_err(|error| Failure::Usage(format!("the {what} can't be read from standard input: {error}")))?;
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
-}
-
-fn show(output: OutputFormat, accounts: &[Account]) {
-    let mut table = Table::new(&["name", "kind", "roles", "signs in by", "state"]);
-    for account in accounts {
-        let (kind, state) =
-            (if account.system { "system" } else { "person" }, if account.closed { "closed" } else { "open" });
-        let ways = [(account.system, "key"), (account.has_password, "password"), (account.has_badge, "badge")];
-        let ways: Vec<_> = ways.iter().filter(|(has, _)| *has).map(|(_, way)| *way).collect();
-        let (roles, ways) = (account.roles.join(" "), ways.join(", "));
-        table.push(vec![account.name.clone(), kind.to_owned(), roles, ways, state.to_owned()]);
-    }
-    print(output, &table, &json!(accounts));
 }
 
 pub(super) async fn call(cluster: &Cluster, command: AccountCommand, output: OutputFormat) -> Result<(), Failure> {
@@ -106,8 +86,7 @@ pub(super) async fn call(cluster: &Cluster, command: AccountCommand, output: Out
             }
             let account = answer.account.unwrap_or_default();
             if !system {
-                show(output, &[account]);
-                return Ok(());
+                return VERBS.show("account", &account, output);
             }
             let table = Table::new(&["name", "key"]).row(vec![account.name.clone(), answer.key.clone()]);
             print(output, &table, &json!({ "account": account, "key": answer.key }));
@@ -115,7 +94,8 @@ pub(super) async fn call(cluster: &Cluster, command: AccountCommand, output: Out
         AccountCommand::Change { name, roles, password: new, close, reopen: _ } => {
             let password = if new { secret("password")? } else { String::new() };
             let request = ChangeAccountRequest { name, roles, password, closed: close };
-            show(output, ask!(cluster, AccountServiceClient, change_account, request)?.account.as_slice());
+            let account = ask!(cluster, AccountServiceClient, change_account, request)?.account;
+            VERBS.show("account", &account.unwrap_or_default(), output)?;
         }
         AccountCommand::Badge { name, take: true, .. } => {
             let request = TakeBadgeRequest { name: name.clone() };
@@ -130,19 +110,6 @@ pub(super) async fn call(cluster: &Cluster, command: AccountCommand, output: Out
             let shown = if code.is_empty() { "as before, with the new PIN".to_owned() } else { code.clone() };
             let table = Table::new(&["name", "badge"]).row(vec![name.clone(), shown]);
             print(output, &table, &json!({ "name": name, "code": code }));
-        }
-        AccountCommand::List => {
-            show(output, &ask!(cluster, AccountServiceClient, list_accounts, ListAccountsRequest {})?.accounts);
-        }
-        AccountCommand::Log { page: Page { limit, page_token } } => {
-            let request = ListActionsRequest { page_size: limit, page_token };
-            let answer = ask!(cluster, AccountServiceClient, list_actions, request)?;
-            let mut table = Table::new(&["when", "who", "what", "about"]);
-            for action in &answer.actions {
-                let (by, subject) = (action.by.clone(), action.subject.clone());
-                table.push(vec![moment::text(action.time_ms), by, action.action.clone(), subject]);
-            }
-            print(output, &table, &json!({ "actions": answer.actions, "next_page_token": answer.next_page_token }));
         }
     }
     Ok(())

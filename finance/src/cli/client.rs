@@ -1,4 +1,4 @@
-//! Client commands. Each makes one call or reads one list page by page, and prints the result in the requested format.
+//! Verbs that ask the running service and are more than one call: dispatch, paging, exports.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -17,66 +17,41 @@ use stockmesh_service::output::OutputFormat;
 use stockmesh_service::page::MAX_PAGE_SIZE;
 pub(super) use stockmesh_service::program::Failure;
 use stockmesh_service::program::wait;
+use stockmesh_service::request;
 use stockmesh_service::{Cluster, ask};
 use stockmesh_types::{Currency, PrincipalKind};
 
 use super::{
-    AccountantArgs, ArchiveCommand, Command, Common, Format, HeadCommand, backup, billing, close, currencies, journals,
-    metrics, payables, receivables, reports, settlements, show, show_raw, suspense, vouchers,
+    AccountantArgs, Command, Common, Format, archive, backup, billing, currencies, journals, metrics, payables,
+    reports, settlements, show, vouchers,
 };
 use crate::accountant;
 
+/// A request that changes something.
+#[derive(clap::Args, Clone, Debug)]
+pub(super) struct Once {
+    #[command(flatten)]
+    request: request::Once,
+    /// Person; only under --insecure-dev, where no certificate names one
+    #[arg(long, default_value = "", value_name = "NAME")]
+    pub person: String,
+}
+
+impl Once {
+    pub fn id(&self) -> String {
+        self.request.id()
+    }
+}
+
 pub(super) fn run(command: Command, common: &Common) -> Result<(), Failure> {
-    let cluster = common.call.cluster(PrincipalKind::Finance, vec![common.address.clone()])?;
-    wait(Box::pin(call(command, cluster, common.call.output)))
+    wait(Box::pin(call(command, common.cluster()?, common.call.output)))
 }
 
 async fn call(command: Command, cluster: Cluster, output: OutputFormat) -> Result<(), Failure> {
     match command {
-        Command::TrialBalance { entity } => {
-            let request = wire::GetTrialBalanceRequest { entity };
-            let answer = ask!(cluster, LedgerServiceClient, get_trial_balance, request)?;
-            show::trial_balance(output, &answer);
-        }
-        Command::Journal { order, limit, page_token } => {
-            let request = wire::ListJournalEntriesRequest { order_id: order, ..Default::default() };
-            let (rows, next) = gather(limit, page_token, async |page_size, page_token| {
-                let asked = wire::ListJournalEntriesRequest { page_size, page_token, ..request.clone() };
-                let page = ask!(cluster, LedgerServiceClient, list_journal_entries, asked)?;
-                Ok((page.entries, page.next_page_token))
-            })
-            .await?;
-            show::journal(output, &rows, &next);
-        }
-        Command::Suspense { command: Some(command), .. } => suspense::call(&cluster, command, output).await?,
-        Command::Suspense { command: None, limit, page_token } => {
-            let (rows, next) = gather(limit, page_token, async |page_size, page_token| {
-                let asked = wire::ListSuspenseRequest { page_size, page_token };
-                let page = ask!(cluster, LedgerServiceClient, list_suspense, asked)?;
-                Ok((page.items, page.next_page_token))
-            })
-            .await?;
-            show::suspense(output, &rows, &next);
-        }
-        Command::StockValues { node, limit, page_token } => {
-            let request = wire::ListStockValuesRequest { node, ..Default::default() };
-            let (rows, next) = gather(limit, page_token, async |page_size, page_token| {
-                let asked = wire::ListStockValuesRequest { page_size, page_token, ..request.clone() };
-                let page = ask!(cluster, LedgerServiceClient, list_stock_values, asked)?;
-                Ok((page.values, page.next_page_token))
-            })
-            .await?;
-            show::stock_values(output, &rows, &next);
-        }
-        Command::Status => {
-            let request = wire::GetPostingStatusRequest {};
-            let answer = ask!(cluster, LedgerServiceClient, get_posting_status, request)?;
-            show::status(output, &answer);
-        }
         Command::Export { format, entity, out } => export(&cluster, format, entity, &out, output).await?,
         Command::Accountant(args) => for_accountant(&cluster, args, output).await?,
-        Command::Archive(command) => call_archive(&cluster, command, output).await?,
-        Command::Head(command) => call_heads(&cluster, command, output).await?,
+        Command::Archive(command) => archive::call(&cluster, command, output).await?,
         Command::Journals(command) => journals::call(&cluster, command, output).await?,
         Command::Invoices(command) => payables::invoices(&cluster, command, output).await?,
         Command::Payments(command) => payables::payments(&cluster, command, output).await?,
@@ -85,10 +60,8 @@ async fn call(command: Command, cluster: Cluster, output: OutputFormat) -> Resul
         Command::Import(args) => super::imports::call(&cluster, *args, output).await?,
         Command::Vouchers(command) => vouchers::call(&cluster, command, output).await?,
         Command::Currencies(command) => currencies::call(&cluster, command, output).await?,
-        Command::Close(command) => close::call(&cluster, command, output).await?,
         Command::Report(command) => reports::call(&cluster, command, output).await?,
         Command::Metrics(command) => metrics::call(&cluster, command, output).await?,
-        Command::Receivables(command) => receivables::call(&cluster, command, output).await?,
         Command::Billing(command) => billing::call(&cluster, command, output).await?,
         Command::Backup { file } => backup::take(&cluster, &file, output).await?,
         Command::Serve(_)
@@ -98,36 +71,6 @@ async fn call(command: Command, cluster: Cluster, output: OutputFormat) -> Resul
         | Command::Call(_)
         | Command::Certs(_)
         | Command::Completions(_) => {}
-    }
-    Ok(())
-}
-
-async fn call_archive(cluster: &Cluster, command: ArchiveCommand, output: OutputFormat) -> Result<(), Failure> {
-    match command {
-        ArchiveCommand::List { participant, limit, page_token } => {
-            let request = wire::ListFeedsRequest { page_size: 0, page_token: String::new(), participant };
-            let (rows, next) = gather(limit, page_token, async |page_size, page_token| {
-                let asked = wire::ListFeedsRequest { page_size, page_token, ..request.clone() };
-                let page = ask!(cluster, FeedArchiveServiceClient, list_feeds, asked)?;
-                Ok((page.feeds, page.next_page_token))
-            })
-            .await?;
-            show_raw::feeds(output, &rows, &next);
-        }
-        ArchiveCommand::Read { participant, destination, epoch, after, limit } => {
-            let feed = Some(FeedRef { participant, destination, epoch });
-            let mut request = wire::ReadFeedRequest { feed, after_seq: after, page_size: 0 };
-            let (mut entries, mut head) = (Vec::new(), None);
-            while let Some(size) = page_of(limit, entries.len()) {
-                request.page_size = size;
-                let page = ask!(cluster, FeedArchiveServiceClient, read_feed, request)?;
-                head = page.head;
-                let Some(last) = page.entries.last() else { break };
-                request.after_seq = last.seq;
-                entries.extend(page.entries);
-            }
-            show_raw::entries(output, &entries, head.as_ref());
-        }
     }
     Ok(())
 }
@@ -186,26 +129,6 @@ async fn for_accountant(cluster: &Cluster, args: AccountantArgs, output: OutputF
     Ok(())
 }
 
-async fn call_heads(cluster: &Cluster, command: HeadCommand, output: OutputFormat) -> Result<(), Failure> {
-    match command {
-        HeadCommand::Sign => {
-            let request = wire::SignHeadRequest {};
-            let answer = ask!(cluster, LedgerHeadServiceClient, sign_head, request)?;
-            show_raw::heads(output, answer.head.as_slice(), "");
-        }
-        HeadCommand::List { limit, page_token } => {
-            let (rows, next) = gather(limit, page_token, async |page_size, page_token| {
-                let asked = wire::ListSignedHeadsRequest { page_size, page_token };
-                let page = ask!(cluster, LedgerHeadServiceClient, list_signed_heads, asked)?;
-                Ok((page.heads, page.next_page_token))
-            })
-            .await?;
-            show_raw::heads(output, &rows, &next);
-        }
-    }
-    Ok(())
-}
-
 /// Fetches pages until there are enough rows or the list ends. Returns the rows and the next page's token. `ask` takes a page's size and token, and
 /// returns its rows and the next token.
 pub(super) async fn gather<T>(
@@ -226,7 +149,7 @@ pub(super) async fn gather<T>(
 }
 
 /// Size of the next page; `None` when enough rows are there.
-fn page_of(limit: usize, have: usize) -> Option<i32> {
+pub(super) fn page_of(limit: usize, have: usize) -> Option<i32> {
     let size = limit.saturating_sub(have).min(MAX_PAGE_SIZE);
     i32::try_from(size).ok().filter(|size| *size > 0)
 }

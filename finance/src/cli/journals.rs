@@ -1,4 +1,4 @@
-//! Commands for manual journals.
+//! `journals prepare`: a manual journal from flags or from a table.
 
 use std::path::PathBuf;
 
@@ -12,11 +12,11 @@ use stockmesh_service::{Cluster, ask};
 use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::Currency;
 
+use super::VERBS;
+use super::client::Once;
 use super::client::{Failure, gather};
-use super::desk::{Approval, Listing, Once, Reasoned};
 use super::origin::Origin;
 use super::parts;
-use super::show::{more, note, time};
 use crate::money::decimal_of;
 
 /// Shown in the command's help.
@@ -71,39 +71,6 @@ pub(super) enum JournalsCommand {
         #[command(flatten)]
         once: Once,
     },
-    /// Approve and post a journal that somebody else prepared
-    Approve(Approval),
-    /// Reject a journal, or withdraw your own; it keeps its number
-    Reject(Reasoned),
-    /// One journal, with its lines
-    Show {
-        /// Journal
-        id: String,
-    },
-    /// List journals, oldest first
-    List {
-        /// Only of this state
-        #[arg(long, value_enum)]
-        state: Option<State>,
-        /// Only of this legal entity
-        #[arg(long, default_value = "")]
-        entity: String,
-        #[command(flatten)]
-        listing: Listing,
-    },
-    /// Show the chart of accounts, and which accounts manual journals may post to
-    Chart,
-}
-
-/// State of a journal
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
-pub(super) enum State {
-    /// Waits for a second person
-    Pending,
-    /// Approved
-    Posted,
-    /// Rejected or withdrawn
-    Rejected,
 }
 
 pub(super) async fn call(cluster: &Cluster, command: JournalsCommand, output: OutputFormat) -> Result<(), Failure> {
@@ -137,40 +104,7 @@ pub(super) async fn call(cluster: &Cluster, command: JournalsCommand, output: Ou
             };
             let prepared = ask!(cluster, JournalServiceClient, prepare_journal, request)
                 .map_err(|status| origin.named(count, status.into()))?;
-            show_one(output, prepared.journal);
-        }
-        JournalsCommand::Approve(Approval { id, note, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::ApproveJournalRequest { request_id, journal_id: id, note, person };
-            show_one(output, ask!(cluster, JournalServiceClient, approve_journal, request)?.journal);
-        }
-        JournalsCommand::Reject(Reasoned { id, reason, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::RejectJournalRequest { request_id, journal_id: id, reason, person };
-            show_one(output, ask!(cluster, JournalServiceClient, reject_journal, request)?.journal);
-        }
-        JournalsCommand::Show { id } => {
-            let request = wire::GetJournalRequest { journal_id: id };
-            show_one(output, ask!(cluster, JournalServiceClient, get_journal, request)?.journal);
-        }
-        JournalsCommand::List { state, entity, listing } => {
-            let state = state.map_or(wire::JournalState::Unspecified, |state| match state {
-                State::Pending => wire::JournalState::Pending,
-                State::Posted => wire::JournalState::Posted,
-                State::Rejected => wire::JournalState::Rejected,
-            });
-            let request = wire::ListJournalsRequest { state: state.into(), entity, ..Default::default() };
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let asked = wire::ListJournalsRequest { page_size, page_token, ..request.clone() };
-                let page = ask!(cluster, JournalServiceClient, list_journals, asked)?;
-                Ok((page.journals, page.next_page_token))
-            })
-            .await?;
-            show_list(output, &rows, &next);
-        }
-        JournalsCommand::Chart => {
-            let request = wire::ListChartRequest {};
-            show_chart(output, &ask!(cluster, JournalServiceClient, list_chart, request)?.accounts);
+            VERBS.show("journal", &prepared.journal.unwrap_or_default(), output)?;
         }
     }
     Ok(())
@@ -207,116 +141,6 @@ fn line_of_row(row: &Row<'_>, currency: Currency) -> JournalLine {
         node: row.node("node").unwrap_or_default(),
         channel: row.text("channel"),
     }
-}
-
-fn state_word(journal: &wire::ManualJournal) -> &'static str {
-    match journal.state() {
-        wire::JournalState::Pending => "pending",
-        wire::JournalState::Posted => "posted",
-        wire::JournalState::Rejected => "rejected",
-        wire::JournalState::Unspecified => "unknown",
-    }
-}
-
-fn journal_json(journal: &wire::ManualJournal) -> Value {
-    let document = journal.journal.clone().unwrap_or_default();
-    let lines: Vec<Value> = document
-        .lines
-        .iter()
-        .map(|line| {
-            json!({
-                "account": line.account, "amount_minor": line.amount_minor, "node": line.node, "channel": line.channel,
-            })
-        })
-        .collect();
-    json!({
-        "journal_id": document.journal_id, "number": journal.number, "entity": document.entity,
-        "currency": document.currency_code, "date": document.date, "reason": document.reason, "lines": lines,
-        "reverses": document.reverses_journal_id, "reversed_by": journal.reversed_by_journal_id,
-        "state": state_word(journal), "prepared_by": journal.prepared_by,
-        "prepared_time_ms": journal.prepared_time_ms, "decided_by": journal.decided_by,
-        "decided_time_ms": journal.decided_time_ms, "decision_note": journal.decision_note,
-        "entry_number": journal.entry_number,
-    })
-}
-
-fn show_one(output: OutputFormat, journal: Option<wire::ManualJournal>) {
-    let journal = journal.unwrap_or_default();
-    let document = journal.journal.clone().unwrap_or_default();
-    let mut table = Table::new(&["account", "debit", "credit", "currency", "node", "channel"]);
-    for line in &document.lines {
-        let amount = decimal_of(line.amount_minor.abs(), &document.currency_code);
-        let (debit, credit) = if line.amount_minor > 0 { (amount, String::new()) } else { (String::new(), amount) };
-        table.push(vec![
-            line.account.clone(),
-            debit,
-            credit,
-            document.currency_code.clone(),
-            line.node.clone(),
-            line.channel.clone(),
-        ]);
-    }
-    print(output, &table, &journal_json(&journal));
-    note(
-        output,
-        &format!(
-            "journal {} of {}, number {}, for {}: {}",
-            document.journal_id,
-            document.entity,
-            journal.number,
-            document.date,
-            state_word(&journal)
-        ),
-    );
-    note(
-        output,
-        &format!("prepared by {} at {}: {}", journal.prepared_by, time(journal.prepared_time_ms), document.reason),
-    );
-    if !journal.decided_by.is_empty() {
-        let (at, said) = (time(journal.decided_time_ms), &journal.decision_note);
-        note(output, &format!("{} by {} at {at}{}{said}", state_word(&journal), journal.decided_by, colon(said)));
-    }
-    if journal.entry_number > 0 {
-        note(output, &format!("entry {} of the ledger", journal.entry_number));
-    }
-}
-
-fn colon(text: &str) -> &'static str {
-    if text.is_empty() { "" } else { ": " }
-}
-
-fn show_list(output: OutputFormat, journals: &[wire::ManualJournal], next: &str) {
-    let columns = ["journal", "entity", "number", "date", "state", "prepared by", "decided by", "entry", "reason"];
-    let mut table = Table::new(&columns);
-    for journal in journals {
-        let document = journal.journal.clone().unwrap_or_default();
-        let entry = if journal.entry_number == 0 { String::new() } else { journal.entry_number.to_string() };
-        table.push(vec![
-            document.journal_id,
-            document.entity,
-            journal.number.to_string(),
-            document.date,
-            state_word(journal).to_owned(),
-            journal.prepared_by.clone(),
-            journal.decided_by.clone(),
-            entry,
-            document.reason,
-        ]);
-    }
-    let rows: Vec<Value> = journals.iter().map(journal_json).collect();
-    print(output, &table, &json!({ "journals": rows, "next_page_token": next }));
-    more(output, next);
-}
-
-fn show_chart(output: OutputFormat, accounts: &[wire::ChartAccount]) {
-    let mut table = Table::new(&["account", "last part", "manual journals", "section of the statements"]);
-    let mut rows = Vec::new();
-    for wire::ChartAccount { name, kept_by, manual, section } in accounts {
-        let by_hand = if *manual { "yes" } else { "no" };
-        table.push(vec![name.clone(), kept_by.clone(), by_hand.to_owned(), section.clone()]);
-        rows.push(json!({ "account": name, "kept_by": kept_by, "manual": manual, "section": section }));
-    }
-    print(output, &table, &json!({ "accounts": rows }));
 }
 
 #[cfg(test)]

@@ -8,14 +8,13 @@ use stockmesh_proto::finance::v1::metric_service_client::MetricServiceClient;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask};
 
+use super::VERBS;
 use super::client::Failure;
 use super::show::note;
 
 /// Metrics
 #[derive(Subcommand, Debug)]
 pub(super) enum MetricsCommand {
-    /// Every metric: its owner, formula and sources
-    List,
     /// Figures of months or days, each with its definition
     Show {
         /// Metrics, as `metrics list` names them [default: all]
@@ -40,16 +39,10 @@ pub(super) enum MetricsCommand {
 
 pub(super) async fn call(cluster: &Cluster, command: MetricsCommand, output: OutputFormat) -> Result<(), Failure> {
     match command {
-        MetricsCommand::List => {
-            definitions(
-                output,
-                &ask!(cluster, MetricServiceClient, list_metrics, wire::ListMetricsRequest {})?.definitions,
-            );
-        }
         MetricsCommand::Show { ids, from, to, entity, node, every: step_days } => {
             let mut request = wire::GetMetricsRequest { ids, entity, node, step_days, ..Default::default() };
             (request.from_date, request.to_date) = days_of(&from, &to);
-            figures(output, &ask!(cluster, MetricServiceClient, get_metrics, request)?);
+            figures(output, &ask!(cluster, MetricServiceClient, get_metrics, request)?)?;
         }
     }
     Ok(())
@@ -64,23 +57,7 @@ fn days_of(from: &str, to: &str) -> (String, String) {
     (bound(from, false), bound(if to.is_empty() { from } else { to }, true))
 }
 
-fn definition_json(one: &wire::MetricDefinition) -> Value {
-    json!({
-        "id": one.id, "name": one.name, "owner": one.owner, "formula": one.formula,
-        "posting_logic": one.posting_logic, "refresh": one.refresh, "unit": one.unit, "better": one.better,
-    })
-}
-
-fn definitions(output: OutputFormat, definitions: &[wire::MetricDefinition]) {
-    let mut table = Table::new(&["metric", "name", "owner", "unit", "formula"]);
-    for one in definitions {
-        table.push(vec![one.id.clone(), one.name.clone(), one.owner.clone(), one.unit.clone(), one.formula.clone()]);
-    }
-    let values: Vec<Value> = definitions.iter().map(definition_json).collect();
-    print(output, &table, &json!({ "metrics": values }));
-}
-
-fn figures(output: OutputFormat, answer: &wire::GetMetricsResponse) {
+fn figures(output: OutputFormat, answer: &wire::GetMetricsResponse) -> Result<(), Failure> {
     let mut table = Table::new(&["metric", "since", "by", "key", "value", "unit", "why not"]);
     let mut metrics: Vec<Value> = Vec::with_capacity(answer.definitions.len());
     for definition in &answer.definitions {
@@ -105,7 +82,7 @@ fn figures(output: OutputFormat, answer: &wire::GetMetricsResponse) {
                 "numerator": one.numerator, "denominator": one.denominator, "missing": one.missing, "since": one.from_date,
             }));
         }
-        let mut value = definition_json(definition);
+        let mut value = VERBS.json("MetricDefinition", definition)?;
         value["values"] = json!(values);
         metrics.push(value);
     }
@@ -113,4 +90,5 @@ fn figures(output: OutputFormat, answer: &wire::GetMetricsResponse) {
     for one in &answer.definitions {
         note(output, &format!("{} ({}): {}. {}", one.id, one.owner, one.formula, one.posting_logic));
     }
+    Ok(())
 }

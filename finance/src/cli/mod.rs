@@ -1,12 +1,11 @@
 //! The command line: the service, and its own client.
 
+mod archive;
 mod backup;
 mod bank_lines;
 mod billing;
 mod client;
-mod close;
 mod currencies;
-mod desk;
 mod imports;
 mod journals;
 mod local;
@@ -15,24 +14,19 @@ mod origin;
 mod parts;
 mod payables;
 mod query;
-mod receivables;
 mod reports;
 mod settlements;
 mod show;
-mod show_payables;
-mod show_raw;
-mod show_reports;
-mod show_settlements;
-mod show_taxes;
-mod show_vouchers;
-mod suspense;
+mod voucher_kinds;
 mod vouchers;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
+use stockmesh_service::Cluster;
 use stockmesh_service::TlsFiles;
 use stockmesh_service::call::{CallArgs, Program};
 use stockmesh_service::certs::CertsArgs;
@@ -41,10 +35,17 @@ use stockmesh_service::program::{
     self, CallFlags, Completions, Failure, Places, Replaced, ServeFlags, Settings, exit, settings,
 };
 use stockmesh_types::{Principal, PrincipalKind};
+use stockmesh_verbs::{Parsed, Verbs};
 
 use crate::accountant;
 use crate::config::Config;
 use crate::serve;
+
+const PACKAGE: &str = "stockmesh.finance.v1";
+
+/// The verbs that are one call each, and the views of all answers.
+static VERBS: LazyLock<Verbs> =
+    LazyLock::new(|| Verbs::new(PACKAGE, concat!(include_str!("verbs.toml"), include_str!("views.toml"))));
 
 /// Stockmesh finance: double-entry books from the network's facts
 #[derive(Parser, Debug)]
@@ -70,6 +71,12 @@ struct Common {
     address: String,
     #[command(flatten)]
     call: CallFlags,
+}
+
+impl Common {
+    fn cluster(&self) -> Result<Cluster, Failure> {
+        self.call.cluster(PrincipalKind::Finance, vec![self.address.clone()])
+    }
 }
 
 #[derive(Subcommand, Debug)]
@@ -118,50 +125,6 @@ enum Command {
     ///   key = "certs/finance-main-key.pem"
     #[command(verbatim_doc_comment)]
     Serve(ServeFlags),
-    /// Balances of all accounts, with totals
-    TrialBalance {
-        /// Only this legal entity
-        #[arg(long, default_value = "")]
-        entity: String,
-    },
-    /// Journal entries, by number
-    Journal {
-        /// Only entries about this order or till document
-        #[arg(long, default_value = "", value_name = "ID")]
-        order: String,
-        /// At most this many
-        #[arg(long, default_value_t = 50)]
-        limit: usize,
-        /// Go on after the page that gave this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
-    },
-    /// Facts that wait for a matching fact or for a person, with the reason; and decisions about them
-    #[command(args_conflicts_with_subcommands = true)]
-    Suspense {
-        #[command(subcommand)]
-        command: Option<suspense::SuspenseCommand>,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-        /// Go on after the page that gave this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
-    },
-    /// Stock at cost, by node and stock key
-    StockValues {
-        /// Only this node
-        #[arg(long, default_value = "")]
-        node: String,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-        /// Go on after the page that gave this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
-    },
-    /// How far each feed is posted
-    Status,
     /// Export the books as a file for another tool
     Export {
         /// Format
@@ -178,7 +141,7 @@ enum Command {
     Accountant(AccountantArgs),
     /// Raw feeds as received, for restored nodes and for `verify`
     #[command(subcommand)]
-    Archive(ArchiveCommand),
+    Archive(archive::ArchiveCommand),
     /// Manual journals: one person prepares, another approves; and the chart of accounts
     #[command(subcommand)]
     Journals(journals::JournalsCommand),
@@ -199,27 +162,18 @@ enum Command {
     /// Vouchers for tills, customers' payments, tax, gift cards, points, estimates
     #[command(subcommand)]
     Vouchers(vouchers::VouchersCommand),
-    /// Foreign currencies: exchange rates, exchanges between banks, valuation at closing rates
+    /// Exchange rates
     #[command(subcommand)]
     Currencies(currencies::CurrenciesCommand),
-    /// The close of a month: a computed checklist and a frozen trial balance
-    #[command(subcommand)]
-    Close(close::CloseCommand),
     /// Reports: income statement, balance sheet, gross margin, age of inventory, taxes, overrides
     #[command(subcommand)]
     Report(reports::ReportCommand),
     /// Metrics with one definition each, shown beside the figure
     #[command(subcommand)]
     Metrics(metrics::MetricsCommand),
-    /// Customers who buy on account: ageing, terms, credit limits, reminders
-    #[command(subcommand)]
-    Receivables(receivables::ReceivablesCommand),
     /// Invoices and credit notes to customers who buy on account, also as electronic invoices
     #[command(subcommand)]
     Billing(billing::BillingCommand),
-    /// Signed heads of the journal's hash chain: keep copies apart from the books, and check them with `verify --heads`
-    #[command(subcommand)]
-    Head(HeadCommand),
     /// Check a file of books: chain, balances, layers, signed heads; then repost the archived raw feeds, and compare
     ///
     /// Works while the service runs, and without it. Nothing is changed. The recomputation needs as much room below --scratch
@@ -311,57 +265,6 @@ struct AccountantArgs {
     out: PathBuf,
 }
 
-/// The archive
-#[derive(Subcommand, Debug)]
-enum ArchiveCommand {
-    /// Every feed, and how much of it is archived
-    List {
-        /// Only this participant's: node/dc-1, coordinator/1
-        #[arg(long, default_value = "")]
-        participant: String,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-        /// Go on after the page that gave this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
-    },
-    /// Entries of one feed, decoded; JSON has the body as received, in hexadecimal
-    Read {
-        /// Writer of the feed: node/dc-1, coordinator/1
-        #[arg(long)]
-        participant: String,
-        /// Destination; a node's feed has none
-        #[arg(long, default_value = "")]
-        destination: String,
-        /// Epoch of the writer's feed
-        #[arg(long, default_value_t = 1)]
-        epoch: u64,
-        /// Entries after this one
-        #[arg(long, default_value_t = 0, value_name = "SEQ")]
-        after: u64,
-        /// At most this many
-        #[arg(long, default_value_t = 50)]
-        limit: usize,
-    },
-}
-
-/// Signed heads
-#[derive(Subcommand, Debug)]
-enum HeadCommand {
-    /// Sign the current head now; a head is also signed at the end of every day (UTC)
-    Sign,
-    /// Every head that was signed
-    List {
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-        /// Go on after the page that gave this token
-        #[arg(long, default_value = "", value_name = "TOKEN")]
-        page_token: String,
-    },
-}
-
 /// Format of an export
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Format {
@@ -379,8 +282,15 @@ enum Format {
 
 /// Runs the command line; `args` begins with the program's name.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let Cli { command, common } = match program::parse(args) {
-        Ok(cli) => cli,
+    let Cli { command, common } = match VERBS.parse(args) {
+        Ok(Parsed::Code(cli)) => cli,
+        Ok(Parsed::Row(row)) => {
+            let common: Common = row.flags();
+            return exit(
+                common.cluster().and_then(|cluster| row.run(&cluster, common.call.output)),
+                common.call.output,
+            );
+        }
         Err(code) => return code,
     };
     let output = common.call.output;
@@ -420,37 +330,15 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
             )
         }
         Command::Call(args) => {
-            let program = Program::new(Cli::command(), &["stockmesh.finance.v1"]);
+            let program = Program::new(Cli::command(), &[PACKAGE]);
             exit(args.run(&program, &common.call, PrincipalKind::Finance, vec![common.address]), output)
         }
         Command::Certs(certs) => exit(certs.run(&mut std::io::stdout()).map_err(Failure::other), output),
         Command::Completions(shell) => {
-            shell.print(Cli::command());
+            shell.print(VERBS.command::<Cli>());
             ExitCode::SUCCESS
         }
-        request @ (Command::TrialBalance { .. }
-        | Command::Journal { .. }
-        | Command::Suspense { .. }
-        | Command::StockValues { .. }
-        | Command::Status
-        | Command::Accountant(_)
-        | Command::Archive(_)
-        | Command::Head(_)
-        | Command::Journals(_)
-        | Command::Invoices(_)
-        | Command::Payments(_)
-        | Command::Payouts(_)
-        | Command::Bank(_)
-        | Command::Import(_)
-        | Command::Vouchers(_)
-        | Command::Currencies(_)
-        | Command::Close(_)
-        | Command::Report(_)
-        | Command::Metrics(_)
-        | Command::Receivables(_)
-        | Command::Billing(_)
-        | Command::Backup { .. }
-        | Command::Export { .. }) => exit(client::run(request, &common), output),
+        request => exit(client::run(request, &common), output),
     }
 }
 
@@ -493,7 +381,7 @@ mod tests {
 
     #[test]
     fn the_command_line_is_sound() {
-        Cli::command().debug_assert();
+        VERBS.check::<Cli>();
     }
 
     /// People copy it.

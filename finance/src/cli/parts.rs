@@ -13,8 +13,7 @@ use stockmesh_proto::feed::v1::{JournalLine, SupplierInvoiceLine, VoucherLine, V
 use stockmesh_service::hint;
 use stockmesh_service::request::new_request_id;
 
-use super::client::Failure;
-use super::desk::Once;
+use super::client::{Failure, Once};
 
 pub(super) use stockmesh_imports::parts::{payouts, statements};
 

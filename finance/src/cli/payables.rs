@@ -1,4 +1,4 @@
-//! Commands for payables: invoices, goods received and not invoiced, payments.
+//! `invoices receive` and `payments prepare`.
 
 use std::path::PathBuf;
 
@@ -17,12 +17,11 @@ use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::money::tax_of;
 use stockmesh_types::{Currency, jurisdiction};
 
+use super::VERBS;
+use super::client::Once;
 use super::client::{Failure, gather};
-use super::desk::{Approval, Listing, Once, Reasoned};
 use super::origin::Origin;
 use super::parts;
-use super::settlements::day_of;
-use super::show_payables as show;
 
 const FILE_HELP: &str = "COLUMNS of --file, one row for each line:
   purchase_order, order_line, item, units   goods; order_line 0 where receipts named none
@@ -117,67 +116,11 @@ pub(super) enum InvoicesCommand {
     /// Enter an invoice: it is matched against receipts and posted, or blocked with a reason and an amount
     #[command(after_help = FILE_HELP)]
     Receive(Box<InvoiceArgs>),
-    /// Accept a blocked invoice that another person entered: price, suspected duplicate, expense
-    Release(Reasoned),
-    /// Reject a blocked invoice: it is never posted
-    Reject(Reasoned),
-    /// One invoice, with its lines and its block
-    Show {
-        /// Invoice
-        id: String,
-    },
-    /// List invoices, in order of arrival
-    List {
-        /// Only of this state
-        #[arg(long, value_enum)]
-        state: Option<InvoiceState>,
-        /// Only of this legal entity
-        #[arg(long, default_value = "")]
-        entity: String,
-        /// Only of this supplier
-        #[arg(long, default_value = "")]
-        supplier: String,
-        #[command(flatten)]
-        listing: Listing,
-    },
-    /// Goods received and not invoiced (GRNI), by receipt of a purchase order line, with their age
-    Grni {
-        /// Only of this legal entity
-        #[arg(long, default_value = "")]
-        entity: String,
-        /// Only of this purchase order
-        #[arg(long, default_value = "", value_name = "ID")]
-        order: String,
-        #[command(flatten)]
-        listing: Listing,
-    },
-}
-
-/// State of an invoice
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
-pub(super) enum InvoiceState {
-    /// Not posted
-    Blocked,
-    /// Posted, to be paid
-    Payable,
-    /// Paid in full
-    Paid,
-    /// Rejected
-    Rejected,
 }
 
 /// Payments to suppliers
 #[derive(Subcommand, Debug)]
 pub(super) enum PaymentsCommand {
-    /// List payable invoices by supplier, with the remaining amounts
-    Propose {
-        /// Due up to this day (2026-11-30)
-        #[arg(long, value_name = "DATE")]
-        due: String,
-        /// Only of this legal entity
-        #[arg(long, default_value = "")]
-        entity: String,
-    },
     /// Prepare a payment of one supplier's invoices; another person approves it, unless it is within the configured limit
     Prepare {
         /// Id of the payment, unique: a repeat with the same content changes nothing
@@ -194,15 +137,6 @@ pub(super) enum PaymentsCommand {
         invoices: Vec<String>,
         #[command(flatten)]
         once: Once,
-    },
-    /// Approve and post a payment that somebody else prepared
-    Approve(Approval),
-    /// Reject a payment; its invoices stay payable
-    Reject(Reasoned),
-    /// List payments, oldest first
-    List {
-        #[command(flatten)]
-        listing: Listing,
     },
 }
 
@@ -253,77 +187,14 @@ pub(super) async fn invoices(cluster: &Cluster, command: InvoicesCommand, output
             let request = wire::ReceiveInvoiceRequest { request_id, invoice: Some(invoice), person, dry_run: false };
             let received = ask!(cluster, PayableServiceClient, receive_invoice, request)
                 .map_err(|status| origin.named(count, status.into()))?;
-            show::invoice(output, received.invoice);
-        }
-        InvoicesCommand::Release(Reasoned { id, reason, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::ReleaseInvoiceRequest { request_id, invoice_id: id, reason, person };
-            show::invoice(output, ask!(cluster, PayableServiceClient, release_invoice, request)?.invoice);
-        }
-        InvoicesCommand::Reject(Reasoned { id, reason, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::RejectInvoiceRequest { request_id, invoice_id: id, reason, person };
-            show::invoice(output, ask!(cluster, PayableServiceClient, reject_invoice, request)?.invoice);
-        }
-        InvoicesCommand::Show { id } => {
-            let request = wire::GetInvoiceRequest { invoice_id: id };
-            show::invoice(output, ask!(cluster, PayableServiceClient, get_invoice, request)?.invoice);
-        }
-        InvoicesCommand::List { state, entity, supplier, listing } => {
-            let state = state.map_or(wire::InvoiceState::Unspecified, |state| match state {
-                InvoiceState::Blocked => wire::InvoiceState::Blocked,
-                InvoiceState::Payable => wire::InvoiceState::Payable,
-                InvoiceState::Paid => wire::InvoiceState::Paid,
-                InvoiceState::Rejected => wire::InvoiceState::Rejected,
-            });
-            let (rows, next) = list_invoices(cluster, state, entity, supplier, listing).await?;
-            show::invoices(output, &rows, &next);
-        }
-        InvoicesCommand::Grni { entity, order, listing } => {
-            let request =
-                wire::ListGrniRequest { page_size: 0, page_token: String::new(), entity, purchase_order: order };
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let asked = wire::ListGrniRequest { page_size, page_token, ..request.clone() };
-                let page = ask!(cluster, PayableServiceClient, list_grni, asked)?;
-                Ok((page.items, page.next_page_token))
-            })
-            .await?;
-            show::grni(output, &rows, &next);
+            VERBS.show("invoice", &received.invoice.unwrap_or_default(), output)?;
         }
     }
     Ok(())
 }
 
-async fn list_invoices(
-    cluster: &Cluster,
-    state: wire::InvoiceState,
-    entity: String,
-    supplier: String,
-    listing: Listing,
-) -> Result<(Vec<wire::SupplierInvoice>, String), Failure> {
-    let request = wire::ListInvoicesRequest { state: state.into(), entity, supplier, ..Default::default() };
-    let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-        let asked = wire::ListInvoicesRequest { page_size, page_token, ..request.clone() };
-        let page = ask!(cluster, PayableServiceClient, list_invoices, asked)?;
-        Ok((page.invoices, page.next_page_token))
-    })
-    .await?;
-    Ok((rows, next))
-}
-
 pub(super) async fn payments(cluster: &Cluster, command: PaymentsCommand, output: OutputFormat) -> Result<(), Failure> {
     match command {
-        PaymentsCommand::Propose { due, entity } => {
-            let due = day_of(&due, "--due")?.to_string();
-            let listing = Listing { limit: usize::MAX, page_token: String::new() };
-            let state = wire::InvoiceState::Payable;
-            let (rows, _) = list_invoices(cluster, state, entity, String::new(), listing).await?;
-            // ISO dates compare as texts.
-            let is_due = |one: &wire::SupplierInvoice| {
-                one.open_minor != 0 && one.invoice.as_ref().is_some_and(|invoice| invoice.due_date <= due)
-            };
-            show::proposal(output, rows.into_iter().filter(is_due).collect());
-        }
         PaymentsCommand::Prepare { id, date, bank, invoices, once } => {
             let mut lines = Vec::with_capacity(invoices.len());
             for text in &invoices {
@@ -332,39 +203,8 @@ pub(super) async fn payments(cluster: &Cluster, command: PaymentsCommand, output
             let payment = SupplierPaymentPrepared { payment_id: id, date, bank, lines };
             let (request_id, person) = (once.id(), once.person);
             let request = wire::PreparePaymentRequest { request_id, payment: Some(payment), person };
-            show::payments(
-                output,
-                ask!(cluster, PayableServiceClient, prepare_payment, request)?.payment.as_slice(),
-                "",
-            );
-        }
-        PaymentsCommand::Approve(Approval { id, note, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::ApprovePaymentRequest { request_id, payment_id: id, note, person };
-            show::payments(
-                output,
-                ask!(cluster, PayableServiceClient, approve_payment, request)?.payment.as_slice(),
-                "",
-            );
-        }
-        PaymentsCommand::Reject(Reasoned { id, reason, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::RejectPaymentRequest { request_id, payment_id: id, reason, person };
-            show::payments(
-                output,
-                ask!(cluster, PayableServiceClient, reject_payment, request)?.payment.as_slice(),
-                "",
-            );
-        }
-        PaymentsCommand::List { listing } => {
-            let request = wire::ListPaymentsRequest::default();
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let asked = wire::ListPaymentsRequest { page_size, page_token, ..request.clone() };
-                let page = ask!(cluster, PayableServiceClient, list_payments, asked)?;
-                Ok((page.payments, page.next_page_token))
-            })
-            .await?;
-            show::payments(output, &rows, &next);
+            let payment = ask!(cluster, PayableServiceClient, prepare_payment, request)?.payment;
+            VERBS.show("payment", &payment.unwrap_or_default(), output)?;
         }
     }
     Ok(())
@@ -465,11 +305,6 @@ fn line_of(row: &Row<'_>, currency: Currency, weights: &[LandedWeight]) -> Suppl
         carriage,
         deposit,
     }
-}
-
-/// A list as JSON.
-pub(super) fn page_json(name: &str, rows: Vec<Value>, next: &str) -> Value {
-    json!({ name: rows, "next_page_token": next })
 }
 
 #[cfg(test)]

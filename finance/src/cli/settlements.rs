@@ -16,11 +16,12 @@ use stockmesh_service::{Cluster, ask, files};
 use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::{BusinessDate, Currency};
 
+use super::VERBS;
+use super::client::Once;
 use super::client::{Failure, gather};
-use super::desk::{Listing, Once};
 use super::origin::Origin;
 use super::parts;
-use super::show_settlements as show;
+use super::show::note;
 
 const PAYOUT_HELP: &str = "COLUMNS of --file, one row for each line:
   kind      sale, refund, fee, chargeback, chargeback-reversed, reserve-held, reserve-released, other
@@ -98,22 +99,6 @@ pub(super) enum PayoutsCommand {
     /// Enter a payout: its lines clear the orders that they name; differences raise exceptions with their amount
     #[command(after_help = PAYOUT_HELP)]
     Receive(Box<PayoutArgs>),
-    /// Resolve an unmatched line; you must not be the payout's author
-    Resolve {
-        /// Payout
-        id: String,
-        /// Line, from 1
-        #[arg(long)]
-        line: u32,
-        /// Account for the unmatched amount
-        #[arg(long)]
-        account: String,
-        /// Reason
-        #[arg(long)]
-        reason: String,
-        #[command(flatten)]
-        once: Once,
-    },
     /// Reverse a payout that was entered wrongly or in part, and free its id; you must not be the payout's author
     Withdraw {
         /// Payout
@@ -123,30 +108,6 @@ pub(super) enum PayoutsCommand {
         reason: String,
         #[command(flatten)]
         once: Once,
-    },
-    /// One payout, with its differences
-    Show {
-        /// Payout
-        id: String,
-    },
-    /// Card payments of orders, as a desk reports them: captured, paid back, paid out, and in transit from the provider
-    Transit {
-        /// Only this order
-        #[arg(default_value = "")]
-        order: String,
-        /// Include settlements with no money in transit
-        #[arg(long)]
-        all: bool,
-        #[command(flatten)]
-        listing: Listing,
-    },
-    /// List payouts, in order of arrival
-    List {
-        /// Only payouts with unresolved exceptions
-        #[arg(long)]
-        open: bool,
-        #[command(flatten)]
-        listing: Listing,
     },
 }
 
@@ -190,40 +151,8 @@ pub(super) enum BankCommand {
     /// Enter a statement: lines that name a payment or payout are matched; other lines raise exceptions with their amount
     #[command(after_help = BANK_HELP)]
     Receive(Box<StatementArgs>),
-    /// Resolve an unmatched line; you must not be the statement's author
-    Resolve {
-        /// Statement
-        id: String,
-        /// Line, from 1
-        #[arg(long)]
-        line: u32,
-        /// The payment or payout that the line belongs to
-        #[arg(long, default_value = "", value_name = "ID")]
-        document: String,
-        /// Account for the unmatched amount; with --document, for the difference
-        #[arg(long, default_value = "", required_unless_present = "document")]
-        account: String,
-        /// Reason
-        #[arg(long)]
-        reason: String,
-        #[command(flatten)]
-        once: Once,
-    },
     /// Rank the candidate payments and payouts for open lines, with reasons; or resolve the lines with a clear match
     Match(super::bank_lines::MatchArgs),
-    /// One statement, with its differences
-    Show {
-        /// Statement
-        id: String,
-    },
-    /// List statements, in order of arrival
-    List {
-        /// Only statements with unresolved exceptions
-        #[arg(long)]
-        open: bool,
-        #[command(flatten)]
-        listing: Listing,
-    },
 }
 
 fn currency_of(code: &str) -> Result<Currency, Failure> {
@@ -234,7 +163,7 @@ fn amount_of(text: &str, currency: Currency, flag: &str) -> Result<i64, Failure>
     typed::amount(text, currency).map_err(|error| Failure::Usage(format!("{flag}: {error}")))
 }
 
-pub(super) fn day_of(text: &str, flag: &str) -> Result<BusinessDate, Failure> {
+fn day_of(text: &str, flag: &str) -> Result<BusinessDate, Failure> {
     typed::day(text).map_err(|error| Failure::Usage(format!("{flag}: {error}")))
 }
 
@@ -268,6 +197,14 @@ fn bank_line(row: &Row<'_>, currency: Currency) -> BankLine {
     }
 }
 
+/// Shows a payout, or its parts in the view `of_parts`.
+fn show_payouts(payouts: Vec<wire::Payout>, of_parts: &str, output: OutputFormat) -> Result<(), Failure> {
+    match payouts.as_slice() {
+        [whole] => VERBS.show("payout", whole, output),
+        _ => VERBS.show(of_parts, &wire::ListPayoutsResponse { payouts, ..Default::default() }, output),
+    }
+}
+
 pub(super) async fn payouts(cluster: &Cluster, command: PayoutsCommand, output: OutputFormat) -> Result<(), Failure> {
     match command {
         PayoutsCommand::Receive(args) => {
@@ -292,16 +229,10 @@ pub(super) async fn payouts(cluster: &Cluster, command: PayoutsCommand, output: 
                     .map_err(|status| origin.named(count, status.into()))?;
                 Ok(received.payout.unwrap_or_default())
             });
-            match <[_; 1]>::try_from(received.await?) {
-                Ok([whole]) => show::payout(output, Some(whole), dry_run),
-                Err(parts) => show::payout_parts(output, &parts, dry_run),
+            show_payouts(received.await?, "payout parts", output)?;
+            if dry_run {
+                note(output, "nothing was changed: leave --dry-run out to take it in");
             }
-        }
-        PayoutsCommand::Resolve { id, line, account, reason, once } => {
-            let resolution = Some(PayoutLineResolved { payout_id: id, line, account, reason });
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::ResolvePayoutLineRequest { request_id, resolution, person };
-            show::payout(output, ask!(cluster, SettlementServiceClient, resolve_payout_line, request)?.payout, false);
         }
         PayoutsCommand::Withdraw { id, reason, once } => {
             let mut ids = booked_parts(&Books::new(cluster.clone(), once.person.clone()), &id).await?;
@@ -311,34 +242,7 @@ pub(super) async fn payouts(cluster: &Cluster, command: PayoutsCommand, output: 
                 let request = wire::WithdrawPayoutRequest { request_id, withdrawal, person: once.person.clone() };
                 Ok(ask!(cluster, SettlementServiceClient, withdraw_payout, request)?.payout.unwrap_or_default())
             });
-            match <[_; 1]>::try_from(withdrawn.await?) {
-                Ok([whole]) => show::payout(output, Some(whole), false),
-                Err(parts) => show::payouts(output, &parts, ""),
-            }
-        }
-        PayoutsCommand::Show { id } => {
-            let request = wire::GetPayoutRequest { payout_id: id };
-            show::payout(output, ask!(cluster, SettlementServiceClient, get_payout, request)?.payout, false);
-        }
-        PayoutsCommand::Transit { order, all, listing } => {
-            let only_open = !all && order.is_empty();
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let order_id = order.clone();
-                let asked = wire::ListOrderPaymentsRequest { page_size, page_token, only_open, order_id };
-                let page = ask!(cluster, SettlementServiceClient, list_order_payments, asked)?;
-                Ok((page.orders, page.next_page_token))
-            })
-            .await?;
-            show::transit(output, &rows, &next);
-        }
-        PayoutsCommand::List { open, listing } => {
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let asked = wire::ListPayoutsRequest { page_size, page_token, only_open: open };
-                let page = ask!(cluster, SettlementServiceClient, list_payouts, asked)?;
-                Ok((page.payouts, page.next_page_token))
-            })
-            .await?;
-            show::payouts(output, &rows, &next);
+            show_payouts(withdrawn.await?, "payouts", output)?;
         }
     }
     Ok(())
@@ -378,31 +282,15 @@ pub(super) async fn bank(cluster: &Cluster, command: BankCommand, output: Output
                     .map_err(|status| origin.named(count, status.into()))?;
                 Ok(received.statement.unwrap_or_default())
             });
-            match <[_; 1]>::try_from(received.await?) {
-                Ok([whole]) => show::statement(output, Some(whole)),
-                Err(parts) => show::statements(output, &parts, ""),
+            match received.await?.as_slice() {
+                [whole] => VERBS.show("statement", whole, output)?,
+                parts => {
+                    let parts = wire::ListBankStatementsResponse { statements: parts.to_vec(), ..Default::default() };
+                    VERBS.show("statements", &parts, output)?;
+                }
             }
         }
-        BankCommand::Resolve { id, line, document, account, reason, once } => {
-            let resolution = BankLineResolved { statement_id: id, line, document_id: document, account, reason };
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::ResolveBankLineRequest { request_id, resolution: Some(resolution), person };
-            show::statement(output, ask!(cluster, SettlementServiceClient, resolve_bank_line, request)?.statement);
-        }
         BankCommand::Match(args) => super::bank_lines::call(cluster, args, output).await?,
-        BankCommand::Show { id } => {
-            let request = wire::GetBankStatementRequest { statement_id: id };
-            show::statement(output, ask!(cluster, SettlementServiceClient, get_bank_statement, request)?.statement);
-        }
-        BankCommand::List { open, listing } => {
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let asked = wire::ListBankStatementsRequest { page_size, page_token, only_open: open };
-                let page = ask!(cluster, SettlementServiceClient, list_bank_statements, asked)?;
-                Ok((page.statements, page.next_page_token))
-            })
-            .await?;
-            show::statements(output, &rows, &next);
-        }
     }
     Ok(())
 }

@@ -12,11 +12,11 @@ use stockmesh_service::{Cluster, ask};
 use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::{Currency, jurisdiction};
 
+use super::VERBS;
+use super::client::Once;
 use super::client::{Failure, gather};
-use super::desk::{Approval, Listing, Once, Reasoned};
 use super::origin::Origin;
 use super::parts;
-use super::show_vouchers as show;
 
 const HELP: &str = "A LINE is KIND=AMOUNT, and what the kind names behind commas; --file has a column for each:
   second, order, node, channel, customer, program, points, tender, jurisdiction, tax-percent, tax, charge, due
@@ -94,23 +94,6 @@ pub(super) enum VouchersCommand {
     /// Submit a voucher: records of events are posted at once, and judgements wait for a second person
     #[command(after_help = HELP)]
     Record(Box<VoucherArgs>),
-    /// Approve a waiting voucher; you must not be its author
-    Approve(Approval),
-    /// Reject or withdraw a waiting voucher
-    Reject(Reasoned),
-    /// One voucher
-    Show {
-        /// Voucher
-        id: String,
-    },
-    /// List vouchers, in order of arrival
-    List {
-        /// Only vouchers that wait for a second person
-        #[arg(long)]
-        open: bool,
-        #[command(flatten)]
-        listing: Listing,
-    },
     /// List the kinds of line, each with its fields, the number of people needed, and its accounts
     Kinds,
 }
@@ -214,35 +197,16 @@ pub(super) async fn call(cluster: &Cluster, command: VouchersCommand, output: Ou
                     .map_err(|status| origin.named(count, status.into()))?;
                 Ok(recorded.voucher.unwrap_or_default())
             });
-            match <[_; 1]>::try_from(recorded.await?) {
-                Ok([whole]) => show::voucher(output, Some(whole)),
-                Err(parts) => show::vouchers(output, &parts, ""),
+            match recorded.await?.as_slice() {
+                [whole] => VERBS.show("voucher", whole, output)?,
+                parts => VERBS.show(
+                    "vouchers",
+                    &wire::ListVouchersResponse { vouchers: parts.to_vec(), ..Default::default() },
+                    output,
+                )?,
             }
         }
-        VouchersCommand::Approve(Approval { id, note, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::ApproveVoucherRequest { request_id, voucher_id: id, note, person };
-            show::voucher(output, ask!(cluster, VoucherServiceClient, approve_voucher, request)?.voucher);
-        }
-        VouchersCommand::Reject(Reasoned { id, reason, once }) => {
-            let (request_id, person) = (once.id(), once.person);
-            let request = wire::RejectVoucherRequest { request_id, voucher_id: id, reason, person };
-            show::voucher(output, ask!(cluster, VoucherServiceClient, reject_voucher, request)?.voucher);
-        }
-        VouchersCommand::Show { id } => {
-            let request = wire::GetVoucherRequest { voucher_id: id };
-            show::voucher(output, ask!(cluster, VoucherServiceClient, get_voucher, request)?.voucher);
-        }
-        VouchersCommand::List { open, listing } => {
-            let (rows, next) = gather(listing.limit, listing.page_token, async |page_size, page_token| {
-                let asked = wire::ListVouchersRequest { page_size, page_token, only_open: open };
-                let page = ask!(cluster, VoucherServiceClient, list_vouchers, asked)?;
-                Ok((page.vouchers, page.next_page_token))
-            })
-            .await?;
-            show::vouchers(output, &rows, &next);
-        }
-        VouchersCommand::Kinds => show::kinds(output),
+        VouchersCommand::Kinds => super::voucher_kinds::kinds(output),
     }
     Ok(())
 }

@@ -8,7 +8,6 @@ use stockmesh_proto::feed::v1 as feed;
 pub(crate) use stockmesh_service::request::Once;
 use stockmesh_types::{AllocationId, Currency, NodeId, StockKey};
 
-use super::drawers::DrawerVerb;
 use super::items::{Named, item};
 use super::lines::{AllocationLine, TypedLine, allocation_line, goods_line, stock_key};
 use super::named::UnitNames;
@@ -74,45 +73,6 @@ pub(crate) enum ClientVerb {
         #[arg(long, default_value = "")]
         sale_id: String,
     },
-    /// List work
-    Tasks {
-        #[command(flatten)]
-        target: Target,
-        /// Only tasks with units left to ship
-        #[arg(long)]
-        open: bool,
-        /// Only tasks of this order
-        #[arg(long, default_value = "")]
-        order: String,
-        /// Only tasks that the customer picks up here
-        #[arg(long)]
-        pickup: bool,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
-    /// Pick units of an allocation; name lots, bins and serial numbers later, in `ship` or `pickup hand-over`
-    Pick {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Allocation, like k1-153-0
-        allocation: AllocationId,
-        /// Units
-        quantity: i64,
-    },
-    /// Pack units that were picked
-    Pack {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Allocation, like k1-153-0
-        allocation: AllocationId,
-        /// Units
-        quantity: i64,
-    },
     /// Ship one parcel of one order
     ///
     /// Examples: ship --order o-1 --serial 4711    ship --line k1-153-0=2 --line k1-153-1=1 --carrier DHL --tracking 42
@@ -143,20 +103,6 @@ pub(crate) enum ClientVerb {
         #[arg(long, default_value = "")]
         shipment_id: String,
     },
-    /// Decline work: the node will not ship these units
-    Decline {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Allocation, like k1-153-0
-        allocation: AllocationId,
-        /// Units
-        quantity: i64,
-        /// Reason; not-found and damaged take the units off sellable stock
-        #[arg(long, value_enum)]
-        reason: DeclineArg,
-    },
     /// Correct recorded stock
     ///
     /// Example: adjust 85123A -3 --reason loss
@@ -185,7 +131,7 @@ pub(crate) enum ClientVerb {
         #[command(subcommand)]
         step: ReturnStep,
     },
-    /// The counter: sell with a recall, record a sale, void a sale, take a return
+    /// The counter: sell with a recall, record a sale, take a return
     Counter {
         #[command(subcommand)]
         step: CounterVerb,
@@ -195,7 +141,7 @@ pub(crate) enum ClientVerb {
         #[command(subcommand)]
         step: TransferVerb,
     },
-    /// Work for orders: holds, waves, pick lists, short picks, labels, labour
+    /// Work for orders: pick lists, short picks, packing slips, labels
     Work {
         #[command(subcommand)]
         step: Box<WorkVerb>,
@@ -214,27 +160,6 @@ pub(crate) enum ClientVerb {
     Refund {
         #[command(subcommand)]
         step: RefundVerb,
-    },
-    /// Till drawers: float, pay-ins and pay-outs, end-of-day count
-    Drawer {
-        #[command(subcommand)]
-        step: DrawerVerb,
-    },
-    /// List stock and rights
-    Stock {
-        #[command(flatten)]
-        target: Target,
-        /// Only this item
-        #[arg(long, default_value = "")]
-        item: String,
-        /// At most this many stock keys
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
-    /// Show epoch, feed and links
-    Status {
-        #[command(flatten)]
-        target: Target,
     },
 }
 
@@ -281,24 +206,6 @@ pub(crate) enum ReturnStep {
         #[command(flatten)]
         units: Box<UnitNames>,
     },
-    /// Decide about returned goods
-    ///
-    /// Example: return inspect r-1 1 --disposition resale
-    Inspect {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Return number
-        return_id: String,
-        /// Units
-        quantity: i64,
-        /// Disposition; refurbish, liquidate and return-to-vendor set the goods aside until `refund disposition`
-        #[arg(long, value_enum)]
-        disposition: DispositionArg,
-        #[command(flatten)]
-        units: UnitNames,
-    },
 }
 
 fn substitute(text: &str) -> Result<(AllocationId, StockKey), stockmesh_types::Reject> {
@@ -334,16 +241,6 @@ values!(TenderArg => common::Tender {
     Cash,
     /// Card
     Card,
-});
-values!(DeclineArg => feed::DeclineReason {
-    /// Short pick
-    NotFound,
-    /// Damaged
-    Damaged,
-    /// The goods are there, but the site has no capacity
-    NoCapacity,
-    /// The goods are there, but the site is closed
-    Closed,
 });
 values!(AdjustArg => feed::AdjustReason {
     /// A count differed

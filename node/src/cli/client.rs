@@ -5,16 +5,18 @@
 use serde_json::{Value, json};
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::{
-    GetNodeStatusRequest, ListHostedNodesRequest, ListStockRequest, ListTasksRequest, StockLevel, Task,
+    GetNodeStatusRequest, ListHostedNodesRequest, ListStockResponse, ListTasksRequest, ListTasksResponse, StockLevel,
+    Task,
 };
-use stockmesh_service::output::{OutputFormat, print};
+use stockmesh_service::output::{OutputFormat, print_json};
 use stockmesh_service::program::CallFlags;
 use stockmesh_service::{Cluster, ask, hint, say};
-use stockmesh_types::{NodeId, PrincipalKind};
+use stockmesh_types::{Grade, NodeId, PrincipalKind};
+use stockmesh_verbs::Invocation;
 
-use super::Failure;
 use super::args::Target;
-use super::show::{levels_json, levels_table, tasks_json, tasks_table};
+use super::lines::stock_key;
+use super::{Failure, VERBS};
 
 /// A connection to a node.
 pub(crate) struct Client {
@@ -23,14 +25,23 @@ pub(crate) struct Client {
     pub(crate) output: OutputFormat,
 }
 
-/// Prints a notice if losses wait for a manager.
-pub(crate) fn tell_reported(exception_ids: &[String]) {
-    for exception in exception_ids.iter().filter(|id| !id.is_empty()) {
-        hint!(
-            "reported as {exception}: a manager looks at it (`exceptions list`), and the units are not sold meanwhile"
-        );
-    }
+/// The entries of all pages of a list.
+macro_rules! pages {
+    ($client:expr, $service:ident, $method:ident, $request:expr, $entries:ident) => {{
+        let mut request = $request;
+        request.page_size = 1_000;
+        let mut all = Vec::new();
+        loop {
+            let page = ask!($client.cluster, $service, $method, request)?;
+            all.extend(page.$entries);
+            if page.next_page_token.is_empty() {
+                break all;
+            }
+            request.page_token = page.next_page_token;
+        }
+    }};
 }
+pub(super) use pages;
 
 impl Client {
     pub(crate) fn new(target: Target, call: &CallFlags) -> Result<Self, Failure> {
@@ -50,6 +61,21 @@ impl Client {
         }
     }
 
+    /// Sends a row's request to the target node. Its item may be a scanned code, and its stock key is typed as the node prints it.
+    pub(super) async fn send(&self, row: &Invocation) -> Result<(), Failure> {
+        let mut request = row.request()?;
+        if let Some(text) = request["stock_key"].as_str() {
+            let key = stock_key(text)?;
+            let grade = if key.grade == Grade::Refurbished { "refurbished" } else { "new" };
+            request["stock_key"] = json!({ "item": key.item, "grade": grade, "owner": key.owner, "shelf_life_class": key.shelf_life_class });
+        }
+        if let Some(text) = request["item"].as_str() {
+            request["item"] = self.find_name(text.to_owned()).await?.into();
+        }
+        request["node"] = self.node().await?.into();
+        row.send(request, &self.cluster, self.output).await
+    }
+
     /// Offsets of the site's clock from UTC in seconds, each with its start.
     pub(crate) async fn utc_offsets(&self) -> Result<Vec<(i64, i32)>, Failure> {
         let status =
@@ -64,17 +90,18 @@ impl Client {
         Ok(status.links.iter().any(|link| link.peer.starts_with("coordinator/") && link.connected))
     }
 
-    pub(crate) fn levels(&self, id: &str, value: &str, levels: &[StockLevel]) {
-        self.levels_and(id, value, levels, json!({ id: value, "levels": levels_json(levels) }));
+    /// Prints the id of a document, named `id`, and the stock levels after it.
+    pub(crate) fn levels(&self, id: &str, value: &str, levels: &[StockLevel]) -> Result<(), Failure> {
+        self.levels_and(id, value, levels, json!({ id: value }))
     }
 
     /// Prints stock levels after a sale, with the price that the customer pays.
-    pub(crate) fn sold(&self, sale_id: &str, levels: &[StockLevel], paid: &str) {
-        let json = json!({ "sale_id": sale_id, "levels": levels_json(levels), "customer_pays": paid });
-        self.levels_and("sale_id", sale_id, levels, json);
+    pub(crate) fn sold(&self, sale_id: &str, levels: &[StockLevel], paid: &str) -> Result<(), Failure> {
+        self.levels_and("sale_id", sale_id, levels, json!({ "sale_id": sale_id, "customer_pays": paid }))?;
         if self.output == OutputFormat::Table {
             say!("the customer pays {paid}");
         }
+        Ok(())
     }
 
     /// Prints stock levels after a return, with the customer's refund and a note on the fee. Without an amount, nothing is paid.
@@ -83,34 +110,48 @@ impl Client {
         (return_ids, refund_id): (&str, &str),
         levels: &[StockLevel],
         (amount, fee): (&str, &str),
-    ) {
-        let json = json!({
-            "return_ids": return_ids, "refund_id": refund_id, "levels": levels_json(levels), "customer_gets": amount,
-        });
+    ) -> Result<(), Failure> {
+        let json = json!({ "return_ids": return_ids, "refund_id": refund_id, "customer_gets": amount });
         // Goods that the customer keeps are no return.
         let (id, value) = if return_ids.is_empty() { ("refund_id", refund_id) } else { ("return_ids", return_ids) };
-        self.levels_and(id, value, levels, json);
+        self.levels_and(id, value, levels, json)?;
         if self.output == OutputFormat::Table && !amount.is_empty() {
             say!("the customer gets {amount}{fee}");
         }
+        Ok(())
     }
 
     /// Prints stock levels after a correction, which may wait for a manager.
-    pub(crate) fn corrected(&self, id: &str, value: &str, levels: &[StockLevel], exception_id: &str) {
-        let json = json!({ id: value, "levels": levels_json(levels), "exception_id": exception_id });
-        self.levels_and(id, value, levels, json);
-        tell_reported(&[exception_id.to_owned()]);
+    pub(crate) fn corrected(
+        &self,
+        id: &str,
+        value: &str,
+        levels: &[StockLevel],
+        exception_id: &str,
+    ) -> Result<(), Failure> {
+        self.levels_and(id, value, levels, json!({ id: value, "exception_id": exception_id }))?;
+        if !exception_id.is_empty() {
+            hint!(
+                "reported as {exception_id}: a manager looks at it (`exceptions list`), and the units are not sold meanwhile"
+            );
+        }
+        Ok(())
     }
 
-    fn levels_and(&self, id: &str, value: &str, levels: &[StockLevel], json: Value) {
-        if self.output == OutputFormat::Table && !id.is_empty() {
+    fn levels_and(&self, id: &str, value: &str, levels: &[StockLevel], mut json: Value) -> Result<(), Failure> {
+        if self.output == OutputFormat::Json {
+            json["levels"] = levels.iter().map(|level| VERBS.json("StockLevel", level)).collect::<Result<_, _>>()?;
+            print_json(&format!("{json:#}"));
+            return Ok(());
+        }
+        if self.output == OutputFormat::Table {
             say!("{} {value}", id.replace('_', " "));
         }
-        print(self.output, &levels_table(levels), &json);
+        VERBS.show("levels", &ListStockResponse { levels: levels.to_vec(), ..Default::default() }, self.output)
     }
 
-    pub(crate) fn tasks(&self, tasks: &[Task]) {
-        print(self.output, &tasks_table(tasks), &json!({ "tasks": tasks_json(tasks) }));
+    pub(crate) fn tasks(&self, tasks: &[Task]) -> Result<(), Failure> {
+        VERBS.show("tasks", &ListTasksResponse { tasks: tasks.to_vec(), ..Default::default() }, self.output)
     }
 
     pub(crate) async fn all_tasks(
@@ -135,21 +176,6 @@ impl Client {
             if page.next_page_token.is_empty() || tasks.len() >= limit {
                 tasks.truncate(limit);
                 return Ok(tasks);
-            }
-            request.page_token = page.next_page_token;
-        }
-    }
-
-    pub(crate) async fn all_stock(&self, item: String, limit: usize) -> Result<Vec<StockLevel>, Failure> {
-        let mut request =
-            ListStockRequest { node: self.node().await?, page_size: 1_000, page_token: String::new(), item };
-        let mut levels = Vec::new();
-        loop {
-            let page = ask!(self.cluster, NodeServiceClient, list_stock, request.clone())?;
-            levels.extend(page.levels);
-            if page.next_page_token.is_empty() || levels.len() >= limit {
-                levels.truncate(limit);
-                return Ok(levels);
             }
             request.page_token = page.next_page_token;
         }

@@ -7,18 +7,15 @@
 mod args;
 mod call;
 mod client;
-mod drawers;
 mod items;
 mod lines;
 mod listed;
 mod named;
-mod operate;
 mod outbound;
 mod outbound_args;
 mod parcel;
 mod refund_args;
 mod return_args;
-mod show;
 pub(crate) mod site;
 mod store_files;
 mod till_file;
@@ -27,6 +24,7 @@ mod verbs;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use stockmesh_service::TlsFiles;
@@ -37,12 +35,19 @@ use stockmesh_service::hint;
 use stockmesh_service::logging::{self, LogFormat};
 use stockmesh_service::output::OutputFormat;
 pub(crate) use stockmesh_service::program::Failure;
-use stockmesh_service::program::{self, CallFlags, Completions, Places, Replaced, RunFlags, Settings, exit};
+use stockmesh_service::program::{self, CallFlags, Completions, Places, Replaced, RunFlags, Settings, exit, wait};
 use stockmesh_service::status::known_reason;
 use stockmesh_types::{Group, NodeId, Principal, PrincipalKind, Reason};
+use stockmesh_verbs::{Parsed, Verbs};
 
 use crate::config::{Config, NodeSettings, month};
+use crate::grpc::PACKAGE;
 use crate::serve;
+
+/// The verbs that are one call each, and the views of all answers.
+static VERBS: LazyLock<Verbs> = LazyLock::new(|| {
+    Verbs::new(PACKAGE, concat!(include_str!("verbs.toml"), include_str!("views.toml"))).with_flags::<args::Target>()
+});
 
 /// A node of Stockmesh: the service that owns a site's stock, and its client.
 #[derive(Debug, Parser)]
@@ -74,12 +79,9 @@ enum Verb {
     Client(args::ClientVerb),
     #[command(flatten)]
     Site(site::args::SiteVerb),
-    /// The store of a node: status, backup, restore, verification, compaction, consumers
+    /// The store of a node: status, backup, restore, verification, compaction
     #[command(subcommand)]
-    Store(operate::StoreVerb),
-    /// Recover a node whose store was restored, replaced, or is behind its marker
-    #[command(subcommand)]
-    Recovery(operate::RecoveryVerb),
+    Store(store_files::StoreVerb),
     /// Call any method by its name; without a name, list the methods
     Call {
         #[command(flatten)]
@@ -254,12 +256,14 @@ impl Settings for Config {
 
 /// Runs the command line `args`, the program's name first.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let cli: Cli = match program::parse(args) {
-        Ok(cli) => cli,
+    let (output, done) = match VERBS.parse::<Cli>(args) {
+        Ok(Parsed::Code(cli)) => (cli.call.output, run(cli)),
+        Ok(Parsed::Row(row)) => {
+            let call: CallFlags = row.flags();
+            (call.output, client::Client::new(row.flags(), &call).and_then(|client| wait(Box::pin(client.send(&row)))))
+        }
         Err(code) => return code,
     };
-    let output = cli.call.output;
-    let done = run(cli);
     let is_unknown_item =
         matches!(&done, Err(Failure::Status(status)) if known_reason(status) == Some(Reason::UnknownItem));
     let code = exit(done, output);
@@ -284,11 +288,10 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Verb::Client(verb) => verb.run(&call),
         Verb::Site(verb) => verb.run(&call),
         Verb::Store(verb) => verb.run(&call),
-        Verb::Recovery(verb) => verb.run(&call),
         Verb::Call { target, args } => call::run(target, &args, &call),
         Verb::Certs(args) => args.run(&mut std::io::stdout()).map_err(Failure::other),
         Verb::Completions(shell) => {
-            shell.print(Cli::command());
+            shell.print(VERBS.command::<Cli>());
             Ok(())
         }
     }
@@ -300,14 +303,17 @@ mod tests {
 
     #[test]
     fn the_command_line_is_sound() {
-        Cli::command().debug_assert();
+        VERBS.check::<Cli>();
     }
 
     #[test]
     fn errors_take_the_form_that_the_verb_was_given() {
         let form = |args: &[&str]| {
             let given = ["stockmesh-node"].iter().chain(args);
-            let call = Cli::try_parse_from(given).expect("arguments that parse").call;
+            let call = match VERBS.parse::<Cli>(given.map(OsString::from)) {
+                Ok(Parsed::Row(row)) => row.flags::<CallFlags>(),
+                _ => panic!("{args:?} is a row"),
+            };
             (call.output, call.deadline)
         };
         assert_eq!(form(&["count", "list", "--output", "json"]), (OutputFormat::Json, 15));

@@ -14,12 +14,12 @@ use stockmesh_service::program::CallFlags;
 use stockmesh_service::{ask, hint, moment, say};
 use stockmesh_types::Currency;
 
-use super::Failure;
-use super::client::{Client, tell_reported};
+use super::client::Client;
 use super::lines::{AddedUp, GoodsLine, minor_units, wire};
 use super::outbound_args::*;
 use super::till_file;
 use super::verbs::{paid, sale_lines};
+use super::{Failure, VERBS};
 use crate::pick_list::{Stop, stops};
 
 mod kits;
@@ -32,10 +32,6 @@ const ASKED: &str = "not sold yet: free units were asked for; sell again with th
 /// Message for such a sale when the coordinator is unreachable.
 const NO_LINK: &str = "not sold: the other units may be promised to orders, and there is no link to the coordinator to ask for them. Sell \
 again once it is up (`status`); if the customer has the goods already, book that as a fact with `counter record`";
-
-fn name(text: &str, prefix: &str) -> String {
-    text.trim_start_matches(prefix).to_lowercase()
-}
 
 fn key(stock_key: &Option<common::StockKey>) -> String {
     convert::stock_key(stock_key, "stock_key").map(|key| key.to_string()).unwrap_or_default()
@@ -80,7 +76,7 @@ impl CounterVerb {
                     let why = if client.hears_coordinator().await? { ASKED } else { NO_LINK };
                     return Err(Failure::Other(anyhow::anyhow!(why)));
                 }
-                client.sold(&done.sale_id, &done.levels, &paid);
+                client.sold(&done.sale_id, &done.levels, &paid)?;
             }
             Self::Record { target, once, sale_id, time, sale } => {
                 let client = Client::new(target, call)?;
@@ -104,22 +100,7 @@ impl CounterVerb {
                 } else if !done.exception_id.is_empty() {
                     hint!("booked without serial numbers: name them with exceptions resolve {}", done.exception_id);
                 }
-                client.sold(&done.sale_id, &done.levels, &paid);
-            }
-            Self::Void { target, once, sale_id, sale, reason } => {
-                let client = Client::new(target, call)?;
-                let request = VoidSaleRequest {
-                    node: client.node().await?,
-                    request_id: once.id(),
-                    sale_id,
-                    currency_code: sale.currency.code().to_owned(),
-                    lines: sale_lines(&client, &sale).await?,
-                    tender: sale.tender.wire(),
-                    reason,
-                    ..VoidSaleRequest::default()
-                };
-                let done = ask!(client.cluster, counter_service_client::CounterServiceClient, void_sale, request)?;
-                client.levels("void_id", &done.void_id, &done.levels);
+                client.sold(&done.sale_id, &done.levels, &paid)?;
             }
             Self::Return(back) => returns::take_back(*back, call).await?,
             Self::Import(file) => till_file::import(&file, call).await?,
@@ -181,45 +162,7 @@ impl TransferVerb {
                 };
                 let done =
                     ask!(client.cluster, transfer_service_client::TransferServiceClient, receive_transfer, request)?;
-                client.levels("receipt_id", &done.receipt_id, &done.levels);
-            }
-            Self::List { target, limit } => {
-                let client = Client::new(target, call)?;
-                let mut request =
-                    ListTransfersRequest { node: client.node().await?, page_size: 1_000, page_token: String::new() };
-                let (mut table, mut rows) = (
-                    Table::new(&["transfer", "from", "line", "stock key", "received", "damaged", "short"]),
-                    Vec::new(),
-                );
-                let mut found = 0;
-                loop {
-                    let page =
-                        ask!(client.cluster, transfer_service_client::TransferServiceClient, list_transfers, request)?;
-                    for transfer in page.transfers.iter().take(limit - found) {
-                        found += 1;
-                        for line in &transfer.lines {
-                            table.push(vec![
-                                transfer.transfer_id.clone(),
-                                transfer.source_node.clone(),
-                                line.line.to_string(),
-                                key(&line.stock_key),
-                                line.received.to_string(),
-                                line.damaged.to_string(),
-                                line.short.to_string(),
-                            ]);
-                            rows.push(json!({
-                                "transfer_id": transfer.transfer_id, "source_node": transfer.source_node,
-                                "line": line.line, "stock_key": key(&line.stock_key), "received": line.received,
-                                "damaged": line.damaged, "short": line.short,
-                            }));
-                        }
-                    }
-                    if page.next_page_token.is_empty() || found >= limit {
-                        break;
-                    }
-                    request.page_token = page.next_page_token;
-                }
-                print(client.output, &table, &json!({ "lines": rows }));
+                client.levels("receipt_id", &done.receipt_id, &done.levels)?;
             }
         }
         Ok(())
@@ -245,164 +188,30 @@ fn write(client: &Client, file: &Path, content: &[u8], about: &[(&str, String)])
     Ok(())
 }
 
-fn show_order(client: &Client, order: Option<FulfillmentOrder>) {
-    let order = order.unwrap_or_default();
-    if client.output == OutputFormat::Table && !order.hold_reason.is_empty() {
-        say!("order {} waits: {}", order.order_id, order.hold_reason);
-    }
-    client.tasks(&order.tasks);
-}
-
-fn waves(client: &Client, waves: &[Wave]) {
-    let mut table = Table::new(&["wave", "cut-off", "allocations", "units", "to pick"]);
-    let mut rows = Vec::new();
-    for wave in waves {
-        let Wave { wave, cut_off_time_ms, quantity, to_pick, allocations } = wave;
-        table.push(vec![
-            wave.to_string(),
-            moment::text(*cut_off_time_ms),
-            allocations.to_string(),
-            quantity.to_string(),
-            to_pick.to_string(),
-        ]);
-        rows.push(json!({
-            "wave": wave, "cut_off_time_ms": cut_off_time_ms, "allocations": allocations, "quantity": quantity,
-            "to_pick": to_pick,
-        }));
-    }
-    print(client.output, &table, &json!({ "waves": rows }));
-}
-
-fn pick_list(client: &Client, lines: &[PickListLine]) {
+fn pick_list(client: &Client, list: &GetPickListResponse) -> Result<(), Failure> {
     let parts = |line: &PickListLine| -> Vec<String> {
         line.parts.iter().map(|part| format!("{} of {}/{}", part.quantity, part.order_id, part.line)).collect()
     };
     let mut table = Table::new(&["bin", "lot", "units", "stock key", "description", "for"]);
-    for Stop { line, place, quantity, first: _ } in stops(lines) {
+    for Stop { line, place, quantity, first: _ } in stops(&list.lines) {
         let (bin, lot) = place.map_or(("not there", ""), |place| (place.bin.as_str(), place.lot.as_str()));
         let (bin, lot, units, key) = (bin.to_owned(), lot.to_owned(), quantity.to_string(), key(&line.stock_key));
         table.push(vec![bin, lot, units, key, line.description.clone(), parts(line).join(", ")]);
     }
-    let row = |line: &PickListLine| {
-        json!({
-            "stock_key": key(&line.stock_key), "description": line.description, "quantity": line.quantity,
-            "for": parts(line), "scan_codes": line.scan_codes, "substitutes": line.substitutes, "weighed": line.weighed,
-            "components": line.components.iter().map(|part| json!({
-                "item": part.item, "units_per_kit": part.units_per_kit,
-            })).collect::<Vec<_>>(),
-            "places": line.places.iter().map(|place| json!({
-                "bin": place.bin, "walk_order": place.walk_order, "lot": place.lot, "expiry_date": place.expiry_date,
-                "quantity": place.quantity,
-            })).collect::<Vec<_>>(),
-        })
-    };
-    print(client.output, &table, &json!({ "lines": lines.iter().map(row).collect::<Vec<_>>() }));
-}
-
-fn capacity(client: &Client, days: &[feed::CapacityReported]) {
-    let mut table = Table::new(&["date", "hour", "units", "planned"]);
-    let mut rows = Vec::new();
-    for day in days {
-        let (units, planned) = (day.day_capacity_units, day.day_planned_units);
-        table.push(vec![day.date.clone(), "all".to_owned(), units.to_string(), planned.to_string()]);
-        for hour in &day.hours {
-            let (units, planned) = (hour.capacity_units.to_string(), hour.planned_units.to_string());
-            table.push(vec![day.date.clone(), hour.hour.to_string(), units, planned]);
-        }
-        rows.push(json!({
-            "date": day.date, "day_capacity_units": units, "day_planned_units": planned,
-            "hours": day.hours.iter().map(|hour| json!({
-                "hour": hour.hour, "capacity_units": hour.capacity_units, "planned_units": hour.planned_units,
-            })).collect::<Vec<_>>(),
-        }));
-    }
-    print(client.output, &table, &json!({ "days": rows }));
+    print(client.output, &table, &VERBS.json("GetPickListResponse", list)?);
+    Ok(())
 }
 
 impl WorkVerb {
     pub(crate) async fn execute(self, call: &CallFlags) -> Result<(), Failure> {
         use fulfillment_service_client::FulfillmentServiceClient as Api;
         match self {
-            Self::Show { target, order } => {
-                let client = Client::new(target, call)?;
-                let request = GetFulfillmentOrderRequest { node: client.node().await?, order_id: order };
-                show_order(&client, ask!(client.cluster, Api, get_fulfillment_order, request)?.fulfillment_order);
-            }
-            Self::Hold { target, once, order, reason } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let request = HoldFulfillmentOrderRequest { node, request_id, order_id: order, reason };
-                show_order(&client, ask!(client.cluster, Api, hold_fulfillment_order, request)?.fulfillment_order);
-            }
-            Self::Resume { target, once, order } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let request = ResumeFulfillmentOrderRequest { node, request_id, order_id: order };
-                show_order(&client, ask!(client.cluster, Api, resume_fulfillment_order, request)?.fulfillment_order);
-            }
-            Self::Reject { target, once, order, reason } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let request =
-                    RejectFulfillmentOrderRequest { node, request_id, order_id: order, reason: reason.wire() };
-                let done = ask!(client.cluster, Api, reject_fulfillment_order, request)?;
-                show_order(&client, done.fulfillment_order);
-                tell_reported(&done.exception_ids);
-            }
-            Self::Short { target, once, allocation, found, reason } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let allocation = Some(allocation.into());
-                let request = ReportShortPickRequest { node, request_id, allocation, found, reason: reason.wire() };
-                let done = ask!(client.cluster, Api, report_short_pick, request)?;
-                client.tasks(done.task.as_slice());
-                tell_reported(&[done.exception_id]);
-            }
-            Self::Weigh { target, once, allocation, grams } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let allocation = Some(allocation.into());
-                let request = PickWeighedRequest { node, request_id, allocation, weight_grams: grams };
-                client.tasks(ask!(client.cluster, Api, pick_weighed, request)?.task.as_slice());
-            }
-            Self::Wave { target, once, cut_off, accepted_until, max } => {
-                let client = Client::new(target, call)?;
-                let request = CreateWaveRequest {
-                    node: client.node().await?,
-                    request_id: once.id(),
-                    cut_off_time_ms: cut_off,
-                    accepted_until_ms: accepted_until,
-                    max_allocations: max,
-                };
-                let done = ask!(client.cluster, Api, create_wave, request)?;
-                if done.left_for_labour > 0 {
-                    hint!("{} units stay for a later wave: the labour is used up", done.left_for_labour);
-                }
-                waves(&client, done.wave.as_slice());
-            }
-            Self::Waves { target, limit } => {
-                let client = Client::new(target, call)?;
-                let mut request =
-                    ListWavesRequest { node: client.node().await?, page_size: 1_000, page_token: String::new() };
-                let mut found = Vec::new();
-                loop {
-                    let page = ask!(client.cluster, Api, list_waves, request.clone())?;
-                    found.extend(page.waves);
-                    if page.next_page_token.is_empty() || found.len() >= limit {
-                        break;
-                    }
-                    request.page_token = page.next_page_token;
-                }
-                found.truncate(limit);
-                waves(&client, &found);
-            }
             Self::PickList { target, wave, order, file } => {
                 let client = Client::new(target, call)?;
                 let (node, order_id) = (client.node().await?, order);
                 let Some(file) = file else {
                     let request = GetPickListRequest { node, wave, order_id };
-                    pick_list(&client, &ask!(client.cluster, Api, get_pick_list, request)?.lines);
-                    return Ok(());
+                    return pick_list(&client, &ask!(client.cluster, Api, get_pick_list, request)?);
                 };
                 let request = PrintPickListRequest { node, wave, order_id, format: format_of(&file)?.into() };
                 write(&client, &file, &ask!(client.cluster, Api, print_pick_list, request)?.content, &[])?;
@@ -437,22 +246,6 @@ impl WorkVerb {
                     // The number goes to the customer with the shipment.
                     hint!("ship it with --shipment-id {shipment_id} --carrier '{carrier}' --tracking {tracking}");
                 }
-            }
-            Self::Capacity { target, once, date, day_units, hours } => {
-                use labour_service_client::LabourServiceClient as Labour;
-                let client = Client::new(target, call)?;
-                let node = client.node().await?;
-                let (Some(date), Some(day_capacity_units)) = (date, day_units) else {
-                    let days =
-                        ask!(client.cluster, Labour, list_capacity, ListCapacityRequest { node: node.clone() })?.days;
-                    capacity(&client, &days);
-                    return Ok(());
-                };
-                let hour = |(hour, capacity_units)| SetHourCapacity { hour, capacity_units };
-                let hours = hours.into_iter().map(hour).collect();
-                let request = SetCapacityRequest { node, request_id: once.id(), date, day_capacity_units, hours };
-                capacity(&client, ask!(client.cluster, Labour, set_capacity, request)?.capacity.as_slice());
-                hint!("waves are cut to it; promises are not: see `work capacity --help`");
             }
         }
         Ok(())

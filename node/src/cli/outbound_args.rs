@@ -1,4 +1,4 @@
-//! The arguments of outbound client verbs: counter, transfers, work, pickups, kits, labour.
+//! The arguments of outbound client verbs: counter, transfers, work, pickups, kits.
 //!
 //! Must not know: how a verb is carried out.
 
@@ -9,7 +9,7 @@ use stockmesh_proto::node::v1 as api;
 use stockmesh_service::moment::{FORMS, parse_ms};
 use stockmesh_types::{AllocationId, Currency, NodeId};
 
-use super::args::{DeclineArg, Once, Target, TenderArg, values};
+use super::args::{Once, Target, TenderArg, values};
 use super::items::{Named, item};
 use super::lines::{AllocationLine, TypedLine, allocation_line, counted_line, sold_line};
 use super::named::NamedUnits;
@@ -84,22 +84,6 @@ pub(crate) enum CounterVerb {
         time: i64,
         #[command(flatten)]
         sale: SaleArgs,
-    },
-    /// Void a whole sale; give its lines again
-    ///
-    /// Example: counter void t-77 --line 85123A=2@5.10/total --currency GBP --reason "wrong customer"
-    Void {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Till document
-        sale_id: String,
-        #[command(flatten)]
-        sale: SaleArgs,
-        /// Reason
-        #[arg(long)]
-        reason: String,
     },
     /// Take goods back, and pay the refund that is due
     ///
@@ -193,14 +177,6 @@ pub(crate) enum TransferVerb {
         #[arg(long, default_value = "")]
         receipt_id: String,
     },
-    /// List booked transfers
-    List {
-        #[command(flatten)]
-        target: Target,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
 }
 
 /// Goods of a line of a transfer.
@@ -220,98 +196,6 @@ fn transfer_line(text: &str) -> Result<TransferGoods, stockmesh_types::Reject> {
 /// A node's work for orders.
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkVerb {
-    /// Show the node's work for an order
-    Show {
-        #[command(flatten)]
-        target: Target,
-        /// Order
-        order: String,
-    },
-    /// Hold the work for an order: it is not picked, packed or shipped
-    Hold {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Order
-        order: String,
-        /// Reason
-        #[arg(long)]
-        reason: String,
-    },
-    /// Have it go on
-    Resume {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Order
-        order: String,
-    },
-    /// Give back all remaining work for an order
-    Reject {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Order
-        order: String,
-        /// Reason; no-capacity and closed are accepted only within the node's time limit
-        #[arg(long, value_enum)]
-        reason: DeclineArg,
-    },
-    /// Report a short pick: fewer units were found than are to be picked
-    ///
-    /// Example: work short k1-153-0 --found 1 --reason some-missing
-    Short {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Allocation, like k1-153-0
-        allocation: AllocationId,
-        /// Units found; this command picks them
-        #[arg(long, default_value_t = 0)]
-        found: i64,
-        /// Why the other units can't be picked
-        #[arg(long, value_enum)]
-        reason: ShortArg,
-    },
-    /// Pick all remaining units of a weighed item
-    Weigh {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Allocation, like k1-153-0
-        allocation: AllocationId,
-        /// Weight on the scales, grams
-        grams: i64,
-    },
-    /// Group open work into a wave, picked in one walk
-    Wave {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Cut-off for the wave's parcels, with its offset from UTC (2026-11-22T17:30:00Z)
-        #[arg(long, value_name = FORMS, value_parser = parse_ms)]
-        cut_off: i64,
-        /// Only work accepted up to this time [default: all]
-        #[arg(long, value_name = FORMS, value_parser = parse_ms, default_value_t = 0)]
-        accepted_until: i64,
-        /// At most this many allocations
-        #[arg(long, default_value_t = 0)]
-        max: u32,
-    },
-    /// List waves with units to pick
-    Waves {
-        #[command(flatten)]
-        target: Target,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
     /// Show or print a pick list
     ///
     /// Examples: work pick-list --wave 3    work pick-list --order o-1 --file pick.pdf
@@ -366,81 +250,11 @@ pub(crate) enum WorkVerb {
         #[arg(long)]
         file: std::path::PathBuf,
     },
-    /// Set the picking capacity of a day; without --day-units: list days
-    ///
-    /// The capacity limits waves (`work wave`). `planned` counts the units in waves and the units picked without a wave. The capacity blocks no
-    /// promise and no pick: `shipments_per_day` in the coordinator's network data limits the parcels promised for a site each day. Example: work
-    /// capacity --date 2026-11-21 --day-units 900 --hour 9=120 --hour 10=120
-    Capacity {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Day, by UTC
-        #[arg(long, requires = "day_units")]
-        date: Option<String>,
-        /// Units on the whole day
-        #[arg(long, requires = "date")]
-        day_units: Option<i64>,
-        /// Units in an hour, by UTC: HOUR=UNITS
-        #[arg(long = "hour", value_name = "HOUR=UNITS", value_parser = hour, requires = "date")]
-        hours: Vec<(u32, i64)>,
-    },
 }
-
-fn hour(text: &str) -> Result<(u32, i64), String> {
-    let wrong = || format!("{text:?} is not of the form HOUR=UNITS");
-    let (hour, units) = text.split_once('=').ok_or_else(wrong)?;
-    Ok((hour.parse().map_err(|_| wrong())?, units.parse().map_err(|_| wrong())?))
-}
-
-values!(ShortArg => api::ShortPickReason {
-    /// No units were there: all are lost
-    NothingThere,
-    /// Some units were there: the others are lost
-    SomeMissing,
-    /// The units are there, but damaged
-    Damaged,
-});
 
 /// Goods that wait for customers.
 #[derive(Debug, Subcommand)]
 pub(crate) enum PickupVerb {
-    /// Set aside all picked units of an order
-    ///
-    /// Example: pickup stage o-1 --code 493027
-    Stage {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Order
-        order: String,
-        /// Code that the customer will bring: 6 to 12 digits [default: the code that the desk sends them]
-        #[arg(long, default_value = "", hide_default_value = true)]
-        code: String,
-        /// Pickup, unique at the node [default: the request id]
-        #[arg(long, default_value = "")]
-        pickup_id: String,
-        /// Earliest pickup time, with its offset from UTC (2026-11-22T17:30:00Z) [default: now]
-        #[arg(long, value_name = FORMS, value_parser = parse_ms, default_value_t = 0, hide_default_value = true)]
-        ready: i64,
-        /// Latest pickup time [default: the node's usual time]
-        #[arg(long, value_name = FORMS, value_parser = parse_ms, default_value_t = 0, hide_default_value = true)]
-        expires: i64,
-    },
-    /// Give a pickup another code
-    Recode {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Pickup
-        pickup_id: String,
-        /// The new code
-        #[arg(long)]
-        code: String,
-    },
     /// Hand goods over
     ///
     /// Example: pickup hand-over p-1 --code 493027 --age-checked
@@ -469,24 +283,6 @@ pub(crate) enum PickupVerb {
         #[arg(long, default_value = "")]
         shipment_id: String,
     },
-    /// Return goods that were not collected in time to stock
-    Expire {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-    },
-    /// List goods that wait
-    List {
-        #[command(flatten)]
-        target: Target,
-        /// Only goods that were not collected in time
-        #[arg(long)]
-        overdue: bool,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
 }
 
 /// Kits.
@@ -509,17 +305,5 @@ pub(crate) enum KitVerb {
         /// A scanned code; repeat it for each scan [default: not confirmed by scans]
         #[arg(long = "scan")]
         scans: Vec<String>,
-    },
-    /// Take kits apart
-    Disassemble {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// The kit
-        #[arg(value_parser = item)]
-        kit: Named,
-        /// Kits
-        kits: i64,
     },
 }

@@ -55,74 +55,9 @@ pub(crate) enum RefundVerb {
         #[arg(long, value_name = "NAME", default_value = "")]
         cashier: String,
     },
-    /// Approve a refund above its requester's limit; the approver must be another person, whose own limit covers it
-    Approve {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        approval: Approval,
-    },
-    /// Reject a refund that waits for approval
-    Reject {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        rejection: Rejection,
-    },
-    /// List refunds that wait for approval here
-    Pending {
-        #[command(flatten)]
-        target: Target,
-    },
     /// List reasons of returns and refunds
     Reasons {
         #[command(flatten)]
         target: Target,
     },
-    /// Show the status of a refund
-    Show {
-        #[command(flatten)]
-        target: Target,
-        /// Refund
-        refund_id: String,
-    },
-    /// Enter the outcome of goods that an inspection set aside
-    ///
-    /// Example: refund disposition r-1 2 --disposition refurbish --outcome refurbished
-    Disposition {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Return number
-        return_id: String,
-        /// Units
-        quantity: i64,
-        /// Decision of the inspection
-        #[arg(long, value_enum)]
-        disposition: DispositionArg,
-        /// Outcome for the units
-        #[arg(long, value_enum)]
-        outcome: OutcomeArg,
-        #[command(flatten)]
-        units: UnitNames,
-    },
-    /// Show the status of a return
-    Return {
-        #[command(flatten)]
-        target: Target,
-        /// Return number
-        return_id: String,
-    },
 }
-
-values!(OutcomeArg => feed::DispositionOutcome {
-    /// Sellable again, as refurbished goods
-    Refurbished,
-    /// Sold off
-    Liquidated,
-    /// Sent back to the supplier
-    ReturnedToVendor,
-    /// Destroyed
-    WrittenOff,
-});

@@ -12,14 +12,41 @@ use stockmesh_proto::node::v1::node_store_service_client::NodeStoreServiceClient
 use stockmesh_proto::node::v1::{BackupStoreRequest, BackupStoreResponse};
 use stockmesh_service::new_file::NewFile;
 use stockmesh_service::output::{EXIT_REFUSED, OutputFormat, Table, print};
+use stockmesh_service::program::{CallFlags, wait};
 use stockmesh_service::{ask, hint};
 use stockmesh_types::{Epoch, Group, LogTime, NodeId};
 
 use super::Failure;
+use super::args::Target;
 use super::client::Client;
 use crate::backup::{BackupError, compact, restore};
 use crate::engine::{Verified, verify_stopped};
 use crate::serve;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum StoreVerb {
+    /// Write a point-in-time backup of the store to a file while the node keeps running
+    ///
+    /// The file carries checksums and a version. Restore it with `store restore`.
+    Backup {
+        #[command(flatten)]
+        target: Target,
+        /// File to write; it must not exist
+        #[arg(long)]
+        file: PathBuf,
+    },
+    #[command(flatten)]
+    Stopped(StoppedVerb),
+}
+
+impl StoreVerb {
+    pub(crate) fn run(self, call: &CallFlags) -> Result<(), Failure> {
+        match self {
+            Self::Backup { target, file } => wait(Box::pin(backup(&Client::new(target, call)?, &file))),
+            Self::Stopped(verb) => verb.run(),
+        }
+    }
+}
 
 /// Work on the files of a store that no process uses.
 #[derive(Debug, Subcommand)]

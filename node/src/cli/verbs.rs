@@ -14,15 +14,14 @@ use stockmesh_service::program::{CallFlags, wait};
 use stockmesh_service::{ask, hint, say};
 use stockmesh_types::{Currency, Money};
 
-use super::Failure;
 use super::args::{ClientVerb, ReturnStep};
-use super::client::{Client, tell_reported};
+use super::client::Client;
 use super::lines::{GoodsLine, rate_ppm, wire, wrong};
 use super::listed;
 use super::named::NamedUnits;
 use super::outbound_args::SaleArgs;
 use super::parcel::{lines_of_order, ship_lines};
-use super::show::{levels_json, levels_table, status_json, status_table, tasks_json, tasks_table};
+use super::{Failure, VERBS};
 
 impl ClientVerb {
     pub(crate) fn run(self, call: &CallFlags) -> Result<(), Failure> {
@@ -66,7 +65,7 @@ impl ClientVerb {
                     ..Default::default()
                 };
                 let done = ask!(client.cluster, NodeServiceClient, receive_stock, request)?;
-                client.levels("receipt_id", &done.receipt_id, &done.levels);
+                client.levels("receipt_id", &done.receipt_id, &done.levels)?;
             }
             Self::Sell { target, once, sale, sale_id } => {
                 let client = Client::new(target, call)?;
@@ -82,24 +81,7 @@ impl ClientVerb {
                     sold_time_ms: 0,
                 };
                 let done = ask!(client.cluster, NodeServiceClient, sell_at_counter, request)?;
-                client.sold(&done.sale_id, &done.levels, &paid);
-            }
-            Self::Tasks { target, open, order, pickup, limit } => {
-                let client = Client::new(target, call)?;
-                let tasks = client.all_tasks(open, order, pickup, limit).await?;
-                client.tasks(&tasks);
-            }
-            Self::Pick { target, once, allocation, quantity } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let request = PickItemsRequest { node, request_id, allocation: Some(allocation.into()), quantity };
-                client.tasks(ask!(client.cluster, NodeServiceClient, pick_items, request)?.task.as_slice());
-            }
-            Self::Pack { target, once, allocation, quantity } => {
-                let client = Client::new(target, call)?;
-                let (node, request_id) = (client.node().await?, once.id());
-                let request = PackItemsRequest { node, request_id, allocation: Some(allocation.into()), quantity };
-                client.tasks(ask!(client.cluster, NodeServiceClient, pack_items, request)?.task.as_slice());
+                client.sold(&done.sale_id, &done.levels, &paid)?;
             }
             Self::Ship { target, once, lines, substitute, order, units, carrier, tracking, shipment_id } => {
                 let client = Client::new(target, call)?;
@@ -116,25 +98,7 @@ impl ClientVerb {
                     tracking,
                 };
                 let done = ask!(client.cluster, NodeServiceClient, ship_items, request)?;
-                let json = json!({ "shipment_id": done.shipment_id, "tasks": tasks_json(&done.tasks) });
-                if client.output == OutputFormat::Table {
-                    say!("shipment id {}", done.shipment_id);
-                }
-                print(client.output, &tasks_table(&done.tasks), &json);
-            }
-            Self::Decline { target, once, allocation, quantity, reason } => {
-                let client = Client::new(target, call)?;
-                let request = DeclineAllocationRequest {
-                    node: client.node().await?,
-                    request_id: once.id(),
-                    allocation: Some(allocation.into()),
-                    quantity,
-                    reason: reason.wire(),
-                    hold_for_count: false,
-                };
-                let done = ask!(client.cluster, NodeServiceClient, decline_allocation, request)?;
-                client.tasks(done.task.as_slice());
-                tell_reported(&[done.exception_id]);
+                VERBS.show("shipment", &done, client.output)?;
             }
             Self::Adjust { target, once, item, delta, reason, reference, mut units } => {
                 let client = Client::new(target, call)?;
@@ -152,7 +116,7 @@ impl ClientVerb {
                 };
                 let id = request.request_id.clone();
                 let done = ask!(client.cluster, NodeServiceClient, adjust_stock, request)?;
-                client.corrected("adjustment_id", &id, done.level.as_slice(), &done.exception_id);
+                client.corrected("adjustment_id", &id, done.level.as_slice(), &done.exception_id)?;
             }
             Self::Return { step } => step.execute(call).await?,
             Self::Counter { step } => step.execute(call).await?,
@@ -161,22 +125,6 @@ impl ClientVerb {
             Self::Pickup { step } => step.execute(call).await?,
             Self::Kit { step } => step.execute(call).await?,
             Self::Refund { step } => step.execute(call).await?,
-            Self::Drawer { step } => step.execute(call).await?,
-            Self::Stock { target, item, limit } => {
-                let client = Client::new(target, call)?;
-                let levels = client.all_stock(client.find_name(item).await?, limit).await?;
-                print(client.output, &levels_table(&levels), &json!({ "levels": levels_json(&levels) }));
-            }
-            Self::Status { target } => {
-                let client = Client::new(target, call)?;
-                let status = ask!(
-                    client.cluster,
-                    NodeServiceClient,
-                    get_node_status,
-                    GetNodeStatusRequest { node: client.node().await? }
-                )?;
-                print(client.output, &status_table(&status), &status_json(&status));
-            }
         }
         Ok(())
     }
@@ -231,24 +179,7 @@ impl ReturnStep {
                         done.exception_id
                     );
                 }
-                client.levels("return_id", &done.return_id, done.level.as_slice());
-            }
-            Self::Inspect { target, once, return_id, quantity, disposition, units } => {
-                let client = Client::new(target, call)?;
-                let request = InspectReturnRequest {
-                    node: client.node().await?,
-                    request_id: once.id(),
-                    return_id: return_id.clone(),
-                    quantity,
-                    disposition: disposition.wire(),
-                    units: units.groups(quantity),
-                    ..Default::default()
-                };
-                client.levels(
-                    "return_id",
-                    &return_id,
-                    ask!(client.cluster, NodeServiceClient, inspect_return, request)?.level.as_slice(),
-                );
+                client.levels("return_id", &done.return_id, done.level.as_slice())?;
             }
         }
         Ok(())

@@ -31,7 +31,8 @@ impl Upgrade {
     /// A network of the release, with items and goods.
     async fn start() -> Self {
         let folder = std::env::var_os("STOCKMESH_RELEASED").map(PathBuf::from);
-        let folder = folder.expect("STOCKMESH_RELEASED names the folder that tests/support/released_programs.sh printed");
+        let folder =
+            folder.expect("STOCKMESH_RELEASED names the folder that tests/support/released_programs.sh printed");
         let released = Programs::In(folder);
         let mut site = Site::new(3, released.clone());
         REPLICAS.iter().for_each(|id| site.spawn(&replica(*id)));

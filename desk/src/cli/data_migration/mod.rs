@@ -19,7 +19,7 @@ use stockmesh_service::output::OutputFormat;
 use stockmesh_service::{Cluster, ask, hint, say, table_import};
 use stockmesh_types::{Currency, LogTime};
 
-use super::client::Failure;
+use super::Failure;
 use crate::data_migration::book;
 use crate::data_migration::rehearse::{self, Rehearsed};
 

@@ -7,7 +7,7 @@ use stockmesh_service::access::{Access, access_of};
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::say;
 
-use super::super::client::Failure;
+use super::super::Failure;
 use crate::data_migration::rehearse::Rehearsed;
 
 fn table(section: &Section) -> Table {

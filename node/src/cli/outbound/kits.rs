@@ -30,16 +30,7 @@ impl KitVerb {
                     scans,
                     recall: false,
                 };
-                client.levels("conversion_id", &id, &assemble(&client, &request).await?.levels);
-            }
-            Self::Disassemble { target, once, kit, kits } => {
-                use kit_service_client::KitServiceClient as Api;
-                let client = Client::new(target, call)?;
-                let (node, request_id, (kit, _)) = (client.node().await?, once.id(), client.find(kit).await?);
-                let kit = wire(&kit);
-                let request = DisassembleKitsRequest { node, request_id, conversion_id: String::new(), kit, kits };
-                let id = request.request_id.clone();
-                client.levels("conversion_id", &id, &ask!(client.cluster, Api, disassemble_kits, request)?.levels);
+                client.levels("conversion_id", &id, &assemble(&client, &request).await?.levels)?;
             }
         }
         Ok(())

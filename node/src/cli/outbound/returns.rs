@@ -68,6 +68,6 @@ pub(super) async fn take_back(back: CounterReturnArgs, call: &CallFlags) -> Resu
         None if pay.is_some() => hint!("nothing is due for these goods"),
         None => {}
     }
-    client.returned((&done.return_ids.join(","), &done.refund_id), &done.levels, (&amount, &fee));
+    client.returned((&done.return_ids.join(","), &done.refund_id), &done.levels, (&amount, &fee))?;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Arguments of verbs about stock, expected receipts, counts and exceptions.
+//! Arguments of verbs about stock, expected receipts and counts.
 //!
 //! Must not know: how a verb is carried out.
 
@@ -126,48 +126,6 @@ pub(crate) enum SiteVerb {
         #[command(flatten)]
         units: UnitArgs,
     },
-    /// Bins of the site
-    Bins {
-        #[command(subcommand)]
-        step: BinStep,
-    },
-    /// List units by lot and bin
-    Holdings {
-        #[command(flatten)]
-        target: Target,
-        /// Only this item
-        #[arg(long, default_value = "")]
-        item: String,
-        /// Only units in this bin
-        #[arg(long, default_value = "")]
-        bin: String,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
-    /// List units with serial numbers
-    Serials {
-        #[command(flatten)]
-        target: Target,
-        /// Item
-        item: String,
-        /// Only this serial number
-        #[arg(long, default_value = "")]
-        serial: String,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
-    /// Propose units to take, first expired first out
-    Propose {
-        #[command(flatten)]
-        target: Target,
-        /// Item, or ITEM+refurbished+owner:NAME+life:CLASS, or a scanned code
-        #[arg(value_parser = item)]
-        item: Named,
-        /// Units
-        quantity: i64,
-    },
     /// Ask the coordinator for units that no order holds, to use them here: at the counter, as substitutes, in kits
     ///
     /// The node retains the units as soon as the coordinator returns them: in a moment, or once a cut link is up again. Example: recall 85123A 5
@@ -186,36 +144,6 @@ pub(crate) enum SiteVerb {
         #[arg(long, default_value = "")]
         reference: String,
     },
-    /// Resolve a scanned code: GTIN, GS1 element string, or any other code
-    ///
-    /// Example: scan '(01)04006381333931(10)L-7(17)270131'
-    Scan {
-        #[command(flatten)]
-        target: Target,
-        /// Code
-        code: String,
-    },
-    /// Take expired lots out of sellable stock; the node also does this automatically
-    ExpireLots {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-    },
-    /// List movements of units, with person, time and reason
-    Movements {
-        #[command(flatten)]
-        target: Target,
-        /// Only this item
-        #[arg(long, default_value = "")]
-        item: String,
-        /// Begin after this entry of the feed
-        #[arg(long, default_value_t = 0)]
-        after: u64,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
-    },
     /// Expected receipts
     Inbound {
         #[command(subcommand)]
@@ -225,11 +153,6 @@ pub(crate) enum SiteVerb {
     Count {
         #[command(subcommand)]
         step: CountStep,
-    },
-    /// Exceptions that wait for a person
-    Exceptions {
-        #[command(subcommand)]
-        step: ExceptionStep,
     },
     /// The node's own feed
     Feed {
@@ -243,45 +166,6 @@ pub(crate) enum SiteVerb {
     /// and Qty are recognised; other columns are passed over and named. Of a table with several sites, in rows or with a column for each, this
     /// site's stock is booked. Try --dry-run first: it lists every row that would be refused, and why.
     ImportStock(Box<super::import::ImportArgs>),
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum BinStep {
-    /// Set up or change a bin
-    Set {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Bin
-        bin: String,
-        /// Zone
-        #[arg(long, default_value = "")]
-        zone: String,
-        /// Open to customers
-        #[arg(long)]
-        accessible: bool,
-        /// Position in the walk order of the site
-        #[arg(long, default_value_t = 0)]
-        walk_order: u32,
-    },
-    /// Remove an empty bin
-    Remove {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Bin
-        bin: String,
-    },
-    /// List bins
-    List {
-        #[command(flatten)]
-        target: Target,
-        /// Only this zone
-        #[arg(long, default_value = "")]
-        zone: String,
-    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -317,35 +201,6 @@ pub(crate) enum InboundStep {
         #[command(flatten)]
         units: UnitArgs,
     },
-    /// Close a receipt for further goods; missing units raise an exception
-    Close {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Expected receipt
-        id: String,
-    },
-    /// Decide about units that are held in receiving
-    ///
-    /// Example: inbound resolve x1-7 --decision refuse --reference RMA-12
-    Resolve {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Exception that holds the units
-        exception: String,
-        /// Decision
-        #[arg(long, value_enum)]
-        decision: DecisionArg,
-        /// Units [default: all that are held]
-        #[arg(long, default_value_t = 0)]
-        quantity: i64,
-        /// Reference, like the supplier's return authorisation
-        #[arg(long, default_value = "")]
-        reference: String,
-    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -367,7 +222,7 @@ pub(crate) enum CountStep {
         /// Zone
         #[arg(long, default_value = "")]
         zone: String,
-        /// All due items (`count due`), by highest class and then longest overdue, in as many counts as needed
+        /// All items that are due, by highest class and then longest overdue, in as many counts as needed
         #[arg(long, conflicts_with_all = ["items", "bins", "zone"])]
         due: bool,
         /// With --due: only this class
@@ -383,8 +238,6 @@ pub(crate) enum CountStep {
         #[arg(long, default_value = "")]
         reference: String,
     },
-    /// Begin a count
-    Start(CountTarget),
     /// Enter the counted units of a line
     ///
     /// Example: count record c1-7 1 23    count record c1-7 2 0
@@ -403,50 +256,6 @@ pub(crate) enum CountStep {
         position: u64,
         #[command(flatten)]
         units: UnitArgs,
-    },
-    /// Declare that every line is counted
-    Finish(CountTarget),
-    /// Decide about a count in review; the reviewer must not be the person who counted
-    Review {
-        #[command(flatten)]
-        count: CountTarget,
-        /// Decision
-        #[arg(long, value_enum)]
-        decision: CountDecisionArg,
-        /// Line to count again [default: all that differ] (may be repeated)
-        #[arg(long = "line")]
-        lines: Vec<u32>,
-        /// Note
-        #[arg(long, default_value = "")]
-        note: String,
-    },
-    /// Give a count up
-    Cancel {
-        #[command(flatten)]
-        count: CountTarget,
-        /// Note
-        #[arg(long, default_value = "")]
-        note: String,
-    },
-    /// List open counts
-    List {
-        #[command(flatten)]
-        target: Target,
-    },
-    /// Show a count with its lines
-    Show {
-        #[command(flatten)]
-        target: Target,
-        /// Count
-        count: String,
-    },
-    /// List items that are due for a count, by class
-    Due {
-        #[command(flatten)]
-        target: Target,
-        /// At most this many
-        #[arg(long, default_value_t = 1_000)]
-        limit: usize,
     },
 }
 
@@ -471,38 +280,6 @@ pub(crate) struct CountTarget {
     pub(crate) once: Once,
     /// Count, like c1-7
     pub(crate) count: String,
-}
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum ExceptionStep {
-    /// List open exceptions
-    List {
-        #[command(flatten)]
-        target: Target,
-        /// Only this code, like OVER_RECEIPT
-        #[arg(long, default_value = "")]
-        code: String,
-    },
-    /// Close one
-    ///
-    /// Examples: exceptions resolve x1-7 --resolution "supplier credited"    exceptions resolve x1-8 --found 2 --resolution "searched twice"
-    Resolve {
-        #[command(flatten)]
-        target: Target,
-        #[command(flatten)]
-        once: Once,
-        /// Exception
-        exception: String,
-        /// Solution, kept with the exception
-        #[arg(long)]
-        resolution: String,
-        /// Serial number that the exception asks for (may be repeated)
-        #[arg(long = "serial", value_name = "NUMBER")]
-        serials: Vec<String>,
-        /// How many of the units reported lost were found again. The others are booked as lost
-        #[arg(long, value_name = "UNITS")]
-        found: Option<i64>,
-    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -561,16 +338,4 @@ values!(MoveArg => feed::MoveReason {
     InternalUse,
     /// Corrects a movement made by mistake
     Correction,
-});
-values!(DecisionArg => feed::ReceiptDecision {
-    /// They stay
-    Accept,
-    /// They go back
-    Refuse,
-});
-values!(CountDecisionArg => api::CountDecision {
-    /// Book the differences
-    Approve,
-    /// Count again
-    Recount,
 });

@@ -1,4 +1,4 @@
-//! Verbs for counts.
+//! `count request` and `count record`, whose items may be scanned codes.
 //!
 //! Must not know: how arguments are read.
 
@@ -15,18 +15,15 @@ use stockmesh_service::{ask, hint};
 use stockmesh_types::Reason;
 
 use super::args::{AbcClass, CountStep, CountTarget};
-use super::{pages, show};
-use crate::cli::Failure;
-use crate::cli::client::Client;
+use crate::cli::client::{Client, pages};
 use crate::cli::lines::wire;
+use crate::cli::{Failure, VERBS};
 
 /// Stock keys that one request for a count may name.
 const KEYS_AT_ONCE: usize = 200;
 
-fn shown(client: &Client, count: Option<&Count>) {
-    if let Some(count) = count {
-        print(client.output, &show::count_table(count), &show::count_json(count));
-    }
+fn show(client: &Client, count: Option<Count>) -> Result<(), Failure> {
+    VERBS.show("count", &count.unwrap_or_default(), client.output)
 }
 
 async fn request_count(client: &Client, request: RequestCountRequest) -> Result<Option<Count>, Failure> {
@@ -41,7 +38,7 @@ async fn request_due(
     max: usize,
 ) -> Result<Vec<Count>, Failure> {
     let list = ListDueCountsRequest { node: request.node.clone(), ..Default::default() };
-    let mut due = pages!(client, CountServiceClient, list_due_counts, list, due, usize::MAX);
+    let mut due = pages!(client, CountServiceClient, list_due_counts, list, due);
     let class_of = |due: &DueCount| match due.abc_class.as_str() {
         "A" => AbcClass::A,
         "B" => AbcClass::B,
@@ -83,17 +80,11 @@ impl CountStep {
                 let (node, request_id) = (client.node().await?, once.id());
                 let request = RequestCountRequest { node, request_id, scope, open, reference };
                 if due {
-                    let asked = request_due(&client, &request, class, max).await?;
-                    let json: Vec<Value> = asked.iter().map(show::count_json).collect();
-                    print(client.output, &show::counts_table(&asked), &json!({ "counts": json }));
+                    let counts = request_due(&client, &request, class, max).await?;
+                    VERBS.show("counts", &ListCountsResponse { counts, ..Default::default() }, client.output)?;
                 } else {
-                    shown(&client, request_count(&client, request).await?.as_ref());
+                    show(&client, request_count(&client, request).await?)?;
                 }
-            }
-            Self::Start(CountTarget { target, once, count: count_id }) => {
-                let client = Client::new(target, call)?;
-                let request = StartCountRequest { node: client.node().await?, request_id: once.id(), count_id };
-                shown(&client, ask!(client.cluster, CountServiceClient, start_count, request)?.count.as_ref());
             }
             Self::Record { count, line, quantity, item, position, mut units } => {
                 let CountTarget { target, once, count: count_id } = count;
@@ -120,44 +111,7 @@ impl CountStep {
                 };
                 let (node, request_id) = (client.node().await?, once.id());
                 let request = RecordCountRequest { node, request_id, count_id, figures: vec![figure] };
-                shown(&client, ask!(client.cluster, CountServiceClient, record_count, request)?.count.as_ref());
-            }
-            Self::Finish(CountTarget { target, once, count: count_id }) => {
-                let client = Client::new(target, call)?;
-                let request = FinishCountRequest { node: client.node().await?, request_id: once.id(), count_id };
-                shown(&client, ask!(client.cluster, CountServiceClient, finish_count, request)?.count.as_ref());
-            }
-            Self::Review { count, decision, lines, note } => {
-                let CountTarget { target, once, count: count_id } = count;
-                let client = Client::new(target, call)?;
-                let (node, request_id, decision) = (client.node().await?, once.id(), decision.wire());
-                let request = ReviewCountRequest { node, request_id, count_id, decision, lines, note };
-                shown(&client, ask!(client.cluster, CountServiceClient, review_count, request)?.count.as_ref());
-            }
-            Self::Cancel { count, note } => {
-                let CountTarget { target, once, count: count_id } = count;
-                let client = Client::new(target, call)?;
-                let request = CancelCountRequest { node: client.node().await?, request_id: once.id(), count_id, note };
-                shown(&client, ask!(client.cluster, CountServiceClient, cancel_count, request)?.count.as_ref());
-            }
-            Self::List { target } => {
-                let client = Client::new(target, call)?;
-                let request = ListCountsRequest { node: client.node().await?, ..Default::default() };
-                let found = pages!(client, CountServiceClient, list_counts, request, counts, usize::MAX);
-                let json: Vec<Value> = found.iter().map(show::count_json).collect();
-                print(client.output, &show::counts_table(&found), &json!({ "counts": json }));
-            }
-            Self::Show { target, count: count_id } => {
-                let client = Client::new(target, call)?;
-                let request = GetCountRequest { node: client.node().await?, count_id };
-                shown(&client, ask!(client.cluster, CountServiceClient, get_count, request)?.count.as_ref());
-            }
-            Self::Due { target, limit } => {
-                let client = Client::new(target, call)?;
-                let request = ListDueCountsRequest { node: client.node().await?, ..Default::default() };
-                let found = pages!(client, CountServiceClient, list_due_counts, request, due, limit);
-                let json: Vec<Value> = found.iter().map(show::due_json).collect();
-                print(client.output, &show::due_table(&found), &json!({ "due": json }));
+                show(&client, ask!(client.cluster, CountServiceClient, record_count, request)?.count)?;
             }
         }
         Ok(())

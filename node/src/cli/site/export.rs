@@ -14,9 +14,8 @@ use stockmesh_service::program::CallFlags;
 
 use super::args::{FeedFormat, FeedStep};
 use super::epcis::Document;
-use super::show;
-use crate::cli::Failure;
 use crate::cli::client::Client;
+use crate::cli::{Failure, VERBS};
 
 /// Entries of one step backwards.
 const STEP_BACK: u64 = 1_000;
@@ -54,7 +53,7 @@ impl FeedStep {
                     }
                     FeedFormat::Movements => {
                         for movement in movements::of_entry(entry.seq, &body) {
-                            print_json(&show::movement_json(&movement).to_string());
+                            print_json(&VERBS.json("Movement", &movement)?.to_string());
                         }
                     }
                 }

@@ -82,7 +82,7 @@ impl ReverseArgs {
             ..Default::default()
         };
         let done = ask!(client.cluster, InboundServiceClient, reverse_receipt, request)?;
-        client.levels("reversal_id", &done.reversal_id, &done.levels);
+        client.levels("reversal_id", &done.reversal_id, &done.levels)?;
         hint!("receipt {receipt} has {} units left", done.left);
         Ok(())
     }
