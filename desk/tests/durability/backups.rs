@@ -42,7 +42,7 @@ async fn a_restored_desk_has_its_customers_but_for_those_who_were_erased() {
     assert!(machine.offline(&["backup", backup]).1.contains("never overwritten"));
     assert!(machine.offline(&["rebuild"]).1.contains("in use"), "a desk that runs is not rebuilt");
 
-    desk.json(&["customer", "merge", "c-11", "c-12"]);
+    desk.json(&["call", "CustomerService/MergeCustomers", "--customer-id", "c-11", "--merged-id", "c-12"]);
     assert_eq!(desk.json(&["customer", "erase", "c-11"])["erased"].as_array().unwrap().len(), 1);
     desk.set_customer("c-14", "Since the backup");
     network.order(20);

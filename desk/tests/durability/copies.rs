@@ -87,7 +87,7 @@ async fn a_copy_takes_over_from_a_lost_desk_with_nobody_erased() {
     wait_for_copy(&copy, now_ms());
     let (code, text) = copy.run(&["take-over"]);
     assert!(code == Some(1) && text.contains("DESK_WORKS"), "{text}");
-    let (code, text) = copy.run(&["customer", "show", "c-10"]);
+    let (code, text) = copy.run(&["call", "CustomerService/GetCustomer", "--customer-id", "c-10"]);
     assert!(code == Some(0) && text.contains("Ann"), "whoever asks the copy is sent to the desk: {text}");
     assert!(second.offline(&["backup", "x.backup"]).1.contains("folder of a copy"));
 

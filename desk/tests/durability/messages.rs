@@ -86,7 +86,7 @@ async fn customers_hear_of_each_thing_once() {
     }
     desk.json(&["customer", "erase", "erased"]);
     // The desk has to have looked once: nothing from before that is told.
-    desk.json(&["messages", "test", "test@customer.example"]);
+    desk.json(&["call", "MessageService/TestMail", "--request.address", "test@customer.example"]);
     tokio::time::sleep(Duration::from_secs(2)).await;
 
     for id in ["ann", "drops", "erased", "later", "nobody"] {
@@ -114,13 +114,21 @@ async fn customers_hear_of_each_thing_once() {
     assert!(server.mails().iter().all(|(to, _)| !to.starts_with("erased")));
 
     // People write a text, and switch a kind off.
-    let file = dir.path().join("refunded.txt");
-    std::fs::write(&file, "Dear {name}, {amuont} comes back.").unwrap();
-    let write = ["messages", "write", "refunded", "--subject", "Money for {order}", file.to_str().unwrap()];
-    let (_, refused) = desk.run(&write);
+    let write = |text| {
+        [
+            "call",
+            "MessageService/SetMessageText",
+            "--kind",
+            "refunded",
+            "--subject",
+            "Money for {order}",
+            "--text",
+            text,
+        ]
+    };
+    let (_, refused) = desk.run(&write("Dear {name}, {amuont} comes back."));
     assert!(refused.contains("UNKNOWN_PLACEHOLDER") && refused.contains("amuont"), "{refused}");
-    std::fs::write(&file, "Dear {name}, {amount} comes back.").unwrap();
-    desk.json(&write);
+    desk.json(&write("Dear {name}, {amount} comes back."));
     desk.json(&["messages", "off", "ordered"]);
     desk.json(&["customer", "set", "mia", "--name", "mia", "--email", "mia@customer.example"]);
     order(&network, "mia");
@@ -208,5 +216,5 @@ async fn exceptions_reach_their_owners_once() {
     tokio::time::sleep(Duration::from_secs(3)).await;
     let all = mails();
     assert!(all.len() == 1 && all[0].contains("Subject: Urgent: Promised stock is missing: No 2.\r\n"), "{all:#?}");
-    assert_eq!(desk.json(&["alert", "list"]).as_array().map(Vec::len), Some(2));
+    assert_eq!(desk.json(&["call", "AlertService/ListAlerts"])["alerts"].as_array().map(Vec::len), Some(2));
 }

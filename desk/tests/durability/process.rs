@@ -169,13 +169,13 @@ impl Desk {
 
     /// A customer's name; `None`: the customer is unknown.
     pub fn name_of(&self, id: &str) -> Option<String> {
-        let (code, text) = self.run(&["customer", "show", id]);
+        let (code, text) = self.run(&["call", "CustomerService/GetCustomer", "--customer-id", id]);
         if code != Some(0) {
             assert!(text.contains("UNKNOWN_CUSTOMER"), "{text}");
             return None;
         }
         let found: serde_json::Value = serde_json::from_str(&text).unwrap();
-        Some(found[0]["name"].as_str().unwrap().to_owned())
+        Some(found["customer"]["details"]["name"].as_str().unwrap().to_owned())
     }
 }
 

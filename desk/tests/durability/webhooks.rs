@@ -145,7 +145,7 @@ async fn a_receiver_gets_everything_in_order_whatever_others_do() {
 
     // One that is removed and added anew at once is another endpoint, and begins where it says.
     let before = good.events.lock().unwrap().len();
-    desk.json(&["webhook", "remove", "good"]);
+    desk.json(&["call", "WebhookService/DeleteWebhook", "--webhook-id", "good"]);
     desk.json(&["webhook", "add", "good", &good.url, "--since", "1000"]);
     waits_for_nothing(&desk, "good").await;
     assert!(good.events.lock().unwrap().len() >= before + events.len());

@@ -163,7 +163,7 @@ pub(super) fn verify(
     if good { ExitCode::SUCCESS } else { ExitCode::from(EXIT_REFUSED) }
 }
 
-/// The JSON of `head list` and `head sign`.
+/// The JSON of `head list`.
 #[derive(Deserialize)]
 struct HeadsFile {
     heads: Vec<HeadRow>,

@@ -101,30 +101,30 @@ fn a_controller_finds_what_they_expect() {
     let order = &orders["receivables"][0];
     assert_eq!((&order["due_date"], &order["overdue_days"]), (&"2026-02-04".into(), &40.into()));
     let of = |customer: &'static str| [customer, "--entity", "uk", "--currency", "GBP"];
-    let check = [&["receivables", "check"], &of("new")[..], &["--amount", "1.00"]].concat();
-    refused(&check, 1, "the limit is 0");
+    let call = |method: &'static str, customer: &'static str, more: &[&'static str]| {
+        [&["call", method, "--customer", customer, "--entity", "uk", "--currency-code", "GBP"], more].concat()
+    };
+    let check = || finance.json(&call("ReceivableService/CheckCredit", "new", &["--amount-minor", "100"]));
+    let has_no_limit = || check()["allowed"] == false && check()["reason"].to_string().contains("the limit is 0");
+    assert!(has_no_limit());
     let terms = ["--payment-days", "14", "--credit-limit", "500", "--reason", "good figures", "--person", "ann"];
     done(&[&["receivables", "terms"], &of("new")[..], &terms[..]].concat());
-    refused(&check, 1, "the limit is 0");
+    assert!(has_no_limit());
     refused(&[&["receivables", "approve"], &of("new")[..], &["--person", "ann"]].concat(), 1, "SAME_PERSON");
     let approve = |limit: &'static str| {
         let seen = ["--payment-days", "14", "--credit-limit", limit, "--person", "bob"];
         [&["receivables", "approve"], &of("new")[..], &seen[..]].concat()
     };
     refused(&approve("50"), 1, "REVISION_CHANGED");
-    done(&[&["receivables", "reject"], &of("new")[..], &["--reason", "too early", "--person", "bob"]].concat());
+    done(&call("ReceivableService/RejectCustomerTerms", "new", &["--reason", "too early", "--person", "bob"]));
     refused(&approve("500"), 1, "NOT_PROPOSED");
     done(&[&["receivables", "terms"], &of("new")[..], &terms[..]].concat());
     done(&[&["receivables", "approve"], &of("new")[..], &["--person", "bob"]].concat());
-    assert!(done(&check).contains("allowed"));
-    done(&[&["receivables", "remind"], &of("acme")[..], &["--level", "3", "--person", "ann"]].concat());
+    assert_eq!(check()["allowed"], true);
+    done(&call("ReceivableService/RecordDunningNotice", "acme", &["--level", "3", "--person", "ann"]));
     let left = finance.json(&["receivables", "ageing", "--as-of", "2026-03-16", "--to-remind"]);
     assert_eq!(left["customers"], Value::Array(Vec::new()));
-    refused(
-        &[&["receivables", "remind"], &of("acme")[..], &["--level", "9", "--person", "ann"]].concat(),
-        1,
-        "level 9",
-    );
+    refused(&call("ReceivableService/RecordDunningNotice", "acme", &["--level", "9", "--person", "ann"]), 1, "level 9");
 
     // January: st-1 has sent nothing, and never will.
     let month = ["--entity", "uk", "--period", "2026-01"];
@@ -143,9 +143,12 @@ fn a_controller_finds_what_they_expect() {
         ["--id", "ACC-1", "--entity", "uk", "--currency", "GBP", "--date", "2026-01-31", "--reason", "st-1 burnt"];
     done(&[&["journals", "prepare"], &journal[..], &lines[..], &["--person", "ann"]].concat());
     done(&[&["close", "soft"], &month[..], &["--still", "bob", "--person", "ann"]].concat());
-    let accrue =
-        [&["close", "accrue"], &month[..], &["--feed", "node/st-1", "--journal", "ACC-1", "--reason", "burnt"]]
-            .concat();
+    let accrue = [
+        &["call", "CloseService/AccrueCutOff"],
+        &month[..],
+        &["--participant", "node/st-1", "--journal-id", "ACC-1", "--reason", "burnt"],
+    ]
+    .concat();
     let by = |person: &'static str| [&accrue[..], &["--person", person]].concat();
     refused(&by("bob"), 1, "NOT_THIS_DOCUMENT");
     done(&["journals", "approve", "ACC-1", "--person", "bob"]);

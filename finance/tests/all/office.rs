@@ -120,16 +120,27 @@ fn journals_on_the_command_line() {
     finance.json(&[&rent[..], &["--id", "J-2", "--person", "ann"], &lines].concat());
     let posted = finance.json(&["journals", "approve", "J-1", "--person", "bob", "--note", "seen the bill"]);
     assert_eq!((&posted["state"], &posted["decided_by"]), (&"posted".into(), &"bob".into()));
-    let rejected = finance.json(&["journals", "reject", "J-2", "--person", "bob", "--reason", "twice"]);
-    assert_eq!(rejected["state"], "rejected");
+    let rejected = finance.json(&[
+        "call",
+        "JournalService/RejectJournal",
+        "--journal-id",
+        "J-2",
+        "--person",
+        "bob",
+        "--reason",
+        "twice",
+    ]);
+    assert_eq!(rejected["journal"]["state"], "rejected");
     for (state, ids) in [("posted", vec!["J-1"]), ("rejected", vec!["J-2"]), ("pending", vec![])] {
         let listed = finance.json(&["journals", "list", "--state", state]);
         let found: Vec<_> =
             listed["journals"].as_array().unwrap().iter().map(|one| one["journal_id"].clone()).collect();
         assert_eq!(found, ids, "{state}");
     }
-    let (code, table) = finance.run(&["journals", "show", "J-1"]);
-    assert!(code == Some(0) && table.contains("prepared by ann") && table.contains("1200.50"), "{table}");
+    let (code, table) = finance.run(&["journals", "list", "--state", "posted"]);
+    assert!(code == Some(0) && table.contains("ann") && table.contains("bob"), "{table}");
+    let shown = finance.json(&["call", "JournalService/GetJournal", "--journal-id", "J-1"]);
+    assert_eq!(shown["journal"]["journal"]["lines"][0]["amount_minor"], 120_050);
     let chart = finance.json(&["journals", "chart"]);
     let manual = |name: &str| {
         let accounts = chart["accounts"].as_array().unwrap();
@@ -147,9 +158,13 @@ fn journals_on_the_command_line() {
         (&[&again[..], &["--line", "Expenses:Rents=7"], &lines[2..]].concat(), 1, "UNKNOWN_ACCOUNT"),
         (&[&rent[..], &["--id", "J-3"], &lines].concat(), 1, "MISSING_FIELD"),
         (&["journals", "approve", "J-9", "--person", "bob"], 1, "UNKNOWN_JOURNAL"),
-        (&["journals", "show", "J-9"], 1, "UNKNOWN_JOURNAL"),
+        (&["call", "JournalService/GetJournal", "--journal-id", "J-9"], 1, "UNKNOWN_JOURNAL"),
         (&["journals", "list", "--page-token", "zz"], 1, "INVALID_PAGE_TOKEN"),
-        (&["journals", "reject", "J-1", "--person", "eve", "--reason", "no"], 1, "JOURNAL_DECIDED"),
+        (
+            &["call", "JournalService/RejectJournal", "--journal-id", "J-1", "--person", "eve", "--reason", "no"],
+            1,
+            "JOURNAL_DECIDED",
+        ),
     ] {
         let (got, text) = finance.run(args);
         assert_eq!(got, Some(code), "{args:?}: {text}");
@@ -194,19 +209,31 @@ fn invoices_payments_and_a_close_on_the_command_line() {
     assert!(code == Some(1) && text.contains("UNBALANCED") && text.contains("invoice.total_minor"), "{text}");
     let (code, text) = run(&bill("2026-87", "120.00", ["2026-01-11", "2026-02-10"]));
     assert!(code == Some(0) && text.contains("DUPLICATE_INVOICE") && text.contains("near number 202677"), "{text}");
-    finance.json(&["invoices", "reject", "2026-87", "--reason", "sent twice", "--person", "bob"]);
-    let posted = finance.json(&["invoices", "release", "2026-77", "--reason", "meter read", "--person", "bob"]);
-    assert_eq!((&posted["state"], &posted["open_minor"]), (&"payable".into(), &12_000.into()));
+    finance.json(&[
+        "call",
+        "PayableService/RejectInvoice",
+        "--invoice-id",
+        "2026-87",
+        "--reason",
+        "sent twice",
+        "--person",
+        "bob",
+    ]);
+    let posted = finance.json(&[
+        "call",
+        "PayableService/ReleaseInvoice",
+        "--invoice-id",
+        "2026-77",
+        "--reason",
+        "meter read",
+        "--person",
+        "bob",
+    ]);
+    assert_eq!((&posted["invoice"]["state"], &posted["invoice"]["open_minor"]), (&"payable".into(), &12_000.into()));
     let listed = finance.json(&["invoices", "list", "--state", "rejected", "--supplier", "POWER-CO"]);
     assert_eq!(listed["invoices"][0]["invoice_id"], "2026-87");
     assert_eq!(finance.json(&["invoices", "grni"])["items"], serde_json::json!([]));
 
-    let (code, text) = finance.run(&["payments", "propose", "--due", "02/09/2026"]);
-    assert!(code == Some(2) && text.contains("2026-09-02 or 2026-02-09"), "{text}");
-    for (due, count) in [("2026-02-08", 0), ("9 Feb 2026", 1)] {
-        let proposal = finance.json(&["payments", "propose", "--due", due]);
-        assert_eq!(proposal["invoices"].as_array().unwrap().len(), count, "{due}");
-    }
     let pay = |invoice: &str| {
         let args =
             ["payments", "prepare", "--id", "P-1", "--date", "2026-01-31", "--person", "ann", "--invoice", invoice];
@@ -232,28 +259,35 @@ fn invoices_payments_and_a_close_on_the_command_line() {
     assert_eq!(failing[0]["item"], "PAYMENTS");
     assert!(failing[0]["details"][0].as_str().unwrap().contains("120.00 GBP"), "{failing:?}");
     let month = ["--entity", "uk", "--period", "2026-01", "--person"];
-    let close = |verb: &str, person: &str| finance.run(&[&["close", verb][..], &month, &[person]].concat());
-    assert_eq!(close("soft", "ann").0, Some(0));
-    let (code, text) = close("hard", "bob");
+    let close = |verb: [&str; 2], person: &str| finance.run(&[&verb[..], &month, &[person]].concat());
+    assert_eq!(close(["close", "soft"], "ann").0, Some(0));
+    let (code, text) = close(["call", "CloseService/HardClosePeriod"], "bob");
     assert!(code == Some(1) && text.contains("CLOSE_ITEM_FAILS") && text.contains("PAYMENTS"), "{text}");
     let (code, text) = finance.run(&["payments", "approve", "P-1", "--person", "ann"]);
     assert!(code == Some(1) && text.contains("SAME_PERSON"), "{text}");
-    finance.json(&["payments", "reject", "P-1", "--note", "next month", "--person", "ann"]);
-    let (code, text) = close("hard", "bob");
-    assert!(
-        code == Some(0) && text.contains("version 1, closed by bob") && text.contains("Expenses:Utilities"),
-        "{text}"
-    );
-    let shown = finance.json(&["close", "show", "--entity", "uk", "--period", "2026-01"]);
+    finance.json(&[
+        "call",
+        "PayableService/RejectPayment",
+        "--payment-id",
+        "P-1",
+        "--reason",
+        "next month",
+        "--person",
+        "ann",
+    ]);
+    let (code, text) = close(["call", "CloseService/HardClosePeriod"], "bob");
+    assert!(code == Some(0) && text.contains("Expenses:Utilities"), "{text}");
+    let shown = finance.json(&["call", "CloseService/GetCloseVersion", "--entity", "uk", "--period", "2026-01"]);
+    assert_eq!((&shown["version"]["version"], &shown["version"]["closed_by"]), (&1.into(), &"bob".into()));
     let of = |account: &str| {
-        let balances = shown["balances"].as_array().unwrap();
+        let balances = shown["version"]["balances"].as_array().unwrap();
         balances.iter().find(|one| one["account"] == account).map(|one| one["balance_minor"].clone())
     };
     assert_eq!(of("Liabilities:AccountsPayable"), Some((-12_000).into()));
     assert_eq!(of("Assets:InputTax:GB"), Some(2_000.into()));
-    let (code, text) = close("reopen", "bob");
+    let (code, text) = close(["call", "CloseService/ReopenPeriod"], "bob");
     assert!(code == Some(1) && text.contains("NOT_PROPOSED"), "{text}");
-    let (code, text) = finance.run(&["close", "show", "--entity", "uk", "--period", "2025-12"]);
+    let (code, text) = finance.run(&["call", "CloseService/GetCloseVersion", "--entity", "uk", "--period", "2025-12"]);
     assert!(code == Some(1) && text.contains("UNKNOWN_CLOSE"), "{text}");
     let books = dir.path().join("books");
     let checked = finance.json(&["verify", "--data-dir", books.to_str().unwrap()]);

@@ -265,9 +265,9 @@ fn check_command_line(finance: &Finance, dir: &Path, entries: u64) {
     assert_eq!(feeds["feeds"].as_array().unwrap().len(), 4);
     let raw = finance.json(&["archive", "read", "--participant", "node/dc-1", "--after", "3", "--limit", "2"]);
     assert_eq!((&raw["entries"][0]["seq"], raw["entries"].as_array().unwrap().len()), (&4.into(), 2));
-    let signed = finance.json(&["head", "sign"]);
-    assert_eq!(signed["heads"][0]["number"], entries);
-    assert_eq!(finance.json(&["status"])["signed_head"], signed["heads"][0]);
+    let signed = finance.json(&["call", "LedgerHeadService/SignHead"]);
+    assert_eq!(signed["head"]["number"], entries);
+    assert_eq!(finance.json(&["status"])["signed_head"], signed["head"]);
     let heads = dir.join("heads.json");
     std::fs::write(&heads, finance.json(&["head", "list"]).to_string()).unwrap();
     for (args, code, word) in [

@@ -72,13 +72,12 @@ fn files_of_providers_and_banks_are_taken_in() {
         &[bank.as_str()],
     ];
     assert_eq!(exceptions(&finance.json(&statement.concat())), [(2, "NOT_MATCHED", -990, "")]);
-    let (code, text) = finance.run(&["bank", "resolve", "B-1", "--line", "2", "--reason", "fee"]);
-    assert!(code == Some(2) && text.contains("--account"), "{text}");
-    let booked = ["bank", "resolve", "B-1", "--line", "2", "--account", "Expenses:BankCharges", "--reason", "fee"];
+    let resolution = r#"{"statement_id": "B-1", "line": 2, "account": "Expenses:BankCharges", "reason": "fee"}"#;
+    let booked = ["call", "SettlementService/ResolveBankLine", "--resolution", resolution];
     let (code, text) = finance.run(&[&booked[..], &["--person", "ann"]].concat());
     assert!(code == Some(1) && text.contains("SAME_PERSON"), "{text}");
     let resolved = finance.json(&[&booked[..], &["--person", "bob"]].concat());
-    assert_eq!(exceptions(&resolved), [(2, "NOT_MATCHED", -990, "bob")]);
+    assert_eq!(exceptions(&resolved["statement"]), [(2, "NOT_MATCHED", -990, "bob")]);
     let resolved = finance.json(&[
         "payouts",
         "resolve",

@@ -55,13 +55,22 @@ fn tills_gift_cards_and_currencies_from_the_command_line() {
         let rates = ["currencies", "rates", "--source", "ECB", "--date", date, "--base", "EUR", "--rate", rate];
         finance.json(&[&rates[..], &["--person", "ann"]].concat());
     }
-    let valued = finance.json(&["currencies", "revalue", "--entity", "uk", "--period", "2026-01", "--person", "ann"]);
+    let valued = finance.json(&[
+        "call",
+        "CurrencyService/RevalueCurrencies",
+        "--revaluation.entity",
+        "uk",
+        "--revaluation.period",
+        "2026-01",
+        "--person",
+        "ann",
+    ]);
     let position = &valued["positions"][0];
     assert_eq!(
         (position["carried_minor"].as_i64(), position["unrealised_minor"].as_i64()),
         (Some(86_000), Some(1_000))
     );
-    assert_eq!(finance.json(&["currencies", "list"])["rates"].as_array().unwrap().len(), 2);
+    assert_eq!(finance.json(&["call", "CurrencyService/ListExchangeRates"])["rates"].as_array().unwrap().len(), 2);
 
     let balances = finance.json(&["trial-balance"]);
     let of = |account: &str| {

@@ -101,7 +101,7 @@ async fn items_come_from_a_file(world: &World, desk: &Desk) {
     }
     // The node knows packs and codes.
     let scanned = eventually("store-1 knows the case's code", || async {
-        let said = desk.try_node("store-1", &["scan", "10614141543219"]).await;
+        let said = desk.try_node("store-1", &["call", "StockService/ResolveScan", "--code", "10614141543219"]).await;
         if said.done { Ok(said.answer) } else { Err(said.complaint) }
     })
     .await;
@@ -136,7 +136,7 @@ async fn a_purchase_order_comes_from_a_file_and_is_received(world: &World, desk:
     assert_eq!(problems, [(2, "UNKNOWN_ITEM"), (3, "INVALID_ROW"), (4, "INVALID_ROW")], "{}", said.answer);
     let good = file(world, "orders.csv", ORDERS);
     assert_eq!(desk.coordinator(&["purchase", "import", &good, "--dry-run"]).await["lines"], 2);
-    let none = desk.try_coordinator(&["purchase", "get", "PO-17"]).await;
+    let none = desk.try_coordinator(&["call", "SupplyService/GetPurchaseOrder", "--purchase-order-id", "PO-17"]).await;
     assert!(none.complaint.contains("UNKNOWN_PURCHASE_ORDER"), "{none:?}");
     assert_eq!(desk.coordinator(&["purchase", "import", &good]).await["created"], 1);
     let again = desk.try_coordinator(&["purchase", "import", &good]).await;
@@ -144,7 +144,10 @@ async fn a_purchase_order_comes_from_a_file_and_is_received(world: &World, desk:
     assert_eq!(desk.coordinator(&["purchase", "import", &good, "--skip-existing"]).await["existing"], 1);
 
     // The order that waits lays claim to it, before and after a change.
-    assert_eq!(desk.coordinator(&["supply", "get", MUG]).await["supplies"][0]["claimed"], 10);
+    assert_eq!(
+        desk.coordinator(&["call", "SupplyService/GetSupply", "--stock-key.item", MUG]).await["supplies"][0]["claimed"],
+        10
+    );
     desk.coordinator(&["purchase", "amend", "PO-17", "--line", "1:MUG-1=30@75.00"]).await;
     desk.coordinator(&["purchase", "notice", "PO-17", "ASN-9", "--expected", "2030-01-14", "--part", "1=30"]).await;
     let told = wait_for_inbound(desk, "store-1", "po/PO-17", |told| told["notices"] == json!(["ASN-9"])).await;
@@ -190,17 +193,22 @@ async fn a_purchase_order_comes_from_a_file_and_is_received(world: &World, desk:
     assert_eq!((&shelf["bin"], &shelf["lot"], &shelf["quantity"]), (&json!("A-01"), &json!("L-7"), &json!(24)));
 
     // Ten mugs will not come: the node says so, and the order ends here and there.
-    let closed = desk.node("store-1", &["inbound", "close", "po/PO-17"]).await;
+    let closed = desk.node("store-1", &["call", "InboundService/CloseInbound", "--inbound-id", "po/PO-17"]).await;
     assert_eq!(rows(&closed["exception_ids"], "").len(), 1, "what is missing is an exception: {closed}");
     let ended = eventually("the purchase order is closed", || async {
-        let order = desk.coordinator(&["purchase", "get", "PO-17"]).await;
+        let order = desk.coordinator(&["call", "SupplyService/GetPurchaseOrder", "--purchase-order-id", "PO-17"]).await
+            ["purchase_order"]
+            .take();
         if order["state"] == json!("closed") { Ok(order) } else { Err(order.to_string()) }
     })
     .await;
     // The two that were refused don't count.
     assert_eq!((&ended["lines"][0]["received"], &ended["lines"][1]["received"]), (&json!(20), &json!(24)));
     assert_eq!(inbound(desk, "store-1", "po/PO-17").await["closed"], json!(true));
-    assert_eq!(desk.coordinator(&["supply", "get", MUG]).await["supplies"], json!([]));
+    assert_eq!(
+        desk.coordinator(&["call", "SupplyService/GetSupply", "--stock-key.item", MUG]).await["supplies"],
+        json!([])
+    );
 
     // The customer gets the ten, once the node has the work for all of them.
     world.work_of("WAITS", 10).await;

@@ -8,21 +8,21 @@ const NODE: &str = "dc-1";
 /// Verbs of the coordinator, and the words that the refusal must have.
 const OF_THE_NETWORK: [(&[&str], &str); 17] = [
     (&["exception", "list", "--role", "chief"], "there is no role"),
-    (&["exception", "list", "--code", "bad-weather"], "not known"),
+    (&["exception", "list", "--code", "bad-weather"], "is none of"),
     (&["exception", "list", "--node", "nowhere"], "UNKNOWN_NODE"),
     (&["cells", "list", "--node", "nowhere"], "UNKNOWN_NODE"),
     (&["cells", "list", "--item", "NOTHING"], "UNKNOWN_ITEM"),
-    (&["capacity", "list", "--node", "nowhere"], "UNKNOWN_NODE"),
+    (&["call", "SupplyService/ListCapacities", "--node", "nowhere"], "UNKNOWN_NODE"),
     (&["purchase", "list", "--node", "nowhere"], "UNKNOWN_NODE"),
-    (&["purchase", "list", "--state", "lost"], "not known"),
+    (&["purchase", "list", "--state", "lost"], "is none of"),
     (&["transfer", "list", "--from", "nowhere"], "UNKNOWN_NODE"),
     (&["transfer", "list", "--to", "nowhere"], "UNKNOWN_NODE"),
-    (&["transfer", "list", "--state", "lost"], "not known"),
-    (&["reservation", "list", "--state", "lost"], "not known"),
-    (&["return-authorisation", "list", "--state", "lost"], "not known"),
+    (&["transfer", "list", "--state", "lost"], "is none of"),
+    (&["call", "ReservationService/ListReservations", "--state", "lost"], "is none of"),
+    (&["return-authorisation", "list", "--state", "lost"], "is none of"),
     (&["return-authorisation", "list", "--order", "NOTHING"], "UNKNOWN_ORDER"),
-    (&["refund", "pending", "--state", "lost"], "not known"),
-    (&["order", "list", "--state", "lost"], "invalid value"),
+    (&["refund", "pending", "--state", "lost"], "is none of"),
+    (&["order", "list", "--state", "lost"], "is none of"),
     (&["rights", "policy", "propose", "nowhere"], "UNKNOWN_NODE"),
 ];
 
@@ -33,7 +33,7 @@ const OF_A_SITE: [(&[&str], &str); 7] = [
     (&["holdings", "--bin", "Z-99"], "UNKNOWN_BIN"),
     (&["serials", "NOTHING"], "UNKNOWN_ITEM"),
     (&["movements", "--item", "NOTHING"], "UNKNOWN_ITEM"),
-    (&["bins", "list", "--zone", "attic"], "UNKNOWN_BIN"),
+    (&["call", "StockService/ListBins", "--zone", "attic"], "UNKNOWN_BIN"),
     (&["exceptions", "list", "--code", "BAD_WEATHER"], "BAD_WEATHER"),
 ];
 

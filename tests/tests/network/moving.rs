@@ -93,10 +93,10 @@ async fn a_shop_moves_in_once_whoever_dies_meanwhile() {
     assert!(rows(&rest, "documents").iter().all(|one| one["state"] != "under way"), "{rest:#}");
 
     // Bills without a purchase order are exceptions until a second person has looked at them.
-    let clerk = ["alert", "open", "--owner", "AP clerk"];
+    let clerk = ["call", "AlertService/ListOpenExceptions", "--owner", "AP clerk"];
     eventually("bills wait for the clerk", || async {
         let open = ana.office(&clerk).await;
-        if rows(&open, "").len() == 2 { Ok(()) } else { Err(open.to_string()) }
+        if rows(&open, "exceptions").len() == 2 { Ok(()) } else { Err(open.to_string()) }
     })
     .await;
     // Each has booked a part, and approves that of the other.

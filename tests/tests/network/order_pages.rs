@@ -119,7 +119,11 @@ async fn a_hold_stops_the_site_that_has_the_order_until_its_last_reason_is_relea
         is_held_for(id, "").await;
     }
     world.settle().await;
-    desk.node("dc-1", &["work", "hold", "W-2", "--reason", "crushed box"]).await;
+    desk.node(
+        "dc-1",
+        &["call", "FulfillmentService/HoldFulfillmentOrder", "--order-id", "W-2", "--reason", "crushed box"],
+    )
+    .await;
     for (order, reason) in [("W-2", "fraud"), ("W-1", "fraud"), ("W-1", "review")] {
         desk.coordinator(&["order", "hold", order, "--reason", reason]).await;
     }
@@ -129,7 +133,7 @@ async fn a_hold_stops_the_site_that_has_the_order_until_its_last_reason_is_relea
 
     // The site ends its own hold, and the office's takes its place.
     is_held_for("W-2", "crushed box").await;
-    desk.node("dc-1", &["work", "resume", "W-2"]).await;
+    desk.node("dc-1", &["call", "FulfillmentService/ResumeFulfillmentOrder", "--order-id", "W-2"]).await;
     is_held_for("W-2", "Office: Suspected fraud").await;
 
     // Notices arrive in order, so W-1 has had its own when W-2 goes on.

@@ -269,7 +269,9 @@ async fn goods_come(world: &World, folders: &Folders, desk: &Desk) {
     let came = (after.on_hand - before.on_hand, after.in_receiving - before.in_receiving);
     assert_eq!(came, (20, 2), "damaged ones are held: {after:?}");
     eventually("the buyer hears that two are missing", || async {
-        let order = desk.coordinator(&["purchase", "get", "PO-17"]).await;
+        let order = desk.coordinator(&["call", "SupplyService/GetPurchaseOrder", "--purchase-order-id", "PO-17"]).await
+            ["purchase_order"]
+            .take();
         if order["state"] == json!("closed") { Ok(()) } else { Err(order.to_string()) }
     })
     .await;

@@ -194,7 +194,7 @@ async fn business_goes_on(shop: &Shop) {
     shop.ask("coordinator-1", "refund request r-2 GIFT 1 1 --amount 7.00").await.unwrap();
     shop.until("desk", "payment show GIFT", |money| money["refunded_minor"] == 700).await;
     shop.until("finance", "trial-balance", |books| balance(books, "GiftCards") == -2500).await;
-    shop.until("desk", "alert open", |open| open.to_string().contains("SCENT")).await;
+    shop.until("desk", "call AlertService/ListOpenExceptions", |open| open.to_string().contains("SCENT")).await;
     shop.until("finance", "status", |status| status["suspense"] == 0).await;
 }
 

@@ -138,7 +138,7 @@ async fn stock_with_carts_incoming_goods_and_minimums_is_the_same_after_a_backfi
     let lines: Value = rows(&incoming, "lines").iter().map(line).collect();
     assert_eq!(lines, json!([["PO-1", "Pottery", "2030-01-14", 6000], ["T-1", "dc-1", "", null]]));
 
-    command_line.coordinator(&["transfer", "cancel", "T-1"]).await;
+    command_line.coordinator(&["call", "TransferService/CancelTransfer", "--transfer-id", "T-1"]).await;
     let without_transfer = json!([[40, 3, 4, 33, 24, null], [3, 0, 0, 3, 0, 6]]);
     wait_for(&world, &manager, &without_transfer).await;
 
