@@ -25,8 +25,8 @@
 //!   the first registered node. The holder's debt to another seller goes through `Assets:Intercompany`.
 //! - **Splits.** The units of a line are numbered. Shipments and returns take the lowest-numbered units, and cancellations the highest. `share` gives
 //!   each of these parts its amount. When no unit is left, the parts add up to the line's amount, exact to the minor unit.
-//! - **Dates.** Entries of an order or a counter sale take effect on its UTC date. All other entries take effect on the business date of the fact's
-//!   writer. The posting date is the writer's business date.
+//! - **Dates.** A till's entries take effect, and are posted, on the day on which it says that they happened. An order's take effect on its UTC date.
+//!   All other dates are the business date of the fact's writer.
 //! - **Cost** is first in, first out per *cell* (node and stock key), or the weighted average for item classes named in the settings. Each cell has
 //!   one currency (see `layers`). With the average, the cost of a unit depends on the facts known when it leaves. Another order of arrival gives the
 //!   same total, but may divide it differently between sold units and stock. Units found at a site that never had a cost take that of
