@@ -1,7 +1,7 @@
 //! Scrubs the replica's folder: deletes or rewrites the files that may hold words which the state no longer has.
 //!
 //! ```text
-//!   due ──> a snapshot ──> followers catch up ──> feeds, log, older snapshots ──> packs, a part at a time ──> the next due time is stored
+//!   due ──> a snapshot ──> followers catch up ──> feeds, log, older snapshots ──> packs, a part at a time ──> next due time
 //! ```
 //!
 //! Each step runs on a thread of its own, and never beside a snapshot or a purge. After a crash the stored time is still due, so the scrub repeats.
@@ -11,6 +11,8 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
+
+use stockmesh_coordinator_core::FeedStanding;
 
 use super::{CATCH_UP_TICKS, Driver, Peers};
 use crate::fault::Fault;
@@ -123,12 +125,9 @@ impl<P: Peers> Driver<P> {
     fn expire_feeds(&self) -> Result<(), Fault> {
         let state = self.machine.state();
         let state = state.read();
-        for standing in state.feed_heads().filter(|standing| reads_again(&standing.feed.destination)) {
-            self.machine.outbox().acknowledge(
-                &standing.feed.destination,
-                standing.acknowledged.seq,
-                state.log_time(),
-            )?;
+        let retained = state.feed_heads().filter(|standing| reads_again(&standing.feed.destination));
+        for FeedStanding { feed, acknowledged, .. } in retained {
+            self.machine.outbox().acknowledge(&feed.destination, acknowledged.seq, state.log_time())?;
         }
         Ok(())
     }
