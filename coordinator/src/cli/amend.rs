@@ -3,12 +3,8 @@
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::coordinator::v1::amendment_service_client::AmendmentServiceClient;
 use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    AcceptDoubleDeliveryRequest, AmendOrderRequest, CancelLine, GetOrderRequest, MoveOrderRequest,
-};
-use stockmesh_service::output::{OutputFormat, print};
+use stockmesh_proto::coordinator::v1::{AmendOrderRequest, CancelLine, GetOrderRequest, MoveOrderRequest};
 use stockmesh_service::request::drawn_for;
-use stockmesh_service::say;
 use stockmesh_tables::typed;
 
 use super::order_file::{LineArg, lines};

@@ -6,23 +6,18 @@ use std::sync::{Mutex, PoisonError};
 
 use serde_json::{Value, json};
 use stockmesh_proto::common::v1 as wire;
-use stockmesh_proto::convert;
-use stockmesh_proto::coordinator::v1::availability_stream_service_client::AvailabilityStreamServiceClient;
 use stockmesh_proto::coordinator::v1::order_outcome::Outcome;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    BatchGetAvailabilityRequest, OrderOutcome, PlaceOrderRequest, PlaceOrdersRequest, QuoteOrderRequest,
-    WatchAvailabilityRequest, WatchAvailabilityResponse,
-};
+use stockmesh_proto::coordinator::v1::{OrderOutcome, PlaceOrderRequest, PlaceOrdersRequest};
 use stockmesh_service::files::{self, FileError};
-use stockmesh_service::output::{OutputFormat, Table, print, print_json};
+use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::status::{explain, is_retryable};
-use stockmesh_service::{hint, say, text};
+use stockmesh_service::{hint, say};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::order_file::{read_all, read_one};
-use super::{Asking, CliError, call, json as told};
+use super::{Asking, CliError};
 
 /// Most orders in flight: sent and not yet answered.
 const WINDOW: usize = 2_048;

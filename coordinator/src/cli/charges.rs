@@ -1,12 +1,10 @@
 //! Order charges other than goods: in options (`delivery=3.99`) and in files.
 
 use serde::Deserialize;
-use serde_json::{Value, json};
 use stockmesh_proto::common::v1 as wire;
-use stockmesh_proto::coordinator::v1::OrderStatus;
-use stockmesh_proto::{convert, prices};
-use stockmesh_tables::{typed, whole};
-use stockmesh_types::{Charge, Currency};
+use stockmesh_proto::prices;
+use stockmesh_tables::typed;
+use stockmesh_types::Currency;
 
 use super::CliError;
 use super::order_file::{TaxFile, minor_of, taxes_of};

@@ -1,11 +1,8 @@
 //! JSON and words of the messages that code builds on. The forms of all others are in `views.toml`.
 
 use serde_json::{Value, json};
-use stockmesh_proto::common::v1::{AllocationId, Grade, ItemAttributes, NodeKind, OrderHold, StockKey};
-use stockmesh_proto::coordinator::v1::{
-    Allocation, Availability, Cell, GetClusterStatusResponse, Item, Node, OrderLineStatus, OrderState, OrderStatus,
-    PlannedShipment, SourcingSummary,
-};
+use stockmesh_proto::common::v1::{Grade, ItemAttributes, NodeKind, StockKey};
+use stockmesh_proto::coordinator::v1::GetClusterStatusResponse;
 
 fn word(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_ascii_lowercase().replace('_', "-")

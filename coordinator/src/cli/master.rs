@@ -3,13 +3,11 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
 use stockmesh_proto::common::v1::{NodeKind, Place};
 use stockmesh_proto::coordinator::v1::catalog_service_client::CatalogServiceClient;
-use stockmesh_proto::coordinator::v1::item_service_client::ItemServiceClient;
 use stockmesh_proto::coordinator::v1::network_service_client::NetworkServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    CreateItemsRequest, GetItemRequest, Item, ListItemsRequest, ListNodesRequest, Node, NodeCosts, RangeItemsRequest,
+    CreateItemsRequest, Item, ListItemsRequest, ListNodesRequest, Node, NodeCosts, RangeItemsRequest,
     RegisterNodeRequest,
 };
 use stockmesh_service::hint;

@@ -48,7 +48,7 @@ use stockmesh_service::certs::CertsArgs;
 use stockmesh_service::output::OutputFormat;
 // Every verb of this command line names it so.
 use stockmesh_service::program::Failure as CliError;
-use stockmesh_service::program::{self, CallFlags, Completions, ServeFlags, exit, wait};
+use stockmesh_service::program::{CallFlags, Completions, ServeFlags, exit, wait};
 use stockmesh_service::{Cluster, Dialer};
 use stockmesh_types::PrincipalKind;
 use stockmesh_verbs::{Parsed, Verbs};

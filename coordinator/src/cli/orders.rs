@@ -8,14 +8,12 @@ use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    CancelLine, CancelOrderRequest, GetOrderRequest, GetRefundsRequest, ListOrdersRequest, OrderState, OrderStatus,
-    PlaceOrderRequest, QuoteOrderRequest,
+    CancelLine, GetOrderRequest, GetRefundsRequest, OrderStatus, PlaceOrderRequest, QuoteOrderRequest,
 };
 use stockmesh_service::moment::{FORMS, parse_ms};
+use stockmesh_service::output::OutputFormat;
 use stockmesh_service::output::print_json;
-use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::request::drawn_for;
-use stockmesh_service::say;
 use stockmesh_tables::typed;
 
 use super::charges::{self, ChargeArg};

@@ -1,17 +1,8 @@
 //! `refund request` and `refund cancelled`, which read amounts in the order's currency, and `refund reasons`.
 
-use serde_json::{Value, json};
-use stockmesh_proto::common::v1::ExceptionCode;
-use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    AuthoriseReturnRequest, CancelReturnAuthorisationRequest, GetRefundsRequest, GetReturnAuthorisationRequest,
-    ListExceptionsRequest, ListReturnAuthorisationsRequest, ListReturnReasonsRequest, NetworkException, Refund,
-    ReopenExceptionRequest, RequestRefundRequest, ResolveExceptionRequest, ReturnAuthorisation,
-    ReturnAuthorisationLine, ReturnAuthorisationState,
-};
-use stockmesh_service::hint;
-use stockmesh_service::output::{Table, print};
+use stockmesh_proto::coordinator::v1::{GetRefundsRequest, ListReturnReasonsRequest, RequestRefundRequest};
+use stockmesh_service::output::print;
 
 use super::documents::{RequestId, minor};
 use super::{Asking, CliError, call};

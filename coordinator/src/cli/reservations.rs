@@ -1,16 +1,9 @@
 //! `reservation create`.
 
-use serde_json::{Value, json};
 use stockmesh_proto::common::v1::Place;
 use stockmesh_proto::coordinator::v1::reservation_service_client::ReservationServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    CreateReservationRequest, ExtendReservationRequest, GetReservationRequest, ListReservationsRequest,
-    ReleaseReservationRequest, Reservation, ReservationLine, ReservationState,
-};
-use stockmesh_service::output::{OutputFormat, Table, print};
+use stockmesh_proto::coordinator::v1::{CreateReservationRequest, Reservation, ReservationLine};
 use stockmesh_service::request::drawn_for;
-use stockmesh_service::say;
-use stockmesh_types::LogTime;
 
 use super::documents::{RequestId, line_of};
 use super::order_file::key;

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use stockmesh_proto::coordinator::v1::GiveUpReportRequest;
 use stockmesh_proto::coordinator::v1::group_restore_service_client::GroupRestoreServiceClient;
-use stockmesh_proto::coordinator::v1::{GetRestoreRequest, GetRestoreResponse, GiveUpReportRequest};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::config::load_toml;
 use stockmesh_service::hint;

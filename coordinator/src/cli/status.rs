@@ -3,18 +3,13 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use stockmesh_proto::coordinator::v1::availability_service_client::AvailabilityServiceClient;
 use stockmesh_proto::coordinator::v1::cluster_service_client::ClusterServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    BatchGetAvailabilityRequest, Cell, GetAvailabilityRequest, GetClusterStatusRequest, GetClusterStatusResponse,
-    ListCellsRequest, ReadConsistency, RecallRightsRequest, WatchAvailabilityRequest,
-};
+use stockmesh_proto::coordinator::v1::{GetClusterStatusRequest, GetClusterStatusResponse};
 use stockmesh_service::output::{Table, print};
-use stockmesh_service::request::drawn_for;
 use stockmesh_service::status::{explain, not_leader};
 use tonic::Status;
 
-use super::{Asking, CliError, call, json};
+use super::{Asking, CliError, json};
 
 /// Timeout for one replica's status.
 const ONE_PATIENCE: Duration = Duration::from_secs(3);

@@ -1,16 +1,11 @@
 //! `purchase create`, `purchase import` and `purchase amend`.
 
-use serde_json::{Value, json};
 use stockmesh_proto::coordinator::v1::supply_service_client::SupplyServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    AmendPurchaseOrderRequest, ClosePurchaseOrderRequest, CreatePurchaseOrderRequest, GetPurchaseOrderRequest,
-    GetSupplyRequest, ListCapacitiesRequest, ListPurchaseOrdersRequest, NodeCapacity, PurchaseOrder, PurchaseOrderLine,
-    PurchaseOrderState, RecordShipNoticeRequest,
+    AmendPurchaseOrderRequest, CreatePurchaseOrderRequest, GetPurchaseOrderRequest, PurchaseOrder, PurchaseOrderLine,
 };
-use stockmesh_proto::feed::v1::{NoticePackage, PackageLine, ShipNotice};
-use stockmesh_service::line_amount::{LineAmounts, Per, unit_price};
-use stockmesh_service::output::{Table, print};
-use stockmesh_types::{Currency, Money};
+use stockmesh_service::line_amount::{LineAmounts, Per};
+use stockmesh_types::Currency;
 
 use super::documents::{Line, RequestId, line_of};
 use super::order_file::key;

@@ -1,12 +1,7 @@
 //! `transfer create`.
 
-use serde_json::{Value, json};
 use stockmesh_proto::coordinator::v1::transfer_service_client::TransferServiceClient;
-use stockmesh_proto::coordinator::v1::{
-    CallBackTransferRequest, CancelTransferRequest, ChangeTransferDateRequest, CreateTransferRequest,
-    GetTransferRequest, ListTransfersRequest, ReleaseTransferRequest, Transfer, TransferLine, TransferState,
-};
-use stockmesh_service::output::{Table, print};
+use stockmesh_proto::coordinator::v1::{CreateTransferRequest, Transfer, TransferLine};
 
 use super::documents::{RequestId, line_of};
 use super::order_file::key;

@@ -4,11 +4,9 @@ use std::time::{Duration, Instant};
 
 use desk_base::decisions::texts::summary;
 use serde_json::{Value, json};
-use stockmesh_proto::convert::{money_text, principal_text};
+use stockmesh_proto::convert::principal_text;
 use stockmesh_proto::desk::v1::decision_service_client::DecisionServiceClient;
-use stockmesh_proto::desk::v1::{
-    DecideRequest, Decision, DecisionState, ListDecisionsRequest, ListMattersRequest, MatterKind, SiteMatter,
-};
+use stockmesh_proto::desk::v1::{DecideRequest, Decision, DecisionState, ListDecisionsRequest};
 use stockmesh_proto::feed::v1::site_decision::About;
 use stockmesh_proto::feed::v1::{CheckedCountReview, CountReview, LossDecision, RefundDecision, SiteDecision};
 use stockmesh_service::output::{OutputFormat, Table, print};

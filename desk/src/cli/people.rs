@@ -4,12 +4,9 @@ use std::io::Read;
 
 use serde_json::json;
 use stockmesh_proto::desk::v1::account_service_client::AccountServiceClient;
-use stockmesh_proto::desk::v1::{
-    Account, ChangeAccountRequest, CreateAccountRequest, GiveBadgeRequest, ListAccountsRequest, ListActionsRequest,
-    TakeBadgeRequest,
-};
+use stockmesh_proto::desk::v1::{ChangeAccountRequest, CreateAccountRequest, GiveBadgeRequest, TakeBadgeRequest};
 use stockmesh_service::output::{OutputFormat, Table, print};
-use stockmesh_service::{Cluster, ask, hint, moment};
+use stockmesh_service::{Cluster, ask, hint};
 
 use super::{Failure, VERBS};
 

@@ -4,23 +4,16 @@ use std::path::PathBuf;
 
 use desk_catalog::prices::MAX_CHANGE_BYTES;
 use desk_catalog::prices::file::{self, HELP};
-use serde_json::{Value, json};
-use stockmesh_pricing::Scope;
-use stockmesh_proto::convert::money_text;
 use stockmesh_proto::desk::v1::price_service_client::PriceServiceClient;
-use stockmesh_proto::desk::v1::{
-    ChangePricesRequest, ChangePricesResponse, DecidePriceChangeRequest, GetItemPricesRequest, GetPriceKeyRequest,
-    ListPriceChangesRequest, ListPriceOverridesRequest, ListPricesRequest, ListedPrice, Price, PriceChange,
-    PriceChangeState, PriceStep, QuoteLine, QuotePricesRequest, QuotePricesResponse,
-};
+use stockmesh_proto::desk::v1::{ChangePricesRequest, ChangePricesResponse};
 use stockmesh_service::files::{self, FileError};
-use stockmesh_service::output::{OutputFormat, Table, print};
+use stockmesh_service::output::OutputFormat;
 use stockmesh_service::request::Once;
 use stockmesh_service::table_import::{self, TableFlags};
-use stockmesh_service::{Cluster, moment, say};
+use stockmesh_service::{Cluster, say};
 use stockmesh_sheets::Options;
 use stockmesh_sheets::prices::Defaults;
-use stockmesh_tables::{Faults, typed};
+use stockmesh_tables::Faults;
 use stockmesh_types::Currency;
 use tonic::transport::Channel;
 

@@ -1,7 +1,7 @@
 //! `archive read`: entries of an archived feed, decoded.
 
 use prost::Message as _;
-use serde_json::{Value, json};
+use serde_json::json;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry, FeedPosition, FeedRef};
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServiceClient;

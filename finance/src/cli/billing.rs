@@ -2,19 +2,16 @@
 
 use std::path::PathBuf;
 
-use clap::{Subcommand, ValueEnum};
-use serde_json::{Value, json};
+use clap::Subcommand;
 use stockmesh_proto::bills::{CREDIT_NOTE_MARK, CREDIT_NOTES_AFTER};
-use stockmesh_proto::feed::v1::{CustomerDetails, UntaxedReason};
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::billing_service_client::BillingServiceClient;
-use stockmesh_service::output::{OutputFormat, Table, print, print_document};
+use stockmesh_service::output::{OutputFormat, print_document};
 use stockmesh_service::{Cluster, ask};
 
 use super::VERBS;
-use super::client::{Failure, gather};
-use super::show::{more, note};
-use crate::money::decimal_of;
+use super::client::Failure;
+use super::show::note;
 
 fn document_number(text: &str) -> Result<u64, std::num::ParseIntError> {
     match text.strip_prefix(CREDIT_NOTE_MARK) {

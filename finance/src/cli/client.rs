@@ -5,10 +5,7 @@ use std::io::Write;
 use std::path::Path;
 
 use stockmesh_finance_core::period::Period;
-use stockmesh_proto::feed::v1::FeedRef;
 use stockmesh_proto::finance::v1 as wire;
-use stockmesh_proto::finance::v1::feed_archive_service_client::FeedArchiveServiceClient;
-use stockmesh_proto::finance::v1::ledger_head_service_client::LedgerHeadServiceClient;
 use stockmesh_proto::finance::v1::ledger_service_client::LedgerServiceClient;
 use stockmesh_proto::finance::v1::vat_service_client::VatServiceClient;
 use stockmesh_service::files::{self, FileError};
@@ -19,7 +16,7 @@ pub(super) use stockmesh_service::program::Failure;
 use stockmesh_service::program::wait;
 use stockmesh_service::request;
 use stockmesh_service::{Cluster, ask};
-use stockmesh_types::{Currency, PrincipalKind};
+use stockmesh_types::Currency;
 
 use super::{
     AccountantArgs, Command, Common, Format, archive, backup, billing, currencies, journals, metrics, payables,

@@ -3,18 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use serde_json::{Value, json};
-use stockmesh_proto::feed::v1::{CurrenciesRevalued, CurrencyExchanged, ExchangeRate, ExchangeRatesReceived};
+use serde_json::json;
+use stockmesh_proto::feed::v1::{ExchangeRate, ExchangeRatesReceived};
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::currency_service_client::CurrencyServiceClient;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask, files};
-use stockmesh_tables::{Columns, Row, typed};
-use stockmesh_types::Currency;
+use stockmesh_tables::{Columns, Row};
 
+use super::client::Failure;
 use super::client::Once;
-use super::client::{Failure, gather};
-use crate::money::decimal_of;
 
 const RATES_HELP: &str = "A rate is what one unit of --base is in another currency, as central banks publish it.
 

@@ -3,21 +3,19 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use serde_json::{Value, json};
 use stockmesh_proto::feed::v1::{JournalLine, JournalPrepared};
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::journal_service_client::JournalServiceClient;
-use stockmesh_service::output::{OutputFormat, Table, print};
+use stockmesh_service::output::OutputFormat;
 use stockmesh_service::{Cluster, ask};
 use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::Currency;
 
 use super::VERBS;
+use super::client::Failure;
 use super::client::Once;
-use super::client::{Failure, gather};
 use super::origin::Origin;
 use super::parts;
-use crate::money::decimal_of;
 
 /// Shown in the command's help.
 const FILE_HELP: &str = "COLUMNS of --file, one row for each line:

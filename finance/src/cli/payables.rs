@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use serde_json::{Value, json};
 use stockmesh_proto::common::v1::{Grade, StockKey};
 use stockmesh_proto::feed::v1::{
     LandedCost, LandedCostBasis, LandedReceipt, LandedWeight, SupplierInvoiceLine, SupplierInvoiceReceived,
@@ -18,8 +17,8 @@ use stockmesh_types::money::tax_of;
 use stockmesh_types::{Currency, jurisdiction};
 
 use super::VERBS;
+use super::client::Failure;
 use super::client::Once;
-use super::client::{Failure, gather};
 use super::origin::Origin;
 use super::parts;
 

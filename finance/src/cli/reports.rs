@@ -7,7 +7,7 @@ use stockmesh_proto::finance::v1::report_service_client::ReportServiceClient;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::{Cluster, ask};
 
-use super::client::{Failure, gather};
+use super::client::Failure;
 use crate::money::decimal_of;
 
 /// Reports

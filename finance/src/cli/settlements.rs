@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use stockmesh_imports::{Books, booked_parts};
 use stockmesh_proto::feed::v1::{
-    BankLine, BankLineResolved, BankStatementReceived, PayoutLine, PayoutLineKind, PayoutLineResolved, PayoutReceived,
-    PayoutWithdrawn,
+    BankLine, BankStatementReceived, PayoutLine, PayoutLineKind, PayoutReceived, PayoutWithdrawn,
 };
 use stockmesh_proto::finance::v1 as wire;
 use stockmesh_proto::finance::v1::settlement_service_client::SettlementServiceClient;
@@ -17,8 +16,8 @@ use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::{BusinessDate, Currency};
 
 use super::VERBS;
+use super::client::Failure;
 use super::client::Once;
-use super::client::{Failure, gather};
 use super::origin::Origin;
 use super::parts;
 use super::show::note;

@@ -1,14 +1,10 @@
 //! Lines of output that several verbs share.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
-use serde_json::{Value, json};
-use stockmesh_proto::finance::v1 as wire;
+use serde_json::json;
 use stockmesh_service::output::{OutputFormat, Table, print};
 use stockmesh_service::say;
-
-use crate::money::decimal_of;
 
 pub(super) fn exported(output: OutputFormat, out: &Path, bytes: u64) {
     let file = out.display().to_string();

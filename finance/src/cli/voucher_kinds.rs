@@ -1,14 +1,10 @@
 //! `vouchers kinds`: the kinds of line, with their fields and accounts.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use stockmesh_finance_core::accounts::{BANK, chart_line};
 use stockmesh_finance_core::rules::{Account, Rule};
-use stockmesh_finance_core::vouchers::{Field, People, VOUCHER_KINDS, VoucherKind};
-use stockmesh_proto::feed::v1::{VoucherLine, VoucherTender};
-use stockmesh_proto::finance::v1 as wire;
-use stockmesh_service::output::{OutputFormat, Table, print, print_page};
-
-use crate::money::decimal_of;
+use stockmesh_finance_core::vouchers::{Field, People, VOUCHER_KINDS};
+use stockmesh_service::output::{OutputFormat, Table, print};
 
 fn field_word(field: Field) -> &'static str {
     match field {

@@ -13,8 +13,8 @@ use stockmesh_tables::{Columns, Row, typed};
 use stockmesh_types::{Currency, jurisdiction};
 
 use super::VERBS;
+use super::client::Failure;
 use super::client::Once;
-use super::client::{Failure, gather};
 use super::origin::Origin;
 use super::parts;
 

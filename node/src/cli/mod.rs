@@ -35,7 +35,7 @@ use stockmesh_service::hint;
 use stockmesh_service::logging::{self, LogFormat};
 use stockmesh_service::output::OutputFormat;
 pub(crate) use stockmesh_service::program::Failure;
-use stockmesh_service::program::{self, CallFlags, Completions, Places, Replaced, RunFlags, Settings, exit, wait};
+use stockmesh_service::program::{CallFlags, Completions, Places, Replaced, RunFlags, Settings, exit, wait};
 use stockmesh_service::status::known_reason;
 use stockmesh_types::{Group, NodeId, Principal, PrincipalKind, Reason};
 use stockmesh_verbs::{Parsed, Verbs};

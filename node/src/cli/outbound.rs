@@ -4,14 +4,14 @@
 
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::convert;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::node::v1::*;
-use stockmesh_service::output::{OutputFormat, Table, print};
+use stockmesh_service::output::{Table, print};
 use stockmesh_service::program::CallFlags;
-use stockmesh_service::{ask, hint, moment, say};
+use stockmesh_service::{ask, hint};
 use stockmesh_types::Currency;
 
 use super::client::Client;

@@ -5,11 +5,10 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use stockmesh_proto::node::v1 as api;
 use stockmesh_service::moment::{FORMS, parse_ms};
-use stockmesh_types::{AllocationId, Currency, NodeId};
+use stockmesh_types::{Currency, NodeId};
 
-use super::args::{Once, Target, TenderArg, values};
+use super::args::{Once, Target, TenderArg};
 use super::items::{Named, item};
 use super::lines::{AllocationLine, TypedLine, allocation_line, counted_line, sold_line};
 use super::named::NamedUnits;

@@ -3,12 +3,9 @@
 //! Must not know: how a verb is carried out.
 
 use clap::Subcommand;
-use stockmesh_proto::feed::v1 as feed;
-use stockmesh_service::request::{Approval, Rejection};
 use stockmesh_types::Currency;
 
-use super::args::{DispositionArg, Once, Target, TenderArg, values};
-use super::named::UnitNames;
+use super::args::{Once, Target, TenderArg};
 
 /// Refunds of orders' goods.
 #[derive(Debug, Subcommand)]

@@ -2,16 +2,14 @@
 //!
 //! Must not know: how arguments are read, how a node is reached.
 
-use serde_json::json;
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::*;
 use stockmesh_proto::prices::set_taxes;
 use stockmesh_service::line_amount::{LineAmounts, Per};
-use stockmesh_service::output::{OutputFormat, print};
 use stockmesh_service::program::{CallFlags, wait};
-use stockmesh_service::{ask, hint, say};
+use stockmesh_service::{ask, hint};
 use stockmesh_types::{Currency, Money};
 
 use super::args::{ClientVerb, ReturnStep};

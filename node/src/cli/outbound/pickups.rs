@@ -2,12 +2,10 @@
 //!
 //! Must not know: how arguments are read, how a node is reached.
 
-use serde_json::json;
 use stockmesh_proto::node::v1::pickup_service_client::PickupServiceClient;
 use stockmesh_proto::node::v1::*;
-use stockmesh_service::output::{Table, print};
+use stockmesh_service::ask;
 use stockmesh_service::program::CallFlags;
-use stockmesh_service::{ask, hint, moment};
 
 use crate::cli::Failure;
 use crate::cli::client::{Client, pages};

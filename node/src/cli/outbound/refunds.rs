@@ -1,8 +1,5 @@
 //! Verbs for refunds. A refund is either requested from the coordinator, or paid at the site within the site's limit.
 
-use stockmesh_proto::convert::principal_text;
-use stockmesh_service::request::{Approval, Rejection};
-
 use super::*;
 use crate::cli::refund_args::RefundVerb;
 

@@ -5,7 +5,6 @@
 use clap::{Args, Subcommand, ValueEnum};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
-use stockmesh_proto::node::v1 as api;
 
 use crate::cli::args::{Once, Target, values};
 use crate::cli::items::{Named, item};

@@ -2,12 +2,10 @@
 //!
 //! Must not know: how arguments are read.
 
-use serde_json::{Value, json};
 use stockmesh_proto::common::v1::StockKey;
 use stockmesh_proto::feed::v1::CountScope;
 use stockmesh_proto::node::v1::count_service_client::CountServiceClient;
 use stockmesh_proto::node::v1::*;
-use stockmesh_service::output::print;
 use stockmesh_service::program::CallFlags;
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;

@@ -11,15 +11,12 @@ mod opening;
 mod reverse;
 
 use args::{InboundStep, SiteVerb};
-use serde_json::{Value, json};
 use stockmesh_proto::common::v1 as common;
 use stockmesh_proto::feed::v1 as feed;
-use stockmesh_proto::node::v1::exception_service_client::ExceptionServiceClient;
 use stockmesh_proto::node::v1::inbound_service_client::InboundServiceClient;
 use stockmesh_proto::node::v1::node_service_client::NodeServiceClient;
 use stockmesh_proto::node::v1::stock_service_client::StockServiceClient;
 use stockmesh_proto::node::v1::*;
-use stockmesh_service::output::print;
 use stockmesh_service::program::{CallFlags, wait};
 use stockmesh_service::{ask, hint};
 
