@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use stockmesh_proto::common::v1 as wire;
 use stockmesh_proto::prices;
-use stockmesh_tables::typed;
+use stockmesh_tables::{typed, whole};
 use stockmesh_types::Currency;
 
 use super::CliError;

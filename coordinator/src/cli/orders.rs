@@ -8,7 +8,7 @@ use stockmesh_proto::coordinator::v1::order_service_client::OrderServiceClient;
 use stockmesh_proto::coordinator::v1::order_stream_service_client::OrderStreamServiceClient;
 use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient;
 use stockmesh_proto::coordinator::v1::{
-    CancelLine, GetOrderRequest, GetRefundsRequest, OrderStatus, PlaceOrderRequest, QuoteOrderRequest,
+    CancelLine, GetOrderRequest, GetRefundsRequest, PlaceOrderRequest, QuoteOrderRequest,
 };
 use stockmesh_service::moment::{FORMS, parse_ms};
 use stockmesh_service::output::OutputFormat;

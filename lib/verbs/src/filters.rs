@@ -26,7 +26,8 @@ pub(crate) static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(||
     // Users' texts must neither begin a line nor reach the terminal as commands.
     environment.set_formatter(|out, _, value| {
         let plain = text_of(value).map_err(wrong)?;
-        out.write_str(&if value.is_safe() { plain.as_str().into() } else { text::line(&plain) }).map_err(Error::from)
+        let shown = if value.is_safe() { plain } else { text::line(&plain).into_owned() };
+        out.write_str(&shown).map_err(Error::from)
     });
     add_formats(&mut environment);
     add_readers(&mut environment);

@@ -2,7 +2,7 @@
 //!
 //! Must not know: how these operations work.
 
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};

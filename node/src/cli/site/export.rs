@@ -3,6 +3,7 @@
 //! Facts of picking and packing state only an allocation and its cumulative total. Their goods and earlier totals may stand before the range, so an
 //! EPCIS export reads backwards until it finds the allocation's acceptance.
 
+use prost::Message;
 use stockmesh_node_core::movements;
 use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_proto::node::v1::stock_service_client::StockServiceClient;
