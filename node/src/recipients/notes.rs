@@ -116,7 +116,10 @@ impl File {
         for note in sent {
             let known = answer.notes.iter().find(|known| known.reference == note.reference);
             let Some(known) = known else {
-                transaction.execute("DELETE FROM note WHERE reference = ?1 AND details IS NULL", [&note.reference])?;
+                // Neither side has words.
+                if note.text.is_empty() {
+                    transaction.execute("DELETE FROM note WHERE reference = ?1", [&note.reference])?;
+                }
                 continue;
             };
             let details = self.key.seal(SiteNote { text: known.text.clone(), ..note.clone() }.encode_to_vec())?;

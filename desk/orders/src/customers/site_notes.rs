@@ -8,10 +8,10 @@ use kit::Desk;
 use kit::store::{Connection, StoreError, columns, params, to_json};
 use stockmesh_proto::desk::v1::SiteNote;
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::notes::{AT_ONCE, ERASED, references};
+use stockmesh_service::notes::{AT_ONCE, ERASED, PREFIX, references};
 use stockmesh_types::{DAY_MS, Reason, Reject, mention};
 
-use super::traces;
+use super::{changes, traces};
 
 pub(super) const MIGRATION: &str = "
 -- Hashes of erased people's details, until a site has sent all its notes.
@@ -42,10 +42,15 @@ fn store(connection: &Connection, node: &str, notes: &[SiteNote]) -> Result<(), 
         erased.extend(row.json::<Vec<u64>>("mentions")?);
         Ok(())
     })?;
+    let mut added = 0;
     for SiteNote { reference, subject, text } in notes.iter().filter(|note| !note.text.is_empty()) {
         let text = if mention::is_in(text, &erased) { ERASED } else { text.as_str() };
         let sql = "INSERT INTO remark (reference, order_id, text) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        connection.execute(sql, params![reference, subject, text])?;
+        added += connection.execute_count(sql, params![reference, subject, text])?;
+    }
+    if added > 0 {
+        // A desk that goes back in time then lacks the site's position, so the site sends its notes again.
+        changes::add(connection, PREFIX)?;
     }
     // The words of a decision come back as a note.
     let sql = "SELECT 1 FROM site_decision WHERE node = ?1 AND outcome IS NULL AND until_ms > ?2";
@@ -95,6 +100,7 @@ mod tests {
             kit::notes::words(connection, [note.reference]).unwrap().into_values().collect::<String>()
         };
         assert_eq!([sent(1, "for Erin Smith"), sent(1, "again"), sent(2, "for Ann")], [ERASED, ERASED, "for Ann"]);
+        assert_eq!(changes::changes(connection, "0", 9).unwrap().customers, [PREFIX; 2], "new notes move the position");
         store(connection, "york", &[]).unwrap();
         assert!(!connection.exists("SELECT 1 FROM late_erasure", params![]).unwrap(), "the site has sent all");
     }
