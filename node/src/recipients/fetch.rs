@@ -163,6 +163,7 @@ impl Fetching {
             let Ok(done) = look.await else { return Ok(()) };
             self.recipients.with(move |file| file.set_done(&done, now_ms())).await?;
         }
+        self.recipients.with(|file| file.forget_digests(now_ms() - KEPT_MS)).await?;
         let deleted = self.recipients.with(|file| file.forget(now_ms() - KEPT_MS)).await?;
         if deleted > 0 {
             tracing::info!(node = %self.id, deleted, "names and addresses of orders that were done long ago are deleted");

@@ -14,6 +14,7 @@ use rusqlite::{OptionalExtension as _, params};
 use stockmesh_node_core::command::Command;
 use stockmesh_proto::desk::v1::{FetchRecipientsResponse, SiteNote};
 use stockmesh_proto::feed::v1::RefundDetails;
+use stockmesh_service::clock::now_ms;
 use stockmesh_service::notes::{self, AT_ONCE, ERASED, NoteSource, PREFIX, Words};
 use stockmesh_service::request::new_request_id;
 use stockmesh_types::NodeId;
@@ -27,7 +28,8 @@ CREATE TABLE IF NOT EXISTS note (
     reference TEXT PRIMARY KEY,
     digest BLOB UNIQUE,                   -- of subject and words: a request that is made again must have the same reference
     details BLOB,                         -- stockmesh.desk.v1.SiteNote; null: only the desk has it, as after a restore
-    is_due INTEGER NOT NULL               -- 1: it goes to the desk
+    is_due INTEGER NOT NULL,              -- 1: it goes to the desk
+    replaced_ms INTEGER                   -- when the desk's copy first differed
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX IF NOT EXISTS note_due ON note (reference) WHERE is_due = 1;
 ";
@@ -79,8 +81,8 @@ impl File {
         let details = self.key.seal(note.encode_to_vec())?;
         // Nobody else has the words yet.
         connection.pragma_update(None, "synchronous", "FULL")?;
-        let stored =
-            connection.execute("INSERT INTO note VALUES (?1, ?2, ?3, 1)", params![note.reference, digest, details]);
+        let stored = connection
+            .execute("INSERT INTO note VALUES (?1, ?2, ?3, 1, NULL)", params![note.reference, digest, details]);
         connection.pragma_update(None, "synchronous", "NORMAL")?;
         Ok(stored.map(|_| note.reference)?)
     }
@@ -93,7 +95,7 @@ impl File {
 
     /// Has the next fetch ask for a note.
     fn ask_note(&self, reference: &str) -> Outcome<()> {
-        let sql = "INSERT OR IGNORE INTO note SELECT ?1, NULL, NULL, 1 WHERE (SELECT count(*) FROM note WHERE is_due = 1) < ?2";
+        let sql = "INSERT OR IGNORE INTO note SELECT ?1, NULL, NULL, 1, NULL WHERE (SELECT count(*) FROM note WHERE is_due = 1) < ?2";
         self.connection().execute(sql, params![reference, u32::try_from(AT_ONCE).unwrap_or(u32::MAX)])?;
         Ok(())
     }
@@ -107,6 +109,13 @@ impl File {
         let note =
             |reference: String| Ok(self.note(&reference)?.unwrap_or(SiteNote { reference, ..SiteNote::default() }));
         references.into_iter().map(note).collect()
+    }
+
+    /// Deletes the digests of words that were erased by then. Until then, they keep a repeated request from storing the words again.
+    pub(super) fn forget_digests(&self, erased_by_ms: i64) -> Outcome<()> {
+        let (connection, sql) =
+            (self.connection(), "UPDATE note SET digest = NULL WHERE replaced_ms <= ?1 AND digest NOT NULL");
+        if connection.execute(sql, [erased_by_ms])? > 0 { Ok(side_file::scrub(&connection)?) } else { Ok(()) }
     }
 
     /// Stores the desk's answer to some notes. Call it before the answer's position is stored.
@@ -125,9 +134,8 @@ impl File {
             let details = self.key.seal(SiteNote { text: known.text.clone(), ..note.clone() }.encode_to_vec())?;
             let is_same = known.text == note.text;
             has_replaced |= !is_same;
-            let sql =
-                "UPDATE note SET is_due = 0, details = ?2, digest = CASE WHEN ?3 THEN digest END WHERE reference = ?1";
-            transaction.execute(sql, params![note.reference, details, is_same])?;
+            let sql = "UPDATE note SET is_due = 0, details = ?2, replaced_ms = coalesce(replaced_ms, ?3) WHERE reference = ?1";
+            transaction.execute(sql, params![note.reference, details, (!is_same).then(now_ms)])?;
         }
         for reference in &answer.changed_notes {
             transaction.execute("UPDATE note SET is_due = 1 WHERE reference = ?1", [reference])?;
@@ -213,6 +221,9 @@ mod tests {
         file.take_notes(&[], &FetchRecipientsResponse { start_over: true, ..nothing.clone() }).unwrap();
         answer_with(ERASED);
         assert_eq!(file.note(&reference).unwrap().unwrap().text, ERASED);
+        file.forget_digests(0).unwrap();
+        assert_eq!((keep(), file.due_notes().unwrap()), (reference.clone(), Vec::new()), "a repeat stores no words");
+        file.forget_digests(i64::MAX).unwrap();
         assert_ne!(keep(), reference, "nothing is left by which the words could be guessed");
     }
 }
