@@ -99,8 +99,14 @@ fn events(
     }
     let is_full = found.len() > size;
     found.truncate(size);
+    let waits = connection.read_each(&found, |entry| log::awaits_words(connection, entry, now_ms()))?;
+    let waiting = waits.iter().position(|waits| *waits).map(|at| found.split_off(at)[0].number);
     let events =
         found.iter().map(|entry| log::event(connection, entry, types, channel)).collect::<Result<Vec<_>, _>>()?;
+    if let Some(number) = waiting {
+        let cursor = log::cursor_at(connection, number - 1)?.to_string();
+        return Ok(ListEventsResponse { events, cursor, more: false });
+    }
     // A page with room also covers the examined events of other types.
     let (head, horizon) = (log::head(connection)?, log::horizon(first, subject));
     let cursor = match events.last() {

@@ -13,7 +13,7 @@ use stockmesh_proto::desk::v1::event::Data;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_proto::feed::v1::{EntryBody, OrderPromised};
 use stockmesh_service::clock::now_ms;
-use stockmesh_service::moment;
+use stockmesh_service::{moment, notes};
 use stockmesh_types::FeedId;
 
 use crate::order_facts;
@@ -62,6 +62,9 @@ fn hidden_from(channel: &str) -> i64 {
 
 /// Most events that one read examines.
 pub const EXAMINED: u64 = 20_000;
+
+/// Longest wait of an event for words that its site has yet to send.
+const WORDS_WAIT_MS: u64 = 120_000;
 
 /// The end of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -341,6 +344,18 @@ fn earlier_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> Str
     format!("evt_{}_{epoch}_{seq}", feed.replace('/', "-"))
 }
 
+/// Whether an event waits for its typed words. A site sends them apart from the fact.
+pub fn awaits_words(connection: &Connection, entry: &Entry, now_ms: i64) -> Result<bool, StoreError> {
+    if !entry.kind.starts_with("exception.") || now_ms.abs_diff(entry.heard_ms) >= WORDS_WAIT_MS {
+        return Ok(false);
+    }
+    let sql = "SELECT body FROM fact WHERE id = ?1";
+    let mut body = connection.optional_with(sql, params![entry.fact], |row| row.message::<EntryBody>("body"))?;
+    let Some(text) = body.as_mut().and_then(order_facts::remarks::text_in) else { return Ok(false) };
+    let words = kit::notes::words(connection, notes::references(text))?;
+    Ok(notes::references(text).any(|reference| !words.contains_key(&reference)))
+}
+
 /// The event as sent to a subscriber of these types and this channel.
 pub fn event(connection: &Connection, entry: &Entry, types: &[String], channel: &str) -> Result<Event, StoreError> {
     let cursor = Cursor { heard_ms: entry.heard_ms, number: entry.number }.to_string();
@@ -386,7 +401,9 @@ mod tests {
     use kit::store::{Store, take_entries};
     use stockmesh_proto::common::v1::{Order, OrderHold, OrderLine, StockKey};
     use stockmesh_proto::entry::Head as FeedHead;
-    use stockmesh_proto::feed::v1::{OrderHeld, OrderPlaced, PromisedPart, PromisedUnits, WaitingUnits};
+    use stockmesh_proto::feed::v1::{
+        ExceptionResolved, OrderHeld, OrderPlaced, PromisedPart, PromisedUnits, WaitingUnits,
+    };
 
     use super::*;
 
@@ -411,6 +428,24 @@ mod tests {
             Fact::OrderPromised(promised),
             Fact::OrderHeld(OrderHeld { order_id, hold }),
         ]
+    }
+
+    #[test]
+    fn a_resolution_waits_a_while_for_its_words() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path(), "main", CAPABILITIES).unwrap();
+        let feed = FeedId { participant: "coordinator/1".to_owned(), destination: "desk/main".to_owned(), epoch: 1 };
+        let resolved =
+            ExceptionResolved { exception_id: "1".into(), resolution: "desk-note:0a".into(), ..Default::default() };
+        let body = EntryBody { fact: Some(Fact::ExceptionResolved(resolved)), ..EntryBody::default() };
+        let (connection, mut head) = (store.connection(), FeedHead::START);
+        take_entries(connection, CAPABILITIES, &feed, &[head.append(&feed, &body)]).unwrap();
+        let entry = after(connection, 0, &[], "", None, 1).unwrap().remove(0);
+        let waits = |after_ms: i64| awaits_words(connection, &entry, entry.heard_ms + after_ms).unwrap();
+        assert_eq!([waits(0), waits(120_000)], [true, false]);
+        let sql = "INSERT INTO remark (reference, order_id, text) VALUES ('desk-note:0a', '', 'found')";
+        connection.execute(sql, params![]).unwrap();
+        assert!(!waits(0));
     }
 
     #[test]

@@ -295,6 +295,13 @@ impl Serving {
     fn send(&self, subject: String, number: u64) -> impl Future<Output = (String, Outcome)> + use<> {
         let (sender, to) = (self.sender.clone(), Arc::clone(&self.endpoint));
         async move {
+            let waits = move |connection: &Connection| {
+                let Some(entry) = log::find(connection, number)? else { return Ok(false) };
+                Ok(log::awaits_words(connection, &entry, now_ms())?)
+            };
+            while sender.desk.readers.read(waits).await.unwrap_or(false) {
+                tokio::time::sleep(INTERVAL).await;
+            }
             let read = move |connection: &Connection| {
                 // Its secret may be a new one.
                 let (entry, to) = (log::find(connection, number)?, endpoints::get(connection, &to.id)?);
