@@ -10,6 +10,7 @@ use desk_base::mail::{Draft, Mail, html};
 use kit::Desk;
 use kit::approvals::{Query, list};
 use kit::jobs::{Cause, Pace, Task};
+use kit::notes::Notes;
 use kit::store::{Connection, StoreError};
 use kit::web::locale::Locale;
 use kit::web::service_client::ServiceClient;
@@ -18,6 +19,7 @@ use stockmesh_desk_core::messages::Letter;
 use stockmesh_proto::desk::v1::Alert;
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
+use stockmesh_service::notes::show_in;
 use stockmesh_service::principal::Credentials;
 use stockmesh_types::{Principal, PrincipalKind, Reject, Role, RoleGrant};
 
@@ -114,7 +116,9 @@ async fn tell(desk: &Arc<Desk>, locale: &Locale) -> Result<(), Reject> {
     for kept in alerts {
         let day = today.clone();
         let read = move |connection: &Connection| Ok((due(connection, &kept, &day, minute)?, kept));
-        let (Some((raised, last)), kept) = desk.readers.read(read).await? else { continue };
+        let (Some((mut raised, last)), kept) = desk.readers.read(read).await? else { continue };
+        let texts = raised.iter_mut().map(|one| &mut one.text).collect();
+        show_in(&Notes(desk.readers.clone()), texts).await;
         let approvals = approvals(desk, &kept.alert).await?;
         if !raised.is_empty() || !approvals.is_empty() {
             let url = mail.settings.url.as_ref().map_or("", |url| url.trim_end_matches('/'));

@@ -13,7 +13,10 @@ use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use hyper::{Response, StatusCode};
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, Value};
+use tonic::Status;
 use tonic::service::AxumBody;
+
+use crate::status::{reject_of, to_status};
 
 /// Begins a reference. An id follows.
 pub const PREFIX: &str = "desk-note:";
@@ -116,14 +119,22 @@ fn as_json(words: &str) -> String {
     quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// Replaces the references in a page, in JSON, or in the gRPC answer to `path`. Other answers, and streams, stay as they are.
+/// Replaces the references in a page, in JSON, or in the gRPC answer or refusal to `path`. Other answers, and streams, stay as they are.
 pub async fn show(source: impl NoteSource, path: String, response: Response<AxumBody>) -> Response<AxumBody> {
     let (mut head, body) = response.into_parts();
+    let is_for_people = !BETWEEN_SERVICES.iter().any(|own| path.starts_with(own));
+    if is_for_people
+        && head.headers.get("grpc-message").is_some_and(|message| has_reference(message.as_bytes()))
+        && let Some(mut reject) = Status::from_header_map(&head.headers).as_ref().and_then(reject_of)
+    {
+        show_in(&source, vec![&mut reject.message]).await;
+        head.headers.extend(to_status(&reject).into_http::<()>().into_parts().0.headers);
+    }
     let media_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let is_whole = body.size_hint().exact().is_some();
     let escaped = match media_type.split(';').next().unwrap_or_default() {
         // A refusal has no body, and must end with its headers.
-        "application/grpc" if !body.is_end_stream() && !BETWEEN_SERVICES.iter().any(|own| path.starts_with(own)) => {
+        "application/grpc" if !body.is_end_stream() && is_for_people => {
             let frames = BodyStream::new(body).and_then(move |frame| {
                 let (source, path) = (source.clone(), path.clone());
                 async move {
@@ -153,6 +164,8 @@ pub async fn show(source: impl NoteSource, path: String, response: Response<Axum
 
 #[cfg(test)]
 mod tests {
+    use stockmesh_types::{Reason, Reject};
+
     use super::*;
 
     #[derive(Clone)]
@@ -162,6 +175,13 @@ mod tests {
         async fn words(&self, _: BTreeSet<String>) -> Words {
             [("desk-note:0a".to_owned(), "<\"Al\">".to_owned())].into()
         }
+    }
+
+    #[tokio::test]
+    async fn a_refusal_shows_its_words() {
+        let held = |words: &str| Reject::new(Reason::OnHold, format!("it waits ({words})")).field("allocation");
+        let shown = show(OneNote, "/".to_owned(), to_status(&held("desk-note:0a")).into_http()).await;
+        assert_eq!(reject_of(&Status::from_header_map(shown.headers()).unwrap()), Some(held("<\"Al\">")));
     }
 
     #[tokio::test]

@@ -3,6 +3,7 @@
 //! Must not know: the page that shows a refusal.
 
 pub use stockmesh_proto::till::receipt_number;
+use stockmesh_service::notes::PREFIX;
 use stockmesh_service::text::sentence;
 use stockmesh_types::text::abridged;
 use stockmesh_types::{Currency, Reason, Role};
@@ -217,6 +218,12 @@ pub fn in_trade_words(message: &str) -> String {
     let words: Vec<&str> = message.split(' ').collect();
     let (mut plain, mut at) = (Vec::<String>::new(), 0);
     while at < words.len() {
+        // A reference stands for typed words, which replace it later.
+        if words[at].contains(PREFIX) {
+            plain.push(words[at].to_owned());
+            at += 1;
+            continue;
+        }
         if let Some(end) = left_of(words[at])
             && let Some(last) = plain.last_mut()
         {
@@ -296,6 +303,12 @@ mod tests {
     fn a_refused_person_is_not_offered_the_roles_of_systems() {
         let refused = "user/dana has tax; stockmesh.a.v1.AService/Get takes order-router or point-of-sale or buyer";
         assert_eq!(for_people(refused), "dana has no access to this. It takes the role buyer; dana has tax.");
+    }
+
+    #[test]
+    fn a_reference_to_typed_words_stays() {
+        let text = "late; opened again: desk-note:0194a1b2-c3d4-7e5f-8a6b-7c8d9e0f1a2b";
+        assert_eq!(in_trade_words(text), text);
     }
 
     #[test]
