@@ -133,7 +133,7 @@ class Scene:
                 if file.is_file() and not {"programs", "backups", "ballast"} & {*file.relative_to(root.parent).parts}:
                     contents += parts(str(file.relative_to(root.parent)), file.read_bytes())
         pages = ["/today?whose=all", "/customers", "/orders", "/returns", "/imports", "/bank", "/settings/audit", "/v1/events?page_size=1000"]
-        pages += PAGES_WITH_WORDS
+        pages += [*PAGES_WITH_WORDS, f"/prices/item?item={self.shop.item}"]
         pages += [page.format(order) for order in self.orders for page in ("/orders/{}", "/v1/orders/{}", "/v1/orders/{}/money", "/guests?order={}")]
         contents += [(page, self.owner.request(page)[1].encode()) for page in pages]
         contents = [(name, ON_INVOICE.sub(b"", content) if "finance" in name else content) for name, content in contents]
@@ -316,6 +316,11 @@ class Scene:
         self.owner.press("Erase guest")
         eventually("the erased guest", lambda: self.places(OF_GUEST))
 
+    def change_price(self) -> None:
+        price = {"item": self.shop.item, "currency_code": "GBP", "taxes_inside": True, "steps": [{"from_quantity": 1, "each_minor": 1234}]}
+        self.owner.call("PriceService/ChangePrices", {"reason": "promised to Erin Zabriskie", "prices": [price]})
+        self.owner.wait_for("promised to Erin Zabriskie", f"/prices/item?item={self.shop.item}")
+
     def download(self) -> None:
         file = self.owner.call("CustomerListService/DownloadCustomer", {"customer_id": self.customer})["json"]
         expect(all(words in file for words in (ERIN["phone"], ABOUT_ERIN, "is ill", "till-1.9-0001")), f"the download lacks a part: {file}")
@@ -363,7 +368,7 @@ class Scene:
 STEPS = (
     *(Scene.subscribe, Scene.order_by_api, Scene.return_and_exchange, Scene.order_by_phone, Scene.collect, Scene.buy_at_the_till),
     *(Scene.type_at_the_till, Scene.decide_for_the_site, Scene.reopen_exception, Scene.get_invoice),
-    *(Scene.pay_by_bank, Scene.erase_guest, Scene.download, Scene.erase_customers, Scene.erase_account),
+    *(Scene.pay_by_bank, Scene.erase_guest, Scene.change_price, Scene.download, Scene.erase_customers, Scene.erase_account),
 )
 
 

@@ -127,7 +127,10 @@ impl Capability for OrderFacts {
             EntryBody { carried_seq: 0, ..body }
         };
         let resent = bare(body.clone());
-        let is_same = |taken: EntryBody| bare(taken) == resent;
+        let is_same = |taken: EntryBody| {
+            let taken = bare(taken);
+            taken == resent || remarks::differ_in_words(&taken, &resent)
+        };
         Ok(facts(connection, &order_id)?.into_iter().any(|told| told.participant == participant && is_same(told.body)))
     }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use desk_base::order_facts::{self, remarks};
 use kit::Desk;
 use kit::jobs::{Cause, Next, Pace, Queue, Task};
-use kit::store::{Connection, StoreError, params, scrub_wal};
+use kit::store::{Connection, StoreError, params};
 use kit::web::service_client::{ServiceClient, ask, refusal};
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::coordinator::v1::exception_service_client::ExceptionServiceClient;
@@ -18,8 +18,8 @@ use stockmesh_proto::coordinator::v1::refund_service_client::RefundServiceClient
 use stockmesh_proto::coordinator::v1::{
     EraseNotesRequest, ListExceptionsRequest, ListPendingRefundsRequest, NetworkException, PendingRefundState,
 };
+use stockmesh_proto::feed::v1::ExceptionRaised;
 use stockmesh_proto::feed::v1::entry_body::Fact;
-use stockmesh_proto::feed::v1::{EntryBody, ExceptionRaised};
 use stockmesh_service::Caller;
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::principal::Credentials;
@@ -79,9 +79,6 @@ async fn erase_all(desk: &Arc<Desk>, mentions: Arc<BTreeSet<u64>>) -> Result<(),
             mention::is_in(&one.resolution, &mentions) || mention::is_in(reopened, &mentions)
         };
         let mut numbers: BTreeSet<u64> = exceptions.iter().filter(names_them).map(|one| one.exception_number).collect();
-        if !numbers.is_empty() {
-            erase_in_facts(desk, Arc::clone(&mentions)).await?;
-        }
         let read = move |connection: &Connection| Ok(due_exceptions(connection, &exceptions)?);
         numbers.extend(desk.readers.read(read).await?);
         erase(desk, Vec::from_iter(numbers), Vec::new()).await?;
@@ -107,27 +104,6 @@ async fn erase_all(desk: &Arc<Desk>, mentions: Arc<BTreeSet<u64>>) -> Result<(),
         erase(desk, Vec::new(), ids).await?;
     }
     Ok(())
-}
-
-/// Erases the desk's copies of texts that mention somebody. It reads all facts, so it runs only if the coordinator has such a text.
-async fn erase_in_facts(desk: &Desk, mentions: Arc<BTreeSet<u64>>) -> Result<(), Reject> {
-    let read = move |connection: &Connection| {
-        let mut found = Vec::<(i64, EntryBody)>::new();
-        connection.each("SELECT id, body FROM fact", params![], |row| {
-            let mut body: EntryBody = row.message("body")?;
-            if remarks::text_in(&mut body).is_some_and(|text| mention::is_in(text, &mentions)) {
-                found.push((row.get("id")?, body));
-            }
-            Ok(())
-        })?;
-        Ok(found)
-    };
-    let found = desk.readers.read(read).await?;
-    let write = move |connection: &Connection| {
-        scrub_wal();
-        Ok(found.into_iter().try_for_each(|(id, body)| remarks::erase_in(connection, id, body).map(drop))?)
-    };
-    desk.writer.run(write).await
 }
 
 /// Numbers of the exceptions that have words about an erased person's order.

@@ -18,6 +18,7 @@ mod search;
 pub mod site_notes;
 pub(crate) mod tables;
 pub(crate) mod traces;
+mod typed_words;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

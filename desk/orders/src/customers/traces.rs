@@ -1,25 +1,22 @@
 //! Erases the free text about a person, which no salt protects: all of it on their orders, and their details wherever else people type.
 //!
-//! It names the tables of later capabilities, because one place must know them all. A new column of free text belongs in one of its lists.
+//! It names the tables of later capabilities, because one place must know them all.
+//! A new column of free text belongs in its list, or in that of [`typed_words`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use desk_base::contract::CONTRACT;
 use desk_base::order_facts::{self, remarks};
 use kit::config::Config;
 use kit::jobs::{Cause, Next, Queue, Task};
 use kit::keys::Keys;
-use kit::store::{Connection, StoreError, columns, lists, params, scrub_wal, to_json};
+use kit::store::{Connection, StoreError, lists, params, scrub_wal};
 use kit::{Desk, StartError};
-use prost::Message;
-use stockmesh_desk_core::api::decode;
 use stockmesh_desk_core::customers::has_other_name;
 use stockmesh_proto::desk::v1::CustomerDetails;
-use stockmesh_service::notes::{ERASED, texts_of};
 use stockmesh_types::{Backoff, mention};
 
-use super::{changes, coordinator_notes, guests, search, site_notes, tables};
+use super::{changes, coordinator_notes, guests, search, site_notes, tables, typed_words};
 
 /// Statements that erase the texts of one order.
 const OF_ORDER: [&str; 3] = [
@@ -28,24 +25,6 @@ const OF_ORDER: [&str; 3] = [
     // A carrier names who signed.
     "UPDATE parcel_scan SET text = '' WHERE parcel IN (SELECT number FROM parcel WHERE order_id = ?1)",
 ];
-/// Tables and columns of texts that may be about anybody.
-const ANYWHERE: [(&str, &str); 5] = [
-    ("remark", "text"),
-    ("approval", "reason"),
-    ("file_import", "name"),
-    ("sales_import", "name"),
-    ("open_exception", "text"),
-];
-/// The same within messages: table, column, message, and its fields at any depth.
-const IN_MESSAGES: [(&str, &str, &str, &str); 4] = [
-    ("product_import", "body", "stockmesh.office.v1.ProductImport", "name"),
-    ("site_decision", "details", "stockmesh.desk.v1.Decision", "note reference resolution"),
-    ("stock_adjustment", "details", "stockmesh.desk.v1.Decision", "reference"),
-    ("price_override", "details", "stockmesh.desk.v1.ReportedOverride", "reason"),
-];
-/// Actions whose entry in the audit log has a typed reason that may be about a customer.
-const WITH_REASON: &str = "journal.prepared journal.approved journal.rejected payment.approved payment.rejected \
-                           statement.withdrawn month.check_waived month.reopening_requested";
 
 /// Words of address lines that are anybody's, such as "Apartment 2".
 const IN_ANY_ADDRESS: &str = "apartment apt block box building flat floor left level right room suite unit";
@@ -99,53 +78,8 @@ fn address_hash(keys: &Keys, address: &str) -> Vec<u8> {
     keys.word(&address.trim().to_lowercase())
 }
 
-fn tell_sites(connection: &Connection, erased_notes: &[String]) -> Result<(), StoreError> {
+pub(super) fn tell_sites(connection: &Connection, erased_notes: &[String]) -> Result<(), StoreError> {
     erased_notes.iter().try_for_each(|reference| changes::add(connection, reference))
-}
-
-/// Replaces the texts that `is_theirs` picks. It writes nothing if that picks none.
-fn redact(connection: &Connection, mut is_theirs: impl FnMut(&str) -> bool) -> Result<(), StoreError> {
-    for (table, column) in ANYWHERE {
-        let texts: Vec<String> = connection.all(&format!("SELECT DISTINCT {column} FROM {table}"), params![])?;
-        for text in texts.iter().filter(|text| is_theirs(text)) {
-            if table == "remark" {
-                let sql = "SELECT reference FROM remark WHERE text = ?1";
-                tell_sites(connection, &connection.all::<String, _>(sql, params![text])?)?;
-            }
-            connection
-                .execute(&format!("UPDATE {table} SET {column} = ?2 WHERE {column} = ?1"), params![text, ERASED])?;
-        }
-    }
-    for (table, column, name, fields) in IN_MESSAGES {
-        let of = CONTRACT.message(name).ok_or_else(|| StoreError::Damaged(format!("there is no message {name}")))?;
-        let mut changed = Vec::new();
-        connection.each(&format!("SELECT {column} FROM {table}"), params![], |row| {
-            let (stored, mut is_changed) = (row.get::<Vec<u8>>(column)?, false);
-            let Some(mut message) = decode(&of, &stored) else { return Ok(()) };
-            for text in texts_of(&mut message, &|name| fields.split(' ').any(|field| field == name)) {
-                if is_theirs(text) {
-                    (*text, is_changed) = (ERASED.to_owned(), true);
-                }
-            }
-            changed.extend(is_changed.then(|| (stored, message.encode_to_vec())));
-            Ok(())
-        })?;
-        for (old, new) in changed {
-            connection.execute(&format!("UPDATE {table} SET {column} = ?2 WHERE {column} = ?1"), params![old, new])?;
-        }
-    }
-    for action in WITH_REASON.split(' ') {
-        let sql = "SELECT number, changes FROM action INDEXED BY action_by_kind WHERE action = ?1";
-        let entries: Vec<(i64, Vec<[String; 3]>)> =
-            connection.all_with(sql, params![action], |row| Ok((row.get("number")?, row.json("changes")?)))?;
-        for (number, mut changes) in entries {
-            if let Some(reason) = changes.iter_mut().find(|change| change[0] == "reason" && is_theirs(&change[2])) {
-                ERASED.clone_into(&mut reason[2]);
-                connection.update("action", &["number"], columns! { number, changes: to_json(&changes)? })?;
-            }
-        }
-    }
-    Ok(())
 }
 
 pub(super) fn task(desk: &Arc<Desk>) -> Task {
@@ -171,25 +105,8 @@ pub(super) fn waiting(connection: &Connection) -> Result<(Vec<String>, Sought), 
 
 /// Does all waiting searches in one pass, because retention and restores bring thousands.
 async fn search_all(desk: Arc<Desk>) -> Result<Next, Cause> {
-    let read = |connection: &Connection| {
-        let ((done, all), mut texts) = (waiting(connection)?, BTreeSet::<String>::new());
-        redact(connection, |text| {
-            if mention::is_in(text, &all.0) {
-                texts.insert(text.to_owned());
-            }
-            false
-        })?;
-        Ok((done, all, texts))
-    };
-    let (done, all, texts): (Vec<String>, Sought, BTreeSet<String>) = desk.readers.read(read).await?;
-    if !texts.is_empty() {
-        let write = move |connection: &Connection| {
-            redact(connection, |text| texts.contains(text))?;
-            scrub_wal();
-            Ok(())
-        };
-        desk.writer.run(write).await?;
-    }
+    let (done, all) = desk.readers.read(|connection| Ok(waiting(connection)?)).await?;
+    typed_words::erase(&desk, Arc::new(all.0.clone())).await?;
     let (shared, hashes) = (Arc::clone(&desk), all.0.clone());
     let has_coordinator = !desk.config.coordinator.is_empty();
     let delete = move || {
