@@ -13,7 +13,7 @@ use prost::Message as _;
 use rusqlite::{OptionalExtension as _, params};
 use stockmesh_node_core::command::Command;
 use stockmesh_proto::desk::v1::{FetchRecipientsResponse, SiteNote};
-use stockmesh_proto::feed::v1::RefundDetails;
+use stockmesh_proto::feed::v1::{CashReason, RefundDetails};
 use stockmesh_service::clock::now_ms;
 use stockmesh_service::notes::{self, AT_ONCE, ERASED, NoteSource, PREFIX, Words};
 use stockmesh_service::request::new_request_id;
@@ -54,7 +54,10 @@ pub(crate) fn words_of<'a>(command: &'a mut Command, node: &NodeId) -> Option<(&
             (&mut it.reason, it.order_id.to_string())
         }
         Command::ResolveException(it) => (&mut it.resolution, format!("{node}/exception/{}", it.exception)),
-        Command::MoveCash(it) => (&mut it.note, String::new()),
+        // The note of other cash is the text of its booking, which finance's exports need.
+        Command::MoveCash(it) if matches!(it.reason, CashReason::Float | CashReason::Safe) => {
+            (&mut it.note, String::new())
+        }
         Command::RejectRefund(it) => (&mut it.note, String::new()),
         Command::ReviewCount(it) => (&mut it.note, String::new()),
         Command::CancelCount(it) => (&mut it.note, String::new()),

@@ -51,6 +51,8 @@ ABOUT_ERIN = "Erin Zabriskie rang from 01632 960871"
 PAGES_WITH_WORDS = ["/stock/movements", "/counts", "/journal", "/journal?export=csv"]
 # Sent straight to the coordinator, whose older files keep it.
 STRAIGHT = "Okafor, Amara rang"
+# The text of a booking, which is plain in the site's feed.
+PETTY_CASH, OF_PETTY_CASH = 'Taxi for "Okafor Amara"', "taxi for .{1,6}okafor"
 
 
 def decrypted(backup: bytes) -> bytes:
@@ -243,13 +245,14 @@ class Scene:
             due = sum(line["paid"] for line in floor.ask("/till/quote", basket)["lines"])
             floor.step({"do": "sell", **basket, "pay.0": due, "kind.0": "card"})
         floor.step({"do": "void", "of": "till-1.9-0002.ABCD", "why": "Ms Zabriskie has no time"})
-        floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": 'Taxi for "Erin Zabriskie"'})
+        floor.step({"do": "cash-move", "name": "till-1", "out": "yes", "reason": "other", "amount": "4.00", "note": PETTY_CASH})
         cash = {"pay.0": 0, "kind.0": "cash", "why": "Ms Zabriskie lost her card"}
         floor.step({"do": "return", "of": "till-1.9-0003.ABCD", "line.1": 1, "reason": "changed-mind", **cash})
         # The site keeps a refused step.
         expect(not floor.send({"do": "void", "of": "none", "why": ABOUT_ERIN}, 1)[0]["ok"], "an unknown sale is voided")
-        self.owner.wait_for('Taxi for "Erin Zabriskie"', "/journal")
-        expect('Taxi for ""Erin Zabriskie""' in self.owner.request("/journal?export=csv")[1], "the export lacks the note")
+        self.owner.wait_for(PETTY_CASH, "/journal")
+        expect(any("books.sqlite" in one for one in self.places(OF_PETTY_CASH)), "finance lacks the purpose of petty cash")
+        expect('Taxi for ""Okafor Amara""' in self.owner.request("/journal?export=csv")[1], "the export lacks the note")
         eventually("the changed price", lambda: "found a stain" not in self.shop.service("desk", "call", "PriceService/ListPriceOverrides", "--json", "{}"))
 
     def decide_for_the_site(self) -> None:
@@ -343,6 +346,7 @@ class Scene:
         eventually("the erased customers", lambda: self.places(everybody))
         older = re.compile(r"(data|restore-log)/coordinator-")
         eventually("the coordinator's own words", lambda: [one for one in self.places(STRAIGHT.lower()) if not older.search(one)])
+        eventually("the cash note", lambda: [one for one in self.places(OF_PETTY_CASH) if not older.search(one) and "york" not in one])
         eventually("the copy of the log of pages", self.pages_only_in_the_copy)
         self.shop.run("backup", str(backup), "--encrypt")
         expect(not (found := self.places(everybody)), f"the new backup has erased customers: {found}")
