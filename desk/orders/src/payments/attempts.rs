@@ -41,13 +41,15 @@ pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) ->
         Receiver::Provider => "payment_id != '' AND verb != 'allow'",
         Receiver::Coordinator => "(payment_id = '' OR verb = 'allow')",
     };
-    // Captures of a payment follow each other: the provider tells their sum. `|| ''` keeps PostgreSQL on the order's index: it takes the index of
-    // waiting commands for empty, and would read all of it for each command.
+    // Captures of a payment follow each other: the provider tells their sum. So do refunds until they have a reference: one in flight would take
+    // a later one for a stranger's. `|| ''` keeps PostgreSQL on the order's index: it takes the index of waiting commands for empty, and would
+    // read all of it for each command.
     let sql = format!(
         "SELECT * FROM payment_command WHERE step = 'waiting' AND next_ms <= ?1 AND {of_receiver} AND NOT EXISTS \
          (SELECT 1 FROM payment_command AS earlier WHERE earlier.order_id = payment_command.order_id \
          AND earlier.payment_id = payment_command.payment_id AND earlier.number < payment_command.number \
-         AND earlier.step || '' = 'waiting' AND earlier.verb = 'capture' AND payment_command.verb = 'capture') \
+         AND earlier.step || '' = 'waiting' AND earlier.verb = payment_command.verb \
+         AND (earlier.verb = 'capture' OR (earlier.verb = 'refund' AND earlier.reference = ''))) \
          ORDER BY next_ms, number LIMIT ?2"
     );
     let due: Vec<Command> = connection.all(&sql, params![now_ms, room])?;
@@ -67,7 +69,7 @@ pub fn begin(connection: &Connection, to: Receiver, room: usize, now_ms: i64) ->
 
 /// The provider's references and the keys of the order's other refunds. A refund may have been made although its answer has not arrived. Refunds
 /// at the provider that were recorded after the command's plan are left out, so that they stop it. A waiting refund may find a lost one of its cause,
-/// so that is listed too.
+/// and a refused one may be repeated under a new key, so their causes are listed too.
 fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<String>, StoreError> {
     if command.verb != Verb::Refund {
         return Ok(Vec::new());
@@ -75,7 +77,8 @@ fn known_refunds(connection: &Connection, command: &Command) -> Result<Vec<Strin
     let all = commands_of(connection, &command.order_id)?.into_iter();
     let others = all.filter(|other| other.verb == Verb::Refund && other.number != command.number);
     let others = others.filter(|other| other.key != AT_PROVIDER || other.number < command.number);
-    let cause = |other: &Command| if other.step == Step::Waiting { other.cause.clone() } else { String::new() };
+    let is_open = |other: &Command| matches!(other.step, Step::Waiting | Step::Refused);
+    let cause = |other: &Command| if is_open(other) { other.cause.clone() } else { String::new() };
     Ok(others.flat_map(|other| [cause(&other), other.reference, other.key]).filter(|known| !known.is_empty()).collect())
 }
 

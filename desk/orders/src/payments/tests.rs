@@ -530,6 +530,22 @@ async fn a_provider_that_is_down_keeps_its_own_commands_only() {
 }
 
 #[test]
+fn a_refund_waits_until_the_provider_has_named_the_one_before() {
+    let shop = Shop::new();
+    let (connection, now_ms) = (shop.connection(), shop.now_ms);
+    let taken = || begin(connection, Receiver::Provider, 16, now_ms).unwrap().len();
+    let (order_id, payment_id, verb, step) = ("o-1", "p-1", Verb::Refund, Step::Waiting);
+    for (cause, count) in [("r-1", 1), ("r-2", 0)] {
+        let new = tables::New { order_id, payment_id, verb, amount_minor: 100, last: false, cause, step, now_ms };
+        tables::add_under(connection, &new, cause).unwrap();
+        assert_eq!(taken(), count);
+    }
+    let pending = Outcome::Pending { reference: "re_1".to_owned(), why: "pending".to_owned() };
+    finish(connection, 1, &Ok(pending), now_ms).unwrap();
+    assert_eq!(taken(), 1);
+}
+
+#[test]
 fn one_command_of_a_payment_is_under_way_at_a_time() {
     let shop = Shop::new();
     shop.pay("p-1", "o-1", Kind::Card, "fine", "simulated", 5_000);

@@ -36,7 +36,7 @@ pub struct Task {
     pub command: Command,
     /// The command's payment; `None`: the command concerns the order, and is not for a provider.
     pub payment: Option<Payment>,
-    /// References and keys of other refunds of the order, and the causes of those that wait.
+    /// References and keys of other refunds of the order, and the causes of those that wait or were refused.
     pub refunds: Vec<String>,
 }
 
