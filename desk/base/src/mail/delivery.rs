@@ -100,6 +100,19 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// Whether the server has surely taken the mail.
+    ///
+    /// # Errors
+    /// `MAIL_NOT_TAKEN`, with the cause.
+    pub fn into_result(self) -> Result<(), Reject> {
+        match self {
+            Self::Taken => Ok(()),
+            Self::Refused(why) | Self::Blocked(why) | Self::Later(why) | Self::Unclear(why) | Self::Silent(why) => {
+                Err(Reject::new(Reason::MailNotTaken, why))
+            }
+        }
+    }
+
     /// The cause, if it may stop other mails too. It counts as an outage until the server answers a mail in another way.
     pub fn outage(&self) -> Option<&str> {
         match self {
@@ -421,21 +434,21 @@ impl Mail {
     /// # Errors
     /// `MAIL_NOT_TAKEN`, with the cause.
     pub async fn send_now(&self, message: &Message) -> Result<(), Reject> {
-        let refused = |why: String| Reject::new(Reason::MailNotTaken, why);
-        let mut session = self.connect().await.map_err(refused)?;
+        self.try_now(message).await.into_result()
+    }
+
+    /// Like [`Self::send_now`], for callers who need to know whether the server may have the mail.
+    pub async fn try_now(&self, message: &Message) -> Outcome {
+        let mut session = match self.connect().await {
+            Ok(session) => session,
+            Err(why) => return Outcome::Silent(why),
+        };
         let outcome = session.send(message).await;
         session.end().await;
-        match outcome {
-            Outcome::Taken => {
-                self.note(None, now_ms());
-                Ok(())
-            }
-            Outcome::Refused(why)
-            | Outcome::Blocked(why)
-            | Outcome::Later(why)
-            | Outcome::Unclear(why)
-            | Outcome::Silent(why) => Err(refused(why)),
+        if outcome == Outcome::Taken {
+            self.note(None, now_ms());
         }
+        outcome
     }
 }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use desk_base::mail::{Attachment, Draft, Mail};
+use desk_base::mail::{Attachment, Draft, Mail, Outcome};
 use desk_orders::customers;
 use desk_orders::orders::shop_sync::marketplace;
 use kit::Desk;
@@ -99,6 +99,23 @@ macro_rules! billing {
 
 fn was_sent(connection: &Connection, key: &str) -> Result<bool, StoreError> {
     connection.exists("SELECT 1 FROM invoice_mail WHERE id = ?1 AND sent_ms > 0", params![key])
+}
+
+/// Notes that a mail may leave. Returns whether no earlier try may have sent it.
+fn begin_try(connection: &Connection, key: &str) -> Result<bool, StoreError> {
+    let sql = "INSERT INTO invoice_mail (id, sent_ms) VALUES (?1, 0) ON CONFLICT (id) DO NOTHING";
+    Ok(connection.execute_count(sql, params![key])? > 0)
+}
+
+/// Forgets the try of a mail that has surely not left, so that a restore still sends it.
+fn end_try(connection: &Connection, key: &str, is_first: bool, outcome: &Outcome) -> Result<(), StoreError> {
+    if *outcome == Outcome::Taken {
+        connection.upsert("invoice_mail", &["id"], columns! { id: key, sent_ms: now_ms() })
+    } else if is_first && !matches!(outcome, Outcome::Unclear(_)) {
+        connection.execute("DELETE FROM invoice_mail WHERE id = ?1", params![key])
+    } else {
+        Ok(())
+    }
 }
 
 /// Holds back the mails that may have gone out before a restore. The whole log tells which ones had begun.
@@ -374,13 +391,12 @@ async fn send(desk: Arc<Desk>, key: String, letter: Letter) -> Result<Next, Caus
     if let Letter::Document { queued_ms, .. } = letter {
         desk.writer.copied(queued_ms + COMMITTED_MS).await;
     }
-    let note = |sent_ms: i64| {
-        let id = key.clone();
-        desk.writer.run(move |connection| Ok(connection.upsert("invoice_mail", &["id"], columns! { id, sent_ms })?))
-    };
-    note(0).await?;
-    mail.send_now(&message).await?;
-    note(now_ms()).await?;
+    let id = key.clone();
+    let is_first = desk.writer.run(move |connection| Ok(begin_try(connection, &id)?)).await?;
+    let outcome = mail.try_now(&message).await;
+    let result = outcome.clone().into_result();
+    desk.writer.run(move |connection| Ok(end_try(connection, &key, is_first, &outcome)?)).await?;
+    result?;
     Ok(Next::Done)
 }
 
@@ -407,7 +423,11 @@ mod tests {
                 let letter = Letter::Document { entity: "A".to_owned(), number, queued_ms: 0 };
                 queue().enqueue(connection, &document_key("A", number), &letter).unwrap();
             }
-            connection.insert("invoice_mail", columns! { id: document_key("A", 1), sent_ms: 0_i64 }).unwrap();
+            let (unclear, failed) = (Outcome::Unclear(String::new()), Outcome::Silent(String::new()));
+            for (number, outcome) in [(1, &unclear), (1, &failed), (2, &failed)] {
+                let key = document_key("A", number);
+                end_try(connection, &key, begin_try(connection, &key).unwrap(), outcome).unwrap();
+            }
             hold_unsure(connection, origin).unwrap();
             assert_eq!(queue().all(connection).unwrap().len(), usize::from(origin == Origin::WholeLog));
             assert!(checks::open(connection, 9).unwrap()[0].text.ends_with(named));

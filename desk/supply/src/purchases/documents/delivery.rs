@@ -55,11 +55,12 @@ async fn run(desk: Arc<Desk>, order_id: String) -> Result<Next, Cause> {
         let Some(dispatch) = dispatches::latest(connection, &order.purchase_order_id)?.filter(is_due) else {
             return Ok(None);
         };
+        let is_first = !dispatch.may_have_gone(connection)?;
         // Before the attempt: after a crash or a broken connection, the next revision must not look like a second order.
         dispatch.keep(connection, Some(&order))?;
-        Ok(Some((dispatch, Route::of(connection, &with, &order)?)))
+        Ok(Some((dispatch, is_first, Route::of(connection, &with, &order)?)))
     };
-    let Some((dispatch, route)) = desk.writer.run(begin).await? else { return Ok(Next::Done) };
+    let Some((dispatch, is_first, route)) = desk.writer.run(begin).await? else { return Ok(Next::Done) };
     // A restored desk that knows the dispatch holds it back.
     desk.writer.copied(now_ms()).await;
     let outcome = match &route {
@@ -76,13 +77,16 @@ async fn run(desk: Arc<Desk>, order_id: String) -> Result<Next, Cause> {
     let finish = move |connection: &Connection| match outcome {
         Ok(()) => dispatch.succeed(connection, &with, &order_id, &route.words()).map(|()| Ok(Next::Done)),
         Err(reject) if reject.reason == Reason::InvalidValue => {
-            if dispatch.failure.is_empty() {
+            if is_first {
                 dispatch.keep(connection, None)?;
             }
             dispatch.fail(connection, &order_id, &reject.message)?;
             Ok(Ok(Next::Done))
         }
         Err(reject) => {
+            if is_first && reject.reason == Reason::MailNotTaken {
+                dispatch.keep(connection, None)?;
+            }
             dispatch.fail(connection, &order_id, &say::retried(&reject.message))?;
             Ok(Err(reject.into()))
         }
@@ -135,6 +139,7 @@ async fn mail(desk: &Desk, document: &Document, dispatch: &Dispatch, address: &s
     match outcome {
         Outcome::Taken => Ok(()),
         Outcome::Refused(why) => Err(lasting(&say::address_refused(address, &why))),
-        Outcome::Blocked(why) | Outcome::Later(why) | Outcome::Unclear(why) | Outcome::Silent(why) => Err(passing(why)),
+        Outcome::Unclear(why) => Err(Reject::new(Reason::OutcomeUnknown, why)),
+        Outcome::Blocked(why) | Outcome::Later(why) | Outcome::Silent(why) => Err(passing(why)),
     }
 }

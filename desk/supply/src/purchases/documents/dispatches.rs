@@ -202,6 +202,11 @@ impl Dispatch {
         Ok(queue().enqueue(connection, order_id, &())?)
     }
 
+    pub fn may_have_gone(&self, connection: &Connection) -> Result<bool, StoreError> {
+        let sql = "SELECT 1 FROM purchase_dispatch WHERE request_id = ?1 AND body IS NOT NULL";
+        connection.exists(sql, params![self.request_id])
+    }
+
     /// Notes whether the supplier may have this version. If so, the next one says that it replaces it.
     pub fn keep(&self, connection: &Connection, order: Option<&Purchase>) -> Result<(), StoreError> {
         let body = order.map(Message::encode_to_vec);
@@ -308,8 +313,7 @@ pub fn hold_unsure(connection: &Connection, origin: Origin) -> Result<(), StoreE
     let mut held = Vec::new();
     for (order_id, ()) in queue().all(connection)? {
         let Some(last) = latest(connection, &order_id)?.filter(|last| last.sent_ms == 0) else { continue };
-        let has_begun = "SELECT 1 FROM purchase_dispatch WHERE request_id = ?1 AND body IS NOT NULL";
-        if origin != Origin::WholeLog || connection.exists(has_begun, params![last.request_id])? {
+        if origin != Origin::WholeLog || last.may_have_gone(connection)? {
             queue().cancel(connection, &order_id)?;
             last.fail(connection, &order_id, say::MAY_HAVE_GONE)?;
             held.push(order_id);
