@@ -69,7 +69,7 @@ pub(super) fn find(folder: &Folder, others: &[&Path], authority: &str) -> anyhow
     Ok(all.filter(|path| is_survivor(path, authority)).collect())
 }
 
-/// The lengths of the numbered files in a service's folder of the log. They only grow, and later ones sort after them.
+/// The lengths of the numbered files in a service's folder of the log. Later ones sort after them.
 fn lengths(root: &Path, part: &str) -> BTreeMap<String, u64> {
     let dir = root.join(RESTORE_LOG).join(part);
     let is_numbered =
@@ -93,7 +93,13 @@ fn further_parts<'a>(best: &Path, survivors: &'a [PathBuf]) -> BTreeMap<String, 
             let is_dropped =
                 part.starts_with(SET_ASIDE) || (part == PAGES && !best.join(RESTORE_LOG).join(PAGES).exists());
             let (other, own) = (lengths(root, &part), lengths(parts.get(&part).copied().unwrap_or(best), &part));
-            if !is_dropped && part != log_copy::PROGRESS && has_more(&other, &own) && !has_more(&own, &other) {
+            // Files only grow, except that an erasure shortens the books' earlier ones.
+            let is_further = if part == BOOKS {
+                other.last_key_value() > own.last_key_value()
+            } else {
+                has_more(&other, &own) && !has_more(&own, &other)
+            };
+            if !is_dropped && part != log_copy::PROGRESS && is_further {
                 parts.insert(part, root);
             }
         }
@@ -222,6 +228,8 @@ mod tests {
         salvage(&folder, &all, "", 9).unwrap();
         assert_eq!(["finance/2", "node-a/1"].map(|name| fs::read_to_string(path(0, name)).unwrap()), ["ab"; 2]);
         assert_eq!(log_since(&all, 9), Log::Copy);
+        write(1, "finance/3", "");
+        assert!(further_parts(&all[0], &all).contains_key(BOOKS), "an erasure has shortened the file before");
 
         // The business was restored elsewhere, and has gone on there.
         write(0, "desk-log/whole", "");
