@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kit::keys::hex;
+use kit::restore_log::{Origin, checks};
 use kit::store::{Arrived, Connection, Row, StoreError, damaged, decode, from_row, params, to_json};
 use prost::Message;
 use ring::digest::{SHA256, digest};
@@ -335,6 +336,17 @@ fn id(connection: &Connection, entry: &Entry, channel: &str) -> Result<Option<St
     Ok(Some(format!("evt_{}_{count}", hex(fingerprint))))
 }
 
+/// Asks for a check if a restore has lost events to which an earlier release may have given other ids.
+pub fn check_ids(connection: &Connection, origin: Origin) -> Result<(), StoreError> {
+    let sql = "SELECT 1 FROM event WHERE number = (SELECT number FROM event_head) AND fingerprint IS NULL";
+    if origin == Origin::WholeLog || !connection.exists(sql, params![])? {
+        return Ok(());
+    }
+    let text = "Events that an earlier release sent after this backup may come again under new ids. If other systems get webhooks or read \
+                events, make sure that they act on none twice";
+    checks::add(connection, "events", text)
+}
+
 /// The id that an earlier release gave the event of a fact.
 fn earlier_id(participant: &str, destination: &str, epoch: u64, seq: u64) -> String {
     let feed = [participant, destination].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("_");
@@ -470,7 +482,10 @@ mod tests {
         }
         assert_eq!(waiting(connection, 1, &[], 10).unwrap(), 2);
         assert_eq!(["web", "trade"].map(|channel| after(connection, 0, &[], channel, None, 10).unwrap().len()), [3, 0]);
+        check_ids(connection, Origin::Backup).unwrap();
         connection.execute("UPDATE event SET fingerprint = NULL", params![]).unwrap();
+        check_ids(connection, Origin::Backup).unwrap();
+        assert_eq!(checks::open(connection, 9).unwrap().len(), 1);
         assert_eq!(told(&[])[2].id, "evt_coordinator-1_desk-main_1_4", "an upgrade changes no id");
     }
 

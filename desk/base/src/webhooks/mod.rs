@@ -20,7 +20,7 @@ mod products;
 mod send;
 mod sign;
 
-use kit::restore_log::{Entry, Replay};
+use kit::restore_log::{Entry, Origin, Replay};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -125,6 +125,10 @@ impl Capability for Webhooks {
 
     fn problems(&self, _: &Desk) -> Vec<Source> {
         vec![Source::deliveries(problems)]
+    }
+
+    fn restored(&self, connection: &Connection, origin: Origin) -> Result<(), StoreError> {
+        log::check_ids(connection, origin)
     }
 
     fn replay(&self, with: &Replay<'_>, entry: &Entry) -> Result<(), kit::store::Stop> {

@@ -45,9 +45,11 @@ fn note(connection: &Connection, order_id: &str, line: u32, day: &str) -> Result
     }
     connection.upsert("backorder_day", &["order_id", "line"], columns! { order_id, line, day })?;
     let Some(previous_date) = before else { return Ok(()) };
-    let cause = format!("{line} {previous_date} {day}");
+    // The same days may slip again, and a restored desk may not know of the first time.
+    let now_ms = now_ms();
+    let cause = format!("{line} {previous_date} {day} {now_ms}");
     let data = BackorderData { order_id: order_id.to_owned(), line, expected_date: day.to_owned(), previous_date };
-    webhooks::tell(connection, order_id, &cause, now_ms(), Data::OrderBackorderChanged(data))
+    webhooks::tell(connection, order_id, &cause, now_ms, Data::OrderBackorderChanged(data))
 }
 
 async fn next_batch(desk: &Desk, after: &mut String) -> Result<Pace, Cause> {
