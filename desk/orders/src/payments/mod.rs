@@ -441,6 +441,10 @@ impl Capability for Payments {
         let text = format!(
             "Compare orders, card payments, refunds and labels since {since} with your shop, your payment provider, your carrier and the drawers. Enter the missing ones"
         );
-        kit::restore_log::checks::add(with.connection, "customers", &text)
+        kit::restore_log::checks::add(with.connection, "customers", &text)?;
+        let text = format!(
+            "Sales at tills since {since} may be lost. Ask each store to compare its last receipts with Recent sales, and to ring up the missing ones again without taking money. Until then, its drawer counts over and its stock short"
+        );
+        kit::restore_log::checks::add(with.connection, "tills", &text)
     }
 }

@@ -16,13 +16,16 @@ use stockmesh_types::{Reason, Reject};
 
 use super::entry::{Entry, Kind};
 use super::layout::{till_name, title};
-use super::{MANAGES, answer, entries, letterhead, report};
+use super::{MANAGES, SELLS, answer, entries, letterhead, report};
+use crate::engine::handhelds::refused_steps;
+use crate::engine::opened_ms;
 use crate::floor::page::{Head, page, refused};
 use crate::floor::people::Person;
 use crate::floor::printers::ReceiptPrinter;
 use crate::floor::steps::Form;
 use crate::floor::{Floor, counter, refunds};
 use crate::paper::roll::{DRAWER_KICK, Row, to_escpos, to_html, to_pdf};
+use crate::writer::View;
 
 /// Age up to which a cash sale opens the drawer.
 const KICK_MS: i64 = 2 * 60_000;
@@ -95,8 +98,23 @@ async fn vouchers(floor: &Floor, person: &Person, entry: &Entry) -> Result<Vec<R
     Ok(rows)
 }
 
+/// Whether a till made an unknown sale before the last recovery. One that arrived only afterwards is a refused step, which a person decides.
+async fn is_lost(floor: &Floor, person: &Person, form: &Form) -> Result<bool, Reject> {
+    let (id, sold_ms) = (form.get("sale").to_owned(), form.get("sold_ms").parse().unwrap_or(i64::MAX));
+    let look = move |view: &View<'_>| {
+        let is_refused = refused_steps(view.archive).into_iter().any(|(_, task)| task.form.contains(id.as_str()));
+        Ok(sold_ms < opened_ms(view.archive) && !is_refused)
+    };
+    floor.look(person, SELLS, look).await
+}
+
 async fn print_receipt(floor: &Floor, person: &Person, drawer: &str, form: &Form) -> Result<Value, Reject> {
-    let found = entries(floor, person, form.get("sale")).await?;
+    let found = entries(floor, person, form.get("sale")).await;
+    let is_unknown = found.as_ref().is_err_and(|reject| reject.reason == Reason::UnknownSale);
+    if is_unknown && is_lost(floor, person, form).await? {
+        return Ok(json!({ "ok": false, "said": person.texts.receipts.sale_lost }));
+    }
+    let found = found?;
     let last = found.last().cloned().unwrap_or_default();
     // A kick that fails is not repeated: by then the cashier has used the key.
     if found.iter().any(Entry::has_cash)

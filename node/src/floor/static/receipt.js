@@ -62,10 +62,11 @@ async function printOut(fields) {
 /**
  * The buttons of a booked sale, return or void. Also opens the drawer, if the node finds that due.
  * @param {string} sale
+ * @param {number} [soldAt] when this device made the sale, by which the node tells one that a restore has lost
  */
-export function receiptActions(sale) {
+export function receiptActions(sale, soldAt) {
   const gift = el('button', { type: 'button', onclick: () => printOut({ sale, gift: 'yes' }) }, t('receipt_gift'));
-  post('/print', { sale, paper: 'no' }).then(({ ok, said, has_goods: hasGoods }) => {
+  post('/print', { sale, paper: 'no', sold_ms: `${soldAt ?? ''}` }).then(({ ok, said, has_goods: hasGoods }) => {
     if (!ok) say('care', said ?? '');
     gift.disabled = ok === true && !hasGoods;
   });

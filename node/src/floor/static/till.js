@@ -129,7 +129,7 @@ function receipt(basket) {
   const sold = `${t('till_sold')} ${amount(total(basket))}`;
   const back = paidOut.map((one) => `${refundName(one)} ${amount(one.minor)}`).join(', ');
   // Creating these buttons opens the cash drawer.
-  if (!isUnsent && actions?.id !== id) actions = { id, element: receiptActions(id) };
+  if (!isUnsent && actions?.id !== id) actions = { id, element: receiptActions(id, basket.at) };
   return {
     head: change ? plate(t('till_change'), amount(change), sold) : refund ? plate(t('till_refund'), amount(refund), `${back}. ${sold}`) : plate(t('till_sold'), amount(total(basket))),
     body: [

@@ -19,6 +19,8 @@ area! {
         pickup_from: "Pickup from {n}", "Abholung ab {n}";
         delivery_by: "Delivery by {n}", "Lieferung bis {n}";
         no_gift_receipt: "Only a sale of goods has a gift receipt", "Nur ein Verkauf von Ware hat einen Geschenkbeleg";
+        sale_lost: "This sale was lost in a restore. Ring it up again, but take no money: the customer has paid.",
+            "Dieser Verkauf ging bei einer Wiederherstellung verloren. Bitte neu erfassen, aber nicht kassieren: Der Kunde hat schon bezahlt.";
         cash_count: "Cash of {till}, counted at {time}", "Bargeld von {till}, gezählt um {time}";
         over_short: "Over/short", "Differenz";
         discount: "Discount", "Rabatt";
