@@ -11,7 +11,7 @@ use stockmesh_proto::feed::v1::{EntryBody, FeedEntry};
 use stockmesh_proto::node::v1::Movement;
 use stockmesh_types::{LogTime, Reason, Reject};
 
-use crate::engine::{BLOCK, decode_entry, moving};
+use crate::engine::{BLOCK, decode_entry, moving, sealed_seq};
 use crate::writer::View;
 
 /// Bytes of entries in one page, about.
@@ -156,18 +156,20 @@ impl Collected<'_> {
 pub enum Back<T> {
     /// The first match.
     Found(T),
-    /// No match yet: go on before this entry.
+    /// No match yet: go on before this position.
     Earlier(u64),
     /// No match, or the entry is no longer kept.
     Nowhere,
 }
 
-/// Searches the feed backwards for a fact, from the entry before `before` back to the time `since`. Each call covers a bounded range.
+/// Searches the feed backwards for a fact, from the position before `before` back to the time `since`. Each call covers a bounded range. Positions
+/// count the entries of the epoch before the last recovery, and then those of this one.
 pub fn back<T>(view: &View<'_>, before: u64, since: LogTime, find: impl Fn(&Fact) -> Option<T>) -> Back<T> {
-    let epoch = view.state.identity().epoch.0;
-    let key = |seq: u64| Key::FeedEntry { epoch, seq }.encode();
-    let end = before.min(view.head.seq.saturating_add(1));
-    let first = end.saturating_sub(STEP_BACK).max(1);
+    let (epoch, sealed) = (view.state.identity().epoch.0, sealed_seq(view.archive));
+    let end = before.min(view.head.seq.saturating_add(sealed + 1));
+    let (epoch, offset) = if end > sealed + 1 { (epoch, sealed) } else { (epoch.saturating_sub(1), 0) };
+    let key = |position: u64| Key::FeedEntry { epoch, seq: position - offset }.encode();
+    let first = end.saturating_sub(STEP_BACK).max(offset + 1);
     let mut entries: Vec<FeedEntry> = Vec::new();
     view.archive.scan(&key(first), &key(end), &mut |_, value| {
         entries.extend(decode_entry(value));

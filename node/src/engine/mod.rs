@@ -33,7 +33,7 @@ pub use open::{OpenError, Opened, RecoveryReason, open};
 pub use migrate::FORMAT;
 pub(crate) use moving::{BLOCK, moving};
 pub use overlay::Overlay;
-pub use recover::{Beginning, RecoveryValue, opened_ms};
+pub use recover::{Beginning, RecoveryValue, opened_ms, sealed_seq};
 use retention::Retention;
 pub use retention::{Consumer, TRIM_STEP};
 pub use verify::{Verification, Verified, verify_stopped};

@@ -52,6 +52,13 @@ pub fn opened_ms(archive: &dyn Archive) -> i64 {
     value.and_then(|value| RecoveryValue::decode(value.as_slice()).ok()).map_or(0, |value| value.opened_time_ms)
 }
 
+/// Last entry of the epoch that the last recovery ended; 0: the node had none.
+#[must_use]
+pub fn sealed_seq(archive: &dyn Archive) -> u64 {
+    let value = archive.get(&Key::Recovery.encode());
+    value.and_then(|value| RecoveryValue::decode(value.as_slice()).ok()).map_or(0, |value| value.sealed_seq)
+}
+
 /// The coordinator's Welcome into a new epoch, with the feed to resume.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Beginning {

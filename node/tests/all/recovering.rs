@@ -5,7 +5,9 @@ use crate::common;
 use common::*;
 use prost::Message;
 use stockmesh_node::engine::{Beginning, Engine, Opened, RecoveryReason, RecoveryValue};
+use stockmesh_node::feed_pages::{Back, back};
 use stockmesh_node::store::{Batch, Mark, Store};
+use stockmesh_node::writer::View;
 use stockmesh_node_core::command::{
     Command, CoordinatorFact, CounterSale, EndRecovery, HoldFulfillmentOrder, RecordSale, Sell, ShipItems, ShipLine,
     Work,
@@ -97,6 +99,19 @@ fn a_store_says_by_itself_how_far_its_recovery_is() {
     engine.replay(2, &[]).unwrap();
     commit(&mut engine, &store);
     assert_eq!(engine.state().meta().audit.map(|audit| audit.begun), Some(false));
+}
+
+#[test]
+fn a_search_of_the_feed_goes_on_in_the_epoch_before_a_recovery() {
+    let (store, mut engine, _) = worked();
+    engine.replay(1, &[]).unwrap();
+    begin(&mut engine);
+    commit(&mut engine, &store);
+    let (archive, now) = (engine.archive(), LogTime(NOON));
+    let view = View { state: engine.state(), now, archive: &archive, engine: &engine, head: engine.head(), recovering: None };
+    let search = |before| back(&view, before, LogTime(0), |fact| (!matches!(fact, Fact::EpochOpened(_))).then_some(()));
+    let Back::Earlier(before) = search(u64::MAX) else { panic!("the search ends with its epoch") };
+    assert!(matches!(search(before), Back::Found(())));
 }
 
 #[test]
