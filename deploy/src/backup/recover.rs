@@ -50,7 +50,7 @@ pub(super) async fn recover(services: &Services, audit: bool) -> anyhow::Result<
                         let ahead = hosted(node, "rules.devices_ahead_seconds").and_then(toml::Value::as_integer);
                         let seconds = ahead.unwrap_or(DEVICES_AHEAD_SECONDS);
                         tell(format!(
-                            "  The sites open in {seconds} seconds, so that a till whose clock is ahead can't book a sale twice."
+                            "  The sites open in at most {seconds} seconds, so that a till whose clock is ahead can't book a sale twice."
                         ));
                     }
                 }

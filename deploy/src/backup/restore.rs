@@ -114,7 +114,7 @@ pub(super) async fn restore(folder: &Folder, source: Source, args: &RestoreArgs)
         if has_database {
             kit::restore_log::mark_restored(&folder.data(DESK), Some(kit::restore_log::Origin::Until(0)))?;
         }
-        skip_receipt_series(&services, time_ms)?;
+        skip_receipt_series(&services, time_ms, log)?;
         upgrade::record(folder)?;
         Outcome { good_ms: time_ms, file, bytes, stored_ms: if is_stored { time_ms } else { 0 }, ..Outcome::default() }
             .save(folder)?;
@@ -291,12 +291,14 @@ fn printed_number(given: &str, prefix: &str) -> Option<u64> {
     given.strip_prefix(&prefix.to_uppercase()).unwrap_or(&given).trim().parse().ok()
 }
 
-/// A device may have drawn its series of receipt numbers after the backup. Few do in an hour.
-fn skip_receipt_series(services: &Services, time_ms: i64) -> anyhow::Result<()> {
+/// A device may have drawn its series of receipt numbers after the backup. Few do in an hour. Without the log, the skip must also pass the series that
+/// were drawn after an earlier restore of the same backup.
+fn skip_receipt_series(services: &Services, time_ms: i64, log: Log) -> anyhow::Result<()> {
+    let each_ms = if matches!(log, Log::Whole | Log::Copy) { 3_600_000 } else { 60_000 };
     for node in services.of(ServiceKind::Node) {
         let journal = services.folder.data(&node.name).join(format!("{}.receipts", node_id(node)));
         if journal.exists() {
-            stockmesh_node::floor::receipts::skip_series(&journal, 10 + (now_ms() - time_ms).max(0) / 3_600_000)?;
+            stockmesh_node::floor::receipts::skip_series(&journal, 10 + (now_ms() - time_ms).max(0) / each_ms)?;
         }
     }
     Ok(())

@@ -324,7 +324,7 @@ def main() -> None:
             else:
                 shutil.rmtree(work / "state", ignore_errors=True)
             said = restore(shop, "storage" if lost == "folder" else "folder", backup, bucket)
-            expect(("The sites open in 300 seconds" in said) == (number == len(rounds) and not arguments.impatient), said)
+            expect(("The sites open in at most 300 seconds" in said) == (number == len(rounds) and not arguments.impatient), said)
             restored_ms = time.time() * 1000
     counts = f"{len(world.provider.intents)} charges, {len(world.provider.refunds)} refunds, {len(world.mails())} mails, {len(Webhooks.ids)} webhooks"
     print(f"Compared: {', '.join(sorted(kinds))}. The world has {counts} and {len(world.names)} numbers and labels")

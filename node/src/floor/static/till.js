@@ -31,7 +31,7 @@ async function scanned(text) {
   const code = text.trim();
   const found = await lookUp(text).catch(async (error) => {
     if (isBadge(code)) changeCashier(code);
-    else if (numberOf(code) !== code || /^\d{1,3}-\d+$/.test(code)) go(`/return?sale=${encodeURIComponent(code)}`);
+    else if (numberOf(code) !== code || /^\d{1,6}-\d+$/.test(code)) go(`/return?sale=${encodeURIComponent(code)}`);
     // An unknown item's barcode, of up to 14 digits, must not wait for the desk.
     else if (/^\d{15,}$/.test(code) && isReached()) await edit.tellBalance(code).catch(() => { throw error; });
     else throw error;
