@@ -1,6 +1,6 @@
 //! The Today page: cases by cut-off, and beside them approvals, offline sites, backorders and orders to ship.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::Router;
@@ -170,7 +170,8 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
         return export_table(locale, &board.names).export(locale, format, "today", &rows).await;
     }
     let first = open.iter().filter_map(|one| one.case.until_ms).min();
-    let at_risk = open.iter().filter(|one| one.case.until_ms == first).map(|one| one.case.orders().len());
+    let due = open.iter().filter(|one| one.case.until_ms == first);
+    let at_risk = due.flat_map(|one| one.case.orders()).collect::<BTreeSet<_>>().len();
     let until = first.map(|first| locale.until_text(first, now));
     let actions = html! {
         nav.segments aria-label=(say::OWNER) { @for (whose, label) in [("", say::MINE), ("all", say::EVERYONE)] {
@@ -187,6 +188,6 @@ async fn show(State(pages): State<Pages>, visitor: Visitor) -> Reply {
             div.split { (cases(&visitor, &board.names, &listed, &open, now)) div.stack { (sidebar(&visitor, board, now)) } }
         }
     };
-    let headline = say::headline(open.len(), board.to_approve(), at_risk.sum(), until.as_deref());
+    let headline = say::headline(open.len(), board.to_approve(), at_risk, until.as_deref());
     Ok(visitor.page(Head::new(headline).actions(actions), main))
 }
