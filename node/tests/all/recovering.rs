@@ -108,7 +108,8 @@ fn a_search_of_the_feed_goes_on_in_the_epoch_before_a_recovery() {
     begin(&mut engine);
     commit(&mut engine, &store);
     let (archive, now) = (engine.archive(), LogTime(NOON));
-    let view = View { state: engine.state(), now, archive: &archive, engine: &engine, head: engine.head(), recovering: None };
+    let view =
+        View { state: engine.state(), now, archive: &archive, engine: &engine, head: engine.head(), recovering: None };
     let search = |before| back(&view, before, LogTime(0), |fact| (!matches!(fact, Fact::EpochOpened(_))).then_some(()));
     let Back::Earlier(before) = search(u64::MAX) else { panic!("the search ends with its epoch") };
     assert!(matches!(search(before), Back::Found(())));
