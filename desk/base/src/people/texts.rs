@@ -36,6 +36,7 @@ pub const SYSTEMS: &str = "Systems";
 pub const SYSTEM: &str = "System";
 pub const PERSON: &str = "Person";
 pub const CLOSED: &str = "Closed";
+pub const ERASED_STATUS: &str = "Erased";
 pub const INVITED: &str = "Password not set";
 pub const OLD_KEY: &str = "Old key still valid";
 pub const FILTER: &str = "Filter by name";
@@ -126,6 +127,7 @@ pub const ERASE_EFFECT: &str =
 pub const ERASED: &str = "Account erased";
 pub const REOPEN: &str = "Reopen account";
 pub const REOPEN_EFFECT: &str = "Its roles and its password, badge or key work again.";
+pub const REOPEN_ERASED_EFFECT: &str = "It opens empty, and needs new roles and a new password, badge or key.";
 pub const REOPENED: &str = "Account reopened";
 
 pub const OWN_ACCOUNT: &str = "Your account";

@@ -13,7 +13,7 @@ use stockmesh_service::clock::now_ms;
 use stockmesh_types::{Reason, Reject, same_person};
 
 use super::audit::{actor, changes};
-use super::list::status_badge;
+use super::list::{is_erased, status_badge};
 use super::reveal::{self, Secret};
 use super::{AUDIT, CHANGE, SHOW, account_address, roles, say, secret_field};
 use crate::people::accounts::{self, Manager, known, message};
@@ -72,10 +72,13 @@ fn actions(visitor: &Visitor, view: &AccountView) -> Html {
         action(title, false, post_form(&target, &[("do", verb)], html! { (content) button { (title) } }))
     };
     let plain = |verb: &str, title: &str, effect: &str| form(verb, title, html! { p { (effect) } });
+    if is_erased(account) {
+        return plain("reopen", say::REOPEN, say::REOPEN_ERASED_EFFECT);
+    }
     if account.closed {
         return html! {
             (plain("reopen", say::REOPEN, say::REOPEN_EFFECT))
-            @if !account.roles.is_empty() { (plain("erase", say::ERASE, say::ERASE_EFFECT)) }
+            (plain("erase", say::ERASE, say::ERASE_EFFECT))
         };
     }
     let is_own = !account.system && same_person(visitor.name(), &account.name);

@@ -23,10 +23,15 @@ const LIST: List = List {
     empty: say::EMPTY,
 };
 
+/// An erasure leaves a closed account without roles.
+pub fn is_erased(account: &Account) -> bool {
+    account.closed && account.roles.is_empty()
+}
+
 /// The exception in an account's state, if it has one.
 fn status(account: &Account) -> Option<(Tone, &'static str)> {
     if account.closed {
-        Some((Tone::Neutral, say::CLOSED))
+        Some((Tone::Neutral, if is_erased(account) { say::ERASED_STATUS } else { say::CLOSED }))
     } else if account.old_key_until_time_ms > 0 {
         Some((Tone::Care, say::OLD_KEY))
     } else {
