@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::extract::Request;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use maud::{Html, html};
@@ -44,9 +44,9 @@ impl IntoResponse for Refusal {
 /// Receives the visitor of a page once that is known.
 pub(super) type VisitorSlot = Arc<OnceLock<Visitor>>;
 
-/// Marks a refusal's page, with its message.
+/// Marks a refusal's page, with its message and the address of the refused form.
 #[derive(Clone)]
-struct RefusalMessage(String);
+struct RefusalMessage(String, Option<String>);
 
 /// The name of the file that a response has the browser save.
 fn saved_name(response: &Response) -> Option<String> {
@@ -76,8 +76,8 @@ pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
         return refuse(Wants::Page, &reject);
     }
     match (response.extensions().get(), slot.get()) {
-        (Some(RefusalMessage(message)), Some(visitor)) => {
-            let (heading, content) = refusal_parts(&visitor.locale.with_site_names(message));
+        (Some(RefusalMessage(message, form)), Some(visitor)) => {
+            let (heading, content) = refusal_parts(&visitor.locale.with_site_names(message), form.as_deref());
             (response.status(), visitor.page(Head::new(heading), content)).into_response()
         }
         _ => response,
@@ -85,9 +85,10 @@ pub(super) async fn in_shell(mut request: Request, next: Next) -> Response {
 }
 
 /// The heading of a refusal's page, which is the first sentence, and the content below.
-fn refusal_parts(message: &str) -> (String, Html) {
+fn refusal_parts(message: &str, form: Option<&str>) -> (String, Html) {
     let (first, rest) = message.split_once(". ").unwrap_or((message, ""));
-    let content = html! { @if !rest.is_empty() { p { (rest) } } p { a href="/" { (texts::HOME) } } };
+    let (href, label) = form.map_or(("/", texts::HOME), |form| (form, texts::BACK_TO_FORM));
+    let content = html! { @if !rest.is_empty() { p { (rest) } } p { a href=(href) { (label) } } };
     (first.trim_end_matches('.').to_owned(), content)
 }
 
@@ -111,16 +112,26 @@ impl Wants {
 /// The response for a refusal.
 #[must_use]
 pub fn refuse(wants: Wants, reject: &Reject) -> Response {
-    let status = status_of(reject.reason);
     match wants {
-        Wants::Page => {
-            let message = for_people(&reject.message);
-            let (heading, content) = refusal_parts(&message);
-            let page = bare(texts::REFUSED, html! { h1 { (heading) } (content) });
-            (status, axum::Extension(RefusalMessage(message)), page).into_response()
-        }
-        Wants::Json => problem(status, reject.reason.code(), &reject.message, &reject.field),
+        Wants::Page => refusal_page(reject, None),
+        Wants::Json => problem(status_of(reject.reason), reject.reason.code(), &reject.message, &reject.field),
     }
+}
+
+/// The page for a form that can't be read. It leads back to the page that sent the form.
+pub(super) fn refuse_form(headers: &HeaderMap, reject: &Reject) -> Response {
+    let sender = headers.get(header::REFERER).and_then(|value| Uri::try_from(value.as_bytes()).ok());
+    let path = sender.as_ref().and_then(Uri::path_and_query).map(ToString::to_string);
+    // A browser takes `//host` and `/\host` for another site.
+    let is_local = |path: &String| path.strip_prefix('/').is_some_and(|rest| !rest.starts_with(['/', '\\']));
+    refusal_page(reject, path.filter(is_local))
+}
+
+fn refusal_page(reject: &Reject, form: Option<String>) -> Response {
+    let message = for_people(&reject.message);
+    let (heading, content) = refusal_parts(&message, form.as_deref());
+    let page = bare(texts::REFUSED, html! { h1 { (heading) } (content) });
+    (status_of(reject.reason), axum::Extension(RefusalMessage(message, form)), page).into_response()
 }
 
 /// Problem details. The response to a temporary problem says when to retry.

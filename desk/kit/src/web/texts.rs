@@ -36,6 +36,7 @@ pub(super) const SEARCH: &str = "Search";
 pub(super) const SEARCH_HINT: &str =
     "Check the spelling, or try a number, a name, an e-mail address or a phone number.";
 pub(super) const REFUSED: &str = "Refused";
+pub(super) const BACK_TO_FORM: &str = "Back to the form";
 pub(super) const HOME: &str = "Go to your start page";
 pub(super) const NO_PAGES: &str = "none of your roles has a page here";
 pub(super) const NOT_DONE: &str = "Not done";

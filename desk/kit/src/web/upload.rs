@@ -14,7 +14,7 @@ use stockmesh_tables::{Fault, Faults, Opened};
 use stockmesh_types::{Reason, Reject};
 use tokio::sync::{Semaphore, oneshot};
 
-use super::problem::{Wants, refuse};
+use super::problem::{Wants, refuse, refuse_form};
 use super::request::{Form, is_ours};
 pub use super::upload_counter::Limit;
 use super::upload_counter::{Counter, HEAD_BYTES};
@@ -74,9 +74,10 @@ pub struct Upload {
 
 fn unreadable(error: multer::Error) -> Reject {
     match error {
-        multer::Error::StreamSizeExceeded { .. } | multer::Error::StreamReadFailed(_) => {
-            Reject::new(Reason::BodyTooLarge, "the file has more than 32 MiB, or broke off")
+        multer::Error::StreamSizeExceeded { .. } => {
+            Reject::new(Reason::BodyTooLarge, "the file has more than 32 MiB. Split it, or choose a smaller one")
         }
+        multer::Error::StreamReadFailed(_) => Reject::new(Reason::InvalidValue, "the upload broke off. Send the file again"),
         _ => Reject::new(Reason::InvalidValue, "the form has no file"),
     }
 }
@@ -97,7 +98,7 @@ impl Upload {
             intake::release(&parts);
         }
         intake::drain(chunks).await;
-        upload.map_err(|reject| refuse(Wants::Page, &reject))
+        upload.map_err(|reject| refuse_form(&parts.headers, &reject))
     }
 
     async fn read(
@@ -182,6 +183,19 @@ mod tests {
         let unfinished = futures::stream::iter([Ok(Bytes::from(rows))]).chain(futures::stream::pending());
         let read = Upload::read("multipart/form-data; boundary=x", unfinished, |_, _| Some(Limit::Rows(MAX_ROWS)));
         assert!(read.await.is_err_and(|reject| reject.message.contains("more than 200000 rows")));
+    }
+
+    #[tokio::test]
+    async fn an_oversized_file_gets_advice_and_the_way_back() {
+        for (sender, link) in [("http://desk.test/imports?kind=x", "/imports?kind=x"), ("http://desk.test//a", "/")] {
+            let request = Request::builder().header(CONTENT_TYPE, "multipart/form-data; boundary=x");
+            let request = request.header("sec-fetch-site", "same-origin").header("referer", sender);
+            let request = request.body(vec![0; MAX_BYTES + 1].into()).unwrap();
+            let refusal = Upload::from_request(request, &()).await.err().unwrap();
+            let page = axum::body::to_bytes(refusal.into_body(), usize::MAX).await.unwrap();
+            let page = String::from_utf8_lossy(&page);
+            assert!(page.contains("Split it") && page.contains(&format!("<a href=\"{link}\">")), "{page}");
+        }
     }
 
     #[tokio::test]
