@@ -168,12 +168,15 @@ impl Tables {
     /// Each table's rows in words, by the cases that they apply to.
     fn texts(&self) -> [BTreeMap<String, String>; 3] {
         let money = |minor: i64, code: &str| format!("{} {code}", Locale::plain(minor, code)).trim_end().to_owned();
+        let case = |role: &str, per: &str, code: &str| {
+            format!("{role} refunds per {per} in {}", if code.is_empty() { "any currency" } else { code })
+        };
         let per_order = |row: &RefundLimitRow| {
             let [kept, returned] = [row.kept_minor, row.returned_minor].map(|minor| money(minor, &row.currency_code));
-            (format!("{} per order {}", row.role, row.currency_code), format!("{kept} kept, {returned} returned"))
+            (case(&row.role, "order", &row.currency_code), format!("{kept} kept, {returned} returned"))
         };
         let daily = |row: &DailyRefundLimitRow| {
-            (format!("{} per day {}", row.role, row.currency_code), money(row.minor, &row.currency_code))
+            (case(&row.role, "day", &row.currency_code), money(row.minor, &row.currency_code))
         };
         [
             self.rates.iter().map(|row| (rate_key(row), rate_text(row))).collect(),
@@ -318,7 +321,7 @@ mod tests {
         let mut after = before.clone();
         after.set_per_order("associate", "GBP", (7_500, 50_000));
         let [_, shown, _] = before.with_rows_of(&after).texts();
-        assert_eq!(shown["associate per order GBP"], "50.00 GBP kept, 500.00 GBP returned");
+        assert_eq!(shown["associate refunds per order in GBP"], "50.00 GBP kept, 500.00 GBP returned");
     }
 
     #[test]

@@ -268,7 +268,7 @@ pub fn step(name: &str) -> (&'static str, &'static str, &'static str) {
         "staff" => ("Staff and badges", "A badge and a PIN open the floors and tills. Open your own name under People, and issue yourself a badge: it works at every site.", "Open People"),
         "recovery_key" => ("Recovery key", "Every backup is encrypted by this key. An owner writes it down, keeps it away from this machine, and types it back.", "Keep the recovery key"),
         "storage" => ("Off-site backups", "With a bucket at any S3-compatible storage, the business outlasts the loss of this machine.", "Set up off-site backups"),
-        "limits" => ("Refund limits", "A refund above a role's limit waits for somebody with a higher one. Owners and controllers have no limit.", "Set limits"),
+        "limits" => ("Refund limits", "A refund above a role's limit waits for somebody with a higher one. Owners and controllers have no limit. At tills, the limit for kept goods also caps a day's pay-outs from drawers, except a store manager's.", "Set limits"),
         "mail" => ("Mail", "Customers get confirmations and tracking links through your own mail account.", "Connect mail"),
         "payments" => ("Payments", "With Stripe, customers pay by a link. Keep a provider until its payments are settled: refunds go back through it.", "Connect payments"),
         _ => ("Carrier", "With EasyPost, packing buys the label, and parcels are tracked.", "Connect carrier"),

@@ -35,6 +35,8 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
         move |row: &SiteDrawerCount| of(row, |count| Cell::money(minor(count), &count.currency_code))
     };
     let wide = |label, name| Column::new(label, name).class("wide-only");
+    // The page sets orders' cash apart, as the till does. Programs that read the export expect it within both sums.
+    let shown = |label| Column::page_only(label).class("wide-only");
     Table::<SiteDrawerCount>::new()
         .column(Column::new("Time", "time").sort("time_ms"), |row| of(row, |count| Cell::time(count.counted_time_ms)))
         .column(Column::new("Site", "site"), |row| {
@@ -51,8 +53,11 @@ fn table(visitor: &Visitor) -> Table<'_, SiteDrawerCount> {
         .column(wide("Float", "float"), amount(|count| count.float_minor))
         .column(wide("Cash sales", "sales"), amount(|count| count.sales_minor))
         .column(wide("Refunds", "refunds"), amount(|count| -count.refunds_minor))
-        .column(wide("Paid in", "paid_in"), amount(|count| count.paid_in_minor))
-        .column(wide("Paid out", "paid_out"), amount(|count| -count.paid_out_minor))
+        .column(shown("Cash for orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
+        .column(shown("Paid in"), amount(|count| count.paid_in_minor - count.orders_in_minor))
+        .column(shown("Paid out"), amount(|count| count.orders_out_minor - count.paid_out_minor))
+        .column(Column::export_only("paid_in"), amount(|count| count.paid_in_minor))
+        .column(Column::export_only("paid_out"), amount(|count| -count.paid_out_minor))
         .column(Column::export_only("of_which_orders"), amount(|count| count.orders_in_minor - count.orders_out_minor))
         .column(Column::new("Expected", "expected"), amount(expected_minor))
         .column(Column::new("Counted", "counted"), amount(|count| count.counted_minor))
