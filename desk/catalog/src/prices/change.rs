@@ -180,6 +180,13 @@ async fn find_doubt(desk: &Desk, wanted: &Wanted, by: &Principal, limit_ppm: u32
     doubts::find(desk, &changed, &approved, limit_ppm).await
 }
 
+/// The SKU of an item that a request would take below its cost.
+pub(super) async fn below_cost(desk: &Desk, request: &ChangePricesRequest) -> Result<Option<String>, Reject> {
+    let (wanted, _) = Wanted::read(request, today(desk));
+    let (changed, _) = desk.readers.read(move |connection: &Connection| Ok(look(connection, &wanted)?)).await?;
+    doubts::below_cost(desk, &changed).await
+}
+
 /// Changes the list, or says what a change would do.
 ///
 /// # Errors

@@ -25,7 +25,7 @@ pub(super) async fn find(
 ) -> Result<Option<String>, Reject> {
     match below_cost(desk, changed).await? {
         None => out_of_line(desk, changed, approved, limit_ppm).await,
-        doubt => Ok(doubt),
+        Some(sku) => Ok(Some(texts::sells_below_cost(&sku))),
     }
 }
 
@@ -43,7 +43,8 @@ fn is_no_cut(before: &Price, after: &Price) -> bool {
         && lowest_net_micros(before, 0) <= lowest_net_micros(after, 0)
 }
 
-async fn below_cost(desk: &Desk, changed: &[Changed]) -> Result<Option<String>, Reject> {
+/// The SKU of the first item that a new or lower price takes below its cost.
+pub(super) async fn below_cost(desk: &Desk, changed: &[Changed]) -> Result<Option<String>, Reject> {
     let mut cuts = BTreeMap::<&str, Vec<Price>>::new();
     for Changed { before, after, .. } in changed {
         if let Some(after) = after
@@ -70,7 +71,7 @@ async fn below_cost(desk: &Desk, changed: &[Changed]) -> Result<Option<String>, 
             Ok(None)
         };
         if let Some(item) = desk.readers.read(read).await? {
-            return Ok(Some(texts::sells_below_cost(&desk.locale().sku(&item))));
+            return Ok(Some(desk.locale().sku(&item).to_string()));
         }
     }
     Ok(None)

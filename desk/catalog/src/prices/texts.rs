@@ -110,6 +110,7 @@ texts! {
     more(number: usize) = "and {number} more";
     waits_because(doubt: &str) = "This waits because {doubt}.";
     sells_below_cost(sku: &str) = "{sku} would sell below cost";
+    is_below_cost(sku: &str) = "The new price of {sku} is below its cost.";
     has_no_rate(sku: &str, currency: &str) = "no exchange rate compares the first {currency} price of {sku} with its others";
     is_out_of_line(sku: &str, currency: &str) = "the first {currency} price of {sku} is far from its price in another currency";
     awaits_approval(number: u32) = "Change of {} awaiting approval", prices(number);

@@ -15,6 +15,7 @@ use kit::store::Connection;
 use kit::web::flash::Flash;
 use kit::web::locale::Locale;
 use kit::web::request::{Form, Visitor, address};
+use kit::web::service_client::soon;
 use kit::web::{Cell, Change, Editor, Reply, Table, Tone, post_form};
 use maud::{Html, html};
 use stockmesh_proto::desk::v1::{
@@ -157,7 +158,13 @@ fn flash(change: &PriceChange) -> Flash {
 }
 
 async fn apply(visitor: &Visitor, request: ChangePricesRequest) -> Result<Flash, Reject> {
-    Ok(flash(&change::change(&visitor.desk, &visitor.credentials, request).await?.change.unwrap_or_default()))
+    // Only advice, so a change goes on without an answer from finance.
+    let loss = soon(Box::pin(change::below_cost(&visitor.desk, &request))).await.ok().flatten();
+    let flash = flash(&change::change(&visitor.desk, &visitor.credentials, request).await?.change.unwrap_or_default());
+    Ok(match loss {
+        Some(sku) => Flash { tone: Tone::Care, ..flash.with(say::is_below_cost(&sku)) },
+        None => flash,
+    })
 }
 
 async fn act(visitor: Visitor, form: Form) -> Reply {
