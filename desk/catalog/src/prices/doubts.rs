@@ -71,7 +71,7 @@ pub(super) async fn below_cost(desk: &Desk, changed: &[Changed]) -> Result<Optio
             Ok(None)
         };
         if let Some(item) = desk.readers.read(read).await? {
-            return Ok(Some(desk.locale().sku(&item).to_string()));
+            return Ok(Some(desk.locale().sku(&item)));
         }
     }
     Ok(None)
