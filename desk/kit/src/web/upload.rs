@@ -77,7 +77,9 @@ fn unreadable(error: multer::Error) -> Reject {
         multer::Error::StreamSizeExceeded { .. } => {
             Reject::new(Reason::BodyTooLarge, "the file has more than 32 MiB. Split it, or choose a smaller one")
         }
-        multer::Error::StreamReadFailed(_) => Reject::new(Reason::InvalidValue, "the upload broke off. Send the file again"),
+        multer::Error::StreamReadFailed(_) => {
+            Reject::new(Reason::InvalidValue, "the upload broke off. Send the file again")
+        }
         _ => Reject::new(Reason::InvalidValue, "the form has no file"),
     }
 }

@@ -119,6 +119,8 @@ pub fn note_guest(
         own.email.clear();
     }
     if has_other_name(&known.details, &own) {
+        // The customer's address must not pass for the guest's, on pages or invoices.
+        own.address.clone_from(&given.address);
         super::search::add_guest(connection, keys, order_id, &own)?;
     }
     if differs { set_guest(connection, keys, order_id, &known.reference, &own) } else { Ok(()) }
@@ -299,6 +301,17 @@ mod tests {
             ["here", "own", "gift", "exchange"].map(greeted),
             ["J. Example", "Sam Other", "Sam Other", "Sam Other"]
         );
+    }
+
+    #[test]
+    fn a_guest_without_a_billing_address_does_not_get_the_customers() {
+        let shop = Shop::new();
+        let (connection, keys) = (shop.store.connection(), &shop.keys);
+        let guest = CustomerDetails { name: "Sam Other".to_owned(), ..CustomerDetails::default() };
+        note_guest(connection, keys, ("own", "c-1"), &shop.known(), &guest, Some(&work())).unwrap();
+        after_guest(connection, keys, ("own", false), &shop.known(), &guest, 20).unwrap();
+        assert_eq!(shop.goes_to("own"), work());
+        assert_eq!(orderer(connection, keys, "own", "c-1").unwrap(), Some(guest));
     }
 
     #[test]

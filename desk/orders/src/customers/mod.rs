@@ -235,7 +235,14 @@ pub fn orderer(
     // Before the `?`, so that both queries share a round trip.
     let guest = tables::guest(connection, keys, order_id);
     let (known, guest) = (details(connection, keys, customer)?, guest?.unwrap_or_default());
-    Ok(known.map(|known| updated(known, &guest)))
+    Ok(known.map(|known| {
+        // Somebody else shares only the e-mail address.
+        let is_other = !guest.name.is_empty() && has_other_name(&known, &guest);
+        updated(
+            if is_other { CustomerDetails { email: known.email, ..CustomerDetails::default() } } else { known },
+            &guest,
+        )
+    }))
 }
 
 /// Whether a guest placed an order under another name than its customer's.
