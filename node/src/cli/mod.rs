@@ -26,7 +26,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use stockmesh_service::TlsFiles;
 use stockmesh_service::call::CallArgs;
 use stockmesh_service::certs::CertsArgs;

@@ -12,7 +12,7 @@ use kit::Desk;
 use kit::keys::Keys;
 use kit::restore_log::{Origin, checks};
 use kit::standby::file_name;
-use kit::store::{Connection, Stop, StoreError, facts_after, params};
+use kit::store::{Connection, Stop, StoreError, facts_after};
 use stockmesh_desk_core::about::about;
 use stockmesh_desk_core::messages::{Due, Kind, Terms, due};
 use stockmesh_desk_core::story::Told;
@@ -190,6 +190,7 @@ pub async fn look(desk: &std::sync::Arc<Desk>, mail: &Mail) -> Result<bool, Reje
 #[cfg(test)]
 mod tests {
     use kit::store::Store;
+    use kit::store::params;
     use stockmesh_desk_core::messages::Written;
 
     use super::*;
