@@ -336,6 +336,8 @@ impl Outbox {
         let path = std::path::Path::new(&standing.feed.destination);
         let mut write = |bytes: &[u8]| out.write_all(bytes).map_err(StorageFault::io("could not write", path));
         let base = lock(&shared).export_base(standing.acknowledged);
+        // Later acknowledgements may have deleted more than the snapshot has.
+        let base = if base.seq > standing.head.seq { standing.head } else { base };
         write(&[&base.seq.to_be_bytes()[..], &base.hash.0].concat())?;
         let mut at = base.seq;
         while at < standing.head.seq {

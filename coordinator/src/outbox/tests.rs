@@ -309,3 +309,21 @@ fn a_snapshot_brings_a_replica_that_lacks_entries_to_its_place() {
         assert_eq!(outbox.read(NODE, 5, 1 << 20).unwrap(), entries[5..]);
     }
 }
+
+#[test]
+fn a_snapshot_installs_after_later_entries_were_acknowledged_and_deleted() {
+    let (entries, heads) = entries(60, &"x".repeat(200_000));
+    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let sender = Outbox::open(from.path()).unwrap();
+    entries.chunks(1).for_each(|entry| append(&sender, entry));
+    sender.acknowledge(NODE, 60, LogTime(0)).unwrap();
+    let standing = FeedStanding { feed: feed(), head: heads[8], acknowledged: heads[5] };
+    let exported = from.path().join("exported");
+    sender.export(&standing, &mut File::create(&exported).unwrap()).unwrap();
+
+    let follower = Outbox::open(to.path()).unwrap();
+    let open = |_: &str| File::open(&exported).map(Some).map_err(StorageFault::io("x", &exported));
+    follower.install(std::iter::once(standing), LogTime(0), open).unwrap();
+    append(&follower, &entries[8..]);
+    assert_eq!(follower.head(NODE).unwrap(), heads[60]);
+}

@@ -70,6 +70,8 @@ struct Kept {
     recent_bytes: usize,
     /// The newest snapshot on disk, as offered to followers: its position and members, with the member directory as its data.
     snapshot: Option<Snapshot>,
+    /// Every write is synced: a scrub copies no value that a later write has replaced, and deletes its file.
+    is_scrubbing: bool,
 }
 
 struct Inner {
@@ -131,6 +133,7 @@ impl DiskLog {
             folder: folder.to_owned(),
             unindexed,
             kept: Arc::new(RwLock::new(Kept {
+                is_scrubbing: false,
                 hard_state: hard_state.unwrap_or_default(),
                 members: members.unwrap_or_default(),
                 generation,
@@ -251,7 +254,7 @@ impl DiskLog {
         if let Some(members) = &members {
             batch.put_message(STATE_REGION, MEMBERS.to_vec(), members)?;
         }
-        self.0.engine.write(&mut batch, sync)?;
+        self.0.engine.write(&mut batch, sync || kept.is_scrubbing)?;
         // Memory follows the disk, never the other way round.
         if snapshot.is_some() {
             kept.recent.clear();

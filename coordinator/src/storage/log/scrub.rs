@@ -23,6 +23,13 @@ impl DiskLog {
     /// # Errors
     /// I/O; the engine panics on its own.
     pub fn scrub(&self) -> Result<(), StorageFault> {
+        self.kept_mut().is_scrubbing = true;
+        let done = self.rewrite_files();
+        self.kept_mut().is_scrubbing = false;
+        done
+    }
+
+    fn rewrite_files(&self) -> Result<(), StorageFault> {
         let (engine, folder) = (&self.0.engine, &self.0.folder);
         let (purger, files) = (engine.purge_manager(), || engine.file_span(LogQueue::Append));
         wait_until(|| {

@@ -19,8 +19,12 @@ pub(super) fn remove_skipped(folder: &Path) -> Result<(), StorageFault> {
 /// Removes the files before the engine's `first`, unless the engine reuses them meanwhile.
 pub(super) fn remove_before(folder: &Path, first: u64) -> Result<(), StorageFault> {
     for (_, path) in numbered(folder)?.iter().filter(|(number, _)| *number < first) {
-        // The engine keeps the file open, and so its blocks. It is emptied only once the engine can't rename it.
-        let empty = |file: File| std::fs::remove_file(path).and_then(|()| file.set_len(0));
+        // The engine keeps the file open, and so its blocks. It is emptied only once the engine can't rename it, and no start can find it.
+        let empty = |file: File| {
+            std::fs::remove_file(path)?;
+            File::open(folder)?.sync_all()?;
+            file.set_len(0)
+        };
         if let Err(error) = File::options().write(true).open(path).and_then(empty)
             && error.kind() != ErrorKind::NotFound
         {
