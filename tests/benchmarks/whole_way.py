@@ -1,10 +1,11 @@
 """Measures the whole way of an order: JSON, payment, work at the node, shipment, posting, mails and webhooks. pgbench.py runs first, for comparison.
 
     python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release                 # this desk on SQLite and on PostgreSQL
-    python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release --subject before=sqlite:old/stockmesh-desk --subject after=sqlite
+    python3 -m tests.benchmarks.whole_way /var/tmp/whole-way --programs target/release --subject before=sqlite:old --subject after=sqlite
 
-Each subject is a desk program on a store, with a network of its own in the folder. The first run gives it a history; later runs reuse that.
-Name the oldest program first: it places the orders that every history is copied from. Each order has two lines and a new customer.
+Each subject is a set of programs on a store, with a network of its own in the folder. The first run gives it a history; later runs reuse that.
+Name the oldest programs first: they place the orders that every history is copied from. Each order has two lines and a new customer.
+The replicas and node of --programs write logs of changes, as under `stockmesh up`.
 
   whole way   Orders and card payments at a fixed rate. A rate holds if no stage falls behind by more than 0.1 s a second, and all is done 5 s after
               the last order. A search finds the highest. Each order must be captured, shipped and posted once, and get two mails and two webhooks.
@@ -42,11 +43,11 @@ MAX_GROWTH, MAX_DRAIN_SECONDS = 0.1, 5
 class Subject:
     name: str
     on_postgres: bool
-    desk: Path
     programs: Path
+    has_logs: bool
 
     def network(self, folder: Path) -> Network:
-        return Network(folder, self.programs, self.desk, self.on_postgres)
+        return Network(folder, self.programs, self.has_logs, self.on_postgres)
 
 
 def say(text: str) -> None:
@@ -67,7 +68,7 @@ def prepare(folder: Path, subject: Subject, orders: int) -> None:
     say(f"{subject.name}: preparing {orders:,} orders")
     shutil.rmtree(draft, ignore_errors=True)
     if not models.exists():
-        network = Network(draft, subject.programs, subject.desk)
+        network = Network(draft, subject.programs, subject.has_logs)
         with network.running():
             network.open_shop()
             asyncio.run(place_models(network, count))
@@ -164,7 +165,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=Path, help="keeps the networks; all users must be able to reach it")
     parser.add_argument("--programs", type=Path, required=True, help="folder of stockmesh-coordinator, -node, -finance and -desk")
-    parser.add_argument("--subject", action="append", metavar="NAME=STORE[:DESK]", help="sqlite or postgresql, and another desk program")
+    parser.add_argument("--subject", action="append", metavar="NAME=STORE[:FOLDER]", help="sqlite or postgresql, and other programs")
     parser.add_argument("--history", type=int, default=1_000_000, help="orders of a new subject")
     parser.add_argument("--prepare", action="store_true", help="only make the histories")
     parser.add_argument("--seconds", type=float, default=30, help="of each load")
@@ -177,10 +178,10 @@ def main() -> None:
     folder, programs, subjects = arguments.folder.resolve(), arguments.programs.resolve(), []
     for text in arguments.subject or ["SQLite=sqlite", "PostgreSQL=postgresql"]:
         name, _, rest = text.partition("=")
-        store, _, desk = rest.partition(":")
+        store, _, other = rest.partition(":")
         if not name.isalnum() or store not in ("sqlite", "postgresql"):
             parser.error(f"{text}: give a name of letters and digits, and the store sqlite or postgresql")
-        subjects.append(Subject(name, store == "postgresql", Path(desk or programs / "stockmesh-desk").resolve(), programs))
+        subjects.append(Subject(name, store == "postgresql", Path(other or programs).resolve(), not other))
     if arguments.two_desks and not all(subject.on_postgres for subject in subjects):
         parser.error("--two-desks needs subjects on postgresql")
     # Stops the services too.

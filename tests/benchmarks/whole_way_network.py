@@ -42,9 +42,9 @@ def cpu_seconds(pid: int) -> float:
 
 
 class Network:
-    def __init__(self, folder: Path, programs: Path, desk: Path, on_postgres: bool = False) -> None:
-        self.folder = folder
-        self.programs = {service: programs / f"stockmesh-{service}" for service in CERTIFICATES} | {"desk": desk}
+    def __init__(self, folder: Path, programs: Path, has_logs: bool, on_postgres: bool = False) -> None:
+        self.folder, self.has_logs = folder, has_logs
+        self.programs = {service: programs / f"stockmesh-{service}" for service in CERTIFICATES}
         self.ports = {name: port for port, name in enumerate([*PROCESSES, "pages", "postgres", "second", "second_pages", "relay"], FIRST_PORT)}
         for port in self.ports.values():
             # Fails if another program listens there.
@@ -76,7 +76,8 @@ class Network:
         }
         identity = f"certificates/{CERTIFICATES[service]}"
         tls = f"tls = {{ ca = 'certificates/ca.pem', cert = '{identity}.pem', key = '{identity}-key.pem' }}"
-        return "\n".join([f"listen = '{HOST}:{self.ports[name]}'", f"data_dir = 'data/{name}'", tls, *own[service]])
+        log = "restore_log = 'restore-log'" if self.has_logs and service in ("coordinator", "node") else ""
+        return "\n".join([f"listen = '{HOST}:{self.ports[name]}'", f"data_dir = 'data/{name}'", log, tls, *own[service]])
 
     def run(self, service: str, *arguments: str) -> str:
         files = {"CA": "ca", "CERT": "user-packer", "KEY": "user-packer-key"}

@@ -11,7 +11,7 @@ folder="${CARGO_TARGET_DIR:-target}/released/$commit"
 if [ ! -d "$folder/programs" ]; then
     mkdir -p "$folder/source" "$folder/built"
     git archive "$commit" | tar x -C "$folder/source"
-    programs=(stockmesh stockmesh-{coordinator,node,finance,sim})
+    programs=(stockmesh stockmesh-{coordinator,node,finance,desk,sim})
     CARGO_INCREMENTAL=0 cargo build --quiet --locked --manifest-path "$folder/source/Cargo.toml" --target-dir "$folder/target" \
         "${programs[@]/#/--package=}" >&2
     mv "${programs[@]/#/$folder/target/debug/}" "$folder/built"
