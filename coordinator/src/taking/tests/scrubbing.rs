@@ -20,7 +20,7 @@ fn files_with(path: &Path, word: &str) -> Vec<PathBuf> {
     has_word.then(|| path.to_owned()).into_iter().collect()
 }
 
-/// A replica with "Erin" in its log, a snapshot and a desk's feed, but no longer in its state.
+/// A replica with "Erin" in its log, a snapshot and two feeds, but no longer in its state.
 fn erased(folder: &Path) -> Replica {
     let mut replica = Replica::begin(folder, stockmesh_proto::FEATURE_LEVEL);
     replica.commit(Kind::AddDesk(raft_log::AddDesk { destination: "desk/main".into() }));
@@ -39,8 +39,10 @@ fn erased(folder: &Path) -> Replica {
     replica.commit(Kind::ResolveException(resolve));
     replica.job().write(&replica.opened.snapshots).unwrap();
     replica.commit(Kind::LiftHold(raft_log::LiftHold { order_id, reason, judged_lines: 0 }));
-    let cursor = replica.opened.machine.state().read().feed_head("desk/main").map(|feed| feed.head.to_wire());
-    replica.commit(Kind::AcknowledgeFeed(raft_log::AcknowledgeFeed { destination: "desk/main".into(), cursor }));
+    for destination in ["desk/main", "finance/main"].map(str::to_owned) {
+        let cursor = replica.opened.machine.state().read().feed_head(&destination).map(|feed| feed.head.to_wire());
+        replica.commit(Kind::AcknowledgeFeed(raft_log::AcknowledgeFeed { destination, cursor }));
+    }
     replica.commit(Kind::EraseNotes(raft_log::EraseNotes { exception_numbers: vec![1], refund_ids: Vec::new() }));
     replica
 }
@@ -58,8 +60,8 @@ async fn erased_words_leave_every_file_after_an_erasure_and_after_an_upgrade() {
             std::fs::write(&due, format!("{}\n", i64::MAX)).unwrap();
         }
         drop(replica);
-        let places = ["log", "snapshots", "outbox"].map(|name| files_with(&folder.path().join(name), "Erin").len());
-        assert_eq!(places, [1, 1, 1]);
+        let places = ["log", "snapshots", "outbox/desk.main", "outbox/finance.main"];
+        assert_eq!(places.map(|name| files_with(&folder.path().join(name), "Erin").len()), [1; 4]);
 
         let opened = driver::open(folder.path(), IDENTITY, &Beginning::default(), 2).unwrap();
         opened.machine.outbox().retain(Retention { keep_ms: 0, ..Retention::ALL });
