@@ -196,6 +196,7 @@ class Load:
         items = [work.name for work in self.done if work.kind == "item"]
         if not items:
             return
+        self.shop.service("coordinator-1", "node", "range", self.shop.store, items[-1], "--wait", "30")
         draft = {"supplier_id": SUPPLIER, "node": self.shop.store, "lines": [{"item": items[-1], "quantity": 60, "line_cost_minor": 60 * 540}]}
         named = {"purchase_order_id": self.owner.do("PurchaseService/SavePurchase", draft=draft, submit=True)["purchase"]["purchase_order_id"]}
         self.world.hear(named["purchase_order_id"], f"purchase {next(NUMBERS)}")

@@ -84,7 +84,9 @@ fn command(number: u64, verb: Verb, amount_minor: i64) -> Command {
 /// Sends a command until it gets a final answer, as the desk does. Returns the number of attempts.
 async fn send(stripe: &Stripe, payment: &mut Payment, command: &mut Command) -> u32 {
     for attempt in 1..20 {
-        let task = Task { command: command.clone(), payment: Some(payment.clone()), refunds: Vec::new() };
+        // The desk knows the command before.
+        let refunds = vec![format!("key-{}", command.number - 1)];
+        let task = Task { command: command.clone(), payment: Some(payment.clone()), refunds };
         let Ok(outcome) = stripe.carry_out(&task).await else { continue };
         payment.hear(command, &outcome);
         command.hear(&outcome, 0);
