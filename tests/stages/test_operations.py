@@ -69,7 +69,7 @@ def stage_failover() -> None:
 
 
 def stage_oversized() -> None:
-    scenario("operations.oversized", STOCKMESH)
+    scenario("operations.oversized", STOCKMESH, venv=tool("pip", "grpcio>=1.76,<2"))
 
 
 def stage_erasure() -> None:

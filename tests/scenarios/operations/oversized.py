@@ -1,6 +1,6 @@
 """Sends a sample shop of its own 32 oversized requests at once, at each door of the desk, while orders go on.
 
-Each must be refused with its limit, while the kernel caps the desk's memory at 1 GB above its rest. Times are printed, not checked. Needs Linux and curl.
+Each must be refused with its limit, while the kernel caps the desk's memory at 1 GB above its rest. Times are printed, not checked. Needs Linux and grpcio.
 """
 
 import argparse
@@ -15,11 +15,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from urllib.parse import unquote
+
+import grpc
 
 from tests.benchmarks.whole_way_wire import encode
 from tests.support.callers import Person, multipart
-from tests.support.sample_business import Office, Shop, expect, run, sample
+from tests.support.sample_business import Office, Shop, expect, sample
 
 AT_ONCE = 32
 MAX_GROWTH_MB = 1_000
@@ -51,14 +52,12 @@ def order_of(lines: int) -> bytes:
     return json.dumps({"order": order | {"lines": [{}] * lines}}, separators=(",", ":")).encode()
 
 
-def grpc_order_of(shop: Shop, lines: int) -> Callable[[], str]:
-    """Sends by curl, since the command line would take seconds to encode each order."""
-    message, request, keys = encode((1, encode((7, b"")) * lines)), shop.folder.parent / "order.bin", shop.folder / "certificates"
-    request.write_bytes(len(message).to_bytes(5) + message)
-    url = f"https://127.0.0.1:{shop.settings('desk')['listen'].rpartition(':')[2]}/stockmesh.desk.v1.CustomerService/PlaceOrderForCustomer"
-    identity = ["--cacert", f"{keys}/ca.pem", "--cert", f"{keys}/operator.pem", "--key", f"{keys}/operator-key.pem"]
-    command = ["curl", "-isS", "--noproxy", "*", "--http2", *identity, "-H", "content-type: application/grpc", "--data-binary", f"@{request}", url]
-    return lambda: unquote(run(command, {}))
+def by_grpc(shop: Shop, request: bytes) -> str:
+    """The refusal of an order. It is encoded already: the command line would take seconds for that."""
+    keys = [(shop.folder / "certificates" / f"{name}.pem").read_bytes() for name in ("ca", "operator-key", "operator")]
+    address = f"127.0.0.1:{shop.settings('desk')['listen'].rpartition(':')[2]}"
+    with grpc.secure_channel(address, grpc.ssl_channel_credentials(*keys), [("grpc.enable_http_proxy", 0)]) as channel:
+        return str(channel.unary_unary("/stockmesh.desk.v1.CustomerService/PlaceOrderForCustomer").future(request, timeout=60).details())
 
 
 class Trial:
@@ -112,7 +111,7 @@ def main() -> None:
 
         for lines in (1_300_000, 100_000):
             trial.refuses(f"orders of {lines} lines", partial(post, "/v1/orders", order_of(lines), "application/json"), ["at most 2000 lines"])
-        trial.refuses("orders of 1300000 lines by gRPC", grpc_order_of(shop, 1_300_000), ["at most 2000 lines"])
+        trial.refuses("orders of 1300000 lines by gRPC", partial(by_grpc, shop, encode((1, encode((7, b"")) * 1_300_000))), ["at most 2000 lines"])
 
         bank = b"Date,Description,Amount\n" + b"2026-01-05,a,1\n" * 2_000_000
         flat = b"<Document>" + b"<a/>" * 7_500_000 + b"</Document>"
