@@ -112,6 +112,7 @@ fn given(arguments: &[Argument<'_>], has_optional: bool) -> Value {
     let value = |argument: &Argument<'_>| match (argument.value_name, has_optional || argument.is_required) {
         (None, is_given) => json!(is_given),
         (Some(_), is_given) if argument.is_repeated => json!(Vec::from_iter(is_given.then_some("1"))),
+        (Some("DATE"), is_given) => json!(is_given.then_some("2026-01-31")),
         (Some(_), is_given) => json!(argument.default.or(is_given.then_some("1"))),
     };
     arguments.iter().map(|argument| (argument.id.clone(), value(argument))).collect()
@@ -131,10 +132,10 @@ fn sample(descriptor: &MessageDescriptor, depth: usize, seed: &mut u64) -> Messa
             Kind::Enum(of) => Field::EnumNumber(i32::from(draw / 3) % i32::try_from(of.values().len()).unwrap_or(1)),
             Kind::String => Field::String("GBP".to_owned()),
             Kind::Bool => Field::Bool(true),
-            Kind::Int32 => Field::I32(1),
+            Kind::Int32 | Kind::Sint32 => Field::I32(1),
             Kind::Uint32 => Field::U32(1),
-            Kind::Int64 => Field::I64(i64::from(draw % 7) - 2),
-            Kind::Uint64 => Field::U64(1),
+            Kind::Int64 | Kind::Sint64 => Field::I64(i64::from(draw % 7) - 2),
+            Kind::Uint64 | Kind::Fixed64 => Field::U64(1),
             _ => continue,
         };
         message.set_field(&field, if field.is_list() { Field::List(vec![value]) } else { value });
