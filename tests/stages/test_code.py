@@ -26,8 +26,8 @@ def linted(*patterns: str) -> list[str]:
 
 def stage_lint() -> None:
     # mypy reads pytest's types.
-    programs = tool("pip", "ruff>=0.14,<0.15", "mypy>=1.18,<2", "pytest>=9.2,<10") / "bin"
-    run(programs / "ruff", "check", "--no-cache", "--target-version", "py311", *linted("*.py"))
+    programs = tool("pip", "ruff>=0.17,<0.18", "mypy>=2.5,<3", "pytest>=9.2,<10") / "bin"
+    run(programs / "ruff", "check", "--no-cache", "--target-version", "py311", "--select", "E4,E7,E9,F", *linted("*.py"))
     run(programs / "mypy", "--strict", "--follow-imports", "silent", "--ignore-missing-imports", "--cache-dir", work("mypy"), *linted("*.py"))
 
     modules = tool("npm", "eslint@10", "@eslint/js@10", "globals@17", "typescript@7") / "node_modules"
