@@ -90,6 +90,14 @@ pub fn seek_with(
     if assessment.verdict() == PurchaseVerdict::WithinLimit {
         assessment.set_verdict(within);
     }
+    let is_unchecked = actor.lacks_costs && assessment.increase_minor > 0;
+    if is_unchecked
+        && assessment.verdict() == PurchaseVerdict::WithinLimit
+        && !approvals::approves_alone(connection, &actor.by)?
+    {
+        let message = "finance does not answer, so the approval limit can't be checked: try again in a moment";
+        return Err(Reject::new(Reason::NoAnswer, message).into());
+    }
     let (verdict, why) = (assessment.verdict(), verdict_text(&actor.locale, &after, &assessment));
     order.assessment = Some(assessment);
     history::record(connection, actor, &id, entry.clone())?;

@@ -151,14 +151,16 @@ pub fn decide(connection: &Connection, actor: &Actor, request: &DecidePurchaseLi
     Ok(connection.update("purchase_limit", &["change_id"], columns! { change_id: request.change_id, state })?)
 }
 
-/// Gives the actor finance's average costs of some items, and its latest rate of a foreign currency. Without an answer, the desk's own figures count alone.
+/// Gives the actor finance's average costs of some items, and its latest rate of a foreign currency.
 pub async fn with_finance(
     desk: &Desk,
     mut actor: Actor,
     currency_code: &str,
     items: BTreeSet<String>,
 ) -> Result<Actor, Reject> {
-    actor.stock_values = Box::pin(stock_values(desk, &items, currency_code)).await.unwrap_or_default();
+    let costs = Box::pin(stock_values(desk, &items, currency_code)).await;
+    actor.lacks_costs = costs.is_err();
+    actor.stock_values = costs.unwrap_or_default();
     let reader = actor.clone();
     let limits = desk.readers.read(move |connection| Ok(in_force(connection, &reader)?)).await?;
     let own = limits.limit.unwrap_or_default().currency_code;

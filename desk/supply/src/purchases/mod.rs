@@ -106,6 +106,8 @@ pub struct Actor {
     market_rate: Option<Rate>,
     /// Average costs of the order's items in its currency, if a command has fetched them.
     stock_values: BTreeMap<String, UnitCost>,
+    /// A command asked finance for those costs in vain.
+    lacks_costs: bool,
 }
 
 impl Actor {
@@ -120,6 +122,7 @@ impl Actor {
             default_limit,
             market_rate: None,
             stock_values: BTreeMap::new(),
+            lacks_costs: false,
         }
     }
 
