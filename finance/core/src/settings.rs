@@ -183,6 +183,8 @@ pub mod practice {
     pub const RESENT_FACTS_SKIPPED: u32 = 14;
     /// A customer's payment that a person records waits for a second person.
     pub const PAYMENTS_CONFIRMED: u32 = 14;
+    /// The payments and runs that one person makes alone on a day add up against their limit.
+    pub const PAYMENTS_ADD_UP: u32 = 14;
     /// The practice of this release.
     pub const PRESENT: u32 = 14;
 }
@@ -277,7 +279,7 @@ pub struct Payables {
     pub price_tolerance_minor: i64,
     /// Units that may be invoiced beyond the received units, parts per million of the received units.
     pub quantity_tolerance_ppm: u32,
-    /// Largest payment that one person may make, minor units. Larger payments need two people.
+    /// Most that one person may pay alone on a day, minor units. More needs two people.
     pub payment_alone_minor: i64,
     /// A blocked invoice of up to this total may be released by the person who entered it, minor units.
     #[serde(skip_serializing_if = "is_zero")]

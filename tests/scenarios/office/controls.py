@@ -62,7 +62,8 @@ def ways_round(office: Owner, staff: Staff) -> None:
     that(free["promotion"]["state"] == "waiting", "free delivery waits for a controller")
 
     part = {"date": TODAY, "bank": "Main", "lines": [{"invoice_id": staff.open_bill(60_000), "amount_minor": 30_000}]}
-    states = [paul.do("PayableService/PreparePayment", payment=part | {"payment_id": staff.name("PART")})["payment"]["state"] for _ in range(2)]
+    pia = staff.owner.appoint("pia", "ap-clerk")  # Paul has used up his day.
+    states = [pia.do("PayableService/PreparePayment", payment=part | {"payment_id": staff.name("PART")})["payment"]["state"] for _ in range(2)]
     that(states == ["posted", "pending"], f"the parts of a bill add up: {states}")
 
     run_id = staff.name("RUN")

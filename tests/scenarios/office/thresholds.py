@@ -326,7 +326,8 @@ def every_way(staff: Staff) -> list[tuple[str, str, Attempt, int, int]]:
         ("discount on an order", office, staff.order_discount, 10, 20),
         ("purchase", (*office, "upload"), staff.purchase, 90, 100),
         ("bill", (*office, "upload"), staff.bill, 20_000, 20_001),
-        ("payment", office, staff.payment, 30_000, 30_001),
+        # The clerk's three payments add up to the threshold.
+        ("payment", office, staff.payment, 10_000, 30_001),
         ("refund", office, staff.refund, 3_600, 5_400),
         ("write-off", ("till", "gRPC"), staff.write_off, 3, 4),
         ("discount at the till", ("till", "till's claim", "gRPC", "upload"), staff.sale, 1_350, 1_340),

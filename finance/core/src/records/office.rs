@@ -64,7 +64,7 @@ pub struct Journal {
     pub is_approved_alone: bool,
 }
 
-/// The last number of a gapless series.
+/// The last number of a gapless series, or a sum that only grows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Series {
     /// Last number given; 0: none.

@@ -386,7 +386,9 @@ fn payments_take_two_people_above_the_threshold_and_pay_nothing_twice() {
     desk.take(&mut ledger, "ann", payment("P-4", &[("I-1", 400)]));
     desk.take(&mut ledger, "bob", rejected_payment("P-4"));
     ledger.books.keep_by(alone);
-    desk.take(&mut ledger, "ann", payment("P-5", &[("I-1", 0)]));
+    // Ann has paid her 5.00 of the day, under any spelling. Eve has not.
+    expect(desk.take(&mut ledger, "Ann", payment("P-6", &[("I-3", 1)])), "");
+    desk.take(&mut ledger, "eve", payment("P-5", &[("I-1", 0)]));
     assert_eq!(invoice(&mut ledger, "I-1").state, InvoiceState::Paid);
     ledger.write();
     let states: Vec<_> = ["P-1", "P-2", "P-4", "P-5"]

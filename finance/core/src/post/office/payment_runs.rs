@@ -13,7 +13,7 @@ use stockmesh_types::{BusinessDate, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_approve, note, open_day, reason};
 use super::payments::{
-    Due, cancel_payment, check_bank, check_payable, draft, earlier_minor, known_payment, may_pay_alone, read_lines,
+    Due, cancel_payment, check_bank, check_payable, draft, earlier_minor, known_payment, pays_alone, read_lines,
     reserve, settle_payment,
 };
 use crate::post::incoming::fingerprint;
@@ -51,7 +51,7 @@ pub(super) fn run_prepared<B: Banking + Closes + Documents + Ledger + Suppliers>
     }
     let payments = draft_all(books, handed, fact, date, &by_supplier)?;
     let state =
-        if may_pay_alone(books.settings(), handed, judged_minor) { RunState::Approved } else { RunState::Pending };
+        if pays_alone(books, handed, total_minor, judged_minor)? { RunState::Approved } else { RunState::Pending };
     books.put_payment_run(PaymentRun {
         seq: handed.seq(),
         run_id: fact.run_id.clone(),

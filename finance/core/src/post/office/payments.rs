@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use stockmesh_proto::feed::v1::{
     SupplierPaymentApproved, SupplierPaymentLine, SupplierPaymentPrepared, SupplierPaymentRejected,
 };
-use stockmesh_types::{BusinessDate, Money, OrderId, Reason, Reject};
+use stockmesh_types::{BusinessDate, LogTime, Money, OrderId, Reason, Reject};
 
 use super::handed::{Handed, Offered, check_may_approve, note, open_day, reason};
 use super::invoices::known_invoice;
@@ -16,6 +16,7 @@ use crate::post::incoming::fingerprint;
 use crate::records::{Approval, Decision, Invoice, InvoiceState, Payee, Payment, PaymentLine, payment_key};
 use crate::rules::SUPPLIER_PAID;
 use crate::settings::Settings;
+use crate::settings::practice::PAYMENTS_ADD_UP;
 use crate::tables::{Banking, Closes, Documents, Ledger, Posted, Suppliers};
 
 const MAX_LINES: usize = 256;
@@ -50,7 +51,7 @@ pub(super) fn payment_prepared<B: Banking + Closes + Documents + Ledger + Suppli
     let judged_minor = payment.total_minor.saturating_add(earlier_minor(books.settings(), &dues));
     reserve(books, dues);
     books.put_document(key, fingerprint(fact));
-    if may_pay_alone(books.settings(), handed, judged_minor) {
+    if pays_alone(books, handed, payment.total_minor, judged_minor)? {
         settle_payment(books, payment, handed)?;
     } else {
         books.put_payment(payment);
@@ -85,6 +86,31 @@ pub(super) fn earlier_minor(settings: &Settings, dues: &[Due]) -> i64 {
 pub(super) fn may_pay_alone(settings: &Settings, handed: &Handed<'_>, total_minor: i64) -> bool {
     let is_owner = handed.author.authority == stockmesh_proto::feed::v1::ApprovalAuthority::Owner;
     (is_owner || total_minor <= settings.payables.payment_alone_minor) && handed.author.is_person
+}
+
+/// Whether a payment or run needs no second person. If so, its total is added to its author's day (UTC), whichever date it names.
+pub(super) fn pays_alone<B: Documents>(
+    books: &mut B,
+    handed: &Handed<'_>,
+    total_minor: i64,
+    judged_minor: i64,
+) -> Posted<bool, B> {
+    if !may_pay_alone(books.settings(), handed, judged_minor) {
+        return Ok(false);
+    }
+    let has_no_limit = may_pay_alone(books.settings(), handed, i64::MAX);
+    if has_no_limit || total_minor <= 0 || books.settings().practice < PAYMENTS_ADD_UP {
+        return Ok(true);
+    }
+    // Folded as by `same_person`.
+    let person = handed.author.name.trim().to_uppercase().to_lowercase();
+    let key = format!("series:paid-alone:{}:{person}", LogTime(handed.time_ms()).date());
+    let day_minor = total_minor.saturating_add_unsigned(books.last_number(&key)?);
+    let is_within = may_pay_alone(books.settings(), handed, day_minor);
+    if is_within {
+        books.continue_behind(key, day_minor.unsigned_abs());
+    }
+    Ok(is_within)
 }
 
 /// Reads 1 to `max` lines of one legal entity and currency. `document` is "payment" or "run".
