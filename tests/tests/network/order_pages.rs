@@ -2,7 +2,7 @@
 
 use stockmesh_service::request::new_request_id;
 use stockmesh_service::status::known_reason;
-use stockmesh_types::Reason;
+use stockmesh_types::{PrincipalKind, Reason};
 
 use crate::customers::ask;
 use crate::desk::Desk;
@@ -99,6 +99,9 @@ async fn a_high_return_risk_holds_refunds_and_returns_back_until_a_second_person
         "Return cancelled",
     );
     shows(world, dana, "/returns?view=cancelled", "/returns/return?id=R-7").await;
+
+    let terminal = Desk::of(world).joined_by(PrincipalKind::User, "dirk", "customer-service");
+    has(&terminal.try_office(&["order", "resend", "W-3", "1", "1"]).await.complaint, "REFUND_NEEDS_APPROVAL");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -16,6 +16,8 @@ const STEPS: usize = 30;
 async fn sold(world: &World, desk: &Desk, id: &str) {
     let mut order = web_order(id, &[(LAMP, 10)]);
     order.lines[0].price = Some(price(10, 10_000));
+    // Each has its own customer, so that the limit stops the manager, and not the return risk.
+    order.customer.as_mut().unwrap().id = format!("c-{id}");
     world.place(&order).await.unwrap();
     desk.office(&["payment", "add", &format!("p-{id}"), id, "1200.00", "--method", "fine"]).await;
     for (node, task) in &world.work_of(id, 10).await {

@@ -10,6 +10,7 @@ use tonic::Request;
 
 use super::steps;
 use super::tables::of_order;
+use crate::returns::reviews::refuse_if_waiting;
 
 pub struct Handlers(pub Context);
 
@@ -22,6 +23,7 @@ impl ExchangeService for Handlers {
 
     async fn exchange_goods(&self, request: Request<ExchangeGoodsRequest>) -> Reply<ExchangeGoodsResponse> {
         let client = self.0.client(&request)?;
+        Box::pin(steps::hold_back(&client, request.get_ref())).await.and_then(refuse_if_waiting).map_err(refused)?;
         let exchange = steps::exchange(&client, request.get_ref()).await.map_err(refused)?;
         reply(ExchangeGoodsResponse { exchange: Some(exchange) })
     }

@@ -29,14 +29,11 @@ use prost::Message;
 use stockmesh_desk_core::about::about;
 use stockmesh_proto::common::v1::HoldReason;
 use stockmesh_proto::coordinator::v1::LiftHoldRequest;
-use stockmesh_proto::desk::v1::ExchangeGoodsRequest;
 use stockmesh_proto::desk::v1::exchange_service_server::ExchangeServiceServer;
 use stockmesh_proto::feed::v1::entry_body::Fact;
 use stockmesh_service::MAX_MESSAGE_BYTES;
 use stockmesh_types::{Reason, Reject};
 use tonic::service::RoutesBuilder;
-
-use crate::returns::reviews::{EXCHANGE, refuse_if_waiting};
 
 pub(crate) use pages::{form, list};
 pub(crate) use steps::exchange;
@@ -95,15 +92,11 @@ impl Capability for Exchanges {
     }
 
     fn screen<'a>(&self, client: &'a ServiceClient, method: &str, request: &[u8]) -> Option<Screening<'a>> {
-        if method == LIFT_HOLD {
-            let request = LiftHoldRequest::decode(request).ok()?;
-            return Some(Box::pin(async move { check_release(&client.desk, &request).await }));
-        }
-        if method != EXCHANGE {
+        if method != LIFT_HOLD {
             return None;
         }
-        let request = ExchangeGoodsRequest::decode(request).ok()?;
-        Some(Box::pin(async move { refuse_if_waiting(steps::hold_back(client, &request).await?) }))
+        let request = LiftHoldRequest::decode(request).ok()?;
+        Some(Box::pin(async move { check_release(&client.desk, &request).await }))
     }
 
     fn jobs(&self, desk: &Arc<Desk>) -> Vec<Task> {

@@ -291,7 +291,7 @@ fn approve_own(connection: &Connection, action: &Action, amount: Option<Money>, 
     approvals::decide(connection, &RULES, &approval.subject, Decision::Approve, by)
 }
 
-/// The answer to a call in JSON, from the result of [`hold_back`].
+/// The answer to a method's call, from the result of [`hold_back`].
 pub fn refuse_if_waiting(waits: bool) -> Result<(), Reject> {
     if waits { Err(Reject::new(Reason::RefundNeedsApproval, say::HELD_BACK)) } else { Ok(()) }
 }
