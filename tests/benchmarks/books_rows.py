@@ -175,7 +175,7 @@ def add_day(db: sqlite3.Connection, model: ModelDay, n: int, day: date) -> None:
         open_items = [(model.account(TRANSIT), order.replace(DAY, f"{n:03}"), str(day), minor) for order, minor in model.in_transit]
         db.executemany("INSERT INTO open_item VALUES (?, ?, ?, ?)", open_items)
 
-    lines = [line | {"matched": None} for line in model.bank_lines[model.payout_lines:]] if is_open else model.bank_lines
+    lines: list[dict[str, Any]] = [line | {"matched": None} for line in model.bank_lines[model.payout_lines:]] if is_open else model.bank_lines
     unmatched = [{"line": at + 1, "reason": "NOT_MATCHED", "amount_minor": line["amount_minor"], "detail": "", "resolution": None}
                  for at, line in enumerate(lines) if is_open]
     opening = db.execute("SELECT coalesce((SELECT state ->> 'closing_minor' FROM main.office WHERE id = ?), 0)", [f"statement:st-{n - 1:03}"])
