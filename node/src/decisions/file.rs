@@ -194,7 +194,8 @@ pub fn begin(connection: &Connection, decision_id: &str) -> Outcome<()> {
 pub fn set_outcome(connection: &Connection, outcome: &DecisionOutcome) -> Outcome<()> {
     let sql = "UPDATE decision SET body = NULL, outcome = ?2 WHERE decision_id = ?1";
     connection.execute(sql, params![outcome.decision_id, outcome.encode_to_vec()])?;
-    Ok(())
+    // The decision's note may name a customer.
+    Ok(side_file::scrub(connection)?)
 }
 
 /// Unreported outcomes, oldest first.
